@@ -1,0 +1,83 @@
+/** What Connect's common keys mean, and the rules among them. */
+import { TOPIC_CREATION } from './common-keys.ts'
+import type { Config, Problem } from './definition.ts'
+import { invalid } from './read-keys.ts'
+import type { Settings } from './settings.ts'
+import { hasPlaceholder, listIn } from './values.ts'
+
+const DEAD_LETTERS = 'errors.deadletterqueue.topic.name'
+const DEAD_LETTER_REPLICAS = 'errors.deadletterqueue.topic.replication.factor'
+const COUNTS = [
+  `${TOPIC_CREATION}partitions`,
+  `${TOPIC_CREATION}replication.factor`,
+  DEAD_LETTER_REPLICAS,
+]
+const TOPIC_RULE =
+  'The name of a topic has up to 249 letters, digits, dots, hyphens and underscores'
+
+export function commonSettings(
+  config: Config,
+  topicConfigs: Config,
+): Pick<Settings, 'name' | 'topics' | 'topicsRegex' | 'errors' | 'topicCreation'> {
+  const topic = config[DEAD_LETTERS]
+  const replicationFactor = Number(config[DEAD_LETTER_REPLICAS])
+  const hasHeaders = config['errors.deadletterqueue.context.headers.enable'] === 'true'
+  return {
+    name: config['name'] ?? '',
+    topics: [...new Set(listIn(config['topics']))],
+    topicsRegex: config['topics.regex'] || undefined,
+    errors: {
+      isTolerant: config['errors.tolerance'] === 'all',
+      isLogged: config['errors.log.enable'] === 'true',
+      logsOrigin: config['errors.log.include.messages'] === 'true',
+      deadLetters: topic ? { topic, replicationFactor, hasHeaders } : undefined,
+    },
+    topicCreation: {
+      partitions: Number(config[`${TOPIC_CREATION}partitions`] ?? -1),
+      replicationFactor: Number(config[`${TOPIC_CREATION}replication.factor`] ?? -1),
+      configs: topicConfigs,
+    },
+  }
+}
+
+export function commonProblems(config: Config, isSink: boolean): Problem[] {
+  const zeros = COUNTS.filter((key) => config[key] === '0')
+  const problems = zeros.map((key) => invalid(key, '0', 'Expected at least 1, or -1'))
+  return isSink ? [...problems, ...sinkProblems(config)] : problems
+}
+
+function sinkProblems(config: Config): Problem[] {
+  const { topics: list = '', 'topics.regex': regex = '', [DEAD_LETTERS]: deadLetters = '' } = config
+  const topics = listIn(list)
+  if ((topics.length === 0) === (regex === '')) {
+    const message =
+      regex === ''
+        ? 'Must configure one of topics or topics.regex'
+        : 'Only one of topics and topics.regex may be set'
+    return ['topics', 'topics.regex'].map((key) => ({ key, message }))
+  }
+  const problems: Problem[] = []
+  const wrong = hasPlaceholder(list) ? undefined : topics.find((topic) => !isTopicName(topic))
+  if (wrong !== undefined) problems.push(invalid('topics', wrong, TOPIC_RULE))
+  if (!hasPlaceholder(regex) && !isPattern(regex)) {
+    problems.push(invalid('topics.regex', regex, 'Expected a regular expression'))
+  }
+  if (deadLetters === '' || hasPlaceholder(deadLetters)) return problems
+  if (!isTopicName(deadLetters)) problems.push(invalid(DEAD_LETTERS, deadLetters, TOPIC_RULE))
+  if (topics.includes(deadLetters)) {
+    problems.push(invalid('topics', list, `A sink must not read its dead letters, ${deadLetters}`))
+  }
+  return problems
+}
+
+function isTopicName(text: string): boolean {
+  return /^(?!\.\.?$)[\w.-]{1,249}$/.test(text)
+}
+
+function isPattern(text: string): boolean {
+  try {
+    return new RegExp(text) instanceof RegExp
+  } catch {
+    return false
+  }
+}

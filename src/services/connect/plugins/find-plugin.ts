@@ -1,0 +1,36 @@
+import { didYouMean } from '../../../base/nearest.ts'
+import type { PluginDefinition } from './definition.ts'
+import { simpleName } from './read-keys.ts'
+import { shortened } from './values.ts'
+
+/** As in Connect: by its class, also without the package, and then without the word for its kind. */
+export function findPlugin<Definition extends PluginDefinition>(
+  definitions: readonly Definition[],
+  name: string,
+): Definition | undefined {
+  return definitions.find((definition) => namesOf(definition).includes(name.trim()))
+}
+
+function namesOf({ className, aliases = [] }: PluginDefinition): string[] {
+  return [className, ...aliases].flatMap((full) => {
+    const simple = simpleName(full)
+    return [full, simple, simple.replace(/(?<=.)(Connector|Converter)$/, '')]
+  })
+}
+
+/** Says what there is in place of a class that `findPlugin` does not find. */
+export function whatThereIs(definitions: readonly PluginDefinition[], name: string): string {
+  const hint = didYouMean(shortened(name), definitions.flatMap(namesOf), '.')
+  const all = definitions.map(({ className }) => className).join(', ')
+  return `Ottla does not have it${hint} It has ${all}.`
+}
+
+/** Begins as Connect's message does, by which clients know it. */
+export function unknownConnector(definitions: readonly PluginDefinition[], name: string): string {
+  const what = `Failed to find any class that implements Connector and which name matches ${shortened(name)}`
+  const others = 'For all other connectors, run Kafka Connect itself, which works with Ottla.'
+  const webhooks = /http.*sink|sink.*http/i.test(shortened(name))
+    ? ' To send records to a URL, use a webhook: ottla subscription create --help'
+    : ''
+  return `${what}: ${whatThereIs(definitions, name)} ${others}${webhooks}`
+}

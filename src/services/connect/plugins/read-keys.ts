@@ -1,0 +1,105 @@
+import { didYouMean } from '../../../base/nearest.ts'
+import type { KeySet } from './common-keys.ts'
+import type { Config, ConfigKey, PluginDefinition, Problem, Unsupported } from './definition.ts'
+import { hasPlaceholder, readValue, shortened } from './values.ts'
+
+/** The keys of one plugin in the config of a connector. */
+export interface Part {
+  /** Such as `transforms.unwrap.`. */
+  readonly prefix: string
+  /** Without the prefix. */
+  readonly given: ReadonlyMap<string, string>
+  /** Undefined if its class is unknown: then no key is refused. */
+  readonly definition: PluginDefinition | undefined
+  readonly common: KeySet
+  /** Whether the values have the text for which placeholders stood. */
+  readonly isResolved: boolean
+}
+
+export interface Read {
+  /** Of the common keys and the plugin's, with defaults. */
+  readonly config: Config
+  /** These two with the prefix. */
+  readonly keys: readonly ConfigKey[]
+  readonly problems: readonly Problem[]
+}
+
+export function readKeys(part: Part): Read {
+  const { prefix, given, definition, common, isResolved } = part
+  const keys = new Map([...common.keys, ...(definition?.keys ?? [])].map((key) => [key.name, key]))
+  const values = new Map<string, string>()
+  const problems: Problem[] = []
+  const pending = new Set<string>()
+  let isCheckable = true
+  for (const [name, key] of keys) {
+    const text = given.get(name)?.trim()
+    const full = prefix + name
+    if (text === undefined || (text === '' && typeof key.defaultValue !== 'string')) {
+      if (typeof key.defaultValue === 'string') values.set(name, key.defaultValue)
+      if (key.defaultValue !== undefined) continue
+      const message = `Missing required configuration "${full}" which has no default value.`
+      problems.push({ key: full, message })
+    } else if (!isResolved && hasPlaceholder(text)) {
+      values.set(name, text)
+      pending.add(name)
+      isCheckable &&= /^(STRING|PASSWORD|LIST)$/.test(key.type) && key.values === undefined
+    } else {
+      const value = readValue(key, text)
+      if (typeof value === 'string') values.set(name, value)
+      else problems.push(invalid(full, text, `Expected ${value.expected}`))
+    }
+  }
+  const config = Object.fromEntries(values)
+  if (problems.length === 0 && isCheckable) {
+    for (const { key, message } of definition?.check?.(config) ?? []) {
+      if (!pending.has(key)) problems.push({ key: prefix + key, message })
+    }
+  }
+  for (const [name, text] of given) {
+    const message = keys.has(name) ? undefined : refusalOf(part, name, text.trim(), keys)
+    if (message !== undefined) problems.push({ key: prefix + name, message })
+  }
+  const named = [...keys.values()].map((key) => ({ ...key, name: prefix + key.name }))
+  return { config, keys: named, problems }
+}
+
+/** In the words of Kafka. */
+export function invalid(key: string, value: string, reason: string): Problem {
+  return { key, message: `Invalid value ${shortened(value)} for configuration ${key}: ${reason}` }
+}
+
+/** Never quotes the value: that of a misspelt key may be a password. */
+function refusalOf(
+  { prefix, definition, common }: Part,
+  name: string,
+  text: string,
+  keys: ReadonlyMap<string, ConfigKey>,
+): string | undefined {
+  if (definition === undefined) return undefined
+  const full = shortened(prefix + name)
+  for (const { ignored = [], unsupported = {} } of [definition, common]) {
+    if (ignored.some((pattern) => fits(pattern, name))) return undefined
+    const rule = ruleFor(name, unsupported)
+    if (rule === undefined) continue
+    const { only, advice } = rule
+    if (only?.toLowerCase() === text.toLowerCase()) return undefined
+    const how = only ? `is supported only with the value ${only}` : 'is not supported'
+    return `${full} ${how}${advice === undefined ? '' : `: ${advice}`}`
+  }
+  const similar = [...keys.keys()].filter((key) => Math.abs(key.length - name.length) <= 8)
+  const hint = didYouMean(name, similar).replace('mean ', () => `mean ${prefix}`)
+  return `${full} is not supported by ${simpleName(definition.className)}${hint}`
+}
+
+function ruleFor(name: string, rules: Readonly<Record<string, Unsupported>>) {
+  if (Object.hasOwn(rules, name)) return rules[name]
+  return Object.entries(rules).find(([pattern]) => fits(pattern, name))?.[1]
+}
+
+function fits(pattern: string, name: string): boolean {
+  return pattern.endsWith('*') ? name.startsWith(pattern.slice(0, -1)) : name === pattern
+}
+
+export function simpleName(className: string): string {
+  return className.slice(className.lastIndexOf('.') + 1)
+}

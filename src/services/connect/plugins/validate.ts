@@ -1,0 +1,195 @@
+import {
+  COMMON_KEYS,
+  JSON_CONVERTER,
+  type KeySet,
+  OF_CONVERTERS,
+  OF_TRANSFORMS,
+  TOPIC_CREATION,
+} from './common-keys.ts'
+import { commonProblems, commonSettings } from './common-rules.ts'
+import type {
+  Config,
+  ConfigKey,
+  ConnectorDefinition,
+  PluginDefinition,
+  Problem,
+} from './definition.ts'
+import { findPlugin, unknownConnector, whatThereIs } from './find-plugin.ts'
+import { invalid, readKeys } from './read-keys.ts'
+import type { Configured, Settings } from './settings.ts'
+import { PLUGINS, type Plugins } from './table.ts'
+import { listIn } from './values.ts'
+
+export interface ValidateOptions {
+  /** The worker's `key.converter`, `value.converter` and their prefixed keys. */
+  readonly defaults?: Config | undefined
+  /**
+   * The config with the values of its placeholders, which no problem then quotes. Without it, values
+   * with a placeholder are not checked, and are in the settings as they are.
+   */
+  readonly resolved?: Config | undefined
+  readonly plugins?: Plugins | undefined
+}
+
+export interface Validation {
+  /** Undefined if `connector.class` is unknown. */
+  readonly definition: ConnectorDefinition | undefined
+  /** All that apply to this config, those of converters and transforms with their prefixes. */
+  readonly keys: readonly ConfigKey[]
+  /** Each message names its key. */
+  readonly problems: readonly Problem[]
+  /** Undefined if there are problems. */
+  readonly settings: Settings | undefined
+}
+
+const MAX_TRANSFORMS = 100
+
+/** Opens nothing, and so does not know whether a host or a password is right. */
+export function validate(config: Config, options: ValidateOptions = {}): Validation {
+  const { defaults = {}, resolved, plugins = PLUGINS } = options
+  const given = resolved ?? config
+  const reader = new Reader(given, resolved !== undefined)
+  const className = given['connector.class']?.trim() ?? ''
+  const definition = findPlugin(plugins.connectors, className)
+  if (definition === undefined && className !== '') {
+    const message = unknownConnector(plugins.connectors, className)
+    reader.problems.push({ key: 'connector.class', message })
+  }
+  const keyConverter = reader.converter('key.converter', plugins.converters, defaults)
+  const valueConverter = reader.converter('value.converter', plugins.converters, defaults)
+  const transforms = reader.transforms(plugins.transforms)
+  const topicConfigs = definition?.type === 'source' ? reader.topicConfigs() : {}
+  const own = reader.connector(definition)
+  const problems = reader.problems.map((problem) => asShown(problem, config, given))
+  const isValid = problems.length === 0 && definition && keyConverter && valueConverter
+  const settings = isValid
+    ? {
+        connector: { definition, config: own },
+        keyConverter,
+        valueConverter,
+        transforms,
+        ...commonSettings(own, topicConfigs),
+      }
+    : undefined
+  return { definition, keys: reader.keys, problems, settings }
+}
+
+/** Takes the keys of each plugin out of a config, until the connector's own are left. */
+class Reader {
+  readonly problems: Problem[] = []
+  readonly keys: ConfigKey[] = []
+  readonly #left: Map<string, string>
+  readonly #isResolved: boolean
+
+  constructor(config: Config, isResolved: boolean) {
+    this.#left = new Map(Object.entries(config))
+    this.#isResolved = isResolved
+  }
+
+  converter(key: string, known: readonly PluginDefinition[], defaults: Config) {
+    const prefix = `${key}.`
+    const named = this.#left.get(key)?.trim()
+    // As in Connect, the keys of the worker's converter do not reach one that a connector names.
+    const inherited = named ? [] : withPrefix(Object.entries(defaults), prefix)
+    const given = new Map([...inherited, ...this.#take(prefix)])
+    const definition = this.#find(key, named || defaults[key] || JSON_CONVERTER, known)
+    const config = this.#read(prefix, given, definition, OF_CONVERTERS)
+    return definition && ({ definition, config } satisfies Configured)
+  }
+
+  transforms(known: readonly PluginDefinition[]): Settings['transforms'] {
+    const list = this.#left.get('transforms') ?? ''
+    const aliases = listIn(list)
+    if (aliases.length > MAX_TRANSFORMS || new Set(aliases).size < aliases.length) {
+      const rule = `Expected at most ${MAX_TRANSFORMS} names, each once`
+      this.problems.push(invalid('transforms', list, rule))
+      this.#take('transforms.')
+      return []
+    }
+    // The keys of `a.b` begin like those of `a`.
+    const longestFirst = aliases.toSorted((one, other) => other.length - one.length)
+    const keysOf = new Map(longestFirst.map((alias) => [alias, this.#take(`transforms.${alias}.`)]))
+    for (const name of this.#take('transforms.').keys()) {
+      const [key, alias] = [`transforms.${name}`, name.split('.', 1)[0]]
+      this.problems.push({
+        key,
+        message: `${key} has no effect: transforms does not list ${alias}`,
+      })
+    }
+    return aliases.flatMap((alias) => {
+      const prefix = `transforms.${alias}.`
+      const given = keysOf.get(alias) ?? new Map<string, string>()
+      const type = given.get('type')?.trim()
+      const definition = type ? this.#find(`${prefix}type`, type, known) : undefined
+      const config = this.#read(prefix, given, definition, OF_TRANSFORMS)
+      return definition === undefined ? [] : [{ alias, definition, config }]
+    })
+  }
+
+  /** The broker checks these, when a topic is created. */
+  topicConfigs(): Config {
+    const configs = withPrefix(this.#left, TOPIC_CREATION).filter(
+      ([name]) => !/^(partitions|replication\.factor|include|exclude)$/.test(name),
+    )
+    for (const [name] of configs) this.#left.delete(TOPIC_CREATION + name)
+    return Object.fromEntries(configs.map(([name, value]) => [name, value.trim()]))
+  }
+
+  connector(definition: ConnectorDefinition | undefined): Config {
+    const ofOthers = this.keys.splice(0)
+    const config = this.#read(
+      '',
+      this.#left,
+      definition,
+      COMMON_KEYS[definition?.type ?? 'unknown'],
+    )
+    this.keys.push(...ofOthers)
+    this.problems.push(...commonProblems(config, definition?.type === 'sink'))
+    return config
+  }
+
+  #find(key: string, name: string, known: readonly PluginDefinition[]) {
+    const definition = findPlugin(known, name)
+    if (definition === undefined) this.problems.push(invalid(key, name, whatThereIs(known, name)))
+    return definition
+  }
+
+  #take(prefix: string): Map<string, string> {
+    const taken = withPrefix(this.#left, prefix)
+    for (const [name] of taken) this.#left.delete(prefix + name)
+    return new Map(taken)
+  }
+
+  #read(
+    prefix: string,
+    given: ReadonlyMap<string, string>,
+    definition: PluginDefinition | undefined,
+    common: KeySet,
+  ): Config {
+    const read = readKeys({ prefix, given, definition, common, isResolved: this.#isResolved })
+    this.keys.push(...read.keys)
+    this.problems.push(...read.problems)
+    return read.config
+  }
+}
+
+function withPrefix(entries: Iterable<[string, string]>, prefix: string): [string, string][] {
+  return [...entries].flatMap(([name, value]): [string, string][] =>
+    name.startsWith(prefix) ? [[name.slice(prefix.length), value]] : [],
+  )
+}
+
+/** Names the key, and puts placeholders back in place of their values, which may be secrets. */
+function asShown({ key, message }: Problem, config: Config, resolved: Config): Problem {
+  let shown = message.includes(key) || key === 'connector.class' ? message : `${key}: ${message}`
+  for (const [name, written] of Object.entries(config)) {
+    const value = resolved[name]?.trim()
+    if (!value || value === written.trim()) continue
+    // It may quote a part of the value.
+    if (name === key && !shown.includes(value) && !shown.includes(' supported')) {
+      return invalid(key, written, 'What it stands for is not valid here')
+    }
+    shown = shown.replaceAll(value, () => written)
+  }
+  return { key, message: shown }
+}

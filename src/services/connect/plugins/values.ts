@@ -1,0 +1,43 @@
+/** The value of one key, read as Kafka's `ConfigDef` reads it. */
+import type { ConfigKey } from './definition.ts'
+
+/** `${provider:key}` or `${provider:path:key}`. `${topic}` is none. */
+const PLACEHOLDER = /\$\{[^{}:]+:[^{}]*\}/
+const MAX_QUOTED = 200
+const RANGES = { INT: 2n ** 31n, LONG: 2n ** 63n } as const
+
+export function hasPlaceholder(text: string): boolean {
+  return PLACEHOLDER.test(text)
+}
+
+export function listIn(text: string | undefined): string[] {
+  return (text ?? '').split(',').flatMap((item) => item.trim() || [])
+}
+
+/** For a message. */
+export function shortened(text: string): string {
+  return text.length > MAX_QUOTED ? `${text.slice(0, MAX_QUOTED)}…` : text
+}
+
+/** Returns the value in its usual spelling, or what is expected. `text` is trimmed. */
+export function readValue(key: ConfigKey, text: string): string | { readonly expected: string } {
+  const { type, values } = key
+  if (type === 'INT' || type === 'LONG') return readNumber(key, text, RANGES[type])
+  const allowed = type === 'BOOLEAN' ? (values ?? ['true', 'false']) : values
+  if (allowed === undefined) return text
+  const items = (type === 'LIST' ? listIn(text) : [text]).map((item) =>
+    allowed.find((each) => each.toLowerCase() === item.toLowerCase()),
+  )
+  if (!items.includes(undefined)) return items.join(',')
+  return { expected: allowed.length === 1 ? `${allowed[0]}` : `one of ${allowed.join(', ')}` }
+}
+
+function readNumber({ min, max, values }: ConfigKey, text: string, range: bigint) {
+  if (!/^[+-]?\d{1,30}$/.test(text)) return { expected: 'a whole number' }
+  const number = BigInt(text)
+  const [least, most] = [min ?? -range, max ?? range - 1n]
+  if (number < least) return { expected: `at least ${least}` }
+  if (number > most) return { expected: `at most ${most}` }
+  const isListed = values?.includes(String(number)) ?? true
+  return isListed ? String(number) : { expected: `one of ${values?.join(', ')}` }
+}
