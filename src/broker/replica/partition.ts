@@ -14,6 +14,7 @@ import { buildMarker } from '../../records/transaction-marker.ts'
 import type { MarkerToAppend } from '../coordinator/partition-store.ts'
 import type { Admission } from '../log/append-check.ts'
 import { type AppendResult, refused } from '../log/append-result.ts'
+import type { KeyPage, KeyQuery } from '../log/keys/key-query.ts'
 import type { EpochEnd, FlushPolicy, Log, ProducerSnapshot } from '../log/log.ts'
 import type { RemoteHistory } from '../log/remote-part.ts'
 import type { MirroredTopicImage, PartitionImage } from '../metadata/image.ts'
@@ -396,6 +397,19 @@ export class Partition {
     this.acceptedBytes += length
     this.producedBytes += length
     this.producedRecords += lastOffset - baseOffset + 1
+  }
+
+  /**
+   * Reads committed records of a key. Rejects with `KafkaError`: INVALID_REQUEST if the topic has no
+   * key index; KAFKA_STORAGE_ERROR while the index is being built or the bucket is away;
+   * OFFSET_NOT_AVAILABLE while a new leader does not know what is committed; those of `refusal`.
+   */
+  async readKey(_query: KeyQuery): Promise<KeyPage> {
+    this.requireLeader()
+    const code = this.config['ottla.key.index']
+      ? ErrorCode.KAFKA_STORAGE_ERROR
+      : ErrorCode.INVALID_REQUEST
+    throw new KafkaError(code, 'the partition has no key index')
   }
 
   // The leader's side of replication.

@@ -660,6 +660,12 @@ export const topicOnlyKeys = {
     default: false,
     doc: 'Whether share groups may use the topic as a dead-letter queue.',
   },
+  'ottla.key.index': {
+    type: 'boolean',
+    default: false,
+    listedIfSet: true,
+    doc: "Whether the topic has an index of its keys, for reading by key and for the header ottla-expected-offset. Each record then needs a key, and must be in the partition that Java's partitioner chooses.",
+  },
 } as const satisfies KeyRows
 
 /**

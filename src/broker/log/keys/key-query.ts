@@ -1,0 +1,39 @@
+import type { RecordHeader } from '../../../records/record-cursor.ts'
+
+/** Selects committed records of one key. The latest is `{ key, maxRecords: 1, maxBytes: 1 }`. */
+export interface KeyQuery {
+  readonly key: Buffer
+  /** At least 1. */
+  readonly maxRecords: number
+  /** Limit on keys, values and headers together. The first record is returned whatever its size. */
+  readonly maxBytes: number
+  /** Only records at or above this offset. */
+  readonly fromOffset?: number | undefined
+  /** Only records below this offset. */
+  readonly beforeOffset?: number | undefined
+  /** Only records whose timestamp is not later. */
+  readonly asOfMs?: number | undefined
+  /** Default: the newest first. */
+  readonly oldestFirst?: boolean | undefined
+}
+
+export interface KeyRecord {
+  readonly offset: number
+  readonly timestampMs: number
+  readonly isLogAppendTime: boolean
+  /** Null for a tombstone, which is part of the history like any record. */
+  readonly value: Buffer | null
+  readonly headers: readonly RecordHeader[]
+}
+
+export interface KeyPage {
+  readonly records: readonly KeyRecord[]
+  /** True if a limit has ended the page. The next one continues past the last of `records`. */
+  readonly hasMore: boolean
+  /**
+   * The offset of the key's latest committed record, whatever the query selects; -1 if there is
+   * none or it is a tombstone. No record of the page is newer than that record. A conditional append
+   * that expects it succeeds unless somebody else has written to the key.
+   */
+  readonly expectedOffset: number
+}
