@@ -1,5 +1,6 @@
 import { commitOffsets } from '../../client/committed-offsets.ts'
 import { type Destination, plannedOffsets } from '../../client/group-offsets.ts'
+import { bordersOf } from '../../client/partition-sizes.ts'
 import { moveShareGroup } from '../../client/share-offsets.ts'
 import { partitionKey } from '../../client/topic-partition.ts'
 import { HttpError } from '../../http/http-error.ts'
@@ -7,7 +8,6 @@ import type { OffsetChange } from './data.ts'
 import { progressOf } from './groups.ts'
 import { type ActionRequest, authorize, type ConsoleRequest, numberIn } from './request.ts'
 import { requirePlannedTopics, topicIds } from './same-topic.ts'
-import { bordersOf } from './sizes.ts'
 import { allChosen } from './topics.ts'
 
 /** Parses `to`: `earliest`, `latest`, `offset:N`, `time:MS`, or `by:N` with any sign. */

@@ -1,11 +1,11 @@
 import type { KafkaClient } from '../../client/kafka-client.ts'
 import { listOffsets, OffsetTime } from '../../client/offsets.ts'
+import { bordersOf } from '../../client/partition-sizes.ts'
 import { partitionKey, type TopicPartition } from '../../client/topic-partition.ts'
 import { HttpError } from '../../http/http-error.ts'
 import type { Cursor } from './data.ts'
 import type { OffsetRange } from './record-pages.ts'
 import { numberIn } from './request.ts'
-import { bordersOf } from './sizes.ts'
 import { allChosen } from './topics.ts'
 
 /** The parameter `from` of a query, such as `offset:17`. */

@@ -1,5 +1,7 @@
 import { groupBy } from '../../base/group-by.ts'
+import { Fetcher, type Take } from '../../client/fetcher.ts'
 import type { KafkaClient } from '../../client/kafka-client.ts'
+import { bordersOf } from '../../client/partition-sizes.ts'
 import {
   type ReceivedRecord,
   recordsFrom,
@@ -8,9 +10,7 @@ import {
 } from '../../client/received-records.ts'
 import { type Position, partitionKey } from '../../client/topic-partition.ts'
 import { othersTurn } from '../../env/pause.ts'
-import { Fetcher, type Take } from './fetcher.ts'
 import { isEmpty, type OffsetRange } from './record-pages.ts'
-import { bordersOf } from './sizes.ts'
 
 /** What is fetched is decompressed in one turn of the event loop. */
 const SCAN_BYTES = 256 * 1024

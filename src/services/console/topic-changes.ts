@@ -2,6 +2,7 @@ import { ErrorCode } from '#protocol'
 import { BrokerError } from '../../client/broker-error.ts'
 import { alterConfigs, type ConfigChange, ResourceType } from '../../client/configs.ts'
 import { plannedOffsets } from '../../client/group-offsets.ts'
+import { bordersOf } from '../../client/partition-sizes.ts'
 import { deleteRecords } from '../../client/records-deletion.ts'
 import { partitionKey } from '../../client/topic-partition.ts'
 import { createPartitions, createTopic, deleteTopics, describeTopics } from '../../client/topics.ts'
@@ -19,7 +20,6 @@ import {
   refuseInternal,
 } from './request.ts'
 import { requirePlannedTopics, requireShownTopic, topicIds } from './same-topic.ts'
-import { bordersOf } from './sizes.ts'
 import { allChosen } from './topics.ts'
 
 const MAX_INT16 = 2 ** 15 - 1

@@ -1,6 +1,7 @@
 import type { MetadataResponse } from '#protocol'
 import { ConfigSource, describeConfigs, ResourceType } from '../../client/configs.ts'
 import type { KafkaClient } from '../../client/kafka-client.ts'
+import { bordersOf, type LedPartition } from '../../client/partition-sizes.ts'
 import { partitionKey, type TopicPartition } from '../../client/topic-partition.ts'
 import { describeTopics } from '../../client/topics.ts'
 import { HttpError } from '../../http/http-error.ts'
@@ -10,7 +11,7 @@ import { SUBSCRIPTIONS_TOPIC } from '../push/webhooks/settings.ts'
 import { ifAllowed } from '../refusals.ts'
 import type { TopicData, TopicDetails, TopicSize } from './data.ts'
 import { authorize, type ConsoleRequest, numberIn } from './request.ts'
-import { bordersOf, bytesOf, type LedPartition } from './sizes.ts'
+import { bytesOf } from './sizes.ts'
 
 type TopicMetadata = MetadataResponse['topics'][number]
 type PartitionMetadata = TopicMetadata['partitions'][number]

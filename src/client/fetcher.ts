@@ -1,10 +1,10 @@
 import { ErrorCode, type FetchResponse } from '#protocol'
-import { accepted, BrokerError, errorOfLeader } from '../../client/broker-error.ts'
-import type { KafkaClient } from '../../client/kafka-client.ts'
-import { connectToLeader, Leaders } from '../../client/leaders.ts'
-import { type IsolationLevel, listOffsets, OffsetTime } from '../../client/offsets.ts'
-import { byTopic, type Position, partitionKey } from '../../client/topic-partition.ts'
-import { pause } from '../../env/pause.ts'
+import { pause } from '../env/pause.ts'
+import { accepted, BrokerError, errorOfLeader } from './broker-error.ts'
+import type { KafkaClient } from './kafka-client.ts'
+import { connectToLeader, Leaders } from './leaders.ts'
+import { type IsolationLevel, listOffsets, OffsetTime } from './offsets.ts'
+import { byTopic, type Position, partitionKey } from './topic-partition.ts'
 
 export type FetchedPartition = FetchResponse['responses'][number]['partitions'][number]
 
