@@ -1,0 +1,198 @@
+import { RecordCursor } from './record-cursor.ts'
+
+// How records name their schemas in Confluent's wire format: a zero and an id of 4 bytes, or a one
+// and a GUID of 16. That stands before the data, or in a header. Protobuf adds message indexes.
+
+export type RecordPart = 'key' | 'value'
+/** An id, a GUID, or undefined for bytes that have neither. */
+export type SchemaId = number | string | undefined
+
+/** The records of a batch whose keys, or values, name the same schema. Plain data. */
+export interface SchemaUse {
+  readonly part: RecordPart
+  readonly id: SchemaId
+  /** Pairs of the first index in the batch and the one behind the last; at most `MAX_RANGES`. */
+  readonly ranges: number[]
+  /**
+   * What follows the ids, as `packedIndexes` has it. It has a meaning only for Protobuf. Undefined
+   * unless it was asked for, and if there are many kinds.
+   */
+  messageIndexes: number[] | undefined
+}
+
+/** Whether to look at a part; with `messages`, also at its message indexes. */
+export type Looking = 'no' | 'ids' | 'messages'
+
+/** A batch with more yields one use beyond these, and its other records are not looked at. */
+export const MAX_SCHEMA_USES = 1_000
+const MAX_RANGES = 1_000
+const MAX_MESSAGE_KINDS = 32
+const ID_BYTES = 5
+const GUID_BYTES = 17
+const HEADERS = { key: '__key_schema_id', value: '__value_schema_id' } as const
+
+/** Returns the schemas that valid, uncompressed records name. Null names none. */
+export function schemaUsesOf(
+  bytes: Buffer,
+  start: number,
+  count: number,
+  keys: Looking,
+  values: Looking,
+): SchemaUse[] {
+  const uses: SchemaUse[] = []
+  if (keys !== 'no') addUses(uses, bytes, start, count, 'key', keys === 'messages')
+  if (values !== 'no') addUses(uses, bytes, start, count, 'value', values === 'messages')
+  return uses
+}
+
+function addUses(
+  uses: SchemaUse[],
+  bytes: Buffer,
+  start: number,
+  count: number,
+  part: RecordPart,
+  withMessages: boolean,
+): void {
+  const only = withMessages ? -1 : onlyIdOf(bytes, start, count, part)
+  if (only >= 0) {
+    uses.push({ part, id: only, ranges: [0, count], messageIndexes: undefined })
+    return
+  }
+  const byId = new Map<SchemaId, SchemaUse>()
+  const records = new RecordCursor(bytes, start, bytes.length, count)
+  const place = new SchemaPlace()
+  while (uses.length <= MAX_SCHEMA_USES && records.next()) {
+    if (!place.find(records, part)) continue
+    const { id } = place
+    let use = byId.get(id)
+    if (use === undefined) {
+      use = { part, id, ranges: [], messageIndexes: withMessages ? [] : undefined }
+      byId.set(id, use)
+      uses.push(use)
+    }
+    const { ranges, messageIndexes } = use
+    if (ranges.at(-1) === records.index) ranges[ranges.length - 1] = records.index + 1
+    else if (ranges.length < 2 * MAX_RANGES) ranges.push(records.index, records.index + 1)
+    if (messageIndexes === undefined) continue
+    const packed = packedIndexes(bytes, place.restStart, place.restEnd)
+    if (messageIndexes.includes(packed)) continue
+    if (messageIndexes.push(packed) > MAX_MESSAGE_KINDS) use.messageIndexes = undefined
+  }
+}
+
+/** Where the key or value of a record names its schema. */
+export class SchemaPlace {
+  id: SchemaId
+  isInHeader = false
+  /** What follows the id: the data, or the rest of the header. */
+  restStart = 0
+  restEnd = 0
+
+  /** Returns false if that part of the current record is null. The last header wins. */
+  find(records: RecordCursor, part: RecordPart): boolean {
+    const { bytes } = records
+    const start = part === 'key' ? records.keyStart : records.valueStart
+    if (start < 0) return false
+    this.isInHeader = false
+    for (let left = records.headerCount, at = records.headersStart; left > 0; left--) {
+      const isWanted = isHeaderAt(bytes, at, HEADERS[part])
+      at = behindBytes(bytes, at)
+      const end = behindBytes(bytes, at)
+      if (isWanted) this.isInHeader = lengthAt(bytes, at) >= 0
+      if (isWanted) this.#read(bytes, behindVarint(bytes, at), end)
+      at = end
+    }
+    if (!this.isInHeader) {
+      this.#read(bytes, start, part === 'key' ? records.keyEnd : records.valueEnd)
+    }
+    return true
+  }
+
+  #read(bytes: Buffer, start: number, end: number): void {
+    this.restEnd = end
+    if (bytes[start] === 0 && end - start >= ID_BYTES) {
+      this.id = bytes.readUInt32BE(start + 1)
+      this.restStart = start + ID_BYTES
+    } else if (bytes[start] === 1 && end - start >= GUID_BYTES) {
+      this.restStart = start + GUID_BYTES
+      const hex = bytes.toString('hex', start + 1, this.restStart)
+      this.id = hex.replace(/^(.{8})(.{4})(.{4})(.{4})/, '$1-$2-$3-$4-')
+    } else {
+      this.id = undefined
+      this.restStart = end
+    }
+  }
+}
+
+/** Returns the bytes of usual message indexes as one number; -1 for others, or for none. */
+export function packedIndexes(bytes: Uint8Array, start: number, end: number): number {
+  const length = 1 + (bytes[start] ?? 0) / 2
+  if (!Number.isInteger(length) || length > 4 || start + length > end) return -1
+  let packed = 0
+  for (let at = start; at < start + length; at++) {
+    if (bytes[at]! >= 128) return -1
+    packed = packed * 128 + bytes[at]!
+  }
+  return packed
+}
+
+/**
+ * The usual batch, in a third of the time of a cursor: returns the id with which this part of every
+ * record begins, and -1 for any other batch.
+ */
+function onlyIdOf(bytes: Buffer, start: number, count: number, part: RecordPart): number {
+  const isValue = part === 'value'
+  const header = HEADERS[part]
+  let only = -1
+  for (let left = count, at = start; left > 0; left--) {
+    // The length and the attributes, then two deltas.
+    at = behindVarint(bytes, behindVarint(bytes, behindVarint(bytes, at) + 1))
+    if (isValue) at = behindBytes(bytes, at)
+    const length = lengthAt(bytes, at)
+    at = behindVarint(bytes, at)
+    if (length < ID_BYTES || bytes[at] !== 0) return -1
+    const id =
+      (bytes[at + 1]! << 24) | (bytes[at + 2]! << 16) | (bytes[at + 3]! << 8) | bytes[at + 4]!
+    if (id !== only && left !== count) return -1
+    only = id
+    at += length
+    if (!isValue) at = behindBytes(bytes, at)
+    let headers = lengthAt(bytes, at)
+    for (at = behindVarint(bytes, at); headers > 0; headers--) {
+      if (isHeaderAt(bytes, at, header)) return -1
+      at = behindBytes(bytes, behindBytes(bytes, at))
+    }
+  }
+  return only
+}
+
+function isHeaderAt(bytes: Buffer, at: number, name: string): boolean {
+  if (lengthAt(bytes, at) !== name.length) return false
+  const start = behindVarint(bytes, at)
+  for (let index = 0; index < name.length; index++) {
+    if (bytes[start + index] !== name.charCodeAt(index)) return false
+  }
+  return true
+}
+
+/** -1 for null. */
+function lengthAt(bytes: Buffer, start: number): number {
+  let at = start
+  let byte = bytes[at]!
+  let value = byte & 127
+  for (let shift = 7; byte >= 128; shift += 7) {
+    byte = bytes[++at]!
+    value |= (byte & 127) << shift
+  }
+  return (value >>> 1) ^ -(value & 1)
+}
+
+function behindVarint(bytes: Buffer, start: number): number {
+  let at = start
+  while (bytes[at++]! >= 128);
+  return at
+}
+
+function behindBytes(bytes: Buffer, at: number): number {
+  return behindVarint(bytes, at) + Math.max(0, lengthAt(bytes, at))
+}
