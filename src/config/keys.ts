@@ -1,6 +1,7 @@
 import { backupKeys } from './keys/backup.ts'
 import { brokerOnlyKeys } from './keys/broker.ts'
 import { clientMetricsKeys } from './keys/client-metrics.ts'
+import { connectKeys } from './keys/connect.ts'
 import { groupKeys, groupOnlyKeys } from './keys/group.ts'
 import { httpKeys } from './keys/http.ts'
 import { logKeys, topicOnlyKeys } from './keys/log.ts'
@@ -31,6 +32,7 @@ const brokerParts = [
   restProxyKeys,
   webhookKeys,
   sqlKeys,
+  connectKeys,
 ] as const
 
 /**
@@ -50,7 +52,8 @@ type BrokerRows = typeof brokerOnlyKeys &
   typeof httpKeys &
   typeof restProxyKeys &
   typeof webhookKeys &
-  typeof sqlKeys
+  typeof sqlKeys &
+  typeof connectKeys
 type TopicOnlyRows = typeof topicOnlyKeys
 type GroupOnlyRows = typeof groupOnlyKeys
 
