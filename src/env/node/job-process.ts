@@ -8,6 +8,10 @@ export interface JobProcessOptions {
   /** Of the whole process, with what native code takes. */
   readonly maxMemoryBytes: number
   readonly heard: (message: unknown) => void
+  /** Of its environment, besides those that load programs. */
+  readonly variables?: Readonly<Record<string, string | undefined>> | undefined
+  /** How often it looks at its memory and its parent. Default: often enough for native code. */
+  readonly watchMs?: number | undefined
 }
 
 export interface JobProcess {
@@ -29,8 +33,10 @@ interface Arguments {
   readonly parent: number
   readonly folder: string
   readonly maxMemoryBytes: number
+  readonly watchMs: number
 }
 
+const WATCH_MS = 25
 const OUT_OF_MEMORY = /Last few GCs|out of memory|bad_alloc/i
 const MAX_STDERR_CHARACTERS = 2_000
 /** What loads programs. All other variables may hold secrets. */
@@ -43,20 +49,21 @@ const REMOVAL = { recursive: true, force: true, maxRetries: 3 }
  */
 export function startJobProcess(
   script: string,
-  { title, maxMemoryBytes, heard }: JobProcessOptions,
+  { title, maxMemoryBytes, heard, variables, watchMs = WATCH_MS }: JobProcessOptions,
 ): JobProcess {
   const { spawn } = process.getBuiltinModule('node:child_process')
   const { tmpdir } = process.getBuiltinModule('node:os')
   const { join } = process.getBuiltinModule('node:path')
   const { rm } = process.getBuiltinModule('node:fs/promises')
   const folder = join(tmpdir(), `ottla-${crypto.randomUUID()}`)
-  const own: Arguments = { parent: process.pid, folder, maxMemoryBytes }
+  const own: Arguments = { parent: process.pid, folder, maxMemoryBytes, watchMs }
   // V8 then collects its garbage before the limit is reached.
   const heap = `--max-old-space-size=${Math.floor(maxMemoryBytes / 2 ** 21)}`
   const inherited = Object.entries(process.env).filter(([name]) => INHERITED.test(name))
   const child = spawn(process.execPath, [heap, bundledScript(script), title, JSON.stringify(own)], {
     env: {
       ...Object.fromEntries(inherited),
+      ...variables,
       TMPDIR: folder,
       TEMP: folder,
       TZ: 'UTC',
@@ -97,13 +104,13 @@ export function startJobProcess(
  * for native code.
  */
 const WATCHDOG = `
-const { parent, folder, maxMemoryBytes } = require('node:worker_threads').workerData
+const { parent, folder, maxMemoryBytes, watchMs } = require('node:worker_threads').workerData
 const fs = require('node:fs')
 const endAfter = (run) => { try { run() } finally { process.kill(process.pid, 'SIGKILL') } }
 setInterval(() => {
   if (process.ppid !== parent) endAfter(() => fs.rmSync(folder, ${JSON.stringify(REMOVAL)}))
   if (process.memoryUsage.rss() > maxMemoryBytes) endAfter(() => fs.writeSync(2, 'out of memory'))
-}, 25)`
+}, watchMs)`
 
 /**
  * For the script of a job. From now on the process ends with its parent, and at its limit. Returns

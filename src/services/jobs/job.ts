@@ -45,9 +45,9 @@ export const RENEWAL_MS = 10_000
 
 const VERSION = 1
 const WANTED = ['running', 'stopped', 'deleted'] as const
-const STATES = ['starting', 'running', 'retrying', 'finished', 'stopped'] as const
+const STATES = ['starting', 'running', 'retrying', 'failed', 'finished', 'stopped'] as const
 
-type Checks<Shape> = { readonly [Name in keyof Shape]: (value: Json | undefined) => boolean }
+type Checks<Shape> = { readonly [Name in keyof Shape]-?: (value: Json | undefined) => boolean }
 
 const isText = (value: Json | undefined) => typeof value === 'string'
 const isNumber = (value: Json | undefined) => typeof value === 'number'
@@ -68,6 +68,7 @@ const JOB: Checks<Job> = {
   reads: isTexts,
   writes: isTexts,
   groups: isTexts,
+  commits: (value) => value === undefined || isTexts(value),
   definition: isObject,
 }
 
@@ -113,6 +114,7 @@ function read<Shape>(text: string, checks: Checks<Shape>): Shape {
   return fields as Shape
 }
 
+/** Whether a node has the job. One that has failed is tried again by the next node that gets it. */
 export function isActive({ state }: Status): boolean {
   return state !== 'stopped' && state !== 'finished'
 }

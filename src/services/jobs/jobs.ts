@@ -26,6 +26,14 @@ export interface NewJob {
   readonly address: string
   /** Finds what the definition uses, or rejects. Not called for a job that exists already. */
   readonly check: () => Promise<Resources>
+  readonly isStopped?: boolean
+}
+
+export interface JobChange extends Partial<Pick<Job, 'wanted' | 'definition'>> {
+  /** Whether its worker is ended, and another one started if that is wanted. */
+  readonly restarts: boolean
+  /** What the new definition uses. The user becomes its creator, or would gain that one's rights. */
+  readonly uses?: { readonly resources: Resources; readonly address: string }
 }
 
 /** The limits of a kind, with the keys that set them. */
@@ -33,7 +41,10 @@ export type JobLimits = Readonly<
   Record<'all' | 'ofUser', { readonly max: number; readonly key: string }>
 >
 
-const NAME = /^[A-Za-z0-9][\w.-]{0,99}$/
+const NAMES = {
+  pattern: /^[A-Za-z0-9][\w.-]{0,99}$/,
+  rule: 'up to 100 letters, digits, dots, hyphens and underscores, and begins with a letter or digit',
+}
 /** How long a stop or a deletion waits for the node that has the job. */
 const PATIENCE_MS = 10_000
 const LOOK_MS = 100
@@ -81,30 +92,22 @@ export class Jobs {
   /** It is no error if the same job exists already. */
   async create(wish: NewJob): Promise<{ readonly isNew: boolean; readonly job: JobDescription }> {
     const { name, definition, user, address } = wish
-    if (!NAME.test(name)) {
-      const rule = 'up to 100 letters, digits, dots, hyphens and underscores'
-      throw new HttpError(
-        400,
-        `the name of a ${this.#kind.noun} has ${rule}, and begins with a letter or digit`,
-      )
-    }
+    const { noun, names = NAMES } = this.#kind
+    if (!names.pattern.test(name))
+      throw new HttpError(400, `the name of a ${noun} has ${names.rule}`)
     await this.#catchUp()
     const existing = this.#sameAs(wish)
     if (existing !== undefined) return { isNew: false, job: this.#described(existing) }
     this.#checkRoom(user)
     const resources = await wish.check()
-    const rights = new Rights(user, resources)
-    rights.check()
-    await rights.checkMissing(this.#client)
+    await this.checkRights(user, resources)
     const { clock, random } = this.#client.world
-    const { type, name: userName } = user.principal
-    const creator = { principal: { type, name: userName }, address }
     const created: Job = {
       id: random.bytes(8).toString('hex'),
       name,
-      wanted: 'running',
+      wanted: wish.isStopped === true ? 'stopped' : 'running',
       generation: 1,
-      creator: this.#context.isStandalone === true ? null : creator,
+      creator: this.#creatorOf(user, address),
       createdAt: clock.now(),
       changedAt: clock.now(),
       ...resources,
@@ -118,6 +121,47 @@ export class Jobs {
     return { isNew: job.id === created.id, job: this.#described(job) }
   }
 
+  /** Rejects unless the user may use all of these. */
+  async checkRights(user: EndUser, resources: Resources): Promise<void> {
+    const rights = new Rights(user, resources)
+    rights.check()
+    await rights.checkMissing(this.#client)
+  }
+
+  /**
+   * Stores what `decide` returns, which may be called more than once. If the job is not wanted
+   * running then, resolves as `stop` does.
+   */
+  async change(
+    user: EndUser,
+    name: string,
+    decide: (job: Job, described: JobDescription) => JobChange | undefined,
+  ): Promise<JobDescription> {
+    const changed = await this.#change(() => {
+      const job = this.#changeable(user, name)
+      const change = decide(job, this.#described(job))
+      if (change === undefined) return job
+      const { restarts, uses, ...fields } = change
+      return {
+        ...job,
+        ...fields,
+        ...(uses && { ...uses.resources, creator: this.#creatorOf(user, uses.address) }),
+        changedAt: this.#client.world.clock.now(),
+        generation: job.generation + Number(restarts),
+      }
+    })
+    if (changed.wanted === 'stopped') {
+      await this.#waitUntil(() => this.#described(changed).state === 'stopped')
+    }
+    return this.#described(changed)
+  }
+
+  /** Whether the user may change a job that was described to that user. */
+  mayChange(user: EndUser, name: string): boolean {
+    const job = this.#named(name)
+    return job !== undefined && mayChange(user, job)
+  }
+
   /** Also ends the pause after a failure. */
   async start(user: EndUser, name: string): Promise<JobDescription> {
     const isStarted = (job: Job) => /^(starting|running)$/.test(this.#described(job).state)
@@ -126,9 +170,9 @@ export class Jobs {
 
   /** Resolves when the worker has ended; if that takes long, with the state `stopping`. */
   async stop(user: EndUser, name: string): Promise<JobDescription> {
-    const job = await this.#want(user, name, 'stopped', ({ wanted }) => wanted === 'stopped')
-    await this.#waitUntil(() => this.#described(job).state === 'stopped')
-    return this.#described(job)
+    return this.change(user, name, ({ wanted }) =>
+      wanted === 'stopped' ? undefined : { wanted: 'stopped', restarts: true },
+    )
   }
 
   async delete(user: EndUser, name: string): Promise<void> {
@@ -146,15 +190,22 @@ export class Jobs {
 
   #want(user: EndUser, name: string, wanted: Job['wanted'], isSo: (job: Job) => boolean) {
     return this.#change(() => {
-      const job = this.#visible(user, name)
-      if (!mayChange(user, job)) {
-        const who = 'its creator, and users with ALTER_CONFIGS on the cluster'
-        throw new HttpError(403, `the ${this.#kind.noun} ${name} can be changed only by ${who}`)
-      }
+      const job = this.#changeable(user, name)
       if (isSo(job)) return job
       const changedAt = this.#client.world.clock.now()
       return { ...job, wanted, changedAt, generation: job.generation + 1 }
     })
+  }
+
+  #changeable(user: EndUser, name: string): Job {
+    const job = this.#visible(user, name)
+    if (mayChange(user, job)) return job
+    const who = 'its creator, and users with ALTER_CONFIGS on the cluster'
+    throw new HttpError(403, `the ${this.#kind.noun} ${name} can be changed only by ${who}`)
+  }
+
+  #creatorOf({ principal: { type, name } }: EndUser, address: string): Job['creator'] {
+    return this.#context.isStandalone === true ? null : { principal: { type, name }, address }
   }
 
   async #change(decide: () => Job): Promise<Job> {
@@ -198,7 +249,7 @@ export class Jobs {
     const job = this.#named(name)
     if (job !== undefined && maySee(user, job)) return job
     const names = this.#store.listed.filter((each) => maySee(user, each)).map((each) => each.name)
-    const hint = NAME.test(name) ? didYouMean(name, names, '') : ''
+    const hint = (this.#kind.names ?? NAMES).pattern.test(name) ? didYouMean(name, names, '') : ''
     throw new HttpError(404, `there is no ${this.#kind.noun} ${name}${hint}`)
   }
 

@@ -23,12 +23,16 @@ export interface Failure {
   readonly column?: number | undefined
 }
 
+export type TopicUse = 'read' | 'write' | 'create'
+
 /** What a kind of worker exchanges with its parent, all of it plain data. */
 export interface JobTypes {
   readonly task: unknown
   /** Sent while it works. */
   readonly report: unknown
   readonly result: unknown
+  /** Sent to it while it works. */
+  readonly notice?: unknown
 }
 
 /** Why a connection has ended: the code of a `NetworkError`, or of a `BrokerError`. */
@@ -51,12 +55,18 @@ export type ToWorker<Types extends JobTypes> =
   | RelayedToWorker
   | { readonly type: 'start'; readonly task: Types['task']; readonly timeoutMs: number }
   | { readonly type: 'stop' }
-  | { readonly type: 'readable'; readonly topic: string; readonly isAllowed: boolean }
+  | { readonly type: 'notice'; readonly notice: Types['notice'] }
+  | { readonly type: 'answer'; readonly question: number; readonly refusal: string | undefined }
 
 export type ToParent<Types extends JobTypes> =
   | RelayedToParent
   | { readonly type: 'alive' }
-  | { readonly type: 'may read'; readonly topic: string }
+  | {
+      readonly type: 'may'
+      readonly question: number
+      readonly use: TopicUse
+      readonly topic: string
+    }
   | { readonly type: 'report'; readonly report: Types['report'] }
   | { readonly type: 'done'; readonly result: Types['result'] }
   | { readonly type: 'failed'; readonly failure: Failure }

@@ -4,7 +4,7 @@ import type { Logger, Timer } from '../../env/env.ts'
 import type { EndUser } from '../../http/listener-security.ts'
 import type { JsonObject } from '../registry/json.ts'
 import type { Job, Status } from './job.ts'
-import { JobError } from './messages.ts'
+import { type Failure, JobError } from './messages.ts'
 import { Rights } from './rights.ts'
 import type { JobNames } from './store.ts'
 import type { Worker } from './worker.ts'
@@ -13,6 +13,8 @@ import type { Worker } from './worker.ts'
 export interface JobKind extends JobNames {
   /** Why this node cannot run any, such as a missing package. Others then take its share. */
   whyUnable(): string | undefined
+  /** After these, a job waits for its user or for another node. Others are tried again. */
+  readonly lastingFailures?: readonly Failure['kind'][]
   /** Starts the worker, which must first fence any earlier one of this job. */
   start(job: Job, rights: Rights, reported: Reported): RunningWorker
   /** Removes what the workers have stored for themselves. May be called more than once. */
@@ -24,6 +26,8 @@ type Reported = (progress: JsonObject, state: 'starting' | 'running') => void
 
 type RunningWorker = Pick<Worker<never>, 'pid' | 'stop' | 'kill'> & {
   readonly result: Promise<unknown>
+  /** Called when the job has changed in a way that needs no restart. */
+  changed?(job: Job): void
 }
 
 export interface RunnerOptions {
@@ -81,9 +85,10 @@ export class Runner {
   }
 
   follow(job: Job): void {
-    this.#job = job
     const { wanted, generation } = job
     const isChanged = generation !== this.#status.generation
+    if (job !== this.#job && !isChanged) this.#worker?.changed?.(job)
+    this.#job = job
     if (isChanged || this.#isReleased) {
       this.#pause?.cancel()
       this.#pause = undefined
@@ -95,7 +100,8 @@ export class Runner {
       const node = wanted === 'running' ? this.#options.node : null
       this.#set({ generation, node, state: node === null ? 'stopped' : 'starting' })
     }
-    if (wanted !== 'running' || this.#status.state === 'finished' || this.#pause) return
+    const { state } = this.#status
+    if (wanted !== 'running' || state === 'finished' || state === 'failed' || this.#pause) return
     this.#attempt = this.#run(job).finally(() => {
       this.#attempt = undefined
       this.follow(this.#job)
@@ -120,7 +126,7 @@ export class Runner {
       rights.check()
       await rights.checkMissing(client)
       if (!isWanted()) return
-      this.#worker = kind.start(job, rights, (progress, state) => {
+      this.#worker = kind.start(this.#job, rights, (progress, state) => {
         const isChanged = this.#status.state !== state
         this.#set({ state, progress })
         if (isChanged) this.#options.changed()
@@ -142,10 +148,17 @@ export class Runner {
     const message = errorText(error).slice(0, MAX_ERROR_CHARACTERS)
     const isNew = ranMs > HEALTHY_MS || message !== this.#status.lastError?.message
     const fields = { [kind.noun]: this.#job.name, reason: message }
+    const cause = error instanceof JobError ? error.failure.kind : 'unavailable'
+    const lastError = { message, time: clock.now() }
+    if (kind.lastingFailures?.includes(cause)) {
+      logger.warn(fields, 'a worker has failed, and waits for a restart')
+      this.#set({ state: 'failed', lastError })
+      return
+    }
     logger[isNew ? 'warn' : 'debug'](fields, 'a worker has failed, and is started again')
     const restarts = this.#status.restarts + 1
-    this.#set({ state: 'retrying', restarts, lastError: { message, time: clock.now() } })
-    const maxMs = MAX_PAUSES_MS[error instanceof JobError ? error.failure.kind : 'unavailable']
+    this.#set({ state: 'retrying', restarts, lastError })
+    const maxMs = MAX_PAUSES_MS[cause]
     const doubledMs = ranMs > HEALTHY_MS ? 0 : 2 * this.#pauseMs
     this.#pauseMs = Math.min(maxMs, Math.max(FIRST_PAUSE_MS, doubledMs))
     this.#pause = clock.after(this.#pauseMs, () => {

@@ -4,7 +4,14 @@ import { version } from '../../base/version.ts'
 import type { ClientWorld } from '../../client/dial.ts'
 import { KafkaClient } from '../../client/kafka-client.ts'
 import { joinParent } from '../../env/node/job-process.ts'
-import { HEARTBEAT_MS, JobError, type JobTypes, type ToParent, type ToWorker } from './messages.ts'
+import {
+  HEARTBEAT_MS,
+  JobError,
+  type JobTypes,
+  type ToParent,
+  type TopicUse,
+  type ToWorker,
+} from './messages.ts'
 import { RelayedDial } from './relayed-dial.ts'
 
 /** What a task gets in the process of its worker. */
@@ -15,6 +22,10 @@ export interface Workplace<Types extends JobTypes> {
   readonly signal: AbortSignal
   /** For topics that were not known at the start. */
   mayRead(topic: string): Promise<boolean>
+  /** Resolves to why the user may not do that at this moment. */
+  refusal(use: TopicUse, topic: string): Promise<string | undefined>
+  /** Called at once with the last notice, if there has been one. */
+  onNotice(listener: (notice: Types['notice']) => void): void
   report(report: Types['report']): void
 }
 
@@ -37,12 +48,18 @@ export function serveParent<Types extends JobTypes>(world: ClientWorld, work: Wo
   const relayed = new RelayedDial(world.clock, tell)
   const stopping = new AbortController()
   const answers = new Map<string, Promise<boolean>>()
-  const waiting = new Map<string, (isAllowed: boolean) => void>()
-  const ask = (topic: string) =>
-    new Promise<boolean>((resolve) => {
-      waiting.set(topic, resolve)
-      tell({ type: 'may read', topic })
+  const waiting = new Map<number, (refusal: string | undefined) => void>()
+  let question = 0
+  const refusal = (use: TopicUse, topic: string) =>
+    new Promise<string | undefined>((resolve) => {
+      waiting.set(++question, resolve)
+      tell({ type: 'may', question, use, topic })
     })
+  const mayRead = async (topic: string) => (await refusal('read', topic)) === undefined
+  let lastNotice: Types['notice'] | undefined
+  let noticed = (notice: Types['notice']) => {
+    lastNotice = notice
+  }
 
   async function run(task: Types['task'], timeoutMs: number): Promise<void> {
     const settings = {
@@ -59,7 +76,12 @@ export function serveParent<Types extends JobTypes>(world: ClientWorld, work: Wo
       const result = await work(task, {
         client: new KafkaClient({ world, settings, dial: relayed.dial }),
         signal: stopping.signal,
-        mayRead: (topic) => getOrMake(answers, topic, () => ask(topic)),
+        mayRead: (topic) => getOrMake(answers, topic, () => mayRead(topic)),
+        refusal,
+        onNotice: (listener) => {
+          noticed = listener
+          if (lastNotice !== undefined) listener(lastNotice)
+        },
         report: (report) => tell({ type: 'report', report }),
       })
       tell({ type: 'done', result })
@@ -72,8 +94,11 @@ export function serveParent<Types extends JobTypes>(world: ClientWorld, work: Wo
   function heard(message: ToWorker<Types>): void {
     if (message.type === 'start') void run(message.task, message.timeoutMs)
     else if (message.type === 'stop') stopping.abort()
-    else if (message.type === 'readable') waiting.get(message.topic)?.(message.isAllowed)
-    else relayed.heard(message)
+    else if (message.type === 'notice') noticed(message.notice)
+    else if (message.type === 'answer') {
+      waiting.get(message.question)?.(message.refusal)
+      waiting.delete(message.question)
+    } else relayed.heard(message)
   }
 
   function beat(): void {

@@ -12,6 +12,8 @@ export interface JobNames {
   readonly noun: string
   /** Such as `queries`. The topic is `_ottla_queries`, and the group of the nodes `ottla-queries`. */
   readonly plural: string
+  /** What users may call one, and how to say that. Default: as a topic, with 100 characters. */
+  readonly names?: { readonly pattern: RegExp; readonly rule: string }
 }
 
 const REPLICATION_FACTOR = 3
@@ -124,7 +126,8 @@ export class JobStore {
   }
 
   #apply({ key, value }: KeyAndValue): void {
-    const [type, id = '', name = ''] = key.split('/')
+    const [type, id = '', ...ofName] = key.split('/')
+    const name = ofName.join('/')
     if (type === 'job') {
       this.#jobs.delete(id)
       this.#unreadable.delete(id)

@@ -1,7 +1,12 @@
 import type { KafkaClient } from '../../client/kafka-client.ts'
 import { MIB } from '../../config/keys/row.ts'
 import type { Logger, Timer } from '../../env/env.ts'
-import { type Ending, type JobProcess, startJobProcess } from '../../env/node/job-process.ts'
+import {
+  type Ending,
+  type JobProcess,
+  type JobProcessOptions,
+  startJobProcess,
+} from '../../env/node/job-process.ts'
 import { Chores } from './chores.ts'
 import {
   type Failure,
@@ -14,7 +19,8 @@ import {
 import { Relay } from './relay.ts'
 import type { Rights } from './rights.ts'
 
-export interface WorkerOptions<Types extends JobTypes> {
+export interface WorkerOptions<Types extends JobTypes>
+  extends Pick<JobProcessOptions, 'variables' | 'watchMs'> {
   /** One of the package, which calls `serveParent`. */
   readonly script: string
   /** For the list of processes and the log. */
@@ -27,6 +33,8 @@ export interface WorkerOptions<Types extends JobTypes> {
   /** The key that sets it, for the message. */
   readonly memoryKey: string
   readonly reported?: (report: Types['report']) => void
+  /** Takes the secrets of the task out of what a crash has printed. */
+  readonly redact?: (text: string) => string
 }
 
 /** Counted, and not measured, so that the time in which this process stood still is left out. */
@@ -48,7 +56,7 @@ export class Worker<Types extends JobTypes> {
   #deadline: Timer | undefined
 
   constructor(options: WorkerOptions<Types>) {
-    const { script, title, task, client, rights, maxMemoryBytes } = options
+    const { script, title, task, client, rights, maxMemoryBytes, variables, watchMs } = options
     this.#options = options
     this.#chores = new Chores(client.world.clock, options.logger)
     this.#relay = new Relay(client, rights.user, (message) => {
@@ -56,7 +64,7 @@ export class Worker<Types extends JobTypes> {
     })
     // The script is of this package.
     const heard = (message: unknown) => this.#heard(message as ToParent<Types>)
-    this.#child = startJobProcess(script, { title, maxMemoryBytes, heard })
+    this.#child = startJobProcess(script, { title, maxMemoryBytes, heard, variables, watchMs })
     this.#tell({ type: 'start', task, timeoutMs: client.settings.timeoutMs })
     this.#watchLater()
     this.result = this.#child.ended.then((ending) => {
@@ -69,6 +77,10 @@ export class Worker<Types extends JobTypes> {
 
   get pid(): number | undefined {
     return this.#child.pid
+  }
+
+  notify(notice: Types['notice']): void {
+    this.#tell({ type: 'notice', notice })
   }
 
   /** Asks it to end its task, and kills it if that takes long. */
@@ -105,9 +117,9 @@ export class Worker<Types extends JobTypes> {
     switch (message.type) {
       case 'alive':
         break
-      case 'may read': {
-        const { topic } = message
-        this.#tell({ type: 'readable', topic, isAllowed: this.#options.rights.mayRead(topic) })
+      case 'may': {
+        const { question, use, topic } = message
+        this.#tell({ type: 'answer', question, refusal: this.#options.rights.ask(use, topic) })
         break
       }
       case 'report':
@@ -147,13 +159,14 @@ export class Worker<Types extends JobTypes> {
   }
 
   #failureOf({ isOutOfMemory, how, stderr }: Ending): Failure {
-    const { maxMemoryBytes, memoryKey, logger, title } = this.#options
+    const { maxMemoryBytes, memoryKey, logger, title, redact = String } = this.#options
     if (isOutOfMemory) {
       const limit = `${Math.round(maxMemoryBytes / MIB)} MiB`
       return { kind: 'limit', message: `it needs more than ${limit} of memory (${memoryKey})` }
     }
     // Not for users, since it has paths of this machine.
-    if (stderr !== '') logger.warn({ worker: title, stderr }, 'a worker has crashed')
+    if (stderr !== '')
+      logger.warn({ worker: title, stderr: redact(stderr) }, 'a worker has crashed')
     return { kind: 'unavailable', message: `the worker's process ended with ${how}` }
   }
 }
