@@ -1,3 +1,4 @@
+import { isExpectedOffsetName } from './expected-offset-header.ts'
 import type { Walk } from './validate.ts'
 
 /** Numbers that need more bytes are left to the cursor. */
@@ -7,6 +8,7 @@ const lastWalk: { -readonly [K in keyof Walk]: Walk[K] } = {
   defect: undefined,
   maxTimestampDelta: 0,
   minTimestampDelta: 0,
+  isConditional: false,
 }
 
 /**
@@ -20,6 +22,7 @@ export function walkUsualRecords(
   count: number,
   keysRequired: boolean,
 ): Walk | undefined {
+  lastWalk.isConditional = false
   let at = start
   let maxTimestampDelta = Number.NEGATIVE_INFINITY
   let minTimestampDelta = Number.POSITIVE_INFINITY
@@ -71,6 +74,7 @@ function behindHeaders(bytes: Buffer, start: number, count: number, end: number)
   for (let index = 0; index < count; index++) {
     const key = at < end ? varintAt(bytes, at) : NULL
     if (key === NULL) return Number.POSITIVE_INFINITY
+    if (isExpectedOffsetName(bytes, at + 1, key >>> 1)) lastWalk.isConditional = true
     at = behind(at, key)
     if (at >= end) return Number.POSITIVE_INFINITY
     at = behind(at, varintAt(bytes, at))

@@ -19,6 +19,7 @@ import {
   recordCountOf,
   sizeOf,
 } from './batch.ts'
+import { expectedOffsetAt } from './expected-offset-header.ts'
 import { MIN_RECORD_BYTES, type RecordCursor } from './record-cursor.ts'
 
 /** A defect of a batch, as reported to clients. */
@@ -114,6 +115,8 @@ export interface Walk {
   /** Largest and smallest timestamp delta. */
   readonly maxTimestampDelta: number
   readonly minTimestampDelta: number
+  /** Whether a record has the header of a conditional append. */
+  readonly isConditional: boolean
 }
 
 /** Reused for every result, so that the hot path allocates nothing. */
@@ -121,6 +124,7 @@ const lastWalk: { -readonly [K in keyof Walk]: Walk[K] } = {
   defect: undefined,
   maxTimestampDelta: 0,
   minTimestampDelta: 0,
+  isConditional: false,
 }
 
 /**
@@ -138,6 +142,7 @@ export function walkRecords(
   let maxTimestampDelta = Number.NEGATIVE_INFINITY
   let minTimestampDelta = Number.POSITIVE_INFINITY
   lastWalk.defect = undefined
+  lastWalk.isConditional = false
   let keyless: number[] | undefined
   while (cursor.next()) {
     if (cursor.offsetDelta !== cursor.index) {
@@ -154,6 +159,9 @@ export function walkRecords(
     if (keysRequired && cursor.keyStart < 0) {
       keyless ??= []
       if (keyless.length < MAX_RECORD_ERRORS) keyless.push(cursor.index)
+    }
+    if (cursor.headerCount > 0 && expectedOffsetAt(cursor) !== undefined) {
+      lastWalk.isConditional = true
     }
     const delta = cursor.timestampDelta
     if (delta > maxTimestampDelta) maxTimestampDelta = delta
