@@ -30,6 +30,7 @@ const SCENES: readonly (readonly [string, string, string, ...string[]])[] = [
   ['rate', 'topics/orders/rate', 'Records per second'],
   ['topic-groups', 'topics/orders/groups', 'billing'],
   ['partitions', 'topics/orders/partitions', 'Partition 2'],
+  ['analysis', 'topics/orders/analysis', 'Most frequent'],
   ['settings', 'topics/orders/settings', 'retention.ms'],
   ['configure', 'topics/orders/settings', 'retention.ms', 'Change retention.ms', 'Review'],
   ['groups', 'groups', 'billing'],

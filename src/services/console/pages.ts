@@ -1,4 +1,5 @@
 import { aclsData } from './acls.ts'
+import { analysisData } from './analysis.ts'
 import { clusterData } from './brokers.ts'
 import { exportRecords, exportSize } from './export.ts'
 import { groupDetails, groupsData, groupsOfTopic } from './groups.ts'
@@ -36,6 +37,7 @@ export const PAGES: readonly PageRow[] = [
       ['topics/:name/records/:partition/:offset', oneRecord],
       ['topics/:name/export', exportRecords],
       ['topics/:name/export-size', exportSize],
+      ['topics/:name/analysis', analysisData],
       ['topics/:name/groups', groupsOfTopic],
       ['topics/:name/rate', rateData],
       ['topics/:name/redrive', planRedrive],

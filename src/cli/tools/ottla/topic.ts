@@ -26,11 +26,13 @@ import { TIME_FORMS, timeOf, withMilliseconds } from '../moments.ts'
 import { ToolFailure } from '../tool-failure.ts'
 import { type Noun, pairsOf } from './command.ts'
 import { all, done, facts, type Output, sections, table } from './output.ts'
+import { analyze } from './topic-analyze.ts'
 
 export const command: Noun = {
   examples: [
     ['ottla topic create orders -p 6 -c retention.ms=1d', ''],
     ['ottla topic describe orders', 'partitions, leaders, offsets, configuration'],
+    ['ottla topic analyze orders', 'sizes, fields, skew, possible savings'],
     ['ottla topic trim orders --before 7d', 'delete what is older than a week'],
     ['ottla topic list -o json', ''],
   ],
@@ -110,6 +112,7 @@ export const command: Noun = {
         return all(described, 'no topics')
       },
     },
+    analyze,
     alter: {
       words: 'TOPIC',
       wordCount: [1, 1],

@@ -9,6 +9,7 @@ import { Facts, Heading, Table, Trouble, WhenLoaded } from '../parts.tsx'
 import { ask, changed, pathOf, placeOf } from '../place.ts'
 import { sqlPlaceOf } from '../sql/first-look.ts'
 import { amount, count, size, sumOf } from '../words.ts'
+import { Analysis } from './analysis.tsx'
 import { AddPartitions, DeleteTopic, recordsIn, Trim } from './changes.tsx'
 import { Records } from './records.tsx'
 import { Produce } from './sending.tsx'
@@ -21,7 +22,7 @@ interface TopicProps {
   readonly query: URLSearchParams
 }
 
-const TABS = ['records', 'rate', 'groups', 'partitions', 'settings']
+const TABS = ['records', 'rate', 'groups', 'partitions', 'analysis', 'settings']
 const SPANS: Options = [
   ['5', 'last 5 minutes'],
   ['60', 'last hour'],
@@ -82,6 +83,7 @@ export function Topic({ name, tab, query }: TopicProps) {
       {tab === 'rate' && <Rate name={name} query={query} />}
       {tab === 'groups' && <Groups name={name} />}
       {tab === 'partitions' && topic !== undefined && <Partitions topic={topic} />}
+      {tab === 'analysis' && <Analysis name={name} />}
       {tab === 'settings' && topic !== undefined && <Settings topic={topic} />}
     </ShownTopicId.Provider>
   )

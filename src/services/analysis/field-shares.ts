@@ -1,0 +1,177 @@
+import { crc32c } from '../../records/crc32c.ts'
+import { JsonWalk, type Visitor } from './json-walk.ts'
+import type { KeyState } from './key-counts.ts'
+import { type FieldShare, shareOf, type ValuesData } from './report.ts'
+
+const MAX_DEPTH = 8
+const MAX_FIELDS = 2_000
+/** An object with more names is taken for a map. */
+const MAX_MEMBERS = 300
+const MAX_NAME_LENGTH = 100
+/** Of fields of keys, in all. Further keys are not compared. */
+const MAX_DIGESTS = 4_000_000
+/** With fewer values, nothing is said to repeat. */
+const MIN_COMPARISONS = 10
+/** The keys of children that have no name. Those of the others have quotes. */
+const [ITEMS, OTHERS] = ['[]', '*']
+
+class Field {
+  readonly path: string
+  readonly depth: number
+  /** Among the digests of a key. Undefined for a field that a record may have many times. */
+  readonly index: number | undefined
+  readonly children = new Map<string, Field>()
+  bytes = 0
+  occurrences = 0
+  nulls = 0
+  firstDigest: number | undefined
+  isConstant = true
+  comparisons = 0
+  repeats = 0
+
+  constructor(path: string, depth: number, index: number | undefined) {
+    this.path = path
+    this.depth = depth
+    this.index = index
+  }
+}
+
+/** Which fields the bytes of values go to, and which of them carry nothing new. */
+export class FieldShares {
+  readonly #root = new Field('', 0, 0)
+  readonly #counts = { json: 0, decoded: 0, other: 0, tombstones: 0 }
+  #fields = 0
+  #digests = 0
+  #bytes = 0
+  #nameBytes = 0
+  #whitespaceBytes = 0
+
+  /** A value that cannot be looked into, or none. */
+  addOpaque(value: Buffer | null): void {
+    this.#counts[value === null ? 'tombstones' : 'other']++
+    this.#bytes += value?.length ?? 0
+  }
+
+  /** `json` must be valid. It is all of the value, or what follows the id of its schema. */
+  addJson(value: Buffer, json: Buffer, key: KeyState | undefined): void {
+    this.#counts.json++
+    this.#bytes += value.length
+    const { nameBytes, whitespaceBytes } = this.#walk(json, key, (field, from, _, end) => {
+      field.bytes += end - from
+    })
+    this.#nameBytes += nameBytes
+    this.#whitespaceBytes += whitespaceBytes
+  }
+
+  /** Shares out the bytes of binary data, which has no names, by what its values roughly take. */
+  addDecoded(value: Buffer, dataBytes: number, json: Buffer, key: KeyState | undefined): void {
+    this.#counts.decoded++
+    this.#bytes += value.length
+    /** Fields whose container has not ended yet. */
+    const open: { readonly start: number; readonly weight: number }[] = []
+    const weights: (readonly [Field, number])[] = []
+    this.#walk(json, key, (field, _, start, end) => {
+      let weight = 0
+      while ((open.at(-1)?.start ?? -1) > start) weight += open.pop()?.weight ?? 0
+      weight ||= binaryBytes(json, start, end)
+      open.push({ start, weight })
+      weights.push([field, weight])
+    })
+    const total = open.reduce((sum, { weight }) => sum + weight, 0)
+    for (const [field, weight] of weights) field.bytes += (dataBytes * weight) / total
+  }
+
+  values(): ValuesData {
+    return {
+      ...this.#counts,
+      namesShare: shareOf(this.#nameBytes, this.#bytes),
+      whitespaceShare: shareOf(this.#whitespaceBytes, this.#bytes),
+    }
+  }
+
+  fields(parent = this.#root): FieldShare[] {
+    const largestFirst = [...parent.children].sort(
+      ([, left], [, right]) => right.bytes - left.bytes,
+    )
+    return largestFirst.flatMap(([name, field]) => {
+      const { path, bytes, occurrences, nulls, isConstant, comparisons, repeats } = field
+      const own = {
+        path,
+        share: shareOf(bytes, this.#bytes),
+        bytes: Math.round(bytes),
+        occurrences,
+        nullShare: nulls === occurrences ? 1 : Math.min(0.9999, shareOf(nulls, occurrences)),
+        isConstant: isConstant && occurrences >= MIN_COMPARISONS,
+        repeatShare: comparisons < MIN_COMPARISONS ? null : shareOf(repeats, comparisons),
+      }
+      // The items of an array take what the array does.
+      const isRedundant = name === ITEMS && parent !== this.#root
+      return isRedundant ? this.fields(field) : [own, ...this.fields(field)]
+    })
+  }
+
+  #walk(json: Buffer, key: KeyState | undefined, measure: Visitor<Field>['field']) {
+    if (key !== undefined && this.#digests < MAX_DIGESTS) key.digests ??= []
+    const walk = new JsonWalk<Field>(json, {
+      member: (parent, name) => this.#child(parent, name),
+      item: (parent) => this.#child(parent, ITEMS),
+      field: (field, from, start, end) => {
+        measure(field, from, start, end)
+        this.#compare(field, json, start, end, key?.digests)
+      },
+    })
+    walk.walk(this.#root)
+    return walk
+  }
+
+  #compare(field: Field, json: Buffer, start: number, end: number, digests?: number[]): void {
+    field.occurrences++
+    if (json[start] === 0x6e) field.nulls++
+    const { index } = field
+    const isCompared = digests !== undefined && index !== undefined
+    if (!isCompared && !field.isConstant) return
+    // V8 keeps a signed number of 32 bits without a box.
+    const digest = crc32c(json, start, end) | 0
+    field.firstDigest ??= digest
+    field.isConstant &&= digest === field.firstDigest
+    if (!isCompared) return
+    if (digests[index] !== undefined) field.comparisons++
+    else if (this.#digests >= MAX_DIGESTS) return
+    if (digests[index] === digest) field.repeats++
+    this.#digests += Math.max(0, index + 1 - digests.length)
+    digests[index] = digest
+  }
+
+  #child(parent: Field, written: string): Field | undefined {
+    const known = parent.children.get(written)
+    if (known !== undefined || parent.depth >= MAX_DEPTH) return known
+    const isFull = parent.children.size >= MAX_MEMBERS || this.#fields >= MAX_FIELDS
+    if (isFull && written !== OTHERS) return this.#child(parent, OTHERS)
+    // Beyond the limit each object still gets its `*`, which itself gets nothing.
+    if (this.#fields >= MAX_FIELDS && parent.path.endsWith(OTHERS)) return undefined
+    const isSingle = parent.index !== undefined && written !== ITEMS && written !== OTHERS
+    const depth = parent.depth + 1
+    const field = new Field(pathOf(parent, written), depth, isSingle ? this.#fields : undefined)
+    this.#fields++
+    parent.children.set(written, field)
+    return field
+  }
+}
+
+function pathOf({ path }: Field, written: string): string {
+  if (written === ITEMS) return path + ITEMS
+  const whole: string =
+    written === OTHERS ? OTHERS : JSON.parse(Buffer.from(written, 'latin1').toString())
+  const name = whole.length > MAX_NAME_LENGTH ? `${whole.slice(0, MAX_NAME_LENGTH)}…` : whole
+  const isPlain = written === OTHERS || /^[\p{L}\p{N}_$@-]+$/u.test(name)
+  return `${path}${path === '' ? '' : '.'}${isPlain ? name : JSON.stringify(name)}`
+}
+
+/** Of a value without fields: text with its length, a number as a varint or a double, or a flag. */
+function binaryBytes(json: Buffer, start: number, end: number): number {
+  const first = String.fromCharCode(json[start] ?? 0)
+  if (first === '"') return end - start - 1
+  if (!/[-\d]/.test(first)) return 1
+  const isFraction = json.subarray(start, end).includes('.')
+  return isFraction ? 8 : Math.min(10, Math.ceil((end - start) / 2))
+}

@@ -1,0 +1,103 @@
+import { createHash } from 'node:crypto'
+import { getOrMake } from '../../base/get-or-make.ts'
+import type { ReceivedRecord } from '../../client/received-records.ts'
+import { type CompactionData, type KeysData, shareOf } from './report.ts'
+import { bytesOf } from './stratum-reader.ts'
+
+/** Of a longer key, this much is kept, with a digest of the whole. */
+const KEPT_BYTES = 48
+const MOST_FREQUENT = 5
+
+/** A key in one partition, which is what compaction sees. */
+export interface KeyState {
+  /** Of its latest record; 0 for a tombstone. */
+  keptBytes: number
+  strata: number
+  lastStratum: number
+  /** For `FieldShares`. */
+  digests?: number[]
+}
+
+/** How records are spread over keys, and what compaction would leave of them. */
+export class KeyCounts {
+  readonly #records = new Map<string, number>()
+  readonly #states = new Map<string, KeyState>()
+  #withKey = 0
+  #withoutKey = 0
+  #bytes = 0
+
+  /** The records of a partition must come in order. */
+  add(record: ReceivedRecord, stratum: number): KeyState | undefined {
+    if (record.key === null) {
+      this.#withoutKey++
+      return undefined
+    }
+    const id = idOf(record.key)
+    this.#withKey++
+    this.#bytes += bytesOf(record)
+    this.#records.set(id, (this.#records.get(id) ?? 0) + 1)
+    const state = getOrMake(this.#states, `${record.partition}:${id}`, () => ({
+      keptBytes: 0,
+      strata: 0,
+      lastStratum: -1,
+    }))
+    state.keptBytes = record.value === null ? 0 : bytesOf(record)
+    if (state.lastStratum !== stratum) state.strata++
+    state.lastStratum = stratum
+    return state
+  }
+
+  keys(): KeysData {
+    let top: (readonly [id: string, records: number])[] = []
+    for (const entry of this.#records) {
+      if (entry[1] <= (top[MOST_FREQUENT - 1]?.[1] ?? 1)) continue
+      top = [...top, entry].sort((left, right) => right[1] - left[1]).slice(0, MOST_FREQUENT)
+    }
+    const all = this.#withKey + this.#withoutKey
+    return {
+      distinct: this.#records.size,
+      recordsWithoutKey: this.#withoutKey,
+      mostFrequent: top.map(([id, records]) => ({
+        key: textOf(id),
+        records,
+        share: shareOf(records, all),
+      })),
+    }
+  }
+
+  /**
+   * `sampled` is the share of the topic's records in the sample. The keys that it has missed are
+   * estimated from those in one stratum and in two (Chao and Lin, 2012). Counting records instead
+   * would take keys whose records follow each other for well known.
+   */
+  compaction(sampled: number): CompactionData | null {
+    if (this.#withKey === 0) return null
+    let [kept, once, twice] = [0, 0, 0]
+    for (const { keptBytes, strata } of this.#states.values()) {
+      kept += keptBytes
+      if (strata === 1) once++
+      if (strata === 2) twice++
+    }
+    const isOpen = sampled < 1 && once > 0
+    const missed = isOpen ? once ** 2 / (2 * twice + (once * sampled) / (1 - sampled)) : 0
+    const keptOfTopic = kept * (1 + missed / this.#states.size)
+    return {
+      measuredSaving: shareOf(this.#bytes - kept, this.#bytes),
+      estimatedSaving: shareOf(this.#bytes - Math.min(kept, keptOfTopic * sampled), this.#bytes),
+    }
+  }
+}
+
+function idOf(key: Buffer): string {
+  if (key.length <= KEPT_BYTES) return key.toString('latin1')
+  return key.toString('latin1', 0, KEPT_BYTES) + createHash('sha256').update(key).digest('base64')
+}
+
+function textOf(id: string): string {
+  const bytes = Buffer.from(id.slice(0, KEPT_BYTES), 'latin1')
+  const rest = id.length > KEPT_BYTES ? '…' : ''
+  // The cut may be within a character.
+  const text = new TextDecoder().decode(bytes, { stream: rest !== '' })
+  const isText = !/[\p{Cc}\ufffd]/u.test(text)
+  return (isText ? text : `0x${bytes.toString('hex')}`) + rest
+}

@@ -1,0 +1,116 @@
+import { inChunks } from '../../base/in-chunks.ts'
+import type { ReceivedRecord } from '../../client/received-records.ts'
+import type { TimeBudget } from '../../env/time-budget.ts'
+import { DATA_START, schemaIdOf } from '../registry/wire-format.ts'
+import { CodecSavings } from './codec-savings.ts'
+import { FieldShares } from './field-shares.ts'
+import { KeyCounts, type KeyState } from './key-counts.ts'
+import { RecordSizes } from './record-sizes.ts'
+import type { SampledBatch } from './stratum-reader.ts'
+
+/** Resolves to undefined for data without a known schema. */
+export type ToJson = (bytes: Buffer) => Promise<string | undefined>
+
+interface Sampled {
+  readonly record: ReceivedRecord
+  readonly stratum: number
+}
+
+/** Decoding is faster for many records, but a few bytes can stand for a long text. */
+const DECODED_AT_ONCE = 200
+const LONG_BYTES = 4 * 1024
+const BYTE_ORDER_MARK = Buffer.from('\ufeff')
+
+/** Gives each record of the sample to all that is measured. */
+export class Measures {
+  readonly #budget: TimeBudget
+  readonly #toJson: ToJson
+  readonly #maxValueBytes: number
+  readonly #sizes = new RecordSizes()
+  readonly #keys = new KeyCounts()
+  readonly #fields = new FieldShares()
+  readonly #codecs: CodecSavings
+  #waiting: Sampled[] = []
+
+  constructor(budget: TimeBudget, toJson: ToJson, maxValueBytes: number) {
+    this.#budget = budget
+    this.#toJson = toJson
+    this.#maxValueBytes = maxValueBytes
+    this.#codecs = new CodecSavings(budget)
+  }
+
+  async add(batch: SampledBatch, stratum: number): Promise<void> {
+    await this.#codecs.add(batch)
+    for (const record of batch.records) this.#waiting.push({ record, stratum })
+    if (this.#waiting.length >= DECODED_AT_ONCE) await this.#measureWaiting()
+  }
+
+  async endStratum(): Promise<void> {
+    await this.#codecs.endStratum()
+    await this.#measureWaiting()
+  }
+
+  /** `sampled` is the share of the topic's records that were added. */
+  async result(sampled: number) {
+    return {
+      sizes: this.#sizes.result(),
+      values: this.#fields.values(),
+      fields: this.#fields.fields(),
+      keys: this.#keys.keys(),
+      compression: await this.#codecs.result(),
+      compaction: this.#keys.compaction(sampled),
+    }
+  }
+
+  async #measureWaiting(): Promise<void> {
+    for (const some of inChunks(this.#waiting.splice(0), DECODED_AT_ONCE)) {
+      const texts = await Promise.all(some.map(({ record }) => this.#decoded(record.value)))
+      for (const [index, each] of some.entries()) {
+        const text = texts[index]
+        this.#measure(each, text)
+        const isLong = (text ?? each.record.value ?? '').length > LONG_BYTES
+        if (this.#budget.isOver(isLong)) await this.#budget.pause()
+      }
+    }
+  }
+
+  #decoded(value: Buffer | null): Promise<string | undefined> | undefined {
+    if (value === null || value.length > this.#maxValueBytes) return undefined
+    return schemaIdOf(value) === undefined ? undefined : this.#toJson(value)
+  }
+
+  #measure({ record, stratum }: Sampled, decoded: string | undefined): void {
+    const { value } = record
+    this.#sizes.add(record)
+    const key = this.#keys.add(record, stratum)
+    const isSmall = value !== null && value.length <= this.#maxValueBytes
+    if (!isSmall || !this.#addFields(value, decoded, key)) this.#fields.addOpaque(value)
+  }
+
+  /** Returns whether the value has any. */
+  #addFields(value: Buffer, decoded: string | undefined, key: KeyState | undefined): boolean {
+    const hasId = schemaIdOf(value) !== undefined
+    const hasMark = value.subarray(0, BYTE_ORDER_MARK.length).equals(BYTE_ORDER_MARK)
+    const data = value.subarray(hasId ? DATA_START : hasMark ? BYTE_ORDER_MARK.length : 0)
+    if (isJsonWithFields(data)) {
+      this.#fields.addJson(value, data, key)
+      return true
+    }
+    if (decoded === undefined || decoded.length > this.#maxValueBytes) return false
+    const json = Buffer.from(decoded)
+    if (!isJsonWithFields(json)) return false
+    this.#fields.addDecoded(value, data.length, json, key)
+    return true
+  }
+}
+
+function isJsonWithFields(bytes: Buffer): boolean {
+  // An error takes longer to throw than most values take to parse.
+  if (!/^\s*[{[]/.test(bytes.toString('latin1', 0, 64))) return false
+  try {
+    JSON.parse(bytes.toString('latin1'))
+    return true
+  } catch {
+    return false
+  }
+}

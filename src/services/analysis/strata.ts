@@ -1,0 +1,36 @@
+export interface Range {
+  readonly partition: number
+  readonly start: number
+  readonly end: number
+}
+
+/** The golden ratio's multiples fall evenly, and in no rhythm that keys could share. */
+const JITTER = 0.618_033_988_75
+
+export function offsetsIn(ranges: readonly Range[]): number {
+  return ranges.reduce((sum, { start, end }) => sum + end - start, 0)
+}
+
+/**
+ * Lays the ranges end to end, and cuts them into at most `count` strata of about the same length.
+ * A sample takes the first records of each.
+ */
+export function strataOf(ranges: readonly Range[], count: number): readonly (readonly Range[])[] {
+  const total = offsetsIn(ranges)
+  const cutAfter = (index: number) =>
+    index >= count - 1
+      ? total
+      : Math.round((total * (index + 1 + ((((index + 1) * JITTER) % 1) - 0.5) / 2)) / count)
+  const strata: Range[][] = Array.from({ length: count }, () => [])
+  let [index, passed] = [0, 0]
+  for (const { partition, start: first, end: last } of ranges) {
+    for (let start = first; start < last; ) {
+      while (cutAfter(index) <= passed) index++
+      const end = Math.min(last, start + cutAfter(index) - passed)
+      strata[index]?.push({ partition, start, end })
+      passed += end - start
+      start = end
+    }
+  }
+  return strata.filter(({ length }) => length > 0)
+}
