@@ -7,6 +7,7 @@ import { httpKeys } from './keys/http.ts'
 import { logKeys, topicOnlyKeys } from './keys/log.ts'
 import { mirrorKeys } from './keys/mirror.ts'
 import { networkKeys } from './keys/network.ts'
+import { produceCheckKeys } from './keys/produce-checks.ts'
 import { remoteReadKeys } from './keys/remote-reads.ts'
 import { remoteStoreKeys } from './keys/remote-store.ts'
 import { replicationKeys } from './keys/replication.ts'
@@ -54,7 +55,7 @@ type BrokerRows = typeof brokerOnlyKeys &
   typeof webhookKeys &
   typeof sqlKeys &
   typeof connectKeys
-type TopicOnlyRows = typeof topicOnlyKeys
+type TopicOnlyRows = typeof topicOnlyKeys & typeof produceCheckKeys
 type GroupOnlyRows = typeof groupOnlyKeys
 
 export type BrokerKey = keyof BrokerRows
@@ -107,6 +108,7 @@ export const brokerKeyRows: ReadonlyMap<string, KeyRow> = new Map<string, KeyRow
 export const topicKeyRows: ReadonlyMap<string, OverridingRow> = new Map<string, OverridingRow>([
   ...rowsOfBroker(({ topicKey }) => topicKey),
   ...Object.entries(topicOnlyKeys),
+  ...Object.entries(produceCheckKeys),
 ])
 
 export const groupKeyRows: ReadonlyMap<string, OverridingRow> = new Map<string, OverridingRow>([

@@ -293,6 +293,10 @@ export class GroupCoordinatorShard implements CoordinatorShard<GroupRecord> {
     return this.#groups.has(groupId)
   }
 
+  hasMembers(groupId: string): boolean {
+    return (this.#groups.get(groupId)?.members.size ?? 0) > 0
+  }
+
   /** Returns undefined if the group does not exist or has another type. */
   describeConsumer(groupId: string): ConsumerGroupDescription | undefined {
     const group = groupOf(this.#groups, 'consumer', groupId)

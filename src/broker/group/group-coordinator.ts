@@ -326,6 +326,10 @@ export class GroupCoordinator {
     return this.#topic.read(groupId, (shard) => shard.has(groupId))
   }
 
+  async hasMembers(groupId: string): Promise<boolean> {
+    return this.#topic.read(groupId, (shard) => shard.hasMembers(groupId))
+  }
+
   async delete(groupId: string): Promise<ErrorCode> {
     requireStorableGroupId(groupId)
     if ((await this.shares.describe(groupId)) !== undefined) await this.shares.forgetAll(groupId)

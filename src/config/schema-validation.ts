@@ -1,0 +1,19 @@
+import { TOPIC_NAME_STRATEGY } from './keys/produce-checks.ts'
+import type { TopicConfig } from './topic-config.ts'
+
+export function validatesSchemas(config: TopicConfig): boolean {
+  return config['confluent.value.schema.validation'] || config['confluent.key.schema.validation']
+}
+
+/** What has to be known of keys or values: nothing, their schemas, or also their record types. */
+export function lookingAt(config: TopicConfig, part: 'key' | 'value'): 'no' | 'ids' | 'messages' {
+  const [isValidated, strategy] =
+    part === 'key'
+      ? [config['confluent.key.schema.validation'], config['confluent.key.subject.name.strategy']]
+      : [
+          config['confluent.value.schema.validation'],
+          config['confluent.value.subject.name.strategy'],
+        ]
+  if (!isValidated) return 'no'
+  return strategy === TOPIC_NAME_STRATEGY ? 'ids' : 'messages'
+}
