@@ -1,0 +1,125 @@
+/** The keys of Debezium's JDBC sink, and those of Confluent's for the same things. */
+import type { ConfigKey, ConnectorDefinition } from '../../plugins/definition.ts'
+import { INSERT_MODES, KEY_MODES } from './options.ts'
+import { check, reaches } from './rules.ts'
+
+function optional(name: string, type: ConfigKey['type'], documentation: string): ConfigKey {
+  return { name, type, defaultValue: null, documentation }
+}
+
+function flag(name: string, documentation: string): ConfigKey {
+  return { name, type: 'BOOLEAN', defaultValue: 'false', documentation }
+}
+
+/** The first value is the default. */
+function choice(name: string, values: readonly string[], documentation: string): ConfigKey {
+  return { name, type: 'STRING', defaultValue: values[0] ?? null, values, documentation }
+}
+
+const USER = 'The role that logs in, unless connection.url names one.'
+const NAME_FORMAT = `The table or schema.table, with \${topic} (the default) and \${source.FIELD}.`
+const KEY_MODE = 'Where the primary key of a row comes from.'
+const KEY_FIELDS = 'The fields of the primary key. Default: all of that place.'
+const INCLUDED = 'The only fields that are written besides the key, each as FIELD or TOPIC:FIELD.'
+const ONLY_UTC = { only: 'UTC', advice: 'times are written in UTC' }
+const RENAME = 'rename topics with RegexRouter, or set collection.name.format'
+
+const OF_BOTH: readonly ConfigKey[] = [
+  {
+    name: 'connection.url',
+    type: 'STRING',
+    documentation: 'jdbc:postgresql://HOST:PORT/DATABASE, with parameters such as sslmode.',
+  },
+  optional('connection.password', 'PASSWORD', 'The password of the role.'),
+  choice('insert.mode', INSERT_MODES, 'How a record is written.'),
+  flag('delete.enabled', 'Whether delete events and tombstones delete rows.'),
+  {
+    name: 'batch.size',
+    type: 'INT',
+    defaultValue: '5000',
+    min: 1,
+    documentation: 'The most rows in one statement.',
+  },
+  {
+    name: 'unavailable.value.placeholder',
+    type: 'STRING',
+    defaultValue: '__debezium_unavailable_value',
+    documentation: 'What the source sends for an unchanged TOAST value. It is never stored.',
+  },
+]
+
+export const postgresSink: ConnectorDefinition = {
+  className: 'io.debezium.connector.jdbc.JdbcSinkConnector',
+  type: 'sink',
+  keys: [
+    ...OF_BOTH,
+    optional('connection.username', 'STRING', USER),
+    choice('primary.key.mode', KEY_MODES, KEY_MODE),
+    optional('primary.key.fields', 'LIST', KEY_FIELDS),
+    flag('truncate.enabled', 'Whether truncate events empty tables.'),
+    choice('schema.evolution', ['none', 'basic'], 'basic creates tables and adds columns.'),
+    optional('collection.name.format', 'STRING', NAME_FORMAT),
+    optional('table.name.format', 'STRING', 'The older name of collection.name.format.'),
+    flag('quote.identifiers', 'Whether names keep their capital letters.'),
+    optional('field.include.list', 'LIST', INCLUDED),
+    optional('field.exclude.list', 'LIST', 'Fields that are left out, as FIELD or TOPIC:FIELD.'),
+  ],
+  // There is one connection, and what may pass by itself is retried until it does.
+  ignored: [
+    ...['connection.pool.*', 'connection.provider', 'connection.restart.on.errors'],
+    ...['flush.max.retries', 'flush.retry.delay.ms', 'use.reduction.buffer'],
+    ...['dialect.postgres.unnest.insert.enabled', 'dialect.postgres.postgis.schema'],
+  ],
+  unsupported: {
+    'use.time.zone': ONLY_UTC,
+    'database.time_zone': ONLY_UTC,
+    'collection.naming.strategy': {
+      only: 'io.debezium.sink.naming.DefaultCollectionNamingStrategy',
+      advice: RENAME,
+    },
+    'table.naming.strategy': { advice: RENAME },
+    'column.naming.strategy': {
+      only: 'io.debezium.connector.jdbc.naming.DefaultColumnNamingStrategy',
+      advice: 'columns have the names of the fields',
+    },
+    'hibernate.dialect': { only: 'org.hibernate.dialect.PostgreSQLDialect' },
+    'hibernate.*': { advice: 'this sink does not use Hibernate' },
+    'connection.user': { advice: 'this class calls it connection.username' },
+    'pk.mode': { advice: 'this class calls it primary.key.mode' },
+    'pk.fields': { advice: 'this class calls it primary.key.fields' },
+    'auto.create': { advice: 'set schema.evolution=basic' },
+    'auto.evolve': { advice: 'set schema.evolution=basic' },
+  },
+  check,
+  reaches,
+}
+
+export const confluentPostgresSink: ConnectorDefinition = {
+  className: 'io.confluent.connect.jdbc.JdbcSinkConnector',
+  type: 'sink',
+  keys: [
+    ...OF_BOTH,
+    optional('connection.user', 'STRING', USER),
+    choice('pk.mode', KEY_MODES, KEY_MODE),
+    optional('pk.fields', 'LIST', KEY_FIELDS),
+    flag('auto.create', 'Whether missing tables are created.'),
+    flag('auto.evolve', 'Whether missing columns are added.'),
+    optional('table.name.format', 'STRING', NAME_FORMAT),
+    choice('quote.sql.identifiers', ['always', 'never'], 'always keeps capital letters in names.'),
+    optional('fields.whitelist', 'LIST', INCLUDED),
+  ],
+  ignored: [
+    ...['connection.attempts', 'connection.backoff.ms', 'max.retries', 'retry.backoff.ms'],
+    'table.types',
+  ],
+  unsupported: {
+    'db.timezone': ONLY_UTC,
+    'dialect.name': {
+      only: 'PostgreSqlDatabaseDialect',
+      advice: 'Ottla writes to PostgreSQL only',
+    },
+    'connection.username': { advice: 'this class calls it connection.user' },
+  },
+  check,
+  reaches,
+}

@@ -1,0 +1,132 @@
+/** `connection.url`, as the JDBC driver of PostgreSQL reads it. No message quotes a secret in it. */
+import { ConnectError } from '../../errors.ts'
+import type { Config } from '../../plugins/definition.ts'
+import { shortened } from '../../plugins/values.ts'
+import { type Server, SSL_MODES, type SslMode, sslModeOf } from '../server.ts'
+
+export interface Login {
+  readonly server: Server
+  /** Of the session. */
+  readonly settings: Readonly<Record<string, string>>
+}
+
+const URL_KEY = 'connection.url'
+const EXAMPLE = 'jdbc:postgresql://host:5432/database'
+const PARTS =
+  /^(?:jdbc:postgresql|postgres(?:ql)?):\/\/(?:([^:@/?]*)(?::([^/?]*))?@)?(\[[^\]/]*\]|[^:/?]*)(?::(\d{1,5}))?(?:\/([^?]*))?(?:\?(.*))?$/s
+const NON_VALIDATING = 'org.postgresql.ssl.NonValidatingFactory'
+const USED = [
+  ...['user', 'password', 'currentSchema', 'options', 'ApplicationName'],
+  ...['ssl', 'sslmode', 'sslfactory', 'sslrootcert', 'sslcert', 'sslkey', 'sslpassword'],
+]
+/** They tune the Java driver, and change no result. */
+const IGNORED = [
+  ...['stringtype', 'reWriteBatchedInserts', 'prepareThreshold', 'binaryTransfer', 'loggerLevel'],
+  ...['connectTimeout', 'socketTimeout', 'loginTimeout', 'tcpKeepAlive', 'defaultRowFetchSize'],
+  ...['assumeMinServerVersion', 'targetServerType'],
+]
+/** Others, such as DateStyle, would change what values mean. */
+const SETTINGS = [
+  ...['search_path', 'role', 'session_replication_role', 'synchronous_commit'],
+  ...['statement_timeout', 'lock_timeout', 'work_mem'],
+]
+
+/** Throws `ConnectError` about `connection.url`. Its parameters win over the keys, as in Java. */
+export function loginOf(config: Config, userKey: string): Login {
+  const url = config[URL_KEY] ?? ''
+  const [, user, password, host, port = '5432', database, query = ''] = PARTS.exec(url) ?? []
+  if (!host || Number(port) < 1 || Number(port) > 65_535) throw new ConnectError(refusalOf(url))
+  const parameters = parametersOf(query)
+  const name = parameters.get('user') ?? (user ? decoded(user) : (config[userKey] ?? ''))
+  const inUrl = (parameter: string) => `${parameter} in ${URL_KEY}`
+  const server: Server = {
+    host: host.replace(/^\[(.*)\]$/, '$1'),
+    port: Number(port),
+    database: database ? decoded(database) : name,
+    user: name,
+    password:
+      parameters.get('password') ?? (password ? decoded(password) : config['connection.password']),
+    sslMode: sslModeIn(parameters),
+    rootCertificate: parameters.get('sslrootcert'),
+    certificate: parameters.get('sslcert'),
+    key: parameters.get('sslkey'),
+    keyPassword: parameters.get('sslpassword'),
+    keys: {
+      host: URL_KEY,
+      database: URL_KEY,
+      user: userKey,
+      password: 'connection.password',
+      sslMode: inUrl('sslmode'),
+      rootCertificate: inUrl('sslrootcert'),
+      certificate: inUrl('sslcert'),
+      key: inUrl('sslkey'),
+    },
+  }
+  return { server, settings: settingsOf(parameters) }
+}
+
+function refusalOf(url: string): string {
+  const product = /^(?:jdbc:([a-z][\w-]{0,30}):|([a-z][\w-]{0,30}):\/\/)/i.exec(url)
+  const name = product?.[1] ?? product?.[2]
+  if (name === undefined || /^postgres(ql)?$/i.test(name)) {
+    return `${URL_KEY} must look like ${EXAMPLE}, with one host`
+  }
+  return `${URL_KEY} is for ${name}, but Ottla writes to PostgreSQL only (${EXAMPLE}). For other databases, run Kafka Connect itself, which works with Ottla.`
+}
+
+function decoded(text: string): string {
+  try {
+    return decodeURIComponent(text)
+  } catch {
+    throw new ConnectError(`${URL_KEY} has a % that begins no escape: write it as %25`)
+  }
+}
+
+function parametersOf(query: string): Map<string, string> {
+  const parameters = new Map<string, string>()
+  for (const pair of query.split('&').filter((each) => each !== '')) {
+    const [name = '', ...rest] = pair.split('=')
+    if (!USED.includes(name) && !IGNORED.includes(name)) {
+      // It may be the second half of a password with an ampersand.
+      const which = parameters.has('password') ? 'after the password' : shortened(name)
+      throw new ConnectError(
+        `The parameter ${which} of ${URL_KEY} is not supported. These are: ${USED.join(', ')}`,
+      )
+    }
+    parameters.set(name, decoded(rest.join('=').replaceAll('+', ' ')))
+  }
+  return parameters
+}
+
+function sslModeIn(parameters: ReadonlyMap<string, string>): SslMode {
+  const factory = parameters.get('sslfactory')
+  if (factory !== undefined && factory !== NON_VALIDATING) {
+    throw new ConnectError(`sslfactory in ${URL_KEY} is not supported: use sslmode and sslrootcert`)
+  }
+  const isAskedFor = /^(true)?$/i.test(parameters.get('ssl') ?? 'false')
+  const implied = factory === undefined ? 'verify-full' : 'require'
+  const mode = sslModeOf(parameters.get('sslmode') ?? (isAskedFor ? implied : 'prefer'))
+  if (mode !== undefined) return mode
+  throw new ConnectError(`sslmode in ${URL_KEY} must be one of ${SSL_MODES.join(', ')}`)
+}
+
+function settingsOf(parameters: ReadonlyMap<string, string>): Record<string, string> {
+  const settings: Record<string, string> = {}
+  const options = (parameters.get('options') ?? '').replace(/(^|\s)-c\s+/g, '$1-c')
+  for (const option of options.split(/\s+/).filter((each) => each !== '')) {
+    const [, name = '', value = ''] = /^(?:-c|--)(\w+)=(.*)$/.exec(option) ?? []
+    if (!SETTINGS.includes(name.toLowerCase())) {
+      throw new ConnectError(
+        `options in ${URL_KEY} may have -c NAME=VALUE for these alone: ${SETTINGS.join(', ')}`,
+      )
+    }
+    settings[name.toLowerCase()] = value
+  }
+  const [schema, application] = [parameters.get('currentSchema'), parameters.get('ApplicationName')]
+  if (schema !== undefined) settings['search_path'] = schema
+  if (application !== undefined) settings['application_name'] = application
+  if (Object.values(settings).some((value) => value.includes('\0'))) {
+    throw new ConnectError(`${URL_KEY} has a NUL character`)
+  }
+  return settings
+}

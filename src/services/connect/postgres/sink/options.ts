@@ -1,0 +1,90 @@
+/** The config of either class, in one form. */
+import type { Config } from '../../plugins/definition.ts'
+import { listIn } from '../../plugins/values.ts'
+import { type NamePart, partsOf } from './names.ts'
+
+export const INSERT_MODES = ['insert', 'upsert', 'update'] as const
+export const KEY_MODES = ['none', 'kafka', 'record_key', 'record_value', 'record_header'] as const
+
+/** What the class calls its keys, for messages. */
+export interface Words {
+  readonly user: string
+  readonly nameFormat: string
+  readonly keyMode: string
+  readonly keyFields: string
+  readonly create: string
+  readonly extend: string
+  readonly leaveOut: string
+}
+
+export interface Options {
+  readonly insertMode: (typeof INSERT_MODES)[number]
+  readonly keyMode: (typeof KEY_MODES)[number]
+  readonly keyFields: readonly string[]
+  readonly deletes: boolean
+  readonly truncates: boolean
+  readonly createsTables: boolean
+  readonly addsColumns: boolean
+  readonly nameFormat: readonly NamePart[]
+  /** Confluent takes the dots of a topic for those between database, schema and table. */
+  readonly splitsTopic: boolean
+  readonly keepsCase: boolean
+  readonly batchSize: number
+  readonly placeholder: string
+  readonly words: Words
+  isWritten(topic: string, field: string): boolean
+}
+
+const CONFLUENT: Words = {
+  user: 'connection.user',
+  nameFormat: 'table.name.format',
+  keyMode: 'pk.mode',
+  keyFields: 'pk.fields',
+  create: 'auto.create=true',
+  extend: 'auto.evolve=true',
+  leaveOut: 'fields.whitelist',
+}
+
+const DEBEZIUM: Words = {
+  user: 'connection.username',
+  nameFormat: 'collection.name.format',
+  keyMode: 'primary.key.mode',
+  keyFields: 'primary.key.fields',
+  create: 'schema.evolution=basic',
+  extend: 'schema.evolution=basic',
+  leaveOut: 'field.exclude.list',
+}
+
+export function wordsOf(config: Config): Words {
+  if ('pk.mode' in config) return CONFLUENT
+  const hasOlderName = 'table.name.format' in config && !('collection.name.format' in config)
+  return hasOlderName ? { ...DEBEZIUM, nameFormat: 'table.name.format' } : DEBEZIUM
+}
+
+/** Throws `ConnectError` about the format of names. */
+export function optionsOf(config: Config): Options {
+  const words = wordsOf(config)
+  const evolves = config['schema.evolution'] === 'basic'
+  const included = new Set(listIn(config['field.include.list'] ?? config['fields.whitelist']))
+  const excluded = new Set(listIn(config['field.exclude.list']))
+  const has = (list: ReadonlySet<string>, topic: string, field: string) =>
+    list.size > 0 && (list.has(field) || list.has(`${topic}:${field}`))
+  return {
+    insertMode: INSERT_MODES.find((mode) => mode === config['insert.mode']) ?? 'insert',
+    keyMode: KEY_MODES.find((mode) => mode === config[words.keyMode]) ?? 'none',
+    keyFields: listIn(config[words.keyFields]),
+    deletes: config['delete.enabled'] === 'true',
+    truncates: config['truncate.enabled'] === 'true',
+    createsTables: evolves || config['auto.create'] === 'true',
+    addsColumns: evolves || config['auto.evolve'] === 'true',
+    nameFormat: partsOf(config[words.nameFormat] ?? `\${topic}`, words.nameFormat),
+    splitsTopic: words === CONFLUENT,
+    keepsCase:
+      config['quote.identifiers'] === 'true' || config['quote.sql.identifiers'] === 'always',
+    batchSize: Number(config['batch.size']),
+    placeholder: config['unavailable.value.placeholder'] ?? '',
+    words,
+    isWritten: (topic, field) =>
+      included.size > 0 ? has(included, topic, field) : !has(excluded, topic, field),
+  }
+}

@@ -1,0 +1,71 @@
+/** What the keys of the sink must say together. */
+import { ConnectError } from '../../errors.ts'
+import type { Config, Place, Problem } from '../../plugins/definition.ts'
+import { hasPlaceholder } from '../../plugins/values.ts'
+import { placesOfServer, problemsOfServer } from '../server.ts'
+import { loginOf } from './jdbc-url.ts'
+import { type Options, optionsOf, wordsOf } from './options.ts'
+
+export function check(config: Config): Problem[] {
+  const words = wordsOf(config)
+  return [
+    ...about('connection.url', () => problemsOfLogin(config, words.user)),
+    ...about(words.nameFormat, () => problemsOfOptions(config, optionsOf(config))),
+  ]
+}
+
+export function reaches(config: Config): Place[] {
+  if (hasPlaceholder(config['connection.url'] ?? '')) return []
+  const { server } = loginOf(config, wordsOf(config).user)
+  return placesOfServer(server).map((place) => ({ ...place, key: 'connection.url' }))
+}
+
+function about(key: string, problems: () => Problem[]): Problem[] {
+  try {
+    return problems()
+  } catch (error) {
+    if (error instanceof ConnectError) return [{ key, message: error.message }]
+    throw error
+  }
+}
+
+function problemsOfLogin(config: Config, userKey: string): Problem[] {
+  const { server } = loginOf(config, userKey)
+  if (server.user === '') return [{ key: userKey, message: `Set ${userKey}.` }]
+  return problemsOfServer(server).map(({ key, message }) => ({
+    key: key === userKey ? key : 'connection.url',
+    message: `${key} ${message}`,
+  }))
+}
+
+function problemsOfOptions(config: Config, options: Options): Problem[] {
+  const { insertMode, keyMode, keyFields, words } = options
+  const rules: [isBroken: boolean, key: string, message: string][] = [
+    [
+      insertMode !== 'insert' && keyMode === 'none',
+      words.keyMode,
+      `insert.mode=${insertMode} needs a key. Set ${words.keyMode}, for example to record_key.`,
+    ],
+    [
+      options.deletes && (keyMode === 'none' || keyMode === 'kafka'),
+      'delete.enabled',
+      `delete.enabled needs the key of the row. Set ${words.keyMode}=record_key.`,
+    ],
+    [
+      keyMode === 'kafka' && keyFields.length !== 0 && keyFields.length !== 3,
+      words.keyFields,
+      `With ${words.keyMode}=kafka, ${words.keyFields} names three columns: for the topic, the partition and the offset.`,
+    ],
+    [
+      new Set(keyFields).size < keyFields.length,
+      words.keyFields,
+      `${words.keyFields} names a field twice.`,
+    ],
+    [
+      'field.include.list' in config && 'field.exclude.list' in config,
+      'field.exclude.list',
+      'Set either field.include.list or field.exclude.list.',
+    ],
+  ]
+  return rules.flatMap(([isBroken, key, message]) => (isBroken ? [{ key, message }] : []))
+}
