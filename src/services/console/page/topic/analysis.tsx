@@ -74,7 +74,7 @@ function Share({ of }: { readonly of: number }) {
 }
 
 function Fields({ analysis: { fields, values, sample } }: Analyzed) {
-  const hint = values.decoded > 0 ? 'estimated from the decoded values' : 'of the values'
+  const head = values.decoded > 0 ? 'Estimated share of the values' : 'Share of the values'
   return (
     <>
       <h2>Fields</h2>
@@ -84,7 +84,7 @@ function Fields({ analysis: { fields, values, sample } }: Analyzed) {
         empty="The values are not JSON objects, and have no known schema."
         columns={[
           { head: 'Field', cell: ({ path }) => path },
-          { head: 'Share', hint, cell: ({ share }) => <Share of={share} /> },
+          { head, cell: ({ share }) => <Share of={share} /> },
           { head: 'Per record', isNumber: true, cell: ({ bytes }) => size(bytes / sample.records) },
           {
             head: 'Note',
