@@ -21,6 +21,7 @@ import { licensesOf, packagesOf, sbomOf } from './bundled-packages.ts'
 import { writeDeclarations } from './declarations.ts'
 import { mainScript } from './main-script.ts'
 import { missingModules } from './missing-modules.ts'
+import { buildSplit } from './split-bundles.ts'
 
 const root = fileURLToPath(new URL('..', import.meta.url))
 const manifest = JSON.parse(readFileSync(`${root}/package.json`, 'utf8'))
@@ -249,6 +250,14 @@ const runner = {
   external: [...external, 'vitest'],
   plugins: [...options.plugins, library],
 }
+/** These share the client and the formats of schemas, which each would otherwise contain. */
+const ON_DEMAND = {
+  services: 'src/launch/service-host.ts',
+  mirror: 'src/launch/mirror-host.ts',
+  'schema-worker': 'src/services/registry/worker.ts',
+  'sql-worker': 'src/launch/sql-worker.ts',
+  ...Object.fromEntries(OF_TESTS.map((name) => [name, `src/embed/records/${name}.ts`])),
+}
 const bundles = await Promise.all([
   ...APART.map((name) =>
     build({ ...options, plugins: [], entryPoints: [name], outfile: `dist/${name}.js` }),
@@ -278,13 +287,14 @@ const bundles = await Promise.all([
     },
     outfile: 'dist/errors.js',
   }),
-  build({
-    ...options,
-    plugins: [...options.plugins.filter((plugin) => plugin !== servicesApart), consolePage],
-    entryPoints: ['src/launch/service-host.ts'],
-    outfile: 'dist/services.js',
-  }),
-  build({ ...options, entryPoints: ['src/launch/mirror-host.ts'], outfile: 'dist/mirror.js' }),
+  buildSplit(
+    {
+      ...options,
+      plugins: [...options.plugins.filter((plugin) => plugin !== servicesApart), consolePage],
+    },
+    ON_DEMAND,
+    'dist',
+  ),
   ...STORES.map((name) =>
     build({
       ...options,
@@ -301,19 +311,6 @@ const bundles = await Promise.all([
       plugins: options.plugins.filter((plugin) => plugin !== errorsApart),
       entryPoints: [`src/broker/log/${name}/thread.ts`],
       outfile: `dist/${name}-thread.js`,
-    }),
-  ),
-  build({
-    ...options,
-    entryPoints: ['src/services/registry/worker.ts'],
-    outfile: 'dist/schema-worker.js',
-  }),
-  build({ ...options, entryPoints: ['src/launch/sql-worker.ts'], outfile: 'dist/sql-worker.js' }),
-  ...OF_TESTS.map((name) =>
-    build({
-      ...options,
-      entryPoints: [`src/embed/records/${name}.ts`],
-      outfile: `dist/${name}.js`,
     }),
   ),
   build({ ...program, entryPoints: ['src/embed/index.ts'], outfile: 'dist/library.js' }),

@@ -44,6 +44,11 @@ describe('conventions', () => {
     expect(offences(insideTheBroker, banned, codeOnly)).toEqual([])
   })
 
+  it('no module exports a variable that changes, since bundles copy what they share', () => {
+    const modules = ['src', 'protocol'].flatMap(sourcesBelow)
+    expect(offences(modules, /^export (let|var)\b/, codeOnly)).toEqual([])
+  })
+
   it('there are no any types, suppressed errors or TODO comments', () => {
     const banned = /\bas any\b|: any\b|<any>|any\[\]/
     expect(offences(everything, banned, codeOnly)).toEqual([])
