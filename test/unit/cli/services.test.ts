@@ -50,7 +50,8 @@ describe('--with', () => {
 
   it('gives the program of ottla run the addresses', async () => {
     const code = `Promise.all(['SCHEMA_REGISTRY_URL', 'OTTLA_CONSOLE_URL', 'OTTLA_HTTP_URL'].map((name) =>
-      fetch(process.env[name]))).then((all) => console.log(all.map(({ status }) => status).join()))`
+      fetch(process.env[name]).then((response) => response.text().then(() => response.status))))
+      .then((all) => console.log(all.join()))`
     const args = ['run', '--with', 'registry,console,http', '--', process.execPath, '-e', code]
     expect((await ottla(args).end()).stdout).toBe('200,200,200\n')
   })
