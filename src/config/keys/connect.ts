@@ -1,6 +1,7 @@
 import { parseNetwork } from '../../base/ip-network.ts'
 import { GIB, type KeyRows, MIB } from './row.ts'
 
+const JSON_CONVERTER = 'org.apache.kafka.connect.json.JsonConverter'
 const HOST_NAME = /^(\*\.)?[\w-]+(\.[\w-]+)*$/
 
 /** Keys of the Connect service, with the operator's limits for what connectors open. */
@@ -16,6 +17,31 @@ export const connectKeys = {
     type: 'string',
     default: null,
     doc: 'Name of the listener whose address, TLS settings, users, ACLs and quotas the Connect service shares. Unset: the first listener that is not reserved for other brokers.',
+  },
+  'ottla.connect.key.converter': {
+    type: 'string',
+    default: JSON_CONVERTER,
+    doc: 'The converter for keys of a connector that names none.',
+  },
+  'ottla.connect.value.converter': {
+    type: 'string',
+    default: JSON_CONVERTER,
+    doc: 'The same for values.',
+  },
+  'ottla.connect.key.converter.schemas.enable': {
+    type: 'boolean',
+    default: true,
+    doc: 'Whether each key carries its schema, if ottla.connect.key.converter is JsonConverter.',
+  },
+  'ottla.connect.value.converter.schemas.enable': {
+    type: 'boolean',
+    default: true,
+    doc: 'The same for values.',
+  },
+  'ottla.connect.schema.registry.url': {
+    type: 'string',
+    default: null,
+    doc: 'The Schema Registry of those two converters, if they need one. ottla.connect.allowed.hosts applies to it too.',
   },
   'ottla.connect.allowed.hosts': {
     type: 'list',

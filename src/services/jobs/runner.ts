@@ -22,9 +22,9 @@ export interface JobKind extends JobNames {
 }
 
 /** A worker is `starting` while it rebuilds what an earlier one had. */
-type Reported = (progress: JsonObject, state: 'starting' | 'running') => void
+export type Reported = (progress: JsonObject, state: 'starting' | 'running') => void
 
-type RunningWorker = Pick<Worker<never>, 'pid' | 'stop' | 'kill'> & {
+export type RunningWorker = Pick<Worker<never>, 'pid' | 'stop' | 'kill'> & {
   readonly result: Promise<unknown>
   /** Called when the job has changed in a way that needs no restart. */
   changed?(job: Job): void

@@ -10,11 +10,12 @@ import type { Config } from './definition.ts'
 
 export interface TaskContext {
   readonly name: string
+  readonly clusterId: string
   /** Valid, with defaults, and with the values of `${env:…}` and `${file:…}`. */
   readonly config: Config
   readonly clock: Clock
   readonly logger: Logger
-  /** Aborted when the task shall end. */
+  /** Aborted when the task shall end: after its last commit, unless that takes seconds. */
   readonly signal: AbortSignal
   /** Returns why an IP address must not be dialled. To be asked at each connection. */
   refuseAddress(host: string, address: string): string | undefined
@@ -58,8 +59,8 @@ export interface SinkContext extends TaskContext {
   /** Resolves when the record is skipped or among the dead letters. Else it rejects with `error`. */
   reject(record: SinkRecord, error: DataError): Promise<void>
   /**
-   * A small state in the cluster, for a sink whose target cannot keep one. It is removed when a user
-   * changes the offsets. `write` rejects with `FencedError` after a takeover.
+   * A small state in the cluster, for a sink whose target cannot keep one. It is removed when the
+   * `offsetsVersion` changes. `write` rejects with `FencedError` after a takeover.
    */
   readonly state: {
     read(partition: TopicPartition): JsonObject | undefined
@@ -74,20 +75,24 @@ export interface SinkBatch {
   readonly positions: readonly Position[]
 }
 
+export interface OpenedPartition extends TopicPartition {
+  /** Changes when a user changes the offset, and when the topic is another of the same name. */
+  readonly offsetsVersion: string
+}
+
 export interface SinkTask {
   /**
-   * Called before the first records of these partitions, with the offsets of the connector's group.
-   * Resolves to where reading begins; a partition that it leaves out begins at the group's offset.
-   * `offsetsVersion` changes whenever a user changes the offsets, or creates the connector anew.
+   * Called before the first records of these partitions, with the offset of each in the
+   * connector's group, else where a new sink begins. Resolves to where reading begins; a partition
+   * that it leaves out begins at that offset.
    */
   open(
-    partitions: readonly TopicPartition[],
+    partitions: readonly OpenedPartition[],
     committed: readonly Position[],
-    offsetsVersion: string,
   ): Promise<readonly Position[]>
   /**
-   * Called about once a second without records too, and never twice at a time. Resolves to the
-   * positions below which all is stored, which the group then gets.
+   * Called without records too: about once a second, and before a stop. Never twice at a time.
+   * Resolves to the positions below which all is stored, which the group then gets.
    */
   put(batch: SinkBatch): Promise<readonly Position[]>
   close(): Promise<void>

@@ -1,0 +1,114 @@
+import type { KafkaClient } from '../../../client/kafka-client.ts'
+import { environmentVariables } from '../../../env/node/variables.ts'
+import type { Job } from '../../jobs/job.ts'
+import { JobError } from '../../jobs/messages.ts'
+import type { Rights } from '../../jobs/rights.ts'
+import type { JobKind, Reported, RunningWorker } from '../../jobs/runner.ts'
+import { Worker } from '../../jobs/worker.ts'
+import type { ServiceContext } from '../../service.ts'
+import { redacting } from './limits/redact.ts'
+import type { Loggers } from './loggers.ts'
+import { CONNECTORS } from './names.ts'
+import { planOf, prepare, type Surroundings } from './prepare.ts'
+import { storedConnector } from './stored-connector.ts'
+import { type ConnectorTypes, LOG_LEVELS, type LogLine, type Notice } from './task.ts'
+
+export interface KindOptions extends Surroundings {
+  readonly client: KafkaClient
+  readonly loggers: Loggers
+  readonly script: string
+}
+
+const MEMORY_KEY = 'ottla.connect.memory.bytes'
+/** Records pass in small batches, so memory grows slowly, and each look wakes an idle process. */
+const WATCH_MS = 250
+/** They say whom TLS trusts, and have no secret. */
+const OF_TRUST = /^(NODE_EXTRA_CA_CERTS|SSL_CERT_(FILE|DIR))$/
+/** Where the SDK looks for credentials. */
+const OF_AWS = /^(AWS_\w+|HOME|USERPROFILE|PATH)$/i
+
+/** Connectors as jobs. */
+export class ConnectorKind implements JobKind {
+  readonly noun = CONNECTORS.noun
+  readonly plural = CONNECTORS.plural
+  readonly names = CONNECTORS.names
+  readonly lastingFailures = ['invalid', 'denied', 'limit'] as const
+  readonly #context: ServiceContext
+  readonly #options: KindOptions
+  /** One for each process. */
+  readonly #notifiers = new Set<() => void>()
+
+  constructor(context: ServiceContext, options: KindOptions) {
+    this.#context = context
+    this.#options = options
+  }
+
+  whyUnable(): undefined {
+    return undefined
+  }
+
+  /** As in Kafka Connect, the offsets stay for a later connector of the same name. */
+  async cleanUp(): Promise<void> {}
+
+  levelsChanged(): void {
+    for (const notify of this.#notifiers) notify()
+  }
+
+  start(job: Job, rights: Rights, reported: Reported): RunningWorker {
+    const { client, limits, loggers, script } = this.#options
+    const { env, config } = this.#context
+    let stored = storedConnector(job.definition)
+    // This node may have other limits, variables and files than the one that accepted the config.
+    const { settings, problems, secrets } = prepare(stored.config, this.#options)
+    if (settings === undefined) {
+      const message = problems.map((problem) => problem.message).join('\n')
+      throw new JobError({ kind: 'invalid', message })
+    }
+    const plan = { ...planOf(settings), name: job.name }
+    const notice = (): Notice => ({
+      logLevel: loggers.levelOf(plan.connector.className),
+      topicsVersion: stored.topicsVersion,
+    })
+    const worker = new Worker<ConnectorTypes>({
+      script,
+      title: `connector ${job.name}`,
+      task: { jobId: job.id, plan, limits, secrets, ...notice() },
+      client,
+      rights,
+      logger: env.logger,
+      maxMemoryBytes: config.get(MEMORY_KEY),
+      memoryKey: MEMORY_KEY,
+      variables: variablesFor(limits.lendsAwsCredentials),
+      watchMs: WATCH_MS,
+      redact: redacting(secrets),
+      reported: (report) =>
+        'line' in report ? this.#log(job, report.line) : reported(report.progress, 'running'),
+    })
+    const notify = () => worker.notify(notice())
+    this.#notifiers.add(notify)
+    return {
+      pid: worker.pid,
+      result: worker.result.finally(() => this.#notifiers.delete(notify)),
+      stop: () => worker.stop(),
+      kill: (failure) => worker.kill(failure),
+      changed: ({ definition }) => {
+        stored = storedConnector(definition)
+        notify()
+      },
+    }
+  }
+
+  /** The process has applied its own level. The node's `error` is for the node's own bugs. */
+  #log({ name }: Job, { level, fields, message }: LogLine): void {
+    const isWarning = LOG_LEVELS.indexOf(level) >= LOG_LEVELS.indexOf('WARN')
+    this.#context.env.logger[isWarning ? 'warn' : 'info']({ ...fields, connector: name }, message)
+  }
+}
+
+function variablesFor(lendsAwsCredentials: boolean): Record<string, string | undefined> {
+  const inherited = Object.entries(environmentVariables()).filter(
+    ([name]) => OF_TRUST.test(name) || (lendsAwsCredentials && OF_AWS.test(name)),
+  )
+  const sealed = lendsAwsCredentials ? {} : { AWS_EC2_METADATA_DISABLED: 'true' }
+  return { ...Object.fromEntries(inherited), ...sealed }
+}

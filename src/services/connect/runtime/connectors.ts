@@ -1,0 +1,305 @@
+import type { KafkaClient } from '../../../client/kafka-client.ts'
+import { HttpError } from '../../../http/http-error.ts'
+import type { EndUser } from '../../../http/listener-security.ts'
+import { type JobDescription, mayChangeAll } from '../../jobs/description.ts'
+import type { Job } from '../../jobs/job.ts'
+import { type JobChange, Jobs } from '../../jobs/jobs.ts'
+import type { Metric, ServiceContext } from '../../service.ts'
+import type { Config } from '../plugins/definition.ts'
+import type { Settings } from '../plugins/settings.ts'
+import { PLUGINS, type Plugins } from '../plugins/table.ts'
+import type { SourceOffset } from '../plugins/task.ts'
+import type { Validation } from '../plugins/validate.ts'
+import { ConnectorKind } from './connector-kind.ts'
+import { type ConnectorDescription, describeConnector } from './description.ts'
+import { limitsOf } from './limits/limits.ts'
+import { type LoggerLevel, Loggers } from './loggers.ts'
+import { metricsOf } from './metrics.ts'
+import { groupOf } from './names.ts'
+import { alterOffsets, type OffsetChange, offsetsOf, resetOffsets, topicsIn } from './offsets.ts'
+import { defaultsOf, prepare, resourcesOf, type Surroundings } from './prepare.ts'
+import { readEntries } from './read-entries.ts'
+import { type StoredConnector, storedConnector } from './stored-connector.ts'
+
+export interface ConnectorsOptions {
+  /** The address of the REST API. On loopback, connectors may reach more by default. */
+  readonly host: string
+  /** Other plugins, and the script that runs them. */
+  readonly worker?: { readonly plugins: Plugins; readonly script: string }
+}
+
+export interface Caller {
+  readonly user: EndUser
+  /** For ACLs that name a host. */
+  readonly address: string
+}
+
+export type InitialState = 'RUNNING' | 'PAUSED' | 'STOPPED'
+
+/** A config that `validate` refuses. */
+export class InvalidConfig extends HttpError {
+  constructor({ problems }: Validation) {
+    const messages = [...new Set(problems.map(({ message }) => message))]
+    const heading = `Connector configuration is invalid and contains the following ${messages.length} error(s):`
+    super(400, [heading, ...messages].join('\n'))
+  }
+}
+
+/** Far below the size of a record, and above a list of thousands of tables. */
+const MAX_CONFIG_BYTES = 256 * 1024
+
+/**
+ * What users can do with connectors, on any node. Methods reject with `HttpError`, `JobError`,
+ * `ConnectError`, or the errors of the client. The `name` in a config is that of its connector.
+ */
+export class Connectors {
+  readonly #client: KafkaClient
+  readonly #surroundings: Surroundings
+  readonly #loggers: Loggers
+  readonly #kind: ConnectorKind
+  readonly #jobs: Jobs
+
+  constructor(context: ServiceContext, { host, worker }: ConnectorsOptions) {
+    const { env, config, isStandalone = false } = context
+    const { plugins = PLUGINS, script = 'connect-worker.js' } = worker ?? {}
+    const client = context.client('ottla-connect')
+    const limits = limitsOf(config, host, isStandalone)
+    const classNames = plugins.connectors.map(({ className }) => className)
+    const loggers = new Loggers(env.logger.isLevelEnabled('debug') ? 'DEBUG' : 'INFO', classNames)
+    const limitOf = (key: `ottla.connect.max.connectors${'' | '.per.user'}`) => ({
+      key,
+      max: config.get(key),
+    })
+    this.#client = client
+    this.#surroundings = { limits, defaults: defaultsOf(config), plugins }
+    this.#loggers = loggers
+    this.#kind = new ConnectorKind(context, { ...this.#surroundings, client, loggers, script })
+    this.#jobs = new Jobs(context, this.#kind, {
+      all: limitOf('ottla.connect.max.connectors'),
+      ofUser: limitOf('ottla.connect.max.connectors.per.user'),
+    })
+  }
+
+  /** With the values of references, and the operator's limits. Its settings have secrets. */
+  validate(config: Config): Validation {
+    const { secrets: _, ...validation } = prepare(config, this.#surroundings)
+    return validation
+  }
+
+  async list({ user }: Caller): Promise<ConnectorDescription[]> {
+    return (await this.#jobs.list(user)).map((job) => this.#described(user, job))
+  }
+
+  async describe({ user }: Caller, name: string): Promise<ConnectorDescription> {
+    return this.#described(user, await this.#jobs.describe(user, name))
+  }
+
+  /** As `describe`, for a user who may change it. */
+  async own(caller: Caller, name: string): Promise<ConnectorDescription & { config: Config }> {
+    const { config, ...connector } = await this.describe(caller, name)
+    if (config !== undefined) return { config, ...connector }
+    const who = 'its creator, and users with ALTER_CONFIGS on the cluster'
+    throw new HttpError(403, `the config and the offsets of the connector ${name} are for ${who}`)
+  }
+
+  async create(
+    { user, address }: Caller,
+    name: string,
+    given: Config,
+    state: InitialState = 'RUNNING',
+  ): Promise<ConnectorDescription> {
+    const config = { ...given, name }
+    const settings = this.#settingsOf(config)
+    if ((await this.#jobs.list(user)).some((job) => job.name === name)) {
+      throw new HttpError(409, `Connector ${name} already exists`)
+    }
+    const definition: StoredConnector = {
+      config,
+      type: settings.connector.definition.type,
+      isPaused: state === 'PAUSED',
+      topicsVersion: this.#newVersion(),
+    }
+    const check = async () => resourcesOf(settings)
+    const isStopped = state !== 'RUNNING'
+    const { job } = await this.#jobs.create({ name, definition, user, address, check, isStopped })
+    return this.#described(user, job)
+  }
+
+  /** Creates it, or replaces its config. The same config restarts only a task that has failed. */
+  async put(caller: Caller, name: string, config: Config) {
+    const isNew = !(await this.list(caller)).some((each) => each.name === name)
+    const connector = await (isNew
+      ? this.create(caller, name, config)
+      : this.#replace(caller, name, config))
+    return { isNew, connector }
+  }
+
+  /** Null removes a key. */
+  async patch(
+    caller: Caller,
+    name: string,
+    changes: Readonly<Record<string, string | null>>,
+  ): Promise<ConnectorDescription> {
+    const { config } = await this.own(caller, name)
+    const entries = Object.entries({ ...config, ...changes })
+    const kept = entries.flatMap(([key, value]) => (value === null ? [] : [[key, value] as const]))
+    return this.#replace(caller, name, Object.fromEntries(kept), config)
+  }
+
+  /** As in Kafka Connect, its offsets stay for a later connector of this name. */
+  delete({ user }: Caller, name: string): Promise<void> {
+    return this.#jobs.delete(user, name)
+  }
+
+  /** This and `stop` resolve when its process has ended, unless its node does not answer. */
+  pause(caller: Caller, name: string): Promise<ConnectorDescription> {
+    return this.#want(caller, name, 'stopped', true)
+  }
+
+  stop(caller: Caller, name: string): Promise<ConnectorDescription> {
+    return this.#want(caller, name, 'stopped', false)
+  }
+
+  resume(caller: Caller, name: string): Promise<ConnectorDescription> {
+    return this.#want(caller, name, 'running', false)
+  }
+
+  /** Restarts its task, unless it is paused or stopped. */
+  restart(
+    caller: Caller,
+    name: string,
+    { onlyFailed = false } = {},
+  ): Promise<ConnectorDescription> {
+    return this.#change(caller, name, ({ wanted }, { state }) =>
+      wanted === 'running' && (!onlyFailed || state === 'failed') ? { restarts: true } : undefined,
+    )
+  }
+
+  /** Those that it has used since it was created, or since `resetTopics` (KIP-558). */
+  async topics({ user }: Caller, name: string): Promise<string[]> {
+    const { topicsVersion } = storedConnector((await this.#jobs.describe(user, name)).definition)
+    const entries = (await readEntries(this.#client, name)).all('topic')
+    const current = entries.filter(({ value }) => value['topicsVersion'] === topicsVersion)
+    return current.map(({ id }) => String(id['topic'])).sort()
+  }
+
+  async resetTopics(caller: Caller, name: string): Promise<void> {
+    const topicsVersion = this.#newVersion()
+    await this.#change(caller, name, ({ definition }) => ({
+      definition: { ...definition, topicsVersion },
+      restarts: false,
+    }))
+  }
+
+  /** A sink's have `kafka_topic`, `kafka_partition` and `kafka_offset`. */
+  async offsets(caller: Caller, name: string): Promise<SourceOffset[]> {
+    return offsetsOf(this.#client, await this.own(caller, name))
+  }
+
+  async alterOffsets(
+    caller: Caller,
+    name: string,
+    changes: readonly OffsetChange[],
+  ): Promise<void> {
+    const connector = await this.#stopped(caller, name)
+    const reads = connector.type === 'sink' ? topicsIn(changes) : []
+    await this.#jobs.checkRights(caller.user, { reads, writes: [], groups: [] })
+    await alterOffsets(this.#client, connector, changes)
+  }
+
+  async resetOffsets(caller: Caller, name: string): Promise<void> {
+    await resetOffsets(this.#client, await this.#stopped(caller, name))
+  }
+
+  /** Of this node, by name. */
+  loggers(): Readonly<Record<string, LoggerLevel>> {
+    return this.#loggers.all
+  }
+
+  /** Returns the names of the loggers that it applies to. */
+  setLogLevel({ user }: Caller, logger: string, level: string): string[] {
+    if (!mayChangeAll(user)) throw new HttpError(403, 'that needs ALTER_CONFIGS on the cluster')
+    const names = this.#loggers.set(logger, level, this.#client.world.clock.now())
+    this.#kind.levelsChanged()
+    return names
+  }
+
+  /** Of the connectors that this node has. */
+  metrics(): Metric[] {
+    return metricsOf(this.#jobs.own.map((job) => describeConnector(job, false)))
+  }
+
+  restored(): void {
+    this.#jobs.restored()
+  }
+
+  close(): Promise<void> {
+    return this.#jobs.close()
+  }
+
+  /** With `basis`, it fails if another request has changed the config meanwhile. */
+  async #replace(caller: Caller, name: string, given: Config, basis?: Config) {
+    const config = { ...given, name }
+    const settings = this.#settingsOf(config)
+    const { type } = settings.connector.definition
+    const uses = { resources: resourcesOf(settings), address: caller.address }
+    await this.#jobs.checkRights(caller.user, uses.resources)
+    return this.#change(caller, name, ({ definition }, { state }) => {
+      const stored = storedConnector(definition).config
+      if (isSame(stored, config)) return state === 'failed' ? { restarts: true } : undefined
+      if (basis !== undefined && !isSame(stored, basis)) {
+        throw new HttpError(409, `another request has changed the connector ${name}; try again`)
+      }
+      return { definition: { ...definition, config, type }, uses, restarts: true }
+    })
+  }
+
+  #want(caller: Caller, name: string, wanted: Job['wanted'], isPaused: boolean) {
+    return this.#change(caller, name, (job) => {
+      const restarts = job.wanted !== wanted
+      if (!restarts && storedConnector(job.definition).isPaused === isPaused) return undefined
+      return { wanted, definition: { ...job.definition, isPaused }, restarts }
+    })
+  }
+
+  async #change(
+    { user }: Caller,
+    name: string,
+    decide: (job: Job, described: JobDescription) => JobChange | undefined,
+  ): Promise<ConnectorDescription> {
+    return describeConnector(await this.#jobs.change(user, name, decide), true)
+  }
+
+  async #stopped(caller: Caller, name: string): Promise<ConnectorDescription> {
+    const connector = await this.own(caller, name)
+    if (connector.state !== 'STOPPED') {
+      const how = 'Stop it first, with PUT /connectors/{connector}/stop'
+      throw new HttpError(400, `Offsets can be changed only in the STOPPED state. ${how}`)
+    }
+    const commits = connector.type === 'sink' ? [groupOf(name)] : []
+    await this.#jobs.checkRights(caller.user, { reads: [], writes: [], groups: [], commits })
+    return connector
+  }
+
+  #settingsOf(config: Config): Settings {
+    if (Buffer.byteLength(JSON.stringify(config)) > MAX_CONFIG_BYTES) {
+      throw new HttpError(413, `the config of a connector has at most ${MAX_CONFIG_BYTES} bytes`)
+    }
+    const validation = this.validate(config)
+    if (validation.settings === undefined) throw new InvalidConfig(validation)
+    return validation.settings
+  }
+
+  #described(user: EndUser, job: JobDescription): ConnectorDescription {
+    return describeConnector(job, this.#jobs.mayChange(user, job.name))
+  }
+
+  #newVersion(): string {
+    return this.#client.world.random.bytes(8).toString('hex')
+  }
+}
+
+function isSame(one: Config, other: Config): boolean {
+  const keys = Object.keys(one)
+  return keys.length === Object.keys(other).length && keys.every((key) => one[key] === other[key])
+}

@@ -1,0 +1,106 @@
+import type { JobDescription } from '../../jobs/description.ts'
+import { isObject, type Json } from '../../registry/json.ts'
+import type { Config } from '../plugins/definition.ts'
+import { storedConnector } from './stored-connector.ts'
+import type { Counts, Progress } from './task.ts'
+
+export const STATES = [
+  'UNASSIGNED',
+  'RUNNING',
+  'RESTARTING',
+  'FAILED',
+  'PAUSED',
+  'STOPPED',
+] as const
+
+export type State = (typeof STATES)[number]
+
+/** As in Connect's REST API. */
+export interface PartStatus {
+  readonly state: State
+  readonly worker_id: string
+  readonly trace?: string
+}
+
+export interface ConnectorDescription {
+  readonly name: string
+  readonly type: 'source' | 'sink'
+  readonly className: string
+  /** Undefined for a user who may not change the connector, since it has passwords. */
+  readonly config: Config | undefined
+  readonly connector: PartStatus
+  /** One, or none while it is STOPPED. */
+  readonly tasks: readonly (PartStatus & { readonly id: number })[]
+  /** That of the task, if there is one. */
+  readonly state: State
+  /** Whether its source has no more to send. It is RUNNING then, without a process. */
+  readonly isFinished: boolean
+  readonly progress: Progress
+  readonly pid: number | null
+  readonly restarts: number
+  /** It stays when the task runs again. */
+  readonly lastError: JobDescription['lastError']
+  readonly creator: string | null
+  readonly createdAt: number
+}
+
+const TASK_STATES: Readonly<Record<JobDescription['state'], State>> = {
+  unassigned: 'UNASSIGNED',
+  starting: 'UNASSIGNED',
+  running: 'RUNNING',
+  finished: 'RUNNING',
+  retrying: 'RESTARTING',
+  failed: 'FAILED',
+  stopping: 'RUNNING',
+  stopped: 'STOPPED',
+}
+
+/** A user who may not change it sees neither its config nor its errors, which may quote records. */
+export function describeConnector(job: JobDescription, mayChange: boolean): ConnectorDescription {
+  const { name, node, pid, restarts, creator, createdAt } = job
+  const { config, type, isPaused } = storedConnector(job.definition)
+  const state = job.state === 'stopped' && isPaused ? 'PAUSED' : TASK_STATES[job.state]
+  const lastError = mayChange ? job.lastError : null
+  const trace = state === 'FAILED' || state === 'RESTARTING' ? lastError?.message : undefined
+  const worker_id = typeof node === 'number' ? `node-${node}` : (node ?? '')
+  const task = { id: 0, state, worker_id, ...(trace !== undefined && { trace }) }
+  const isAtWork = /^(starting|retrying|failed)$/.test(job.state)
+  return {
+    name,
+    type,
+    className: config['connector.class']?.trim() ?? '',
+    config: mayChange ? config : undefined,
+    connector: { state: isAtWork ? 'RUNNING' : state, worker_id },
+    tasks: state === 'STOPPED' ? [] : [task],
+    state,
+    isFinished: job.state === 'finished',
+    progress: progressOf(job),
+    pid,
+    restarts,
+    lastError,
+    creator,
+    createdAt,
+  }
+}
+
+function progressOf({ state, progress }: JobDescription): Progress {
+  const { counts, task } = progress
+  const { lag, waiting } = state === 'running' ? progress : { lag: null, waiting: null }
+  const count = (name: keyof Counts) => (isObject(counts) && numberIn(counts[name])) || 0
+  return {
+    counts: {
+      read: count('read'),
+      written: count('written'),
+      bytes: count('bytes'),
+      errors: count('errors'),
+      deadLetters: count('deadLetters'),
+    },
+    lag: numberIn(lag),
+    waiting: typeof waiting === 'string' ? waiting : null,
+    task: isObject(task) ? task : {},
+  }
+}
+
+function numberIn(json: Json | undefined): number | null {
+  return typeof json === 'number' ? json : null
+}

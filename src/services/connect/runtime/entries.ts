@@ -1,0 +1,96 @@
+/** What a connector keeps in the topic of the offsets. docs/reference/connector-format.md has it. */
+import type { RecordToSend } from '../../../client/producer.ts'
+import { isObject, type Json, type JsonObject, parsedJson } from '../../registry/json.ts'
+import { ConnectError } from '../errors.ts'
+import { OFFSETS_TOPIC } from './names.ts'
+
+/**
+ *     offset   of a source, by its partition
+ *     input    what a sink knows of a partition, by `{topic, partition}`
+ *     state    of a sink's plugin, by the same
+ *     topic    that a topic is in use, by `{topic}`
+ */
+export type Kind = 'offset' | 'input' | 'state' | 'topic'
+
+export interface Entry {
+  readonly kind: Kind
+  readonly id: JsonObject
+  /** Null removes it. */
+  readonly value: JsonObject | null
+}
+
+const VERSION = 1
+const KINDS: readonly Kind[] = ['offset', 'input', 'state', 'topic']
+
+/** The entries of one connector. */
+export class Entries {
+  /** All its keys, and no others, begin with this. */
+  readonly prefix: Buffer
+  readonly #connector: string
+  /** By key. They are parsed late, as most are replaced while the topic is read. */
+  readonly #stored = new Map<string, string>()
+
+  constructor(connector: string) {
+    this.#connector = connector
+    this.prefix = Buffer.from(`[${JSON.stringify(connector)},`)
+  }
+
+  /** Throws `ConnectError` if it cannot be read, as `all` does. */
+  get(kind: Kind, id: JsonObject): JsonObject | undefined {
+    const text = this.#stored.get(this.#keyOf(kind, id))
+    return text === undefined ? undefined : this.#valueOf(text)
+  }
+
+  all(kind: Kind): (Entry & { readonly value: JsonObject })[] {
+    return this.#ids(kind).map(([id, text]) => ({ kind, id, value: this.#valueOf(text) }))
+  }
+
+  /** Returns what removes all of these kinds, readable or not. */
+  removals(kinds: readonly Kind[] = KINDS): Entry[] {
+    return kinds.flatMap((kind) => this.#ids(kind).map(([id]) => ({ kind, id, value: null })))
+  }
+
+  apply({ key, value }: { readonly key: Buffer | null; readonly value: Buffer | null }): void {
+    if (value === null) this.#stored.delete(String(key))
+    else this.#stored.set(String(key), value.toString())
+  }
+
+  recordOf({ kind, id, value }: Entry): RecordToSend {
+    return {
+      topic: OFFSETS_TOPIC,
+      partition: 0,
+      key: Buffer.from(this.#keyOf(kind, id)),
+      value: value && Buffer.from(JSON.stringify({ version: VERSION, value })),
+    }
+  }
+
+  #ids(kind: Kind): [JsonObject, string][] {
+    return [...this.#stored].flatMap(([key, text]): [JsonObject, string][] => {
+      const parts = parsedJson(key)
+      const [, own, id] = Array.isArray(parts) ? parts : []
+      return own === kind && isObject(id) ? [[id, text]] : []
+    })
+  }
+
+  #keyOf(kind: Kind, id: JsonObject): string {
+    return JSON.stringify([this.#connector, kind, inOrder(id)])
+  }
+
+  #valueOf(text: string): JsonObject {
+    const json = parsedJson(text)
+    const { version, value } = isObject(json) ? json : { version: null, value: null }
+    if (version === VERSION && isObject(value)) return value
+    const reason =
+      typeof version === 'number' && version > VERSION
+        ? `have version ${version}, from a later release of Ottla. Run that release`
+        : 'are damaged. Stop the connector, and reset its offsets'
+    throw new ConnectError(`The offsets of ${this.#connector} in ${OFFSETS_TOPIC} ${reason}`)
+  }
+}
+
+/** The same partition has the same key, in whichever order a user writes its fields. */
+function inOrder(json: Json): Json {
+  if (!isObject(json)) return json
+  const names = Object.keys(json).sort()
+  return Object.fromEntries(names.map((name) => [name, inOrder(json[name] ?? null)]))
+}

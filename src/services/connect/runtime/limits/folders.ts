@@ -1,0 +1,25 @@
+import { isWithin, realPath } from '../../../../env/node/real-path.ts'
+import type { Limits } from './limits.ts'
+
+const KEY = 'ottla.connect.allowed.folders'
+
+/** Returns why a connector must not use a path, to follow it. Links count as where they lead. */
+export function refusePath(
+  { folders, dataFolders }: Pick<Limits, 'folders' | 'dataFolders'>,
+  path: string,
+): string | undefined {
+  if (folders !== null && !isAmong(folders, path)) return `is not in a folder that ${KEY} allows`
+  if (isAmong(dataFolders, path)) return "is in the broker's own folder (log.dirs)"
+  return undefined
+}
+
+/** A path that cannot be followed is nowhere, so that the answer tells nothing of other folders. */
+export function isAmong(folders: readonly string[], path: string): boolean {
+  return folders.some((folder) => {
+    try {
+      return isWithin(realPath(folder), realPath(path))
+    } catch {
+      return false
+    }
+  })
+}

@@ -1,0 +1,31 @@
+import type { BrokerConfig } from '../../../../config/broker-config.ts'
+import { servedListeners } from '../../../../config/node-roles.ts'
+import { isLoopback } from './hosts.ts'
+
+/** What the operator lets connectors open. It is plain data, since their processes get it too. */
+export interface Limits {
+  readonly hosts: readonly string[]
+  /** Null for any. */
+  readonly folders: readonly string[] | null
+  /** Those of the broker. */
+  readonly dataFolders: readonly string[]
+  readonly variables: readonly string[]
+  readonly files: readonly string[]
+  readonly lendsAwsCredentials: boolean
+}
+
+/** `host` is the address of the REST API. */
+export function limitsOf(config: BrokerConfig, host: string, isStandalone: boolean): Limits {
+  const listeners = isStandalone ? [] : servedListeners(config).ofClients
+  // Whoever can create a connector there is on this machine, and reaches all that it does.
+  const isLocal = isLoopback(host) && listeners.every((listener) => isLoopback(listener.host))
+  const usualHosts = isLocal ? ['public', 'private', 'loopback'] : ['public']
+  return {
+    hosts: config.get('ottla.connect.allowed.hosts') ?? usualHosts,
+    folders: config.get('ottla.connect.allowed.folders') ?? (isLocal ? null : []),
+    dataFolders: isStandalone ? [] : config.get('log.dirs'),
+    variables: config.get('ottla.connect.allowed.variables'),
+    files: config.get('ottla.connect.allowed.files'),
+    lendsAwsCredentials: config.get('ottla.connect.lend.aws.credentials'),
+  }
+}

@@ -1,0 +1,39 @@
+import type { Json } from '../../../registry/json.ts'
+
+/** References such as `${env:PASSWORD}`, with their values. */
+export type Secrets = readonly (readonly [reference: string, value: string])[]
+
+export type Redact = (text: string) => string
+
+/** Shorter ones are parts of too many words. */
+const MIN_CHARACTERS = 3
+
+/** Returns a function that puts the references back in place of their values. */
+export function redacting(secrets: Secrets): Redact {
+  const references = new Map(
+    secrets.flatMap(([reference, value]) =>
+      spellings(value.trim()).map((each) => [each, reference]),
+    ),
+  )
+  if (references.size === 0) return (text) => text
+  const longestFirst = [...references.keys()].sort((one, other) => other.length - one.length)
+  const escaped = longestFirst.map((each) => each.replace(/[\\^$.*+?()[\]{}|]/g, '\\$&'))
+  const pattern = new RegExp(escaped.join('|'), 'g')
+  return (text) => text.replace(pattern, (found) => references.get(found) ?? '')
+}
+
+export function redacted(json: Json, redact: Redact): Json {
+  if (typeof json === 'string') return redact(json)
+  if (typeof json !== 'object' || json === null) return json
+  if (Array.isArray(json)) return json.map((each) => redacted(each, redact))
+  return Object.fromEntries(
+    Object.entries(json).map(([key, each]) => [key, redacted(each, redact)]),
+  )
+}
+
+/** As it is, in a URL, and in JSON. */
+function spellings(value: string): string[] {
+  if (value.length < MIN_CHARACTERS) return []
+  const wellFormed = Buffer.from(value).toString()
+  return [value, encodeURIComponent(wellFormed), JSON.stringify(value).slice(1, -1)]
+}

@@ -1,0 +1,88 @@
+/** The references to variables and files in a config, which stand for secrets (KIP-297). */
+import { errorText } from '../../../../base/error-text.ts'
+import { fileText } from '../../../../config/file-text.ts'
+import { parseProperties } from '../../../../config/properties.ts'
+import { readConfigFile } from '../../../../env/node/config-file.ts'
+import { realPath } from '../../../../env/node/real-path.ts'
+import { environmentVariables } from '../../../../env/node/variables.ts'
+import { ConnectError } from '../../errors.ts'
+import type { Config, Problem } from '../../plugins/definition.ts'
+import { shortened } from '../../plugins/values.ts'
+import { isAmong } from './folders.ts'
+import type { Limits } from './limits.ts'
+import type { Secrets } from './redact.ts'
+
+export interface Resolved {
+  /** A reference with a problem is left as it is. */
+  readonly config: Config
+  readonly secrets: Secrets
+  readonly problems: readonly Problem[]
+}
+
+type Allowed = Pick<Limits, 'variables' | 'files'>
+
+/** `${provider:key}` or `${provider:path:key}` */
+const REFERENCE = /\$\{([^{}:]+):(?:([^{}]*):)?([^{}:]*)\}/g
+/** Each may read a file. */
+const MAX_REFERENCES = 100
+
+/** For a command whose user is the operator, and so allows what a config names. */
+export function referencesIn(config: Config): Allowed {
+  const all = Object.values(config).flatMap((value) => [...value.matchAll(REFERENCE)])
+  return {
+    variables: all.flatMap(([, provider, , key]) => (provider === 'env' && key) || []),
+    files: all.flatMap(([, provider, path]) => (provider === 'file' && path) || []),
+  }
+}
+
+export function resolve(config: Config, allowed: Allowed): Resolved {
+  const secrets = new Map<string, string>()
+  const problems: Problem[] = []
+  let count = 0
+  const resolved = Object.entries(config).map(([key, text]) => [
+    key,
+    text.replace(REFERENCE, (reference, provider: string, path = '', name: string) => {
+      if (++count > MAX_REFERENCES) return reference
+      try {
+        const value = valueOf(provider, path, name, allowed)
+        secrets.set(reference, value)
+        return value
+      } catch (error) {
+        problems.push({ key, message: `${key} needs ${shortened(reference)}: ${errorText(error)}` })
+        return reference
+      }
+    }),
+  ])
+  if (count > MAX_REFERENCES) {
+    const message = `A config may have at most ${MAX_REFERENCES} references to variables and files`
+    problems.push({ key: 'name', message })
+  }
+  return { config: Object.fromEntries(resolved), secrets: [...secrets], problems }
+}
+
+function valueOf(provider: string, path: string, name: string, allowed: Allowed): string {
+  if (provider === 'env') return variable(name, allowed)
+  if (provider === 'file') return property(path, name, allowed)
+  throw new ConnectError('the only providers are env and file')
+}
+
+function variable(name: string, { variables }: Allowed): string {
+  const fits = (pattern: string) =>
+    pattern.endsWith('*') ? name.startsWith(pattern.slice(0, -1)) : name === pattern
+  if (!variables.some(fits)) {
+    throw new ConnectError('ottla.connect.allowed.variables of the worker does not list it')
+  }
+  const value = environmentVariables()[name]
+  if (typeof value !== 'string') throw new ConnectError('the worker has no such variable')
+  return value
+}
+
+function property(path: string, name: string, { files }: Allowed): string {
+  if (!isAmong(files, path)) {
+    throw new ConnectError('ottla.connect.allowed.files of the worker does not list that file')
+  }
+  const properties = parseProperties(fileText(readConfigFile(realPath(path))))
+  const found = properties.findLast(({ key }) => key === name)
+  if (found === undefined) throw new ConnectError(`the file has no line ${shortened(name)}=…`)
+  return found.value.trim()
+}

@@ -1,0 +1,87 @@
+import { isObject, type JsonObject } from '../../registry/json.ts'
+import type { Metric } from '../../service.ts'
+import { type ConnectorDescription, STATES } from './description.ts'
+
+type Sample = readonly [value: number | null, labels?: Readonly<Record<string, string>>]
+
+interface Row extends Omit<Metric, 'samples'> {
+  of(connector: ConnectorDescription): readonly Sample[]
+}
+
+/** Of one connector. */
+const MAX_FIGURES = 50
+
+const ROWS: readonly Row[] = [
+  {
+    name: 'ottla_connector_state',
+    type: 'gauge',
+    help: '1 for the state of the task of a connector, and 0 for the others.',
+    of: (each) => STATES.map((state) => [Number(state === each.state), { state }]),
+  },
+  {
+    name: 'ottla_connector_read_records_total',
+    type: 'counter',
+    help: 'Records that a connector has read, from its source or from its topics.',
+    of: ({ progress }) => [[progress.counts.read]],
+  },
+  {
+    name: 'ottla_connector_written_records_total',
+    type: 'counter',
+    help: 'Records that a source has committed, or that a sink was handed.',
+    of: ({ progress }) => [[progress.counts.written]],
+  },
+  {
+    name: 'ottla_connector_bytes_total',
+    type: 'counter',
+    help: 'Bytes of the keys and values that a connector has written to topics or read from them.',
+    of: ({ progress }) => [[progress.counts.bytes]],
+  },
+  {
+    name: 'ottla_connector_errors_total',
+    type: 'counter',
+    help: 'Bad records that a connector has tolerated.',
+    of: ({ progress }) => [[progress.counts.errors]],
+  },
+  {
+    name: 'ottla_connector_dead_letters_total',
+    type: 'counter',
+    help: 'Those of them that it has written to its dead-letter topic.',
+    of: ({ progress }) => [[progress.counts.deadLetters]],
+  },
+  {
+    name: 'ottla_connector_restarts_total',
+    type: 'counter',
+    help: 'How often a connector was started again after an error that may pass.',
+    of: ({ restarts }) => [[restarts]],
+  },
+  {
+    name: 'ottla_connector_lag_records',
+    type: 'gauge',
+    help: 'Offsets in the topics of a sink that are not in its target yet.',
+    of: ({ progress }) => [[progress.lag]],
+  },
+  {
+    name: 'ottla_connector_progress',
+    type: 'gauge',
+    help: 'The figures that a kind of connector reports, such as the rows of a snapshot.',
+    of: ({ progress }) => figuresIn(progress.task, '').slice(0, MAX_FIGURES),
+  },
+]
+
+export function metricsOf(connectors: readonly ConnectorDescription[]): Metric[] {
+  return ROWS.map(({ of, ...metric }) => ({
+    ...metric,
+    samples: connectors.flatMap((each) =>
+      of(each).flatMap(([value, labels]) =>
+        value === null ? [] : [{ value, labels: { connector: each.name, ...labels } }],
+      ),
+    ),
+  }))
+}
+
+function figuresIn(json: JsonObject, prefix: string): Sample[] {
+  return Object.entries(json).flatMap(([name, value]): Sample[] => {
+    if (isObject(value)) return figuresIn(value, `${prefix}${name}.`)
+    return typeof value === 'number' ? [[value, { figure: prefix + name }]] : []
+  })
+}

@@ -1,0 +1,120 @@
+/** The offsets of connectors, as users read and change them (KIP-875). */
+import { ErrorCode } from '#protocol'
+import { commitOffsets, committedOffsets } from '../../../client/committed-offsets.ts'
+import { deleteGroups, deleteOffsets } from '../../../client/groups.ts'
+import type { KafkaClient } from '../../../client/kafka-client.ts'
+import { inOrder, type TopicPartition } from '../../../client/topic-partition.ts'
+import { HttpError } from '../../../http/http-error.ts'
+import type { Json, JsonObject } from '../../registry/json.ts'
+import type { SourceOffset } from '../plugins/task.ts'
+import type { ConnectorDescription } from './description.ts'
+import type { Entry } from './entries.ts'
+import { groupOf } from './names.ts'
+import { readEntries } from './read-entries.ts'
+import { Writer } from './writer.ts'
+
+export interface OffsetChange {
+  readonly partition: JsonObject
+  /** Null removes it. */
+  readonly offset: JsonObject | null
+}
+
+type Named = Pick<ConnectorDescription, 'name' | 'type'>
+
+const MAX_CHANGES = 10_000
+const MAX_SOURCE_CHARACTERS = 64 * 1024
+
+export async function offsetsOf(
+  client: KafkaClient,
+  { name, type }: Named,
+): Promise<SourceOffset[]> {
+  if (type === 'source') {
+    const entries = await readEntries(client, name)
+    return entries.all('offset').map(({ id, value }) => ({ partition: id, offset: value }))
+  }
+  const committed = await committedOffsets(client, groupOf(name))
+  return inOrder(committed).map(({ topic, partition, offset }) => ({
+    partition: { kafka_partition: partition, kafka_topic: topic },
+    offset: { kafka_offset: offset },
+  }))
+}
+
+/** The topics that the changes of a sink name. Throws `HttpError`. */
+export function topicsIn(changes: readonly OffsetChange[]): string[] {
+  return [...new Set(changes.map((change) => sinkChange(change).topic))]
+}
+
+export async function alterOffsets(
+  client: KafkaClient,
+  { name, type }: Named,
+  changes: readonly OffsetChange[],
+): Promise<void> {
+  if (changes.length > MAX_CHANGES) {
+    throw new HttpError(400, `One request may change at most ${MAX_CHANGES} offsets`)
+  }
+  if (type === 'sink') return alterGroup(client, name, changes.map(sinkChange))
+  if (JSON.stringify(changes).length > MAX_SOURCE_CHARACTERS) {
+    throw new HttpError(400, `A source's offsets have at most ${MAX_SOURCE_CHARACTERS} characters`)
+  }
+  const entries = changes.map(
+    ({ partition, offset }): Entry => ({ kind: 'offset', id: partition, value: offset }),
+  )
+  await (await Writer.takeOver(client, name)).commit({ entries })
+}
+
+export async function resetOffsets(client: KafkaClient, { name, type }: Named): Promise<void> {
+  const writer = await Writer.takeOver(client, name)
+  if (type === 'sink') {
+    const [refusal] = (await deleteGroups(client, [groupOf(name)])).values()
+    if (refusal !== undefined && refusal.code !== ErrorCode.GROUP_ID_NOT_FOUND) throw refusal
+  }
+  await writer.commit({ entries: writer.entries.removals(['offset', 'input', 'state']) })
+}
+
+type SinkChange = TopicPartition & { readonly offset: number | null }
+
+async function alterGroup(client: KafkaClient, name: string, changes: readonly SinkChange[]) {
+  const { topics } = await client.withRetries(() =>
+    client.metadata([...new Set(changes.map(({ topic }) => topic))]),
+  )
+  const counts = new Map(topics.map((topic) => [topic.name, topic.partitions.length]))
+  const known = changes.filter(({ topic, partition }) => partition < (counts.get(topic) ?? 0))
+  const unknown = changes.find((change) => change.offset !== null && !known.includes(change))
+  if (unknown !== undefined) {
+    throw new HttpError(400, `The topic ${unknown.topic} has no partition ${unknown.partition}`)
+  }
+  const writer = await Writer.takeOver(client, name)
+  const groupId = groupOf(name)
+  const set = known.flatMap(({ offset, ...each }) => (offset === null ? [] : { offset, ...each }))
+  await commitOffsets(client, { groupId }, set)
+  const unset = known.filter(({ offset }) => offset === null)
+  const removed = await committedOffsets(client, groupId, unset)
+  const results = removed.length === 0 ? [] : await deleteOffsets(client, groupId, removed)
+  for (const { refusal } of results) if (refusal !== undefined) throw refusal
+  // The next worker then gives these partitions new versions, so the group's offsets count.
+  const entries = changes.map(
+    ({ topic, partition }): Entry => ({ kind: 'input', id: { topic, partition }, value: null }),
+  )
+  await writer.commit({ entries })
+}
+
+function sinkChange({ partition: id, offset }: OffsetChange): SinkChange {
+  const topic = id['kafka_topic']
+  if (typeof topic !== 'string' || !/^[\w.-]{1,249}$/.test(topic)) {
+    throw new HttpError(400, 'Each partition of a sink needs kafka_topic, the name of a topic')
+  }
+  const partition = wholeNumber(id['kafka_partition'], 'kafka_partition', 2 ** 31 - 1)
+  const max = Number.MAX_SAFE_INTEGER
+  return {
+    topic,
+    partition,
+    offset: offset && wholeNumber(offset['kafka_offset'], 'kafka_offset', max),
+  }
+}
+
+/** Connect takes them as text too. */
+function wholeNumber(json: Json | undefined, name: string, max: number): number {
+  const isDigits = typeof json !== 'object' && /^\d+$/.test(String(json))
+  if (isDigits && Number(json) <= max) return Number(json)
+  throw new HttpError(400, `Each offset of a sink needs ${name}, a whole number from 0 to ${max}`)
+}

@@ -1,0 +1,98 @@
+/** From the config that a user wrote to what a worker needs, within the operator's limits. */
+import type { BrokerConfig } from '../../../config/broker-config.ts'
+import type { Resources } from '../../jobs/rights.ts'
+import type { Config, Place, Problem } from '../plugins/definition.ts'
+import type { Configured, Settings } from '../plugins/settings.ts'
+import type { Plugins } from '../plugins/table.ts'
+import { type Validation, validate } from '../plugins/validate.ts'
+import { refusePath } from './limits/folders.ts'
+import { Hosts } from './limits/hosts.ts'
+import type { Limits } from './limits/limits.ts'
+import { redacting, type Secrets } from './limits/redact.ts'
+import { resolve } from './limits/references.ts'
+import { groupOf } from './names.ts'
+import type { Plan, Plugin } from './task.ts'
+
+export interface Surroundings {
+  readonly limits: Limits
+  readonly defaults: Config
+  readonly plugins?: Plugins | undefined
+}
+
+export interface Prepared extends Validation {
+  readonly secrets: Secrets
+}
+
+const REGISTRY_KEY = 'schema.registry.url'
+
+/** The converters of a connector that names none. */
+export function defaultsOf(config: BrokerConfig): Config {
+  const registry = config.get('ottla.connect.schema.registry.url')
+  return {
+    'key.converter': config.get('ottla.connect.key.converter'),
+    'value.converter': config.get('ottla.connect.value.converter'),
+    'key.converter.schemas.enable': `${config.get('ottla.connect.key.converter.schemas.enable')}`,
+    'value.converter.schemas.enable': `${config.get('ottla.connect.value.converter.schemas.enable')}`,
+    ...(registry !== null && {
+      [`key.converter.${REGISTRY_KEY}`]: registry,
+      [`value.converter.${REGISTRY_KEY}`]: registry,
+    }),
+  }
+}
+
+export function prepare(config: Config, { limits, defaults, plugins }: Surroundings): Prepared {
+  const { config: values, secrets, problems: unresolved } = resolve(config, limits)
+  const resolved = unresolved.length === 0 ? values : undefined
+  const validation = validate(config, { defaults, plugins, resolved })
+  const redact = redacting(secrets)
+  const places = resolved && validation.settings ? placesOf(validation.settings) : []
+  const refusals = places.flatMap((place): Problem[] => {
+    const [name, refusal] =
+      'host' in place
+        ? [place.host, new Hosts(limits.hosts).refuseHost(place.host)]
+        : [place.folder, refusePath(limits, place.folder)]
+    const { key } = place
+    return refusal === undefined ? [] : [{ key, message: `${key}: ${redact(name)} ${refusal}` }]
+  })
+  const problems = [...unresolved, ...validation.problems, ...refusals]
+  const settings = problems.length === 0 ? validation.settings : undefined
+  return { ...validation, problems, settings, secrets }
+}
+
+/** Those that are known before it runs. */
+export function resourcesOf({ name, connector, topics, errors }: Settings): Resources {
+  const isSink = connector.definition.type === 'sink'
+  return {
+    reads: topics,
+    writes: errors.isTolerant && errors.deadLetters ? [errors.deadLetters.topic] : [],
+    groups: [],
+    commits: isSink ? [groupOf(name)] : [],
+  }
+}
+
+export function planOf(settings: Settings): Plan {
+  const { connector, keyConverter, valueConverter, transforms } = settings
+  return {
+    ...settings,
+    connector: pluginOf(connector),
+    keyConverter: pluginOf(keyConverter),
+    valueConverter: pluginOf(valueConverter),
+    transforms: transforms.map((each) => ({ alias: each.alias, ...pluginOf(each) })),
+  }
+}
+
+function pluginOf({ definition, config }: Configured): Plugin {
+  return { className: definition.className, config }
+}
+
+function placesOf({ connector, keyConverter, valueConverter }: Settings): Place[] {
+  const converters = { 'key.converter': keyConverter, 'value.converter': valueConverter }
+  const registries = Object.entries(converters).flatMap(([prefix, { config }]) =>
+    (config[REGISTRY_KEY] ?? '').split(',').flatMap((text) => {
+      if (!URL.canParse(text.trim())) return []
+      const { hostname: host, port } = new URL(text.trim())
+      return [{ key: `${prefix}.${REGISTRY_KEY}`, host, port: Number(port) }]
+    }),
+  )
+  return [...connector.definition.reaches(connector.config), ...registries]
+}

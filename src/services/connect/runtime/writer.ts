@@ -1,0 +1,100 @@
+import type { OffsetToCommit } from '../../../client/committed-offsets.ts'
+import { alterConfigs, ResourceType } from '../../../client/configs.ts'
+import type { KafkaClient } from '../../../client/kafka-client.ts'
+import type { ProducerOptions, RecordToSend } from '../../../client/producer.ts'
+import { TransactionalProducer } from '../../../client/transactional-producer.ts'
+import { MIB, MINUTE_MS } from '../../../config/keys/row.ts'
+import type { Entries, Entry } from './entries.ts'
+import { groupOf, OFFSETS_TOPIC, transactionalIdOf } from './names.ts'
+import { readEntries } from './read-entries.ts'
+import { createAndAwait, possibleReplicas, topicConfig, topicExists } from './topics.ts'
+
+/** What a transaction stores besides the records of a source. */
+export interface Commit {
+  readonly entries?: readonly Entry[]
+  /** For the connector's group. */
+  readonly offsets?: readonly OffsetToCommit[]
+}
+
+/** Resolves when there is room for the records. */
+export type Send = (records: readonly RecordToSend[]) => Promise<void>
+
+const REPLICATION_FACTOR = 3
+const BUFFER_BYTES = 4 * MIB
+/** Each commit leaves a record and a marker, and each start reads what compaction has left. */
+const CONFIGS = new Map([
+  ['cleanup.policy', 'compact'],
+  ['segment.bytes', String(4 * MIB)],
+  ['delete.retention.ms', String(10 * MINUTE_MS)],
+])
+
+/** Writes the transactions of one connector, one at a time. After a failure it writes no more. */
+export class Writer {
+  /** As of the last commit. */
+  readonly entries: Entries
+  readonly #connector: string
+  readonly #producer: TransactionalProducer
+  #turn: Promise<void> = Promise.resolve()
+
+  private constructor(connector: string, producer: TransactionalProducer, entries: Entries) {
+    this.#connector = connector
+    this.#producer = producer
+    this.entries = entries
+  }
+
+  /** Fences the earlier writers of this connector, and reads what they have committed. */
+  static async takeOver(
+    client: KafkaClient,
+    connector: string,
+    codec: ProducerOptions['codec'] = 'none',
+  ): Promise<Writer> {
+    const producer = new TransactionalProducer(client, {
+      transactionalId: transactionalIdOf(connector),
+      createsTopics: false,
+      bufferBytes: BUFFER_BYTES,
+      codec,
+    })
+    await Promise.all([producer.init(), ensureTopic(client)])
+    return new Writer(connector, producer, await readEntries(client, connector))
+  }
+
+  commit(commit: Commit): Promise<void> {
+    return this.transact(async () => commit)
+  }
+
+  /** Commits what `fill` sends and returns. Rejects with `ProducerFencedError` after a takeover. */
+  transact(fill: (send: Send) => Promise<Commit>): Promise<void> {
+    this.#turn = this.#turn.then(() => this.#transact(fill))
+    return this.#turn
+  }
+
+  async #transact(fill: (send: Send) => Promise<Commit>): Promise<void> {
+    const producer = this.#producer
+    const send: Send = async (records) => void (await producer.sendAll(records))
+    await producer.begin()
+    try {
+      const { entries = [], offsets = [] } = await fill(send)
+      const records = entries.map((entry) => this.entries.recordOf(entry))
+      await send(records)
+      await producer.sendOffsets({ groupId: groupOf(this.#connector) }, offsets)
+      await producer.commit()
+      for (const record of records) this.entries.apply(record)
+    } catch (error) {
+      // Readers would wait for its timeout. If this fails, the next writer ends it.
+      await Promise.allSettled([producer.abort()])
+      throw error
+    }
+  }
+}
+
+async function ensureTopic(client: KafkaClient): Promise<void> {
+  const name = OFFSETS_TOPIC
+  if (!(await topicExists(client, name))) {
+    const replicationFactor = await possibleReplicas(client, REPLICATION_FACTOR)
+    return createAndAwait(client, { name, partitionCount: 1, replicationFactor, configs: CONFIGS })
+  }
+  // A consumer may have created it, and the offsets would then be deleted after a week.
+  if (!(await topicConfig(client, name, 'cleanup.policy'))?.includes('delete')) return
+  const changes = [...CONFIGS].map(([name, value]) => ({ name, operation: 'set' as const, value }))
+  await alterConfigs(client, { type: ResourceType.topic, name }, changes)
+}
