@@ -26,7 +26,8 @@ export function queryData(description: JobDescription): QueryData {
   const count = (name: keyof Counts) => (isObject(counts) && numberIn(counts[name])) || 0
   return {
     name,
-    state,
+    // Only other kinds of jobs fail for good.
+    state: state === 'failed' ? 'retrying' : state,
     node,
     pid,
     watermark: numberIn(progress['watermark']),
