@@ -11,6 +11,7 @@ import { accepted, BrokerError, errorOfLeader } from './broker-error.ts'
 import { isRetriable, type KafkaClient } from './kafka-client.ts'
 import { connectToLeader, Leaders } from './leaders.ts'
 import { Partitioner } from './partitioner.ts'
+import { conditionalKeys, errorOfCompanion, keyOf, namedRecords } from './refused-records.ts'
 import { byTopic, type Position, partitionKey, type TopicPartition } from './topic-partition.ts'
 
 export interface ProducerOptions {
@@ -22,6 +23,8 @@ export interface ProducerOptions {
   readonly bufferBytes: number
   /** Whether a missing topic is created, if the cluster allows it. */
   readonly createsTopics: boolean
+  /** Whether a batch that is too large or has an invalid record is sent again in parts. */
+  readonly splitsBatches: boolean
 }
 
 export interface ProducerIdentity {
@@ -43,6 +46,7 @@ const DEFAULT_PRODUCER_OPTIONS: ProducerOptions = {
   batchBytes: 512 * 1024,
   bufferBytes: 32 * 1024 * 1024,
   createsTopics: true,
+  splitsBatches: true,
 }
 
 export interface RecordToSend extends RecordToBuild {
@@ -390,11 +394,14 @@ export class Producer {
   async #received(queues: readonly Queue[], { responses }: ProduceResponse): Promise<void> {
     const troubled = new Map<Queue, BrokerError>()
     for (const { name, partitionResponses } of responses) {
-      for (const { index, errorCode, errorMessage, baseOffset } of partitionResponses) {
+      for (const response of partitionResponses) {
+        const { index, errorCode, errorMessage, baseOffset } = response
         const queue = queues.find(({ topic, partition }) => topic === name && partition === index)
         if (queue === undefined) continue
         const isThere = errorCode === ErrorCode.DUPLICATE_SEQUENCE_NUMBER
+        const named = namedRecords(response, queue.batch?.records.length ?? 0)
         if (errorCode === ErrorCode.NONE || isThere) this.#delivered(queue, baseOffset)
+        else if (INVALID_CONTENT.has(errorCode) && named.size > 0) this.#sortOut(queue, named)
         else troubled.set(queue, errorOfLeader(errorCode, errorMessage))
       }
     }
@@ -412,6 +419,33 @@ export class Producer {
     }
   }
 
+  /**
+   * Fails the records that the broker names, and sends the others again. Those of a key with an
+   * expected offset fail together, and so does the batch of a transaction, which is aborted anyway.
+   */
+  #sortOut(queue: Queue, named: ReadonlyMap<number, Error>): void {
+    const batch = queue.batch?.records ?? []
+    queue.batch = undefined
+    const [first] = named.values()
+    const isWhole = this.#transaction !== undefined || !this.#options.splitsBatches
+    const ofBatch = this.#cancelled ?? (isWhole ? first : undefined)
+    const keys = conditionalKeys(batch.map(({ record }) => record))
+    const ofKeys = new Map<string | undefined, Error>()
+    for (const [position, error] of named) {
+      const key = keyOf(batch[position]?.record ?? { key: null })
+      if (key === undefined || !keys.has(key) || ofKeys.has(key)) continue
+      ofKeys.set(key, errorOfCompanion(error))
+    }
+    for (const [position, queued] of [...batch, ...queue.records.splice(0)].entries()) {
+      const error =
+        named.get(position) ??
+        (ofKeys.size > 0 ? ofKeys.get(keyOf(queued.record)) : undefined) ??
+        (position < batch.length ? ofBatch : undefined)
+      if (error === undefined) queue.records.push(queued)
+      else this.#fail([queued], error)
+    }
+  }
+
   /** Retries after temporary errors, splits batches that are too large, and fails all others. */
   async #refused(errors: ReadonlyMap<Queue, Error>): Promise<void> {
     const { clock } = this.#client.world
@@ -425,7 +459,7 @@ export class Producer {
       const ageMs = clock.monotonicMs() - batch.sinceMs
       if (this.#cancelled !== undefined || isClosed) {
         this.#giveUp(queue, error)
-      } else if (isTooLarge && batch.records.length > 1) {
+      } else if (isTooLarge && batch.records.length > 1 && this.#options.splitsBatches) {
         queue.maxRecords = Math.ceil(batch.records.length / 2)
         const later = queue.records.splice(0)
         pushAll(queue.records, batch.records)

@@ -2,6 +2,7 @@ import { ErrorCode } from '#protocol'
 import { NetworkError } from '../env/env.ts'
 import { BrokerError } from './broker-error.ts'
 import type { KafkaClient } from './kafka-client.ts'
+import { formGroups } from './publishing/atomic-groups.ts'
 import { ProduceRequests } from './publishing/produce-requests.ts'
 import { ProducerEpochs } from './publishing/producer-epochs.ts'
 import {
@@ -25,7 +26,8 @@ const KEPT_TOPICS = 1_000
 /**
  * A producer that lives as long as a service, and is shared by its users. Their records share
  * batches and syncs, but not their failures. In each partition, records are stored in the order of
- * the calls, and at most once. They fail when the timeout of the client has passed.
+ * the calls, and at most once. They fail when the timeout of the client has passed. If a record has
+ * an expected offset, the records of its call with that key are stored all or none.
  */
 export class Publisher {
   readonly #client: KafkaClient
@@ -54,6 +56,7 @@ export class Publisher {
       epochs,
       requests: new ProduceRequests(own),
       retries: new ProduceRequests(own),
+      throttled: new ProduceRequests(own, { sharesRequests: false }),
       isShortOfMemory: () => this.#heldBytes > maxHeldBytes / 2,
     }
   }
@@ -82,6 +85,7 @@ export class Publisher {
       })
       this.#checkRoom(publication)
       this.#count(publication, 1)
+      formGroups(publication.entries)
       this.#writerOf(topic).add(publication, nowMs)
     })
   }

@@ -6,6 +6,8 @@ export const NO_RECORD = -1
 
 /** Why a conditional append was refused. */
 export interface Conflict {
+  /** Undefined together with `currentOffset`. */
+  readonly expectedOffset: number | undefined
   /** The offset to expect instead. Undefined while an open transaction has written the key. */
   readonly currentOffset: number | undefined
 }
@@ -21,13 +23,14 @@ export function inTransactionMessage(): string {
 }
 
 const CONFLICT =
-  /^(?:record \d+: )?conflict: ottla-expected-offset (?:is -?\d+, but the current offset of the key is (-?\d+)|cannot be met)/
+  /^(?:record \d+: )?conflict: ottla-expected-offset (?:is (-?\d+), but the current offset of the key is (-?\d+)|cannot be met)/
 
 /** Reads the message of an INVALID_RECORD. Returns undefined if it has another cause. */
 export function conflictIn(message: string): Conflict | undefined {
   const match = CONFLICT.exec(message)
   if (match === null) return undefined
-  return { currentOffset: match[1] === undefined ? undefined : Number(match[1]) }
+  const [, expectedOffset, currentOffset] = match.map((text) => (text ? Number(text) : undefined))
+  return { expectedOffset, currentOffset }
 }
 
 export function isConditional(record: {

@@ -1,13 +1,14 @@
-import { ErrorCode, type ProduceResponse } from '#protocol'
+import { ErrorCode } from '#protocol'
 import { NetworkError } from '../../env/env.ts'
 import { buildBatch } from '../../records/build.ts'
 import { BrokerError, errorOfLeader } from '../broker-error.ts'
 import { isRetriable } from '../kafka-client.ts'
 import type { ProducerIdentity } from '../producer.ts'
+import { namedRecords, type PartitionResponse } from '../refused-records.ts'
 import type { TopicPartition } from '../topic-partition.ts'
+import { halvesOf, opensGroup, unitOf, withoutRefused } from './atomic-groups.ts'
 import { type Entry, failAll } from './publication.ts'
-
-type PartitionResponse = ProduceResponse['responses'][number]['partitionResponses'][number]
+import { verdictsOn } from './shared-conflicts.ts'
 
 const BATCH_BYTES = 512 * 1024
 /** As many as a broker names in the errors of one request. */
@@ -44,6 +45,11 @@ export class PartitionQueue implements TopicPartition {
   /** Why the last attempt failed. Undefined after a success. */
   trouble: Error | undefined
   identity: ProducerIdentity | undefined
+  /**
+   * Set if its last request was throttled (KIP-219): when to send again, on the monotonic clock.
+   * That is at once if another topic of the request may have been the cause.
+   */
+  throttledUntilMs: number | undefined
   #sequence = 0
   #entries: Entry[] = []
   /** The parts of a refused batch, which come before `#entries`. The next is the last. */
@@ -94,6 +100,7 @@ export class PartitionQueue implements TopicPartition {
     const error = errorOfLeader(errorCode, errorMessage)
     if (TOO_LARGE.has(errorCode) || INVALID.has(errorCode)) this.#sortOut(error, response)
     else if (OUT_OF_STEP.has(errorCode)) this.#beginAgain(error)
+    else if (isBacklogFull(error) && !this.#batch?.entries[0]?.mayBeStored) this.giveUp(error)
     else {
       const isUnclear = error.isRetriable || errorCode === ErrorCode.UNKNOWN_SERVER_ERROR
       this.failed(error, isUnclear && !BEFORE_APPEND.has(errorCode))
@@ -151,9 +158,12 @@ export class PartitionQueue implements TopicPartition {
   #takeEntries(): readonly Entry[] {
     let count = 0
     let sizeBytes = 0
+    let openGroups = 0
     for (const entry of this.#entries) {
       sizeBytes += entry.sizeBytes
-      if (count > 0 && (sizeBytes > BATCH_BYTES || count >= BATCH_RECORDS)) break
+      const isFull = sizeBytes > BATCH_BYTES || count >= BATCH_RECORDS
+      if (isFull && count > 0 && openGroups === 0) break
+      openGroups += opensGroup(entry)
       count++
     }
     return this.#entries.splice(0, count)
@@ -162,17 +172,8 @@ export class PartitionQueue implements TopicPartition {
   #withoutOversize(entries: readonly Entry[]): readonly Entry[] {
     const oversize = this.#oversize
     if (oversize === undefined) return entries
-    return this.#without(entries, oversize.error, (entry) => entry.sizeBytes >= oversize.sizeBytes)
-  }
-
-  /** Fails invalid records, which no earlier attempt has stored either. Returns the others. */
-  #without(
-    entries: readonly Entry[],
-    error: Error,
-    isInvalid: (entry: Entry, position: number) => boolean,
-  ): readonly Entry[] {
-    for (const { publication, index } of entries.filter(isInvalid)) publication.settle(index, error)
-    return entries.filter((entry, position) => !isInvalid(entry, position))
+    const { sizeBytes, error } = oversize
+    return withoutRefused(entries, (entry) => (entry.sizeBytes >= sizeBytes ? error : undefined))
   }
 
   #stored(baseOffset: number): void {
@@ -186,20 +187,30 @@ export class PartitionQueue implements TopicPartition {
   }
 
   /** Fails the records that the broker names. If it names none, they are found by halving. */
-  #sortOut(refusal: BrokerError, { recordErrors }: PartitionResponse): void {
+  #sortOut(refusal: BrokerError, response: PartitionResponse): void {
     const entries = this.#takeBatch()
-    const named = new Set(recordErrors.map(({ batchIndex }) => batchIndex))
-    if (entries.length > 1 && !entries.some((_, position) => named.has(position))) {
-      const half = Math.ceil(entries.length / 2)
-      this.#parts.push(entries.slice(half), entries.slice(0, half))
+    const named = namedRecords(response, entries.length)
+    if (named.size === 0) {
+      const halves = halvesOf(entries)
+      if (halves !== undefined) this.#parts.push(halves[1], halves[0])
+      else {
+        const error = TOO_LARGE.has(refusal.code) ? this.#tooLarge(refusal, entries) : refusal
+        withoutRefused(entries, () => error)
+      }
       return
     }
-    const error = TOO_LARGE.has(refusal.code) ? this.#tooLarge(refusal, entries) : refusal
-    const rest = this.#without(entries, error, (_, at) => entries.length === 1 || named.has(at))
-    if (rest.length > 0) this.#parts.push(rest)
+    const { refused, undecided } = verdictsOn(entries, named)
+    const rest = withoutRefused(entries, (_, position) => refused.get(position))
+    const later = rest.filter((entry) => undecided.has(unitOf(entry)))
+    const next = rest.filter((entry) => !undecided.has(unitOf(entry)))
+    this.#parts.push(...[later, next].filter((part) => part.length > 0))
   }
 
-  #tooLarge({ code, message }: BrokerError, [entry]: readonly Entry[]): Error {
+  #tooLarge({ code, message }: BrokerError, [entry, another]: readonly Entry[]): Error {
+    if (another !== undefined) {
+      const rule = 'with an expected offset, the records of a key must fit into one batch'
+      return new BrokerError(code, `${rule}: ${message}`)
+    }
     const error = new BrokerError(code, message.replace('the batch', 'the record'))
     this.#oversize = entry && { sizeBytes: entry.sizeBytes, error }
     return error
@@ -212,4 +223,12 @@ export class PartitionQueue implements TopicPartition {
     this.#entries = [...begun.filter((entry) => !isInDoubt(entry)), ...this.#entries]
     this.trouble = error
   }
+}
+
+/**
+ * Tells back-pressure from a failing disk, which has the same code. It may last for hours, so
+ * callers hear of it at once, and their records take no memory meanwhile.
+ */
+function isBacklogFull({ code, message }: BrokerError): boolean {
+  return code === ErrorCode.KAFKA_STORAGE_ERROR && message.includes('ottla.backlog.max.bytes')
 }

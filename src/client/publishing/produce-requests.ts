@@ -34,9 +34,12 @@ export class ProduceRequests {
   readonly #waiting = new Map<number, Waiting>()
   /** The leaders whose last request has failed. */
   readonly #unreached = new Set<number>()
+  readonly #sharesRequests: boolean
 
-  constructor(client: KafkaClient) {
+  /** Without `sharesRequests`, each request is for one topic. */
+  constructor(client: KafkaClient, { sharesRequests = true } = {}) {
     this.#client = client.fork()
+    this.#sharesRequests = sharesRequests
   }
 
   /** Makes one attempt with the next batch of the queue, and then calls `done`. */
@@ -69,7 +72,12 @@ export class ProduceRequests {
     try {
       const connection = await inTime(this.#client, this.#connect(leader))
       sent = this.#batchesOf(waiting.keys(), tried)
-      if (sent.length > 0) this.#received(sent, await this.#request(connection, sent))
+      if (sent.length === 0) return tried
+      const response = await this.#request(connection, sent)
+      // The broker would read nothing of it meanwhile, whatever the topic.
+      if (response.throttleTimeMs > 0) connection.close()
+      this.#noteThrottle(sent, response.throttleTimeMs)
+      this.#received(sent, response)
       return tried
     } catch (error) {
       if (!(error instanceof Error)) throw error
@@ -90,6 +98,7 @@ export class ProduceRequests {
     const sent: Sent[] = []
     let sizeBytes = 0
     for (const queue of queues) {
+      if (!this.#sharesRequests && queue.topic !== (sent[0] ?? queue).topic) continue
       tried.push(queue)
       const records = queue.nextBatch()
       if (records === undefined) continue
@@ -107,6 +116,15 @@ export class ProduceRequests {
     }))
     const request = { transactionalId: null, acks: -1, timeoutMs: REPLICATION_MS, topicData }
     return connection.request('Produce', request, REPLICATION_MS + SILENCE_MS)
+  }
+
+  #noteThrottle(sent: readonly Sent[], throttleMs: number): void {
+    let untilMs: number | undefined
+    if (throttleMs > 0) {
+      const isOneTopic = sent.every(({ topic }) => topic === sent[0]?.topic)
+      untilMs = this.#client.world.clock.monotonicMs() + (isOneTopic ? throttleMs : 0)
+    }
+    for (const { queue } of sent) queue.throttledUntilMs = untilMs
   }
 
   #received(sent: readonly Sent[], { responses }: ProduceResponse): void {

@@ -37,6 +37,8 @@ export interface Entry extends RecordToBuild {
   readonly index: number
   /** True after an attempt whose outcome is unknown. */
   mayBeStored: boolean
+  /** The records of its call that are stored all or none; undefined if it stands alone. */
+  group: readonly Entry[] | undefined
 }
 
 /** What the objects for a call and for each record take, roughly. */
@@ -71,6 +73,7 @@ export class Publication {
       publication: this,
       index,
       mayBeStored: false,
+      group: undefined,
     }))
     this.sizeBytes = this.entries.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0)
     this.deadlineMs = terms.deadlineMs

@@ -4,6 +4,7 @@ import { pause } from '../../env/pause.ts'
 import { BrokerError } from '../broker-error.ts'
 import type { KafkaClient } from '../kafka-client.ts'
 import { Partitioner } from '../partitioner.ts'
+import { withoutRefused } from './atomic-groups.ts'
 import { PartitionQueue } from './partition-queue.ts'
 import { inTime, type ProduceRequests } from './produce-requests.ts'
 import type { ProducerEpochs } from './producer-epochs.ts'
@@ -18,6 +19,8 @@ export interface Means {
   readonly requests: ProduceRequests
   /** For partitions whose last attempt failed, so that the others do not wait with them. */
   readonly retries: ProduceRequests
+  /** For partitions whose last request was throttled, to find the topic that is the cause. */
+  readonly throttled: ProduceRequests
   /** True if the rest of the memory is kept for partitions that work. */
   isShortOfMemory(): boolean
 }
@@ -128,17 +131,27 @@ export class TopicWriter {
     // The same for the whole call, so that its records keep their order.
     let ofKeyless: number | undefined
     const refusals = new Map<number, Error>()
-    for (const entry of publication.entries) {
-      const { key, isCopy, index } = entry
+    const placed = (entry: Entry) => {
+      const { key, isCopy } = entry
       let { partition } = entry
       if (partition === undefined || (isCopy && partition >= count)) {
         if (key === null) ofKeyless ??= this.#anyPartition(publication.sizeBytes)
         partition = key === null ? (ofKeyless ?? 0) : this.#partitioner.partitionFor(key, 0, count)
       }
-      const refusal = this.#refusalOf(entry, partition, isShort, refusals)
-      if (refusal === undefined) this.#enqueue(entry, partition)
-      else publication.settle(index, refusal)
+      return partition
     }
+    const partitions = publication.entries.map(placed)
+    const partitionOf = ({ index }: Entry) => partitions[index] ?? 0
+    const accepted = withoutRefused(publication.entries, (entry) => {
+      const partition = partitionOf(entry)
+      if (partition === partitionOf(entry.group?.[0] ?? entry)) {
+        return this.#refusalOf(entry, partition, isShort, refusals)
+      }
+      const code = ErrorCode.INVALID_RECORD
+      const reason = 'with an expected offset, the records of a key must name the same partition'
+      return getOrMake(refusals, code, () => new BrokerError(code, reason))
+    })
+    for (const entry of accepted) this.#enqueue(entry, partitionOf(entry))
   }
 
   /** Prefers partitions that work. */
@@ -216,17 +229,22 @@ export class TopicWriter {
   }
 
   async #attempt(queue: PartitionQueue): Promise<void> {
-    const { client, epochs, requests, retries } = this.#means
+    const { client, epochs, requests, retries, throttled } = this.#means
     for (queue.identity ??= epochs.take(); queue.identity === undefined; ) {
       await inTime(client, epochs.renew())
       queue.identity = epochs.take()
     }
     const leader = this.#leaders[queue.partition]
+    const [{ clock }, { throttledUntilMs }] = [client.world, queue]
     if (leader === undefined) queue.giveUp(this.#noPartition())
     else if (leader === -1) {
       queue.failed(new BrokerError(ErrorCode.LEADER_NOT_AVAILABLE, 'it has no leader'), false)
+    } else if (throttledUntilMs !== undefined && throttledUntilMs > clock.monotonicMs()) {
+      const reason = 'it is throttled, by back-pressure from its consumers or by a quota'
+      queue.failed(new BrokerError(ErrorCode.THROTTLING_QUOTA_EXCEEDED, reason), false)
     } else {
-      const way = queue.trouble === undefined ? requests : retries
+      const usual = queue.trouble === undefined ? requests : retries
+      const way = throttledUntilMs === undefined ? usual : throttled
       await new Promise<void>((done) => way.attempt(leader, queue, done))
     }
   }

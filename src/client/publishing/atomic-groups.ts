@@ -1,0 +1,67 @@
+import { groupBy } from '../../base/group-by.ts'
+import { conditionalKeys, errorOfCompanion, keyOf } from '../refused-records.ts'
+import type { Entry } from './publication.ts'
+
+// A caller cannot know the offsets between its events of one key, so only the first has an expected
+// offset. The others depend on it: they go in the same batch, and fail with it.
+
+/** Sets `group` for the records of one call. */
+export function formGroups(entries: readonly Entry[]): void {
+  if (entries.length < 2) return
+  const keys = conditionalKeys(entries)
+  if (keys.size === 0) return
+  for (const [key, group] of groupBy(entries, keyOf)) {
+    if (key === undefined || group.length < 2 || !keys.has(key)) continue
+    for (const entry of group) entry.group = group
+  }
+}
+
+/** Returns what is the same for the records that are stored all or none. */
+export function unitOf(entry: Entry): object {
+  return entry.group ?? entry
+}
+
+/** Returns 1 if the record begins a group, -1 if it ends one. A batch may end where they sum to 0. */
+export function opensGroup(entry: Entry): number {
+  if (entry.group?.[0] === entry) return 1
+  return entry.group?.at(-1) === entry ? -1 : 0
+}
+
+/** Divides a batch between groups, in order if possible. Undefined if it cannot be divided. */
+export function halvesOf(
+  entries: readonly Entry[],
+): readonly [readonly Entry[], readonly Entry[]] | undefined {
+  const middle = entries.length / 2
+  let [open, cut] = [0, 0]
+  for (const [position, entry] of entries.entries()) {
+    if (open === 0 && Math.abs(position - middle) <= Math.abs(cut - middle)) cut = position
+    open += opensGroup(entry)
+  }
+  if (cut > 0) return [entries.slice(0, cut), entries.slice(cut)]
+  const units = [...new Set(entries.map(unitOf))]
+  if (units.length < 2) return undefined
+  const first = new Set(units.slice(0, Math.ceil(units.length / 2)))
+  const isFirst = (entry: Entry) => first.has(unitOf(entry))
+  return [entries.filter(isFirst), entries.filter((entry) => !isFirst(entry))]
+}
+
+/**
+ * Fails the records for which `errorOf` has an error, with the others of their groups, and returns
+ * the rest. None of them may have been stored by an earlier attempt.
+ */
+export function withoutRefused(
+  entries: readonly Entry[],
+  errorOf: (entry: Entry, position: number) => Error | undefined,
+): readonly Entry[] {
+  const errors = entries.map(errorOf)
+  const ofGroups = new Map<object, Error>()
+  for (const [position, { group }] of entries.entries()) {
+    const error = errors[position]
+    if (error && group && !ofGroups.has(group)) ofGroups.set(group, errorOfCompanion(error))
+  }
+  return entries.filter(({ group, publication, index }, position) => {
+    const error = errors[position] ?? (group && ofGroups.get(group))
+    if (error !== undefined) publication.settle(index, error)
+    return error === undefined
+  })
+}

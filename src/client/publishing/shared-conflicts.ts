@@ -1,0 +1,55 @@
+import {
+  conflictIn,
+  conflictMessage,
+  EXPECTED_OFFSET_HEADER,
+} from '../../records/expected-offset.ts'
+import type { BrokerError } from '../broker-error.ts'
+import { ConflictError, keyOf } from '../refused-records.ts'
+import { unitOf } from './atomic-groups.ts'
+import type { Entry } from './publication.ts'
+
+export interface Verdicts {
+  /** By position in the batch. */
+  readonly refused: ReadonlyMap<number, BrokerError>
+  /** What `unitOf` returns for the records that the broker has to judge again, after the others. */
+  readonly undecided: ReadonlySet<object>
+}
+
+const WITH_ITSELF = `conflict: an earlier record of the same request has this key; give ${EXPECTED_OFFSET_HEADER} to the first only, and the others are stored with it`
+
+/**
+ * Decides what the errors of a shared batch mean for its callers. A broker compares an expected
+ * offset with the earlier records of the batch too, and has stored none of them. A conflict with
+ * such a record of another caller may never come true, and names an offset that does not exist.
+ */
+export function verdictsOn(
+  entries: readonly Entry[],
+  named: ReadonlyMap<number, BrokerError>,
+): Verdicts {
+  const undecided = new Set<object>()
+  if (![...named.values()].some((error) => error instanceof ConflictError)) {
+    return { refused: named, undecided }
+  }
+  const refused = new Map<number, BrokerError>()
+  /** By key: whose record the broker has taken for the last. */
+  const lastWriters = new Map<string | undefined, object>()
+  /** By key: the offset in the log. */
+  const currentOffsets = new Map<string | undefined, number>()
+  const judged = new Set<object>()
+  for (const [position, entry] of entries.entries()) {
+    const [key, unit, error] = [keyOf(entry), unitOf(entry), named.get(position)]
+    if (error === undefined) lastWriters.set(key, unit)
+    if (error === undefined || judged.has(unit)) continue
+    judged.add(unit)
+    const { expectedOffset, currentOffset } = conflictIn(error.message) ?? {}
+    const [writer, inLog] = [lastWriters.get(key), currentOffsets.get(key)]
+    if (expectedOffset === undefined || currentOffset === undefined) refused.set(position, error)
+    else if (writer === undefined) {
+      currentOffsets.set(key, currentOffset)
+      refused.set(position, error)
+    } else if (writer === unit) refused.set(position, new ConflictError(WITH_ITSELF, undefined))
+    else if (inLog === undefined || inLog === expectedOffset) undecided.add(unit)
+    else refused.set(position, new ConflictError(conflictMessage(expectedOffset, inLog), inLog))
+  }
+  return { refused, undecided }
+}

@@ -1,0 +1,68 @@
+import { ErrorCode, type ProduceResponse } from '#protocol'
+import { getOrMake } from '../base/get-or-make.ts'
+import type { RecordToBuild } from '../records/build.ts'
+import { conflictIn, isConditional } from '../records/expected-offset.ts'
+import { BrokerError } from './broker-error.ts'
+
+export type PartitionResponse = ProduceResponse['responses'][number]['partitionResponses'][number]
+
+/** The key of a conditional append does not have the expected offset. Nothing was stored. */
+export class ConflictError extends BrokerError {
+  /** The offset to expect instead, if the broker has told it. */
+  readonly currentOffset: number | undefined
+
+  constructor(message: string, currentOffset: number | undefined) {
+    super(ErrorCode.INVALID_RECORD, message)
+    this.currentOffset = currentOffset
+  }
+}
+
+/** Returns the errors of the records that a broker names, by their position in the batch. */
+export function namedRecords(
+  { errorCode, errorMessage, recordErrors }: PartitionResponse,
+  recordCount: number,
+): ReadonlyMap<number, BrokerError> {
+  // Making an error takes longer than storing a record.
+  const made = new Map<string, BrokerError>()
+  const named = new Map<number, BrokerError>()
+  for (const { batchIndex, batchIndexErrorMessage } of recordErrors) {
+    if (batchIndex < 0 || batchIndex >= recordCount) continue
+    const message = batchIndexErrorMessage ?? errorMessage ?? ''
+    named.set(
+      batchIndex,
+      getOrMake(made, message, () => errorOfRecord(errorCode, message)),
+    )
+  }
+  return named
+}
+
+function errorOfRecord(errorCode: number, message: string): BrokerError {
+  const conflict = errorCode === ErrorCode.INVALID_RECORD ? conflictIn(message) : undefined
+  if (conflict === undefined) return new BrokerError(errorCode, message)
+  return new ConflictError(message, conflict.currentOffset)
+}
+
+/** Returns the error for a record that must not be stored without a refused one of its key. */
+export function errorOfCompanion(error: Error): Error {
+  if (!(error instanceof BrokerError) || error instanceof ConflictError) return error
+  return new BrokerError(error.code, `another record of this key was refused: ${error.message}`)
+}
+
+/** A character for each byte, so that keys which are not UTF-8 stay different. */
+export function keyOf({ key }: Pick<RecordToBuild, 'key'>): string | undefined {
+  return key?.toString('latin1')
+}
+
+/** Returns the keys, as `keyOf` writes them, of which a record has an expected offset. */
+export function conditionalKeys(records: readonly RecordToBuild[]): ReadonlySet<string> {
+  let keys: Set<string> | undefined
+  for (const record of records) {
+    const key = isConditional(record) ? keyOf(record) : undefined
+    if (key === undefined) continue
+    keys ??= new Set()
+    keys.add(key)
+  }
+  return keys ?? NO_KEYS
+}
+
+const NO_KEYS: ReadonlySet<string> = new Set()
