@@ -155,7 +155,10 @@ export class Producer {
   }
 
   /** As `send`, without a promise for each record. `delivery` settles after the last. */
-  async sendAll(records: readonly RecordToSend[]): Promise<{ readonly delivery: Promise<void> }> {
+  async sendAll(
+    records: readonly RecordToSend[],
+    onDelivery?: (position: Position) => void,
+  ): Promise<{ readonly delivery: Promise<void> }> {
     for (const { topic } of records) if (!this.#leaders.has(topic)) await this.#leadersOf(topic)
     await this.#prepared()
     while (this.#isFull) await this.#progress()
@@ -163,7 +166,8 @@ export class Producer {
     const delivery = new Promise<void>((resolve, reject) => {
       let left = records.length
       let failure: Error | undefined
-      const delivered = () => {
+      const delivered = (position?: Position) => {
+        if (position !== undefined) onDelivery?.(position)
         if (--left > 0) return
         if (failure === undefined) resolve()
         else reject(failure)

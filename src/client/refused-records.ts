@@ -66,3 +66,8 @@ export function conditionalKeys(records: readonly RecordToBuild[]): ReadonlySet<
 }
 
 const NO_KEYS: ReadonlySet<string> = new Set()
+
+/** Tells back-pressure from a failing disk, which has the same code. */
+export function isBacklogFull({ code, message }: Pick<BrokerError, 'code' | 'message'>): boolean {
+  return code === ErrorCode.KAFKA_STORAGE_ERROR && message.includes('ottla.backlog.max.bytes')
+}

@@ -47,3 +47,7 @@ export function expectedOffsetHeader(offset: number): { key: string; value: Buff
 export function expectedOffsetOf(text: string): number | undefined {
   return /^(-1|\d{1,15})$/.test(text) ? Number(text) : undefined
 }
+
+export function noKeyIndexMessage(topic: string): string {
+  return `the topic ${topic} has no key index; switch it on with: ottla config set -t ${topic} ottla.key.index=true`
+}

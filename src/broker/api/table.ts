@@ -61,6 +61,7 @@ import { offsetFetch } from './handlers/offset-fetch.ts'
 import { offsetForLeaderEpoch } from './handlers/offset-for-leader-epoch.ts'
 import { ottlaControl } from './handlers/ottla-control.ts'
 import { ottlaMirror } from './handlers/ottla-mirror.ts'
+import { ottlaReadKey } from './handlers/ottla-read-key.ts'
 import { produce } from './handlers/produce.ts'
 import { pushTelemetry } from './handlers/push-telemetry.ts'
 import { removeRaftVoter } from './handlers/remove-raft-voter.ts'
@@ -241,6 +242,7 @@ const rows: ApiTable = {
     isUnadvertised: true,
     forwarding: { isLocal: ({ action }) => action !== 'alter' },
   },
+  OttlaReadKey: { versions: [0, 0], handle: ottlaReadKey, isUnadvertised: true },
 }
 
 /** The APIs with authorization. */

@@ -4,7 +4,7 @@ import { buildBatch } from '../../records/build.ts'
 import { BrokerError, errorOfLeader } from '../broker-error.ts'
 import { isRetriable } from '../kafka-client.ts'
 import type { ProducerIdentity } from '../producer.ts'
-import { namedRecords, type PartitionResponse } from '../refused-records.ts'
+import { isBacklogFull, namedRecords, type PartitionResponse } from '../refused-records.ts'
 import type { TopicPartition } from '../topic-partition.ts'
 import { halvesOf, opensGroup, unitOf, withoutRefused } from './atomic-groups.ts'
 import { type Entry, failAll } from './publication.ts'
@@ -100,6 +100,7 @@ export class PartitionQueue implements TopicPartition {
     const error = errorOfLeader(errorCode, errorMessage)
     if (TOO_LARGE.has(errorCode) || INVALID.has(errorCode)) this.#sortOut(error, response)
     else if (OUT_OF_STEP.has(errorCode)) this.#beginAgain(error)
+    // It may last for hours, so callers hear of it at once, and their records take no memory.
     else if (isBacklogFull(error) && !this.#batch?.entries[0]?.mayBeStored) this.giveUp(error)
     else {
       const isUnclear = error.isRetriable || errorCode === ErrorCode.UNKNOWN_SERVER_ERROR
@@ -223,12 +224,4 @@ export class PartitionQueue implements TopicPartition {
     this.#entries = [...begun.filter((entry) => !isInDoubt(entry)), ...this.#entries]
     this.trouble = error
   }
-}
-
-/**
- * Tells back-pressure from a failing disk, which has the same code. It may last for hours, so
- * callers hear of it at once, and their records take no memory meanwhile.
- */
-function isBacklogFull({ code, message }: BrokerError): boolean {
-  return code === ErrorCode.KAFKA_STORAGE_ERROR && message.includes('ottla.backlog.max.bytes')
 }

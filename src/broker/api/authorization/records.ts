@@ -139,6 +139,17 @@ export const describeProducersAuthorization = topicsAuthorization<'DescribeProdu
   }),
 )
 
+/** Requires Read on the topic, as a fetch does. */
+export const ottlaReadKeyAuthorization: Authorization<'OttlaReadKey'> = (
+  access,
+  context,
+  request,
+  handle,
+) =>
+  access.may(Operation.READ, TOPIC, request.topic)
+    ? handle(context, request)
+    : { throttleTimeMs: 0, records: [], ...topicRefused }
+
 /** Requires Write on the transactional id. Without one, Write on any topic is enough (KIP-679). */
 export const initProducerIdAuthorization: Authorization<'InitProducerId'> = (
   access,

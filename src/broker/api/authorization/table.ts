@@ -28,6 +28,7 @@ import {
   initProducerIdAuthorization,
   listOffsetsAuthorization,
   offsetForLeaderEpochAuthorization,
+  ottlaReadKeyAuthorization,
   produceAuthorization,
 } from './records.ts'
 import {
@@ -197,4 +198,5 @@ export const authorizations: Authorizations = {
   DeleteShareGroupOffsets: deleteShareGroupOffsetsAuthorization,
   OttlaControl: ottlaControlAuthorization,
   OttlaMirror: ottlaMirrorAuthorization,
+  OttlaReadKey: ottlaReadKeyAuthorization,
 }

@@ -396,6 +396,7 @@ const refusals: readonly Refusal[] = [
 const othersBelow: readonly ApiName[] = [
   'OttlaControl',
   'OttlaMirror',
+  'OttlaReadKey',
   'CreateDelegationToken',
   'RenewDelegationToken',
   'ExpireDelegationToken',

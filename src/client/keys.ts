@@ -1,0 +1,183 @@
+import { ErrorCode, type OttlaReadKeyResponse } from '#protocol'
+import { NetworkError } from '../env/env.ts'
+import { noKeyIndexMessage } from '../records/expected-offset.ts'
+import { partitionOfKey } from '../records/key-partition.ts'
+import type { BrokerConnection } from './broker-connection.ts'
+import { accepted, BrokerError, errorOfLeader } from './broker-error.ts'
+import { ResourceType } from './configs.ts'
+import type { KafkaClient } from './kafka-client.ts'
+import { connectToLeader, Leaders } from './leaders.ts'
+import type { ReceivedRecord } from './received-records.ts'
+
+/** Selects committed records of a key. */
+export interface KeySelection {
+  /** Only records at or above this offset. */
+  readonly fromOffset?: number | undefined
+  /** Only records below this offset. */
+  readonly beforeOffset?: number | undefined
+  /** Only records whose timestamp is not later. */
+  readonly asOfMs?: number | undefined
+  /** Default: the newest first. */
+  readonly oldestFirst?: boolean | undefined
+  readonly maxRecords: number
+}
+
+export interface KeyPage {
+  readonly partition: number
+  /** With tombstones. They tell neither of a transaction nor of a leader epoch. */
+  readonly records: readonly ReceivedRecord[]
+  /** For a conditional append, whatever was selected. -1 if the key has no record or is deleted. */
+  readonly expectedOffset: number
+  /** Selects the next page; undefined after the last. */
+  readonly next: KeySelection | undefined
+}
+
+const PAGE_BYTES = 1024 * 1024
+const MAX_PAGE_RECORDS = 10_000
+/** A broker answers the requests of a connection in order, and one may wait for a bucket. */
+const MAX_CONNECTIONS = 8
+const KEPT_TOPICS = 1_000
+/** A broker that closes so many new connections at this request does not know it. */
+const MAX_RESETS = 3
+
+/** Reads by key, from topics with `ottla.key.index`. Closes with its client. */
+export class KeyReader {
+  readonly #client: KafkaClient
+  /** Forks, each with the number of its reads. */
+  readonly #forks: { readonly client: KafkaClient; reads: number }[] = []
+  readonly #leaders = new Map<string, Leaders>()
+
+  constructor(client: KafkaClient) {
+    this.#client = client
+  }
+
+  /**
+   * Resolves to one page. Rejects like the client: with INVALID_REQUEST if the topic has no index,
+   * and with UNSUPPORTED_VERSION if the broker cannot have one.
+   */
+  async read(topic: string, key: Buffer, selection: KeySelection): Promise<KeyPage> {
+    const fork = this.#leastBusy()
+    const { client } = fork
+    let resets = 0
+    const attempt = async () => {
+      const leaders = this.#leaders.get(topic) ?? (await Leaders.of(client, [topic]))
+      // After a failure, the leader may have moved.
+      this.#leaders.delete(topic)
+      const count = leaders.partitionsOf.get(topic)?.length ?? 1
+      const leader = leaders.of({ topic, partition: partitionOfKey(key, 0, key.length, count) })
+      const connection = await connectToLeader(client, leader)
+      const response = await request(connection, topic, key, selection).catch(async (error) => {
+        const isReset = error instanceof NetworkError && error.code === 'ECONNRESET'
+        if (!isReset) throw error
+        const isOttla = (await hasKeyIndex(client, topic)) ?? ++resets < MAX_RESETS
+        throw isOttla ? error : unsupported(connection)
+      })
+      if (response.errorCode !== ErrorCode.NONE) {
+        throw errorOfLeader(response.errorCode, response.errorMessage)
+      }
+      if (this.#leaders.size >= KEPT_TOPICS) this.#leaders.clear()
+      this.#leaders.set(topic, leaders)
+      return response
+    }
+    fork.reads++
+    try {
+      return pageOf(topic, key, selection, await client.withRetries(attempt))
+    } finally {
+      fork.reads--
+    }
+  }
+
+  /** Yields pages until they have `maxRecords` together, or the last. The first may be empty. */
+  async *pages(topic: string, key: Buffer, selection: KeySelection): AsyncGenerator<KeyPage> {
+    let left = selection.maxRecords
+    for (let next: KeySelection | undefined = selection; next !== undefined && left > 0; ) {
+      const page: KeyPage = await this.read(topic, key, { ...next, maxRecords: left })
+      yield page
+      left -= page.records.length
+      next = page.next
+    }
+  }
+
+  #leastBusy() {
+    const [least] = this.#forks.toSorted((one, other) => one.reads - other.reads)
+    if (least && (least.reads === 0 || this.#forks.length === MAX_CONNECTIONS)) return least
+    const fork = { client: this.#client.fork(), reads: 0 }
+    this.#forks.push(fork)
+    return fork
+  }
+}
+
+/**
+ * Rejects with INVALID_REQUEST if an expected offset would protect nothing in the topic. Passes if
+ * the user may not see its configs.
+ */
+export async function requireKeyIndex(client: KafkaClient, topic: string): Promise<void> {
+  if ((await client.withRetries(() => hasKeyIndex(client, topic))) !== false) return
+  throw new BrokerError(ErrorCode.INVALID_REQUEST, noKeyIndexMessage(topic))
+}
+
+/** Resolves to undefined if the user may not know. */
+async function hasKeyIndex(client: KafkaClient, topic: string): Promise<boolean | undefined> {
+  const name = 'ottla.key.index'
+  const resource = { resourceType: ResourceType.topic, resourceName: topic }
+  const { results } = await client.send('DescribeConfigs', {
+    resources: [{ configurationKeys: [name], ...resource }],
+  })
+  const [result] = results
+  if (result === undefined || result.errorCode === ErrorCode.TOPIC_AUTHORIZATION_FAILED) {
+    return undefined
+  }
+  if (result.errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION) {
+    throw new BrokerError(result.errorCode, `there is no topic ${topic}`)
+  }
+  accepted(result)
+  return result.configs.some((each) => each.name === name && each.value === 'true')
+}
+
+/** The API is not advertised, and brokers close the connection at one that they do not know. */
+function unsupported({ endpoint: { host, port } }: BrokerConnection): BrokerError {
+  const reason = `the broker at ${host}:${port} cannot read by key: it is not Ottla, or a release without ottla.key.index`
+  return new BrokerError(ErrorCode.UNSUPPORTED_VERSION, reason)
+}
+
+function request(connection: BrokerConnection, topic: string, key: Buffer, given: KeySelection) {
+  const { fromOffset = -1, beforeOffset = -1, asOfMs = -1, oldestFirst = false } = given
+  return connection.requestIn(0, 'OttlaReadKey', {
+    topic,
+    key,
+    maxRecords: Math.min(given.maxRecords, MAX_PAGE_RECORDS),
+    maxBytes: PAGE_BYTES,
+    fromOffset,
+    beforeOffset,
+    asOfMs,
+    oldestFirst,
+  })
+}
+
+function pageOf(
+  topic: string,
+  key: Buffer,
+  selection: KeySelection,
+  { partition, records, expectedOffset, hasMore }: OttlaReadKeyResponse,
+): KeyPage {
+  const last = hasMore ? records.at(-1)?.offset : undefined
+  const past = (offset: number) =>
+    selection.oldestFirst ? { fromOffset: offset + 1 } : { beforeOffset: offset }
+  return {
+    partition,
+    expectedOffset,
+    next: last === undefined ? undefined : { ...selection, ...past(last) },
+    records: records.map(({ offset, timestampMs, isLogAppendTime, value, headers }) => ({
+      topic,
+      partition,
+      offset,
+      timestampMs,
+      isLogAppendTime,
+      isTransactional: false,
+      leaderEpoch: -1,
+      key,
+      value,
+      headers: headers.map((header) => ({ key: header.key.toString(), value: header.value })),
+    })),
+  }
+}
