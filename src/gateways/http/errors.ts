@@ -2,6 +2,7 @@ import { ErrorCode } from '#protocol'
 import { BrokerError } from '../../client/broker-error.ts'
 import { isRetriable } from '../../client/kafka-client.ts'
 import { UnknownOutcome } from '../../client/publisher.ts'
+import { ConflictError } from '../../client/refused-records.ts'
 import { type HttpResponse, NetworkError } from '../../env/env.ts'
 import { HttpError } from '../../http/http-error.ts'
 import { jsonResponse } from '../../http/responses.ts'
@@ -16,14 +17,35 @@ export class CodedError extends HttpError {
   }
 }
 
+/** The key of a conditional append does not have the expected offset. */
+class Conflict extends HttpError {
+  readonly currentOffset: number | undefined
+
+  constructor({ message, currentOffset }: ConflictError) {
+    super(409, message, currentOffset === undefined ? {} : entityTag(currentOffset))
+    this.currentOffset = currentOffset
+  }
+}
+
+/** Returns the header with the offset that a conditional append has to expect. */
+export function entityTag(offset: number): HttpError['headers'] {
+  return { etag: `"${offset}"` }
+}
+
 /** All routes have the format of the REST Proxy. */
 export function errorResponse(error: HttpError): HttpResponse {
   return jsonResponse(error.status, errorBody(error))
 }
 
-export function errorBody(error: HttpError): { error_code: number; message: string } {
+export function errorBody(error: HttpError): {
+  error_code: number
+  message: string
+  currentOffset?: number
+} {
   const code = error instanceof CodedError ? error.code : error.status
-  return { error_code: code, message: error.message }
+  const body = { error_code: code, message: error.message }
+  const currentOffset = error instanceof Conflict ? error.currentOffset : undefined
+  return currentOffset === undefined ? body : { ...body, currentOffset }
 }
 
 const STATUSES: ReadonlyMap<number, number> = new Map([
@@ -39,6 +61,7 @@ const STATUSES: ReadonlyMap<number, number> = new Map([
 /** Converts an error of the cluster. Returns other errors as they are. */
 export function asHttpError(error: unknown): unknown {
   if (error instanceof UnknownOutcome) return new HttpError(504, error.message)
+  if (error instanceof ConflictError) return new Conflict(error)
   if (!(error instanceof BrokerError || error instanceof NetworkError)) return error
   const known = error instanceof BrokerError ? STATUSES.get(error.code) : undefined
   if (known !== undefined) return new HttpError(known, error.message)

@@ -67,7 +67,7 @@ describe('the OpenAPI file', () => {
     )
     expect(described.sort()).toEqual(
       routes()
-        .map((route) => route.replace(/\/:\w+/g, '/*'))
+        .map((route) => route.replace(/\/[:*]\w+/g, '/*'))
         .sort(),
     )
   })

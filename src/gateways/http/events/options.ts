@@ -98,13 +98,19 @@ export function refuse(name: string, reason: string): never {
 /** A `+` that was not encoded arrives as a space. */
 const TIME = /^(\d{4}-\d\d-\d\d)(?:(T\d\d:\d\d(?::\d\d(?:\.\d+)?)?)(Z|[+ -]\d\d:\d\d)?)?$/
 
-function startOf(text: string): 'start' | 'end' | number {
-  if (text === 'start' || text === 'end') return text
+/** Parses milliseconds since 1970, or a time. */
+export function timeIn(text: string): number | undefined {
   if (/^\d{1,15}$/.test(text)) return Number(text)
   const [, date, time = 'T00:00', zone = 'Z'] = TIME.exec(text) ?? []
   const ms = date === undefined ? Number.NaN : parseDate(date + time + zone.replace(' ', '+'))
   // Negative times have a meaning of their own to brokers.
-  if (!Number.isNaN(ms)) return Math.max(0, ms)
+  return Number.isNaN(ms) ? undefined : Math.max(0, ms)
+}
+
+function startOf(text: string): 'start' | 'end' | number {
+  if (text === 'start' || text === 'end') return text
+  const ms = timeIn(text)
+  if (ms !== undefined) return ms
   return refuse(
     'from',
     'is start, end, milliseconds since 1970, or a time such as 2026-12-24T18:00Z',

@@ -1,5 +1,6 @@
 import { version } from '../../../base/version.ts'
 import * as events from '../events/openapi.ts'
+import * as keys from '../keys/openapi.ts'
 import * as restProxy from '../rest-proxy/openapi.ts'
 import * as subscriptions from '../subscriptions/openapi.ts'
 import * as native from './openapi.ts'
@@ -11,7 +12,7 @@ interface Description {
   readonly schemas: Readonly<Record<string, unknown>>
 }
 
-export const DESCRIPTIONS: readonly Description[] = [native, events, subscriptions, restProxy]
+export const DESCRIPTIONS: readonly Description[] = [native, keys, events, subscriptions, restProxy]
 
 const ERROR = {
   type: 'object',
@@ -19,6 +20,11 @@ const ERROR = {
   properties: {
     error_code: { type: 'integer', description: 'Its first three digits are the status.' },
     message: { type: 'string' },
+    currentOffset: {
+      type: 'integer',
+      format: 'int64',
+      description: 'After a conflict: the offset of the last record of the key, or -1 for none.',
+    },
   },
 }
 

@@ -12,11 +12,18 @@ const failed = (description: string) => json(description, ref('PublishError'))
 const OPTION_TYPES: { readonly [Name in keyof typeof OPTIONS]?: object } = {
   format: { type: 'string', enum: FORMATS },
   partition: { type: 'integer', minimum: 0 },
+  'expected-offset': { type: 'integer', format: 'int64', minimum: -1 },
   repartition: { type: 'boolean' },
   tombstones: { type: 'boolean' },
   header: { type: 'array', items: { type: 'string' } },
 }
 const typesByName = new Map(Object.entries(OPTION_TYPES))
+
+const CONDITIONS = {
+  'If-Match': 'The ETag of a key, in place of expected-offset.',
+  'If-None-Match': '`*` stands for expected-offset=-1.',
+  'Ottla-Expected-Offset': 'The same as expected-offset.',
+}
 
 const publishRecords = {
   operationId: 'publishRecords',
@@ -30,6 +37,12 @@ const publishRecords = {
       in: 'query',
       description,
       schema: typesByName.get(name) ?? { type: 'string' },
+    })),
+    ...Object.entries(CONDITIONS).map(([name, description]) => ({
+      name,
+      in: 'header',
+      description,
+      schema: { type: 'string' },
     })),
   ],
   requestBody: {
@@ -55,12 +68,13 @@ const publishRecords = {
     401: refused('The listener needs a login.'),
     403: refused('The user may not write to the topic, or it is internal.'),
     404: failed('There is no such topic (40401), partition (40402) or subject (40408).'),
+    409: failed('A key does not have the expected offset. None of its records is stored.'),
     413: failed('The request or a record is too large.'),
     415: refused('The encoding or the content type is not supported.'),
     422: failed('A record is invalid, or does not fit its schema.'),
     429: refused('The quota of the user is used up. Retry-After says for how long.'),
     503: failed(
-      'A partition is not available, or the node is busy. Failed records are not stored.',
+      'A partition is not available or held by back-pressure, or the node is busy. Failed records are not stored.',
     ),
     504: failed('It is unknown whether the records with this code are stored.'),
   },

@@ -28,10 +28,15 @@ export async function publish(
   try {
     return await gateway.publisher.publish(topic, records, { mayCreate, timestampMs })
   } catch (error) {
-    const isUnknown =
-      error instanceof BrokerError && error.code === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
-    throw isUnknown ? new CodedError(40401, error.message) : asHttpError(error)
+    throw refusalOfTopic(error)
   }
+}
+
+/** Converts an error that concerns a topic as a whole. */
+export function refusalOfTopic(error: unknown): unknown {
+  const isUnknown =
+    error instanceof BrokerError && error.code === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
+  return isUnknown ? new CodedError(40401, error.message) : asHttpError(error)
 }
 
 /** Throws `HttpError`, the same whether the topic exists or not. */

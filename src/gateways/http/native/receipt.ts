@@ -40,12 +40,13 @@ export function* receipt(
   const { refusal, index } = [...failures.values()].reduce((worst, each) =>
     each.refusal.status > worst.refusal.status ? each : worst,
   )
-  const { error_code, message } = errorBody(refusal)
+  const error = errorBody(refusal)
+  const { message } = error
   const count = `${outcomes.length - stored} of ${outcomes.length} records failed`
   const summary = outcomes.length === 1 ? message : `${count}; ${placeOf(index)}: ${message}`
   return {
     status: refusal.status,
     headers: { ...refusal.headers, ...HEADERS },
-    body: `{"error_code":${error_code},"message":${JSON.stringify(summary)},${members}}`,
+    body: `${JSON.stringify({ ...error, message: summary }).slice(0, -1)},${members}}`,
   }
 }

@@ -15,6 +15,8 @@ export const OPTIONS = {
   partition: 'The partition of all records that name none. Default: chosen by the key.',
   repartition: 'With `format=records`: ignore the partitions that the records name.',
   header: '`NAME=VALUE`: a header of all records. Repeatable.',
+  'expected-offset':
+    'Store the records of a key only if its last record has this offset, or with -1 if it has none; all of them or none.',
   tombstones: 'Store empty values as null.',
   schema: 'Encode values with the latest schema of this subject.',
   message: 'The Protobuf message of values. Default: the first.',
@@ -100,7 +102,7 @@ function partitionOf(text: string | null): number | undefined {
   return Number(text)
 }
 
-function isSet(query: URLSearchParams, name: string): boolean {
+export function isSet(query: URLSearchParams, name: string): boolean {
   const text = query.get(name) ?? 'false'
   if (!/^(true|false|1|0|)$/i.test(text)) {
     refuse(`${name} must be true or false, not ${shown(text)}`)
@@ -114,7 +116,7 @@ function headerOf(text: string): { key: string; value: Buffer } {
   return { key: text.slice(0, equals), value: Buffer.from(text.slice(equals + 1)) }
 }
 
-function schemaChoiceOf(query: URLSearchParams, prefix: string): SchemaChoice | undefined {
+export function schemaChoiceOf(query: URLSearchParams, prefix: string): SchemaChoice | undefined {
   const subject = query.get(`${prefix}schema`)
   const messageName = query.get(`${prefix}message`) ?? undefined
   if (subject !== null) return { subject, messageName }

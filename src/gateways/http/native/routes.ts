@@ -1,14 +1,18 @@
 import { once } from '../../../base/once.ts'
 import { version } from '../../../base/version.ts'
+import { requireKeyIndex } from '../../../client/keys.ts'
 import type { Handler } from '../../../http/http-port.ts'
 import { logIn } from '../../../http/listener-security.ts'
 import { response } from '../../../http/responses.ts'
 import { SchemaEncoder } from '../../../services/registry/schema-encoder.ts'
+import { checkName } from '../events/options.ts'
 import { type Gateway, type GatewayPart, REALM } from '../gateway.ts'
+import { keyRoutes } from '../keys/routes.ts'
 import { completed, recordsOfBody } from './body-records.ts'
 import { openApiDocument } from './document.ts'
+import { expectedOffsetIn, expecting } from './expected-offset.ts'
 import { inTurns } from './in-turns.ts'
-import { checkMayPublish, publish } from './publish.ts'
+import { checkMayPublish, publish, refusalOfTopic } from './publish.ts'
 import { receipt } from './receipt.ts'
 import { NO_OPTIONS, recordOptionsOf } from './record-options.ts'
 import { encodedRecords } from './schema-records.ts'
@@ -20,11 +24,12 @@ const FRONT_PAGE = {
   openapi: 'GET /openapi.json',
   topics: 'GET /topics',
   publish: 'POST /v1/topics/TOPIC/records',
+  key: 'GET /v1/topics/TOPIC/keys?key=KEY',
   subscribe: 'GET /v1/topics/TOPIC/events?from=start',
   webhooks: 'GET /v1/subscriptions',
 }
 
-/** Publishing, and the description of the gateway. */
+/** Publishing, reading by key, and the description of the gateway. */
 export function nativeRoutes(gateway: Gateway): GatewayPart {
   const { config, startWorker } = gateway.context
   const schemasTopic = config.get('ottla.schema.registry.topic')
@@ -34,6 +39,7 @@ export function nativeRoutes(gateway: Gateway): GatewayPart {
   return {
     routes: [
       ['POST', '/v1/topics/:topic/records', postRecords(gateway, encoder)],
+      ...keyRoutes(gateway, encoder),
       ['GET', '/', once(() => readable(FRONT_PAGE))],
       ['GET', '/openapi.json', once(() => readable(openApiDocument()))],
     ],
@@ -49,6 +55,7 @@ function postRecords(gateway: Gateway, encoder: SchemaEncoder): Handler {
     const user = await logIn(gateway.security, request, REALM)
     checkMayPublish(user, topic)
     const options = recordOptionsOf(request.query)
+    const expectedOffset = expectedOffsetIn(request)
     return gateway.bodies.with(request, user, async (body) => {
       let { records, placeOf } = await inTurns(clock, recordsOfBody(request, body, options))
       if (options !== NO_OPTIONS) {
@@ -61,6 +68,13 @@ function postRecords(gateway: Gateway, encoder: SchemaEncoder): Handler {
           { records, placeOf },
           options,
         )
+      }
+      if (expectedOffset !== undefined) {
+        checkName('topic', topic)
+        await requireKeyIndex(gateway.client, topic).catch((error: unknown) => {
+          throw refusalOfTopic(error)
+        })
+        records = await inTurns(clock, expecting(expectedOffset, records, placeOf))
       }
       const outcomes = await publish(gateway, user, topic, records)
       return inTurns(clock, receipt(topic, outcomes, placeOf))

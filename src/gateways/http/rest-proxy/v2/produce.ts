@@ -136,6 +136,6 @@ function offsetData(outcome: Published) {
   const refusal = refusalOf(outcome)
   // Confluent's codes for errors that a retry may mend, and for others.
   const general = refusal.status >= 503 ? 50003 : 50002
-  const code = refusal.status === 404 ? errorBody(refusal).error_code : general
+  const code = [404, 409].includes(refusal.status) ? errorBody(refusal).error_code : general
   return { partition: null, offset: null, error_code: code, error: refusal.message }
 }

@@ -1,0 +1,85 @@
+import { type KeyPage, KeyReader } from '../../../client/keys.ts'
+import type { HttpRequest } from '../../../env/env.ts'
+import { HttpError } from '../../../http/http-error.ts'
+import type { Handler } from '../../../http/http-port.ts'
+import { logIn, type Quota } from '../../../http/listener-security.ts'
+import { response, withHeaders } from '../../../http/responses.ts'
+import type { Route } from '../../../http/router.ts'
+import { shownKey } from '../../../services/input/key-encodings.ts'
+import { eventJson } from '../../../services/push/event-json.ts'
+import type { SchemaEncoder } from '../../../services/registry/schema-encoder.ts'
+import { CodedError, entityTag, errorBody } from '../errors.ts'
+import { checkName } from '../events/options.ts'
+import { checkMayRead } from '../events/subscriber.ts'
+import { type Gateway, REALM } from '../gateway.ts'
+import { refusalOfTopic } from '../native/publish.ts'
+import { NO_OPTIONS } from '../native/record-options.ts'
+import { encodedRecords } from '../native/schema-records.ts'
+import { type KeyOptions, keyOptionsOf } from './key-options.ts'
+
+const NO_SUCH_KEY = 40410
+
+/** Reading by key. */
+export function keyRoutes(gateway: Gateway, encoder: SchemaEncoder): readonly Route<Handler>[] {
+  const { client, security } = gateway
+  const reader = new KeyReader(client)
+  const handler: Handler = async (request, { topic = '', key: inPath }) => {
+    const user = await logIn(security, request, REALM)
+    checkMayRead(user, topic, undefined)
+    checkName('topic', topic)
+    const options = keyOptionsOf(inPath, request.query)
+    let { key } = options
+    if (options.keySchema !== undefined) {
+      const caller = { request, user, clock: client.world.clock }
+      const body = { records: [{ key, value: null }], placeOf: () => 'the address' }
+      const schemas = { ...NO_OPTIONS, keySchema: options.keySchema }
+      key = (await encodedRecords(encoder, caller, body, schemas))[0]?.key ?? key
+    }
+    const page = await reader.read(topic, key, options.selection).catch((error: unknown) => {
+      throw refusalOfTopic(error)
+    })
+    const { status, json } = answerOf(request, topic, options, page)
+    charge(user.quota(client.settings.clientId), Buffer.byteLength(json))
+    return withHeaders(response(status, 'application/json', json), entityTag(page.expectedOffset))
+  }
+  return [
+    ['GET', '/v1/topics/:topic/keys', handler],
+    ['GET', '/v1/topics/:topic/keys/*key', handler],
+  ]
+}
+
+function answerOf(
+  request: HttpRequest,
+  topic: string,
+  { key, isHistory, selection }: KeyOptions,
+  { partition, records, expectedOffset, next }: KeyPage,
+): { readonly status: number; readonly json: string } {
+  const [first] = records
+  const isRange = selection.fromOffset !== undefined || selection.beforeOffset !== undefined
+  if (isHistory && (first !== undefined || isRange)) {
+    const head = { topic, partition, expectedOffset, next: next ? addressOf(request, next) : null }
+    const list = records.map(eventJson).join()
+    return { status: 200, json: `${JSON.stringify(head).slice(0, -1)},"records":[${list}]}` }
+  }
+  if (first !== undefined && first.value !== null) {
+    return { status: 200, json: `{"expectedOffset":${expectedOffset},${eventJson(first).slice(1)}` }
+  }
+  const when = selection.asOfMs === undefined ? '' : ' as of that time'
+  const why = first === undefined ? '' : `: it was deleted at offset ${first.offset}`
+  const error = new CodedError(NO_SUCH_KEY, `${topic} has no key ${shownKey(key)}${when}${why}`)
+  return { status: 404, json: JSON.stringify({ ...errorBody(error), expectedOffset }) }
+}
+
+function addressOf({ path, query }: HttpRequest, next: NonNullable<KeyPage['next']>): string {
+  const changed = new URLSearchParams(query)
+  if (next.oldestFirst) changed.set('from', String(next.fromOffset))
+  else changed.set('before', String(next.beforeOffset))
+  return `${path}?${changed}`
+}
+
+function charge(quota: Quota | undefined, bytes: number): void {
+  if (quota === undefined || quota.fetched(bytes)) return
+  const seconds = String(Math.max(1, Math.ceil(quota.throttleMs / 1_000)))
+  const reason = `your quota for reading is used up; try again in ${seconds} s`
+  throw new HttpError(429, reason, { 'retry-after': seconds })
+}
