@@ -148,7 +148,7 @@ function ruleOf(body: Body): FaultRule {
 
 function refused(error: KafkaError): Error {
   const isMissing = error.code === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
-  return isMissing ? error : new HttpError(400, error.message)
+  return isMissing ? error : new HttpError('currentOffset' in error ? 409 : 400, error.message)
 }
 
 function badInput(error: unknown): unknown {

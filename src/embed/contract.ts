@@ -87,6 +87,13 @@ export interface EmbeddedKafka extends ServiceAddresses, AsyncDisposable {
   /** Returns the current records of a topic, partition by partition, in offset order. */
   records(topic: string, options?: ReadOptions): Promise<StoredRecord[]>
   /**
+   * Returns the latest committed record of a key, or undefined if it has none or is deleted. The
+   * topic needs `ottla.key.index`. The key is given as to `produce`.
+   */
+  get(topic: string, key: unknown, options?: GetOptions): Promise<StoredRecord | undefined>
+  /** Like `get`, for all records of the key with its tombstones, oldest first. */
+  history(topic: string, key: unknown, options?: HistoryOptions): Promise<StoredRecord[]>
+  /**
    * Resolves with all matching records as soon as there are at least `count`. The error after a
    * timeout shows what the topic contains instead.
    */
@@ -376,6 +383,32 @@ export interface NewRecord {
   readonly partition?: number
   /** Milliseconds since 1970. Default: the broker's time. */
   readonly timestamp?: number
+  /**
+   * Stores it only if the last record of its key has this offset, or with -1 if there is none.
+   * Otherwise `produce` rejects with a `ConflictError`, and stores nothing in that partition. The
+   * topic needs `ottla.key.index`.
+   */
+  readonly expectedOffset?: number
+}
+
+/** Why a conditional `produce` was refused. */
+export interface ConflictError extends Error {
+  readonly name: 'ConflictError'
+  /** The offset to expect instead. Undefined while an open transaction has written the key. */
+  readonly currentOffset: number | undefined
+}
+
+export interface GetOptions {
+  /** Omits records with a later timestamp. A number is milliseconds since 1970. */
+  readonly asOf?: number | Date
+  readonly keySchema?: string | RecordSchema
+}
+
+export interface HistoryOptions extends GetOptions {
+  /** Omits records before this offset. */
+  readonly fromOffset?: number
+  /** Maximum number of records. Default: no limit. */
+  readonly limit?: number
 }
 
 export type HeaderValue = string | Uint8Array | null

@@ -4,9 +4,11 @@ import type {
   BrokerEvents,
   EmbeddedKafka,
   FlightRecorder,
+  GetOptions,
   GroupSnapshot,
   GroupSpec,
   GroupState,
+  HistoryOptions,
   NewRecord,
   NewTopic,
   ProduceOptions,
@@ -124,6 +126,15 @@ export abstract class RunningKafka implements EmbeddedKafka {
 
   records(topic: string, options: ReadOptions = {}): Promise<StoredRecord[]> {
     return this.#records.records(topic, options)
+  }
+
+  async get(topic: string, key: unknown, options: GetOptions = {}) {
+    const [latest] = await this.#records.ofKey('get', topic, key, options)
+    return latest?.value === null ? undefined : latest
+  }
+
+  history(topic: string, key: unknown, options: HistoryOptions = {}): Promise<StoredRecord[]> {
+    return this.#records.ofKey('history', topic, key, options)
   }
 
   async waitForRecords(

@@ -1,5 +1,6 @@
 import { errorText } from '../../base/error-text.ts'
 import type { RecordToBuild } from '../../records/build.ts'
+import { expectedOffsetHeader } from '../../records/expected-offset.ts'
 import { COUNT, checkOptions, type OptionKinds, PROPERTIES, TEXT } from '../checked-options.ts'
 import type { NewRecord, ProduceOptions, RecordSchema } from '../contract.ts'
 
@@ -16,8 +17,12 @@ const FIELDS: OptionKinds<NewRecord> = {
   headers: { ...PROPERTIES, is: 'an object, such as { source: "shop" }' },
   partition: COUNT,
   timestamp: { ...COUNT, is: 'milliseconds since 1970' },
+  expectedOffset: {
+    is: 'an offset, or -1 for none',
+    accepts: (value) => value === -1 || COUNT.accepts(value),
+  },
 }
-const TEXT_OR_OBJECT = {
+export const TEXT_OR_OBJECT = {
   is: 'a string or an object',
   accepts: (value: unknown) => TEXT.accepts(value) || PROPERTIES.accepts(value),
 }
@@ -38,15 +43,15 @@ const SCHEMA_FIELDS: OptionKinds<RecordSchema> = {
 }
 
 /** Returns the schemas of key and value. Throws `TypeError`. */
-export function schemasIn(options: ProduceOptions): (RecordSchema | undefined)[] {
-  checkOptions('produce', options, OPTIONS)
+export function schemasIn(options: ProduceOptions, call = 'produce'): (RecordSchema | undefined)[] {
+  checkOptions(call, options, OPTIONS)
   return (['keySchema', 'valueSchema'] as const).map((name) => {
     const given = options[name]
     if (typeof given === 'string') return { subject: given }
     if (given === undefined) return undefined
-    checkOptions(`produce: ${name}`, given, SCHEMA_FIELDS)
+    checkOptions(`${call}: ${name}`, given, SCHEMA_FIELDS)
     if (given.schema === undefined || given.version === undefined) return given
-    throw new TypeError(`produce: ${name} has either a schema or a version`)
+    throw new TypeError(`${call}: ${name} has either a schema or a version`)
   })
 }
 
@@ -58,7 +63,8 @@ export function encodedRecords(
 ): EncodedRecord[] {
   return Array.from(records, (given, index) => {
     const name = `produce: records[${index}]`
-    const { key, value, headers = {}, partition, timestamp } = checkedRecord(given, name)
+    const record = checkedRecord(given, name)
+    const { key, value, headers = {}, partition, timestamp, expectedOffset } = record
     const encoded = (field: string, data: unknown, encode: Encode) => {
       try {
         return data === undefined || data === null ? null : encode(data)
@@ -66,12 +72,13 @@ export function encodedRecords(
         throw new TypeError(`${name}.${field}: ${errorText(cause)}`, { cause })
       }
     }
+    const own = Object.entries(headers).flatMap(([key, values]) =>
+      [values].flat().map((each) => ({ key, value: encoded(`headers.${key}`, each, bytesOf) })),
+    )
     return {
       key: encoded('key', key, encodeKey),
       value: encoded('value', value, encodeValue),
-      headers: Object.entries(headers).flatMap(([key, values]) =>
-        [values].flat().map((each) => ({ key, value: encoded(`headers.${key}`, each, bytesOf) })),
-      ),
+      headers: expectedOffset === undefined ? own : [...own, expectedOffsetHeader(expectedOffset)],
       partition,
       ...(timestamp === undefined ? {} : { timestampMs: timestamp }),
     }
@@ -88,7 +95,7 @@ function checkedRecord(given: NewRecord | string | Uint8Array, name: string): Ne
   return given
 }
 
-function bytesOf(data: unknown): Buffer {
+export function bytesOf(data: unknown): Buffer {
   if (typeof data === 'string') return Buffer.from(data)
   if (ArrayBuffer.isView(data)) return Buffer.from(data.buffer, data.byteOffset, data.byteLength)
   if (kindOf(data) === 'ArrayBuffer') return Buffer.from(data as ArrayBuffer)

@@ -1,15 +1,17 @@
-import { ErrorCode, errorName } from '#protocol'
+import { ErrorCode, errorName, isRetriable } from '#protocol'
 import { groupBy } from '../../base/group-by.ts'
 import type { TopicImage } from '../../broker/metadata/image.ts'
 import { AppendRequest } from '../../broker/replica/append-request.ts'
 import { ACKS_NONE, type Partition } from '../../broker/replica/partition.ts'
 import { murmur2 } from '../../client/partitioner.ts'
+import { isBacklogFull } from '../../client/refused-records.ts'
 import { within } from '../../env/pause.ts'
 import { HEADER_BYTES } from '../../records/batch.ts'
 import { buildBatch, recordBytes } from '../../records/build.ts'
+import { conflictIn, isConditional } from '../../records/expected-offset.ts'
 import type { ClusterView } from '../cluster-view.ts'
 import type { RecordPosition } from '../contract.ts'
-import { refusal } from '../refusal.ts'
+import { conflict, refusal } from '../refusal.ts'
 import { NotYet } from '../until.ts'
 import type { EncodedRecord } from './new-records.ts'
 
@@ -20,6 +22,8 @@ const COMMIT_WAIT_MS = 100
 
 interface Placed {
   readonly record: EncodedRecord
+  /** In the call. */
+  readonly index: number
   readonly position: { readonly partition: number; offset: number }
 }
 
@@ -48,9 +52,11 @@ export class RecordWriter {
     const placed = this.#placed(topic, records, maxBytes)
     const writes = [...groupBy(placed, ({ position }) => position.partition)].map(
       async ([index, all]) => {
-        for (const batch of batchesOf(all, Math.min(maxBytes, BATCH_BYTES), nowMs)) {
-          const records = batch.map(({ record }) => record)
-          let offset = await this.#store(topic, index, { records, timestampMs: nowMs })
+        // Only a batch is stored all or none.
+        const isAtomic = all.some(({ record }) => isConditional(record))
+        const batches = isAtomic ? [all] : batchesOf(all, Math.min(maxBytes, BATCH_BYTES), nowMs)
+        for (const batch of batches) {
+          let offset = await this.#store(topic, index, batch, nowMs)
           for (const { position } of batch) position.offset = offset++
         }
       },
@@ -74,12 +80,12 @@ export class RecordWriter {
       const hash = () => (record.key === null ? turn++ : murmur2(record.key) & 0x7fffffff)
       const partition = record.partition ?? hash() % topic.partitions.length
       this.#view.partition(topic, partition)
-      return { record, position: { partition, offset: -1 } }
+      return { record, index, position: { partition, offset: -1 } }
     })
   }
 
   /** Stores a batch exactly once, also if its leader changes. Resolves to its first offset. */
-  #store(topic: TopicImage, index: number, batch: Parameters<typeof buildBatch>[0]) {
+  #store(topic: TopicImage, index: number, batch: readonly Placed[], nowMs: number) {
     const view = this.#view
     let appended: Appended | undefined
     return view.until<number>(undefined, async () => {
@@ -90,7 +96,9 @@ export class RecordWriter {
       const lacking = `${topic.name}-${index} has too few replicas in sync`
       if (appended === undefined || !contains(leader, appended)) {
         if (!leader.hasEnoughInSync) return new NotYet(`${lacking} for min.insync.replicas`)
-        appended = this.#append(leader, buildBatch(batch))
+        const result = this.#append(leader, batch, nowMs)
+        if (result instanceof NotYet) return result
+        appended = result
       }
       const { baseOffset, endOffset } = appended
       const committed = Promise.allSettled([leader.whenCommitted(endOffset)])
@@ -100,14 +108,24 @@ export class RecordWriter {
     })
   }
 
-  #append(leader: Partition, batch: Buffer): Appended {
+  #append(leader: Partition, placed: readonly Placed[], timestampMs: number): Appended | NotYet {
+    const batch = buildBatch({ records: placed.map(({ record }) => record), timestampMs })
     const request = new AppendRequest(ACKS_NONE, 0, this.#view.clock)
     const { errorCode, errorMessage, recordErrors, baseOffset } = request.append(leader, batch)
     if (errorCode === ErrorCode.NONE) {
       return { baseOffset, endOffset: leader.log.logEndOffset, leaderEpoch: leader.leaderEpoch }
     }
-    const reason = recordErrors[0]?.batchIndexErrorMessage ?? errorMessage ?? errorName(errorCode)
-    throw refusal(errorCode, `${leader.topic}-${leader.index} refuses the records: ${reason}`)
+    const [first] = recordErrors
+    const reason = first?.batchIndexErrorMessage ?? errorMessage ?? errorName(errorCode)
+    const guilty =
+      first && placed.length > 1 ? ` (records[${placed[first.batchIndex]?.index}])` : ''
+    const message = `${leader.topic}-${leader.index} refuses the records: ${reason}${guilty}`
+    // The broker may be building an index, or looking for a schema.
+    if (isRetriable(errorCode) && !isBacklogFull({ code: errorCode, message })) {
+      return new NotYet(message)
+    }
+    const found = conflictIn(reason)
+    throw found ? conflict(message, found.currentOffset) : refusal(errorCode, message)
   }
 }
 

@@ -4,6 +4,7 @@ import type { ControllableClock } from '../../env/controllable/clock.ts'
 import { schemaIdOf } from '../../services/registry/wire-format.ts'
 import type { ClusterView } from '../cluster-view.ts'
 import type {
+  HistoryOptions,
   NewRecord,
   ProduceOptions,
   ReadOptions,
@@ -16,8 +17,9 @@ import { tailText } from '../failure-text.ts'
 import { refusal } from '../refusal.ts'
 import { createTopics } from '../topics.ts'
 import { NotYet } from '../until.ts'
-import { encodedRecords, schemasIn } from './new-records.ts'
-import { type ReadRecords, RecordReader } from './record-reader.ts'
+import { queryOf, readKey, requireKeyIndex } from './key-reader.ts'
+import { bytesOf, encodedRecords, schemasIn } from './new-records.ts'
+import { type ReadRecords, type RecordFields, RecordReader } from './record-reader.ts'
 import { RecordWriter } from './record-writer.ts'
 import { DecodedRecord } from './stored-record.ts'
 import { TopicSchemas } from './topic-schemas.ts'
@@ -71,6 +73,9 @@ export class TopicRecords {
       ofKey && (await this.#schemas.encoder(ofKey, `${topic}-key`)),
       ofValue && (await this.#schemas.encoder(ofValue, `${topic}-value`)),
     )
+    if (records.some((each) => Reflect.get(Object(each), 'expectedOffset') !== undefined)) {
+      requireKeyIndex(view, topic)
+    }
     const mayCreate = view.newest.config.get('auto.create.topics.enable')
     if (mayCreate && !view.image.topicsByName.has(topic)) await createTopics(view, [topic])
     return new RecordWriter(view).write(view.topic(topic), encoded, this.#clock.now())
@@ -81,6 +86,27 @@ export class TopicRecords {
     const { records, unavailable } = await view.until(undefined, () => this.#read(topic, options))
     if (unavailable.length === 0) return records
     throw refusal(ErrorCode.NOT_LEADER_OR_FOLLOWER, unavailableText(topic, unavailable))
+  }
+
+  async ofKey(
+    call: 'get' | 'history',
+    topic: string,
+    given: unknown,
+    options: HistoryOptions,
+  ): Promise<StoredRecord[]> {
+    const view = this.#view
+    view.requireOpen()
+    if (typeof topic !== 'string' || given === undefined || given === null) {
+      throw new TypeError(`${call} takes the name of a topic and a key`)
+    }
+    const query = queryOf(call, options)
+    const { keySchema } = options
+    const [schema] = keySchema === undefined ? [] : schemasIn({ keySchema }, call)
+    const key = (schema ? await this.#schemas.encoder(schema, `${topic}-key`) : bytesOf)(given)
+    return view.until(undefined, async () => {
+      const records = await readKey(view, topic, { key, ...query })
+      return records instanceof NotYet ? records : this.#decoded(records)
+    })
   }
 
   waitFor(topic: string, options: WaitForRecordsOptions): Promise<StoredRecord[]> {
@@ -110,11 +136,15 @@ export class TopicRecords {
   async #read(topic: string, options: ReadOptions): Promise<ReadRecords<StoredRecord> | NotYet> {
     const read = await this.#reader.read(topic, options)
     if (read instanceof NotYet) return read
-    const { records, unavailable } = read
+    const records = await this.#decoded(read.records)
+    return records instanceof NotYet ? records : { records, unavailable: read.unavailable }
+  }
+
+  async #decoded(records: readonly RecordFields[]): Promise<StoredRecord[] | NotYet> {
     const needsSchemas = records.some(({ key, value }) => hasSchema(key) || hasSchema(value))
     const schemas = needsSchemas ? await this.#schemas.current() : undefined
     if (schemas instanceof NotYet) return schemas
-    return { records: records.map((fields) => new DecodedRecord(fields, schemas)), unavailable }
+    return records.map((fields) => new DecodedRecord(fields, schemas))
   }
 }
 

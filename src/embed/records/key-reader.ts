@@ -1,0 +1,73 @@
+import { ErrorCode, isRetriable, KafkaError } from '#protocol'
+import type { KeyQuery } from '../../broker/log/keys/key-query.ts'
+import { noKeyIndexMessage } from '../../records/expected-offset.ts'
+import { partitionOfKey } from '../../records/key-partition.ts'
+import { COUNT, checkOptions, type OptionKinds } from '../checked-options.ts'
+import type { ClusterView } from '../cluster-view.ts'
+import type { GetOptions, HistoryOptions } from '../contract.ts'
+import { refusal } from '../refusal.ts'
+import { NotYet } from '../until.ts'
+import { TEXT_OR_OBJECT } from './new-records.ts'
+import type { RecordFields } from './record-reader.ts'
+
+const GET_OPTIONS: OptionKinds<GetOptions> = {
+  asOf: {
+    is: 'a Date, or milliseconds since 1970',
+    accepts: (value) => typeof value !== 'string' && COUNT.accepts(Number(value)),
+  },
+  keySchema: TEXT_OR_OBJECT,
+}
+const HISTORY_OPTIONS: OptionKinds<HistoryOptions> = {
+  ...GET_OPTIONS,
+  fromOffset: COUNT,
+  limit: COUNT,
+}
+const ALL = Number.MAX_SAFE_INTEGER
+
+/** Throws `TypeError`. */
+export function queryOf(call: 'get' | 'history', options: HistoryOptions): Omit<KeyQuery, 'key'> {
+  checkOptions<GetOptions>(call, options, call === 'get' ? GET_OPTIONS : HISTORY_OPTIONS)
+  const { asOf, fromOffset, limit = ALL } = options
+  const shared = { asOfMs: asOf === undefined ? undefined : Number(asOf), maxBytes: ALL }
+  if (call === 'get') return { maxRecords: 1, ...shared }
+  return { maxRecords: limit, fromOffset, oldestFirst: true, ...shared }
+}
+
+/** Reads records of a key at its leader, without a request that a fault could hit. */
+export async function readKey(
+  view: ClusterView,
+  name: string,
+  query: KeyQuery,
+): Promise<RecordFields[] | NotYet> {
+  const { key } = query
+  const topic = view.topic(name)
+  const partition = partitionOfKey(key, 0, key.length, topic.partitions.length)
+  requireKeyIndex(view, name)
+  const leader = view.leader(topic, partition)
+  if (leader instanceof NotYet) return leader
+  const records: RecordFields[] = []
+  try {
+    for (let { fromOffset } = query; records.length < query.maxRecords; ) {
+      const maxRecords = query.maxRecords - records.length
+      const page = await leader.readKey({ ...query, maxRecords, fromOffset })
+      for (const { offset, timestampMs: timestamp, value, headers } of page.records) {
+        records.push({ topic: name, partition, offset, timestamp, key, value, headers })
+        fromOffset = offset + 1
+      }
+      if (!page.hasMore) break
+    }
+    return records
+  } catch (error) {
+    if (!(error instanceof KafkaError)) throw error
+    // The leader may not have applied the config yet.
+    const passes = isRetriable(error.code) || error.code === ErrorCode.INVALID_REQUEST
+    if (passes) return new NotYet(`${name}-${partition}: ${error.message}`)
+    throw refusal(error.code, error.message)
+  }
+}
+
+/** Throws `KafkaError`. */
+export function requireKeyIndex(view: ClusterView, name: string): void {
+  if (view.newest.config.topicConfig(view.topic(name).configs)['ottla.key.index']) return
+  throw refusal(ErrorCode.INVALID_REQUEST, noKeyIndexMessage(name))
+}
