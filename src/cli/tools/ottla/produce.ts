@@ -1,7 +1,10 @@
 import type { KafkaClient } from '../../../client/kafka-client.ts'
+import { ConflictError } from '../../../client/refused-records.ts'
+import { expectedOffsetOf } from '../../../records/expected-offset.ts'
 import type { ParsedOptions } from '../../parse-options.ts'
 import { UsageError } from '../../usage-error.ts'
 import type { ToolContext } from '../context.ts'
+import { sendExpecting } from '../input/conditional-sender.ts'
 import { inputOptionsOf, inputOptionTable } from '../input/input-options.ts'
 import { type InputRecord, inputRecords, singleRecord } from '../input/input-records.ts'
 import { openInput } from '../input/open-input.ts'
@@ -11,6 +14,7 @@ import { counted } from '../input/text.ts'
 import { acksOf, codecOf } from '../producer-words.ts'
 import { ToolFailure } from '../tool-failure.ts'
 import type { Noun } from './command.ts'
+import { CONFLICT, FailureWithCode } from './exit-codes.ts'
 import { done, type Output } from './output.ts'
 import { reasonOf } from './run-command.ts'
 
@@ -22,6 +26,7 @@ export const command: Noun = {
     ['ottla produce orders orders.csv --key-field id', 'each row as a JSON object'],
     ['ottla produce orders orders.json --schema orders-value', 'as Avro, Protobuf or JSON Schema'],
     ['ottla produce orders -J < records.json', 'in the format of ottla consume -o json'],
+    ['ottla produce accounts -k alice --expected-offset 7 events.txt', 'all or none'],
   ],
   commands: {
     '': {
@@ -44,6 +49,10 @@ export const command: Noun = {
         message: { argument: 'NAME', doc: 'the Protobuf message of values (default: the first)' },
         'key-schema': { argument: 'SUBJECT', doc: 'like --schema, for keys' },
         'key-message': { argument: 'NAME', doc: 'like --message, for keys' },
+        'expected-offset': {
+          argument: 'N',
+          doc: `store the records, all of one key, only if its last record has this offset (-1: none), and else exit with ${CONFLICT}`,
+        },
         tombstones: { doc: 'send empty values as null' },
         partition: { short: 'p', argument: 'N', doc: 'the partition (default: chosen by the key)' },
         repartition: { doc: 'with --json: ignore the partitions that the records name' },
@@ -71,13 +80,15 @@ async function produce(
     complain(`ottla: ${text}`)
   }
   const reading = inputOptionsOf(options, path, note)
-  const sender = new Sender(client, {
+  const sending = {
     topic,
     partition: options.number('partition'),
     repartitions: options.has('repartition'),
     codec: codecOf(options.one('compression')),
     acks: acksOf(options.one('acks')),
-  })
+  }
+  const expectedOffset = expectedOffsetIn(options, sending.acks)
+  const sender = new Sender(client, sending)
   const complete = await completerOf(client, options)
   const value = options.one('value')
   const input = value === undefined ? openInput(terminal, path) : undefined
@@ -91,11 +102,20 @@ async function produce(
       if (!isTyped) progress.show(sender.count)
     }
   }
+  const batches = () =>
+    value === undefined ? inputRecords(chunks(), reading) : [[singleRecord(value, reading)]]
+  if (expectedOffset !== undefined) {
+    const stored = await sendExpecting(client, sending, expectedOffset, batches(), complete)
+      .catch((error: unknown) => {
+        throw withExitCode(error, error)
+      })
+      .finally(() => progress.clear())
+    const sent = `sent ${counted(stored.count, 'record')} to ${topic}`
+    return done(`${sent}; the key is at offset ${stored.offset}`, { topic, ...stored })
+  }
   let fault: unknown
   try {
-    const batches =
-      value === undefined ? inputRecords(chunks(), reading) : [[singleRecord(value, reading)]]
-    await sendAll(batches, (record) => sender.send(complete(record)), sender)
+    await sendAll(batches(), (record) => sender.send(complete(record)), sender)
   } catch (error) {
     fault = error
   }
@@ -103,7 +123,8 @@ async function produce(
   await sender.flush()
   progress.clear()
   if (sender.failure !== undefined || fault !== undefined) {
-    throw input === undefined ? (sender.failure?.error ?? fault) : failureOf(sender, fault)
+    const cause = sender.failure?.error ?? fault
+    throw withExitCode(input === undefined ? cause : failureOf(sender, fault), cause)
   }
   if (sender.movedCount > 0) {
     note(
@@ -112,6 +133,21 @@ async function produce(
     )
   }
   return done(sender.summary, { topic, count: sender.count })
+}
+
+function expectedOffsetIn(options: ParsedOptions, acks: number): number | undefined {
+  const word = options.one('expected-offset')
+  if (word === undefined) return undefined
+  // Other producers are not idempotent, and would take the retry of a success for a conflict.
+  if (acks !== -1) throw new UsageError('--expected-offset needs --acks all')
+  const offset = expectedOffsetOf(word)
+  if (offset !== undefined) return offset
+  throw new UsageError(`--expected-offset must be an offset, or -1 for none, not "${word}"`)
+}
+
+function withExitCode(error: unknown, cause: unknown): unknown {
+  const isConflict = cause instanceof ConflictError && error instanceof Error
+  return isConflict ? new FailureWithCode(error.message, CONFLICT) : error
 }
 
 async function sendAll(

@@ -1,0 +1,56 @@
+import { escapeControlsInLines } from '../../../base/escape-controls.ts'
+import type { KafkaClient } from '../../../client/kafka-client.ts'
+import type { ReceivedRecord } from '../../../client/received-records.ts'
+import { recordToJson } from '../../../client/record-json.ts'
+import { RecordDecoder } from '../../../services/registry/record-decoder.ts'
+import type { OptionTable, ParsedOptions } from '../../parse-options.ts'
+import { type Printer, recordPrinter } from './record-format.ts'
+
+export const recordOutputOptions = {
+  decode: {
+    doc: 'print Avro and Protobuf as JSON, by the schemas in the cluster; a terminal always gets JSON',
+  },
+  format: {
+    short: 'f',
+    argument: 'FORMAT',
+    doc: '%t topic, %p partition, %o offset, %k key, %v value, %h headers, %d time, \\n \\t; {hex} or {base64} after %k, %v or %h; %d{ms}; or rpk, rpk-compact for its JSON (default: %v\\n)',
+  },
+} as const satisfies OptionTable
+
+/** Returns a function that gives records the form that the options ask for. */
+export function recordOutput(
+  client: KafkaClient,
+  options: ParsedOptions,
+  isTerminal: boolean,
+): (records: readonly ReceivedRecord[]) => Promise<Buffer> {
+  const print = printerOf(options, isTerminal)
+  // Programs get the exact bytes, unless they ask.
+  const decoder = isTerminal || options.has('decode') ? new RecordDecoder(client) : undefined
+  return async (records) => {
+    const readable =
+      decoder === undefined
+        ? records
+        : await Promise.all(records.map((record) => decoded(record, decoder)))
+    // A terminal gets JSON unasked, but whoever asks for hex wants to see the bytes.
+    const exact = options.has('decode') ? readable : records
+    return Buffer.concat(readable.map((record, at) => print(record, exact[at] ?? record)))
+  }
+}
+
+async function decoded(record: ReceivedRecord, decoder: RecordDecoder): Promise<ReceivedRecord> {
+  const asJson = async (bytes: Buffer | null) => {
+    const json = bytes === null ? undefined : await decoder.toJson(bytes, { topic: record.topic })
+    return json === undefined ? bytes : Buffer.from(json)
+  }
+  return { ...record, key: await asJson(record.key), value: await asJson(record.value) }
+}
+
+function printerOf(options: ParsedOptions, isTerminal: boolean): Printer {
+  const guarded = (print: Printer): Printer =>
+    isTerminal
+      ? (record, exact) => Buffer.from(escapeControlsInLines(print(record, exact).toString()))
+      : print
+  return options.one('output') === 'json'
+    ? guarded((record) => Buffer.from(`${recordToJson(record)}\n`))
+    : recordPrinter(options.one('format') ?? '%v\\n', guarded)
+}
