@@ -3,7 +3,10 @@ import { HttpError } from './http-error.ts'
 
 export type Method = 'GET' | 'POST' | 'PUT' | 'PATCH' | 'DELETE'
 
-/** In the path, `:name` stands for one segment that is not empty. */
+/**
+ * In the path, `:name` stands for one segment that is not empty. `*name` at its end stands for all
+ * the rest, which is not decoded; such routes come after all others.
+ */
 export type Route<Handler> = readonly [method: Method, path: string, handler: Handler]
 
 /** The decoded segments that a route's `:name`s stand for. */
@@ -24,6 +27,7 @@ interface Entry<Handler> {
 export class Router<Handler> {
   /** By the number of segments. */
   readonly #entries: ReadonlyMap<number, readonly Entry<Handler>[]>
+  readonly #withRest: readonly Entry<Handler>[]
 
   constructor(routes: readonly Route<Handler>[]) {
     const entries = routes.map(([method, path, handler]) => ({
@@ -31,7 +35,12 @@ export class Router<Handler> {
       segments: segmentsOf(path),
       handler,
     }))
-    this.#entries = groupBy(entries, ({ segments }) => segments.length)
+    const hasRest = ({ segments }: Entry<Handler>) => segments.at(-1)?.startsWith('*')
+    this.#withRest = entries.filter(hasRest)
+    this.#entries = groupBy(
+      entries.filter((entry) => !hasRest(entry)),
+      ({ segments }) => segments.length,
+    )
   }
 
   /** Throws `HttpError` with 404, with 405, or with 400 if a parameter cannot be decoded. */
@@ -39,9 +48,11 @@ export class Router<Handler> {
     const segments = segmentsOf(path)
     const entries = this.#entries.get(segments.length) ?? []
     const wanted = method === 'HEAD' ? 'GET' : method
-    const entry = entries.find((each) => each.method === wanted && fits(each.segments, segments))
+    const isHere = (each: Entry<Handler>) => fits(each.segments, segments)
+    const serves = (each: Entry<Handler>) => each.method === wanted && isHere(each)
+    const entry = entries.find(serves) ?? this.#withRest.find(serves)
     if (entry === undefined) {
-      const here = entries.filter((each) => fits(each.segments, segments))
+      const here = [...entries, ...this.#withRest].filter(isHere)
       if (here.length === 0) throw new HttpError(404, `there is nothing at ${path}`)
       const allow = [...new Set(here.map((each) => each.method))].join(', ')
       throw new HttpError(405, `${method} is not allowed here`, { allow })
@@ -49,6 +60,9 @@ export class Router<Handler> {
     const parameters: Record<string, string> = {}
     for (const [index, pattern] of entry.segments.entries()) {
       if (pattern.startsWith(':')) parameters[pattern.slice(1)] = decoded(segments[index] ?? '')
+      if (pattern.startsWith('*')) {
+        parameters[pattern.slice(1)] = path.split('/').slice(index).join('/')
+      }
     }
     return { handler: entry.handler, parameters }
   }
@@ -59,9 +73,10 @@ function segmentsOf(path: string): readonly string[] {
 }
 
 function fits(patterns: readonly string[], segments: readonly string[]): boolean {
-  return patterns.every((pattern, index) =>
-    pattern.startsWith(':') ? segments[index] !== '' : segments[index] === pattern,
-  )
+  return patterns.every((pattern, index) => {
+    if (pattern.startsWith('*')) return index < segments.length
+    return pattern.startsWith(':') ? segments[index] !== '' : segments[index] === pattern
+  })
 }
 
 function decoded(segment: string): string {

@@ -153,7 +153,7 @@ interface RowProps {
   readonly opened: () => void
 }
 
-function RecordTable({
+export function RecordTable({
   records,
   ...row
 }: Omit<RowProps, 'record'> & { readonly records: readonly RecordData[] }) {
