@@ -53,6 +53,7 @@ export const COMMANDS: readonly CommandRow[] = [
 
   { name: 'produce', program: 'client', words: 'TOPIC [FILE]', summary: 'send records' },
   { name: 'consume', program: 'client', words: 'TOPIC…', summary: 'print records' },
+  { name: 'get', program: 'client', words: 'TOPIC KEY', summary: 'print the records of a key' },
   { name: 'sql', program: 'client', words: '[QUERY]', summary: 'query topics with SQL' },
   { name: 'console', program: 'client', summary: 'look into a cluster with a browser' },
   { name: 'topic', program: 'client', summary: 'manage topics' },

@@ -1,21 +1,18 @@
 import { errorText } from '../../../base/error-text.ts'
-import { escapeControlsInLines } from '../../../base/escape-controls.ts'
 import { Consumer, type ConsumerOptions } from '../../../client/consumer.ts'
 import type { KafkaClient } from '../../../client/kafka-client.ts'
 import { Leaders } from '../../../client/leaders.ts'
 import { type IsolationLevel, listOffsets, OffsetTime } from '../../../client/offsets.ts'
 import { describeUnreadable, type ReceivedRecord } from '../../../client/received-records.ts'
-import { recordToJson } from '../../../client/record-json.ts'
 import { type Start, startingPoints } from '../../../client/starting-points.ts'
 import { type Position, partitionKey } from '../../../client/topic-partition.ts'
 import { listTopics } from '../../../client/topics.ts'
-import { RecordDecoder } from '../../../services/registry/record-decoder.ts'
 import type { ParsedOptions } from '../../parse-options.ts'
 import { UsageError } from '../../usage-error.ts'
 import { ageOf, TIME_FORMS, timeOf } from '../moments.ts'
 import { ToolFailure } from '../tool-failure.ts'
 import type { Noun } from './command.ts'
-import { type Printer, recordPrinter } from './record-format.ts'
+import { recordOutput, recordOutputOptions } from './record-output.ts'
 
 /** Interval at which the command checks whether it should stop. */
 const TURN_MS = 200
@@ -56,21 +53,11 @@ export const command: Noun = {
         regex: { doc: 'the topics are regular expressions' },
         group: { short: 'g', argument: 'GROUP', doc: 'read as a member of this group' },
         committed: { doc: 'omit records of open and aborted transactions' },
-        decode: {
-          doc: 'print Avro and Protobuf as JSON, by the schemas in the cluster; a terminal always gets JSON',
-        },
-        format: {
-          short: 'f',
-          argument: 'FORMAT',
-          doc: '%t topic, %p partition, %o offset, %k key, %v value, %h headers, %d time, \\n \\t; {hex} or {base64} after %k, %v or %h; %d{ms}; or rpk, rpk-compact for its JSON (default: %v\\n)',
-        },
+        ...recordOutputOptions,
       },
       async run(client, options, { terminal, complain, world }) {
         const nowMs = world.clock.now()
-        const print = printerOf(options, terminal.isInteractive)
-        // Programs get the exact bytes, unless they ask.
-        const isDecoded = terminal.isInteractive || options.has('decode')
-        const decoder = isDecoded ? new RecordDecoder(client) : undefined
+        const output = recordOutput(client, options, terminal.isInteractive)
         const partitions = partitionsOf(options.one('partition'))
         const maxCount = options.number('number', 1) ?? Infinity
         const isolation = options.has('committed') ? 'read_committed' : 'read_uncommitted'
@@ -115,14 +102,7 @@ export const command: Noun = {
           if (hasToExplain) terminal.complain('waiting for new records; --from start shows all\n')
           hasToExplain = false
           count += records.length
-          const readable =
-            decoder === undefined
-              ? records
-              : await Promise.all(records.map((record) => decoded(record, decoder)))
-          // A terminal gets JSON unasked, but whoever asks for hex wants to see the bytes.
-          const exact = options.has('decode') ? readable : records
-          const text = readable.map((record, at) => print(record, exact[at] ?? record))
-          if (text.length > 0) terminal.write(Buffer.concat(text))
+          if (records.length > 0) terminal.write(await output(records))
           for (const record of records) consumer.passed(record)
           if (ends !== undefined && consumer.hasPassed(ends)) break
         }
@@ -132,14 +112,6 @@ export const command: Noun = {
       },
     },
   },
-}
-
-async function decoded(record: ReceivedRecord, decoder: RecordDecoder): Promise<ReceivedRecord> {
-  const asJson = async (bytes: Buffer | null) => {
-    const json = bytes === null ? undefined : await decoder.toJson(bytes, { topic: record.topic })
-    return json === undefined ? bytes : Buffer.from(json)
-  }
-  return { ...record, key: await asJson(record.key), value: await asJson(record.value) }
 }
 
 /**
@@ -164,16 +136,6 @@ async function endsOf(
     ...end,
     offset: Math.min(end.offset, limits[at]?.offset ?? Infinity),
   }))
-}
-
-function printerOf(options: ParsedOptions, isTerminal: boolean): Printer {
-  const guarded = (print: Printer): Printer =>
-    isTerminal
-      ? (record, exact) => Buffer.from(escapeControlsInLines(print(record, exact).toString()))
-      : print
-  return options.one('output') === 'json'
-    ? guarded((record) => Buffer.from(`${recordToJson(record)}\n`))
-    : recordPrinter(options.one('format') ?? '%v\\n', guarded)
 }
 
 function partitionsOf(text: string | undefined): number[] | undefined {

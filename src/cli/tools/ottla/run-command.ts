@@ -8,6 +8,7 @@ import { UsageError } from '../../usage-error.ts'
 import { ToolContext, type ToolWorld } from '../context.ts'
 import { ToolFailure } from '../tool-failure.ts'
 import { type Command, connect, type Noun, optionsOf } from './command.ts'
+import { FailureWithCode } from './exit-codes.ts'
 import { commandPage, nounPage } from './pages.ts'
 
 /** Short, because a user is waiting. `-X default.api.timeout.ms=…` overrides it. */
@@ -18,7 +19,7 @@ const MISUSED = 2
 
 /**
  * Runs `ottla NOUN [VERB] …`. Resolves to the exit code: 1 for a failure, 2 for an invalid command
- * line.
+ * line, or one of `exit-codes.ts`.
  */
 export async function runCommand(
   row: CommandRow,
@@ -71,6 +72,7 @@ export async function runCommand(
     const reason = reasonOf(error)
     if (reason === undefined) throw error
     context.complain(`ottla: ${reason}`)
+    if (error instanceof FailureWithCode) return error.exitCode
     return error instanceof UsageError ? MISUSED : FAILED
   } finally {
     context.close()
