@@ -1,5 +1,6 @@
 import { S3Client } from '@aws-sdk/client-s3'
 import { ObjectStoreError, type ObjectStoreSettings } from '../../object-store.ts'
+import { checkedLookup, checkIfAddress } from './checked-addresses.ts'
 import { type S3Call, storeErrorOf } from './s3-errors.ts'
 
 export interface S3Timeouts {
@@ -67,14 +68,16 @@ export class S3Calls {
   }
 }
 
-function clientOf({ endpoint, region, isPathStyle, credentials }: ObjectStoreSettings): S3Client {
+function clientOf(settings: ObjectStoreSettings): S3Client {
+  const { endpoint, region, isPathStyle, credentials, refuseAddress } = settings
   const { env } = process
   // The version of the SDK is pinned to one that supports Node 20.
   env['AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED'] ??= 'true'
   const ownEndpoint =
     endpoint ?? (env['AWS_ENDPOINT_URL_S3'] || env['AWS_ENDPOINT_URL'] || undefined)
-  const agent = { keepAlive: true, maxSockets: MAX_SOCKETS }
-  return new S3Client({
+  const lookup = refuseAddress && { lookup: checkedLookup(refuseAddress) }
+  const agent = { keepAlive: true, maxSockets: MAX_SOCKETS, ...lookup }
+  const client = new S3Client({
     // Amazon names the region of a bucket in a redirect, and other stores do not care.
     region: region ?? (env['AWS_REGION'] || env['AWS_DEFAULT_REGION'] || 'us-east-1'),
     followRegionRedirects: ownEndpoint === undefined,
@@ -86,4 +89,15 @@ function clientOf({ endpoint, region, isPathStyle, credentials }: ObjectStoreSet
     ...(ownEndpoint !== undefined && { endpoint: ownEndpoint }),
     ...(credentials && { credentials: { ...credentials } }),
   })
+  if (refuseAddress === undefined) return client
+  client.middlewareStack.add(
+    (next) => (call) => {
+      const { request } = call
+      const hasHost = typeof request === 'object' && request !== null && 'hostname' in request
+      checkIfAddress(refuseAddress, hasHost ? String(request.hostname) : '')
+      return next(call)
+    },
+    { step: 'finalizeRequest' },
+  )
+  return client
 }

@@ -1,3 +1,6 @@
+import { CONVERTERS } from '../converters/definitions.ts'
+import { s3Sink } from '../files/definition.ts'
+import { TRANSFORMS } from '../transforms/definitions.ts'
 import type { ConnectorDefinition, PluginDefinition } from './definition.ts'
 
 export interface Plugins {
@@ -7,7 +10,7 @@ export interface Plugins {
 }
 
 export const PLUGINS: Plugins = {
-  connectors: [],
-  converters: [],
-  transforms: [],
+  connectors: [s3Sink],
+  converters: CONVERTERS,
+  transforms: TRANSFORMS,
 }

@@ -1,0 +1,125 @@
+import { errorText } from '../../../../base/error-text.ts'
+import { getOrMake } from '../../../../base/get-or-make.ts'
+import { keepNewest } from '../../../../base/keep-newest.ts'
+import { AvroSchema, avro } from '../../../registry/formats/avro.ts'
+import type { AvroType } from '../../../registry/formats/avro-types.ts'
+import { withSchemaId } from '../../../registry/wire-format.ts'
+import type { Schema, Value } from '../../data/schema.ts'
+import { bytesOf } from '../../data/values.ts'
+import { ConnectError, DataError } from '../../errors.ts'
+import type { Config } from '../../plugins/definition.ts'
+import type { Converter } from '../../plugins/task.ts'
+import { type Decode, framedReader } from '../registry/framed-reader.ts'
+import type { RegisteredSchema, RegistryClient } from '../registry/registry-client.ts'
+import { Input, Output } from './binary.ts'
+import { readingOf } from './reading.ts'
+import { avroSchemaText, recordName } from './schema-text.ts'
+import { avroWriter } from './writing.ts'
+
+type Encode = (value: Value) => Buffer
+type Source = Pick<RegisteredSchema, 'schema' | 'references'>
+
+const MAX_TOPICS = 10_000
+
+export function avroConverter(registry: RegistryClient, config: Config, isKey: boolean): Converter {
+  const encoders = new WeakMap<Schema, Map<string, Encode | Promise<Encode>>>()
+  const output = new Output()
+  const encoderOf = async (topic: string, schema: Schema): Promise<Encode> => {
+    const subject = subjectOf(config, isKey ? 'key' : 'value', topic, schema)
+    const target = await targetOf(registry, config, subject, schema)
+    try {
+      const type = typeOf(target)
+      // Confluent's serializers write mere bytes without their length.
+      if (type.kind === 'bytes') return (value) => withSchemaId(target.id, bytesOf(value))
+      const write = avroWriter(schema, type, config['ignore.default.for.nullables'] === 'true')
+      return (value) => {
+        output.begin(target.id)
+        write(output, value)
+        return output.end()
+      }
+    } catch (error) {
+      // All records would fail alike, and none of them is to blame.
+      throw new ConnectError(
+        `the records do not fit the schema ${target.id} of ${subject}: ${errorText(error)}`,
+      )
+    }
+  }
+  return {
+    fromBytes: framedReader(registry, 'AVRO', decoderOf),
+    toBytes(topic, { schema, value }) {
+      if (value === null) return null
+      if (schema === null) {
+        throw new DataError(`Avro needs a schema: set ${registry.setting} to JsonConverter`)
+      }
+      const ofTopics = getOrMake(encoders, schema, () => new Map())
+      let known = ofTopics.get(topic)
+      if (typeof known === 'function') return known(value)
+      if (known === undefined) {
+        known = encoderOf(topic, schema)
+        keepNewest(ofTopics.set(topic, known), MAX_TOPICS)
+        known.then(
+          (encode) => ofTopics.set(topic, encode),
+          () => ofTopics.delete(topic),
+        )
+      }
+      return known.then((encode) => encode(value))
+    },
+  }
+}
+
+function typeOf({ schema, references }: Source): AvroType {
+  const parsed = avro.parse(schema, references, { isLenient: true })
+  if (parsed instanceof AvroSchema) return parsed.type
+  throw new DataError('it is no schema of Avro')
+}
+
+function decoderOf(source: Source): Decode {
+  const type = typeOf(source)
+  const { schema, read } = readingOf(type)
+  if (type.kind === 'bytes') return (value) => ({ schema, value })
+  return (bytes) => {
+    const input = new Input(bytes)
+    const value = read(input)
+    if (input.at < bytes.length) throw new DataError(`${bytes.length - input.at} are left over`)
+    return { schema, value }
+  }
+}
+
+function subjectOf(config: Config, part: string, topic: string, schema: Schema): string {
+  const key = `${part}.subject.name.strategy`
+  const strategy = config[key]?.split('.').at(-1) ?? 'TopicNameStrategy'
+  if (strategy === 'TopicNameStrategy') return `${topic}-${part}`
+  if (schema.type !== 'struct') {
+    throw new ConnectError(
+      `${strategy} needs a record, but the ${part} is ${schema.type}: see ${key}`,
+    )
+  }
+  return strategy === 'RecordNameStrategy' ? recordName(schema) : `${topic}-${recordName(schema)}`
+}
+
+async function targetOf(
+  registry: RegistryClient,
+  config: Config,
+  subject: string,
+  schema: Schema,
+): Promise<Source & { readonly id: number }> {
+  const { setting } = registry
+  const registers = config['auto.register.schemas'] !== 'false'
+  const cure = `Register it, or set ${setting}.auto.register.schemas=true.`
+  if (!registers && config['use.latest.version'] === 'true') {
+    const latest = await registry.latest(subject)
+    if (latest !== undefined) return latest
+    throw new ConnectError(`the registry has no subject ${subject}. ${cure}`)
+  }
+  const text = avroSchemaText(schema, {
+    hasMetaData: config['connect.meta.data'] !== 'false',
+    scrubsNames: config['scrub.invalid.names'] === 'true',
+    setting,
+  })
+  const normalizes = config['normalize.schemas'] === 'true'
+  const id = await registry.idOf(subject, text, { registers, normalizes })
+  if (id !== undefined) return { id, schema: text, references: [] }
+  throw new ConnectError(
+    `the subject ${subject} lacks the schema of the records. ${cure} The schema: ${text.slice(0, 4_000)}`,
+  )
+}

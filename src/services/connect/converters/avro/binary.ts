@@ -1,0 +1,136 @@
+/** The primitives of Avro's binary encoding. */
+import { int64Of } from '../../data/values.ts'
+import { DataError } from '../../errors.ts'
+
+/** Nulls and empty records take no bytes, so that a few bytes can stand for any number of them. */
+const FREE_ITEMS = 100_000
+const FIRST_BYTES = 16 * 1024
+const MAX_KEPT_BYTES = 1024 * 1024
+
+export class Input {
+  readonly bytes: Buffer
+  at = 0
+  /** Of records that contain themselves. */
+  depth = 0
+  #itemsLeft: number
+
+  constructor(bytes: Buffer) {
+    this.bytes = bytes
+    this.#itemsLeft = FREE_ITEMS + bytes.length
+  }
+
+  /** Variable length, least significant bits first, with the sign in the last bit. */
+  long(): number | bigint {
+    const start = this.at
+    // Seven bytes fit a number.
+    for (let bits = 0, factor = 1; this.at < start + 7; factor *= 128) {
+      const byte = this.bytes[this.skip(1)] ?? 0
+      bits += (byte & 0x7f) * factor
+      if (byte < 0x80) return bits % 2 === 0 ? bits / 2 : -(bits + 1) / 2
+    }
+    this.at = start
+    for (let bits = 0n, shift = 0n; shift < 70n; shift += 7n) {
+      const byte = this.bytes[this.skip(1)] ?? 0
+      bits |= BigInt(byte & 0x7f) << shift
+      if (byte < 0x80) return int64Of(BigInt.asIntN(64, (bits >> 1n) ^ -(bits & 1n)))
+    }
+    throw new DataError('a number has more than 10 bytes')
+  }
+
+  integer(bits: 8 | 16 | 32): number {
+    const number = Number(this.long())
+    if ((number << (32 - bits)) >> (32 - bits) === number) return number
+    throw new DataError(`a number has more than ${bits} bits`)
+  }
+
+  take(length: number): Buffer {
+    return this.bytes.subarray(this.skip(length), this.at)
+  }
+
+  string(): string {
+    return this.bytes.toString('utf8', this.skip(this.integer(32)), this.at)
+  }
+
+  /** Returns the position before. */
+  skip(length: number): number {
+    if (length < 0 || this.at + length > this.bytes.length)
+      throw new DataError('they end too early')
+    this.at += length
+    return this.at - length
+  }
+
+  /** The last block is empty. A negative count is followed by the size of its block. */
+  blocks<Item>(read: (input: Input) => Item): Item[] {
+    const items: Item[] = []
+    for (let count = this.integer(32); count !== 0; count = this.integer(32)) {
+      if (count < 0) this.long()
+      this.#itemsLeft -= Math.abs(count)
+      if (this.#itemsLeft < 0) throw new DataError('they have far more items than bytes')
+      for (let left = Math.abs(count); left > 0; left--) items.push(read(this))
+    }
+    return items
+  }
+}
+
+/** For one record after the other. */
+export class Output {
+  #bytes = Buffer.allocUnsafeSlow(FIRST_BYTES)
+  #at = 0
+
+  /** Begins a record in Confluent's wire format. */
+  begin(schemaId: number): void {
+    if (this.#bytes.length > MAX_KEPT_BYTES) this.#bytes = Buffer.allocUnsafeSlow(FIRST_BYTES)
+    this.#bytes[0] = 0
+    this.#at = this.#bytes.writeUInt32BE(schemaId, 1)
+  }
+
+  end(): Buffer {
+    return Buffer.from(this.#bytes.subarray(0, this.#at))
+  }
+
+  long(value: number | bigint): void {
+    const bytes = this.#withRoom(10)
+    if (typeof value === 'number' && Math.abs(value) < 2 ** 52) {
+      let bits = value < 0 ? -2 * value - 1 : 2 * value
+      for (; bits >= 0x80; bits = Math.floor(bits / 0x80)) bytes[this.#at++] = (bits % 0x80) | 0x80
+      bytes[this.#at++] = bits
+      return
+    }
+    let bits = BigInt.asUintN(64, (BigInt(value) << 1n) ^ (BigInt(value) >> 63n))
+    for (; bits >= 0x80n; bits >>= 7n) bytes[this.#at++] = Number(bits & 0x7fn) | 0x80
+    bytes[this.#at++] = Number(bits)
+  }
+
+  boolean(value: boolean): void {
+    this.#withRoom(1)[this.#at++] = Number(value)
+  }
+
+  float(value: number): void {
+    this.#at = this.#withRoom(4).writeFloatLE(value, this.#at)
+  }
+
+  double(value: number): void {
+    this.#at = this.#withRoom(8).writeDoubleLE(value, this.#at)
+  }
+
+  fixed(bytes: Buffer): void {
+    this.#withRoom(bytes.length).set(bytes, this.#at)
+    this.#at += bytes.length
+  }
+
+  string(text: string): void {
+    const length = Buffer.byteLength(text)
+    this.long(length)
+    this.#withRoom(length).write(text, this.#at)
+    this.#at += length
+  }
+
+  #withRoom(length: number): Buffer {
+    if (this.#at + length > this.#bytes.length) {
+      const larger = Buffer.allocUnsafeSlow(2 * this.#at + length)
+      this.#bytes.copy(larger, 0, 0, this.#at)
+      this.#bytes = larger
+    }
+    return this.#bytes
+  }
+}

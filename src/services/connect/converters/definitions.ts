@@ -1,0 +1,174 @@
+import { DataError } from '../errors.ts'
+import type { Config, ConfigKey, Place, PluginDefinition, Problem } from '../plugins/definition.ts'
+import { payloadReader } from './json/envelope-reader.ts'
+import { registryUrls } from './registry/urls.ts'
+
+export interface ConverterDefinition extends PluginDefinition {
+  /** It cannot write, so a source must not have it. */
+  readonly isForSinksOnly?: boolean
+  /** What it would open, for the operator's limits. Keys are without the converter's prefix. */
+  reaches?(config: Config): readonly Place[]
+}
+
+export const JSON_CONVERTER = 'org.apache.kafka.connect.json.JsonConverter'
+export const STRING_CONVERTER = 'org.apache.kafka.connect.storage.StringConverter'
+export const BYTES_CONVERTER = 'org.apache.kafka.connect.converters.ByteArrayConverter'
+export const AVRO_CONVERTER = 'io.confluent.connect.avro.AvroConverter'
+export const PROTOBUF_CONVERTER = 'io.confluent.connect.protobuf.ProtobufConverter'
+export const JSON_SCHEMA_CONVERTER = 'io.confluent.connect.json.JsonSchemaConverter'
+
+const URL_KEY = 'schema.registry.url'
+const STRATEGIES = ['TopicNameStrategy', 'RecordNameStrategy', 'TopicRecordNameStrategy'].map(
+  (name) => `io.confluent.kafka.serializers.subject.${name}`,
+)
+
+const flag = (name: string, defaultValue: boolean, documentation: string): ConfigKey => ({
+  name,
+  type: 'BOOLEAN',
+  defaultValue: String(defaultValue),
+  documentation,
+})
+
+const secret = (name: string, documentation: string): ConfigKey => ({
+  name,
+  type: 'PASSWORD',
+  defaultValue: null,
+  documentation,
+})
+
+const REGISTRY_KEYS: readonly ConfigKey[] = [
+  { name: URL_KEY, type: 'LIST', documentation: 'The URLs of the registry, tried in turn.' },
+  {
+    name: 'basic.auth.credentials.source',
+    type: 'STRING',
+    defaultValue: 'URL',
+    values: ['URL', 'USER_INFO'],
+    documentation: 'Whether user and password are in the URL, or in basic.auth.user.info.',
+  },
+  secret('basic.auth.user.info', 'USER:PASSWORD for the registry.'),
+  secret('schema.registry.basic.auth.user.info', 'The older name of basic.auth.user.info.'),
+  secret('bearer.auth.token', 'A token for the registry, instead of a password.'),
+  secret(
+    'schema.registry.ssl.truststore.certificates',
+    'CA certificates in PEM, besides the well-known ones.',
+  ),
+]
+
+const OF_REGISTRY = {
+  type: 'converter',
+  unsupported: {
+    'bearer.auth.credentials.source': { only: 'STATIC_TOKEN' },
+    'schema.registry.ssl.truststore.type': { only: 'PEM' },
+    'schema.registry.ssl.truststore.location': {
+      advice: 'Put the certificates, in PEM, into schema.registry.ssl.truststore.certificates.',
+    },
+  },
+  ignored: ['schemas.cache.config', 'schemas.cache.size', 'max.schemas.per.subject'],
+  check: (config: Config): Problem[] =>
+    registryUrls(config) === undefined
+      ? [{ key: URL_KEY, message: 'Expected URLs such as http://HOST:8081, between commas.' }]
+      : [],
+  reaches: (config: Config): Place[] =>
+    (registryUrls(config) ?? []).map(({ hostname, port, protocol }) => ({
+      key: URL_KEY,
+      host: hostname.replace(/^\[|\]$/g, ''),
+      port: Number(port || (protocol === 'https:' ? 443 : 80)),
+    })),
+} as const
+
+/** They change only what is written, or names within schemas. */
+const WITHOUT_EFFECT_ON_SINKS = [
+  ...OF_REGISTRY.ignored,
+  'auto.register.schemas',
+  'key.subject.name.strategy',
+  'value.subject.name.strategy',
+  'enhanced.protobuf.schema.support',
+]
+
+export const CONVERTERS: readonly ConverterDefinition[] = [
+  {
+    className: JSON_CONVERTER,
+    type: 'converter',
+    keys: [
+      flag('schemas.enable', true, 'Whether the JSON has a "schema" and a "payload".'),
+      {
+        name: 'decimal.format',
+        type: 'STRING',
+        defaultValue: 'BASE64',
+        values: ['BASE64', 'NUMERIC'],
+        documentation: 'How decimals are written. Both forms are read.',
+      },
+      flag('replace.null.with.default', true, "Whether null becomes the field's default."),
+      {
+        name: 'schema.content',
+        type: 'STRING',
+        defaultValue: null,
+        documentation: 'The schema of records that are plain JSON, for a sink.',
+      },
+    ],
+    ignored: ['schemas.cache.size'],
+    check: checkSchemaContent,
+  },
+  {
+    className: STRING_CONVERTER,
+    type: 'converter',
+    keys: [
+      {
+        name: 'converter.encoding',
+        type: 'STRING',
+        defaultValue: 'UTF-8',
+        values: ['UTF-8', 'UTF8'],
+        documentation: 'The encoding of the text.',
+      },
+    ],
+  },
+  { className: BYTES_CONVERTER, type: 'converter', keys: [] },
+  {
+    ...OF_REGISTRY,
+    className: AVRO_CONVERTER,
+    keys: [
+      ...REGISTRY_KEYS,
+      flag('auto.register.schemas', true, 'Whether a source registers its schemas.'),
+      flag(
+        'use.latest.version',
+        false,
+        "Whether a source that registers nothing writes in the subject's latest schema.",
+      ),
+      flag('normalize.schemas', false, 'Whether the registry normalizes the schemas.'),
+      ...['key', 'value'].map(
+        (part): ConfigKey => ({
+          name: `${part}.subject.name.strategy`,
+          type: 'STRING',
+          defaultValue: STRATEGIES[0] ?? null,
+          values: STRATEGIES,
+          documentation: `What the subject of a ${part} is named after.`,
+        }),
+      ),
+      flag('scrub.invalid.names', false, 'Whether names of fields are changed to fit Avro.'),
+      flag('connect.meta.data', true, 'Whether schemas have the properties connect.*.'),
+      flag('ignore.default.for.nullables', false, 'Whether null stays in place of a default.'),
+    ],
+    ignored: [
+      ...OF_REGISTRY.ignored,
+      'enhanced.avro.schema.support',
+      'latest.compatibility.strict',
+    ],
+  },
+  ...[PROTOBUF_CONVERTER, JSON_SCHEMA_CONVERTER].map((className) => ({
+    ...OF_REGISTRY,
+    className,
+    keys: REGISTRY_KEYS,
+    ignored: WITHOUT_EFFECT_ON_SINKS,
+    isForSinksOnly: true,
+  })),
+]
+
+function checkSchemaContent({ 'schema.content': content }: Config): Problem[] {
+  try {
+    if (content) payloadReader(content, true)
+    return []
+  } catch (error) {
+    if (!(error instanceof DataError)) throw error
+    return [{ key: 'schema.content', message: error.message }]
+  }
+}

@@ -1,0 +1,91 @@
+import { keepNewest } from '../../../../base/keep-newest.ts'
+import { RecentValues } from '../../../registry/recent-values.ts'
+import {
+  CLOSE_OBJECT,
+  COMMA,
+  JsonScanner,
+  JsonSyntaxError,
+  OPEN_OBJECT,
+  parseSchemaless,
+} from '../../data/json-scanner.ts'
+import type { Data } from '../../data/schema.ts'
+import { parseEmbedded } from './embedded-schema.ts'
+import { valueReader } from './value-reader.ts'
+
+export type PayloadReader = (json: JsonScanner) => Data
+
+/** The bytes of a record up to its payload. */
+interface Head {
+  readonly bytes: Buffer
+  readonly read: PayloadReader
+}
+
+const MAX_SCHEMAS = 1_000
+const MAX_SCHEMA_CHARACTERS = 16 * 1024 * 1024
+const HEADS_OF_TOPIC = 4
+const MAX_HEAD_BYTES = 256 * 1024
+
+export function payloadReader(schemaText: string, replacesNull: boolean): PayloadReader {
+  const embedded = parseSchemaless(schemaText)
+  if (embedded === null) return (json) => ({ schema: null, value: json.value() })
+  const schema = parseEmbedded(embedded)
+  const read = valueReader(schema, { replacesNull })
+  return (json) => ({ schema, value: read(json) })
+}
+
+/**
+ * Reads `{"schema": …, "payload": …}`. The schema is most of a record and seldom changes, so a
+ * record that begins like an earlier one of its topic is decoded only from its payload on.
+ */
+export class EnvelopeReader {
+  readonly #replacesNull: boolean
+  readonly #readers = new RecentValues<PayloadReader>(MAX_SCHEMAS, MAX_SCHEMA_CHARACTERS)
+  readonly #heads = new Map<string, readonly Head[]>()
+
+  constructor(replacesNull: boolean) {
+    this.#replacesNull = replacesNull
+  }
+
+  /** Undefined for JSON that is no envelope. */
+  read(topic: string, bytes: Buffer): Data | undefined {
+    for (const { bytes: head, read } of this.#heads.get(topic) ?? []) {
+      if (bytes.length <= head.length || head.compare(bytes, 0, head.length) !== 0) continue
+      try {
+        const json = new JsonScanner(bytes.toString('utf8', head.length))
+        const data = read(json)
+        if (json.skip(CLOSE_OBJECT) && json.peek() === -1) return data
+      } catch (error) {
+        // Reading the whole record gives the right position.
+        if (!(error instanceof JsonSyntaxError)) throw error
+      }
+    }
+    return this.#readWhole(topic, bytes.toString())
+  }
+
+  #readWhole(topic: string, text: string): Data | undefined {
+    parseSchemaless(text)
+    const json = new JsonScanner(text)
+    if (!json.skip(OPEN_OBJECT) || json.skip(CLOSE_OBJECT)) return undefined
+    const members = new Map<string, { start: number; end: number }>()
+    do {
+      const name = json.name()
+      const start = json.at
+      json.value()
+      members.set(name, { start, end: json.at })
+    } while (json.skip(COMMA))
+    const schema = members.get('schema')
+    const payload = members.get('payload')
+    if (schema === undefined || payload === undefined || members.size !== 2) return undefined
+    // A copy, since a slice would keep the whole record in the cache.
+    const schemaText = Buffer.from(text.slice(schema.start, schema.end)).toString()
+    const read = this.#readers.get(schemaText) ?? payloadReader(schemaText, this.#replacesNull)
+    this.#readers.set(schemaText, read, schemaText.length)
+    if (schema.start < payload.start && payload.start <= MAX_HEAD_BYTES) {
+      const head = { bytes: Buffer.from(text.slice(0, payload.start)), read }
+      this.#heads.set(topic, [head, ...(this.#heads.get(topic) ?? [])].slice(0, HEADS_OF_TOPIC))
+      keepNewest(this.#heads, MAX_SCHEMAS)
+    }
+    json.at = payload.start
+    return read(json)
+  }
+}

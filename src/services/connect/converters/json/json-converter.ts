@@ -1,0 +1,93 @@
+import { isUtf8 } from 'node:buffer'
+import { getOrMake } from '../../../../base/get-or-make.ts'
+import { schemaIdOf } from '../../../registry/wire-format.ts'
+import { JsonScanner, JsonSyntaxError, parseSchemaless } from '../../data/json-scanner.ts'
+import { type JsonStyle, jsonWriter, schemalessText } from '../../data/json-text.ts'
+import { type Data, NO_DATA, type Schema, type Value } from '../../data/schema.ts'
+import { DataError } from '../../errors.ts'
+import type { Config } from '../../plugins/definition.ts'
+import type { Converter } from '../../plugins/task.ts'
+import { embeddedText } from './embedded-schema.ts'
+import { EnvelopeReader, payloadReader } from './envelope-reader.ts'
+
+/** `setting` is `key.converter` or `value.converter`, for messages. */
+export function jsonConverter(config: Config, setting: string): Converter {
+  const hasSchemas = config['schemas.enable'] !== 'false'
+  const style: JsonStyle = {
+    hasNumericDecimals: config['decimal.format'] === 'NUMERIC',
+    replacesNullWithDefault: config['replace.null.with.default'] !== 'false',
+  }
+  const writers = new WeakMap<Schema, (value: Value) => Buffer>()
+  const read = reader(hasSchemas, config['schema.content'], style)
+  return {
+    toBytes(_topic, { schema, value }) {
+      if (schema !== null) {
+        return getOrMake(writers, schema, () => writer(schema, hasSchemas, style))(value)
+      }
+      if (value === null) return null
+      const text = schemalessText(value)
+      return Buffer.from(hasSchemas ? `{"schema":null,"payload":${text}}` : text)
+    },
+    fromBytes(topic, bytes) {
+      if (bytes === null || bytes.length === 0) return NO_DATA
+      let data: Data | undefined
+      try {
+        if (!isUtf8(bytes)) throw new JsonSyntaxError('not valid JSON: the bytes are not UTF-8')
+        data = read(topic, bytes)
+      } catch (error) {
+        throw error instanceof JsonSyntaxError ? withCure(error, bytes, setting) : error
+      }
+      if (data !== undefined) return data
+      throw new DataError(
+        `JsonConverter with schemas.enable requires "schema" and "payload" fields, and no others. For plain JSON, set ${setting}.schemas.enable=false.`,
+      )
+    },
+  }
+}
+
+function writer(schema: Schema, hasSchemas: boolean, style: JsonStyle): (value: Value) => Buffer {
+  const write = jsonWriter(schema, style)
+  if (!hasSchemas) return (value) => Buffer.from(write(value))
+  const head = Buffer.from(`{"schema":${embeddedText(schema, style)},"payload":`)
+  return (value) => {
+    const rest = `${write(value)}}`
+    const bytes = Buffer.allocUnsafe(head.length + Buffer.byteLength(rest))
+    bytes.set(head)
+    bytes.write(rest, head.length)
+    return bytes
+  }
+}
+
+function reader(
+  hasSchemas: boolean,
+  content: string | undefined,
+  { replacesNullWithDefault }: JsonStyle,
+): (topic: string, bytes: Buffer) => Data | undefined {
+  if (!hasSchemas) return (_, bytes) => ({ schema: null, value: parseSchemaless(bytes.toString()) })
+  if (!content) {
+    const envelopes = new EnvelopeReader(replacesNullWithDefault)
+    return (topic, bytes) => envelopes.read(topic, bytes)
+  }
+  const read = payloadReader(content, replacesNullWithDefault)
+  return (_, bytes) => {
+    const json = new JsonScanner(bytes.toString())
+    const data = read(json)
+    json.end()
+    return data
+  }
+}
+
+function withCure(error: JsonSyntaxError, bytes: Buffer, setting: string): DataError {
+  const id = schemaIdOf(bytes)
+  if (id !== undefined) {
+    return new DataError(
+      `not JSON: the bytes begin like data of the schema ${id} in a registry. Set ${setting} to io.confluent.connect.avro.AvroConverter (or ProtobufConverter, JsonSchemaConverter), and ${setting}.schema.registry.url.`,
+    )
+  }
+  if (/^(fffe|feff|[57]b00)/.test(bytes.toString('hex', 0, 2))) {
+    return new DataError('not valid JSON: the text is in UTF-16. Its producer must write UTF-8.')
+  }
+  return new DataError(
+    `${error.message}. If the topic has no JSON, set ${setting} to org.apache.kafka.connect.storage.StringConverter or org.apache.kafka.connect.converters.ByteArrayConverter.`,
+  )
+}

@@ -1,0 +1,169 @@
+/** Reads JSON by a schema. Where Java makes 0 of a wrong type or cuts a number, this refuses. */
+import { unscaledBytes, unscaledFromText } from '../../data/decimals.ts'
+import {
+  CLOSE_LIST,
+  CLOSE_OBJECT,
+  COMMA,
+  type JsonScanner,
+  JsonSyntaxError,
+  OPEN_LIST,
+  OPEN_OBJECT,
+  QUOTE,
+} from '../../data/json-scanner.ts'
+import { quoted } from '../../data/json-text.ts'
+import { logicalTypeOf } from '../../data/logical-types.ts'
+import type { MapSchema, Schema, StructSchema, Value } from '../../data/schema.ts'
+import { inField, int64Of } from '../../data/values.ts'
+import { DataError } from '../../errors.ts'
+
+export type ValueReader = (json: JsonScanner) => Value
+
+export interface ReadStyle {
+  /** Whether null in an optional field becomes its default. */
+  readonly replacesNull: boolean
+  /** Returns another reader for the values of a schema that are not null. */
+  special?(schema: Schema): ValueReader | undefined
+}
+
+const BITS = { int8: 8, int16: 16, int32: 32, int64: 64 }
+const NOT_BASE64 = /[^\w+/=\s-]/
+
+/** Making a reader takes time: keep it for as long as its schema. */
+export function valueReader(schema: Schema, style: ReadStyle): ValueReader {
+  const read = style.special?.(schema) ?? presentReader(schema, style)
+  return (json) => (json.skipNull() ? absent(schema, style) : read(json))
+}
+
+function absent({ defaultValue = null, isOptional }: Schema, style: ReadStyle): Value {
+  if (isOptional) return style.replacesNull ? defaultValue : null
+  if (defaultValue !== null) return defaultValue
+  throw new DataError('the value is null or missing, but its schema is not optional')
+}
+
+function presentReader(schema: Schema, style: ReadStyle): ValueReader {
+  switch (schema.type) {
+    case 'boolean':
+      return (json) => json.skipText('true') || (json.skipText('false') ? false : refuse('boolean'))
+    case 'string':
+      return (json) => (json.peek() === QUOTE ? json.string() : refuse('string'))
+    case 'float32':
+      return (json) => Math.fround(readFloat(json))
+    case 'float64':
+      return readFloat
+    case 'bytes': {
+      const logical = logicalTypeOf(schema)
+      if (logical?.kind !== 'decimal') return readBytes
+      return (json) => (json.isAtNumber() ? readDecimal(json, logical.scale) : readBytes(json))
+    }
+    case 'array': {
+      const read = valueReader(schema.items, style)
+      return (json) => readAll(json, OPEN_LIST, read) ?? refuse('array')
+    }
+    case 'map':
+      return mapReader(schema, style)
+    case 'struct':
+      return structReader(schema, style)
+    default:
+      return integerReader(BITS[schema.type])
+  }
+}
+
+function refuse(type: string): never {
+  throw new DataError(`the value is not of the type ${type}, which its schema has`)
+}
+
+function integerReader(bits: number): ValueReader {
+  const limit = 2 ** (bits - 1)
+  return (json) => {
+    const short = json.shortInteger()
+    if (short !== undefined) return short >= -limit && short < limit ? short : refuse(`int${bits}`)
+    const text = json.isAtNumber() ? json.numberText() : ''
+    const long = /^-?\d{1,19}$/.test(text) ? BigInt(text) : unscaledFromText(text, 0)
+    const fits = long !== undefined && BigInt.asIntN(bits, long) === long
+    return fits ? int64Of(long) : refuse(`int${bits}`)
+  }
+}
+
+function readFloat(json: JsonScanner): number {
+  if (json.isAtNumber()) return Number(json.numberText())
+  const text = json.peek() === QUOTE ? json.string() : ''
+  return /^(NaN|-?Infinity)$/.test(text) ? Number(text) : refuse('float or double')
+}
+
+function readBytes(json: JsonScanner): Buffer {
+  const text = json.peek() === QUOTE ? json.string() : undefined
+  if (text === undefined || NOT_BASE64.test(text)) return refuse('bytes in base64')
+  return Buffer.from(text, 'base64')
+}
+
+function readDecimal(json: JsonScanner, scale: number): Buffer {
+  const unscaled = unscaledFromText(json.numberText(), scale)
+  return unscaledBytes(unscaled ?? refuse(`decimal with ${scale} digits after the point`))
+}
+
+/** Undefined if there is no such list or object. */
+function readAll(json: JsonScanner, open: number, read: ValueReader): Value[] | undefined {
+  if (!json.skip(open)) return undefined
+  const close = open === OPEN_LIST ? CLOSE_LIST : CLOSE_OBJECT
+  const items: Value[] = []
+  if (json.skip(close)) return items
+  do items.push(read(json))
+  while (json.skip(COMMA))
+  json.expect(close)
+  return items
+}
+
+function mapReader(schema: MapSchema, style: ReadStyle): ValueReader {
+  const readValue = valueReader(schema.values, style)
+  if (schema.keys.type === 'string') {
+    const readMember: ValueReader = (json) => [json.name(), readValue(json)]
+    return (json) => readAll(json, OPEN_OBJECT, readMember) ?? refuse('map')
+  }
+  const readKey = valueReader(schema.keys, style)
+  const readPair: ValueReader = (json) => {
+    if (!json.skip(OPEN_LIST)) refuse('map')
+    const key = readKey(json)
+    json.expect(COMMA)
+    const value = readValue(json)
+    json.expect(CLOSE_LIST)
+    return [key, value]
+  }
+  return (json) => readAll(json, OPEN_LIST, readPair) ?? refuse('map')
+}
+
+function structReader(schema: StructSchema, style: ReadStyle): ValueReader {
+  const fields = schema.fields.map(({ name, schema }, index) => ({
+    name,
+    schema,
+    index,
+    label: `${quoted(name)}:`,
+    read: valueReader(schema, style),
+  }))
+  const byName = new Map(fields.map((field) => [field.name, field]))
+  return (json) => {
+    if (!json.skip(OPEN_OBJECT)) refuse('struct')
+    const values = new Array<Value>(fields.length)
+    let field: (typeof fields)[number] | undefined
+    let inOrder = 0
+    try {
+      if (!json.skip(CLOSE_OBJECT)) {
+        do {
+          field = fields[inOrder]
+          if (field !== undefined && json.skipText(field.label)) inOrder++
+          else field = byName.get(json.name())
+          if (field === undefined) json.value()
+          else values[field.index] = field.read(json)
+        } while (json.skip(COMMA))
+        json.expect(CLOSE_OBJECT)
+      }
+      for (field = fields[inOrder]; field !== undefined; field = fields[++inOrder]) {
+        if (values[inOrder] === undefined) values[inOrder] = absent(field.schema, style)
+      }
+    } catch (error) {
+      throw field === undefined || error instanceof JsonSyntaxError
+        ? error
+        : inField(field.name, error)
+    }
+    return values
+  }
+}

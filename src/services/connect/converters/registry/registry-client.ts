@@ -1,0 +1,192 @@
+import { unescape as percentDecoded } from 'node:querystring'
+import { escapeControls } from '../../../../base/escape-controls.ts'
+import { type Http, NetworkError, type OutgoingHttp } from '../../../../env/env.ts'
+import type { ReferencedSchema } from '../../../registry/formats/format.ts'
+import { isObject, type JsonObject, parsedJson } from '../../../registry/json.ts'
+import { ConnectError, DataError, RetriableError } from '../../errors.ts'
+import type { Config } from '../../plugins/definition.ts'
+import type { TaskContext } from '../../plugins/task.ts'
+import { registryUrls } from './urls.ts'
+
+export interface RegisteredSchema {
+  readonly id: number
+  readonly schemaType: string
+  readonly schema: string
+  readonly references: readonly ReferencedSchema[]
+}
+
+interface Server {
+  /** Without user and password. */
+  readonly base: string
+  readonly http: OutgoingHttp
+  readonly headers: Readonly<Record<string, string>>
+}
+
+type Context = Pick<TaskContext, 'refuseAddress' | 'signal'> & { http: Pick<Http, 'client'> }
+
+const TIMEOUT_MS = 30_000
+const MAX_ANSWER_BYTES = 32 * 1024 * 1024
+const MAX_REFERENCES = 1_000
+const MEDIA_TYPE = 'application/vnd.schemaregistry.v1+json'
+
+/** Confluent's API, as far as converters need it. An outage is always a `RetriableError`. */
+export class RegistryClient {
+  /** `key.converter` or `value.converter`, for messages. */
+  readonly setting: string
+  #servers: readonly Server[]
+
+  private constructor(setting: string, servers: readonly Server[]) {
+    this.setting = setting
+    this.#servers = servers
+  }
+
+  static async open(config: Config, setting: string, context: Context): Promise<RegistryClient> {
+    const urls = registryUrls(config)
+    if (urls === undefined) throw new ConnectError(`${setting}.schema.registry.url is no URL`)
+    const servers = urls.map(async (url) => {
+      const host = url.hostname.replace(/^\[|\]$/g, '')
+      const http = await context.http.client({
+        trusted: config['schema.registry.ssl.truststore.certificates'],
+        refuseAddress: (address) => context.refuseAddress(host, address),
+      })
+      context.signal.addEventListener('abort', () => http.close(), { once: true })
+      const headers = { accept: MEDIA_TYPE, 'content-type': MEDIA_TYPE, ...login(url, config) }
+      return { base: url.origin + url.pathname.replace(/\/+$/, ''), http, headers }
+    })
+    return new RegistryClient(setting, await Promise.all(servers))
+  }
+
+  /** The subject tells a registry with contexts where to look. */
+  async byId(id: number, subject: string): Promise<RegisteredSchema> {
+    const path = `/schemas/ids/${id}`
+    const found =
+      (await this.#ask(`${path}?subject=${encodeURIComponent(subject)}`)) ?? (await this.#ask(path))
+    if (found !== undefined) return this.#withReferences(id, found)
+    throw new DataError(
+      `the registry has no schema ${id}. ${this.setting}.schema.registry.url must name the registry that the producer used.`,
+    )
+  }
+
+  async latest(subject: string): Promise<RegisteredSchema | undefined> {
+    const found = await this.#ask(`${subjectPath(subject)}/versions/latest`)
+    return found && this.#withReferences(this.#idIn(found), found)
+  }
+
+  /** Resolves to the id, or to undefined if the schema is not there and shall not be registered. */
+  async idOf(
+    subject: string,
+    schema: string,
+    { registers, normalizes }: { registers: boolean; normalizes: boolean },
+  ): Promise<number | undefined> {
+    const path = `${subjectPath(subject)}${registers ? '/versions' : ''}?normalize=${normalizes}`
+    const found = await this.#ask(path, { schema })
+    return found && this.#idIn(found)
+  }
+
+  async #withReferences(id: number, found: JsonObject): Promise<RegisteredSchema> {
+    const references: ReferencedSchema[] = []
+    const names = new Set<string>()
+    const visit = async ({ references: list }: JsonObject): Promise<void> => {
+      for (const { name, subject, version } of Array.isArray(list) ? list.filter(isObject) : []) {
+        if (names.has(String(name))) continue
+        if (names.add(String(name)).size > MAX_REFERENCES) {
+          throw new DataError(`the schema ${id} refers to more than ${MAX_REFERENCES} others`)
+        }
+        const path = `${subjectPath(String(subject))}/versions/${Number(version)}?deleted=true`
+        const other = await this.#ask(path)
+        if (other === undefined) {
+          throw new DataError(`the registry lacks ${JSON.stringify(name)} of the schema ${id}`)
+        }
+        await visit(other)
+        references.push({ name: String(name), schema: this.#textIn(other) })
+      }
+    }
+    await visit(found)
+    const schemaType = String(found['schemaType'] ?? 'AVRO')
+    return { id, schemaType, schema: this.#textIn(found), references }
+  }
+
+  #idIn({ id }: JsonObject): number {
+    if (typeof id === 'number') return id
+    throw this.#noRegistry('an answer without an id')
+  }
+
+  #textIn({ schema }: JsonObject): string {
+    if (typeof schema === 'string') return schema
+    throw this.#noRegistry('an answer without a schema')
+  }
+
+  /** Resolves to undefined for what the registry does not have. */
+  async #ask(path: string, body?: JsonObject): Promise<JsonObject | undefined> {
+    let failure: unknown
+    for (const server of this.#servers) {
+      try {
+        const answer = await this.#askOne(server, path, body)
+        this.#servers = [server, ...this.#servers.filter((other) => other !== server)]
+        return answer
+      } catch (error) {
+        if (!(error instanceof RetriableError)) throw error
+        failure = error
+      }
+    }
+    throw failure
+  }
+
+  async #askOne({ base, http, headers }: Server, path: string, body: JsonObject | undefined) {
+    const request = async () =>
+      http.request({
+        method: body === undefined ? 'GET' : 'POST',
+        url: new URL(base + path),
+        headers,
+        body: Buffer.from(body === undefined ? '' : JSON.stringify(body)),
+        timeoutMs: TIMEOUT_MS,
+        maxBytes: MAX_ANSWER_BYTES,
+      })
+    const { status, body: bytes } = await request().catch((error: unknown) => {
+      if (!(error instanceof NetworkError)) throw error
+      const lasts = error.code === 'EACCES' || /certificate|^TLS/i.test(error.message)
+      const message = `cannot reach the schema registry at ${base}: ${error.message}`
+      throw lasts ? new ConnectError(message) : new RetriableError(message)
+    })
+    if (bytes === undefined || status >= 500 || status === 408 || status === 429) {
+      const how = bytes === undefined ? 'incompletely' : `with the status ${status}`
+      throw new RetriableError(`the schema registry at ${base} answers ${how}`)
+    }
+    if (status === 401 || status === 403) {
+      throw new ConnectError(
+        `the schema registry at ${base} denies access (status ${status}). Set ${this.setting}.basic.auth.user.info to USER:PASSWORD of a user who may use the subject.`,
+      )
+    }
+    const answer = parsedJson(bytes.toString())
+    if (!isObject(answer)) throw this.#noRegistry(`the status ${status} without JSON`)
+    if (status === 200) return answer
+    const { error_code: code, message } = answer
+    if (status === 404 && Number(code) > 40400) return undefined
+    if (status === 404 || typeof message !== 'string') {
+      throw this.#noRegistry(`the status ${status}`)
+    }
+    const cure = status === 409 ? " Change the subject's compatibility, or use another topic." : ''
+    const subject = percentDecoded(/^\/subjects\/([^/?]*)/.exec(path)?.[1] ?? 'the request')
+    const cause = escapeControls(message.slice(0, 2_000))
+    throw new ConnectError(`the schema registry at ${base} refuses ${subject}: ${cause}${cure}`)
+  }
+
+  #noRegistry(answer: string): ConnectError {
+    return new ConnectError(
+      `${this.setting}.schema.registry.url does not lead to a schema registry: it gives ${answer}`,
+    )
+  }
+}
+
+function subjectPath(subject: string): string {
+  return `/subjects/${encodeURIComponent(subject)}`
+}
+
+function login(url: URL, config: Config): { authorization?: string } {
+  const token = config['bearer.auth.token']
+  if (token) return { authorization: `Bearer ${token}` }
+  const inUrl = url.username && percentDecoded(`${url.username}:${url.password}`)
+  const user =
+    config['basic.auth.user.info'] || config['schema.registry.basic.auth.user.info'] || inUrl
+  return user ? { authorization: `Basic ${Buffer.from(user).toString('base64')}` } : {}
+}

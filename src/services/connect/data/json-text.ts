@@ -1,0 +1,128 @@
+/** Writes values as JSON, byte for byte as Java's `JsonConverter` does. Equal keys depend on that. */
+import { type ExactJson, isList, JsonNumber } from '../../registry/formats/exact-json.ts'
+import { DataError } from '../errors.ts'
+import { javaDecimal, unscaledOf } from './decimals.ts'
+import { javaDouble, javaFloat } from './java-numbers.ts'
+import { logicalTypeOf } from './logical-types.ts'
+import type { MapSchema, Schema, StructSchema, Value } from './schema.ts'
+import { bytesOf, inField, integerOf, itemsOf, numberOf, stringOf } from './values.ts'
+
+export interface JsonStyle {
+  /** Else in base64. */
+  readonly hasNumericDecimals: boolean
+  readonly replacesNullWithDefault: boolean
+  /** Returns another writer for the values of a schema that are not null. */
+  special?(schema: Schema): JsonWriter | undefined
+}
+
+export type JsonWriter = (value: Value) => string
+
+const NEEDS_ESCAPE = /[^ !#-[\]-\ud7ff\ue000-\uffff]/
+const TO_ESCAPE = new RegExp(NEEDS_ESCAPE, 'g')
+
+export function quoted(text: string): string {
+  return NEEDS_ESCAPE.test(text) ? `"${text.replace(TO_ESCAPE, escaped)}"` : `"${text}"`
+}
+
+function escaped(character: string): string {
+  const short = JSON.stringify(character)
+  if (short.length === 4) return short.slice(1, 3)
+  return `\\u${character.charCodeAt(0).toString(16).toUpperCase().padStart(4, '0')}`
+}
+
+export function schemalessText(json: ExactJson): string {
+  if (typeof json === 'string') return quoted(json)
+  if (json === null || typeof json === 'boolean') return String(json)
+  if (json instanceof JsonNumber) return json.text
+  if (isList(json)) return `[${json.map(schemalessText).join()}]`
+  let members = ''
+  for (const key of Object.keys(json)) {
+    members += `${members === '' ? '' : ','}${quoted(key)}:${schemalessText(json[key] ?? null)}`
+  }
+  return `{${members}}`
+}
+
+/** Making a writer takes time: keep it for as long as its schema. */
+export function jsonWriter(schema: Schema, style: JsonStyle): JsonWriter {
+  const write = style.special?.(schema) ?? presentWriter(schema, style)
+  const { defaultValue = null, isOptional } = schema
+  if (style.replacesNullWithDefault && defaultValue !== null) {
+    return (value) => write(value ?? defaultValue)
+  }
+  if (isOptional) return (value) => (value === null ? 'null' : write(value))
+  return (value) => {
+    if (value === null) throw new DataError('the value is null, but its schema is not optional')
+    return write(value)
+  }
+}
+
+function presentWriter(schema: Schema, style: JsonStyle): JsonWriter {
+  switch (schema.type) {
+    case 'boolean':
+      return (value) => (value ? 'true' : 'false')
+    case 'string':
+      return (value) => quoted(stringOf(value))
+    case 'float32':
+      return (value) => floatText(numberOf(value), javaFloat)
+    case 'float64':
+      return (value) => floatText(numberOf(value), javaDouble)
+    case 'bytes': {
+      const logical = style.hasNumericDecimals ? logicalTypeOf(schema) : undefined
+      return logical?.kind === 'decimal'
+        ? (value) => javaDecimal(unscaledOf(bytesOf(value)), logical.scale)
+        : (value) => `"${bytesOf(value).toString('base64')}"`
+    }
+    case 'array': {
+      const write = jsonWriter(schema.items, style)
+      return (value) => `[${itemsOf(value).map(write).join()}]`
+    }
+    case 'map':
+      return mapWriter(schema, style)
+    case 'struct':
+      return structWriter(schema, style)
+    default:
+      return (value) => `${integerOf(value)}`
+  }
+}
+
+function floatText(number: number, text: (number: number) => string): string {
+  return Number.isFinite(number) ? text(number) : `"${number}"`
+}
+
+function mapWriter(schema: MapSchema, style: JsonStyle): JsonWriter {
+  const writeKey = jsonWriter(schema.keys, style)
+  const writeValue = jsonWriter(schema.values, style)
+  const isObject = schema.keys.type === 'string'
+  const writeEntry: JsonWriter = (entry) => {
+    const [key = null, value = null] = itemsOf(entry)
+    if (!isObject) return `[${writeKey(key)},${writeValue(value)}]`
+    return `${key === null ? '"null"' : writeKey(key)}:${writeValue(value)}`
+  }
+  return (value) => {
+    const entries = itemsOf(value).map(writeEntry).join()
+    return isObject ? `{${entries}}` : `[${entries}]`
+  }
+}
+
+function structWriter(schema: StructSchema, style: JsonStyle): JsonWriter {
+  const fields = schema.fields.map(({ name, schema }, index) => ({
+    name,
+    label: `${index === 0 ? '{' : ','}${quoted(name)}:`,
+    write: jsonWriter(schema, style),
+  }))
+  if (fields.length === 0) return () => '{}'
+  return (value) => {
+    const values = itemsOf(value)
+    let text = ''
+    let index = 0
+    try {
+      for (const { label, write } of fields) {
+        text += label + write(values[index] ?? null)
+        index++
+      }
+    } catch (error) {
+      throw inField(fields[index]?.name ?? '', error)
+    }
+    return `${text}}`
+  }
+}

@@ -1,0 +1,46 @@
+/** Reaches into a struct, or into an object without a schema, in the same way. */
+import { getOrMake } from '../../../base/get-or-make.ts'
+import { isExactObject, JsonNumber, member } from '../../registry/formats/exact-json.ts'
+import { logicalTypeOf } from './logical-types.ts'
+import type { Data, StructSchema } from './schema.ts'
+import { instantNanos } from './times.ts'
+import { itemsOf } from './values.ts'
+
+const indexes = new WeakMap<StructSchema, ReadonlyMap<string, number>>()
+
+/** Undefined if there is no such field. The fields of a struct that is null are null. */
+export function memberOf({ schema, value }: Data, name: string): Data | undefined {
+  if (schema === null) {
+    const found = isExactObject(value) ? member(value, name) : undefined
+    return found === undefined ? undefined : { schema, value: found }
+  }
+  if (schema.type !== 'struct') return undefined
+  const byName = getOrMake(indexes, schema, () => new Map(schema.fields.map((f, i) => [f.name, i])))
+  const index = byName.get(name) ?? -1
+  const field = schema.fields[index]
+  return field && { schema: field.schema, value: value && (itemsOf(value)[index] ?? null) }
+}
+
+/** Undefined for anything but a number. */
+export function numberIn(data: Data | undefined): number | undefined {
+  const value = data?.value
+  if (value instanceof JsonNumber) return Number(value.text)
+  return typeof value === 'number' || typeof value === 'bigint' ? Number(value) : undefined
+}
+
+/** Of a date, a timestamp, a plain number or text with an offset. Undefined for anything else. */
+export function millisecondsIn(data: Data): number | undefined {
+  if (typeof data.value === 'string') {
+    const nanos = instantNanos(data.value)
+    return nanos === undefined ? undefined : Number(nanos / 1_000_000n)
+  }
+  const number = numberIn(data)
+  const logical = data.schema && logicalTypeOf(data.schema)
+  if (number === undefined) return undefined
+  if (logical?.kind === 'date') return number * 86_400_000
+  if (logical?.kind !== 'timestamp') return Math.floor(number)
+  const unitsOfMs = 10 ** (logical.digits - 3)
+  return typeof data.value === 'bigint'
+    ? Number(data.value / BigInt(unitsOfMs))
+    : Math.floor(number / unitsOfMs)
+}

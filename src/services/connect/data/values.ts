@@ -1,0 +1,52 @@
+/** Gives values their types, and says so if they do not match their schema. */
+import { DataError } from '../errors.ts'
+import type { Schema, Value } from './schema.ts'
+
+export function itemsOf(value: Value | undefined): readonly Value[] {
+  if (Array.isArray(value)) return value
+  throw mismatch('a struct, an array or a map', value)
+}
+
+export function bytesOf(value: Value | undefined): Buffer {
+  if (Buffer.isBuffer(value)) return value
+  throw mismatch('bytes', value)
+}
+
+export function stringOf(value: Value | undefined): string {
+  if (typeof value === 'string') return value
+  throw mismatch('a string', value)
+}
+
+export function numberOf(value: Value | undefined): number {
+  if (typeof value === 'number') return value
+  throw mismatch('a number', value)
+}
+
+export function integerOf(value: Value | undefined): number | bigint {
+  if (typeof value === 'number' || typeof value === 'bigint') return value
+  throw mismatch('an integer', value)
+}
+
+/** A number where that is exact. */
+export function int64Of(integer: bigint): number | bigint {
+  const number = Number(integer)
+  return Number.isSafeInteger(number) ? number : integer
+}
+
+/** -1 if the schema is no struct, or has no such field. */
+export function fieldIndex(schema: Schema, name: string): number {
+  return schema.type === 'struct' ? schema.fields.findIndex((field) => field.name === name) : -1
+}
+
+/** Puts the name of a field before the message of an error that its value has caused. */
+export function inField(name: string, error: unknown): unknown {
+  if (!(error instanceof DataError)) return error
+  const inner = /^field "(.*)$/s.exec(error.message)?.[1]
+  const path = JSON.stringify(name.slice(0, 200)).slice(0, -1)
+  return new DataError(inner ? `field ${path}.${inner}` : `field ${path}": ${error.message}`)
+}
+
+function mismatch(expected: string, value: Value | undefined): DataError {
+  const found = value === null || value === undefined ? 'null' : `of the type ${typeof value}`
+  return new DataError(`the schema asks for ${expected}, but the value is ${found}`)
+}

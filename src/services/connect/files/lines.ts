@@ -1,0 +1,46 @@
+const FIRST_CHUNK_BYTES = 1024
+const MAX_CHUNK_BYTES = 1024 * 1024
+const LINE_FEED = 0x0a
+
+/** Holds the records of a file as lines of JSON: compact, outside the heap, and exactly counted. */
+export class Lines {
+  count = 0
+  /** Of the memory that it takes. */
+  sizeBytes = 0
+  #full: Buffer[] = []
+  #chunk = Buffer.alloc(0)
+  #used = 0
+
+  add(line: string): void {
+    // A character has at most three bytes, which mostly saves counting them.
+    const room = this.#chunk.length - this.#used
+    if (room <= line.length * 3) {
+      const length = Buffer.byteLength(line) + 1
+      if (room < length) this.#grow(length)
+    }
+    this.#used += this.#chunk.write(line, this.#used)
+    this.#chunk[this.#used++] = LINE_FEED
+    this.count++
+  }
+
+  /** Gives up its chunks, each of which has whole lines. */
+  take(): Buffer[] {
+    this.#seal()
+    const chunks = this.#full
+    this.#full = []
+    return chunks
+  }
+
+  #grow(leastBytes: number): void {
+    const usual = Math.min(Math.max(FIRST_CHUNK_BYTES, this.sizeBytes >> 1), MAX_CHUNK_BYTES)
+    this.#seal()
+    this.#chunk = Buffer.allocUnsafeSlow(Math.max(usual, leastBytes))
+    this.sizeBytes += this.#chunk.length
+  }
+
+  #seal(): void {
+    if (this.#used > 0) this.#full.push(this.#chunk.subarray(0, this.#used))
+    this.#chunk = Buffer.alloc(0)
+    this.#used = 0
+  }
+}

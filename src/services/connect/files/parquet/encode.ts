@@ -1,0 +1,109 @@
+import { gzipSync } from 'node:zlib'
+import { ByteWriter, ParquetWriter } from 'hyparquet-writer'
+import type { Clock } from '../../../../env/env.ts'
+import { zstd } from '../../../../records/codecs/zstd.ts'
+import { isExactObject, isList } from '../../../registry/formats/exact-json.ts'
+import { parseSchemaless } from '../../data/json-scanner.ts'
+import { type ColumnType, leavesOf, MIXED } from './column-type.ts'
+import { type Layout, layoutOf, uniqueNames } from './layout.ts'
+
+export interface Table {
+  /** Of lines, each a list of the value and the added columns. */
+  readonly chunks: Buffer[]
+  /** In the order of those lists. */
+  readonly types: readonly ColumnType[]
+  readonly addedNames: readonly string[]
+}
+
+interface Column {
+  readonly layout: Layout
+  data: unknown[]
+}
+
+/** A row group is in the heap while it is written, at about ten times these bytes. */
+const GROUP_BYTES = 8 * 1024 * 1024
+const GROUP_CELLS = 2_000_000
+/** As the depth of a row, it lifts the limit on nesting: the converter has had its say. */
+const ACCEPTED = -Infinity
+const ZSTD_LEVEL = 3
+const CODECS = [
+  ['.snappy.parquet', 'SNAPPY'],
+  ['.gz.parquet', 'GZIP'],
+  ['.zstd.parquet', 'ZSTD'],
+] as const
+
+const asBuffer = (bytes: Uint8Array) => Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length)
+const COMPRESSORS = {
+  GZIP: (bytes: Uint8Array) => gzipSync(bytes),
+  ZSTD: (bytes: Uint8Array) => zstd.compress(asBuffer(bytes), ZSTD_LEVEL),
+}
+
+/** Empties `chunks` as it goes, and lets the event loop turn after each. */
+export async function encodeParquet(key: string, table: Table, clock: Clock): Promise<Buffer> {
+  const { columns, addRow } = columnsOf(table)
+  const bytes = new ByteWriter()
+  const writer = new ParquetWriter({
+    writer: bytes,
+    schema: [
+      { name: 'root', num_children: columns.length },
+      ...columns.flatMap(({ layout }) => layout.elements),
+    ],
+    codec: CODECS.find(([extension]) => key.endsWith(extension))?.[1] ?? 'UNCOMPRESSED',
+    compressors: COMPRESSORS,
+  })
+  const maxRows = GROUP_CELLS / table.types.reduce((sum, type) => sum + leavesOf(type), 0)
+  let [rows, groupBytes] = [0, 0]
+  const writeGroup = async () => {
+    const columnData = columns.map(({ layout, data }) => {
+      while (data.length < rows) data.push(null)
+      return { name: layout.name, data }
+    })
+    await writer.write({ columnData, rowGroupSize: rows })
+    for (const column of columns) column.data = []
+    rows = 0
+    groupBytes = 0
+    await new Promise<void>((resolve) => clock.endOfTick(resolve))
+  }
+  for (let chunk = table.chunks.shift(); chunk !== undefined; chunk = table.chunks.shift()) {
+    for (const line of chunk.toString('utf8', 0, chunk.length - 1).split('\n')) {
+      addRow(line, rows++)
+      groupBytes += line.length
+      if (groupBytes >= GROUP_BYTES || rows >= maxRows) await writeGroup()
+    }
+  }
+  if (rows > 0) await writeGroup()
+  await writer.finish()
+  return asBuffer(bytes.getBytes())
+}
+
+/** The fields of the value are columns. Any other value is the one column `value`. */
+function columnsOf({ types: [type = MIXED, ...addedTypes], addedNames }: Table) {
+  const unique = uniqueNames()
+  const column = (name: string, of: ColumnType): Column => ({
+    layout: layoutOf(unique(name), of),
+    data: [],
+  })
+  const added = addedNames.map((name, index) => column(name, addedTypes[index] ?? MIXED))
+  const isSpread = type.kind === 'struct' && (type.fields.size > 0 || added.length > 0)
+  const whole = isSpread ? undefined : column('value', type.kind === 'struct' ? MIXED : type)
+  const fields = new Map(
+    isSpread ? [...type.fields].map(([name, of]) => [name, column(name, of)]) : [],
+  )
+  const addRow = (line: string, index: number) => {
+    const row = parseSchemaless(line, ACCEPTED)
+    if (!isList(row)) throw new TypeError('a row is no list')
+    const [value = null] = row
+    whole?.data.push(whole.layout.cell(value))
+    if (isSpread && isExactObject(value)) {
+      for (const name of Object.keys(value)) {
+        const field = fields.get(name)
+        if (field === undefined) throw new TypeError('a field has no column')
+        while (field.data.length < index) field.data.push(null)
+        field.data.push(field.layout.cell(value[name] ?? null))
+      }
+    }
+    for (const [at, { layout, data }] of added.entries())
+      data.push(layout.cell(row[at + 1] ?? null))
+  }
+  return { columns: [...(whole ? [whole] : fields.values()), ...added], addRow }
+}

@@ -1,0 +1,17 @@
+import { type JsonStyle, type JsonWriter, jsonWriter, schemalessText } from '../data/json-text.ts'
+import type { Data, Schema } from '../data/schema.ts'
+
+/** Returns what writes any data as JSON, and keeps the writer of each schema. */
+export function rowWriter(style: JsonStyle): (data: Data) => string {
+  const writers = new WeakMap<Schema, JsonWriter>()
+  return ({ schema, value }) => {
+    if (schema === null) return schemalessText(value)
+    if (value === null) return 'null'
+    let write = writers.get(schema)
+    if (write === undefined) {
+      write = jsonWriter(schema, style)
+      writers.set(schema, write)
+    }
+    return write(value)
+  }
+}

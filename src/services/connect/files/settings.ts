@@ -1,0 +1,75 @@
+import type { ObjectStoreSettings } from '../../../env/object-store.ts'
+import { TIMESTAMP } from '../data/logical-types.ts'
+import type { SinkRecord } from '../data/record.ts'
+import type { Data, Schema } from '../data/schema.ts'
+import type { Config } from '../plugins/definition.ts'
+
+export const PARQUET_FORMAT = 'io.confluent.connect.s3.format.parquet.ParquetFormat'
+export const JSON_FORMAT = 'io.confluent.connect.s3.format.json.JsonFormat'
+
+export const ADDED_COLUMNS = ['topic', 'partition', 'offset', 'timestamp', 'key'] as const
+type Part = (typeof ADDED_COLUMNS)[number]
+
+/** A column that tells of the record, beside those of its value. */
+export interface AddedColumn {
+  readonly name: string
+  /** The setting that names it. */
+  readonly key: string
+  of(record: SinkRecord): Data
+}
+
+const STRING: Schema = { type: 'string', isOptional: false }
+const INT32: Schema = { type: 'int32', isOptional: false }
+const INT64: Schema = { type: 'int64', isOptional: false }
+const INSTANT: Schema = { type: 'int64', isOptional: true, name: TIMESTAMP }
+
+const PARTS: Readonly<Record<Part, AddedColumn['of']>> = {
+  topic: ({ origin }) => ({ schema: STRING, value: origin.topic }),
+  partition: ({ origin }) => ({ schema: INT32, value: origin.partition }),
+  offset: ({ origin }) => ({ schema: INT64, value: origin.offset }),
+  timestamp: ({ timestampMs }) => ({
+    schema: INSTANT,
+    value: timestampMs < 0 ? null : timestampMs,
+  }),
+  key: ({ key }) => key,
+}
+
+const PARQUET_EXTENSIONS = new Map([
+  ['none', '.parquet'],
+  ['snappy', '.snappy.parquet'],
+  ['gzip', '.gz.parquet'],
+  ['zstd', '.zstd.parquet'],
+])
+
+export function addedKey(part: Part): string {
+  return `ottla.${part}.field`
+}
+
+export function addedColumnsOf(config: Config): AddedColumn[] {
+  return ADDED_COLUMNS.flatMap((part) => {
+    const key = addedKey(part)
+    const name = config[key]
+    return name ? [{ name, key, of: PARTS[part] }] : []
+  })
+}
+
+/** It tells the format and the compression of a file. */
+export function extensionOf(config: Config): string {
+  if (config['format.class'] === JSON_FORMAT) {
+    return config['s3.compression.type'] === 'gzip' ? '.json.gz' : '.json'
+  }
+  return PARQUET_EXTENSIONS.get(config['parquet.codec'] ?? 'snappy') ?? '.parquet'
+}
+
+export function storeSettingsOf(config: Config): ObjectStoreSettings {
+  const { 'store.url': url, 's3.path.style.access.enabled': isPathStyle } = config
+  if (url !== undefined && /^file:/i.test(url)) return { url }
+  const { 'aws.access.key.id': accessKeyId, 'aws.secret.access.key': secretAccessKey } = config
+  return {
+    url: `s3://${config['s3.bucket.name']}`,
+    endpoint: url,
+    region: config['s3.region'],
+    isPathStyle: isPathStyle === undefined ? undefined : isPathStyle === 'true',
+    ...(accessKeyId && secretAccessKey ? { credentials: { accessKeyId, secretAccessKey } } : {}),
+  }
+}

@@ -1,0 +1,230 @@
+/**
+ * Each record ends in exactly one file because the range of a file is stored, where a worker that
+ * has been replaced cannot, before the file is uploaded. Whoever finds that plan without the file
+ * writes the same range under the same name.
+ */
+import { getOrMake } from '../../../base/get-or-make.ts'
+import { groupBy } from '../../../base/group-by.ts'
+import { inChunks } from '../../../base/in-chunks.ts'
+import {
+  type Position,
+  partitionKey,
+  type TopicPartition,
+} from '../../../client/topic-partition.ts'
+import { type ObjectStore, ObjectStoreError } from '../../../env/object-store.ts'
+import type { SinkRecord } from '../data/record.ts'
+import { ConnectError, DataError, RetriableError } from '../errors.ts'
+import type { SinkBatch, SinkContext, SinkTask, StartSink } from '../plugins/task.ts'
+import { jsonLines } from './json-lines.ts'
+import { DAY_MS, localTime } from './local-time.ts'
+import { parquet } from './parquet/parquet-content.ts'
+import { type EndedFile, PartitionFiles, type Repeat, type Rules } from './partition-files.ts'
+import { partitionerOf } from './partitioner.ts'
+import { joined, keyOf } from './paths.ts'
+import { digestOf, isUploaded, type Plan, plansIn, stateOf } from './plan.ts'
+import { storeSettingsOf } from './settings.ts'
+
+/** Of the records that wait, as JSON, in all partitions. Beyond it the largest files are ended. */
+const MAX_WAITING_BYTES = 128 * 1024 * 1024
+/** Their plans are stored together. */
+const FILES_AT_ONCE = 32
+const UPLOADS_AT_ONCE = 8
+
+export const startS3Sink: StartSink = (context) => startFileSink(context, MAX_WAITING_BYTES)
+
+export function startFileSink(context: SinkContext, maxWaitingBytes: number): Promise<SinkTask> {
+  return withCause(async () => {
+    const store = await context.openStore(storeSettingsOf(context.config))
+    const close = () => store.close()
+    context.signal.addEventListener('abort', close, { once: true })
+    try {
+      // Wrong settings show now, and not when the first file is full.
+      await store.list(joined(context.config['topics.dir'] ?? '', '-'), { isShallow: true })
+    } catch (error) {
+      close()
+      throw error
+    }
+    return new FileSink(context, store, maxWaitingBytes)
+  })
+}
+
+class FileSink implements SinkTask {
+  readonly #context: SinkContext
+  readonly #store: ObjectStore
+  readonly #maxWaitingBytes: number
+  readonly #rules: Rules
+  readonly #topics = new Map<string, Map<number, PartitionFiles>>()
+  #ended: EndedFile[] = []
+  #openBytes = 0
+  #endedBytes = 0
+  readonly #written = { files: 0, records: 0, bytes: 0 }
+
+  constructor(context: SinkContext, store: ObjectStore, maxWaitingBytes: number) {
+    this.#context = context
+    this.#store = store
+    this.#maxWaitingBytes = maxWaitingBytes
+    this.#rules = rulesOf(context, (file) => {
+      this.#ended.push(file)
+      this.#endedBytes += file.content.sizeBytes
+    })
+  }
+
+  open(places: readonly TopicPartition[], committed: readonly Position[]): Promise<Position[]> {
+    const offsets = new Map(committed.map((each) => [partitionKey(each), each.offset]))
+    return withCause(async () => {
+      const opened: PartitionFiles[] = []
+      for (const place of places)
+        opened.push(await this.#openOne(place, offsets.get(partitionKey(place))))
+      return opened.flatMap(({ position }) => position ?? [])
+    })
+  }
+
+  put({ records, positions }: SinkBatch): Promise<Position[]> {
+    return withCause(async () => {
+      const nowMs = this.#context.clock.now()
+      for (const record of records) {
+        const error = this.#add(record)
+        if (error !== undefined) await this.#context.reject(record, error)
+        const isOver = this.#openBytes + this.#endedBytes > this.#maxWaitingBytes
+        if (isOver) this.#endLargest()
+        if (isOver || this.#ended.length >= FILES_AT_ONCE) await this.#storeEnded()
+      }
+      for (const position of positions) this.#filesOf(position).advance(position.offset)
+      const all = this.#all()
+      for (const files of all) files.endIfDue(nowMs)
+      await this.#storeEnded()
+      const waitingRecords = all.reduce((sum, { count }) => sum + count, 0)
+      this.#context.report({ ...this.#written, waitingRecords })
+      return all.flatMap(({ position }) => position ?? [])
+    })
+  }
+
+  /** Records that wait are read again by the next run. */
+  async close(): Promise<void> {
+    this.#store.close()
+  }
+
+  async #openOne({ topic, partition }: TopicPartition, committed: number | undefined) {
+    const place = { topic, partition }
+    const plans = plansIn(this.#context.state.read(place))
+    const repeats: Repeat[] = []
+    for (const plan of plans.filter(({ next }) => next > (committed ?? -1))) {
+      const isThere = await isUploaded(this.#store, plan)
+      if (!isThere || repeats.length > 0) repeats.push({ plan, isUploaded: isThere })
+    }
+    const last = plans.at(-1)
+    const start = repeats[0]?.plan.first ?? (last ? Math.max(last.next, committed ?? 0) : committed)
+    const files = new PartitionFiles(place, this.#rules, start, repeats)
+    getOrMake(this.#topics, topic, () => new Map()).set(partition, files)
+    return files
+  }
+
+  /** Returns why the record is refused. */
+  #add(record: SinkRecord): DataError | undefined {
+    if (record.value.value === null) {
+      if (this.#context.config['behavior.on.null.values'] === 'ignore') return undefined
+      return new DataError(
+        'the value is null. To skip tombstones, set behavior.on.null.values=ignore.',
+      )
+    }
+    const files = this.#filesOf(record.origin)
+    const before = files.sizeBytes
+    try {
+      files.add(record)
+    } catch (error) {
+      if (error instanceof DataError) return error
+      throw error
+    }
+    this.#openBytes += files.sizeBytes - before
+    return undefined
+  }
+
+  #endLargest(): void {
+    let bytes = this.#openBytes
+    for (const files of this.#all().sort((one, other) => other.sizeBytes - one.sizeBytes)) {
+      if (bytes <= this.#maxWaitingBytes * 0.75) return
+      bytes -= files.sizeBytes
+      files.end()
+    }
+  }
+
+  async #storeEnded(): Promise<void> {
+    const ended = this.#ended
+    if (ended.length === 0) return
+    this.#ended = []
+    // New plans replace the stored ones, so the files of those come first.
+    for (const isRepeated of [true, false]) {
+      const files = ended.filter((file) => file.isRepeated === isRepeated)
+      for (const some of inChunks(files, FILES_AT_ONCE)) await this.#storeFiles(some, isRepeated)
+    }
+    this.#endedBytes = 0
+    this.#openBytes = this.#all().reduce((sum, { sizeBytes }) => sum + sizeBytes, 0)
+  }
+
+  async #storeFiles(files: readonly EndedFile[], areRepeated: boolean): Promise<void> {
+    const encoded: { place: TopicPartition; plan: Plan; body: Buffer; count: number }[] = []
+    for (const { place, key, first, next, content } of files) {
+      const body = await content.encode()
+      const plan = { key, first, next, sizeBytes: body.length, sha256: digestOf(body) }
+      encoded.push({ place, plan, body, count: content.count })
+    }
+    if (!areRepeated) {
+      const byPlace = [...groupBy(encoded, ({ place }) => place)]
+      await this.#context.state.write(
+        byPlace.map(([place, own]) => [place, stateOf(own.map(({ plan }) => plan))]),
+      )
+    }
+    for (const some of inChunks(encoded, UPLOADS_AT_ONCE)) {
+      const uploads = some.map(async ({ plan: { key, sizeBytes }, body, count }) => {
+        const read = async (at: number, length: number) => body.subarray(at, at + length)
+        await this.#store.upload(key, { sizeBytes, read })
+        this.#written.files++
+        this.#written.records += count
+        this.#written.bytes += sizeBytes
+      })
+      await Promise.all(uploads)
+    }
+  }
+
+  #all(): PartitionFiles[] {
+    return [...this.#topics.values()].flatMap((partitions) => [...partitions.values()])
+  }
+
+  #filesOf(place: TopicPartition): PartitionFiles {
+    const files = this.#topics.get(place.topic)?.get(place.partition)
+    if (files === undefined) throw new Error(`${partitionKey(place)} has not been opened`)
+    return files
+  }
+}
+
+function rulesOf({ config, clock }: SinkContext, ended: Rules['ended']): Rules {
+  const interval = (key: string) => (Number(config[key]) > 0 ? Number(config[key]) : Infinity)
+  const scheduleMs = interval('rotate.schedule.interval.ms')
+  const local = localTime(config['timezone'] ?? 'UTC')
+  const [startParquet, startJson] = [parquet(config, clock), jsonLines(config)]
+  return {
+    flushSize: Number(config['flush.size']),
+    rotateMs: interval('rotate.interval.ms'),
+    partitioner: partitionerOf(config, clock),
+    startContent: (key, topic) => (key.endsWith('.parquet') ? startParquet : startJson)(key, topic),
+    keyOf: (record, folder) => keyOf(config, record, folder),
+    dueMs() {
+      const nowMs = clock.now()
+      return nowMs + scheduleMs - ((local(nowMs) % DAY_MS) % scheduleMs)
+    },
+    ended,
+  }
+}
+
+async function withCause<Result>(work: () => Promise<Result>): Promise<Result> {
+  try {
+    return await work()
+  } catch (error) {
+    if (!(error instanceof ObjectStoreError)) throw error
+    if (error.failure !== 'settings') throw new RetriableError(error.message)
+    const keys = error.message.startsWith('file:')
+      ? 'store.url, and that the worker may write there'
+      : 's3.bucket.name, s3.region, store.url, aws.access.key.id and aws.secret.access.key'
+    throw new ConnectError(`${error.message}. Check ${keys}.`)
+  }
+}

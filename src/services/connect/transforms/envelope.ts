@@ -1,0 +1,22 @@
+import { memberOf } from '../data/members.ts'
+import type { Data } from '../data/schema.ts'
+import { DataError } from '../errors.ts'
+
+/** The `op` of a change event in Debezium's envelope. Undefined for any other value. */
+export function operationOf(value: Data): string | undefined {
+  const isEnvelope =
+    value.schema === null
+      ? memberOf(value, 'source') !== undefined
+      : value.schema.name?.endsWith('.Envelope')
+  const operation = isEnvelope ? memberOf(value, 'op')?.value : undefined
+  return typeof operation === 'string' ? operation : undefined
+}
+
+/** A column that the setting `key` names. */
+export function columnOf(row: Data, name: string, key: string): Data {
+  const column = memberOf(row, name)
+  if (column !== undefined) return column
+  throw new DataError(
+    `the row has no column ${JSON.stringify(name)}: name one that it has in ${key}`,
+  )
+}

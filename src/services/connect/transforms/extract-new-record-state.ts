@@ -1,0 +1,149 @@
+/** Makes of a change event the row that it leaves. */
+import { getOrMake } from '../../../base/get-or-make.ts'
+import { isExactObject } from '../../registry/formats/exact-json.ts'
+import { javaText } from '../converters/java-text.ts'
+import { memberOf } from '../data/members.ts'
+import type { Header } from '../data/record.ts'
+import { type Data, type Field, NO_DATA, type Schema, type Value } from '../data/schema.ts'
+import { itemsOf } from '../data/values.ts'
+import { DataError } from '../errors.ts'
+import type { Config } from '../plugins/definition.ts'
+import type { Transform } from '../plugins/task.ts'
+import { entriesOf } from './definitions.ts'
+import { columnOf, operationOf } from './envelope.ts'
+
+/** A field of the envelope, and its new name. */
+interface Reference {
+  readonly struct: string | undefined
+  readonly field: string
+  readonly name: string
+}
+
+interface Handling {
+  /** `null` keeps the row's schema, and `tombstone` has none. */
+  readonly deletes: 'drop' | 'null' | 'tombstone' | 'rewrite'
+  readonly keepsTombstones: boolean
+}
+
+const MODES: Readonly<Record<string, Handling>> = {
+  drop: { deletes: 'drop', keepsTombstones: false },
+  tombstone: { deletes: 'null', keepsTombstones: false },
+  'delete-to-tombstone': { deletes: 'tombstone', keepsTombstones: false },
+  rewrite: { deletes: 'rewrite', keepsTombstones: false },
+  'rewrite-with-tombstone': { deletes: 'rewrite', keepsTombstones: true },
+}
+const OF_TRANSACTION = ['id', 'total_order', 'data_collection_order']
+const OF_ENVELOPE = ['op', 'ts_ms']
+const DELETED = '__deleted'
+const TEXT: Schema = { type: 'string', isOptional: true }
+
+export function extractNewRecordState(config: Config): Transform {
+  const { deletes, keepsTombstones } = handlingOf(config)
+  const addedHeaders = referencesOf(config, 'add.headers')
+  const extend = extending(config, deletes === 'rewrite')
+  const routeBy = config['route.by.field']
+  return (record) => {
+    const envelope = record.value
+    if (envelope.value === null) {
+      if (!keepsTombstones) return undefined
+      const added = addedHeaders.filter(({ field }) => field === 'op')
+      const headers = added.map(({ name }) => ({ key: name, data: { schema: TEXT, value: 'd' } }))
+      return { ...record, headers: [...record.headers, ...headers] }
+    }
+    if (operationOf(envelope) === undefined) return record
+    const after = memberOf(envelope, 'after') ?? NO_DATA
+    const isDelete = after.value === null
+    const row = isDelete ? (memberOf(envelope, 'before') ?? NO_DATA) : after
+    // TRUNCATE has no row.
+    if (row.value === null || (isDelete && deletes === 'drop')) return undefined
+    const emptied = deletes === 'null' ? after : NO_DATA
+    const routed = routeBy && javaText(columnOf(row, routeBy, 'route.by.field'))
+    const headers = addedHeaders.flatMap((reference): Header[] => {
+      const data = referred(envelope, reference)
+      return data === undefined ? [] : [{ key: reference.name, data }]
+    })
+    return {
+      ...record,
+      topic: routed || record.topic,
+      value: isDelete && deletes !== 'rewrite' ? emptied : extend(envelope, row, isDelete),
+      headers: headers.length === 0 ? record.headers : [...record.headers, ...headers],
+    }
+  }
+}
+
+function handlingOf(config: Config): Handling {
+  const mode = config['delete.tombstone.handling.mode']
+  const { 'delete.handling.mode': older, 'drop.tombstones': dropsTombstones } = config
+  const hasOlderKeys = mode === undefined && (older ?? dropsTombstones) !== undefined
+  const handling = hasOlderKeys ? undefined : MODES[mode ?? 'tombstone']
+  const deletes = older === 'rewrite' ? older : older === 'none' ? 'null' : 'drop'
+  return handling ?? { deletes, keepsTombstones: dropsTombstones === 'false' }
+}
+
+function referencesOf(config: Config, key: string): Reference[] {
+  return entriesOf(config, key).map((entry) => {
+    const [path = '', alias] = entry.split(':')
+    const [first = '', second] = path.split('.')
+    const implied = OF_TRANSACTION.includes(first) ? 'transaction' : 'source'
+    return {
+      struct: second !== undefined ? first : OF_ENVELOPE.includes(first) ? undefined : implied,
+      field: second ?? first,
+      name: `${config[`${key}.prefix`] ?? '__'}${alias ?? path.replace('.', '_')}`,
+    }
+  })
+}
+
+function referred(envelope: Data, { struct, field }: Reference): Data | undefined {
+  const parent = struct === undefined ? undefined : memberOf(envelope, struct)
+  const absent = parent?.value === null && parent.schema === null ? parent : undefined
+  return (parent && memberOf(parent, field)) ?? absent ?? memberOf(envelope, field)
+}
+
+/** Returns what adds `__deleted` and `add.fields` to a row. */
+function extending(config: Config, marksDeletes: boolean) {
+  const references = referencesOf(config, 'add.fields')
+  const replacesNull = marksDeletes && config['replace.null.with.default'] !== 'false'
+  /** By the envelope's, so that deletes and other changes share one. */
+  const schemas = new WeakMap<Schema, Schema>()
+  return (envelope: Data, row: Data, isDelete: boolean): Data => {
+    if (references.length === 0 && !marksDeletes) return row
+    const added: (readonly [string, Data])[] = []
+    if (marksDeletes) {
+      const value = String(isDelete)
+      added.push([DELETED, row.schema === null ? { schema: null, value } : { schema: TEXT, value }])
+    }
+    for (const reference of references) {
+      const data = referred(envelope, reference)
+      if (data !== undefined) added.push([reference.name, data])
+    }
+    if (row.schema === null) {
+      if (!isExactObject(row.value)) return row
+      const members = added.map(([name, data]) => [name, data.schema ? null : data.value] as const)
+      return { schema: null, value: { ...row.value, ...Object.fromEntries(members) } }
+    }
+    const { schema } = row
+    if (schema.type !== 'struct' || envelope.schema === null) return row
+    const values: Value[] = itemsOf(row.value).map((value, index) =>
+      replacesNull ? (value ?? schema.fields[index]?.schema.defaultValue ?? null) : value,
+    )
+    for (const [, data] of added) values.push(data.schema === null ? null : data.value)
+    const extended = getOrMake(schemas, envelope.schema, () => ({
+      ...schema,
+      isOptional: false,
+      fields: withAdded(schema.fields, added),
+    }))
+    return { schema: extended, value: values }
+  }
+}
+
+function withAdded(own: readonly Field[], added: readonly (readonly [string, Data])[]): Field[] {
+  const fields = [...own]
+  for (const [name, { schema }] of added) {
+    if (fields.some((field) => field.name === name)) {
+      throw new DataError(`the row has a field ${JSON.stringify(name)} already: see add.fields`)
+    }
+    const bare = { ...(schema ?? TEXT), isOptional: true, defaultValue: undefined }
+    fields.push({ name, schema: bare })
+  }
+  return fields
+}
