@@ -105,6 +105,8 @@ export interface ObjectStoreSettings {
   readonly isPathStyle?: boolean | undefined
   /** Default: those that the AWS SDK finds. */
   readonly credentials?: { readonly accessKeyId: string; readonly secretAccessKey: string }
+  /** Returns why an IP address must not be dialled. It is asked for each connection. */
+  readonly refuseAddress?: ((host: string, address: string) => string | undefined) | undefined
 }
 
 /** Sends no request. Rejects with `ObjectStoreError` if the settings are invalid. */
