@@ -31,6 +31,8 @@ export interface ServiceOptions {
   readonly http?: boolean
   /** The SQL service: continuous queries, and SQL over HTTP. It needs `@duckdb/node-api`. */
   readonly sql?: boolean
+  /** Connectors for Postgres and for files, with the REST API of Kafka Connect. */
+  readonly connect?: boolean
 }
 
 /** The URLs of the services that run. Those of a cluster lead to its first node. */
@@ -39,6 +41,7 @@ export interface ServiceAddresses {
   readonly consoleUrl?: string
   readonly httpUrl?: string
   readonly sqlUrl?: string
+  readonly connectUrl?: string
 }
 
 /** What a broker and a cluster in this process both offer. Any Kafka client can connect. */

@@ -5,7 +5,7 @@ import { KafkaClient, type KafkaClientOptions } from '../client/kafka-client.ts'
 import { ConfigError } from '../config/config-error.ts'
 import { NetworkError } from '../env/env.ts'
 import { startWorker } from '../env/node/worker-process.ts'
-import type { Metric, RunningService, ServiceContext } from '../services/service.ts'
+import type { LocalCall, Metric, RunningService, ServiceContext } from '../services/service.ts'
 import { type LocalNode, nodeClientOptions } from './node-client.ts'
 import { type Standalone, standaloneContext } from './standalone.ts'
 import { openMetricsPort } from './standalone-metrics.ts'
@@ -19,6 +19,8 @@ export { registryOfVariables } from './registry-variables.ts'
 export interface RunningServices {
   readonly urls: ServiceUrls
   metrics(): readonly Metric[]
+  /** Of the first service that has one. */
+  readonly call?: LocalCall | undefined
   /** Must be called when the broker has been replaced by one with other data. */
   restored(): void
   /** Idempotent. Must be complete before the broker stops. */
@@ -92,6 +94,7 @@ async function startAll(
   }
   return {
     urls,
+    call: running.find(({ call }) => call !== undefined)?.call,
     metrics: () => running.flatMap((service) => service.metrics?.() ?? []),
     restored: () => {
       for (const service of running) service.restored?.()
@@ -120,6 +123,7 @@ async function startOne(
     const service = await (await load()).start({ ...context, client, startWorker })
     return {
       ...(service.url === undefined ? {} : { url: service.url }),
+      call: service.call,
       metrics: () => service.metrics?.() ?? [],
       restored: () => service.restored?.(),
       close: () => service.close().finally(closeClients),

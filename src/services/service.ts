@@ -39,6 +39,12 @@ export interface Metric {
   }[]
 }
 
+export type LocalCall = (
+  method: string,
+  path: string,
+  json?: object,
+) => Promise<{ readonly status: number; readonly json?: unknown }>
+
 export interface RunningService {
   /** Where the service is reached from this machine. */
   readonly url?: string
@@ -46,6 +52,8 @@ export interface RunningService {
   restored?(): void
   /** Served with those of the node. */
   metrics?(): readonly Metric[]
+  /** For the command that runs it without a broker: its HTTP API, without port and login. */
+  readonly call?: LocalCall | undefined
   close(): Promise<void>
 }
 
