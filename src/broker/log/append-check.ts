@@ -1,6 +1,7 @@
 import { ErrorCode } from '#protocol'
 import { bigBuffers } from '../../base/big-buffers.ts'
 import { MAX_RECORD_BYTES, NO_LIMIT } from '../../config/keys/row.ts'
+import { validatesSchemas } from '../../config/schema-validation.ts'
 import type { TopicConfig } from '../../config/topic-config.ts'
 import {
   baseTimestampOf,
@@ -33,6 +34,7 @@ import {
   type Walk,
   walkRecords,
 } from '../../records/validate.ts'
+import { noteFindings } from './plain-records.ts'
 
 const tooLarge: BatchDefect = {
   errorCode: ErrorCode.MESSAGE_TOO_LARGE,
@@ -169,11 +171,11 @@ function admitRecords(batch: Buffer, rules: AppendRules): Buffer | BatchDefect {
     validatesCompressed,
   )
   const admitted = admitPlain(batch, decompressed, codecWanted, rules)
-  bigBuffers.release(decompressed)
+  if (!Buffer.isBuffer(admitted) || !keepsRecords(config)) bigBuffers.release(decompressed)
   return admitted
 }
 
-/** `decompressed` has the records if the batch is compressed. The result does not refer to it. */
+/** `decompressed` has the records if the batch is compressed. Only the findings refer to it. */
 function admitPlain(
   batch: Buffer,
   decompressed: Buffer | undefined,
@@ -192,17 +194,38 @@ function admitPlain(
   const earliestMs = base + walk.minTimestampDelta
   const latestMs = base + walk.maxTimestampDelta
   const admitted = admitTimestamps(batch, earliestMs, latestMs, rules)
-  if (codecOf(batch, 0) === codecWanted || !Buffer.isBuffer(admitted)) return admitted
-  const plain = decompressed ?? admitted.subarray(HEADER_BYTES)
-  const level = levelOf(config['compression.type'], config)
-  const stored = compressedAs(codecWanted, plain, admitted, level)
+  if (!Buffer.isBuffer(admitted)) return admitted
+  const stored = withCodec(codecWanted, admitted, decompressed, config)
+  const records = decompressed !== undefined && keepsRecords(config) ? decompressed : undefined
+  const isUnprotected = walk.isConditional && !config['ottla.key.index']
+  if (Buffer.isBuffer(stored) && (records !== undefined || isUnprotected)) {
+    noteFindings(stored, { records, isUnprotected })
+  }
+  return stored
+}
+
+function withCodec(
+  codec: number,
+  batch: Buffer,
+  decompressed: Buffer | undefined,
+  config: TopicConfig,
+): Admission {
+  if (codecOf(batch, 0) === codec) return batch
+  const plain = decompressed ?? batch.subarray(HEADER_BYTES)
+  const stored = compressedAs(codec, plain, batch, levelOf(config['compression.type'], config))
   // The new codec may compress less well than the producer's.
   return oversizeOf(stored, config) ?? stored
+}
+
+/** Reports whether the topic has rules for the records that are applied after `admit`. */
+function keepsRecords(config: TopicConfig): boolean {
+  return config['ottla.key.index'] || validatesSchemas(config)
 }
 
 /** Reports whether the topic has a rule that the header of a batch cannot answer. */
 function needsRecords(config: TopicConfig): boolean {
   return (
+    keepsRecords(config) ||
     config['cleanup.policy'].includes('compact') ||
     // The header has the largest timestamp of the records, not the smallest.
     config['message.timestamp.before.max.ms'] < NO_LIMIT ||

@@ -4,6 +4,7 @@ import { pause } from '../../env/pause.ts'
 import { baseOffsetOf, sizeOf } from '../../records/batch.ts'
 import { storageError } from './disk-errors.ts'
 import { folderName } from './file-names.ts'
+import { copyRuns } from './keys/copy-runs.ts'
 import { Log, type LogSlice } from './log.ts'
 import type { LogContext } from './log-context.ts'
 import type { LogDirectory } from './log-directory.ts'
@@ -87,6 +88,7 @@ export class LogMove {
       this.#future = await this.#openFuture()
       for (let isDone = false; !isDone; ) {
         await this.#copy(NEARLY_BYTES)
+        if (source.keyIndex !== undefined) await this.#copyKeyIndex()
         isDone = await this.#switch()
       }
     } catch (error) {
@@ -152,6 +154,16 @@ export class LogMove {
       // No throttling while the log is paused.
       if (enoughBytes > 0) await this.#throttler.pause(slice.sizeBytes)
     }
+  }
+
+  async #copyKeyIndex(): Promise<void> {
+    const { source, context } = this.#options
+    const { directory } = this.#requireFuture()
+    await copyRuns(context.env.disk, source.directory, directory, async (sizeBytes) => {
+      await this.#throttler.pause(sizeBytes)
+      this.#mustGoOn()
+    })
+    await this.#copy(NEARLY_BYTES)
   }
 
   async #restart(future: Log): Promise<void> {

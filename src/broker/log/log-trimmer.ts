@@ -32,13 +32,13 @@ const WORTH_ROLLING_BYTES = 1024 * 1024
 export interface TrimmedLog extends CheckpointedLog {
   readonly directory: string
   readonly config: TopicConfig
-  readonly owner: { readonly onProgress: () => void }
   readonly highWatermark: number
   readonly isOpen: boolean
   readonly isPaused: boolean
   readonly isClosed: boolean
   readonly isAbandoned: boolean
   readonly isBeingCopied: boolean
+  progressed(): void
   pause(): void
   resume(): void
 }
@@ -158,7 +158,7 @@ export class LogTrimmer {
     await files.storeRemotePart(part)
     this.remotePart = part
     epochs.truncateFromStart(this.totalStartOffset)
-    this.#log.owner.onProgress()
+    this.#log.progressed()
   }
 
   /** Replaces what the log knows of the offsets below its local start. */
@@ -192,7 +192,7 @@ export class LogTrimmer {
     writer.deletedBelow(offset)
     epochs.truncateFromStart(this.totalStartOffset)
     damaged.clip(offset, writer.endOffset)
-    this.#log.owner.onProgress()
+    this.#log.progressed()
   }
 
   #deleteBelowStart(): Promise<void> {
@@ -397,7 +397,7 @@ export class LogTrimmer {
       if (error instanceof DiskError && isHalfCut) writer.fail(error)
       throw reader.translate(error)
     }
-    this.#log.owner.onProgress()
+    this.#log.progressed()
   }
 
   #endCut(): void {

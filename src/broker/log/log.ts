@@ -21,6 +21,10 @@ import { type AppendResult, accepted, duplicate, refused, refusedFor } from './a
 import type { LogSlice, ReadRequest, SendableSlice } from './batch-reader.ts'
 import type { DamagedOffsets } from './damaged-offsets.ts'
 import { RETRY_MS, storageError } from './disk-errors.ts'
+import { IndexSwitch } from './keys/index-switch.ts'
+import type { KeySource } from './keys/indexed-log.ts'
+import type { KeyIndex } from './keys/key-index.ts'
+import type { KeyPage, KeyQuery } from './keys/key-query.ts'
 import type { EpochEnd, EpochStart, LeaderEpochs } from './leader-epochs.ts'
 import type { LogContext } from './log-context.ts'
 import { LogFiles } from './log-files.ts'
@@ -28,6 +32,7 @@ import type { LogHome } from './log-home.ts'
 import { LogReader, type OffsetRange } from './log-reader.ts'
 import { type LogParts, LogTrimmer, type Replacement } from './log-trimmer.ts'
 import { LogWriter } from './log-writer.ts'
+import { dropFindings, findingsOf } from './plain-records.ts'
 import { encodeProducers } from './producer-snapshot.ts'
 import type { LastBatch, ProducerSnapshot, ProducerState } from './producer-state.ts'
 import type { RecoveredLog } from './recovered-log.ts'
@@ -75,6 +80,8 @@ export interface LogOwner {
   readonly onPause?: (done: Promise<void>) => void
   /** The move is complete: `log` has the same content and replaces this one. */
   readonly onMoved?: (log: Log) => void
+  /** Without it, the log has no key index, whatever its config says. */
+  readonly keySource?: KeySource | undefined
 }
 
 export interface LogOptions extends LogOwner {
@@ -142,6 +149,7 @@ export class Log {
   readonly #reader: LogReader
   readonly #trimmer: LogTrimmer
   readonly #parts: LogParts
+  readonly #keys: IndexSwitch
   /** From the last checkpoint; used until an owner provides a newer one. */
   #hintedHighWatermark: number | undefined
   #owner: LogOwner
@@ -181,12 +189,13 @@ export class Log {
       isAbandoned: () => this.isAbandoned,
       snapshot: () => encodeProducers(producers),
       synced: () => this.#home.synced?.(this),
-      progress: () => this.#owner.onProgress(),
+      progress: () => this.progressed(),
       failed: (error) => this.#deviceFailed(error),
     })
     const parts = { context, home, segments, epochs, damaged, producers, files, writer, reader }
     this.#trimmer = new LogTrimmer(this, found, parts)
     this.#parts = parts
+    this.#keys = new IndexSwitch(context, this, found.hasKeyIndexFiles)
     this.#context = context
     this.#home = home
     this.#segments = segments
@@ -255,6 +264,13 @@ export class Log {
   /** Sets the owner of the partition. Until then, retention and compaction leave the log alone. */
   attach(owner: LogOwner): void {
     this.#owner = owner
+    this.reviewKeyIndex()
+  }
+
+  /** Tells the index and the owner that an offset of the log has changed. */
+  progressed(): void {
+    this.#keys.index?.review()
+    this.#owner.onProgress()
   }
 
   /** The first offset of the partition, which may be in the bucket. */
@@ -383,6 +399,20 @@ export class Log {
     rules.nowMs = nowMs
     const admitted = checked === undefined ? admit(batch, rules) : admitAgain(checked, nowMs)
     if (!Buffer.isBuffer(admitted)) return refusedFor(admitted)
+    this.#keys.follow(config, this.#owner.keySource)
+    const result = this.#appendAdmitted(admitted, leaderEpoch, nowMs)
+    if (findingsOf(admitted)?.isUnprotected) this.#keys.warnOfCondition(this.topicId)
+    dropFindings(admitted)
+    return result
+  }
+
+  /** Reports whether the log already has this batch of an idempotent producer. */
+  isRetry(batch: Buffer): boolean {
+    if (producerIdOf(batch, 0) === NO_PRODUCER_ID) return false
+    return this.#producers.duplicateOf(batch) !== undefined
+  }
+
+  #appendAdmitted(admitted: Buffer, leaderEpoch: number, nowMs: number): AppendResult {
     const appendTimeMs = isLogAppendTime(admitted, 0) ? nowMs : -1
     if (producerIdOf(admitted, 0) !== NO_PRODUCER_ID) {
       const known = this.#producers.duplicateOf(admitted)
@@ -393,8 +423,11 @@ export class Log {
       const errorCode = this.#producers.check(admitted, true)
       if (errorCode !== ErrorCode.NONE) return refused(errorCode)
     }
+    // After the check for duplicates, or the retry of a success would conflict with itself.
+    const refusal = this.#keys.index?.check(admitted)
+    if (refusal !== undefined) return refusal
     stampOffset(admitted, this.#writer.endOffset, leaderEpoch)
-    return this.#accept(admitted, nowMs, appendTimeMs)
+    return this.#accept(admitted, nowMs, appendTimeMs, true)
   }
 
   #appendOwn(batch: Buffer, leaderEpoch: number): AppendResult {
@@ -468,7 +501,7 @@ export class Log {
   }
 
   /** Appends a batch that has passed all checks and carries its final offsets. */
-  #accept(batch: Buffer, nowMs: number, appendTimeMs: number): AppendResult {
+  #accept(batch: Buffer, nowMs: number, appendTimeMs: number, isOfClient = false): AppendResult {
     const baseOffset = baseOffsetOf(batch, 0)
     const isFirstPending = this.#writer.isIdle
     this.#files.areOutdated = true
@@ -486,6 +519,7 @@ export class Log {
       // A reader waiting at the end of the log continues here.
       this.#reader.hint(segment, baseOffset, segment.sizeBytes - batch.length)
     }
+    this.#keys.index?.accepted(batch, isOfClient)
     return accepted(baseOffset, lastOffsetOf(batch, 0), appendTimeMs)
   }
 
@@ -618,6 +652,29 @@ export class Log {
     return this.#producers.snapshots()
   }
 
+  /** Returns the position of the first batch that ends above `offset`; undefined if it is gone. */
+  positionOf(segment: Segment, offset: number): Promise<number | undefined> {
+    return this.#translated(this.#reader.positionOf(segment, offset))
+  }
+
+  // The key index.
+
+  /** Undefined unless the topic has `ottla.key.index=true`. */
+  get keyIndex(): KeyIndex | undefined {
+    return this.#keys.index
+  }
+
+  /** Starts to build or to remove the index if the config of the topic has changed. */
+  reviewKeyIndex(): void {
+    this.#keys.follow(this.config, this.#owner.keySource)
+  }
+
+  /** Reads committed records of a key; see `Partition.readKey`. */
+  readKey(query: KeyQuery): Promise<KeyPage> {
+    this.reviewKeyIndex()
+    return this.#keys.read(query)
+  }
+
   // Truncating, and moving to another directory.
 
   /** Refuses appends. Reads continue. */
@@ -629,6 +686,7 @@ export class Log {
   /** Accepts appends again, unless the log was closed or has failed in the meantime. */
   resume(): void {
     if (this.#refusal === isPaused) this.#refusal = undefined
+    this.#keys.index?.review()
   }
 
   get owner(): LogOwner {
@@ -683,6 +741,8 @@ export class Log {
    * epochs and producer state change together; appends are refused until it is done.
    */
   truncateTo(offset: number): Promise<void> {
+    const removesRecords = offset >= this.localLogStartOffset && offset < this.logEndOffset
+    if (removesRecords) this.#keys.index?.cut(offset)
     return this.#trimmer.truncateTo(offset)
   }
 
@@ -693,6 +753,7 @@ export class Log {
    * records before `offset` are in the bucket.
    */
   restartAt(offset: number, history?: RemoteHistory): Promise<void> {
+    this.#keys.index?.cut(0)
     return this.#trimmer.restartAt(offset, history)
   }
 
@@ -812,7 +873,13 @@ export class Log {
    * any more, or if the log was truncated since: the cleaned segment lacks records whose successors
    * may be gone.
    */
-  replaceSegments(replacement: Replacement): Promise<boolean> {
+  async replaceSegments(replacement: Replacement): Promise<boolean> {
+    const { index } = this.#keys
+    if (index !== undefined) {
+      const last = replacement.old.at(-1)
+      const end = (last && this.#segments.behind(last))?.baseOffset ?? this.logEndOffset
+      if (!(await index.mayCompact(end))) return false
+    }
     return this.#trimmer.replaceSegments(replacement)
   }
 
@@ -872,6 +939,7 @@ export class Log {
     this.isAbandoned = true
     this.#refuseForGood()
     this.#writer.stop()
+    if (this.#keys.isUsed) await this.#keys.close(false)
     await this.#writer.settled()
     await this.#trimmer.idle()
     await this.#files.close()
@@ -886,6 +954,7 @@ export class Log {
     if (this.#refusal === isClosed) return
     this.#refuseForGood()
     await this.#trimmer.idle()
+    if (this.#keys.isUsed) await this.#keys.close(true)
     await this.#writer.settled()
     try {
       const isWhole = this.#trimmer.cutOffset === Number.POSITIVE_INFINITY
@@ -936,6 +1005,7 @@ export class Log {
   #deviceFailed(error: DiskError): void {
     this.failed = error
     this.#refusal = hasFailed
+    void this.#keys.index?.stop()
     // The last reader of a deleted log may find its folder gone, which is no failure of the device.
     if (this.isAbandoned && error.code === 'ENOENT') return
     this.#home.fail(error)

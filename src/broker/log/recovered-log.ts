@@ -27,4 +27,5 @@ export interface RecoveredLog {
    * start.
    */
   readonly snapshots: SnapshotFiles
+  readonly hasKeyIndexFiles: boolean
 }

@@ -11,6 +11,7 @@ import {
 import { isPlausibleHeader, scanBatches } from './batch-scan.ts'
 import { DAMAGED_OFFSETS, DamagedOffsets } from './damaged-offsets.ts'
 import { DELETED_SUFFIX, fileName, LEADER_EPOCH_CHECKPOINT, offsetOfName } from './file-names.ts'
+import { isRunName } from './keys/run-names.ts'
 import { LeaderEpochs } from './leader-epochs.ts'
 import type { LogContext } from './log-context.ts'
 import { canReplayFrom, type ProducersAt, replayProducers } from './producer-replay.ts'
@@ -90,6 +91,7 @@ class Recovery {
   #remotePart: RemotePart | undefined
   #endOffset = 0
   #tailIsDamaged = false
+  #hasKeyIndexFiles = false
   #checkedFrom = Number.POSITIVE_INFINITY
   #scannedBytes = 0
   #untoldBytes = 0
@@ -137,6 +139,7 @@ class Recovery {
       tailIsDamaged: this.#tailIsDamaged,
       checkedFrom: this.#checkedFrom,
       snapshots: this.#snapshots,
+      hasKeyIndexFiles: this.#hasKeyIndexFiles,
     }
   }
 
@@ -177,6 +180,7 @@ class Recovery {
     this.#readSmallFiles(entries)
     const names = new Set(entries.map(({ name }) => name))
     this.#snapshots = new SnapshotFiles(disk, directory, [...names])
+    this.#hasKeyIndexFiles = entries.some(({ name }) => isRunName(name))
     const bases = new Set<number>()
     for (const entry of entries) {
       const baseOffset = offsetOfName(entry.name, '.log')

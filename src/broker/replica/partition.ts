@@ -14,10 +14,12 @@ import { buildMarker } from '../../records/transaction-marker.ts'
 import type { MarkerToAppend } from '../coordinator/partition-store.ts'
 import type { Admission } from '../log/append-check.ts'
 import { type AppendResult, refused } from '../log/append-result.ts'
+import type { KeySource } from '../log/keys/indexed-log.ts'
 import type { KeyPage, KeyQuery } from '../log/keys/key-query.ts'
 import type { EpochEnd, FlushPolicy, Log, ProducerSnapshot } from '../log/log.ts'
 import type { RemoteHistory } from '../log/remote-part.ts'
 import type { MirroredTopicImage, PartitionImage } from '../metadata/image.ts'
+import { readWhole } from '../tiered/reading/whole-log.ts'
 import type { RemoteLog } from '../tiered/remote-log.ts'
 import type { FollowerState } from './follower-state.ts'
 import { refusalOfMirror } from './mirror-refusal.ts'
@@ -49,6 +51,8 @@ export interface PartitionOptions {
   readonly areAllInSync: () => boolean
   /** Returns undefined unless the topic is the copy of one in another cluster. */
   readonly mirrored?: () => MirroredTopicImage | undefined
+  /** Of the topic. Default: 1. */
+  readonly partitionCount?: () => number
   readonly replication: Replication
   /**
    * Called when the high watermark has advanced, or when parked fetches must check the partition
@@ -134,6 +138,8 @@ export class Partition {
   readonly #config: () => TopicConfig
   readonly #flushPolicy: () => FlushPolicy
   readonly #areAllInSync: () => boolean
+  /** Undefined for an internal topic. */
+  readonly #keySource: KeySource | undefined
   readonly #replication: Replication
   readonly #onProgress: (partition: Partition) => void
   readonly #awaitingLeader = new PendingAppends()
@@ -151,6 +157,13 @@ export class Partition {
     this.#config = options.config
     this.#flushPolicy = options.flushPolicy
     this.#areAllInSync = options.areAllInSync
+    this.#keySource = options.internal
+      ? undefined
+      : {
+          partitionCount: options.partitionCount ?? (() => 1),
+          read: (offset, maxBytes) =>
+            readWhole(this, { offset, maxBytes, upperOffset: this.log.logEndOffset }, false),
+        }
     this.#replication = options.replication
     this.#onProgress = options.onProgress
     this.highWatermark = this.log.highWatermark
@@ -163,6 +176,7 @@ export class Partition {
       config: this.#config,
       flushPolicy: this.#flushPolicy,
       areAllInSync: this.#areAllInSync,
+      keySource: this.#keySource,
       onProgress: () => this.#progressed(),
       highWatermark: () => this.highWatermark,
       onPause: (done) => {
@@ -404,12 +418,23 @@ export class Partition {
    * key index; KAFKA_STORAGE_ERROR while the index is being built or the bucket is away;
    * OFFSET_NOT_AVAILABLE while a new leader does not know what is committed; those of `refusal`.
    */
-  async readKey(_query: KeyQuery): Promise<KeyPage> {
+  async readKey(query: KeyQuery): Promise<KeyPage> {
     this.requireLeader()
-    const code = this.config['ottla.key.index']
-      ? ErrorCode.KAFKA_STORAGE_ERROR
-      : ErrorCode.INVALID_REQUEST
-    throw new KafkaError(code, 'the partition has no key index')
+    const { leaderEpoch } = this
+    if (this.highWatermark < this.leaderEpochStartOffset) {
+      throw new KafkaError(ErrorCode.OFFSET_NOT_AVAILABLE, 'the leader is new; try again')
+    }
+    try {
+      return await this.log.readKey(query)
+    } finally {
+      // A follower may have truncated its log during the read.
+      this.#requireEpoch(leaderEpoch)
+    }
+  }
+
+  #requireEpoch(leaderEpoch: number): void {
+    if (this.isLeader && this.leaderEpoch === leaderEpoch) return
+    throw new KafkaError(ErrorCode.NOT_LEADER_OR_FOLLOWER)
   }
 
   // The leader's side of replication.

@@ -432,6 +432,7 @@ export class ReplicaManager {
     for (const [index, partition] of image.partitions.entries()) {
       const open = topic.partitions[index]
       if (open !== undefined) open.remoteLog ??= this.remoteLogs?.attach(open)
+      open?.log.reviewKeyIndex()
       // New configs of the topic matter to the high watermark, but only if there are followers.
       if (open?.hasFollowers === false && partition === before[index]) continue
       const isHosted = partition.replicas.includes(this.#options.brokerId)
@@ -582,6 +583,7 @@ export class ReplicaManager {
         return inSyncReplicas.length === replicas.length
       },
       mirrored: () => topic.image.mirrored,
+      partitionCount: () => topic.image.partitions.length,
       replication: this.#replication,
       onProgress: (progressed) => this.#wakeups.mark(progressed),
     })

@@ -666,6 +666,14 @@ export const topicOnlyKeys = {
     listedIfSet: true,
     doc: "Whether the topic has an index of its keys, for reading by key and for the header ottla-expected-offset. Each record then needs a key, and must be in the partition that Java's partitioner chooses.",
   },
+  'ottla.key.index.max.keys': {
+    type: 'int',
+    default: 100_000_000,
+    min: 1,
+    max: INT_MAX,
+    listedIfSet: true,
+    doc: 'Number of keys in a partition with ottla.key.index=true from which records with further keys are refused. Above 10,000 keys the count is an estimate, off by about 1%.',
+  },
 } as const satisfies KeyRows
 
 /**

@@ -1,6 +1,7 @@
 import { ErrorCode } from '#protocol'
 import type { Clock, Logger, StartThread } from '../../../env/env.ts'
 import type { Admission, AppendRules } from '../append-check.ts'
+import { noteFindings } from '../plain-records.ts'
 import { CheckThread } from './check-thread.ts'
 import type { FromThread, Verdict } from './messages.ts'
 
@@ -59,15 +60,19 @@ export class Check {
     const { verdict } = this
     if (verdict === undefined) return undefined
     if (verdict.kind === 'refused') return verdict.defect
-    if (verdict.kind === 'converted') {
-      return Buffer.from(verdict.batch.buffer, verdict.batch.byteOffset, verdict.batch.length)
-    }
-    batch.set(verdict.header)
-    return batch
+    let admitted = batch
+    if (verdict.kind === 'kept') batch.set(verdict.header)
+    else
+      admitted = Buffer.from(verdict.batch.buffer, verdict.batch.byteOffset, verdict.batch.length)
+    if (verdict.findings !== undefined) noteFindings(admitted, verdict.findings)
+    return admitted
   }
 
   get resultBytes(): number {
-    return this.verdict?.kind === 'converted' ? this.verdict.batch.length : 0
+    const { verdict } = this
+    if (verdict === undefined || verdict.kind === 'refused') return 0
+    const recordBytes = verdict.findings?.records?.length ?? 0
+    return recordBytes + (verdict.kind === 'converted' ? verdict.batch.length : 0)
   }
 }
 

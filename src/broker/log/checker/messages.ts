@@ -1,5 +1,6 @@
 import type { BatchDefect } from '../../../records/validate.ts'
 import type { AppendRules } from '../append-check.ts'
+import type { Findings } from '../plain-records.ts'
 
 /** A batch to check. It stays at the start of the shared memory until the thread has replied. */
 export interface ToThread {
@@ -20,9 +21,13 @@ export function copyShared(source: Buffer, target: Buffer): void {
 export type Verdict =
   | { readonly kind: 'refused'; readonly defect: BatchDefect }
   /** The batch keeps its records, and gets this header. */
-  | { readonly kind: 'kept'; readonly header: Uint8Array }
+  | { readonly kind: 'kept'; readonly header: Uint8Array; readonly findings?: Findings | undefined }
   /** This batch is stored instead. */
-  | { readonly kind: 'converted'; readonly batch: Uint8Array }
+  | {
+      readonly kind: 'converted'
+      readonly batch: Uint8Array
+      readonly findings?: Findings | undefined
+    }
 
 export interface FromThread {
   readonly verdict: Verdict

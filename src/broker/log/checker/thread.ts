@@ -2,7 +2,8 @@ import { bigBuffers } from '../../../base/big-buffers.ts'
 import { mainThread } from '../../../env/node/thread.ts'
 import { HEADER_BYTES } from '../../../records/batch.ts'
 import { codecWork } from '../../../records/decompress.ts'
-import { type AppendRules, admit } from '../append-check.ts'
+import { type Admission, admit } from '../append-check.ts'
+import { dropFindings, findingsOf } from '../plain-records.ts'
 import { copyShared, type FromThread, type ToThread, type Verdict } from './messages.ts'
 
 // The main script of a thread that checks batches.
@@ -17,14 +18,16 @@ const main = mainThread((message) => {
   // The codecs would copy from shared memory the slow way.
   const batch = bigBuffers.take(sizeBytes)
   copyShared(shared.subarray(0, sizeBytes), batch)
-  const verdict = verdictOn(batch, rules)
+  const admitted = admit(batch, rules)
+  const verdict = verdictOn(batch, admitted)
   bigBuffers.release(batch)
   main.tell({ verdict, work: codecWork() - before } satisfies FromThread)
+  if (Buffer.isBuffer(admitted)) dropFindings(admitted)
 })
 
-function verdictOn(batch: Buffer, rules: AppendRules): Verdict {
-  const admitted = admit(batch, rules)
+function verdictOn(batch: Buffer, admitted: Admission): Verdict {
   if (!Buffer.isBuffer(admitted)) return { kind: 'refused', defect: admitted }
-  if (admitted !== batch) return { kind: 'converted', batch: admitted }
-  return { kind: 'kept', header: new Uint8Array(batch.subarray(0, HEADER_BYTES)) }
+  const findings = findingsOf(admitted)
+  if (admitted !== batch) return { kind: 'converted', batch: admitted, findings }
+  return { kind: 'kept', header: new Uint8Array(batch.subarray(0, HEADER_BYTES)), findings }
 }

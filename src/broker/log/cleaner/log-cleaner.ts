@@ -146,7 +146,7 @@ export class LogCleaner {
   async #cleanableOf(log: Log, directory: LogDirectory): Promise<Cleanable | undefined> {
     const { isOwned, context } = this.#options
     if (!isOwned(log) || !log.isOpen || log.isBeingCopied) return undefined
-    if (this.#uncleanable.has(log)) return undefined
+    if (this.#uncleanable.has(log) || log.keyIndex?.isReady === false) return undefined
     if (!log.config['cleanup.policy'].includes('compact')) return undefined
     try {
       await log.learnTimes()
@@ -183,6 +183,7 @@ export class LogCleaner {
     const { clock, logger } = this.#options.context.env
     const startMs = clock.monotonicMs()
     const cleaned = await this.#cleaning(choice).run()
+    log.keyIndex?.compacted(cleaned.endOffset)
     const fields = {
       topic: log.topic,
       partition: log.partition,

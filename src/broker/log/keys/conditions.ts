@@ -1,0 +1,147 @@
+import { ErrorCode } from '#protocol'
+import { producerIdOf, recordCountOf } from '../../../records/batch.ts'
+import {
+  conflictMessage,
+  EXPECTED_OFFSET_HEADER,
+  inTransactionMessage,
+  NO_RECORD,
+} from '../../../records/expected-offset.ts'
+import { expectedOffsetAt } from '../../../records/expected-offset-header.ts'
+import { partitionOfKey } from '../../../records/key-partition.ts'
+import type { RecordCursor } from '../../../records/record-cursor.ts'
+import { MAX_RECORD_ERRORS } from '../../../records/validate.ts'
+import { type AppendResult, type RecordError, refused } from '../append-result.ts'
+import type { BatchEntries } from './batch-entries.ts'
+import { type Hash, TOMBSTONE } from './entries.ts'
+import type { KeyHasher } from './key-hasher.ts'
+import type { KeyLimit } from './key-limit.ts'
+import { Memtable } from './memtable.ts'
+import type { Tables } from './tables.ts'
+
+// What a topic with a key index demands of the records of its clients.
+
+const KEYLESS = 'a record of a topic with ottla.key.index=true must have a key'
+const MALFORMED = `the header ${EXPECTED_OFFSET_HEADER} must be an offset or -1, as decimal text`
+const REPEATED = `the header ${EXPECTED_OFFSET_HEADER} must not be repeated`
+const SAME_BATCH = ', counting an earlier record of this batch'
+
+function misplaced(partition: number, wanted: number): string {
+  return (
+    `the key belongs in partition ${wanted}, not ${partition}: a topic with ottla.key.index=true ` +
+    "needs Java's default partitioner (librdkafka: partitioner=murmur2_random)"
+  )
+}
+
+function full(maxKeys: number): string {
+  return `the key is new, and the partition has its limit of ${maxKeys} keys (ottla.key.index.max.keys)`
+}
+
+/** What the records of a batch say, before the index is asked. */
+export interface Demands {
+  /** The expected offsets, by the index of their record. Undefined if no record has one. */
+  expected: (number | undefined)[] | undefined
+  readonly errors: RecordError[]
+}
+
+export interface Placement {
+  readonly partition: number
+  readonly partitionCount: number
+}
+
+/** Checks each record by itself. With a `hasher`, it fills `batch` in the same pass. */
+export function demandsOf(
+  records: RecordCursor,
+  { partition, partitionCount }: Placement,
+  batch: BatchEntries,
+  hasher: KeyHasher | undefined,
+): Demands {
+  const demands: Demands = { expected: undefined, errors: [] }
+  const { errors } = demands
+  while (errors.length < MAX_RECORD_ERRORS && records.next()) {
+    const { index: batchIndex, bytes, keyStart, keyEnd } = records
+    if (keyStart < 0) {
+      errors.push({ batchIndex, message: KEYLESS })
+      continue
+    }
+    const wanted =
+      partitionCount === 1 ? partition : partitionOfKey(bytes, keyStart, keyEnd, partitionCount)
+    const expected = records.headerCount === 0 ? undefined : expectedOffsetAt(records)
+    if (wanted !== partition) errors.push({ batchIndex, message: misplaced(partition, wanted) })
+    else if (expected === 'malformed') errors.push({ batchIndex, message: MALFORMED })
+    else if (expected === 'repeated') errors.push({ batchIndex, message: REPEATED })
+    else if (expected !== undefined) {
+      demands.expected ??= []
+      demands.expected[batchIndex] = expected
+    }
+    if (hasher !== undefined) batch.add(records, hasher)
+  }
+  return demands
+}
+
+export interface Comparison {
+  readonly batch: Buffer
+  /** One for each record. */
+  readonly entries: BatchEntries
+  readonly expected: Demands['expected']
+  readonly tables: Tables
+  /** Undefined unless new keys must be counted. */
+  readonly limit: KeyLimit | undefined
+  readonly nowMs: number
+}
+
+/**
+ * Compares a batch with the log end. A record that conflicts counts as not stored for those after
+ * it, so that the others can be sent again without it.
+ */
+export function compare(comparison: Comparison): { errors: RecordError[]; conflictCount: number } {
+  const { batch, expected, tables, limit, nowMs } = comparison
+  const { entries, count } = comparison.entries
+  const producerId = producerIdOf(batch, 0)
+  const earlier = new Memtable(0)
+  const errors: RecordError[] = []
+  const newKeys: number[] = []
+  for (let batchIndex = 0; batchIndex < count; batchIndex++) {
+    const wanted = expected?.[batchIndex]
+    if (wanted !== undefined || limit !== undefined) {
+      const hash = entries.hashAt(batchIndex)
+      const own = lastOffsetIn(earlier, hash)
+      const stored = own === undefined ? tables.lastRecordOf(hash) : undefined
+      const current = own ?? stored?.offset ?? NO_RECORD
+      const isHeld = stored?.writerId !== undefined && stored.writerId !== producerId
+      if (wanted !== undefined && (isHeld || wanted !== current)) {
+        const cause = own === undefined ? '' : SAME_BATCH
+        const message = isHeld ? inTransactionMessage() : conflictMessage(wanted, current) + cause
+        if (errors.push({ batchIndex, message }) === MAX_RECORD_ERRORS) break
+        continue
+      }
+      const isNew = current === NO_RECORD && (entries.flagsAt(batchIndex) & TOMBSTONE) === 0
+      if (isNew) newKeys.push(batchIndex)
+    }
+    if (batchIndex + 1 < count) earlier.add(entries, batchIndex, batchIndex + 1)
+  }
+  const conflictCount = errors.length
+  if (limit !== undefined && conflictCount === 0) {
+    const surplus = newKeys.slice(limit.room(newKeys.length, nowMs)).slice(0, MAX_RECORD_ERRORS)
+    for (const batchIndex of surplus) errors.push({ batchIndex, message: full(limit.maxKeys) })
+    if (surplus.length === 0) limit.admitted(count, newKeys.length)
+  }
+  return { errors, conflictCount }
+}
+
+function lastOffsetIn(table: Memtable, hash: Hash): number | undefined {
+  let last: number | undefined
+  const walk = { hash, from: 0, to: Number.POSITIVE_INFINITY, oldestFirst: false }
+  table.walk(walk, (offset, flags) => {
+    last = (flags & TOMBSTONE) === 0 ? offset : NO_RECORD
+    return false
+  })
+  return last
+}
+
+/** Returns undefined if there are no errors. */
+export function refusalOf(batch: Buffer, errors: readonly RecordError[]): AppendResult | undefined {
+  const [first] = errors
+  if (first === undefined) return undefined
+  const place = recordCountOf(batch, 0) === 1 ? '' : `record ${first.batchIndex}: `
+  return { ...refused(ErrorCode.INVALID_RECORD, place + first.message), recordErrors: errors }
+}

@@ -1,0 +1,90 @@
+import { ErrorCode, KafkaError } from '#protocol'
+import { keepNewest } from '../../../base/keep-newest.ts'
+import type { TopicConfig } from '../../../config/topic-config.ts'
+import { DiskError } from '../../../env/env.ts'
+import { EXPECTED_OFFSET_HEADER } from '../../../records/expected-offset.ts'
+import type { LogContext } from '../log-context.ts'
+import type { IndexedLog, KeySource } from './indexed-log.ts'
+import { KeyIndex } from './key-index.ts'
+import type { KeyPage, KeyQuery } from './key-query.ts'
+import { removeRuns } from './load-runs.ts'
+import { readKey } from './read-key.ts'
+
+const MAX_WARNED_TOPICS = 10_000
+
+/** Creates and removes the key index of a log, as `ottla.key.index` says. */
+export class IndexSwitch {
+  index: KeyIndex | undefined
+  readonly #context: LogContext
+  readonly #log: IndexedLog
+  /** Whether the folder may have files of an index that nobody is removing. */
+  #hasFiles: boolean
+  #removal: Promise<void> | undefined
+
+  constructor(context: LogContext, log: IndexedLog, hasFiles: boolean) {
+    this.#context = context
+    this.#log = log
+    this.#hasFiles = hasFiles
+  }
+
+  /** False if there is nothing to close. */
+  get isUsed(): boolean {
+    return this.index !== undefined || this.#removal !== undefined
+  }
+
+  follow(config: TopicConfig, source: KeySource | undefined): void {
+    const { index } = this
+    const isWanted = config['ottla.key.index']
+    if (source === undefined) return
+    if (!this.#log.isOpen && !this.#log.isPaused) return
+    if (isWanted && index === undefined) {
+      const files = this.#removal ?? (this.#hasFiles ? Promise.resolve() : undefined)
+      this.#hasFiles = true
+      this.index = new KeyIndex(this.#context, this.#log, source, files)
+      this.index.review()
+    } else if (!isWanted && this.#hasFiles) {
+      this.index = undefined
+      this.#hasFiles = false
+      this.#removal = this.#remove(index?.stop() ?? this.#removal)
+    }
+  }
+
+  async #remove(stopped: Promise<void> | undefined): Promise<void> {
+    const { disk, logger } = this.#context.env
+    const { directory } = this.#log
+    await stopped
+    try {
+      await removeRuns(disk, directory)
+    } catch (error) {
+      if (!(error instanceof DiskError)) throw error
+      // Harmless: the next start removes them.
+      logger.warn({ err: error, directory }, 'old files could not be removed')
+    }
+  }
+
+  async read(query: KeyQuery): Promise<KeyPage> {
+    const { index } = this
+    if (index === undefined) {
+      throw new KafkaError(ErrorCode.INVALID_REQUEST, 'the topic needs ottla.key.index=true')
+    }
+    return readKey({ context: this.#context, log: this.#log, source: index.source, index }, query)
+  }
+
+  /** Logs, once for the topic, that a producer relies on an index that it does not have. */
+  warnOfCondition(topicId: string | undefined): void {
+    const { warnedTopics } = this.#context.keyIndexes
+    const { topic } = this.#log
+    if (warnedTopics.has(topicId ?? topic)) return
+    keepNewest(warnedTopics.add(topicId ?? topic), MAX_WARNED_TOPICS)
+    this.#context.env.logger.warn(
+      { topic },
+      `the header ${EXPECTED_OFFSET_HEADER} protects nothing here: the topic needs ottla.key.index=true`,
+    )
+  }
+
+  /** Resolves when no more files are touched. The log must refuse appends for good. */
+  async close(storesRest: boolean): Promise<void> {
+    await (storesRest ? this.index?.close() : this.index?.stop())
+    await this.#removal
+  }
+}

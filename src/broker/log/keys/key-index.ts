@@ -1,0 +1,368 @@
+import { ErrorCode, KafkaError } from '#protocol'
+import { DiskError, type Timer } from '../../../env/env.ts'
+import { within } from '../../../env/pause.ts'
+import { baseOffsetOf, isControl, recordCountOf } from '../../../records/batch.ts'
+import { recordsOrDefect } from '../../../records/decompress.ts'
+import { type AppendResult, refused } from '../append-result.ts'
+import { isPassing, RETRY_MS } from '../disk-errors.ts'
+import type { LogContext } from '../log-context.ts'
+import { admittedRecords } from '../plain-records.ts'
+import { CatchUp, OutdatedRuns } from './catch-up.ts'
+import { compare, demandsOf, refusalOf } from './conditions.ts'
+import type { IndexedLog, KeySource } from './indexed-log.ts'
+import { KeyHasher, SECRET_BYTES } from './key-hasher.ts'
+import { KeyLimit } from './key-limit.ts'
+import { loadRuns } from './load-runs.ts'
+import type { Run } from './run.ts'
+import { DamagedRun } from './run-format.ts'
+import { Tables } from './tables.ts'
+import { Upkeep } from './upkeep.ts'
+
+/** Less than this is quicker to read at the next start than to store. */
+const WORTH_STORING_BYTES = 256 * 1024
+const WARN_EVERY_MS = 60_000
+
+const NOT_READY = 'the key index is being built; try again'
+// All clients retry this error.
+const notReady = refused(ErrorCode.KAFKA_STORAGE_ERROR, NOT_READY)
+const isBehind = refused(ErrorCode.KAFKA_STORAGE_ERROR, 'the key index waits for the disk')
+
+/** Ends the background work of an index that was given up. */
+class GivenUp extends Error {
+  override readonly name = 'GivenUp'
+}
+
+/** The index between two truncations, repairs or starts. */
+interface Generation {
+  parts?: { readonly tables: Tables; readonly upkeep: Upkeep; readonly limit: KeyLimit }
+  catchUp?: CatchUp | undefined
+}
+
+/**
+ * The key index of one log (docs/internals/key-index.md). It is derived from the log alone, and
+ * answers only while it describes all of it. Whenever that is in doubt, it starts over from those of
+ * its files that are still right.
+ */
+export class KeyIndex {
+  /** Records that were refused because they expected another offset. */
+  conflictCount = 0
+  readonly source: KeySource
+  readonly #context: LogContext
+  readonly #log: IndexedLog
+  #generation: Generation | undefined
+  /** Set while the index has all of the log. */
+  #ready: Generation['parts']
+  /** Resolves when earlier generations touch no more files. */
+  #quiet: Promise<unknown>
+  /** Runs that end above it describe records that are gone. */
+  #validTo = Number.POSITIVE_INFINITY
+  /** Until it has been complete once, the log may have been compacted without it. */
+  #wasReady = false
+  #isClosed = false
+  #warnedMs = Number.NEGATIVE_INFINITY
+  readonly #retries = new Map<Timer, () => void>()
+  readonly #waiters = new Set<() => void>()
+
+  /** `files` is undefined if the folder has none; else it resolves when they may be touched. */
+  constructor(context: LogContext, log: IndexedLog, source: KeySource, files?: Promise<unknown>) {
+    this.#context = context
+    this.#log = log
+    this.source = source
+    this.#quiet = files ?? Promise.resolve()
+    context.keyIndexes.indexCount++
+    if (files !== undefined || !log.isOpen || log.logStartOffset < log.logEndOffset) return
+    // The first write to a new topic need not be retried.
+    this.#generation = {}
+    this.#assemble(this.#generation, [])
+    this.#becomeReady(this.#generation)
+  }
+
+  get isReady(): boolean {
+    return this.#ready !== undefined
+  }
+
+  get sizeBytes(): number {
+    const runs = this.#generation?.parts?.tables.runs ?? []
+    return runs.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0)
+  }
+
+  get memoryBytes(): number {
+    return this.#generation?.parts?.tables.memoryBytes ?? 0
+  }
+
+  /** Undefined unless the index is ready. Takes milliseconds if the log has changed. */
+  countKeys(): number | undefined {
+    try {
+      return this.#ready?.limit.count(this.#context.env.clock.monotonicMs())
+    } catch (error) {
+      this.#handle(error)
+      return undefined
+    }
+  }
+
+  // Appends.
+
+  /**
+   * Returns why a client's batch must not be appended at the log end, or undefined. It must then be
+   * appended, and passed to `accepted`, at once.
+   */
+  check(batch: Buffer): AppendResult | undefined {
+    const { keyIndexes, decompressionLimits, env } = this.#context
+    const { partition, logEndOffset } = this.#log
+    const ready = this.#ready
+    const entries = keyIndexes.batch
+    entries.begin(batch, 0, logEndOffset)
+    const place = { partition, partitionCount: this.source.partitionCount() }
+    const records = admittedRecords(batch, decompressionLimits)
+    const { expected, errors } = demandsOf(records, place, entries, ready?.tables.hasher)
+    if (errors.length > 0) return refusalOf(batch, errors)
+    if (ready === undefined) return expected === undefined ? undefined : notReady
+    if (ready.upkeep.backlog > 1) return isBehind
+    try {
+      const nowMs = env.clock.monotonicMs()
+      const limit = ready.limit.isNear(entries.count, nowMs) ? ready.limit : undefined
+      if (expected === undefined && limit === undefined) return undefined
+      const found = compare({ batch, entries, expected, tables: ready.tables, limit, nowMs })
+      this.conflictCount += found.conflictCount
+      return refusalOf(batch, found.errors)
+    } catch (error) {
+      this.#handle(error)
+      return notReady
+    }
+  }
+
+  /** Must be called for every batch that the log accepts. */
+  accepted(batch: Buffer, isChecked: boolean): void {
+    const ready = this.#ready
+    if (ready === undefined) {
+      this.#generation?.catchUp?.accepted(batch)
+      return
+    }
+    this.#add(ready, batch, 0, isChecked)
+    // A follower cannot refuse batches. It reads them again when the disk has caught up.
+    if (!isChecked && ready.upkeep.backlog > 2) this.#restart(Number.POSITIVE_INFINITY)
+  }
+
+  #add(parts: NonNullable<Generation['parts']>, bytes: Buffer, at: number, isChecked: boolean) {
+    const { keyIndexes, decompressionLimits, env } = this.#context
+    const entries = keyIndexes.batch
+    if (!isChecked) entries.begin(bytes, at, baseOffsetOf(bytes, at))
+    if (!isChecked && !isControl(bytes, at) && recordCountOf(bytes, at) > 0) {
+      const records = recordsOrDefect(bytes, at, decompressionLimits)
+      while (records.next()) if (records.keyStart >= 0) entries.add(records, parts.tables.hasher)
+      if (records.defect !== undefined && this.#mayWarn()) {
+        const fields = { offset: baseOffsetOf(bytes, at), reason: records.defect, ...this.#fields }
+        env.logger.warn(fields, 'a batch cannot be read; the key index lacks its records')
+      }
+    }
+    parts.tables.add(bytes, at, entries)
+    parts.upkeep.added()
+  }
+
+  // Reads.
+
+  /** Resolves when the index is ready or closed, or after `limitMs`. */
+  async whenReady(limitMs: number): Promise<void> {
+    if (this.isReady || this.#isClosed) return
+    let wake: () => void = () => undefined
+    const woken = new Promise<void>((resolve) => {
+      wake = resolve
+    })
+    this.#waiters.add(wake)
+    await within(this.#context.env.clock, limitMs, woken, wake)
+    this.#waiters.delete(wake)
+  }
+
+  /** Runs a synchronous look-up. Throws a retriable `KafkaError` if the index cannot answer. */
+  lookUp<Found>(find: (tables: Tables) => Found): Found {
+    try {
+      if (this.#ready !== undefined) return find(this.#ready.tables)
+    } catch (error) {
+      this.#handle(error)
+    }
+    throw new KafkaError(notReady.errorCode, NOT_READY)
+  }
+
+  // Following the log.
+
+  /** Must be called when the log has made progress, has a new start, or takes appends again. */
+  review(): void {
+    const log = this.#log
+    const parts = this.#generation?.parts
+    if (this.#isClosed) return
+    // The bucket has turned out to have more of the log.
+    if (parts !== undefined && log.logStartOffset < parts.tables.from) this.#giveUp()
+    if (this.#generation === undefined) {
+      if (log.isOpen) void this.#start()
+      return
+    }
+    parts?.upkeep.review()
+    // The next start would have to wait for the bucket.
+    const from = Math.max(log.logStartOffset, this.#ready?.tables.active.from ?? log.logEndOffset)
+    if (from < log.localLogStartOffset) this.#ready?.upkeep.storeSoon()
+  }
+
+  /** Must be called before the records from `offset` on are removed. */
+  cut(offset: number): void {
+    this.#validTo = Math.min(this.#validTo, offset)
+    this.#giveUp()
+  }
+
+  /**
+   * Resolves to whether compaction may remove records below `offset`: only if the runs describe
+   * them, or a restart could miss a tombstone.
+   */
+  async mayCompact(offset: number): Promise<boolean> {
+    const ready = this.#ready
+    if (ready === undefined) return false
+    const end = Math.min(offset, ready.tables.to)
+    if (ready.tables.storedTo < end) {
+      ready.upkeep.storeSoon()
+      await Promise.allSettled([ready.upkeep.store()])
+    }
+    return ready === this.#ready && ready.tables.storedTo >= end
+  }
+
+  /** Called when a compaction of the records below `offset` has ended. */
+  compacted(offset: number): void {
+    this.#generation?.parts?.upkeep.compacted(offset)
+  }
+
+  /** Stores what would slow the next start down, and stops. */
+  async close(): Promise<void> {
+    const parts = this.#generation?.parts
+    if (parts !== undefined) {
+      if (parts.tables.active.logBytes >= WORTH_STORING_BYTES) parts.tables.freeze()
+      await Promise.allSettled([parts.upkeep.store()])
+    }
+    await this.stop()
+  }
+
+  /** Resolves when it touches no more files. */
+  async stop(): Promise<void> {
+    if (!this.#isClosed) this.#context.keyIndexes.indexCount--
+    this.#isClosed = true
+    this.#giveUp()
+    for (const wake of this.#waiters) wake()
+    await this.#quiet
+  }
+
+  #restart(validTo: number): void {
+    this.cut(validTo)
+    this.review()
+  }
+
+  #giveUp(): void {
+    const parts = this.#generation?.parts
+    this.#generation = undefined
+    this.#ready = undefined
+    parts?.tables.close()
+    this.#quiet = Promise.all([this.#quiet, parts?.upkeep.stop()]).then(() => undefined)
+    for (const [timer, wake] of this.#retries) {
+      timer.cancel()
+      wake()
+    }
+    this.#retries.clear()
+  }
+
+  async #start(): Promise<void> {
+    const generation: Generation = {}
+    this.#generation = generation
+    while (generation === this.#generation && !this.isReady) {
+      try {
+        generation.catchUp ??= await this.#load(generation)
+        await generation.catchUp.run(() => this.#becomeReady(generation))
+      } catch (error) {
+        await this.#failed(generation, error)
+      }
+    }
+  }
+
+  #placeOf(generation: Generation) {
+    const mustGoOn = () => {
+      if (generation !== this.#generation) throw new GivenUp()
+    }
+    return { context: this.#context, log: this.#log, source: this.source, mustGoOn }
+  }
+
+  async #load(generation: Generation): Promise<CatchUp> {
+    const place = this.#placeOf(generation)
+    const loading = this.#quiet.then(() => {
+      place.mustGoOn()
+      return loadRuns(place, this.#validTo)
+    })
+    this.#quiet = Promise.allSettled([loading])
+    const runs = await loading
+    place.mustGoOn()
+    this.#validTo = Number.POSITIVE_INFINITY
+    const parts = this.#assemble(generation, runs)
+    return new CatchUp({
+      tables: parts.tables,
+      add: (bytes, at) => this.#add(parts, bytes, at, false),
+      isBacklogged: () => parts.upkeep.backlog > 0.5,
+      refusesGaps: runs.length > 0 && !this.#wasReady,
+      ...place,
+    })
+  }
+
+  #assemble(generation: Generation, runs: Run[]): NonNullable<Generation['parts']> {
+    const { keyIndexes, env } = this.#context
+    const hasher = new KeyHasher(runs[0]?.summary.secret ?? env.random.bytes(SECRET_BYTES))
+    const tables = new Tables(this.#log, keyIndexes, hasher, runs)
+    const build = { tables, ...this.#placeOf(generation) }
+    const upkeep = new Upkeep(build, (error) => this.#failed(generation, error))
+    generation.parts = { tables, upkeep, limit: new KeyLimit(this.#log, tables) }
+    return generation.parts
+  }
+
+  #becomeReady(generation: Generation): void {
+    generation.catchUp = undefined
+    this.#ready = generation.parts
+    this.#wasReady = true
+    for (const wake of this.#waiters) wake()
+    this.review()
+  }
+
+  /** Handles an error of background work, and resolves when that may be tried again. */
+  async #failed(generation: Generation, error: unknown): Promise<void> {
+    if (generation === this.#generation) this.#handle(error)
+    if (generation !== this.#generation) return
+    await new Promise<void>((resolve) => {
+      const timer = this.#context.env.clock.after(RETRY_MS, () => {
+        this.#retries.delete(timer)
+        resolve()
+      })
+      this.#retries.set(timer, resolve)
+    })
+  }
+
+  #handle(error: unknown): void {
+    const { logger } = this.#context.env
+    const isMissing = error instanceof DiskError && error.code === 'ENOENT'
+    if (error instanceof DamagedRun || error instanceof OutdatedRuns || isMissing) {
+      const level = error instanceof OutdatedRuns ? 'info' : 'warn'
+      logger[level]({ reason: error.message, ...this.#fields }, 'the key index is built again')
+      // Without its folder, the log itself is lost.
+      const isLost = isMissing && this.#context.env.disk.list(this.#log.directory).length === 0
+      if (isLost) this.#log.fail(error)
+      this.#restart(0)
+    } else if (error instanceof KafkaError || isPassing(error)) {
+      if (!this.#log.isOpen || !this.#mayWarn()) return
+      logger.warn({ err: error, ...this.#fields }, 'the key index was interrupted; will retry')
+    } else if (error instanceof DiskError) {
+      this.#giveUp()
+      this.#log.fail(error)
+    } else throw error
+  }
+
+  #mayWarn(): boolean {
+    const nowMs = this.#context.env.clock.monotonicMs()
+    if (nowMs - this.#warnedMs < WARN_EVERY_MS) return false
+    this.#warnedMs = nowMs
+    return true
+  }
+
+  get #fields() {
+    return { topic: this.#log.topic, partition: this.#log.partition }
+  }
+}

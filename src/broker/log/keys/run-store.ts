@@ -1,0 +1,151 @@
+import { KafkaError } from '#protocol'
+import type { DiskFile } from '../../../env/env.ts'
+import { TimeBudget } from '../../../env/time-budget.ts'
+import type { LogContext } from '../log-context.ts'
+import type { Entries } from './entries.ts'
+import { eachBatchIn, type IndexedLog, type KeySource } from './indexed-log.ts'
+import { type Output, writeMemtable, writeMerged } from './merge.ts'
+import { Run } from './run.ts'
+import { runName } from './run-names.ts'
+import { RunScanner } from './run-scanner.ts'
+import { type RunPlan, RunWriter } from './run-writer.ts'
+import { Survivors } from './survivors.ts'
+import type { Frozen, Tables } from './tables.ts'
+
+const READ_BYTES = 1024 * 1024
+
+/** One index from the loading of its files until it is given up. */
+export interface Build {
+  readonly context: LogContext
+  readonly log: IndexedLog
+  readonly source: KeySource
+  readonly tables: Tables
+  /** Throws once it is given up. */
+  readonly mustGoOn: () => void
+}
+
+interface NewRun {
+  readonly plan: RunPlan
+  readonly maxCount: number
+  readonly maxKeyCount: number
+  readonly fill: (writer: RunWriter) => Promise<void>
+}
+
+/** Makes the oldest frozen memtable a run. */
+export async function storeFrozen(build: Build, { table, end }: Frozen): Promise<void> {
+  const { context, log, tables, mustGoOn } = build
+  const { from, to, count } = table
+  const aborted = table.aborted.filter((start) => start < from)
+  const plan = { from, to, secret: tables.hasher.secret, end, aborted }
+  const keeps = filterOf(table.aborted)
+  const fill = async (writer: RunWriter) => {
+    await writeMemtable(table, { writer, keeps, mustGoOn })
+    // Other records could get the offsets of those that a power failure takes.
+    if (log.durableOffset < to) await log.flush()
+  }
+  await writeRun(build, { plan, maxCount: count, maxKeyCount: count, fill }, [], (run) =>
+    tables.stored(run),
+  )
+  await context.env.disk.syncDirectory(log.directory)
+}
+
+/**
+ * Replaces neighbouring runs with one that lacks the entries of aborted and deleted records, and of
+ * those that compaction has removed below `compactedTo`.
+ */
+export async function rewriteRuns(build: Build, runs: readonly Run[], compactedTo: number) {
+  const { context, log, tables, mustGoOn } = build
+  const { disk } = context.env
+  const first = runs[0]!
+  const { to, secret, end } = runs.at(-1)!.summary
+  const from = Math.min(Math.max(first.from, log.logStartOffset), to - 1)
+  if (from > first.from) tables.from = Math.max(tables.from, from)
+  const allAborted = runs.flatMap(({ aborted }) => aborted)
+  const remains = await remainsIn(build, from, Math.min(to, compactedTo))
+  const isLeft = (offset: number) => offset >= from && (remains?.(offset) ?? true)
+  const keeps = filterOf(allAborted, from > first.from || remains ? isLeft : undefined)
+  const fill = async (writer: RunWriter) => {
+    const files: DiskFile[] = []
+    try {
+      for (const { path } of runs) files.push(disk.open(path, 'read'))
+      const inputs = runs.map(({ summary }, index) => new RunScanner(files[index]!, summary))
+      await writeMerged(inputs, { writer, keeps, mustGoOn })
+    } finally {
+      for (const file of files) file.close()
+    }
+  }
+  const plan = { from, to, secret, end, aborted: allAborted.filter((start) => start < first.from) }
+  const maxCount = runs.reduce((sum, { count }) => sum + count, 0)
+  const maxKeyCount = runs.reduce((sum, { summary }) => sum + summary.keyCount, 0)
+  const made = await writeRun(build, { plan, maxCount, maxKeyCount, fill }, runs, (run) =>
+    tables.replace(runs, run),
+  )
+  await disk.syncDirectory(log.directory)
+  for (const { path } of runs) if (path !== made.path) await disk.remove(path)
+}
+
+function filterOf(
+  aborted: readonly number[],
+  isLeft?: (offset: number) => boolean,
+): Output['keeps'] {
+  if (aborted.length === 0 && isLeft === undefined) return undefined
+  const starts = new Set(aborted)
+  return (entries: Entries, index: number) =>
+    !starts.has(entries.transactionAt(index)) && (isLeft?.(entries.offsetAt(index)) ?? true)
+}
+
+/** Reads which of the offsets in [from, to) the log still has. Other offsets count as present. */
+async function remainsIn({ context, log, source, mustGoOn }: Build, from: number, to: number) {
+  const start = Math.max(from, log.localLogStartOffset)
+  if (start >= to) return undefined
+  const survivors = new Survivors()
+  const budget = new TimeBudget(context.env.clock)
+  let end = start
+  try {
+    while (end < to) {
+      const slice = await source.read(end, READ_BYTES)
+      if (slice.nextOffset <= end) break
+      await eachBatchIn(slice, budget, (bytes, at) => {
+        mustGoOn()
+        survivors.addBatch(bytes, at, context.decompressionLimits)
+      })
+      end = slice.nextOffset
+    }
+  } catch (error) {
+    // Surplus entries only take space, until the next compaction.
+    if (!(error instanceof KafkaError)) throw error
+  }
+  survivors.finish()
+  return (offset: number) => offset < start || offset >= end || survivors.has(offset)
+}
+
+/** Writes a temporary file. Its new name and `use` take effect in the same moment. */
+async function writeRun(
+  { context, log, mustGoOn }: Build,
+  { plan, maxCount, maxKeyCount, fill }: NewRun,
+  replaced: readonly Run[],
+  use: (run: Run) => void,
+): Promise<Run> {
+  const { disk } = context.env
+  const { files } = context.keyIndexes
+  const path = `${log.directory}/${runName(plan.from, plan.to)}`
+  mustGoOn()
+  const file = disk.open(`${path}.tmp`, 'create')
+  try {
+    file.truncate(0)
+    const writer = new RunWriter(file, maxCount, maxKeyCount)
+    await fill(writer)
+    const run = new Run(files, path, await writer.finish(plan), writer.sizeBytes)
+    file.close()
+    mustGoOn()
+    // One of them may have this name, and Windows replaces no open files.
+    for (const old of replaced) files.close(old)
+    disk.rename(file.path, path)
+    use(run)
+    return run
+  } catch (error) {
+    file.close()
+    await disk.remove(file.path)
+    throw error
+  }
+}

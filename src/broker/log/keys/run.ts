@@ -1,0 +1,92 @@
+import { mayContain } from './bloom-filter.ts'
+import { ENTRY_BYTES, type Hash, type Table, type Visit, type Walk } from './entries.ts'
+import type { KeySample } from './key-sample.ts'
+import type { RunFiles } from './run-files.ts'
+import { bytesOf, checksumOf, DamagedRun, PAGE_ENTRIES, type Summary } from './run-format.ts'
+
+/**
+ * A file with the entries of a range of offsets, sorted by hash and offset. It never changes. Its
+ * methods throw `DamagedRun` or `DiskError`.
+ */
+export class Run implements Table {
+  readonly path: string
+  readonly summary: Summary
+  readonly sizeBytes: number
+  readonly from: number
+  readonly to: number
+  readonly count: number
+  readonly minTimestampMs: number
+  readonly aborted: readonly number[]
+  /** True while it is being replaced. */
+  isBusy = false
+  readonly #files: RunFiles
+
+  constructor(files: RunFiles, path: string, summary: Summary, sizeBytes: number) {
+    this.#files = files
+    this.path = path
+    this.summary = summary
+    this.sizeBytes = sizeBytes
+    this.from = summary.from
+    this.to = summary.to
+    this.count = summary.count
+    this.minTimestampMs = summary.minTimestampMs
+    this.aborted = summary.aborted
+  }
+
+  get memoryBytes(): number {
+    return this.summary.pages.byteLength + this.summary.filter.byteLength
+  }
+
+  walk({ hash, from, to, oldestFirst }: Walk, visit: Visit): boolean {
+    if (!mayContain(this.summary.filter, hash.a, hash.b, hash.c)) return true
+    const step = oldestFirst ? 1 : -1
+    let index = oldestFirst ? this.#seek(hash, from) : this.#seek(hash, to) - 1
+    for (; index >= 0 && index < this.count; index += step) {
+      const page = this.#files.page(this, Math.floor(index / PAGE_ENTRIES))
+      const at = index % PAGE_ENTRIES
+      const offset = page.offsetAt(at)
+      if (page.compareTo(at, hash) !== 0 || offset < from || offset >= to) break
+      if (!visit(offset, page.flagsAt(at), page.timestampAt(at))) return false
+    }
+    return true
+  }
+
+  /** Returns the number of entries before `offset` of this hash. */
+  #seek(hash: Hash, offset: number): number {
+    const isBefore = (index: number) => {
+      const page = this.#files.page(this, Math.floor(index / PAGE_ENTRIES))
+      const at = index % PAGE_ENTRIES
+      return (page.compareTo(at, hash) || page.offsetAt(at) - offset) < 0
+    }
+    const { pages } = this.summary
+    let pageEnd = firstThatFails(0, pages.length / 2, (page) => pages[2 * page]! <= hash.a)
+    // A long history takes several pages, of which the last is mostly wanted.
+    if (pageEnd > 0 && !isBefore((pageEnd - 1) * PAGE_ENTRIES)) {
+      const first = firstThatFails(0, pageEnd, (page) => pages[2 * page]! < hash.a)
+      pageEnd = firstThatFails(first, pageEnd - 1, (page) => isBefore(page * PAGE_ENTRIES))
+    }
+    if (pageEnd === 0) return 0
+    const start = (pageEnd - 1) * PAGE_ENTRIES
+    return firstThatFails(start, Math.min(start + PAGE_ENTRIES, this.count), isBefore)
+  }
+
+  sample(): KeySample {
+    const { sampleBytes, sampleCrc } = this.summary
+    const sample = new Float64Array(sampleBytes / 8)
+    this.#files.use(this).readSync(bytesOf(sample), this.count * ENTRY_BYTES)
+    if (checksumOf(bytesOf(sample)) === sampleCrc) return sample
+    throw new DamagedRun(this.path, 'the checksum of its sample is wrong')
+  }
+}
+
+/** Searches [start, end), in which `holds` is true up to some point. */
+export function firstThatFails(start: number, end: number, holds: (at: number) => boolean): number {
+  let low = start
+  let high = end
+  while (low < high) {
+    const middle = Math.floor((low + high) / 2)
+    if (holds(middle)) low = middle + 1
+    else high = middle
+  }
+  return low
+}

@@ -1,0 +1,138 @@
+import { SerialQueue } from '../serial-queue.ts'
+import { runsToMerge } from './merge-policy.ts'
+import type { Run } from './run.ts'
+import { type Build, rewriteRuns, storeFrozen } from './run-store.ts'
+
+/** A memtable is written with this many entries: 4 MiB. */
+const MEMTABLE_ENTRIES = 128 * 1024
+/** Beyond this many entries in all memtables, those with more than their share are written. */
+const SHARED_ENTRIES = 1024 * 1024
+/** Limit on the log that a start must read again, unless the segments are smaller. */
+const MEMTABLE_LOG_BYTES = 64 * 1024 * 1024
+const LARGE_MERGE_ENTRIES = 4 * 1024 * 1024
+
+/** Writes the memtables of one index, and merges and trims its runs, in the background. */
+export class Upkeep {
+  readonly #build: Build
+  /** Resolves when the work may be tried again. */
+  readonly #failed: (error: unknown) => Promise<void>
+  readonly #stores = new SerialQueue()
+  readonly #running = new Set<Promise<unknown>>()
+  #isStoring = false
+  #isStopped = false
+  /** Compaction has removed records below this offset, of which the runs in `#unswept` know. */
+  #compactedTo = 0
+  readonly #unswept = new Set<Run>()
+
+  constructor(build: Build, failed: (error: unknown) => Promise<void>) {
+    this.#build = build
+    this.#failed = failed
+  }
+
+  /** Above 1, the disk does not keep up with the memtables, and no more entries should come. */
+  get backlog(): number {
+    const { tables, context } = this.#build
+    if (tables.frozen.length === 0) return 0
+    const own = tables.heldEntries / (8 * MEMTABLE_ENTRIES)
+    return Math.max(own, context.keyIndexes.heldEntries / (4 * SHARED_ENTRIES))
+  }
+
+  /** Must be called after each batch. */
+  added(): void {
+    const { tables, context, log } = this.#build
+    const { count, logBytes } = tables.active
+    const { heldEntries, indexCount } = context.keyIndexes
+    const isDue =
+      logBytes >= Math.min(MEMTABLE_LOG_BYTES, log.config['segment.bytes']) ||
+      (heldEntries > SHARED_ENTRIES && count * indexCount > SHARED_ENTRIES)
+    if (count >= MEMTABLE_ENTRIES || (isDue && tables.frozen.length === 0)) this.storeSoon()
+  }
+
+  storeSoon(): void {
+    this.#build.tables.freeze()
+    if (!this.#isStoring) void this.#keepStoring()
+  }
+
+  async #keepStoring(): Promise<void> {
+    this.#isStoring = true
+    while (!this.#isStopped && this.#build.tables.frozen.length > 0) {
+      await this.store().catch(this.#failed)
+    }
+    this.#isStoring = false
+  }
+
+  /** Writes the memtables that are frozen now. Rejects if that fails. */
+  store(): Promise<void> {
+    const { tables } = this.#build
+    const wanted = [...tables.frozen]
+    return this.#stores.run(async () => {
+      for (const frozen of wanted) {
+        if (tables.frozen[0] === frozen) await this.#track(storeFrozen(this.#build, frozen))
+        this.review()
+      }
+    })
+  }
+
+  compacted(to: number): void {
+    this.#compactedTo = Math.max(this.#compactedTo, to)
+    for (const run of this.#build.tables.runs) if (run.from < to) this.#unswept.add(run)
+    this.review()
+  }
+
+  /** Starts the work that is due. */
+  review(): void {
+    const { tables, log } = this.#build
+    const [first] = tables.runs
+    if (this.#isStopped || first === undefined) return
+    if (!first.isBusy && first.to <= log.logStartOffset) {
+      void this.#drop(first)
+      this.review()
+      return
+    }
+    // A truncation would otherwise take all that has been merged with the truncated part.
+    const { highWatermark, logStartOffset } = log
+    const merged = runsToMerge(tables.runs.filter(({ to }) => to <= highWatermark))
+    if (merged !== undefined) void this.#rewrite(merged)
+    if (!first.isBusy && 2 * logStartOffset > first.from + first.to) void this.#rewrite([first])
+    for (const run of this.#unswept) if (!run.isBusy) void this.#rewrite([run])
+  }
+
+  async #drop(run: Run): Promise<void> {
+    const { tables, context } = this.#build
+    tables.replace([run])
+    tables.from = Math.max(tables.from, run.to)
+    this.#unswept.delete(run)
+    await this.#track(context.env.disk.remove(run.path)).catch(this.#failed)
+  }
+
+  async #rewrite(runs: readonly Run[]): Promise<void> {
+    const { context, tables, mustGoOn } = this.#build
+    const { smallMerges, largeMerges } = context.keyIndexes
+    const count = runs.reduce((sum, run) => sum + run.count, 0)
+    for (const run of runs) run.isBusy = true
+    const work = async () => {
+      mustGoOn()
+      const needsSweep = runs.filter((run) => this.#unswept.delete(run)).length > 0
+      await this.#track(rewriteRuns(this.#build, runs, needsSweep ? this.#compactedTo : 0))
+    }
+    await (count < LARGE_MERGE_ENTRIES ? smallMerges : largeMerges).run(work).catch(this.#failed)
+    for (const run of runs) run.isBusy = false
+    // Another compaction has ended in the meantime.
+    if (runs.filter((run) => this.#unswept.delete(run)).length > 0) {
+      const successor = tables.runs.find(({ to }) => to >= runs.at(-1)!.to)
+      if (successor !== undefined) this.#unswept.add(successor)
+    }
+    this.review()
+  }
+
+  async #track(work: Promise<void>): Promise<void> {
+    this.#running.add(work)
+    await work.finally(() => this.#running.delete(work))
+  }
+
+  /** Resolves when it touches no more files. `mustGoOn` must throw from now on. */
+  async stop(): Promise<void> {
+    this.#isStopped = true
+    await Promise.allSettled(this.#running)
+  }
+}

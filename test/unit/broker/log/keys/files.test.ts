@@ -1,0 +1,134 @@
+import { describe, expect, it } from 'vitest'
+import { ErrorCode } from '#protocol'
+import { runsToMerge } from '../../../../../src/broker/log/keys/merge-policy.ts'
+import { conflictMessage } from '../../../../../src/records/expected-offset.ts'
+import { SeededRandom } from '../../../../sim/seeded-random.ts'
+import { Indexed, record } from './indexed.ts'
+
+const SMALL = { 'segment.bytes': '500' }
+
+describe('reading a key', () => {
+  it('shows neither records nor commits above the high watermark', () =>
+    Indexed.run({}, async (t) => {
+      t.append([record('a')])
+      const producer = { producerId: 7, producerEpoch: 0, baseSequence: 0, transactional: true }
+      t.append([record('a')], producer)
+      t.highWatermark = 2
+      t.end(7, true)
+      t.append([record('a')])
+      expect(await t.read('a')).toMatchObject({ records: [{ offset: 0 }], expectedOffset: 0 })
+      t.highWatermark = 3
+      expect(await t.offsets('a')).toEqual([1, 0])
+    }))
+
+  it('ends a page at its bytes, but not before the first record', () =>
+    Indexed.run({}, async (t) => {
+      t.append(['1', '2', '3'].map((digit) => record('a', digit.repeat(99))))
+      expect(await t.read('a', { maxBytes: 1 })).toMatchObject({ records: [{}], hasMore: true })
+      expect(await t.offsets('a', { maxBytes: 200 })).toEqual([2, 1])
+      expect(await t.read('a', { maxBytes: 300 })).toMatchObject({ hasMore: false })
+    }))
+})
+
+describe('the files of a key index', () => {
+  it('hold many keys and a long history in little memory', () =>
+    Indexed.run({ 'segment.bytes': '100000' }, async (t) => {
+      for (let from = 0; from < 90_000; from += 3_000) {
+        const keyAt = (offset: number) => (offset % 3 === 0 ? 'busy' : `k${offset}`)
+        t.append(Array.from({ length: 3_000 }, (_, index) => record(keyAt(from + index))))
+        await t.world.sleep(300)
+      }
+      await t.settle()
+      expect(t.files.length).toBeLessThan(10)
+      expect(t.log.keyIndex?.memoryBytes).toBeLessThan(8 * 60_000)
+      expect(Math.abs(t.log.keyIndex!.countKeys()! - 60_001)).toBeLessThan(2_000)
+      for (let offset = 1; offset < 90_000; offset += 999) {
+        expect(t.append([record(`k${offset}`, 'v', 0)]).message).toBe(conflictMessage(0, offset))
+      }
+      const page = { maxRecords: 2, fromOffset: 30_001, beforeOffset: 60_000 }
+      expect(await t.offsets('busy', page)).toEqual([59_997, 59_994])
+      expect(await t.offsets('busy', { oldestFirst: true, ...page })).toEqual([30_003, 30_006])
+      expect(await t.offsets('busy')).toHaveLength(30_000)
+    }))
+
+  it('spare a start and a move from reading the log again', () =>
+    Indexed.run(SMALL, async (t) => {
+      await t.fill(200, 7)
+      const names = () => t.files.map((path) => path.slice(3))
+      const contents = () => t.files.map((path) => t.disk.readWhole(path))
+      const before = { names: names(), contents: contents() }
+      await t.stop('power')
+      await t.start()
+      const { log, logs } = t
+      await logs.moves.begin(log, logs.directories.find((one) => one !== logs.directoryOf(log))!)
+      await t.until('the log has moved', () => t.log !== log)
+      await t.ready()
+      // A new index would have another secret.
+      expect(before.names.length).toBeGreaterThan(1)
+      expect(t.disk.readWhole(t.files[0]!)).toEqual(before.contents[0])
+      expect(await t.offsets('k0')).toHaveLength(29)
+    }))
+
+  it('are rebuilt when a look-up finds damage, and give no wrong answer', () =>
+    Indexed.run(SMALL, async (t) => {
+      await t.fill(50, 50)
+      t.disk.flipBit(t.files[0]!, 22, 1)
+      expect(t.append([record('k0', 'v', 0)]).errorCode).toBe(ErrorCode.KAFKA_STORAGE_ERROR)
+      expect(t.linesWith('the checksum of page 0 is wrong')).toHaveLength(1)
+      await t.ready()
+      expect(t.append([record('k0', 'v', 0)]).errorCode).toBe(ErrorCode.NONE)
+    }))
+
+  it('of a later version are named as such, and rebuilt', () =>
+    Indexed.run(SMALL, async (t) => {
+      await t.fill(50, 50)
+      await t.stop()
+      t.disk.flipBit(t.files[0]!, t.disk.sizeOf(t.files[0]!) - 8, 1)
+      await t.start()
+      expect(await t.offsets('k0')).toEqual([0])
+      expect(t.linesWith('it has version 3, and this release reads version 1')).toHaveLength(1)
+    }))
+
+  it('shrink with compaction and retention, and go when the index is switched off', () =>
+    Indexed.run({ 'cleanup.policy': 'compact', ...SMALL }, async (t) => {
+      await t.fill(600, 3)
+      const size = () => t.log.keyIndex!.sizeBytes
+      expect(size()).toBeGreaterThan(500 * 32)
+      await t.logs.cleanOne()
+      await t.settle()
+      expect(size()).toBeLessThan(150 * 32)
+      await t.log.advanceLogStart(t.log.logEndOffset)
+      await t.settle()
+      expect(t.files).toEqual([])
+      await t.fill(50, 3)
+      expect(t.files).not.toEqual([])
+      t.configure({ 'ottla.key.index': 'false' })
+      await t.settle()
+      expect(t.files).toEqual([])
+    }))
+
+  it('wait for a full disk, while the index goes on answering', () =>
+    Indexed.run(SMALL, async (t) => {
+      const heal = t.disk.inject({ operation: 'write', path: /keyindex/, code: 'ENOSPC' })
+      await t.fill(50, 5)
+      expect(t.log.keyIndex?.sizeBytes).toBe(0)
+      expect(await t.offsets('k0')).toHaveLength(10)
+      heal()
+      await t.settle()
+      expect(t.log.keyIndex?.sizeBytes).toBeGreaterThan(0)
+      expect(t.linesWith('will retry')).toHaveLength(1)
+    }))
+
+  it('stay few, whatever their sizes', () => {
+    const random = new SeededRandom(1)
+    const runs: { count: number; isBusy: boolean }[] = []
+    for (let added = 0; added < 3_000; added++) {
+      runs.push({ count: random.pick([1, 1, 1, 5_000, 130_000]), isBusy: false })
+      for (let chosen = runsToMerge(runs); chosen !== undefined; chosen = runsToMerge(runs)) {
+        const count = chosen.reduce((sum, run) => sum + run.count, 0)
+        runs.splice(runs.indexOf(chosen[0]!), chosen.length, { count, isBusy: false })
+      }
+      expect(runs.length).toBeLessThan(45)
+    }
+  })
+})
