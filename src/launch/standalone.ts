@@ -13,6 +13,7 @@ import { quietLogger } from '../env/quiet-logger.ts'
 import { ANYBODY, withoutSecurity } from '../http/listener-security.ts'
 import { ListenerTls } from '../security/listener-tls.ts'
 import type { ServiceContext } from '../services/service.ts'
+import { loginAmong } from './standalone-users.ts'
 import type { Service } from './table.ts'
 
 /** A service in a process of its own, for a cluster of Ottla or of Apache Kafka. */
@@ -25,7 +26,9 @@ export interface Standalone {
   readonly metricsPort?: number | undefined
   /** Whether the port has TLS, with the `ssl.…` keys of `settings`. */
   readonly hasTls?: boolean
-  /** Whoever reaches the port has the rights of this login. */
+  /** Passwords by name. With them, the port asks for a login. */
+  readonly users?: ReadonlyMap<string, string> | undefined
+  /** Whoever may use the port has the rights of this login. */
   readonly client: ClientSettings
   /** Further keys, such as `ottla.http.allowed.origins`. */
   readonly settings: readonly Setting[]
@@ -61,6 +64,7 @@ export function standaloneContext(
     isStandalone: true,
     security: () => ({
       ...withoutSecurity(host),
+      ...(options.users && { logIn: loginAmong(options.users) }),
       open: async (listen) => listen(await tls?.settings()),
     }),
     userOf: () => ANYBODY,

@@ -63,6 +63,15 @@ export const SERVICES = [
     urlVariable: 'OTTLA_SQL_URL',
     load: () => import('../services/sql/service.ts'),
   },
+  {
+    name: 'connect',
+    portKey: 'ottla.connect.port',
+    usualPort: 8083,
+    listenerKey: 'ottla.connect.listener',
+    option: 'connect',
+    urlVariable: 'OTTLA_CONNECT_URL',
+    load: () => import('../services/connect/service.ts'),
+  },
 ] as const satisfies readonly ServiceRow[]
 
 export type Service = (typeof SERVICES)[number]

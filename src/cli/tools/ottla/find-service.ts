@@ -21,6 +21,8 @@ export interface Wanted {
   readonly option: string
   /** What to do if no broker runs it. */
   readonly ifMissing: string
+  /** If no broker runs it: whether the usual port of this machine has it, for the same cluster. */
+  readonly servesAt?: (url: string, client: KafkaClient) => Promise<boolean>
 }
 
 /** Returns the URL of a service. Throws `ToolFailure` and `UsageError`. */
@@ -36,7 +38,11 @@ export async function findService(
   // The variable may be that of another cluster than `--brokers` names.
   const named = options.one(option) ?? (options.has('brokers') ? undefined : inherited)
   const ofBrokers = named === undefined ? await serviceOfBrokers(client, row) : undefined
-  if (ofBrokers === 'none') throw new ToolFailure(ifMissing)
+  if (ofBrokers === 'none') {
+    const local = `http://127.0.0.1:${row.usualPort}`
+    if (await wanted.servesAt?.(local, client)) return local
+    throw new ToolFailure(ifMissing)
+  }
   const found = named ?? (typeof ofBrokers === 'object' ? ofBrokers.url : inherited)
   if (found === undefined) {
     throw new ToolFailure(`the ${title} is on a free port; name it with --${option} URL`)

@@ -1,16 +1,18 @@
-import { CONVERTERS } from '../converters/definitions.ts'
+import { CONVERTERS, type ConverterDefinition } from '../converters/definitions.ts'
 import { s3Sink } from '../files/definition.ts'
+import { confluentPostgresSink, postgresSink } from '../postgres/sink/definition.ts'
 import { TRANSFORMS } from '../transforms/definitions.ts'
 import type { ConnectorDefinition, PluginDefinition } from './definition.ts'
 
 export interface Plugins {
   readonly connectors: readonly ConnectorDefinition[]
-  readonly converters: readonly PluginDefinition[]
+  readonly converters: readonly ConverterDefinition[]
   readonly transforms: readonly PluginDefinition[]
 }
 
+/** Of two classes with the same short name, the first is meant. */
 export const PLUGINS: Plugins = {
-  connectors: [s3Sink],
+  connectors: [postgresSink, confluentPostgresSink, s3Sink],
   converters: CONVERTERS,
   transforms: TRANSFORMS,
 }

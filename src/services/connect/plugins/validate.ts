@@ -55,8 +55,16 @@ export function validate(config: Config, options: ValidateOptions = {}): Validat
     const message = unknownConnector(plugins.connectors, className)
     reader.problems.push({ key: 'connector.class', message })
   }
-  const keyConverter = reader.converter('key.converter', plugins.converters, defaults)
-  const valueConverter = reader.converter('value.converter', plugins.converters, defaults)
+  const [keyConverter, valueConverter] = ['key.converter', 'value.converter'].map((key) => {
+    const converter = reader.converter(key, plugins.converters, defaults)
+    const { className: name = '', isForSinksOnly } = converter?.definition ?? {}
+    if (definition?.type === 'source' && isForSinksOnly) {
+      reader.problems.push(
+        invalid(key, name, 'Only a sink can use it; a source writes JSON or Avro'),
+      )
+    }
+    return converter
+  })
   const transforms = reader.transforms(plugins.transforms)
   const topicConfigs = definition?.type === 'source' ? reader.topicConfigs() : {}
   const own = reader.connector(definition)
@@ -86,7 +94,7 @@ class Reader {
     this.#isResolved = isResolved
   }
 
-  converter(key: string, known: readonly PluginDefinition[], defaults: Config) {
+  converter(key: string, known: Plugins['converters'], defaults: Config) {
     const prefix = `${key}.`
     const named = this.#left.get(key)?.trim()
     // As in Connect, the keys of the worker's converter do not reach one that a connector names.
@@ -148,7 +156,7 @@ class Reader {
     return config
   }
 
-  #find(key: string, name: string, known: readonly PluginDefinition[]) {
+  #find<Known extends PluginDefinition>(key: string, name: string, known: readonly Known[]) {
     const definition = findPlugin(known, name)
     if (definition === undefined) this.problems.push(invalid(key, name, whatThereIs(known, name)))
     return definition

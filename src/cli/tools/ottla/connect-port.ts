@@ -1,0 +1,59 @@
+/** Where the port of `ottla connect` listens, and who may use it. */
+import { PropertiesError, parseProperties } from '../../../config/properties.ts'
+import type { Standalone } from '../../../launch/standalone.ts'
+import { isLoopback } from '../../../services/connect/runtime/limits/hosts.ts'
+import type { OptionTable, ParsedOptions } from '../../parse-options.ts'
+import { UsageError } from '../../usage-error.ts'
+import type { ToolContext } from '../context.ts'
+
+const DEFAULT_HOST = '127.0.0.1'
+const DEFAULT_PORT = 8083
+
+export const portOptions: OptionTable = {
+  port: { argument: 'PORT', doc: `port of the REST API, 0 for any (default: ${DEFAULT_PORT})` },
+  host: { argument: 'HOST', doc: `address to listen on (default: ${DEFAULT_HOST})` },
+  users: { argument: 'FILE', doc: 'ask for a login; each line is NAME=PASSWORD' },
+  tls: { doc: 'serve HTTPS, with --set ssl.keystore.location=FILE' },
+  'no-login': { doc: 'let everybody who reaches --host use the port' },
+}
+
+/** Throws `UsageError` and `ToolFailure`. */
+export function portOf(
+  options: ParsedOptions,
+  keys: ReadonlyMap<string, string>,
+  context: ToolContext,
+): Pick<Standalone, 'host' | 'port' | 'hasTls' | 'users'> {
+  const host = options.one('host') ?? DEFAULT_HOST
+  const path = options.one('users')
+  const hasTls = options.has('tls')
+  const asksCertificates = hasTls && keys.get('ssl.client.auth') === 'required'
+  if (!isLoopback(host) && path === undefined && !asksCertificates && !options.has('no-login')) {
+    throw new UsageError(
+      [
+        `whoever reaches the port on ${host} could read the passwords of connectors, and use this cluster. Add`,
+        '  --users FILE                            for a login, best with --tls',
+        '  --tls --set ssl.client.auth=required    for client certificates',
+        '  --no-login                              if only those you trust can reach it',
+      ].join('\n'),
+    )
+  }
+  const tlsKey = [...keys.keys()].find((key) => key.startsWith('ssl.'))
+  if (tlsKey !== undefined && !hasTls) {
+    throw new UsageError(`--set ${tlsKey} is for the port, and needs --tls; -X is for the cluster`)
+  }
+  const users = path === undefined ? undefined : usersIn(path, context)
+  return { host, port: options.number('port') ?? DEFAULT_PORT, hasTls, users }
+}
+
+/** The file of Kafka Connect's `PropertyFileLoginModule`. */
+function usersIn(path: string, context: ToolContext): Map<string, string> {
+  try {
+    const lines = parseProperties(context.textIn(path))
+    const wrong = lines.find(({ key, value }) => !/^[\w.@+-]+$/.test(key) || value.trim() === '')
+    if (wrong !== undefined) throw new PropertiesError(`line ${wrong.line} is not NAME=PASSWORD`)
+    if (lines.length === 0) throw new PropertiesError('has no line NAME=PASSWORD')
+    return new Map(lines.map(({ key, value }) => [key, value.trim()]))
+  } catch (error) {
+    throw error instanceof PropertiesError ? new UsageError(`${path} ${error.message}`) : error
+  }
+}

@@ -1,0 +1,123 @@
+/** The REST API of Ottla's workers and of Kafka Connect's, as the commands use it. */
+import type { KafkaClient } from '../../../client/kafka-client.ts'
+import { callGateway, GatewayRefusal } from '../../../embed/gateway-call.ts'
+import type { Config } from '../../../services/connect/plugins/definition.ts'
+import type {
+  ExpandedData,
+  StatusData,
+  ValidationData,
+} from '../../../services/connect/rest/data.ts'
+import type { OptionTable, ParsedOptions } from '../../parse-options.ts'
+import { UsageError } from '../../usage-error.ts'
+import type { ToolContext } from '../context.ts'
+import { ToolFailure } from '../tool-failure.ts'
+import { accessOf, failureOf, findService, type Wanted } from './find-service.ts'
+
+/** Resolves to the JSON of the answer. Rejects with `ToolFailure`. */
+export type Send = (method: string, path: string, json?: object) => Promise<unknown>
+
+export type Shown = ExpandedData & { readonly status: StatusData }
+
+/** A worker's answer with a status of 400 or more. */
+export class Refused extends ToolFailure {
+  readonly status: number
+
+  constructor(status: number, message: string) {
+    super(message.replace(/\nYou can also find the above list.*/, '').replaceAll('\n', '\n  '))
+    this.status = status
+  }
+}
+
+export const serviceOption: OptionTable = {
+  service: {
+    argument: 'URL',
+    doc: 'a worker (default: OTTLA_CONNECT_URL, that of the brokers, or localhost:8083)',
+  },
+}
+
+const SERVICE: Wanted = {
+  name: 'connect',
+  title: 'Connect worker',
+  option: 'service',
+  ifMissing: [
+    'connectors need a worker, and none was found. Either',
+    '  start the brokers with one:  ottla serve --with connect, or ottla cluster --with connect',
+    '  or run one beside them:      ottla connect',
+    '  or name one that runs:       --service HOST:PORT',
+  ].join('\n'),
+  servesAt: async (url, client) => {
+    // No login: this port may be that of any program.
+    const root = await callGateway(url, {}, 'GET', '/', undefined).catch(() => undefined)
+    const { clusterId } = await client.metadata([])
+    return Reflect.get(root ?? {}, 'kafka_cluster_id') === clusterId
+  },
+}
+
+export class ConnectApi {
+  readonly #send: Send
+
+  constructor(send: Send) {
+    this.#send = send
+  }
+
+  async call<Answer>(method: string, path: string, json?: object): Promise<Answer> {
+    // The API defines it.
+    return (await this.#send(method, path, json)) as Answer
+  }
+
+  /** `part` follows the path of the connector. */
+  about<Answer>(name: string, method: string, part = '', json?: object): Promise<Answer> {
+    // These would lead to another path.
+    if (/^\.{0,2}$/.test(name)) throw new UsageError(`"${name}" is not the name of a connector`)
+    return this.call(method, `/connectors/${encodeURIComponent(name)}${part}`, json)
+  }
+
+  /** By name. Kafka Connect has no `progress`. */
+  async all(): Promise<Shown[]> {
+    const path = '/connectors?expand=status&expand=progress'
+    const entries = Object.values(await this.call<Record<string, ExpandedData>>('GET', path))
+    return entries
+      .flatMap(({ status, ...more }) => (status === undefined ? [] : [{ status, ...more }]))
+      .sort((one, other) => (one.status.name < other.status.name ? -1 : 1))
+  }
+
+  /** Undefined if there is no such connector. */
+  configOf(name: string): Promise<Config | undefined> {
+    return this.about<Config>(name, 'GET', '/config').catch((error: unknown) => {
+      if (error instanceof Refused && error.status === 404) return undefined
+      throw error
+    })
+  }
+
+  async problemsOf(config: Config): Promise<{ key: string; message: string }[]> {
+    const path = `/connector-plugins/${encodeURIComponent(config['connector.class'] ?? '')}`
+    const { configs } = await this.call<ValidationData>('PUT', `${path}/config/validate`, config)
+    // Kafka Connect has no value for some keys.
+    return configs.flatMap(
+      ({ value }) => value?.errors.map((message) => ({ key: value.name, message })) ?? [],
+    )
+  }
+}
+
+export async function connectApi(
+  client: KafkaClient,
+  options: ParsedOptions,
+  context: ToolContext,
+): Promise<ConnectApi> {
+  const url = await findService(SERVICE, client, options, context)
+  return new ConnectApi((method, path, json) =>
+    callGateway(url, accessOf(client.settings), method, path, json).catch((error: unknown) => {
+      if (!(error instanceof GatewayRefusal) || error.status === 401) {
+        throw failureOf(error, SERVICE, url)
+      }
+      // Accepted, without a body.
+      if (error.status === 202) return undefined
+      throw new Refused(error.status, error.message.replace('as a gateway', 'as Kafka Connect'))
+    }),
+  )
+}
+
+export function isSame(one: Config, other: Config): boolean {
+  const keys = Object.keys(one)
+  return keys.length === Object.keys(other).length && keys.every((key) => one[key] === other[key])
+}

@@ -1,0 +1,110 @@
+import type { Config } from '../../../services/connect/plugins/definition.ts'
+import type { KeyData, PluginData, ProgressData } from '../../../services/connect/rest/data.ts'
+import { causeOf, snapshotText, stateOf } from '../../../services/connect/rest/progress-text.ts'
+import { isObject, type Json, type JsonObject } from '../../../services/registry/json.ts'
+import type { Shown } from './connector-calls.ts'
+import { type Cell, facts, type Output, table } from './output.ts'
+
+const SECRET_KEY = /passw|secret|token|credential|user\.info|jaas|(api|private|ssl)\.?key$/i
+const SECRET_IN_URL = /(?<=:\/\/[^/@:\s]*:)\S+(?=@)|(?<=password=)[^&\s]+/gi
+const ONLY_PLACEHOLDER = /^\$\{[^{}]*\}$/
+const HIDDEN = '[hidden]'
+const MAX_CAUSE_IN_LIST = 80
+
+// In JSON, these have what the worker answers.
+
+export function listOutput(all: readonly Shown[]): Output {
+  const rows = all.map((shown) => {
+    const { status, progress } = shown
+    const note = noteOn(shown) ?? ''
+    const cut = note.length > MAX_CAUSE_IN_LIST ? `${note.slice(0, MAX_CAUSE_IN_LIST)}…` : note
+    const { name, type } = status
+    return [name, type, stateText(shown), workersOf(shown), progress?.records, lagOf(progress), cut]
+  })
+  const columns = ['name', 'type', 'state', 'worker', 'records', 'lag', 'note']
+  return { json: all, text: table(columns, rows, 'no connectors').text }
+}
+
+export function descriptionOutput(shown: Shown, config: Config, topics: readonly string[]): Output {
+  const { status, progress } = shown
+  const optional: [string, Cell][] = [
+    ['worker', workersOf(shown)],
+    ['tasks', status.tasks.length > 1 ? status.tasks.map((it) => it.state).join(', ') : null],
+    [stateOf(status) === 'FAILED' ? 'cause' : 'doing', noteOn(shown)],
+    ['records', progress?.records],
+    ['skipped', progress?.skipped || null],
+    ['lag', lagOf(progress)],
+    ['restarts', progress?.restarts || null],
+    ['topics', topics.join(', ')],
+  ]
+  const own = facts(status.name, [
+    ['type', status.type],
+    ['state', stateText(shown)],
+    ...optional.filter(([, cell]) => (cell ?? '') !== ''),
+  ])
+  const keys = facts('config', Object.entries(config).sort())
+  return {
+    json: { ...shown, config, topics },
+    text: (style) => `${own.text(style)}\n${keys.text(style)}`,
+  }
+}
+
+export function stateText({ status, progress }: Shown): string {
+  const state = stateOf(status)
+  return state !== 'FAILED' && progress?.problem ? 'retrying' : state.toLowerCase()
+}
+
+/** The cause of a failure, what it waits for, or how far its snapshot is. */
+export function noteOn({ status, progress }: Shown): string | undefined {
+  const cause = causeOf(status) ?? progress?.problem
+  if (!cause) return progress?.snapshot ? snapshotText(progress.snapshot) : undefined
+  if (!cause.includes('\n\tat ')) return cause.replace(/\s+/g, ' ')
+  // Of a trace of Java, the first cause says most.
+  const [first = '', ...more] = cause.split('\n')
+  return more.findLast((line) => line.startsWith('Caused by: '))?.slice(11) ?? first
+}
+
+function workersOf({ status: { connector, tasks } }: Shown): string {
+  return [...new Set((tasks.length > 0 ? tasks : [connector]).map((it) => it.worker_id))].join(', ')
+}
+
+function lagOf(progress: ProgressData | undefined): Cell {
+  const bytes = progress?.lagBytes ?? null
+  if (bytes === null) return progress?.lag
+  return bytes < 1e6 ? `${Math.round(bytes / 1e3)} KB` : `${Math.round(bytes / 1e6)} MB`
+}
+
+/** By the names of keys, which also works for the connectors of Kafka Connect. */
+export function withoutSecrets(config: Config): Config {
+  const shown = (key: string, value: string) => {
+    const hide = (text: string) => (ONLY_PLACEHOLDER.test(text) ? text : HIDDEN)
+    return SECRET_KEY.test(key) && value !== '' ? hide(value) : value.replace(SECRET_IN_URL, hide)
+  }
+  return Object.fromEntries(Object.entries(config).map(([key, value]) => [key, shown(key, value)]))
+}
+
+export function offsetsOutput(json: JsonObject): Output {
+  const pairs = (part: Json | undefined) =>
+    Object.entries(isObject(part) ? part : {})
+      .map(([key, value]) => `${key}=${typeof value === 'string' ? value : JSON.stringify(value)}`)
+      .join(' ')
+  const { offsets } = json
+  const rows = (Array.isArray(offsets) ? offsets : [])
+    .filter(isObject)
+    .map(({ partition, offset }) => [pairs(partition), pairs(offset)])
+  return { json, text: table(['partition', 'offset'], rows, 'no offsets').text }
+}
+
+export function pluginsOutput(json: readonly PluginData[]): Output {
+  const rows = json.map((plugin) => [plugin.type, plugin.class])
+  return { json, text: table(['type', 'class'], rows, 'no plugins').text }
+}
+
+export function keysOutput(json: readonly KeyData[]): Output {
+  const rows = json.map((key) => [
+    key.name,
+    key.required ? 'required' : key.default_value,
+    key.documentation?.split(/\n|(?<=\.) /, 1)[0],
+  ])
+  return { json, text: table(['key', 'default', 'meaning'], rows, 'no keys').text }
+}

@@ -1,0 +1,140 @@
+import type { Config } from '../../../services/connect/plugins/definition.ts'
+import type { KeyData, PluginData, StatusData } from '../../../services/connect/rest/data.ts'
+import { isObject, type JsonObject, parsedJson } from '../../../services/registry/json.ts'
+import type { OptionTable } from '../../parse-options.ts'
+import { UsageError } from '../../usage-error.ts'
+import { ToolFailure } from '../tool-failure.ts'
+import type { Command, Noun } from './command.ts'
+import { connectApi, Refused, serviceOption } from './connector-calls.ts'
+import { create, type Run, update, validate } from './connector-changes.ts'
+import { textIn } from './connector-file.ts'
+import {
+  descriptionOutput,
+  keysOutput,
+  listOutput,
+  offsetsOutput,
+  pluginsOutput,
+  withoutSecrets,
+} from './connector-output.ts'
+import { outcomeOf } from './connector-watch.ts'
+import { done } from './output.ts'
+
+const MANY = Number.POSITIVE_INFINITY
+const fileOption: OptionTable = {
+  file: { short: 'f', argument: 'FILE', doc: 'the config, as JSON or properties; - for stdin' },
+}
+const waitOption: OptionTable = { wait: { doc: 'show the snapshot of a source until it ends' } }
+
+const describe: Run = async (api, options) => {
+  const [name = ''] = options.words
+  const status = await api.about<StatusData>(name, 'GET', '/status')
+  const orNone = (error: unknown) => {
+    if (error instanceof Refused && error.status === 403) return {}
+    throw error
+  }
+  const [all, config, topics] = await Promise.all([
+    api.all(),
+    api.about<Config>(name, 'GET', '/config').catch(orNone),
+    api.about<Record<string, { topics: string[] }>>(name, 'GET', '/topics').catch(orNone),
+  ])
+  return descriptionOutput(
+    all.find((each) => each.status.name === name) ?? { status },
+    options.has('show-secrets') ? config : withoutSecrets(config),
+    Object.values(topics).flatMap((each) => each.topics),
+  )
+}
+
+const offsets: Run = async (api, options, context) => {
+  const [name = ''] = options.words
+  const path = options.one('set')
+  if (path !== undefined && options.has('reset')) {
+    throw new UsageError('--set and --reset exclude each other')
+  }
+  const change = (method: string, json?: JsonObject) =>
+    api.about(name, method, '/offsets', json).catch((error: unknown) => {
+      if (!(error instanceof Refused && error.message.includes('STOPPED state'))) throw error
+      throw new ToolFailure(`only a stopped connector can change: ottla connector stop ${name}`)
+    })
+  if (options.has('reset')) return done(`reset the offsets of ${name}`, await change('DELETE'))
+  if (path === undefined) return offsetsOutput(await api.about(name, 'GET', '/offsets'))
+  const json = parsedJson(await textIn(path, context))
+  if (!isObject(json)) throw new ToolFailure(`${path} is not JSON as this prints it with -o json`)
+  return done(`changed the offsets of ${name}`, await change('PATCH', json))
+}
+
+const plugins: Run = async (api, { words: [name] }) =>
+  name === undefined
+    ? pluginsOutput(await api.call<PluginData[]>('GET', '/connector-plugins?connectorsOnly=false'))
+    : keysOutput(
+        await api.call<KeyData[]>('GET', `/connector-plugins/${encodeURIComponent(name)}/config`),
+      )
+
+export const command: Noun = {
+  examples: [
+    ['ottla connector create shop.json --wait', 'start it, and follow its snapshot'],
+    ['ottla connector describe shop', 'state, progress, and the cause of a failure'],
+    ['ottla connector update shop errors.tolerance=all', ''],
+    ['ottla connector list --service connect.example.com:8083', 'also of Kafka Connect'],
+  ],
+  commands: {
+    create: verb('FILE [KEY=VALUE…]', [0, MANY], 'check a connector, and start it', create, {
+      ...fileOption,
+      stopped: { doc: 'do not start it, as to set its offsets first' },
+      ...waitOption,
+    }),
+    list: verb('', [0, 0], 'list connectors', async (api) => listOutput(await api.all())),
+    describe: verb('CONNECTOR', [1, 1], 'show its state, progress and config', describe, {
+      'show-secrets': { doc: 'also print passwords' },
+    }),
+    update: verb('CONNECTOR [KEY=VALUE…]', [1, MANY], 'change keys, or the whole config', update, {
+      ...fileOption,
+      unset: { argument: 'KEY', doc: 'remove a key; repeatable' },
+      ...waitOption,
+    }),
+    pause: halting('PUT', '/pause', 'paused', 'suspend a connector'),
+    resume: starting('PUT', '/resume', 'resumed', 'go on after pause or stop'),
+    stop: halting('PUT', '/stop', 'stopped', 'end its task, so that its offsets can be changed'),
+    restart: starting('POST', '/restart?includeTasks=true', 'restarted', 'start its task anew'),
+    delete: halting('DELETE', '', 'deleted', 'delete a connector, but not what it has written'),
+    offsets: verb('CONNECTOR', [1, 1], 'show how far it is, or change that', offsets, {
+      reset: { doc: 'forget them, so that it begins anew' },
+      set: { argument: 'FILE', doc: 'offsets as -o json prints them; - for stdin' },
+    }),
+    validate: verb('FILE [KEY=VALUE…]', [0, MANY], 'check a config', validate, fileOption),
+    plugins: verb('[CLASS]', [0, 1], 'list the plugins, or the keys of one', plugins),
+  },
+}
+
+function verb(
+  words: string,
+  wordCount: Command['wordCount'],
+  summary: string,
+  run: Run,
+  own: OptionTable = {},
+): Command {
+  return {
+    words,
+    wordCount,
+    summary,
+    options: { ...own, ...serviceOption },
+    run: async (client, options, context) =>
+      run(await connectApi(client, options, context), options, context),
+  }
+}
+
+function halting(method: string, part: string, past: string, summary: string): Command {
+  return verb('CONNECTOR', [1, 1], summary, async (api, { words: [name = ''] }) => {
+    await api.about(name, method, part)
+    return done(`${past} ${name}`, { [past]: [name] })
+  })
+}
+
+function starting(method: string, part: string, past: string, summary: string): Command {
+  const run: Run = async (api, options, context) => {
+    const [name = ''] = options.words
+    await api.about(name, method, part)
+    const change = { name, what: `${past} ${name}`, waitsForSnapshot: options.has('wait') }
+    return outcomeOf(api, { ...change, isResumed: part === '/resume' }, context)
+  }
+  return verb('CONNECTOR', [1, 1], summary, run, waitOption)
+}

@@ -1,0 +1,46 @@
+/** A config as JSON, in requests and in files. */
+import { type ExactJson, isExactObject, JsonNumber } from '../../registry/formats/exact-json.ts'
+import type { Config } from '../plugins/definition.ts'
+import { shortened } from '../plugins/values.ts'
+
+/** The message quotes no value. */
+export class ConfigShapeError extends Error {
+  override readonly name = 'ConfigShapeError'
+}
+
+export const MAX_KEYS = 1_000
+
+/** Null removes a key. Numbers and booleans become text, as in Connect. Throws `ConfigShapeError`. */
+export function patchIn(json: ExactJson | undefined): Record<string, string | null> {
+  if (!isExactObject(json)) {
+    throw new ConfigShapeError('a config is a JSON object, such as {"connector.class": "…"}')
+  }
+  const entries = Object.entries(json)
+  if (entries.length > MAX_KEYS) throw new ConfigShapeError(`a config has at most ${MAX_KEYS} keys`)
+  return Object.fromEntries(entries.map(([key, value]) => [key, textOf(key, value)]))
+}
+
+/** Throws `ConfigShapeError`. */
+export function configIn(json: ExactJson | undefined): Config {
+  const entries = Object.entries(patchIn(json)).map(([key, value]) => {
+    if (value !== null) return [key, value] as const
+    throw new ConfigShapeError(
+      `Null value can not be supplied as the configuration value: leave ${shortened(key)} out`,
+    )
+  })
+  return Object.fromEntries(entries)
+}
+
+function textOf(key: string, value: ExactJson): string | null {
+  if (value === null || typeof value === 'string') return value
+  if (typeof value === 'boolean') return String(value)
+  if (value instanceof JsonNumber) return value.text
+  if (key === 'config') {
+    throw new ConfigShapeError(
+      'expected the config itself, without {"name": …, "config": …} around it',
+    )
+  }
+  throw new ConfigShapeError(
+    `the value of ${shortened(key)} must be a string; separate the items of a list with commas`,
+  )
+}

@@ -1,0 +1,112 @@
+/** Creating, reading, changing and deleting connectors. */
+import { HttpError } from '../../../http/http-error.ts'
+import { type ExactJson, isExactObject, member } from '../../registry/formats/exact-json.ts'
+import type { Config } from '../plugins/definition.ts'
+import { shortened } from '../plugins/values.ts'
+import type { InitialState } from '../runtime/connectors.ts'
+import type { ConnectorDescription } from '../runtime/description.ts'
+import { configIn, patchIn } from './config-json.ts'
+import { infoData, progressData, statusData } from './connector-data.ts'
+import type { ExpandedData } from './data.ts'
+import { type Answer, type Handle, jsonIn, ok, type Row } from './request.ts'
+
+const INITIAL_STATES: readonly InitialState[] = ['RUNNING', 'PAUSED', 'STOPPED']
+const FIELDS = ['name', 'config', 'initial_state']
+
+const list: Handle = async ({ connectors, caller, query }) => {
+  const all = await connectors.list(caller)
+  const parts = query.getAll('expand')
+  if (parts.length === 0) return ok(all.map(({ name }) => name))
+  const expanded = (connector: ConnectorDescription): ExpandedData => ({
+    ...(parts.includes('info') && { info: infoData(connector) }),
+    ...(parts.includes('status') && { status: statusData(connector) }),
+    ...(parts.includes('progress') && { progress: progressData(connector) }),
+  })
+  return ok(Object.fromEntries(all.map((each) => [each.name, expanded(each)])))
+}
+
+const create: Handle = async (request) => {
+  const json = jsonIn(request)
+  if (!isExactObject(json) || member(json, 'config') === undefined) {
+    const flat = 'PUT /connectors/NAME/config takes a config alone'
+    throw new HttpError(400, `The body must be {"name": "…", "config": {…}}; ${flat}`)
+  }
+  const other = Object.keys(json).find((field) => !FIELDS.includes(field))
+  if (other !== undefined) {
+    const known = FIELDS.join(', ')
+    throw new HttpError(400, `Unrecognized field "${shortened(other)}"; there are ${known}`)
+  }
+  const given = member(json, 'name')
+  if (typeof given !== 'string' || given.trim() === '') {
+    throw new HttpError(400, 'The body needs a "name", as a string beside "config"')
+  }
+  const name = given.trim()
+  request.note({ name: shortened(name) })
+  const config = named(name, configIn(member(json, 'config')))
+  const state = initialState(member(json, 'initial_state'))
+  return created(await request.connectors.create(request.caller, name, config, state))
+}
+
+const put: Handle = async (request) => {
+  const { connectors, caller, name } = request
+  const { isNew, connector } = await connectors.put(
+    caller,
+    name,
+    named(name, configIn(jsonIn(request))),
+  )
+  return isNew ? created(connector) : ok(infoData(connector))
+}
+
+const patch: Handle = async (request) => {
+  const { connectors, caller, name } = request
+  return ok(infoData(await connectors.patch(caller, name, named(name, patchIn(jsonIn(request))))))
+}
+
+const remove: Handle = async ({ connectors, caller, name }) => {
+  await connectors.delete(caller, name)
+  return { status: 204 }
+}
+
+const reading =
+  (show: (connector: ConnectorDescription & { config: Config }) => unknown): Handle =>
+  async ({ connectors, caller, name }) =>
+    ok(show(await connectors.own(caller, name)))
+
+const tasks = reading((connector) =>
+  infoData(connector).tasks.map((id) => ({ id, config: connector.config })),
+)
+
+export const CONFIG_ROUTES: readonly Row[] = [
+  ['GET', '/connectors', list],
+  ['POST', '/connectors', create, 'create a connector'],
+  ['GET', '/connectors/:name', reading(infoData)],
+  ['DELETE', '/connectors/:name', remove, 'delete a connector'],
+  ['GET', '/connectors/:name/config', reading(({ config }) => config)],
+  ['PUT', '/connectors/:name/config', put, 'configure a connector'],
+  ['PATCH', '/connectors/:name/config', patch, 'configure a connector'],
+  ['GET', '/connectors/:name/tasks', tasks],
+]
+
+function created(connector: ConnectorDescription): Answer {
+  const location = `/connectors/${encodeURIComponent(connector.name)}`
+  return { status: 201, json: infoData(connector), location }
+}
+
+function named<Given extends Readonly<Record<string, string | null>>>(name: string, config: Given) {
+  const inside = config['name']?.trim() ?? name
+  if (inside === name) return config
+  const [one, other] = [shortened(inside), shortened(name)]
+  throw new HttpError(
+    400,
+    `Connector name configuration (${one}) doesn't match connector name in the URL (${other})`,
+  )
+}
+
+function initialState(json: ExactJson | undefined): InitialState {
+  const text = json ?? 'RUNNING'
+  const state = INITIAL_STATES.find(
+    (each) => typeof text === 'string' && each === text.toUpperCase(),
+  )
+  if (state !== undefined) return state
+  throw new HttpError(400, `initial_state must be one of ${INITIAL_STATES.join(', ')}`)
+}

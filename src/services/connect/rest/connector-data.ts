@@ -1,0 +1,47 @@
+/** A connector in the forms of the REST API. */
+import { version } from '../../../base/version.ts'
+import { isObject, type Json } from '../../registry/json.ts'
+import type { ConnectorDescription } from '../runtime/description.ts'
+import type { InfoData, ProgressData, StatusData } from './data.ts'
+
+export function statusData({ name, connector, tasks, type }: ConnectorDescription): StatusData {
+  const versioned = <Part>(part: Part) => ({ ...part, version })
+  return { name, connector: versioned(connector), tasks: tasks.map(versioned), type }
+}
+
+/** Who may not see its config gets the two keys that say what it is. */
+export function infoData({ name, className, config, tasks, type }: ConnectorDescription): InfoData {
+  return {
+    name,
+    config: config ?? { name, 'connector.class': className },
+    tasks: tasks.map(({ id }) => ({ connector: name, task: id })),
+    type,
+  }
+}
+
+export function progressData(connector: ConnectorDescription): ProgressData {
+  const { state, progress, restarts, tasks } = connector
+  const { counts, lag, waiting, task } = progress
+  const { snapshot, slotLagBytes } =
+    state === 'RUNNING' ? task : { snapshot: null, slotLagBytes: null }
+  return {
+    snapshot: isObject(snapshot)
+      ? {
+          table: typeof snapshot['table'] === 'string' ? snapshot['table'] : null,
+          rows: numberIn(snapshot['rows']) ?? 0,
+          estimatedRows: numberIn(snapshot['estimatedRows']),
+        }
+      : null,
+    records: counts.written,
+    skipped: counts.errors,
+    lag,
+    lagBytes: numberIn(slotLagBytes),
+    problem: (state === 'RESTARTING' ? tasks[0]?.trace : waiting) ?? null,
+    restarts,
+    details: task,
+  }
+}
+
+function numberIn(json: Json | undefined): number | null {
+  return typeof json === 'number' ? json : null
+}

@@ -1,0 +1,27 @@
+// For the commands and the console's page.
+import type { ProgressData, State, StatusData } from './data.ts'
+
+const counted = (number: number) => number.toLocaleString('en-US')
+
+/** One state for a connector and its tasks: Connect calls one RUNNING whose tasks have failed. */
+export function stateOf({ connector, tasks }: StatusData): State {
+  const states = [connector, ...tasks].map(({ state }) => state)
+  if (states.includes('FAILED')) return 'FAILED'
+  return (
+    states.find((state) => state !== 'RUNNING') ?? (tasks.length > 0 ? 'RUNNING' : 'UNASSIGNED')
+  )
+}
+
+export function causeOf({ connector, tasks }: StatusData): string | undefined {
+  return [connector, ...tasks].find(({ state }) => state === 'FAILED')?.trace
+}
+
+/** The estimate is that of the database's statistics, and may be too low. */
+export function snapshotText(snapshot: NonNullable<ProgressData['snapshot']>): string {
+  const { table, rows, estimatedRows } = snapshot
+  const isKnown = estimatedRows !== null && estimatedRows > rows
+  const share = isKnown
+    ? ` of about ${counted(estimatedRows)} rows (${Math.floor((100 * rows) / estimatedRows)} %)`
+    : ' rows'
+  return `snapshot: ${counted(rows)}${share}${table === null ? '' : `, at ${table}`}`
+}

@@ -1,0 +1,53 @@
+/** What a route gets, and what it returns. */
+import type { KafkaClient } from '../../../client/kafka-client.ts'
+import { HttpError } from '../../../http/http-error.ts'
+import type { Method } from '../../../http/router.ts'
+import { type ExactJson, parseExactJson } from '../../registry/formats/exact-json.ts'
+import type { ServiceContext } from '../../service.ts'
+import type { Caller, Connectors } from '../runtime/connectors.ts'
+
+export interface Worker {
+  readonly connectors: Connectors
+  readonly client: KafkaClient
+  readonly whyNotReady: ServiceContext['whyNotReady']
+}
+
+export interface Request extends Worker {
+  readonly caller: Caller
+  /** Of a connector, a plugin or a logger. */
+  readonly name: string
+  readonly task: string
+  readonly query: URLSearchParams
+  readonly body: string
+  /** Adds to the line in the log. */
+  note(fields: object): void
+}
+
+export interface Answer {
+  readonly status: number
+  readonly json?: unknown
+  readonly location?: string
+}
+
+export type Handle = (request: Request) => Answer | Promise<Answer>
+
+/** One that changes something says what, for the log. */
+export type Row = readonly [method: Method, path: string, handle: Handle, change?: string]
+
+export function ok(json: unknown): Answer {
+  return { status: 200, json }
+}
+
+/** Throws `HttpError`. */
+export function jsonIn({ body }: Request): ExactJson {
+  if (body.trim() === '') throw new HttpError(400, 'The request needs a body in JSON')
+  try {
+    return parseExactJson(body)
+  } catch (error) {
+    throw error instanceof SyntaxError ? new HttpError(400, `The body is ${error.message}`) : error
+  }
+}
+
+export function isSet({ query }: Request, name: string): boolean {
+  return query.get(name)?.toLowerCase() === 'true'
+}

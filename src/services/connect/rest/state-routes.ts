@@ -1,0 +1,101 @@
+/** The state of a connector, its topics and its offsets. */
+import { HttpError } from '../../../http/http-error.ts'
+import { isObject, type Json, parsedJson } from '../../registry/json.ts'
+import { shortened } from '../plugins/values.ts'
+import type { OffsetChange } from '../runtime/offsets.ts'
+import { statusData } from './connector-data.ts'
+import type { StateData } from './data.ts'
+import { type Handle, isSet, jsonIn, ok, type Request, type Row } from './request.ts'
+
+const status: Handle = async ({ connectors, caller, name }) =>
+  ok(statusData(await connectors.describe(caller, name)))
+
+const restart: Handle = async (request) => {
+  const { connectors, caller, name } = request
+  const onlyFailed = isSet(request, 'onlyFailed')
+  const { connector, tasks, ...rest } = statusData(
+    await connectors.restart(caller, name, { onlyFailed }),
+  )
+  if (!onlyFailed && !isSet(request, 'includeTasks')) return { status: 204 }
+  const isRestarted = tasks.some(({ state }) => state === 'UNASSIGNED')
+  const marked = <Part extends StateData>(part: Part) =>
+    isRestarted ? { ...part, state: 'RESTARTING' } : part
+  const json = { ...rest, connector: onlyFailed ? connector : marked(connector) }
+  return { status: 202, json: { ...json, tasks: tasks.map(marked) } }
+}
+
+const restartTask: Handle = async (request) => {
+  await taskOf(request)
+  await request.connectors.restart(request.caller, request.name)
+  return { status: 204 }
+}
+
+const doing =
+  (verb: 'pause' | 'resume' | 'stop' | 'resetTopics', status: number): Handle =>
+  async ({ connectors, caller, name }) => {
+    await connectors[verb](caller, name)
+    return { status }
+  }
+
+const topics: Handle = async ({ connectors, caller, name }) => {
+  // As in Kafka Connect, one that does not exist has none.
+  const used = await connectors.topics(caller, name).catch((error: unknown) => {
+    if (error instanceof HttpError && error.status === 404) return []
+    throw error
+  })
+  return ok({ [name]: { topics: used } })
+}
+
+const offsets: Handle = async ({ connectors, caller, name }) =>
+  ok({ offsets: await connectors.offsets(caller, name) })
+
+const alterOffsets: Handle = async (request) => {
+  await request.connectors.alterOffsets(request.caller, request.name, changesIn(request))
+  return ok({ message: 'The offsets for this connector have been altered successfully' })
+}
+
+const resetOffsets: Handle = async ({ connectors, caller, name }) => {
+  await connectors.resetOffsets(caller, name)
+  return ok({ message: 'The offsets for this connector have been reset successfully' })
+}
+
+export const STATE_ROUTES: readonly Row[] = [
+  ['GET', '/connectors/:name/status', status],
+  ['GET', '/connectors/:name/tasks/:task/status', async (request) => ok(await taskOf(request))],
+  ['POST', '/connectors/:name/restart', restart, 'restart a connector'],
+  ['POST', '/connectors/:name/tasks/:task/restart', restartTask, 'restart a connector'],
+  ['PUT', '/connectors/:name/pause', doing('pause', 202), 'pause a connector'],
+  ['PUT', '/connectors/:name/resume', doing('resume', 202), 'resume a connector'],
+  ['PUT', '/connectors/:name/stop', doing('stop', 204), 'stop a connector'],
+  ['GET', '/connectors/:name/topics', topics],
+  ['PUT', '/connectors/:name/topics/reset', doing('resetTopics', 202), 'reset active topics'],
+  ['GET', '/connectors/:name/offsets', offsets],
+  ['PATCH', '/connectors/:name/offsets', alterOffsets, 'alter offsets'],
+  ['DELETE', '/connectors/:name/offsets', resetOffsets, 'reset offsets'],
+]
+
+async function taskOf({ connectors, caller, name, task }: Request) {
+  const { tasks } = statusData(await connectors.describe(caller, name))
+  const found = tasks.find(({ id }) => String(id) === task)
+  if (found === undefined) throw new HttpError(404, `Unknown task: ${name}-${shortened(task)}`)
+  return found
+}
+
+function changesIn(request: Request): OffsetChange[] {
+  // For its message, which has the place of a mistake.
+  jsonIn(request)
+  const json = parsedJson(request.body)
+  const listed = isObject(json) ? json['offsets'] : undefined
+  if (!Array.isArray(listed) || listed.length === 0) {
+    throw new HttpError(
+      400,
+      'Partitions / offsets need to be provided for an alter offsets request',
+    )
+  }
+  return listed.map((entry: Json) => {
+    const { partition, offset } = isObject(entry) ? entry : { partition: null, offset: null }
+    if (isObject(partition) && (offset === null || isObject(offset))) return { partition, offset }
+    const form = '{"partition": {…}, "offset": {…}}, or has the offset null to remove it'
+    throw new HttpError(400, `Each of "offsets" is ${form}`)
+  })
+}

@@ -1,0 +1,30 @@
+import { openHttpPort } from '../../http/http-port.ts'
+import { allowedBy } from '../../http/origin-guard.ts'
+import type { StartService } from '../service.ts'
+import { listenerForUsers } from '../user-listener.ts'
+import { connectApi, localCall } from './rest/http-api.ts'
+import { Connectors } from './runtime/connectors.ts'
+
+/** Answers the REST API of Kafka Connect, and keeps the connectors of the cluster running. */
+export const start: StartService = async (context) => {
+  const { env, config, whyNotReady } = context
+  const listener = config.get('ottla.connect.listener') ?? listenerForUsers(config)
+  const security = context.security(listener)
+  const connectors = new Connectors(context, { host: security.host })
+  const worker = { connectors, client: context.client('ottla-connect'), whyNotReady }
+  const api = connectApi(worker, security, env.logger)
+  const place = { host: security.host, port: config.get('ottla.connect.port') ?? 0 }
+  const { url, close } = await security
+    .open((tls) => openHttpPort(env, api, { allowed: allowedBy(config), tls, ...place }))
+    .catch(async (error: unknown) => {
+      await connectors.close()
+      throw error
+    })
+  return {
+    url,
+    call: localCall(worker),
+    restored: () => connectors.restored(),
+    metrics: () => connectors.metrics(),
+    close: () => close().finally(() => connectors.close()),
+  }
+}
