@@ -58,6 +58,10 @@ services:
   sql:
     enabled: false
     port: 8084
+  # Each connector is a process. Allow its hosts and secrets with ottla.connect.allowed.* in `config`.
+  connect:
+    enabled: false
+    port: 8083
 
 # Further keys of the broker, such as log.retention.hours: 72. They go into a ConfigMap, so set
 # passwords through extraEnv.
