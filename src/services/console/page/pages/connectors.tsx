@@ -1,0 +1,124 @@
+import type { ConnectorData, State } from '../../../connect/rest/data.ts'
+import { causeOf, snapshotText, stateOf } from '../../../connect/rest/progress-text.ts'
+import { useView } from '../loading.ts'
+import { Facts, Heading, Table, Trouble, WhenLoaded } from '../parts.tsx'
+import { type Place, placeOf } from '../place.ts'
+import { count, size, time } from '../words.ts'
+
+const MOODS: Readonly<Record<State, string>> = {
+  RUNNING: 'good',
+  UNASSIGNED: 'busy',
+  RESTARTING: 'busy',
+  FAILED: 'bad',
+  PAUSED: '',
+  STOPPED: '',
+}
+
+const MAX_NOTE = 100
+
+export function Page({ parts: [name] }: Place) {
+  const loaded = useView<readonly ConnectorData[]>('connectors')
+  return (
+    <>
+      <Heading title={name ?? 'Connectors'} />
+      <WhenLoaded loaded={loaded}>
+        {(all) => {
+          if (name === undefined) return <Connectors all={all} />
+          const found = all.find(({ status }) => status.name === name)
+          if (found === undefined) return <p class="empty">There is no connector “{name}”.</p>
+          return <Details connector={found} />
+        }}
+      </WhenLoaded>
+    </>
+  )
+}
+
+function Connectors({ all }: { readonly all: readonly ConnectorData[] }) {
+  return (
+    <Table
+      rows={all}
+      keyOf={({ status }) => status.name}
+      empty={
+        <>
+          No connectors. <code>ottla connector create FILE</code> adds one.
+        </>
+      }
+      columns={[
+        {
+          head: 'Connector',
+          cell: ({ status: { name } }) => <a href={placeOf('connectors', name)}>{name}</a>,
+        },
+        { head: 'Type', cell: ({ status }) => status.type },
+        { head: 'State', cell: tagOf },
+        { head: 'Worker', cell: workerOf },
+        { head: 'Records', isNumber: true, cell: ({ progress }) => count(progress.records) },
+        { head: 'Lag', isNumber: true, cell: lagOf },
+        { head: 'Note', cell: noteOn },
+      ]}
+    />
+  )
+}
+
+function Details({ connector }: { readonly connector: ConnectorData }) {
+  const { status, progress, className, reads, deadLetters, lastError, creator } = connector
+  const problem = problemOf(connector)
+  const links = (topics: readonly string[]) =>
+    topics.map((topic, at) => [at > 0 && ', ', <a href={placeOf('topics', topic)}>{topic}</a>])
+  return (
+    <>
+      <Trouble problem={problem} />
+      <Facts
+        of={{
+          State: tagOf(connector),
+          Worker: workerOf(connector),
+          Records: count(progress.records),
+          ...(progress.skipped > 0 && { Skipped: count(progress.skipped) }),
+          Lag: lagOf(connector),
+          Restarts: count(progress.restarts),
+          ...(creator !== null && { Creator: creator }),
+        }}
+      />
+      <Facts
+        of={{
+          Class: <span title={className}>{className.replace(/^.*\./, '')}</span>,
+          ...(progress.snapshot && { Progress: snapshotText(progress.snapshot) }),
+          ...(reads.length > 0 && { Reads: links(reads) }),
+          ...(deadLetters !== null && { 'Dead letters': links([deadLetters]) }),
+          ...(status.type === 'sink' && {
+            Group: <a href={placeOf('groups', `connect-${status.name}`)}>connect-{status.name}</a>,
+          }),
+        }}
+      />
+      {lastError !== null && problem === undefined && (
+        <p class="warning">
+          Last error, at {time(lastError.time).slice(0, 19)}: {lastError.message}
+        </p>
+      )}
+    </>
+  )
+}
+
+function tagOf({ status, progress }: ConnectorData) {
+  const state = stateOf(status)
+  if (state !== 'FAILED' && progress.problem !== null) return <span class="tag busy">retrying</span>
+  return <span class={`tag ${MOODS[state]}`}>{state.toLowerCase()}</span>
+}
+
+function workerOf({ status }: ConnectorData): string {
+  return status.connector.worker_id || '–'
+}
+
+function lagOf({ progress: { lag, lagBytes } }: ConnectorData): string {
+  return lagBytes === null ? count(lag ?? undefined) : size(lagBytes)
+}
+
+function problemOf({ status, progress }: ConnectorData): string | undefined {
+  if (stateOf(status) !== 'FAILED') return progress.problem ?? undefined
+  return causeOf(status) ?? 'The cause is shown to those who may change this connector.'
+}
+
+function noteOn(connector: ConnectorData): string {
+  const { snapshot } = connector.progress
+  const note = problemOf(connector) ?? (snapshot === null ? '–' : snapshotText(snapshot))
+  return note.length > MAX_NOTE ? `${note.slice(0, MAX_NOTE)}…` : note
+}
