@@ -250,7 +250,8 @@ export class Jobs {
     if (job !== undefined && maySee(user, job)) return job
     const names = this.#store.listed.filter((each) => maySee(user, each)).map((each) => each.name)
     const hint = (this.#kind.names ?? NAMES).pattern.test(name) ? didYouMean(name, names, '') : ''
-    throw new HttpError(404, `there is no ${this.#kind.noun} ${name}${hint}`)
+    const missing = this.#kind.missing?.(name) ?? `there is no ${this.#kind.noun} ${name}`
+    throw new HttpError(404, missing + hint)
   }
 
   #sameAs({ name, definition, user }: NewJob): Job | undefined {

@@ -13,6 +13,8 @@ import type { Worker } from './worker.ts'
 export interface JobKind extends JobNames {
   /** Why this node cannot run any, such as a missing package. Others then take its share. */
   whyUnable(): string | undefined
+  /** The message for one that does not exist, where clients know another than ours. */
+  missing?(name: string): string
   /** After these, a job waits for its user or for another node. Others are tried again. */
   readonly lastingFailures?: readonly Failure['kind'][]
   /** Starts the worker, which must first fence any earlier one of this job. */

@@ -15,7 +15,10 @@ export interface TaskContext {
   readonly config: Config
   readonly clock: Clock
   readonly logger: Logger
-  /** Aborted when the task shall end: after its last commit, unless that takes seconds. */
+  /**
+   * Aborted when the task shall end: after its last commit, unless that takes seconds. After a
+   * failure, its `reason` is that error.
+   */
   readonly signal: AbortSignal
   /** Returns why an IP address must not be dialled. To be asked at each connection. */
   refuseAddress(host: string, address: string): string | undefined
@@ -34,8 +37,11 @@ export interface SourceOffset {
 export interface SourceBatch {
   /** May be empty, to move the offset alone. Limited in number and bytes. */
   readonly records: readonly ConnectRecord[]
-  /** From which a new task would send exactly the records that follow these. */
-  readonly offset: SourceOffset
+  /**
+   * From which a new task would send exactly the records that follow these. Without one, they are
+   * committed with the next batch that has one, which must come within a minute or so.
+   */
+  readonly offset: SourceOffset | undefined
 }
 
 export interface SourceTask {

@@ -43,6 +43,10 @@ export class ConnectorKind implements JobKind {
     this.#options = options
   }
 
+  missing(name: string): string {
+    return `Connector ${name} not found`
+  }
+
   whyUnable(): undefined {
     return undefined
   }

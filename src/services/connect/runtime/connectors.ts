@@ -274,7 +274,10 @@ export class Connectors {
     const connector = await this.own(caller, name)
     if (connector.state !== 'STOPPED') {
       const how = 'Stop it first, with PUT /connectors/{connector}/stop'
-      throw new HttpError(400, `Offsets can be changed only in the STOPPED state. ${how}`)
+      throw new HttpError(
+        400,
+        `Connectors must be in the STOPPED state to have their offsets changed. ${how}`,
+      )
     }
     const commits = connector.type === 'sink' ? [groupOf(name)] : []
     await this.#jobs.checkRights(caller.user, { reads: [], writes: [], groups: [], commits })

@@ -1,8 +1,13 @@
+import { ErrorCode } from '#protocol'
+import { BrokerError } from '../../../client/broker-error.ts'
 import type { OffsetToCommit } from '../../../client/committed-offsets.ts'
 import { alterConfigs, ResourceType } from '../../../client/configs.ts'
 import type { KafkaClient } from '../../../client/kafka-client.ts'
 import type { ProducerOptions, RecordToSend } from '../../../client/producer.ts'
-import { TransactionalProducer } from '../../../client/transactional-producer.ts'
+import {
+  TransactionalProducer,
+  type TransactionalProducerOptions,
+} from '../../../client/transactional-producer.ts'
 import { MIB, MINUTE_MS } from '../../../config/keys/row.ts'
 import type { Entries, Entry } from './entries.ts'
 import { groupOf, OFFSETS_TOPIC, transactionalIdOf } from './names.ts'
@@ -20,6 +25,8 @@ export interface Commit {
 export type Send = (records: readonly RecordToSend[]) => Promise<void>
 
 const REPLICATION_FACTOR = 3
+const TIMEOUT_MS = 2 * MINUTE_MS
+const MIN_TIMEOUT_MS = 1_000
 const BUFFER_BYTES = 4 * MIB
 /** Each commit leaves a record and a marker, and each start reads what compaction has left. */
 const CONFIGS = new Map([
@@ -48,13 +55,14 @@ export class Writer {
     connector: string,
     codec: ProducerOptions['codec'] = 'none',
   ): Promise<Writer> {
-    const producer = new TransactionalProducer(client, {
+    const options = {
       transactionalId: transactionalIdOf(connector),
+      transactionTimeoutMs: TIMEOUT_MS,
       createsTopics: false,
       bufferBytes: BUFFER_BYTES,
       codec,
-    })
-    await Promise.all([producer.init(), ensureTopic(client)])
+    }
+    const [producer] = await Promise.all([fencing(client, options), ensureTopic(client)])
     return new Writer(connector, producer, await readEntries(client, connector))
   }
 
@@ -84,6 +92,24 @@ export class Writer {
       await Promise.allSettled([producer.abort()])
       throw error
     }
+  }
+}
+
+/** Takes a shorter timeout if the cluster's transaction.max.timeout.ms demands it. */
+async function fencing(
+  client: KafkaClient,
+  options: TransactionalProducerOptions & { readonly transactionTimeoutMs: number },
+): Promise<TransactionalProducer> {
+  const producer = new TransactionalProducer(client, options)
+  try {
+    await producer.init()
+    return producer
+  } catch (error) {
+    const isTooLong =
+      error instanceof BrokerError && error.code === ErrorCode.INVALID_TRANSACTION_TIMEOUT
+    const transactionTimeoutMs = Math.floor(options.transactionTimeoutMs / 2)
+    if (!isTooLong || transactionTimeoutMs < MIN_TIMEOUT_MS) throw error
+    return fencing(client, { ...options, transactionTimeoutMs })
   }
 }
 

@@ -44,7 +44,7 @@ export function resolve(config: Config, allowed: Allowed): Resolved {
     text.replace(REFERENCE, (reference, provider: string, path = '', name: string) => {
       if (++count > MAX_REFERENCES) return reference
       try {
-        const value = valueOf(provider, path, name, allowed)
+        const value = provided(provider, path, name, allowed)
         secrets.set(reference, value)
         return value
       } catch (error) {
@@ -60,7 +60,7 @@ export function resolve(config: Config, allowed: Allowed): Resolved {
   return { config: Object.fromEntries(resolved), secrets: [...secrets], problems }
 }
 
-function valueOf(provider: string, path: string, name: string, allowed: Allowed): string {
+function provided(provider: string, path: string, name: string, allowed: Allowed): string {
   if (provider === 'env') return variable(name, allowed)
   if (provider === 'file') return property(path, name, allowed)
   throw new ConnectError('the only providers are env and file')
