@@ -1,6 +1,7 @@
 import { aclsData } from './acls.ts'
 import { analysisData } from './analysis.ts'
 import { clusterData } from './brokers.ts'
+import { connectorsData } from './connectors.ts'
 import { exportRecords, exportSize } from './export.ts'
 import { groupDetails, groupsData, groupsOfTopic } from './groups.ts'
 import { planReset, resetOffsets } from './offset-reset.ts'
@@ -73,6 +74,7 @@ export const PAGES: readonly PageRow[] = [
       ['queries', queriesData],
     ],
   },
+  { name: 'connectors', title: 'Connectors', views: [['connectors', connectorsData]] },
   {
     name: 'schemas',
     title: 'Schemas',

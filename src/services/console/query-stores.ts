@@ -1,15 +1,15 @@
 import { getOrMake } from '../../base/get-or-make.ts'
 import type { KafkaClient } from '../../client/kafka-client.ts'
 import { quietLogger } from '../../env/quiet-logger.ts'
-import { JobStore } from '../jobs/store.ts'
-import { QUERIES } from '../sql/query-data.ts'
+import { type JobNames, JobStore } from '../jobs/store.ts'
 
-/** Each client reads the queries for itself, since the cluster may allow that to only some. */
+/** Each client reads the queries and connectors for itself, since the cluster may allow that to only some. */
 export class QueryStores {
-  #stores = new WeakMap<KafkaClient, JobStore>()
+  #stores = new WeakMap<KafkaClient, Map<JobNames, JobStore>>()
 
-  of(client: KafkaClient): JobStore {
-    return getOrMake(this.#stores, client, () => new JobStore(QUERIES, client, quietLogger))
+  of(client: KafkaClient, kind: JobNames): JobStore {
+    const stores = getOrMake(this.#stores, client, () => new Map<JobNames, JobStore>())
+    return getOrMake(stores, kind, () => new JobStore(kind, client, quietLogger))
   }
 
   forget(): void {

@@ -1,6 +1,6 @@
 import { descriptionOf, maySee } from '../jobs/description.ts'
 import type { QueryData } from '../sql/data.ts'
-import { queryDataFor } from '../sql/query-data.ts'
+import { QUERIES, queryDataFor } from '../sql/query-data.ts'
 import { sqlRefusalFor, whyNoSql } from '../sql/requests.ts'
 import type { SqlData } from './data.ts'
 import { type ConsoleRequest, Download } from './request.ts'
@@ -21,7 +21,7 @@ export async function runSql({ tasks, http, user, client }: ConsoleRequest): Pro
 
 export async function queriesData(request: ConsoleRequest): Promise<QueryData[]> {
   const { client, user } = request
-  const store = request.queryStores.of(client)
+  const store = request.queryStores.of(client, QUERIES)
   await store.catchUp()
   const nowMs = client.world.clock.now()
   return store.listed
