@@ -1,0 +1,139 @@
+import type { RecordToSend } from '../../../../client/producer.ts'
+import type { ReceivedRecord } from '../../../../client/received-records.ts'
+import type { Clock } from '../../../../env/env.ts'
+import { pause } from '../../../../env/pause.ts'
+import { headerBytes } from '../../converters/open.ts'
+import type { ConnectRecord, Header, SinkRecord } from '../../data/record.ts'
+import type { Data, Schema } from '../../data/schema.ts'
+import { DataError, RetriableError } from '../../errors.ts'
+import type { Config } from '../../plugins/definition.ts'
+import type { Converter, Transform } from '../../plugins/task.ts'
+
+/** Where a record has failed, in the words of Connect's headers. */
+export interface Stage {
+  readonly name:
+    | 'KEY_CONVERTER'
+    | 'VALUE_CONVERTER'
+    | 'HEADER_CONVERTER'
+    | 'TRANSFORMATION'
+    | 'TASK_PUT'
+    | 'KAFKA_PRODUCE'
+  readonly className: string
+}
+
+export interface Steps {
+  readonly key: Stage & { readonly converter: Converter }
+  readonly value: Stage & { readonly converter: Converter }
+  readonly transforms: readonly (Stage & { readonly transform: Transform })[]
+}
+
+/** A promise only where a converter must ask its registry: one for each record would be slow. */
+type Soon<Value> = Value | Promise<Value>
+
+const BYTES: Schema = { type: 'bytes', isOptional: true }
+const NO_HEADERS: readonly Header[] = []
+const HEADERS: Stage = {
+  name: 'HEADER_CONVERTER',
+  className: 'org.apache.kafka.connect.storage.SimpleHeaderConverter',
+}
+const FIRST_PAUSE_MS = 300
+
+/** Takes records through the converters and transforms, one at a time. */
+export class Conversion {
+  /** The last that a record has entered. */
+  stage: Stage = HEADERS
+  readonly #steps: Steps
+  readonly #clock: Clock
+  readonly #retryMs: number
+  readonly #maxPauseMs: number
+
+  constructor(steps: Steps, config: Config, clock: Clock) {
+    const retryMs = Number(config['errors.retry.timeout'] ?? 0)
+    this.#steps = steps
+    this.#clock = clock
+    this.#retryMs = retryMs < 0 ? Number.POSITIVE_INFINITY : retryMs
+    this.#maxPauseMs = Math.max(1, Number(config['errors.retry.delay.max.ms'] ?? 60_000))
+  }
+
+  /** Undefined if a transform drops it. This and `decode` throw or reject with `DataError`. */
+  encode(given: ConnectRecord): Soon<RecordToSend | undefined> {
+    const record = this.#transformed(given)
+    if (record === undefined) return undefined
+    const key = this.#toBytes(this.#steps.key, record.topic, record.key)
+    if (key instanceof Promise) return key.then((bytes) => this.#encodeValue(record, bytes))
+    return this.#encodeValue(record, key)
+  }
+
+  decode(raw: ReceivedRecord): Soon<SinkRecord | undefined> {
+    const key = this.#fromBytes(this.#steps.key, raw.topic, raw.key)
+    if (key instanceof Promise) return key.then((data) => this.#decodeValue(raw, data))
+    return this.#decodeValue(raw, key)
+  }
+
+  /**
+   * Settles as `first`, or repeats `again` for `errors.retry.timeout` while the error may pass.
+   * After that the task is restarted: an outage must not turn good records into dead letters.
+   */
+  async retried<Value>(first: Promise<Value>, again: () => Soon<Value>): Promise<Value> {
+    const endMs = this.#clock.monotonicMs() + this.#retryMs
+    for (let attempt = 0; ; attempt++) {
+      try {
+        return await (attempt === 0 ? first : again())
+      } catch (error) {
+        const leftMs = endMs - this.#clock.monotonicMs()
+        if (!(error instanceof RetriableError) || leftMs <= 0) throw error
+        await pause(this.#clock, Math.min(leftMs, this.#maxPauseMs, FIRST_PAUSE_MS * 2 ** attempt))
+      }
+    }
+  }
+
+  #encodeValue(record: ConnectRecord, key: Buffer | null): Soon<RecordToSend> {
+    const value = this.#toBytes(this.#steps.value, record.topic, record.value)
+    if (value instanceof Promise) return value.then((bytes) => this.#encoded(record, key, bytes))
+    return this.#encoded(record, key, value)
+  }
+
+  #encoded(record: ConnectRecord, key: Buffer | null, value: Buffer | null): RecordToSend {
+    const { topic, partition, timestampMs = this.#clock.now() } = record
+    this.stage = HEADERS
+    if (timestampMs < 0) throw new DataError(`its timestamp ${timestampMs} is before 1970`)
+    const headers = record.headers.map(({ key, data }) => ({ key, value: headerBytes(data) }))
+    return { topic, partition, key, value, headers, timestampMs }
+  }
+
+  #decodeValue(raw: ReceivedRecord, key: Data): Soon<SinkRecord | undefined> {
+    const value = this.#fromBytes(this.#steps.value, raw.topic, raw.value)
+    if (value instanceof Promise) return value.then((data) => this.#decoded(raw, key, data))
+    return this.#decoded(raw, key, value)
+  }
+
+  #decoded(raw: ReceivedRecord, key: Data, value: Data): SinkRecord | undefined {
+    const { topic, partition, offset, timestampMs } = raw
+    const headers =
+      raw.headers.length === 0
+        ? NO_HEADERS
+        : raw.headers.map(({ key, value }) => ({ key, data: { schema: BYTES, value } }))
+    const origin = { topic, partition, offset }
+    return this.#transformed({ topic, partition, key, value, headers, timestampMs, origin })
+  }
+
+  #toBytes(step: Steps['key'], topic: string, data: Data): Soon<Buffer | null> {
+    this.stage = step
+    return step.converter.toBytes(topic, data)
+  }
+
+  #fromBytes(step: Steps['key'], topic: string, bytes: Buffer | null): Soon<Data> {
+    this.stage = step
+    return step.converter.fromBytes(topic, bytes)
+  }
+
+  #transformed<Kind extends ConnectRecord>(given: Kind): Kind | undefined {
+    let record: Kind | undefined = given
+    for (const step of this.#steps.transforms) {
+      this.stage = step
+      record = step.transform(record)
+      if (record === undefined) break
+    }
+    return record
+  }
+}

@@ -1,0 +1,42 @@
+import { ErrorCode, errorName } from '#protocol'
+import { errorText } from '../../../../base/error-text.ts'
+import { BrokerError } from '../../../../client/broker-error.ts'
+import {
+  ProducerFencedError,
+  TransactionAbortableError,
+} from '../../../../client/transactional-producer.ts'
+import { NetworkError } from '../../../../env/env.ts'
+import { ObjectStoreError } from '../../../../env/object-store.ts'
+import { type Failure, JobError } from '../../../jobs/messages.ts'
+import { isTemporary } from '../../../sql/continuous/temporary-errors.ts'
+import { FencedError, RetriableError } from '../../errors.ts'
+
+/** A new start finds out what has become of the topic, or of the transaction. */
+const GONE: ReadonlySet<number> = new Set([
+  ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
+  ErrorCode.UNKNOWN_TOPIC_ID,
+  ErrorCode.PRODUCER_FENCED,
+  ErrorCode.INVALID_PRODUCER_EPOCH,
+])
+
+/** `unavailable` starts the task again. All else, a bug too, leaves it FAILED. */
+export function failureOf(error: unknown): Failure {
+  if (error instanceof TransactionAbortableError) return failureOf(error.cause)
+  if (error instanceof JobError) return error.failure
+  const message = errorText(error)
+  if (mayPass(error)) return { kind: 'unavailable', message }
+  if (!(error instanceof BrokerError)) return { kind: 'invalid', message }
+  return {
+    kind: 'invalid',
+    message: `The cluster refuses with ${errorName(error.code)}: ${message}`,
+  }
+}
+
+function mayPass(error: unknown): boolean {
+  if (error instanceof ObjectStoreError) return error.failure !== 'settings'
+  if (error instanceof BrokerError && GONE.has(error.code)) return true
+  // EACCES is an address that the operator does not allow.
+  if (error instanceof NetworkError) return error.code !== 'EACCES'
+  const kinds = [RetriableError, FencedError, ProducerFencedError]
+  return kinds.some((kind) => error instanceof kind) || isTemporary(error)
+}

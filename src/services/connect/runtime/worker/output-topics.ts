@@ -1,0 +1,98 @@
+import type { RecordToSend } from '../../../../client/producer.ts'
+import type { TopicToCreate } from '../../../../client/topics.ts'
+import { HEADER_BYTES } from '../../../../records/batch.ts'
+import { buildBatch, recordBytes } from '../../../../records/build.ts'
+import { DEFAULT_DECOMPRESSION_LIMITS } from '../../../../records/codecs/codec.ts'
+import { codecByName } from '../../../../records/codecs/codecs.ts'
+import { recompressed } from '../../../../records/decompress.ts'
+import { JobError } from '../../../jobs/messages.ts'
+import { ConnectError, DataError } from '../../errors.ts'
+import { shortened } from '../../plugins/values.ts'
+import { createAndAwait, topicConfig, topicExists } from '../topics.ts'
+import type { Run } from './run.ts'
+
+export const COMPRESSION_KEY = 'producer.override.compression.type'
+
+/** A transform may take the name of a topic from the data. */
+const MAX_TOPICS = 10_000
+const NAME = /^(?!\.\.?$)[\w.-]{1,249}$/
+const DEFAULT_LEVEL = -1
+
+/** The topics that a connector writes to, which it may learn of only from its records. */
+export class OutputTopics {
+  readonly #run: Run
+  readonly #shape: () => Promise<Omit<TopicToCreate, 'name'>>
+  /** Their max.message.bytes. */
+  readonly #maxBytes = new Map<string, number>()
+
+  /** `shape` is asked when one must be created. */
+  constructor(run: Run, shape: () => Promise<Omit<TopicToCreate, 'name'>>) {
+    this.#run = run
+    this.#shape = shape
+  }
+
+  /** Whether `admit` is sure to accept it at once. */
+  takes(record: RecordToSend): boolean {
+    return sizeOf(record) <= (this.#maxBytes.get(record.topic) ?? 0)
+  }
+
+  /** Resolves when its topic is there. Rejects with `DataError` if that would refuse it. */
+  async admit(record: RecordToSend): Promise<void> {
+    const { topic } = record
+    if (!this.#maxBytes.has(topic)) await this.#open(topic)
+    if (this.takes(record)) return
+    // The limit may have been raised since.
+    const maxBytes = await this.#learnLimit(topic)
+    const bytes = this.#storedBytes(record)
+    if (bytes <= maxBytes) return
+    throw new DataError(
+      `it has ${bytes} bytes, and the topic ${topic} takes ${maxBytes}. Raise max.message.bytes of that topic`,
+    )
+  }
+
+  async #open(topic: string): Promise<void> {
+    const { client, refusal, context } = this.#run
+    if (!NAME.test(topic)) {
+      const rule = 'up to 249 letters, digits, dots, hyphens and underscores'
+      throw new DataError(
+        `${JSON.stringify(shortened(topic))} is not the name of a topic, which has ${rule}`,
+      )
+    }
+    if (this.#maxBytes.size >= MAX_TOPICS) {
+      throw new ConnectError(
+        `A connector writes to at most ${MAX_TOPICS} topics, and ${topic} is one more`,
+      )
+    }
+    deny(await refusal('write', topic))
+    if (!(await topicExists(client, topic))) {
+      deny(await refusal('create', topic))
+      await createAndAwait(client, { name: topic, ...(await this.#shape()) })
+      context.logger.info({ topic }, 'a connector has created a topic')
+    }
+    await this.#learnLimit(topic)
+  }
+
+  /** If it cannot be seen, the broker's refusal fails the task. */
+  async #learnLimit(topic: string): Promise<number> {
+    const text = await topicConfig(this.#run.client, topic, 'max.message.bytes')
+    const maxBytes = Number(text ?? Number.POSITIVE_INFINITY)
+    this.#maxBytes.set(topic, maxBytes)
+    return maxBytes
+  }
+
+  #storedBytes(record: RecordToSend): number {
+    const codec = codecByName(this.#run.context.config[COMPRESSION_KEY] ?? 'none')
+    if (codec === undefined) return sizeOf(record)
+    const batch = buildBatch({ records: [record], timestampMs: record.timestampMs ?? 0 })
+    return recompressed(batch, codec.id, DEFAULT_LEVEL, DEFAULT_DECOMPRESSION_LIMITS).length
+  }
+}
+
+/** In a batch of its own. */
+function sizeOf(record: RecordToSend): number {
+  return HEADER_BYTES + recordBytes(record, 0, 0)
+}
+
+function deny(message: string | undefined): void {
+  if (message !== undefined) throw new JobError({ kind: 'denied', message })
+}

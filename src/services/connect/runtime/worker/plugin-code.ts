@@ -1,0 +1,13 @@
+import { ConnectError } from '../../errors.ts'
+import { s3Sink } from '../../files/definition.ts'
+import type { Toolbox } from './run.ts'
+
+/** Loads the code of one connector, with its driver, and no other. */
+export const loadPlugin: Toolbox['load'] = async (className) => {
+  switch (className) {
+    case s3Sink.className:
+      return { sink: (await import('../../files/task.ts')).startS3Sink }
+    default:
+      throw new ConnectError(`there is no connector ${className}`)
+  }
+}

@@ -1,0 +1,104 @@
+import type { Clock, Logger } from '../../../../env/env.ts'
+import { isObject, type JsonObject, parsedJson } from '../../../registry/json.ts'
+import { type Redact, redacted } from '../limits/redact.ts'
+import { type ConnectorTypes, type Counts, LOG_LEVELS, type LogLevel } from '../task.ts'
+
+type Send = (report: ConnectorTypes['report']) => void
+
+const INTERVAL_MS = 250
+/** Of a plugin's progress, which is stored every second, and of the fields of a log line. */
+const MAX_CHARACTERS = 16 * 1024
+/** So that a topic full of bad records does not fill the node's disk with its log. */
+const MAX_LINES_PER_SECOND = 100
+
+/** Sends the progress and the log of a connector to its node, without secrets. */
+export class Reporter {
+  readonly counts: Counts = { read: 0, written: 0, bytes: 0, errors: 0, deadLetters: 0 }
+  lag: number | null = null
+  waiting: string | null = null
+  task: JsonObject = {}
+  logLevel: LogLevel
+  readonly #clock: Clock
+  readonly #redact: Redact
+  readonly #send: Send
+  #isStarted = false
+  #isDue = false
+  #sent = ''
+  #lines = { sinceMs: 0, count: 0 }
+
+  constructor(clock: Clock, logLevel: LogLevel, redact: Redact, send: Send) {
+    this.#clock = clock
+    this.logLevel = logLevel
+    this.#redact = redact
+    this.#send = send
+  }
+
+  /** The first report makes the task RUNNING. */
+  start(): void {
+    this.#isStarted = true
+    this.flush()
+  }
+
+  /** Reports a moment later. */
+  changed(): void {
+    if (this.#isDue) return
+    this.#isDue = true
+    this.#clock.after(INTERVAL_MS, () => {
+      this.#isDue = false
+      this.flush()
+    })
+  }
+
+  flush(): void {
+    if (!this.#isStarted) return
+    const { counts, lag, waiting } = this
+    const task = this.#plain(this.task)
+    const progress = { counts, lag, waiting: waiting && this.#redact(waiting), task }
+    const text = JSON.stringify(progress)
+    if (text !== this.#sent) this.#send({ progress })
+    this.#sent = text
+  }
+
+  logger(bound: object = {}): Logger {
+    const at = (level: LogLevel) => (fields: object, message: string) => {
+      if (this.#logs(level)) this.#log(level, { ...bound, ...fields }, message)
+    }
+    return {
+      level: this.logLevel.toLowerCase(),
+      trace: at('TRACE'),
+      debug: at('DEBUG'),
+      info: at('INFO'),
+      warn: at('WARN'),
+      error: at('ERROR'),
+      isLevelEnabled: (level) => this.#logs(level.toUpperCase()),
+      child: (fields) => this.logger({ ...bound, ...fields }),
+    }
+  }
+
+  #logs(level: string): boolean {
+    const levels: readonly string[] = LOG_LEVELS
+    return levels.indexOf(level) >= levels.indexOf(this.logLevel)
+  }
+
+  #log(level: LogLevel, fields: object, message: string): void {
+    const nowMs = this.#clock.monotonicMs()
+    if (nowMs - this.#lines.sinceMs >= 1_000) this.#lines = { sinceMs: nowMs, count: 0 }
+    const count = ++this.#lines.count
+    if (count <= MAX_LINES_PER_SECOND) {
+      this.#send({ line: { level, fields: this.#plain(fields), message: this.#redact(message) } })
+    } else if (count === MAX_LINES_PER_SECOND + 1) {
+      const message = 'a connector logs too much, and the rest of this second is left out'
+      this.#send({ line: { level: 'WARN', fields: {}, message } })
+    }
+  }
+
+  #plain(fields: object): JsonObject {
+    const text = JSON.stringify(fields, (_, value: unknown) => {
+      if (value instanceof Error) return value.message
+      return typeof value === 'bigint' ? String(value) : value
+    })
+    const json = text.length > MAX_CHARACTERS ? undefined : parsedJson(text)
+    const safe = redacted(json ?? { leftOutCharacters: text.length }, this.#redact)
+    return isObject(safe) ? safe : {}
+  }
+}

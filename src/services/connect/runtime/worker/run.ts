@@ -1,0 +1,36 @@
+import type { KafkaClient } from '../../../../client/kafka-client.ts'
+import type { Http } from '../../../../env/env.ts'
+import type { OpenObjectStore } from '../../../../env/object-store.ts'
+import type { TopicUse } from '../../../jobs/messages.ts'
+import type { StartSink, StartSource, TaskContext } from '../../plugins/task.ts'
+import type { Redact } from '../limits/redact.ts'
+import type { Task } from '../task.ts'
+import type { Writer } from '../writer.ts'
+import type { Conversion } from './conversion.ts'
+import type { Reporter } from './reporter.ts'
+import type { UsedTopics } from './used-topics.ts'
+
+/** The code of the plugins, and what it opens. */
+export interface Toolbox {
+  readonly http: Pick<Http, 'client'>
+  readonly openStore: OpenObjectStore
+  load(className: string): Promise<{ source: StartSource } | { sink: StartSink }>
+}
+
+/** What the parts of a connector's process share. */
+export interface Run {
+  readonly task: Task
+  readonly client: KafkaClient
+  readonly context: TaskContext
+  readonly writer: Writer
+  readonly conversion: Conversion
+  readonly reporter: Reporter
+  readonly used: UsedTopics
+  readonly redact: Redact
+  /** Aborted when it shall commit what it has, and end. */
+  readonly stopping: AbortSignal
+  /** Aborts the plugin's signal, with the failure if there is one. */
+  end(failure?: unknown): void
+  /** Resolves to why the connector's creator may not do that. */
+  refusal(use: TopicUse, topic: string): Promise<string | undefined>
+}

@@ -1,0 +1,159 @@
+import { type CommittedOffset, committedOffsets } from '../../../../client/committed-offsets.ts'
+import { listOffsets, OffsetTime } from '../../../../client/offsets.ts'
+import {
+  type Position,
+  partitionKey,
+  type TopicPartition,
+} from '../../../../client/topic-partition.ts'
+import { MINUTE_MS } from '../../../../config/keys/row.ts'
+import { ConnectError } from '../../errors.ts'
+import type { OpenedPartition, SinkTask } from '../../plugins/task.ts'
+import type { Entry } from '../entries.ts'
+import { groupOf } from '../names.ts'
+import type { Run } from './run.ts'
+import type { InputPartition } from './subscription.ts'
+
+interface Input extends InputPartition, OpenedPartition {
+  /** All below it is in the target. */
+  offset: number
+  committed: number
+  end: number
+}
+
+/** A group without members forgets an offset some days after its last commit. */
+const RENEWAL_MS = 60 * MINUTE_MS
+const RESET_KEY = 'consumer.override.auto.offset.reset'
+
+export const HOW_TO_MOVE = 'stop the connector, change or reset its offsets, and resume it'
+
+/**
+ * How far a sink has stored each partition, which its group gets. The metadata of a commit is the
+ * `offsetsVersion` of the partition, so an offset that any tool has changed lacks it.
+ */
+export class SinkPositions {
+  readonly #run: Run
+  readonly #inputs = new Map<string, Input>()
+  readonly #topics = new Set<string>()
+  #renewedMs: number
+
+  constructor(run: Run) {
+    this.#run = run
+    this.#renewedMs = run.context.clock.monotonicMs()
+  }
+
+  /** Throws `ConnectError` for a partition of a topic that has been created again. */
+  isOpen(partition: InputPartition): boolean {
+    const known = this.#inputs.get(partitionKey(partition))
+    if (known !== undefined && known.topicId !== partition.topicId) throw recreated(partition)
+    return known !== undefined
+  }
+
+  /** Resolves to where reading begins. */
+  async open(partitions: readonly InputPartition[], sink: SinkTask): Promise<Position[]> {
+    const { client, context, writer } = this.#run
+    const committed = byPartition(await committedOffsets(client, groupOf(context.name), partitions))
+    const time = OffsetTime[context.config[RESET_KEY] === 'latest' ? 'latest' : 'earliest']
+    const questions = partitions.map((each) => ({ time, ...each }))
+    const starts = byPartition(await listOffsets(client, questions, 'read_committed'))
+    const entries: Entry[] = []
+    const inputs = partitions.map((partition): Input => {
+      const key = partitionKey(partition)
+      const { offsetsVersion, offset: ofGroup } = this.#recall(
+        partition,
+        committed.get(key),
+        entries,
+      )
+      const offset = ofGroup ?? starts.get(key)?.offset ?? 0
+      return { offsetsVersion, offset, committed: offset, end: offset, ...partition }
+    })
+    // Before the target can store a version.
+    await writer.commit({ entries, offsets: inputs.map(toCommit) })
+    const opened = inputs.map(({ topic, partition, offsetsVersion }) => ({
+      topic,
+      partition,
+      offsetsVersion,
+    }))
+    const own = await sink.open(opened, inputs.map(positionOf))
+    for (const input of inputs) this.#inputs.set(partitionKey(input), input)
+    this.stored(own)
+    return inputs.map(positionOf)
+  }
+
+  stored(positions: readonly Position[]): void {
+    for (const position of positions) {
+      const input = this.#inputs.get(partitionKey(position))
+      if (input !== undefined) input.offset = position.offset
+    }
+  }
+
+  used(topic: string): void {
+    this.#topics.add(topic)
+  }
+
+  /** Gives the group what has changed. */
+  async commit(): Promise<void> {
+    const { context, writer, used } = this.#run
+    const nowMs = context.clock.monotonicMs()
+    const isRenewal = nowMs - this.#renewedMs > RENEWAL_MS
+    if (isRenewal) this.#renewedMs = nowMs
+    const due = [...this.#inputs.values()].filter(
+      (each) => isRenewal || each.offset !== each.committed,
+    )
+    const entries = used.entriesFor(this.#topics)
+    this.#topics.clear()
+    if (due.length + entries.length === 0) return
+    for (const input of due) input.committed = input.offset
+    await writer.commit({ entries, offsets: due.map(toCommit) })
+  }
+
+  /** Takes the ends of the logs that are known. */
+  lag(ends: readonly Position[]): number {
+    for (const end of ends) {
+      const input = this.#inputs.get(partitionKey(end))
+      if (input !== undefined) input.end = end.offset
+    }
+    let lag = 0
+    for (const { offset, end } of this.#inputs.values()) lag += Math.max(0, end - offset)
+    return lag
+  }
+
+  /** Decides whether what the target knows of a partition still counts, and adds what to store. */
+  #recall(input: InputPartition, committed: CommittedOffset | undefined, entries: Entry[]) {
+    const { writer, task, client } = this.#run
+    const { topic, partition, topicId } = input
+    const id = { topic, partition }
+    const known = writer.entries.get('input', id)
+    const version = known?.['offsetsVersion']
+    const isOwnOffset = committed !== undefined && committed.metadata === version
+    const isSameJob = known?.['jobId'] === task.jobId
+    const isSameTopic = known?.['topicId'] === topicId
+    // Without an offset in the group, the target knows best, unless this is a new connector.
+    const goesOn = isOwnOffset || (committed === undefined && isSameJob)
+    if (goesOn && isSameJob && !isSameTopic) throw recreated(input)
+    const isKept = goesOn && isSameTopic
+    const offsetsVersion = isKept ? String(version) : client.world.random.bytes(8).toString('hex')
+    if (!isKept || !isSameJob) {
+      entries.push({ kind: 'input', id, value: { offsetsVersion, topicId, jobId: task.jobId } })
+    }
+    if (!isKept) entries.push({ kind: 'state', id, value: null })
+    return { offsetsVersion, offset: isOwnOffset && !isSameTopic ? undefined : committed?.offset }
+  }
+}
+
+function recreated({ topic }: TopicPartition): ConnectError {
+  return new ConnectError(
+    `The topic ${topic} was deleted and created again, so its offsets stand for other records now. To read the new one, ${HOW_TO_MOVE}`,
+  )
+}
+
+function byPartition<Each extends TopicPartition>(all: readonly Each[]): Map<string, Each> {
+  return new Map(all.map((each) => [partitionKey(each), each]))
+}
+
+function positionOf({ topic, partition, offset }: Position): Position {
+  return { topic, partition, offset }
+}
+
+function toCommit(input: Input) {
+  return { metadata: input.offsetsVersion, ...positionOf(input) }
+}

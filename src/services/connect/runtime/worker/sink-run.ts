@@ -1,0 +1,220 @@
+import { listOffsets, OffsetTime } from '../../../../client/offsets.ts'
+import type { ReceivedRecord } from '../../../../client/received-records.ts'
+import { type Position, partitionKey } from '../../../../client/topic-partition.ts'
+import { ProducerFencedError } from '../../../../client/transactional-producer.ts'
+import type { SinkRecord } from '../../data/record.ts'
+import { DataError, FencedError } from '../../errors.ts'
+import type { SinkBatch, SinkContext, SinkTask, StartSink } from '../../plugins/task.ts'
+import type { Entry } from '../entries.ts'
+import { closing } from './closing.ts'
+import type { Stage } from './conversion.ts'
+import { DeadLetters } from './dead-letters.ts'
+import { Originals } from './originals.ts'
+import type { Run } from './run.ts'
+import { SinkPositions } from './sink-positions.ts'
+import { OutOfRange, type Read, SinkReader } from './sink-reader.ts'
+import { Subscription } from './subscription.ts'
+import { tolerate } from './tolerance.ts'
+
+const IDLE_MS = 1_000
+/** After records, so that the next empty batch soon tells what has been stored. */
+const SETTLE_MS = 100
+const COMMIT_INTERVAL_MS = 500
+/** Topics are looked for often after a change, since more tend to follow, and seldom later. */
+const MIN_LOOK_MS = 200
+const MAX_LOOK_MS = 5_000
+const NOTHING: SinkBatch = { records: [], positions: [] }
+
+/** Hands the records of its topics to a sink, until it is stopped. */
+export async function runSink(run: Run, start: StartSink): Promise<void> {
+  const sinkRun = new SinkRun(run)
+  const sink = await start(sinkRun.context)
+  await closing(run, sink, () => sinkRun.untilStopped(sink))
+}
+
+class SinkRun {
+  readonly context: SinkContext
+  readonly #run: Run
+  readonly #subscription: Subscription
+  readonly #positions: SinkPositions
+  readonly #reader: SinkReader
+  readonly #bad: { readonly letters: DeadLetters; readonly originals: Originals } | undefined
+  #changedMs: number
+  #lookMs = 0
+  #commitMs = 0
+
+  constructor(run: Run) {
+    const { isTolerant, deadLetters } = run.task.plan.errors
+    const { client, writer, context } = run
+    this.#run = run
+    this.#subscription = new Subscription(run)
+    this.#positions = new SinkPositions(run)
+    this.#reader = new SinkReader(client)
+    this.#bad =
+      isTolerant && deadLetters
+        ? { letters: new DeadLetters(run, deadLetters), originals: new Originals(client) }
+        : undefined
+    this.#changedMs = context.clock.monotonicMs()
+    this.context = {
+      ...context,
+      reject: (record, error) => this.#reject(record, error),
+      state: {
+        read: ({ topic, partition }) => writer.entries.get('state', { topic, partition }),
+        write: (states) => {
+          const entries = states.map(
+            ([{ topic, partition }, value]): Entry => ({
+              kind: 'state',
+              id: { topic, partition },
+              value,
+            }),
+          )
+          return writer.commit({ entries }).catch((error: unknown) => {
+            throw error instanceof ProducerFencedError ? new FencedError(error.message) : error
+          })
+        },
+      },
+    }
+  }
+
+  async untilStopped(sink: SinkTask): Promise<void> {
+    const { stopping, reporter } = this.#run
+    stopping.addEventListener('abort', () => this.#reader.close())
+    try {
+      await this.#look(sink)
+      reporter.start()
+      for (let isBusy = true; !stopping.aborted; ) isBusy = await this.#step(sink, isBusy)
+      await this.#put(sink, NOTHING)
+    } catch (error) {
+      await Promise.allSettled([this.#positions.commit()])
+      throw error
+    } finally {
+      this.#reader.close()
+    }
+    await this.#positions.commit()
+  }
+
+  /** Resolves to whether there was something to read. */
+  async #step(sink: SinkTask, wasBusy: boolean): Promise<boolean> {
+    const { context, reporter, stopping } = this.#run
+    const { clock } = context
+    const waitMs = Math.min(wasBusy ? SETTLE_MS : IDLE_MS, this.#lookMs - clock.monotonicMs())
+    const read = await this.#reader.read(Math.max(1, waitMs)).catch(async (error: unknown) => {
+      await this.#put(sink, NOTHING)
+      // It may be the lesser news.
+      if (error instanceof OutOfRange) await this.#look(sink)
+      throw error
+    })
+    const { batch, failure } = await this.#convert(read)
+    await this.#put(sink, batch)
+    if (failure !== undefined) {
+      await this.#put(sink, NOTHING)
+      throw failure
+    }
+    const isBusy = read.positions.length > 0
+    if (!isBusy || clock.monotonicMs() >= this.#commitMs) {
+      await this.#positions.commit()
+      this.#commitMs = clock.monotonicMs() + COMMIT_INTERVAL_MS
+    }
+    if (clock.monotonicMs() >= this.#lookMs && !stopping.aborted) await this.#look(sink)
+    const lag = this.#positions.lag(read.positions)
+    if (isBusy || lag !== reporter.lag) reporter.changed()
+    reporter.lag = lag
+    return isBusy
+  }
+
+  async #put(sink: SinkTask, batch: SinkBatch): Promise<void> {
+    this.#positions.stored(await sink.put(batch))
+    this.#run.reporter.counts.written += batch.records.length
+  }
+
+  /** Opens new partitions, and learns the ends of all. */
+  async #look(sink: SinkTask): Promise<void> {
+    const { client, context, reporter, stopping } = this.#run
+    const partitions = await this.#subscription.partitions()
+    const fresh = partitions.filter((each) => !this.#positions.isOpen(each))
+    if (fresh.length > 0 && !stopping.aborted) {
+      this.#reader.add(await this.#positions.open(fresh, sink))
+      this.#changedMs = context.clock.monotonicMs()
+    }
+    const questions = partitions.map((each) => ({ time: OffsetTime.latest, ...each }))
+    reporter.lag = this.#positions.lag(await listOffsets(client, questions, 'read_committed'))
+    reporter.changed()
+    const nowMs = context.clock.monotonicMs()
+    this.#lookMs = nowMs + Math.min(MAX_LOOK_MS, MIN_LOOK_MS + (nowMs - this.#changedMs) / 8)
+  }
+
+  /** Resolves when the bad records are among the dead letters. A failure ends the batch there. */
+  async #convert({ parts, positions }: Read): Promise<{ batch: SinkBatch; failure?: unknown }> {
+    const { conversion, reporter } = this.#run
+    const records: SinkRecord[] = []
+    const letters: Promise<void>[] = []
+    for (const part of parts) {
+      this.#bad?.originals.keep(part)
+      this.#positions.used(part[0]?.topic ?? '')
+      for (const raw of part) {
+        try {
+          const soon = conversion.decode(raw)
+          const record = soon instanceof Promise ? await this.#retried(soon, raw) : soon
+          if (record !== undefined) records.push(record)
+        } catch (error) {
+          const failure = this.#setAside(raw, error, letters)
+          if (failure !== undefined) {
+            await Promise.all(letters)
+            return { batch: { records, positions: positionsBefore(parts, raw) }, failure }
+          }
+        }
+        reporter.counts.read++
+        reporter.counts.bytes += (raw.key?.length ?? 0) + (raw.value?.length ?? 0)
+      }
+    }
+    await Promise.all(letters)
+    return { batch: { records, positions } }
+  }
+
+  #retried(first: Promise<SinkRecord | undefined>, raw: ReceivedRecord) {
+    const { conversion } = this.#run
+    return conversion.retried(first, () => conversion.decode(raw))
+  }
+
+  /** Returns what fails the task, if the error is not tolerated. */
+  #setAside(raw: ReceivedRecord, error: unknown, letters: Promise<void>[]): unknown {
+    const { stage } = this.#run.conversion
+    if (!(error instanceof DataError)) return error
+    try {
+      tolerate(
+        this.#run,
+        { topic: raw.topic, partition: raw.partition, offset: raw.offset },
+        stage,
+        error,
+      )
+    } catch (failure) {
+      return failure
+    }
+    const letter = this.#bad?.letters.send(raw, stage, error)
+    if (letter === undefined) return undefined
+    letters.push(letter)
+    // It may fail while a converter is awaited.
+    void Promise.allSettled([letter])
+    return undefined
+  }
+
+  async #reject({ origin }: SinkRecord, error: DataError): Promise<void> {
+    const stage: Stage = { name: 'TASK_PUT', className: this.#run.task.plan.connector.className }
+    tolerate(this.#run, origin, stage, error)
+    await this.#bad?.letters.send(await this.#bad.originals.find(origin), stage, error)
+  }
+}
+
+function positionsBefore(parts: Read['parts'], end: ReceivedRecord): Position[] {
+  const positions = new Map<string, Position>()
+  for (const record of parts.flat()) {
+    const { topic, partition, offset } = record
+    positions.set(partitionKey(record), {
+      topic,
+      partition,
+      offset: offset + Number(record !== end),
+    })
+    if (record === end) break
+  }
+  return [...positions.values()]
+}

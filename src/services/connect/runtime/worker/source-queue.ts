@@ -1,0 +1,77 @@
+import type { RecordToSend } from '../../../../client/producer.ts'
+import { MIB } from '../../../../config/keys/row.ts'
+import type { Clock } from '../../../../env/env.ts'
+import { within } from '../../../../env/pause.ts'
+import type { SourceOffset } from '../../plugins/task.ts'
+
+export interface EncodedBatch {
+  readonly records: readonly RecordToSend[]
+  /** Of their keys and values. */
+  readonly bytes: number
+  readonly offset: SourceOffset | undefined
+}
+
+const MAX_BYTES = 4 * MIB
+/** Estimated memory of a record, or a batch, without its bytes. */
+const OVERHEAD_BYTES = 200
+
+/** Lets a source work ahead while a transaction is committed. One side adds, and one takes. */
+export class SourceQueue {
+  readonly #clock: Clock
+  readonly #batches: EncodedBatch[] = []
+  #bytes = 0
+  #isEnded = false
+  #added = () => {}
+  #taken = () => {}
+
+  constructor(clock: Clock) {
+    this.#clock = clock
+  }
+
+  get isEnded(): boolean {
+    return this.#isEnded
+  }
+
+  /** Resolves when there is room for more. */
+  async add(batch: EncodedBatch): Promise<void> {
+    if (this.#isEnded) return
+    this.#batches.push(batch)
+    this.#bytes += memoryOf(batch)
+    this.#added()
+    while (this.#bytes > MAX_BYTES && !this.#isEnded) {
+      await new Promise<void>((resolve) => {
+        this.#taken = resolve
+      })
+    }
+  }
+
+  /** What it has can still be taken. */
+  end(): void {
+    this.#isEnded = true
+    this.#added()
+    this.#taken()
+  }
+
+  /** Resolves to the next batch without taking it; to undefined at the end, or after that time. */
+  async peek(timeoutMs?: number): Promise<EncodedBatch | undefined> {
+    if (this.#batches.length === 0 && !this.#isEnded) {
+      const added = new Promise<void>((resolve) => {
+        this.#added = resolve
+      })
+      await (timeoutMs === undefined
+        ? added
+        : within(this.#clock, timeoutMs, added, () => undefined))
+    }
+    return this.#batches[0]
+  }
+
+  take(): void {
+    const batch = this.#batches.shift()
+    if (batch !== undefined) this.#bytes -= memoryOf(batch)
+    this.#taken()
+  }
+}
+
+function memoryOf({ records, bytes }: EncodedBatch): number {
+  return bytes + OVERHEAD_BYTES * (records.length + 1)
+}

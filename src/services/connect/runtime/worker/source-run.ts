@@ -1,0 +1,155 @@
+import type { RecordToSend } from '../../../../client/producer.ts'
+import { endOfTurn } from '../../../../env/pause.ts'
+import type { ConnectRecord } from '../../data/record.ts'
+import { DataError, RetriableError } from '../../errors.ts'
+import type { SourceBatch, SourceOffset, SourceTask, StartSource } from '../../plugins/task.ts'
+import type { Entry } from '../entries.ts'
+import type { Commit, Send } from '../writer.ts'
+import { closing } from './closing.ts'
+import type { Stage } from './conversion.ts'
+import { OutputTopics } from './output-topics.ts'
+import type { Run } from './run.ts'
+import { type EncodedBatch, SourceQueue } from './source-queue.ts'
+import { tolerate } from './tolerance.ts'
+
+/** Between commits. The first records after a quiet time are committed at once. */
+const INTERVAL_MS = 100
+const PRODUCE: Stage = { name: 'KAFKA_PRODUCE', className: 'Producer' }
+
+/** Stores the records of a source with their offsets, until it is stopped or has no more. */
+export async function runSource(run: Run, start: StartSource): Promise<void> {
+  const stored = run.writer.entries.all('offset')
+  const offsets = stored.map(({ id, value }) => ({ partition: id, offset: value }))
+  const source = await start(run.context, offsets)
+  run.reporter.start()
+  await closing(run, source, () => new SourceRun(run, source).untilEnd())
+}
+
+class SourceRun {
+  readonly #run: Run
+  readonly #source: SourceTask
+  readonly #queue: SourceQueue
+  readonly #topics: OutputTopics
+  /** Of the source or a record. The batches before it are committed first. */
+  #failure: unknown
+  #dueMs = 0
+
+  constructor(run: Run, source: SourceTask) {
+    const { partitions, replicationFactor, configs } = run.task.plan.topicCreation
+    this.#run = run
+    this.#source = source
+    this.#queue = new SourceQueue(run.context.clock)
+    this.#topics = new OutputTopics(run, async () => ({
+      partitionCount: partitions,
+      replicationFactor,
+      configs: new Map(Object.entries(configs)),
+    }))
+  }
+
+  async untilEnd(): Promise<void> {
+    const { stopping } = this.#run
+    if (stopping.aborted) return
+    stopping.addEventListener('abort', () => this.#queue.end())
+    void this.#poll()
+    try {
+      while (await this.#queue.peek()) await this.#commitNext()
+    } finally {
+      this.#queue.end()
+    }
+    if (this.#failure !== undefined) throw this.#failure
+  }
+
+  async #poll(): Promise<void> {
+    const queue = this.#queue
+    try {
+      while (!queue.isEnded) {
+        const batch = await this.#source.poll()
+        if (batch === undefined) break
+        await queue.add(await this.#encode(batch))
+        // The source may have the next one ready, and nothing would be sent meanwhile.
+        await endOfTurn(this.#run.context.clock)
+      }
+    } catch (error) {
+      if (!queue.isEnded) this.#failure = error
+    }
+    queue.end()
+  }
+
+  async #encode({ records: given, offset }: SourceBatch): Promise<EncodedBatch> {
+    const { conversion, reporter } = this.#run
+    const records: RecordToSend[] = []
+    let bytes = 0
+    for (const each of given) {
+      let record: RecordToSend | undefined
+      try {
+        const soon = conversion.encode(each)
+        record = soon instanceof Promise ? await this.#retried(soon, each) : soon
+        if (record === undefined) continue
+        conversion.stage = PRODUCE
+        if (!this.#topics.takes(record)) await this.#topics.admit(record)
+      } catch (error) {
+        if (!(error instanceof DataError)) throw error
+        tolerate(this.#run, { topic: each.topic }, conversion.stage, error)
+        continue
+      }
+      records.push(record)
+      bytes += (record.key?.length ?? 0) + (record.value?.length ?? 0)
+    }
+    reporter.counts.read += given.length
+    return { records, bytes, offset }
+  }
+
+  #retried(first: Promise<RecordToSend | undefined>, record: ConnectRecord) {
+    const { conversion } = this.#run
+    return conversion.retried(first, () => conversion.encode(record))
+  }
+
+  async #commitNext(): Promise<void> {
+    const { writer, reporter, context } = this.#run
+    const sent: Sent = { records: 0, bytes: 0, offsets: new Map() }
+    await writer.transact((send) => this.#fill(send, sent))
+    this.#dueMs = context.clock.monotonicMs() + INTERVAL_MS
+    reporter.counts.written += sent.records
+    reporter.counts.bytes += sent.bytes
+    reporter.changed()
+    for (const offset of sent.offsets.values()) await this.#source.committed(offset)
+  }
+
+  /** Sends batches until the commit is due, and the last of them has an offset. */
+  async #fill(send: Send, sent: Sent): Promise<Commit> {
+    const { context, used } = this.#run
+    const topics = new Set<string>()
+    for (let batch = await this.#queue.peek(); ; ) {
+      if (batch === undefined) {
+        throw this.#failure ?? new RetriableError('The source has ended where it cannot resume')
+      }
+      const { records, bytes, offset } = batch
+      this.#queue.take()
+      await send(records)
+      for (const { topic } of records) topics.add(topic)
+      sent.records += records.length
+      sent.bytes += bytes
+      if (offset === undefined) {
+        batch = await this.#queue.peek()
+        continue
+      }
+      sent.offsets.set(JSON.stringify(offset.partition), offset)
+      const leftMs = this.#dueMs - context.clock.monotonicMs()
+      batch = leftMs > 0 ? await this.#queue.peek(leftMs) : undefined
+      // What is safe now would share the fate of records that have no offset yet.
+      if (batch?.offset === undefined) break
+    }
+    const offsets = [...sent.offsets.values()].map(
+      ({ partition, offset }): Entry => ({ kind: 'offset', id: partition, value: offset }),
+    )
+    return { entries: [...used.entriesFor(topics), ...offsets] }
+  }
+}
+
+/** In one transaction. */
+interface Sent {
+  records: number
+  bytes: number
+  /** The last of each of the source's partitions. */
+  readonly offsets: Map<string, SourceOffset>
+}

@@ -1,0 +1,65 @@
+import { ErrorCode } from '#protocol'
+import { errorIn } from '../../../../client/broker-error.ts'
+import type { TopicPartition } from '../../../../client/topic-partition.ts'
+import { ConnectError } from '../../errors.ts'
+import type { Run } from './run.ts'
+
+export interface InputPartition extends TopicPartition {
+  readonly topicId: string
+}
+
+/** Each is named in every fetch. */
+const MAX_PARTITIONS = 10_000
+
+/** Finds the partitions of `topics`, or of `topics.regex`. */
+export class Subscription {
+  readonly #run: Run
+  readonly #pattern: RegExp | undefined
+  /** Of the pattern. The node ends the process if such a right is revoked. */
+  readonly #readable = new Set<string>()
+
+  constructor(run: Run) {
+    const { topicsRegex } = run.task.plan
+    this.#run = run
+    this.#pattern = topicsRegex === undefined ? undefined : new RegExp(`^(?:${topicsRegex})$`)
+  }
+
+  /** Also tells the status of those that are not there yet. */
+  async partitions(): Promise<InputPartition[]> {
+    const { client, task, reporter } = this.#run
+    const named = this.#pattern === undefined ? task.plan.topics : undefined
+    const { topics } = await client.withRetries(() => client.metadata(named))
+    const found: InputPartition[] = []
+    const missing = new Set(named)
+    for (const topic of topics) {
+      const { name, topicId, isInternal, errorCode, partitions } = topic
+      if (name === null || errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION) continue
+      if (named === undefined && (isInternal || !(await this.#matches(name)))) continue
+      const error = errorIn(topic)
+      if (error?.code === ErrorCode.TOPIC_AUTHORIZATION_FAILED) {
+        throw new ConnectError(`The login of the worker may not read the topic ${name}`)
+      }
+      if (error !== undefined && !error.isRetriable) throw error
+      missing.delete(name)
+      for (const each of partitions)
+        found.push({ topic: name, partition: each.partitionIndex, topicId })
+    }
+    if (found.length > MAX_PARTITIONS) {
+      throw new ConnectError(
+        `A sink reads at most ${MAX_PARTITIONS} partitions, not ${found.length}`,
+      )
+    }
+    const [first] = missing
+    const ofPattern = found.length > 0 ? null : 'topics.regex matches no topic that it may read'
+    reporter.waiting = first === undefined ? ofPattern : `there is no topic ${first} yet`
+    return found
+  }
+
+  async #matches(topic: string): Promise<boolean> {
+    const { task, refusal } = this.#run
+    if (this.#readable.has(topic)) return true
+    if (topic === task.plan.errors.deadLetters?.topic || !this.#pattern?.test(topic)) return false
+    if ((await refusal('read', topic)) === undefined) this.#readable.add(topic)
+    return this.#readable.has(topic)
+  }
+}

@@ -1,0 +1,46 @@
+/** What becomes of a bad record (KIP-298). */
+import type { Origin } from '../../data/record.ts'
+import { ConnectError, type DataError } from '../../errors.ts'
+import type { Stage } from './conversion.ts'
+import type { Run } from './run.ts'
+
+const PARTS: Readonly<Record<Stage['name'], string>> = {
+  KEY_CONVERTER: 'has a key that cannot be converted',
+  VALUE_CONVERTER: 'has a value that cannot be converted',
+  HEADER_CONVERTER: 'cannot be converted',
+  TRANSFORMATION: 'cannot be transformed',
+  TASK_PUT: 'cannot be stored',
+  KAFKA_PRODUCE: 'cannot be written',
+}
+
+const HOW_TO_SKIP = {
+  source: 'To skip such records, set errors.tolerance=all.',
+  sink: 'To go on without such records, set errors.tolerance=all, and errors.deadletterqueue.topic.name to keep them.',
+}
+
+/** Counts and logs a bad record, or throws `ConnectError` if it fails the task. */
+export function tolerate(
+  { task, reporter, context }: Run,
+  place: Origin | { readonly topic: string },
+  stage: Stage,
+  error: DataError,
+): void {
+  const { isTolerant, isLogged, logsOrigin } = task.plan.errors
+  const isRead = 'offset' in place
+  if (isLogged) {
+    const fields = { stage: stage.name, class: stage.className, reason: error.message }
+    context.logger.warn({ ...fields, ...(logsOrigin && place) }, 'a connector has a bad record')
+  }
+  if (!isTolerant) {
+    const record = isRead
+      ? `The record at offset ${place.offset} of ${place.topic}-${place.partition}`
+      : `A record for the topic ${place.topic}`
+    const reason = error.message.replace(/\.?$/, '.')
+    const how = reason.includes('errors.tolerance')
+      ? ''
+      : ` ${HOW_TO_SKIP[isRead ? 'sink' : 'source']}`
+    throw new ConnectError(`${record} ${PARTS[stage.name]}: ${reason}${how}`, { cause: error })
+  }
+  reporter.counts.errors++
+  reporter.changed()
+}

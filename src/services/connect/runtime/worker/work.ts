@@ -1,0 +1,108 @@
+import type { ProducerOptions } from '../../../../client/producer.ts'
+import { JobError } from '../../../jobs/messages.ts'
+import type { Work, Workplace } from '../../../jobs/serve-parent.ts'
+import { openConverter } from '../../converters/open.ts'
+import type { TaskContext } from '../../plugins/task.ts'
+import { openTransform } from '../../transforms/open.ts'
+import { Hosts } from '../limits/hosts.ts'
+import { type Redact, redacting } from '../limits/redact.ts'
+import type { ConnectorTypes, Plan, Plugin, Task } from '../task.ts'
+import { Writer } from '../writer.ts'
+import { Conversion, type Steps } from './conversion.ts'
+import { failureOf } from './failures.ts'
+import { guardedStores } from './guarded-stores.ts'
+import { COMPRESSION_KEY } from './output-topics.ts'
+import { Reporter } from './reporter.ts'
+import type { Run, Toolbox } from './run.ts'
+import { runSink } from './sink-run.ts'
+import { runSource } from './source-run.ts'
+import { UsedTopics } from './used-topics.ts'
+
+/** For a last commit. The node kills the process a second later. */
+const STOP_MS = 2_000
+const CODECS: readonly ProducerOptions['codec'][] = ['gzip', 'snappy', 'lz4', 'zstd']
+
+/** Returns what runs a connector in its own process. */
+export function workWith(toolbox: Toolbox): Work<ConnectorTypes> {
+  return async (task, workplace) => {
+    const { client, report } = workplace
+    const redact = redacting(task.secrets)
+    const reporter = new Reporter(client.world.clock, task.logLevel, redact, report)
+    try {
+      await runConnector({ task, reporter, redact }, workplace, toolbox)
+      return undefined
+    } catch (error) {
+      const { kind, message } = failureOf(error)
+      throw new JobError({ kind, message: redact(message) })
+    } finally {
+      reporter.flush()
+    }
+  }
+}
+
+async function runConnector(
+  given: { readonly task: Task; readonly reporter: Reporter; readonly redact: Redact },
+  { client, signal: stopping, refusal, onNotice }: Workplace<ConnectorTypes>,
+  toolbox: Toolbox,
+): Promise<void> {
+  const { task, reporter } = given
+  const { name, connector } = task.plan
+  const { clock } = client.world
+  const ending = new AbortController()
+  stopping.addEventListener('abort', () => clock.after(STOP_MS, () => ending.abort()))
+  const codec = CODECS.find((each) => each === connector.config[COMPRESSION_KEY])
+  const [writer, { clusterId }, plugin] = await Promise.all([
+    Writer.takeOver(client, name, codec),
+    client.withRetries(() => client.metadata([])),
+    toolbox.load(connector.className),
+  ])
+  const used = new UsedTopics(writer.entries, task.topicsVersion)
+  onNotice(({ logLevel, topicsVersion }) => {
+    reporter.logLevel = logLevel
+    used.version = topicsVersion
+  })
+  const context: TaskContext = {
+    name,
+    clusterId: clusterId ?? '',
+    config: connector.config,
+    clock,
+    logger: reporter.logger(),
+    signal: ending.signal,
+    refuseAddress: new Hosts(task.limits.hosts).refuseAddress,
+    openStore: guardedStores(toolbox.openStore, task.limits),
+    report(progress) {
+      reporter.task = progress
+      reporter.changed()
+    },
+  }
+  const steps = await stepsOf(task.plan, context, toolbox)
+  if (stopping.aborted) return
+  const conversion = new Conversion(steps, connector.config, clock)
+  const end = (failure?: unknown) => ending.abort(failure)
+  const run: Run = { ...given, client, context, writer, conversion, used, stopping, end, refusal }
+  await ('source' in plugin ? runSource(run, plugin.source) : runSink(run, plugin.sink))
+}
+
+async function stepsOf(plan: Plan, context: TaskContext, toolbox: Toolbox): Promise<Steps> {
+  const { refuseAddress, signal } = context
+  const converterOf = async ({ className, config }: Plugin, isKey: boolean) => ({
+    name: isKey ? ('KEY_CONVERTER' as const) : ('VALUE_CONVERTER' as const),
+    className,
+    converter: await openConverter(className, config, {
+      isKey,
+      http: toolbox.http,
+      refuseAddress,
+      signal,
+    }),
+  })
+  const transforms = plan.transforms.map(({ className, config }) => ({
+    name: 'TRANSFORMATION' as const,
+    className,
+    transform: openTransform(className, config, context.logger),
+  }))
+  return {
+    transforms,
+    key: await converterOf(plan.keyConverter, true),
+    value: await converterOf(plan.valueConverter, false),
+  }
+}
