@@ -1,0 +1,74 @@
+import { getOrMake } from '../../base/get-or-make.ts'
+import type { KafkaClient } from '../../client/kafka-client.ts'
+import { KeyReader } from '../../client/keys.ts'
+import { HttpError } from '../../http/http-error.ts'
+import { InputError } from '../input/input-error.ts'
+import { KEY_ENCODINGS, keyBytesOf } from '../input/key-encodings.ts'
+import { keyAsJson } from '../input/key-field.ts'
+import { UnfitValue } from '../registry/schema-encoder.ts'
+import type { KeyData } from './data.ts'
+import { shown } from './records.ts'
+import {
+  authorize,
+  authorizeSchemas,
+  type ConsoleRequest,
+  chargeReading,
+  decodingFor,
+  numberIn,
+} from './request.ts'
+
+const PAGE = 50
+const readers = new WeakMap<KafkaClient, KeyReader>()
+
+/**
+ * Returns a page of the records of a key, the newest first. Parameters of the query: `key`;
+ * `encoding`, which may also be `schema` for the subject `TOPIC-key`; `asOf` in ms; and `before`,
+ * an offset.
+ */
+export async function keyHistory(request: ConsoleRequest): Promise<KeyData> {
+  const { client, user, name, query } = request
+  authorize(user, 'READ', 'TOPIC', name)
+  const [asOfMs, beforeOffset] = ['asOf', 'before'].map((each) => {
+    const text = query.get(each)
+    return text === null ? undefined : numberIn(text)
+  })
+  const reader = getOrMake(readers, client, () => new KeyReader(client))
+  const selection = { asOfMs, beforeOffset, maxRecords: PAGE }
+  const page = await reader.read(name, await keyIn(request), selection)
+  const { partition, expectedOffset, records, next } = page
+  chargeReading(
+    request,
+    records.reduce((sum, { value }) => sum + (value?.length ?? 0), 0),
+  )
+  return {
+    partition,
+    expectedOffset,
+    records: await shown(client, records, decodingFor(request, name)),
+    ...(next?.beforeOffset === undefined ? {} : { before: next.beforeOffset }),
+  }
+}
+
+async function keyIn(request: ConsoleRequest): Promise<Buffer> {
+  const [text, given] = [request.query.get('key') ?? '', request.query.get('encoding') ?? 'text']
+  if (given === 'schema') return encodedKey(request, text)
+  const encoding = KEY_ENCODINGS.find((each) => each === given)
+  if (encoding === undefined) throw new HttpError(400, `"${given}" is not an encoding of keys`)
+  try {
+    return keyBytesOf(text, encoding)
+  } catch (error) {
+    throw error instanceof InputError ? new HttpError(400, error.message) : error
+  }
+}
+
+async function encodedKey(request: ConsoleRequest, text: string): Promise<Buffer> {
+  const { encoder, asker: client, name } = request
+  const subject = `${name}-key`
+  await authorizeSchemas(request)
+  const schema = await encoder.schemaOf({ subject })
+  try {
+    return Buffer.concat(await encoder.encode(schema, [keyAsJson(text)], { client }))
+  } catch (error) {
+    if (!(error instanceof UnfitValue)) throw error
+    throw new HttpError(422, `the key does not fit ${subject}: ${error.message}`)
+  }
+}

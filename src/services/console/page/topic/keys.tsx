@@ -1,0 +1,100 @@
+import type { KeyData, TopicDetails } from '../../data.ts'
+import { Committed, type Options, Select } from '../inputs.tsx'
+import { useView } from '../loading.ts'
+import { Facts, WhenLoaded } from '../parts.tsx'
+import { ask, changed, pathOf } from '../place.ts'
+import { localTime } from '../words.ts'
+import { RecordTable } from './records.tsx'
+
+interface KeysProps {
+  readonly topic: TopicDetails
+  /** The parameters of the server's `key`. They are in the address, so a key has a link. */
+  readonly query: URLSearchParams
+}
+
+const ENCODINGS: Options = [
+  ['', 'text'],
+  ['hex', 'hex'],
+  ['base64', 'Base64'],
+  ['schema', 'JSON for its schema'],
+]
+
+export function Keys({ topic, query }: KeysProps) {
+  const { name, settings } = topic
+  // A visitor who may not see the settings has none, and hears from the broker.
+  const lacksIndex =
+    settings.length > 0 &&
+    !settings.some((each) => each.name === 'ottla.key.index' && each.value === 'true')
+  if (lacksIndex) {
+    return (
+      <p class="empty">
+        This topic has no key index. On Ottla,{' '}
+        <code>ottla config set -t {name} ottla.key.index=true</code> builds one. Each record then
+        needs a key.
+      </p>
+    )
+  }
+  const set = (parameter: string) => (value: string) =>
+    ask(changed(query, { [parameter]: value, before: '' }))
+  const asOf = query.get('asOf') ?? ''
+  const setAsOf = (text: string) => set('asOf')(text && `${Math.max(0, endOfSecond(text))}`)
+  return (
+    <>
+      <div class="tools">
+        <Committed kind="search" label="Key" state={[query.get('key') ?? '', set('key')]} />
+        <Select
+          aria-label="How the key is written"
+          options={ENCODINGS}
+          state={[query.get('encoding') ?? '', set('encoding')]}
+        />
+        <span class="dim">as of</span>
+        <Committed
+          kind="datetime-local"
+          label="As of"
+          state={[/^\d+$/.test(asOf) ? localTime(Number(asOf)) : '', setAsOf]}
+        />
+      </div>
+      {query.has('key') ? (
+        <History topic={topic} query={query} />
+      ) : (
+        <p class="empty">Enter a key to see its committed records, the newest first.</p>
+      )}
+    </>
+  )
+}
+
+/** The field has no milliseconds, and a record shown with this second must be among the results. */
+function endOfSecond(text: string): number {
+  return new Date(text).getTime() + 999
+}
+
+function History({ topic: { name }, query }: KeysProps) {
+  const loaded = useView<KeyData>(`${pathOf('topics', name, 'key')}?${query}`)
+  const turn = (label: string, before: string) => (
+    <button type="button" onClick={() => ask(changed(query, { before }))}>
+      {label}
+    </button>
+  )
+  const none = `The key has no record${query.has('asOf') ? ' as of that time' : ''}.`
+  return (
+    <WhenLoaded loaded={loaded}>
+      {({ partition, expectedOffset, records, before }) => (
+        <>
+          <Facts
+            of={{
+              Partition: partition,
+              'Offset to expect next':
+                expectedOffset < 0 ? '-1 (none, or deleted)' : expectedOffset,
+            }}
+          />
+          {records.length === 0 && <p class="empty">{none}</p>}
+          {records.length > 0 && <RecordTable topic={name} records={records} opened={() => {}} />}
+          <div class="pager">
+            {query.has('before') && turn('Newest', '')}
+            {before !== undefined && turn('Older', `${before}`)}
+          </div>
+        </>
+      )}
+    </WhenLoaded>
+  )
+}
