@@ -1,0 +1,142 @@
+/** What a record asks for, before any table is known. */
+import { isUtf8 } from 'node:buffer'
+import { memberOf } from '../../data/members.ts'
+import type { SinkRecord } from '../../data/record.ts'
+import type { Data, Schema } from '../../data/schema.ts'
+import { DataError } from '../../errors.ts'
+import { type Field, fieldsOf } from './fields.ts'
+import { shown } from './names.ts'
+import type { Options } from './options.ts'
+
+export interface Event {
+  readonly action: 'write' | 'delete' | 'truncate'
+  readonly key: readonly Field[]
+  /** Of a write: all that it has, also those of the key and those that are left out. */
+  readonly fields: readonly Field[]
+  /** Debezium's, if the record is in its envelope. */
+  readonly source: Data | undefined
+  readonly isSnapshot: boolean
+}
+
+/** Why a record changes nothing. A tombstone that merely follows a delete event is not counted. */
+export type Skipped = 'delete' | 'truncate' | 'tombstone' | 'message'
+
+const KAFKA_FIELDS = ['__connect_topic', '__connect_partition', '__connect_offset']
+const STRING: Schema = { type: 'string', isOptional: false }
+const INT32: Schema = { type: 'int32', isOptional: false }
+const INT64: Schema = { type: 'int64', isOptional: false }
+const OPERATIONS = new Set(['r', 'c', 'u', 'd', 't', 'm'])
+const NONE: readonly Field[] = []
+
+/** Throws `DataError`. */
+export function eventOf(record: SinkRecord, options: Options): Event | Skipped {
+  const { value } = record
+  if (value.value === null) return tombstoneOf(record, options)
+  const op = memberOf(value, 'op')?.value
+  const source = typeof op === 'string' && OPERATIONS.has(op) ? sourceOf(value, op) : undefined
+  if (source === undefined) return writeOf(record, options, value, undefined, false)
+  if (op === 'm') return 'message'
+  if (op === 't') {
+    if (!options.truncates) return 'truncate'
+    return { action: 'truncate', key: NONE, fields: NONE, source, isSnapshot: false }
+  }
+  if (op !== 'd') return writeOf(record, options, memberOf(value, 'after'), source, op === 'r')
+  if (!options.deletes) return 'delete'
+  const before = memberOf(value, 'before')
+  const key = keyOf(record, options, (before && fieldsOf(before)) ?? NONE)
+  return { action: 'delete', key, fields: NONE, source, isSnapshot: false }
+}
+
+/** Undefined for a flat record that happens to have a field `op`. */
+function sourceOf(value: Data, op: string): Data | undefined {
+  const source = memberOf(value, 'source')
+  const hasRow = memberOf(value, 'after') !== undefined || memberOf(value, 'before') !== undefined
+  if (source !== undefined && typeof source.value === 'object') {
+    return hasRow || op === 't' || op === 'm' ? source : undefined
+  }
+  const row = memberOf(value, op === 'd' ? 'before' : 'after')
+  const isEnvelope = value.schema?.name?.endsWith('.Envelope') || (row && fieldsOf(row))
+  return isEnvelope ? { schema: null, value: null } : undefined
+}
+
+function tombstoneOf(record: SinkRecord, options: Options): Event | Skipped {
+  const needsSource = options.nameFormat.some(({ text }) => text.includes('${source.'))
+  if (needsSource || (options.deletes && options.keyMode !== 'record_key')) return 'tombstone'
+  if (!options.deletes) return 'delete'
+  const key = keyOf(record, options, NONE)
+  return { action: 'delete', key, fields: NONE, source: undefined, isSnapshot: false }
+}
+
+function writeOf(
+  record: SinkRecord,
+  options: Options,
+  row: Data | undefined,
+  source: Data | undefined,
+  isSnapshot: boolean,
+): Event {
+  const fields = row && fieldsOf(row)
+  if (fields !== undefined) {
+    return { action: 'write', key: keyOf(record, options, fields), fields, source, isSnapshot }
+  }
+  if (source !== undefined) throw new DataError('its envelope has no row in "after"')
+  throw new DataError(
+    'its value has no fields. Send a struct or a JSON object, and check value.converter',
+  )
+}
+
+function keyOf(record: SinkRecord, options: Options, row: readonly Field[]): readonly Field[] {
+  const { keyMode, keyFields, words } = options
+  if (keyMode === 'none') return NONE
+  if (keyMode === 'kafka') return coordinatesOf(record, keyFields)
+  const all =
+    keyMode === 'record_value'
+      ? row
+      : keyMode === 'record_key'
+        ? fieldsOfKey(record.key, options)
+        : headersOf(record)
+  const key = keyFields.length === 0 ? all : keyFields.map((name) => named(name, all, options))
+  const empty = key.find(({ value }) => value === null)
+  if (key.length > 0 && empty === undefined) return key
+  const what = empty ? `the field ${shown(empty.name)} of its key is null` : 'it has no key'
+  throw new DataError(`${what}. Give it one, or change ${words.keyMode}=${keyMode}`)
+}
+
+function named(name: string, fields: readonly Field[], { words, keyMode }: Options): Field {
+  const field = fields.findLast((each) => each.name === name)
+  if (field !== undefined) return field
+  const place = keyMode.replace('record_', '').replace('header', 'headers')
+  throw new DataError(
+    `it has no ${shown(name)} in its ${place}. Correct the record or ${words.keyFields}`,
+  )
+}
+
+function fieldsOfKey(key: Data, { keyFields, words }: Options): readonly Field[] {
+  if (key.value === null) {
+    throw new DataError(
+      `it has no key. Send records without one, such as those of a table without a primary key, through a sink with ${words.keyMode}=none`,
+    )
+  }
+  const fields = fieldsOf(key)
+  if (fields !== undefined) return fields
+  const [name, second] = keyFields
+  if (name !== undefined && second === undefined) return [{ name, ...key }]
+  throw new DataError(`its key is a single value. Name its one column in ${words.keyFields}`)
+}
+
+/** Headers are bytes, which the column's type reads as text. */
+function headersOf({ headers }: SinkRecord): Field[] {
+  return headers.map(({ key: name, data }) => {
+    const text =
+      Buffer.isBuffer(data.value) && isUtf8(data.value) ? data.value.toString() : undefined
+    return text === undefined ? { name, ...data } : { name, schema: STRING, value: text }
+  })
+}
+
+function coordinatesOf({ origin }: SinkRecord, names: readonly string[]): Field[] {
+  const [topic = '', partition = '', offset = ''] = names.length === 0 ? KAFKA_FIELDS : names
+  return [
+    { name: topic, schema: STRING, value: origin.topic },
+    { name: partition, schema: INT32, value: origin.partition },
+    { name: offset, schema: INT64, value: origin.offset },
+  ]
+}

@@ -1,0 +1,82 @@
+/** The SQL of a statement. Names are those of the catalog, and each column is one parameter. */
+import { quoted } from './names.ts'
+import type { Statement } from './plan.ts'
+import type { Column, Row, Table } from './table.ts'
+import { item } from './values/literals.ts'
+
+export interface Query {
+  readonly statement: Statement
+  readonly text: string
+  readonly values: string[]
+}
+
+/** Read as another type: a timestamp would ignore an offset, and money depends on the locale. */
+const READ_AS: Readonly<Record<string, string>> = { timestamp: 'timestamptz', money: 'numeric' }
+const INTEGERS = new Set(['int2', 'int4', 'int8'])
+
+export function queryOf(statement: Statement): Query {
+  const { columns, rows, newKeys } = statement
+  if (statement.kind === 'truncate') {
+    return { statement, text: truncateText(statement.tables), values: [] }
+  }
+  const values = columns.map((column) => parameterOf(column, rows))
+  if (statement.kind === 'move') values.push(...columns.map((each) => parameterOf(each, newKeys)))
+  return { statement, text: textOf(statement), values }
+}
+
+function textOf({ kind, table, key, columns }: Statement): string {
+  const names = (list: readonly Column[]) => list.map(({ name }) => quoted(name)).join(', ')
+  const parameters = kind === 'move' ? [...columns, ...columns] : columns
+  const select = `select ${parameters.map((column, at) => `${unnested(column, at)} as c${at}`)}`
+  const others = columns.filter((column) => !key.includes(column))
+  const assign = (list: readonly Column[], alias: string, from: (column: Column) => string) =>
+    list.map((column) => `${alias}${quoted(column.name)} = ${from(column)}`)
+  const given = (column: Column) => `given.c${columns.indexOf(column)}`
+  const matches = assign(key, 'target.', given).join(' and ')
+  const update = (assignments: readonly string[]) =>
+    `update ${table.sql} as target set ${assignments} from (${select}) as given where ${matches}`
+  const insert = `insert into ${table.sql} (${names(columns)}) overriding system value ${select}`
+  switch (kind) {
+    case 'upsert': {
+      const assignments = assign(others, '', ({ name }) => `excluded.${quoted(name)}`)
+      const action = others.length === 0 ? 'nothing' : `update set ${assignments}`
+      return `${insert} on conflict (${names(key)}) do ${action}`
+    }
+    case 'update':
+    case 'patch':
+      if (others.length > 0) return update(assign(others, '', given))
+      return `select from ${table.sql} as target, (${select}) as given where ${matches}`
+    case 'delete':
+      return `delete from ${table.sql} as target using (${select}) as given where ${matches}`
+    case 'move': {
+      const moved = (column: Column) => `given.c${columns.length + columns.indexOf(column)}`
+      const taken = assign(key, 'other.', moved).join(' and ')
+      const isFree = `not exists (select from ${table.sql} as other where ${taken})`
+      return `${update(assign(key, '', moved))} and ${isFree}`
+    }
+    default:
+      return insert
+  }
+}
+
+/** TRUNCATE refuses a table that others refer to, and CASCADE would empty those too. */
+function truncateText(tables: readonly Table[]): string {
+  const names = tables.map(({ sql }) => sql)
+  if (!tables.some(({ hasForeignKeys }) => hasForeignKeys)) return `truncate ${names}`
+  return `with ${names.map((name, at) => `emptied${at} as (delete from ${name})`)} select`
+}
+
+/** The server says which parameter it could not read, so most are arrays of the column's type. */
+function unnested({ type, isArray }: Column, index: number): string {
+  const other = Object.hasOwn(READ_AS, type.name) ? READ_AS[type.name] : undefined
+  const casts = other === undefined ? [type.sql] : [other, type.sql]
+  if (isArray) return `unnest($${index + 1}::text[])::${casts.join('[]::')}[]`
+  // Arrays of boxes have another delimiter.
+  const [first, ...rest] = type.name === 'box' ? ['text', ...casts] : casts
+  return [`unnest($${index + 1}::${first}[])`, ...rest].join('::')
+}
+
+function parameterOf({ index, type, isArray }: Column, rows: readonly Row[]): string {
+  const isBare = INTEGERS.has(type.name) && !isArray
+  return `{${rows.map((row) => (isBare ? (row[index] ?? 'NULL') : item(row[index]))).join()}}`
+}

@@ -1,0 +1,37 @@
+/** The sink's connection. It is pipelined: statements are sent without waiting for answers. */
+import { RetriableError } from '../../errors.ts'
+import type { TaskContext } from '../../plugins/task.ts'
+import { type Connection, connect } from '../connection.ts'
+import { loginOf } from './jdbc-url.ts'
+import { wordsOf } from './options.ts'
+
+const SETTINGS = {
+  default_transaction_isolation: 'read committed',
+  // A worker that hangs gives up its locks, also if its successor may not end its session.
+  idle_in_transaction_session_timeout: '30s',
+  // The status then says why nothing moves, and others do not queue behind an ALTER TABLE.
+  lock_timeout: '10s',
+  jit: 'off',
+}
+
+export function openSession(context: TaskContext): Promise<Connection> {
+  const { server, settings } = loginOf(context.config, wordsOf(context.config).user)
+  return connect(context, server, { isPipelined: true, settings: { ...SETTINGS, ...settings } })
+}
+
+export async function inTransaction<Result>(
+  connection: Connection,
+  work: () => Promise<Result>,
+): Promise<Result> {
+  await connection.query('begin')
+  let result: Result
+  try {
+    result = await work()
+  } catch (error) {
+    await connection.query('rollback')
+    throw error
+  }
+  const { command } = await connection.run({ text: 'commit' })
+  if (command !== 'COMMIT') throw new RetriableError('PostgreSQL has rolled the transaction back')
+  return result
+}

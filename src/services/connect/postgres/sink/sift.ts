@@ -1,0 +1,109 @@
+/** Writes a batch of which some records do not fit, and finds those. */
+import type { SinkRecord } from '../../data/record.ts'
+import { DataError } from '../../errors.ts'
+import type { SinkContext } from '../../plugins/task.ts'
+import type { Connection } from '../connection.ts'
+import { execute, queriesOf } from './execute.ts'
+import { interpreted, Refusal } from './refusals.ts'
+import { changesOf, type Entry, isMisfit, type Misfit } from './translator.ts'
+
+export interface Sifted {
+  /** Those that are written or skipped. */
+  readonly done: readonly Entry[]
+  readonly unmatched: number
+  /** If a record must fail the task: its error, and the records that are left, beginning with it. */
+  readonly stop?: { readonly error: unknown; readonly left: readonly SinkRecord[] }
+}
+
+/** Deferred constraints are checked while the part can still be rolled back. */
+const CHECK = 'set constraints all immediate; set constraints all deferred'
+
+/**
+ * Works in the open transaction. A part that is refused is halved, and one that succeeds doubled:
+ * a few bad records cost a few statements each, and a batch of nothing else one each.
+ */
+export async function sift(
+  context: Pick<SinkContext, 'reject'>,
+  connection: Connection,
+  entries: readonly Entry[],
+  maxRows: number,
+): Promise<Sifted> {
+  const done: Entry[] = []
+  const rejections: Promise<PromiseSettledResult<void>[]>[] = []
+  let unmatched = 0
+  let size = entries.length
+  await connection.query('set constraints all deferred; savepoint part')
+  for (let at = 0; at < entries.length; ) {
+    const part = partOf(entries, at, size)
+    const outcome = part.length === 0 ? undefined : await attempt(connection, part, maxRows)
+    if (typeof outcome === 'number') {
+      unmatched += outcome
+      for (const entry of part) done.push(entry)
+      at += part.length
+      size = Math.max(size, part.length * 2)
+      continue
+    }
+    if (part.length > 1) {
+      size = Math.ceil(part.length / 2)
+      continue
+    }
+    const entry = entries[at]
+    if (entry === undefined) break
+    const rejection = Promise.allSettled([context.reject(entry.record, errorOf(entry, outcome))])
+    // The first tells whether errors are tolerated. The others travel together.
+    const [first] = rejections.length === 0 ? await rejection : []
+    if (first?.status === 'rejected') {
+      const left = entries.slice(at).map(({ record }) => record)
+      return { done, unmatched, stop: { error: first.reason, left } }
+    }
+    rejections.push(rejection)
+    at++
+  }
+  for (const [result] of await Promise.all(rejections)) {
+    if (result?.status === 'rejected') throw result.reason
+  }
+  return { done, unmatched }
+}
+
+/** Ends before a record that is known not to fit. */
+function partOf(entries: readonly Entry[], from: number, size: number): Entry[] {
+  const part: Entry[] = []
+  for (
+    let entry = entries[from];
+    entry && part.length < size;
+    entry = entries[from + part.length]
+  ) {
+    if (isMisfit(entry.outcome)) break
+    part.push(entry)
+  }
+  return part
+}
+
+async function attempt(
+  connection: Connection,
+  part: readonly Entry[],
+  maxRows: number,
+): Promise<number | Refusal> {
+  const [written, checked] = await Promise.allSettled([
+    execute(connection, queriesOf(part, maxRows)),
+    connection.query(CHECK),
+  ])
+  if (written.status === 'fulfilled' && checked.status === 'fulfilled') {
+    await connection.query('release savepoint part; savepoint part')
+    return written.value
+  }
+  const error =
+    written.status === 'rejected'
+      ? written.reason
+      : interpreted(checked.status === 'rejected' && checked.reason, undefined)
+  if (!(error instanceof Refusal)) throw error
+  await connection.query('rollback to savepoint part')
+  return error
+}
+
+function errorOf(entry: Entry, refusal: Refusal | undefined): DataError {
+  const { table, reason }: Omit<Misfit, 'kind'> = isMisfit(entry.outcome)
+    ? entry.outcome
+    : { table: changesOf([entry])[0]?.table.sql, reason: refusal?.message ?? '' }
+  return new DataError(table === undefined ? `${reason}.` : `table ${table}: ${reason}.`)
+}

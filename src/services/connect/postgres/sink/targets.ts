@@ -1,0 +1,146 @@
+/** Finds the table of an event, and makes it fit if the config allows that. */
+
+import { JsonNumber } from '../../../registry/formats/exact-json.ts'
+import { memberOf } from '../../data/members.ts'
+import { ConnectError, DataError } from '../../errors.ts'
+import type { TaskContext } from '../../plugins/task.ts'
+import type { Connection } from '../connection.ts'
+import { readTable } from './catalog.ts'
+import type { Event } from './events.ts'
+import { addColumns, createTable } from './evolution.ts'
+import type { Field } from './fields.ts'
+import { folded, NAME_PLACEHOLDER, qualified, shown, type TableName, tableNameOf } from './names.ts'
+import type { Options } from './options.ts'
+import { Target } from './target.ts'
+import { Placeholder } from './values/placeholder.ts'
+
+/** A user may change a table at any time. Errors have it read again at once. */
+const MAX_AGE_MS = 5_000
+
+export class Targets {
+  readonly #context: TaskContext
+  readonly #connection: Connection
+  readonly #options: Options
+  readonly #placeholder: Placeholder
+  readonly #sourceFields: readonly string[]
+  /** By what the name is made of. Null if there is no such table. */
+  readonly #known = new Map<string, Target | null>()
+  #readAtMs = 0
+
+  constructor(context: TaskContext, connection: Connection, options: Options) {
+    this.#context = context
+    this.#connection = connection
+    this.#options = options
+    this.#placeholder = new Placeholder(options.placeholder)
+    this.#sourceFields = options.nameFormat
+      .flatMap(({ text }) => [...text.matchAll(NAME_PLACEHOLDER)])
+      .flatMap(([, name = '']) => (name === 'topic' ? [] : name.slice('source.'.length)))
+  }
+
+  get areOld(): boolean {
+    return this.#context.clock.monotonicMs() - this.#readAtMs > MAX_AGE_MS
+  }
+
+  forget(): void {
+    this.#known.clear()
+    this.#readAtMs = this.#context.clock.monotonicMs()
+  }
+
+  /** Undefined if the server must be asked. */
+  known(topic: string, event: Event): Target | null | undefined {
+    return this.#known.get(this.#idOf(topic, event))
+  }
+
+  /** Resolves to null for a delete or a truncate in a table that has not been created yet. */
+  async find(topic: string, event: Event): Promise<Target | null> {
+    const { createsTables, words } = this.#options
+    let target = this.known(topic, event)
+    if (target === undefined) target = await this.#read(topic, event)
+    if (target !== null || (createsTables && event.action !== 'write')) return target
+    const [name] = this.#namesOf(topic, event)
+    if (createsTables) {
+      const fields = this.#typedFields(topic, event)
+      await createTable(this.#connection, name, event.key, fields, this.#options)
+      this.#context.logger.info({ table: qualified(name) }, 'created a table')
+      target = await this.#readAgain(topic, event)
+    }
+    if (target !== null) return target
+    throw new ConnectError(
+      `The table ${qualified(name)} for the topic ${shown(topic)} does not exist. Create it, correct ${words.nameFormat}, or set ${words.create}.`,
+    )
+  }
+
+  /** Adds the columns that the event needs. */
+  async extend(topic: string, event: Event, target: Target): Promise<Target> {
+    const missing = new Map(
+      [...event.key, ...this.#typedFields(topic, event)]
+        .filter(({ name }) => target.encoderOf(name) === undefined)
+        .map((field) => [field.name, field]),
+    )
+    const { table } = target
+    await addColumns(this.#connection, table, [...missing.values()], this.#options)
+    this.#context.logger.info({ table: table.sql, fields: [...missing.keys()] }, 'added columns')
+    return (await this.#readAgain(topic, event)) ?? target
+  }
+
+  /** A null without a schema has no type. Its column is added when a value comes. */
+  #typedFields(topic: string, { fields, key }: Event): Field[] {
+    return fields.filter(
+      ({ name, schema, value }) =>
+        (this.#options.isWritten(topic, name) || key.some((each) => each.name === name)) &&
+        (schema !== null || value !== null),
+    )
+  }
+
+  /** Other topics may go to the same table. */
+  #readAgain(topic: string, event: Event): Promise<Target | null> {
+    const oid = this.known(topic, event)?.table.oid
+    for (const [id, target] of this.#known) {
+      if (target?.table.oid === oid) this.#known.delete(id)
+    }
+    return this.#read(topic, event)
+  }
+
+  async #read(topic: string, event: Event): Promise<Target | null> {
+    const [usual, asWritten] = this.#namesOf(topic, event)
+    let table = await readTable(this.#connection, usual)
+    if (qualified(asWritten) !== qualified(usual)) {
+      table ??= await readTable(this.#connection, asWritten)
+    }
+    const target = table && new Target(table, this.#options, this.#placeholder)
+    this.#known.set(this.#idOf(topic, event), target)
+    return target
+  }
+
+  #idOf(topic: string, event: Event): string {
+    if (this.#sourceFields.length === 0) return topic
+    return JSON.stringify([topic, ...this.#sourceFields.map((name) => this.#source(event, name))])
+  }
+
+  /** The format is split at its dots first, so a dot from a record cannot choose a schema. */
+  #namesOf(topic: string, event: Event): [usual: TableName, asWritten: TableName] {
+    const { nameFormat, splitsTopic, keepsCase, words } = this.#options
+    const nameOf = (isFolded: boolean) => {
+      const names = nameFormat.flatMap(({ text, isQuoted }) => {
+        const name = text.replace(NAME_PLACEHOLDER, (_, what: string) => {
+          if (what !== 'topic') return this.#source(event, what.slice('source.'.length))
+          return splitsTopic ? topic : topic.replaceAll('.', '_')
+        })
+        const cased = isFolded && !isQuoted ? folded(name) : name
+        const isSplit = splitsTopic && !isQuoted && nameFormat.length === 1
+        return isSplit && this.#sourceFields.length === 0 ? cased.split('.') : cased
+      })
+      return tableNameOf(names, words.nameFormat)
+    }
+    return [nameOf(!keepsCase), nameOf(false)]
+  }
+
+  #source({ source }: Event, name: string): string {
+    const value = source && memberOf(source, name)?.value
+    if (value instanceof JsonNumber) return value.text
+    if (value !== undefined && typeof value !== 'object') return String(value)
+    throw new DataError(
+      `${this.#options.words.nameFormat} needs source.${name} of Debezium's envelope, which it does not have. Change that key`,
+    )
+  }
+}

@@ -1,0 +1,78 @@
+import { type Position, partitionKey } from '../../../../client/topic-partition.ts'
+import type {
+  OpenedPartition,
+  SinkBatch,
+  SinkContext,
+  SinkTask,
+  StartSink,
+} from '../../plugins/task.ts'
+import type { Connection } from '../connection.ts'
+import { withKeyChanges } from './key-changes.ts'
+import { Offsets } from './offsets.ts'
+import { optionsOf } from './options.ts'
+import { openSession } from './session.ts'
+import { Writer, type Written } from './writer.ts'
+
+export const startPostgresSink: StartSink = async (context) =>
+  new PostgresSink(context, await openSession(context))
+
+/** One transaction is under way while the next batch is read and converted. */
+class PostgresSink implements SinkTask {
+  readonly #connection: Connection
+  readonly #offsets: Offsets
+  readonly #writer: Writer
+  readonly #topicsInParts = new Set<string>()
+  /** Never rejects. */
+  #writing: Promise<void> = Promise.resolve()
+  /** Stored, and not yet returned. */
+  readonly #stored = new Map<string, Position>()
+  #failure: Written['failure']
+
+  constructor(context: SinkContext, connection: Connection) {
+    this.#connection = connection
+    this.#offsets = new Offsets(context, connection)
+    this.#writer = new Writer(context, connection, this.#offsets, optionsOf(context.config))
+  }
+
+  async open(partitions: readonly OpenedPartition[], committed: readonly Position[]) {
+    await this.#writing
+    if (this.#failure) throw this.#failure.error
+    for (const { topic, partition } of partitions) {
+      if (partition > 0) this.#topicsInParts.add(topic)
+    }
+    const positions = await this.#offsets.claim(partitions, committed)
+    // The group may be behind the table.
+    this.#keep({ positions })
+    return positions
+  }
+
+  async put({ records, positions }: SinkBatch): Promise<readonly Position[]> {
+    const ordered = withKeyChanges(records, (topic) => !this.#topicsInParts.has(topic))
+    const batch = positions.length === 0 ? undefined : this.#writer.prepare(ordered, positions)
+    await this.#writing
+    // What was stored before a failure is returned first, so that the group shows where it is.
+    if (this.#failure && this.#stored.size === 0) throw this.#failure.error
+    if (batch !== undefined && !this.#failure) {
+      await new Promise<void>((sent) => {
+        this.#writing = this.#writer
+          .write(batch, sent)
+          .catch((error: unknown) => ({ positions: [], failure: { error } }))
+          .then((written) => this.#keep(written))
+          .finally(sent)
+      })
+    }
+    const stored = [...this.#stored.values()]
+    this.#stored.clear()
+    return stored
+  }
+
+  async close(): Promise<void> {
+    await this.#connection.close()
+    await this.#writing
+  }
+
+  #keep({ positions, failure }: Written): void {
+    for (const position of positions) this.#stored.set(partitionKey(position), position)
+    this.#failure = failure
+  }
+}

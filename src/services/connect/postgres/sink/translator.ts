@@ -1,0 +1,97 @@
+/** Turns the records of a batch into changes. */
+import type { SinkRecord } from '../../data/record.ts'
+import { DataError } from '../../errors.ts'
+import { eventOf, type Skipped } from './events.ts'
+import type { Ordered } from './key-changes.ts'
+import type { Options } from './options.ts'
+import { type Change, MissingColumn, type Target } from './target.ts'
+import type { Targets } from './targets.ts'
+
+export interface Entry {
+  readonly record: SinkRecord
+  readonly outcome: Change | Misfit | Skipped
+}
+
+/** Why a record cannot be stored. The reason says what to do, and has no full stop. */
+export interface Misfit {
+  readonly kind: 'misfit'
+  readonly table: string | undefined
+  readonly reason: string
+}
+
+export function isMisfit(outcome: Entry['outcome']): outcome is Misfit {
+  return typeof outcome !== 'string' && outcome.kind === 'misfit'
+}
+
+export function changesOf(entries: readonly Entry[]): Change[] {
+  const changes: Change[] = []
+  for (const { outcome } of entries) {
+    if (typeof outcome !== 'string' && outcome.kind !== 'misfit') changes.push(outcome)
+  }
+  return changes
+}
+
+export class Translator {
+  readonly #targets: Targets
+  readonly #options: Options
+
+  constructor(targets: Targets, options: Options) {
+    this.#targets = targets
+    this.#options = options
+  }
+
+  /** Undefined unless all records fit what is known of their tables. It does not use the session. */
+  withKnownTables({ records, newKeys }: Ordered): Entry[] | undefined {
+    if (this.#targets.areOld) return undefined
+    const entries: Entry[] = []
+    try {
+      for (const record of records) {
+        const event = eventOf(record, this.#options)
+        if (typeof event === 'string') {
+          entries.push({ record, outcome: event })
+          continue
+        }
+        const target = this.#targets.known(record.topic, event)
+        if (!target) return undefined
+        const newKey = newKeys.size === 0 ? undefined : newKeys.get(record)
+        entries.push({ record, outcome: target.changeOf(event, record.topic, newKey) })
+      }
+      return entries
+    } catch (error) {
+      if (error instanceof DataError) return undefined
+      throw error
+    }
+  }
+
+  /** Reads the tables anew, and creates and extends them. */
+  async withCurrentTables(ordered: Ordered): Promise<Entry[]> {
+    this.#targets.forget()
+    const entries: Entry[] = []
+    for (const record of ordered.records) {
+      entries.push({ record, outcome: await this.#outcomeOf(record, ordered) })
+    }
+    return entries
+  }
+
+  async #outcomeOf(record: SinkRecord, { newKeys }: Ordered): Promise<Entry['outcome']> {
+    const { topic } = record
+    let target: Target | null = null
+    try {
+      const event = eventOf(record, this.#options)
+      if (typeof event === 'string') return event
+      target = this.#targets.known(topic, event) ?? (await this.#targets.find(topic, event))
+      if (target === null) return 'tombstone'
+      try {
+        return target.changeOf(event, topic, newKeys.get(record))
+      } catch (error) {
+        const mayExtend = this.#options.addsColumns && event.action === 'write'
+        if (!(error instanceof MissingColumn && mayExtend)) throw error
+        target = await this.#targets.extend(topic, event, target)
+        return target.changeOf(event, topic, undefined)
+      }
+    } catch (error) {
+      if (!(error instanceof DataError)) throw error
+      return { kind: 'misfit', table: target?.table.sql, reason: error.message }
+    }
+  }
+}

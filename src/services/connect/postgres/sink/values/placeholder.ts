@@ -1,0 +1,54 @@
+/** Recognizes what Debezium sends in place of an unchanged TOAST value, in each type. */
+import { createHash } from 'node:crypto'
+import { JsonNumber } from '../../../../registry/formats/exact-json.ts'
+
+export class Placeholder {
+  readonly #bytes: Buffer
+  /** As text, as bytes in base64 and hex, and as an hstore. */
+  readonly #texts: readonly string[]
+  readonly #uuid: string
+
+  constructor(text: string) {
+    const bytes = Buffer.from(text)
+    this.#bytes = bytes
+    const encoded = (['base64', 'base64url', 'hex'] as const).map((form) => bytes.toString(form))
+    this.#texts = text === '' ? [] : [text, ...encoded, JSON.stringify({ [text]: text })]
+    this.#uuid = nameUuid(bytes)
+  }
+
+  /** Takes values with and without a schema. */
+  is(value: unknown): boolean {
+    if (typeof value === 'string') {
+      return value.length >= this.#bytes.length / 3 && this.#texts.includes(value)
+    }
+    if (typeof value !== 'object' || value === null || this.#texts.length === 0) return false
+    if (value instanceof JsonNumber) return false
+    if (Buffer.isBuffer(value)) return value.equals(this.#bytes)
+    if (Array.isArray(value)) return this.#isArray(value)
+    const [text = ''] = this.#texts
+    return Object.hasOwn(value, text) && Object.keys(value).length === 1
+  }
+
+  #isArray(items: readonly unknown[]): boolean {
+    if (items.length === 1) {
+      const [only] = items
+      const isEntry = Array.isArray(only) && only.length === 2
+      return isEntry ? only.every((each) => this.is(each)) : only === this.#uuid || this.is(only)
+    }
+    return (
+      items.length === this.#bytes.length &&
+      items.every((each, index) => {
+        const number = Number(each instanceof JsonNumber ? each.text : each)
+        return number === this.#bytes.readInt8(index)
+      })
+    )
+  }
+}
+
+/** As Java's `UUID.nameUUIDFromBytes`. */
+function nameUuid(bytes: Buffer): string {
+  const hash = createHash('md5').update(bytes).digest()
+  hash.writeUInt8((hash.readUInt8(6) & 0x0f) | 0x30, 6)
+  hash.writeUInt8((hash.readUInt8(8) & 0x3f) | 0x80, 8)
+  return hash.toString('hex').replace(/^(.{8})(.{4})(.{4})(.{4})/, '$1-$2-$3-$4-')
+}

@@ -1,0 +1,137 @@
+/** Writes a batch and its offsets in one transaction. */
+import { type Position, partitionKey } from '../../../../client/topic-partition.ts'
+import type { SinkRecord } from '../../data/record.ts'
+import type { SinkContext } from '../../plugins/task.ts'
+import type { Connection } from '../connection.ts'
+import { sqlStateOf } from '../failures.ts'
+import { execute, queriesOf } from './execute.ts'
+import type { Ordered } from './key-changes.ts'
+import type { Offsets } from './offsets.ts'
+import type { Options } from './options.ts'
+import { Progress } from './progress.ts'
+import type { Query } from './queries.ts'
+import { interpreted, Refusal } from './refusals.ts'
+import { inTransaction } from './session.ts'
+import { sift } from './sift.ts'
+import { Targets } from './targets.ts'
+import { type Entry, isMisfit, Translator } from './translator.ts'
+
+export interface Prepared {
+  readonly ordered: Ordered
+  readonly positions: readonly Position[]
+  /** If all records fit what was known of their tables. */
+  readonly ready: Ready | undefined
+}
+
+interface Ready {
+  readonly entries: readonly Entry[]
+  readonly queries: readonly Query[]
+}
+
+export interface Written {
+  readonly positions: readonly Position[]
+  /** Fails the task. The records before its cause are stored. */
+  readonly failure?: { readonly error: unknown }
+}
+
+/** Then the task starts anew, after a pause. */
+const MAX_DEADLOCKS = 3
+const DEADLOCK = /^40/
+/** What a table that has been changed, dropped or replaced causes. */
+const OUTDATED = /^(42|0A|3F)/
+
+export class Writer {
+  readonly #context: SinkContext
+  readonly #connection: Connection
+  readonly #offsets: Offsets
+  readonly #translator: Translator
+  readonly #progress: Progress
+  readonly #maxRows: number
+
+  constructor(context: SinkContext, connection: Connection, offsets: Offsets, options: Options) {
+    this.#context = context
+    this.#connection = connection
+    this.#offsets = offsets
+    this.#translator = new Translator(new Targets(context, connection, options), options)
+    this.#progress = new Progress(context)
+    this.#maxRows = options.batchSize
+  }
+
+  /** The work of this process, which is done while the server works on the batch before. */
+  prepare(ordered: Ordered, positions: readonly Position[]): Prepared {
+    const entries = this.#translator.withKnownTables(ordered)
+    return { ordered, positions, ready: entries && this.#readyOf(entries) }
+  }
+
+  /** Calls `onSent` when the server has its work. */
+  async write(batch: Prepared, onSent: () => void): Promise<Written> {
+    for (let attempt = 1; ; attempt++) {
+      try {
+        return await this.#attempt(batch, onSent)
+      } catch (error) {
+        if (attempt === MAX_DEADLOCKS || !DEADLOCK.test(sqlStateOf(error) ?? '')) throw error
+      }
+    }
+  }
+
+  async #attempt({ ordered, positions, ready }: Prepared, onSent: () => void): Promise<Written> {
+    try {
+      if (ready && (await this.#whole(ready, positions, onSent))) return { positions }
+    } catch (error) {
+      if (!OUTDATED.test(sqlStateOf(error) ?? '')) throw error
+    }
+    const entries = await this.#translator.withCurrentTables(ordered)
+    const mayFit = ready === undefined && !entries.some(({ outcome }) => isMisfit(outcome))
+    if (mayFit && (await this.#whole(this.#readyOf(entries), positions, onSent)))
+      return { positions }
+    return this.#inParts(entries, positions)
+  }
+
+  #readyOf(entries: readonly Entry[]): Ready {
+    return { entries, queries: queriesOf(entries, this.#maxRows) }
+  }
+
+  /** Resolves to false if the server refuses a row. */
+  async #whole(ready: Ready, positions: readonly Position[], onSent: () => void): Promise<boolean> {
+    try {
+      const unmatched = await inTransaction(this.#connection, async () => {
+        await this.#offsets.advance(positions)
+        const executed = execute(this.#connection, ready.queries)
+        onSent()
+        return executed
+      })
+      this.#offsets.committed(positions)
+      this.#progress.add({ done: ready.entries, unmatched })
+      return true
+    } catch (error) {
+      // A deferred constraint speaks at the commit.
+      if (error instanceof Refusal || interpreted(error, undefined) instanceof Refusal) return false
+      throw error
+    }
+  }
+
+  async #inParts(entries: readonly Entry[], all: readonly Position[]): Promise<Written> {
+    const { sifted, positions } = await inTransaction(this.#connection, async () => {
+      // Else a worker that is fenced would take the rows of its successor for duplicates.
+      await this.#offsets.advance(this.#offsets.current(all))
+      const sifted = await sift(this.#context, this.#connection, entries, this.#maxRows)
+      const positions = before(sifted.stop?.left ?? [], all)
+      await this.#offsets.advance(positions)
+      return { sifted, positions }
+    })
+    this.#offsets.committed(positions)
+    this.#progress.add(sifted)
+    return sifted.stop ? { positions, failure: sifted.stop } : { positions }
+  }
+}
+
+/** No partition moves past the first of its records that are left. */
+function before(left: readonly SinkRecord[], positions: readonly Position[]): Position[] {
+  const first = new Map(
+    left.toReversed().map(({ origin }) => [partitionKey(origin), origin.offset]),
+  )
+  return positions.map((each) => ({
+    ...each,
+    offset: first.get(partitionKey(each)) ?? each.offset,
+  }))
+}
