@@ -256,6 +256,7 @@ const ON_DEMAND = {
   mirror: 'src/launch/mirror-host.ts',
   'schema-worker': 'src/services/registry/worker.ts',
   'sql-worker': 'src/launch/sql-worker.ts',
+  'connect-worker': 'src/launch/connect-worker.ts',
   ...Object.fromEntries(OF_TESTS.map((name) => [name, `src/embed/records/${name}.ts`])),
 }
 const bundles = await Promise.all([

@@ -34,6 +34,11 @@ export interface ReaderOptions {
    * may be a thousand times as large when decompressed.
    */
   readonly partBytes?: number
+  /**
+   * Whether a partition that has advanced is asked for last. A broker fills a response in the order
+   * of the request, so with `maxBytes` the last ones might get nothing while others have a backlog.
+   */
+  readonly takesTurns?: boolean
   /** Called when the log no longer contains a position, with the offset that replaces it. */
   readonly onReset?: (position: Position, offset: number) => void
   /** Reading goes on after such a batch. Without this, it fails there. */
@@ -252,6 +257,7 @@ export class Reader {
 
   #move(position: Assignment, offset: number): void {
     const key = partitionKey(position)
+    if (this.#options.takesTurns === true && offset !== position.offset) this.#positions.delete(key)
     if (position.endOffset === undefined || offset < position.endOffset) {
       this.#positions.set(key, { ...position, offset })
     } else {
