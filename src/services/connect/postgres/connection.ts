@@ -15,6 +15,8 @@ export type ConnectionContext = Pick<
 export interface ConnectionOptions {
   /** For the commands of logical replication. Its queries take no parameters. */
   readonly isReplication?: boolean
+  /** Queries are sent without waiting for the answers to earlier ones. COPY is not possible. */
+  readonly isPipelined?: boolean
   /** Of the session, in addition to ours. Those that the server does not know are left out. */
   readonly settings?: Readonly<Record<string, string>>
 }
@@ -124,7 +126,7 @@ function refusesThatWay(error: unknown): boolean {
 async function logIn(
   context: ConnectionContext,
   server: Server,
-  { isReplication = false, settings }: ConnectionOptions,
+  { isReplication = false, isPipelined = false, settings }: ConnectionOptions,
   ssl: TlsOptions | false,
 ): Promise<Connection> {
   const socket = await socketFor(context, server)
@@ -150,6 +152,7 @@ async function logIn(
     enableChannelBinding: ssl !== false,
     client_encoding: 'utf8',
     types: AS_TEXT,
+    pipeline: isPipelined,
     keepAlive: true,
     keepAliveInitialDelayMillis: 10_000,
   })
