@@ -55,6 +55,15 @@ export async function startShop() {
     })),
   })
   await producer.send({ topic: 'dlq.jobs', messages: [0, 1, 99].map(deadLetter) })
+  const configEntries = [{ name: 'ottla.key.index', value: 'true' }]
+  await admin.createTopics({ topics: [{ topic: 'accounts', configEntries }] })
+  await producer.send({
+    topic: 'accounts',
+    messages: Array.from({ length: 120 }, (_, amount) => ({
+      key: amount % 2 === 0 ? 'alice' : 'bob',
+      value: JSON.stringify({ type: 'deposited', amount }),
+    })),
+  })
   const partitions = [0, 1, 2].map((partition) => ({ partition, offset: '150' }))
   await admin.setOffsets({ groupId: 'billing', topic: 'orders', partitions })
   await admin.createAcls({ acl: [3, 4].map(mayUseOrders) })

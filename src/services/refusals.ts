@@ -1,6 +1,7 @@
 import { ErrorCode } from '#protocol'
 import { BrokerError } from '../client/broker-error.ts'
 import { UnknownOutcome } from '../client/publisher.ts'
+import { ConflictError } from '../client/refused-records.ts'
 import { NetworkError } from '../env/env.ts'
 import { HttpError } from '../http/http-error.ts'
 import { RegistryError } from './registry/registry-error.ts'
@@ -47,6 +48,7 @@ export function refusalFor(error: unknown): HttpError | undefined {
   if (error instanceof NetworkError || error instanceof UnknownOutcome) {
     return new HttpError(503, error.message)
   }
+  if (error instanceof ConflictError) return new HttpError(409, error.message)
   if (!(error instanceof BrokerError)) return undefined
   const [status = 503] = CODES_BY_STATUS.find(([, codes]) => codes.includes(error.code)) ?? []
   return new HttpError(status, error.message)

@@ -115,6 +115,16 @@ export interface PositionData {
   readonly offset: number
 }
 
+/** A page of the records of one key, the newest first. */
+export interface KeyData {
+  readonly partition: number
+  /** For a conditional append. -1 if the key has no record, or is deleted. */
+  readonly expectedOffset: number
+  readonly records: readonly RecordData[]
+  /** Selects the next page; undefined on the last. */
+  readonly before?: number
+}
+
 export interface RecordData {
   readonly partition: number
   readonly offset: number

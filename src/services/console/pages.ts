@@ -4,6 +4,7 @@ import { clusterData } from './brokers.ts'
 import { connectorsData } from './connectors.ts'
 import { exportRecords, exportSize } from './export.ts'
 import { groupDetails, groupsData, groupsOfTopic } from './groups.ts'
+import { keyHistory } from './key-history.ts'
 import { planReset, resetOffsets } from './offset-reset.ts'
 import { rateData } from './rate.ts'
 import { oneRecord, pageOfRecords } from './records.ts'
@@ -36,6 +37,7 @@ export const PAGES: readonly PageRow[] = [
       ['topics/:name', topicDetails],
       ['topics/:name/records', pageOfRecords],
       ['topics/:name/records/:partition/:offset', oneRecord],
+      ['topics/:name/key', keyHistory],
       ['topics/:name/export', exportRecords],
       ['topics/:name/export-size', exportSize],
       ['topics/:name/analysis', analysisData],

@@ -78,7 +78,7 @@ export async function recordsData(
   }
 }
 
-async function shown(
+export async function shown(
   client: KafkaClient,
   records: readonly ReceivedRecord[],
   toJson: ToJson,

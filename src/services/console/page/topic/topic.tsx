@@ -11,6 +11,7 @@ import { sqlPlaceOf } from '../sql/first-look.ts'
 import { amount, count, size, sumOf } from '../words.ts'
 import { Analysis } from './analysis.tsx'
 import { AddPartitions, DeleteTopic, recordsIn, Trim } from './changes.tsx'
+import { Keys } from './keys.tsx'
 import { Records } from './records.tsx'
 import { Produce } from './sending.tsx'
 import { Settings } from './settings.tsx'
@@ -22,7 +23,7 @@ interface TopicProps {
   readonly query: URLSearchParams
 }
 
-const TABS = ['records', 'rate', 'groups', 'partitions', 'analysis', 'settings']
+const TABS = ['records', 'keys', 'rate', 'groups', 'partitions', 'analysis', 'settings']
 const SPANS: Options = [
   ['5', 'last 5 minutes'],
   ['60', 'last hour'],
@@ -80,6 +81,7 @@ export function Topic({ name, tab, query }: TopicProps) {
       {tab === 'records' && (
         <Records key={trims} topic={name} partitionCount={partitions.length} query={query} />
       )}
+      {tab === 'keys' && topic !== undefined && <Keys topic={topic} query={query} />}
       {tab === 'rate' && <Rate name={name} query={query} />}
       {tab === 'groups' && <Groups name={name} />}
       {tab === 'partitions' && topic !== undefined && <Partitions topic={topic} />}
