@@ -1,8 +1,9 @@
 // What a worker for schemas is asked, and what it answers. All of it is plain data.
-import type { JsonForm } from './formats/format.ts'
+import type { JsonForm, RecordType } from './formats/format.ts'
 import type { CompatibilityLevel } from './levels.ts'
 import type { Fingerprints } from './schema.ts'
 import type { SchemaSource } from './schema-source.ts'
+import type { CheckedRecords, RecordsToCheck } from './validation/check-records.ts'
 
 export interface Description {
   /** The canonical text, or the normalized one if that was asked for. */
@@ -59,6 +60,9 @@ interface Jobs {
     }
     result: readonly (Uint8Array | string)[]
   }
+  recordTypes: { given: { readonly source: SchemaSource }; result: readonly RecordType[] }
+  /** Which records of a producer do not fit. If that is much work, only of the first ones. */
+  check: { given: RecordsToCheck; result: CheckedRecords }
 }
 
 export type JobKind = keyof Jobs

@@ -236,6 +236,7 @@ export class SchemaWorkers {
 }
 
 function sizeOf(given: JobInput<JobKind>): number {
+  if ('schemas' in given) return given.data.length
   const sources = 'earlier' in given ? [given.source, given.earlier] : [given.source]
   return sources
     .flatMap((source) => [source, ...source.references])

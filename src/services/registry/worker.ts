@@ -1,4 +1,4 @@
-// The main script of a worker that parses, compares, decodes and encodes.
+// The main script of a worker that parses, compares, decodes, encodes and checks records.
 import { errorText } from '../../base/error-text.ts'
 import { answerParent } from '../../env/node/worker-process.ts'
 import { InvalidSchema, type JsonForm, type ParsedSchema } from './formats/format.ts'
@@ -16,6 +16,7 @@ import type {
   ValueToEncode,
 } from './schema-jobs.ts'
 import type { SchemaSource } from './schema-source.ts'
+import { checkRecords } from './validation/check-records.ts'
 
 // Results are copied to the parent, whose memory has no such limit as that of this one.
 const MAX_PROBLEMS = 100
@@ -65,6 +66,13 @@ function resultOf(job: Job): JobResult<JobKind> {
       return decoded(job)
     case 'encode':
       return encoded(job)
+    case 'recordTypes': {
+      const types = parser.parse(job.source, true).recordTypes()
+      bounded(types.map(({ name }) => name).join())
+      return types
+    }
+    case 'check':
+      return checkRecords(job, parser)
   }
 }
 

@@ -3,9 +3,17 @@ import { avroToJson } from './avro-decoding.ts'
 import { jsonToAvro } from './avro-encoding.ts'
 import { AvroParser } from './avro-parser.ts'
 import { avroText } from './avro-text.ts'
-import { type AvroType, isPrimitive } from './avro-types.ts'
+import { type AvroType, isPrimitive, typeName } from './avro-types.ts'
+import { avroMisfit } from './avro-validation.ts'
 import { type ExactJson, parseExactJson } from './exact-json.ts'
-import { InvalidSchema, type JsonForm, type ParsedSchema, type SchemaFormat } from './format.ts'
+import {
+  InvalidSchema,
+  type JsonForm,
+  type ParsedSchema,
+  type RecordType,
+  type SchemaFormat,
+} from './format.ts'
+import type { Effort, Misfit } from './misfit.ts'
 
 /** Apache Avro 1.12. */
 export const avro: SchemaFormat = {
@@ -65,5 +73,17 @@ export class AvroSchema implements ParsedSchema {
 
   fromJson(json: string, _messageName?: string, form?: JsonForm): Buffer {
     return jsonToAvro(this.type, parseExactJson(json), form)
+  }
+
+  misfitOf(data: Buffer, effort: Effort): Misfit | undefined {
+    return avroMisfit(this.type, data, effort)
+  }
+
+  recordTypes(): readonly RecordType[] {
+    return [{ name: this.recordNameOf(), messageIndexes: undefined }]
+  }
+
+  recordNameOf(): string {
+    return typeName(this.type)
   }
 }

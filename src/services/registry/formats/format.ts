@@ -1,3 +1,5 @@
+import type { Effort, Misfit } from './misfit.ts'
+
 export const SCHEMA_TYPES = ['AVRO', 'JSON', 'PROTOBUF'] as const
 export type SchemaType = (typeof SCHEMA_TYPES)[number]
 
@@ -44,6 +46,18 @@ export interface ParsedSchema {
    * `Error` that names the field and the cause if the value does not fit the schema.
    */
   fromJson?(json: string, messageName?: string, form?: JsonForm): Buffer
+  /** Checks data in Confluent's wire format, behind the id of the schema. */
+  misfitOf(data: Buffer, effort: Effort): Misfit | undefined
+  /** The types that records can have, from whose names a strategy makes subjects. */
+  recordTypes(): readonly RecordType[]
+  /** The name of the one that this data has. */
+  recordNameOf(data: Buffer): string | undefined
+}
+
+export interface RecordType {
+  readonly name: string
+  /** Of a Protobuf message: the ways to write its indexes, as `packedIndexes` has them. */
+  readonly messageIndexes: readonly number[] | undefined
 }
 
 export interface ParseOptions {

@@ -1,3 +1,4 @@
+import { isUtf8 } from 'node:buffer'
 import { MAX_NESTED } from '../json.ts'
 import { parseDecimal } from './decimal.ts'
 import {
@@ -14,11 +15,13 @@ import { type Schema, schemasIn } from './json-schema-constraints.ts'
 import { Patterns } from './json-schema-patterns.ts'
 import { Steps, TooComplex } from './json-schema-steps.ts'
 import { Undecidable, Validator, type Violation, violationText } from './json-schema-validation.ts'
+import { type Effort, type Misfit, misfitAt } from './misfit.ts'
 
 /** For the deepest value, with a reference at each level. */
 const MAX_DEPTH = 2 * MAX_NESTED
 const FREE_STEPS = 3_000_000
 const STEPS_PER_CHARACTER = 20
+const BYTES_PARSED_PER_STEP = 4
 
 /** Checks values against one schema. */
 export class JsonEncoder {
@@ -50,6 +53,32 @@ export class JsonEncoder {
       if (error instanceof Undecidable)
         throw new Error(`the value cannot be checked: ${error.message}`)
       throw error
+    }
+  }
+
+  /** Checks the text of a record as it is. What cannot be checked does not fit. */
+  misfitOf(data: Buffer, effort: Effort): Misfit | undefined {
+    if (!isUtf8(data)) return misfitAt([], 'the text is not UTF-8')
+    const steps = new Steps(FREE_STEPS + STEPS_PER_CHARACTER * data.length, MAX_DEPTH)
+    try {
+      const validator = new Validator(this.#patterns, this.#alternatives, steps)
+      const violation = validator.violation(this.#schema, parseExactJson(data.toString()))
+      if (violation === undefined) return undefined
+      // The names of properties are data too, unless the schema has them.
+      const { constraint, name } = violation
+      const missing = name === undefined ? '' : `, which has ${name}`
+      const withoutData = `it violates ${constraint.at}/${constraint.keyword}${missing}`
+      return { message: violationText(violation), withoutData }
+    } catch (error) {
+      if (error instanceof SyntaxError) {
+        return { message: `it is ${error.message}`, withoutData: 'it is not valid JSON' }
+      }
+      if (error instanceof TooComplex) return misfitAt([], `checking it ${error.message}`)
+      if (error instanceof Undecidable)
+        return misfitAt([], `it cannot be checked: ${error.message}`)
+      throw error
+    } finally {
+      effort.steps += steps.taken + data.length / BYTES_PARSED_PER_STEP
     }
   }
 

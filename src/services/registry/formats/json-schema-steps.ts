@@ -13,6 +13,10 @@ export class Steps {
     this.#most = most
   }
 
+  get taken(): number {
+    return this.#taken
+  }
+
   take(count: number): void {
     this.#taken += count
     if (this.#taken > this.#most) throw new TooComplex(`takes more than ${this.#most} steps`)

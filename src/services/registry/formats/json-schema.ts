@@ -1,11 +1,18 @@
 import { withoutLayout } from '../json.ts'
 import { type ExactJson, exactText, isExactObject, parseExactJson, sorted } from './exact-json.ts'
-import { InvalidSchema, type JsonForm, type ParsedSchema, type SchemaFormat } from './format.ts'
+import {
+  InvalidSchema,
+  type JsonForm,
+  type ParsedSchema,
+  type RecordType,
+  type SchemaFormat,
+} from './format.ts'
 import { problemsReading } from './json-schema-compatibility.ts'
 import type { Schema } from './json-schema-constraints.ts'
 import { ANY_DRAFT, Documents, declaredDraft } from './json-schema-document.ts'
 import { JsonEncoder } from './json-schema-encoding.ts'
 import { type ParsedDocuments, parseDocuments } from './json-schema-parser.ts'
+import type { Effort, Misfit } from './misfit.ts'
 
 /** The address of whichever draft is the newest. Confluent's registry takes it for draft 4. */
 const NEWEST_DRAFT = /^https?:\/\/json-schema\.org\/schema#?$/
@@ -79,6 +86,21 @@ class JsonSchema implements ParsedSchema {
   fromJson(json: string, _messageName?: string, form?: JsonForm): Buffer {
     this.#encoder ??= new JsonEncoder(this.#parsed.schema)
     return this.#encoder.encode(json, form)
+  }
+
+  misfitOf(data: Buffer, effort: Effort): Misfit | undefined {
+    this.#encoder ??= new JsonEncoder(this.#parsed.schema)
+    return this.#encoder.misfitOf(data, effort)
+  }
+
+  recordTypes(): readonly RecordType[] {
+    const name = this.recordNameOf()
+    return name === undefined ? [] : [{ name, messageIndexes: undefined }]
+  }
+
+  recordNameOf(): string | undefined {
+    const { title } = isExactObject(this.#json) ? this.#json : {}
+    return typeof title === 'string' ? title : undefined
   }
 
   get #dependsOnDraft(): boolean {

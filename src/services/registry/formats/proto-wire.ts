@@ -187,12 +187,12 @@ class Decoder {
   }
 }
 
-function fits(field: Field, wireType: WireType): boolean {
+export function fits(field: Field, wireType: WireType): boolean {
   if (wireType === wireTypeOf(field)) return true
   return wireType === WireType.LengthDelimited && field.label === 'repeated' && isPackable(field)
 }
 
-function wireTypeOf(field: Field): WireType {
+export function wireTypeOf(field: Field): WireType {
   if (field.type?.kind !== 'message') return WIRE_TYPES[scalarOf(field)] ?? WireType.Varint
   return field.isDelimited ? WireType.StartGroup : WireType.LengthDelimited
 }

@@ -1,4 +1,6 @@
 import { BinaryReader, BinaryWriter } from '@bufbuild/protobuf/wire'
+import { packedIndexes } from '../../../records/schema-ids.ts'
+import type { RecordType } from './format.ts'
 import type { CompiledFile } from './proto-compiler.ts'
 import {
   type Container,
@@ -51,6 +53,25 @@ export function indexesOf(compiled: CompiledFile, name?: string): [Message, Uint
   const written = indexes.join() === '0' ? [] : indexes
   for (const number of [written.length, ...written]) writer.sint32(number)
   return [message, writer.finish()]
+}
+
+/** Returns every message that a record can have. */
+export function indexedMessages(compiled: CompiledFile): RecordType[] {
+  const file = indexedFile(compiled)
+  const found: RecordType[] = []
+  const visit = (container: Container, outer: readonly number[]) => {
+    for (const [index, message] of counted(container, file).entries()) {
+      const indexes = [...outer, index]
+      const isSmall = indexes.every((each) => each < 64)
+      const bytes = Uint8Array.from([indexes.length, ...indexes], (each) => 2 * each)
+      const packed = isSmall ? packedIndexes(bytes, 0, bytes.length) : -1
+      const messageIndexes = [...(packed < 0 ? [] : [packed]), ...(found.length === 0 ? [0] : [])]
+      found.push({ name: message.fullName, messageIndexes })
+      visit(message, indexes)
+    }
+  }
+  visit(file, [])
+  return found
 }
 
 function noMessage(file: ProtoFile, name: string | undefined): string {

@@ -1,12 +1,15 @@
-import type { JsonForm, ParsedSchema, SchemaFormat } from './format.ts'
+import type { JsonForm, ParsedSchema, RecordType, SchemaFormat } from './format.ts'
+import { type Effort, type Misfit, misfitAt } from './misfit.ts'
 import { type CompiledFile, compile, withoutByteOrderMark } from './proto-compiler.ts'
 import { descriptorOf } from './proto-descriptor-writer.ts'
+import type { Message } from './proto-file.ts'
 import { printProto } from './proto-printer.ts'
 import { decoded, encoded } from './proto-wire.ts'
 import { problemsReading } from './protobuf-compatibility.ts'
 import { valuesOfJson } from './protobuf-from-json.ts'
-import { indexesOf, readIndexes } from './protobuf-indexes.ts'
+import { indexedMessages, indexesOf, readIndexes } from './protobuf-indexes.ts'
 import { jsonOf, standardJsonOf } from './protobuf-to-json.ts'
+import { protobufMisfit } from './protobuf-validation.ts'
 
 /**
  * Protocol Buffers: the text of a .proto file, or a FileDescriptorProto in base64, as the clients
@@ -60,5 +63,29 @@ class ProtobufSchema implements ParsedSchema {
   fromJson(json: string, messageName?: string): Buffer {
     const [type, indexes] = indexesOf(this.#compiled, messageName)
     return Buffer.concat([indexes, encoded(valuesOfJson(type, json, this.#compiled.symbols))])
+  }
+
+  misfitOf(data: Buffer, effort: Effort): Misfit | undefined {
+    const found = this.#messageOf(data)
+    if (found === undefined)
+      return misfitAt([], 'its message indexes name no message of the schema')
+    return protobufMisfit(...found, this.#compiled.symbols, effort)
+  }
+
+  recordTypes(): readonly RecordType[] {
+    return indexedMessages(this.#compiled)
+  }
+
+  recordNameOf(data: Buffer): string | undefined {
+    return this.#messageOf(data)?.[0].fullName
+  }
+
+  #messageOf(data: Buffer): [Message, Uint8Array] | undefined {
+    try {
+      return readIndexes(this.#compiled, data)
+    } catch {
+      // The reader has several kinds of errors for bytes that are no numbers.
+      return undefined
+    }
   }
 }

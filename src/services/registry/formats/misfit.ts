@@ -1,0 +1,41 @@
+import { isUtf8 } from 'node:buffer'
+
+/** Why the data of a record does not fit its schema. */
+export interface Misfit {
+  /** Names the field and the cause. It may quote the record. */
+  readonly message: string
+  /** The same with nothing but what the schema says, for logs. */
+  readonly withoutData: string
+}
+
+/** Counts the work of checks, which is the same on every machine. */
+export interface Effort {
+  steps: number
+}
+
+/** Names of fields and indexes in lists, from the outside. */
+export type FieldPath = readonly (string | number)[]
+
+/** Ends the check of binary data. The message has nothing of the data. */
+export class DoesNotFit extends Error {}
+
+const MAX_SHOWN_STEPS = 20
+/** Up to this length, a loop is faster than a call into Node. */
+const SHORT_BYTES = 64
+
+export function misfitAt(path: FieldPath, cause: string): Misfit {
+  const field = path
+    .slice(0, MAX_SHOWN_STEPS)
+    .map((step) => (typeof step === 'number' ? `[${step}]` : `.${step}`))
+    .join('')
+    .replace(/^\./, '')
+  const more = path.length > MAX_SHOWN_STEPS ? '…' : ''
+  const message = field === '' ? cause : `field ${field}${more}: ${cause}`
+  return { message, withoutData: message }
+}
+
+export function requireUtf8(bytes: Uint8Array, start: number, end: number): void {
+  let at = start
+  if (end - start <= SHORT_BYTES) while (at < end && bytes[at]! < 128) at++
+  if (at < end && !isUtf8(bytes.subarray(at, end))) throw new DoesNotFit('the string is not UTF-8')
+}

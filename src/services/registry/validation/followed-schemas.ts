@@ -1,0 +1,112 @@
+import { ErrorCode } from '#protocol'
+import { errorText } from '../../../base/error-text.ts'
+import { BrokerError } from '../../../client/broker-error.ts'
+import type { KafkaClient } from '../../../client/kafka-client.ts'
+import { listOffsets, OffsetTime } from '../../../client/offsets.ts'
+import { within } from '../../../env/pause.ts'
+import { STALE_MS } from '../schema-cache.ts'
+import { SchemaLog } from '../schema-log.ts'
+import { StoredSchemas } from '../stored-schemas.ts'
+
+/** How long a batch, and so its connection, waits for the topic to be read. */
+export const READ_WAIT_MS = 2_000
+/** A broker that hangs does not count when the others are asked whether the topic exists. */
+const ASK_WAIT_MS = 500
+
+/** The schemas in the topic of a registry, read again when they are used and may have changed. */
+export class FollowedSchemas {
+  readonly topic: string
+  readonly stored = new StoredSchemas()
+  /** Counts the changes of `stored`. */
+  revision = 0
+  /** Why the topic could not be read the last time. Nobody waits for it until it can. */
+  failure: string | undefined
+  readonly #client: KafkaClient
+  readonly #log: SchemaLog
+  #freshUntilMs = 0
+  #outdatings = 0
+  #reads = 0
+
+  constructor(client: KafkaClient, topic: string) {
+    this.topic = topic
+    this.#client = client
+    const changing =
+      <Given extends unknown[]>(change: (...given: Given) => void) =>
+      (...given: Given) => {
+        this.revision++
+        change.apply(this.stored, given)
+      }
+    const state = { apply: changing(this.stored.apply), clear: changing(this.stored.clear) }
+    this.#log = new SchemaLog({ client, topic, state })
+  }
+
+  /** The topic is known to have changed. */
+  outdate(): void {
+    this.#outdatings++
+    this.#freshUntilMs = 0
+  }
+
+  /** False if `refresh` must come first. While the topic is away, what was read stays in force. */
+  isUsable(): boolean {
+    if (this.failure === undefined)
+      return this.#client.world.clock.monotonicMs() < this.#freshUntilMs
+    if (this.#reads === 0) void this.#read(false)
+    return true
+  }
+
+  async refresh(): Promise<void> {
+    if (!this.isUsable()) await this.#waitFor(this.#read(false))
+  }
+
+  /** Afterwards there is a `failure`, or `stored` has all that was registered before the call. */
+  async makeSure(): Promise<void> {
+    if (this.failure === undefined) await this.#waitFor(this.#read(true))
+  }
+
+  #waitFor(reading: Promise<void>): Promise<void> {
+    return within(this.#client.world.clock, READ_WAIT_MS, reading, () => {
+      this.failure = `it takes more than ${READ_WAIT_MS} ms`
+    })
+  }
+
+  async #read(isSure: boolean): Promise<void> {
+    const [startMs, outdatings] = [this.#client.world.clock.monotonicMs(), this.#outdatings]
+    this.#reads++
+    try {
+      if (isSure) await this.#client.withRetries(() => this.#requireSettled())
+      await this.#log.catchUp()
+      this.failure = undefined
+      if (outdatings === this.#outdatings) this.#freshUntilMs = startMs + STALE_MS
+    } catch (error) {
+      this.failure = errorText(error)
+    } finally {
+      this.#reads--
+    }
+  }
+
+  /**
+   * A fetch can miss what is acknowledged in two cases: this node has not yet heard of the topic, or
+   * a new leader does not yet know its high watermark, which only ListOffsets admits.
+   */
+  async #requireSettled(): Promise<void> {
+    const { topic } = this
+    const client = this.#client
+    const isThere = ({ errorCode }: { errorCode: number }) =>
+      errorCode !== ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
+    const { topics, brokers } = await client.metadata([topic])
+    if (topics.some(isThere)) {
+      await listOffsets(client, [{ topic, partition: 0, time: OffsetTime.latest }])
+      return
+    }
+    const request = { topics: [{ name: topic }], allowAutoTopicCreation: false }
+    const answers = await Promise.allSettled(
+      brokers.map(({ nodeId }) => {
+        const asking = client.sendToBroker(nodeId, 'Metadata', request)
+        return within(client.world.clock, ASK_WAIT_MS, asking, () => undefined)
+      }),
+    )
+    if (answers.some((each) => each.status === 'fulfilled' && each.value?.topics.some(isThere))) {
+      throw new BrokerError(ErrorCode.LEADER_NOT_AVAILABLE, `${topic} is being created`)
+    }
+  }
+}
