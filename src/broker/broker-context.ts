@@ -8,6 +8,7 @@ import { tlsProblem } from './listener-security.ts'
 import { CheckPool } from './log/checker/check-pool.ts'
 import { cordonedProblem } from './log/cordoned-directories.ts'
 import type { LogManager } from './log/log-manager.ts'
+import { makeProducerChecks } from './make-producer-checks.ts'
 import { Mirrors } from './mirror/mirrors.ts'
 import type { makeNode } from './node.ts'
 import type { BrokerOptions } from './options.ts'
@@ -43,6 +44,8 @@ export function makeBrokerContext(
   const leaders = new BrokerPeers(node.brokerAt)
   const peer = (id: number) => leaders.to(id)
   const backlogs = new Backlogs({ clock: connectionClock, brokerId, metadata, replicas, peer })
+  const { checks, positions } = makeProducerChecks(options, node, coordinators.groups)
+  replicas.checks = checks
   const broker: BrokerContext = {
     brokerId,
     clock: connectionClock,
@@ -76,6 +79,7 @@ export function makeBrokerContext(
       shareCoordinator,
       leaseManager,
       backlogs,
+      positions,
       ...(channel === undefined
         ? []
         : [new ForwardedRequests(servedApis(options), quotas, () => broker)]),

@@ -253,6 +253,7 @@ async function enterService(
   parts: Parts,
 ): Promise<readonly OpenListener[]> {
   await joinCluster(options, parts)
+  if (parts.server !== undefined) parts.replicas.checks?.schemas.start(parts.server)
   const listeners = await parts.server?.start()
   options.onStep?.('waiting for the controller to unfence it')
   await parts.lifecycle?.enterService()
@@ -312,6 +313,7 @@ async function stopParts(
   if (leftInOrder === false) context.logger.warn({}, 'stopping before leadership was handed over')
   await server?.stop(STOP_DEADLINE_MS, () => {
     replicas.completeParkedFetches()
+    replicas.checks?.stop()
     context.sharePartitionManager.completeParked()
     context.leaseManager.stop()
     transactions.stop()

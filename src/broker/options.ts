@@ -6,6 +6,7 @@ import type { HttpGet } from '../security/sasl/key-set.ts'
 import type { ApiTable } from './api/api-row.ts'
 import type { StartMirroring } from './mirror/mirrors.ts'
 import type { OnWaiting } from './quorum/start-watch.ts'
+import type { StartSchemaValidator } from './replica/schema-checks.ts'
 
 export interface BrokerOptions {
   readonly env: Env
@@ -55,6 +56,8 @@ export interface BrokerOptions {
   readonly openObjectStore?: OpenObjectStore
   /** Loads the code that connects to the sources of mirrors, once there is one. */
   readonly startMirroring?: StartMirroring
+  /** Loads the code that knows schemas. Without it, topics that validate them take no records. */
+  readonly startSchemaValidator?: StartSchemaValidator
   /** Starts threads that compact logs. Without it, compaction runs between requests. */
   readonly startCleaner?: StartThread | undefined
   /** Starts threads that check large compressed batches. Without it, the event loop does. */

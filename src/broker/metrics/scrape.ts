@@ -8,6 +8,7 @@ import { directoryFamilies } from './directory-families.ts'
 import { counter, exposition, type Family, gauge } from './exposition.ts'
 import { groupFamilies } from './group-families.ts'
 import { mirrorFamilies } from './mirror-families.ts'
+import { producerCheckFamilies } from './producer-check-families.ts'
 import { quorumFamilies } from './quorum-families.ts'
 import { remoteReadFamilies } from './remote-read-families.ts'
 import type { RequestTimes } from './request-times.ts'
@@ -36,6 +37,7 @@ export async function scrape(
     ...backupFamilies(backup),
     ...mirrorFamilies(context),
     ...(await groupFamilies(context)),
+    ...(await producerCheckFamilies(context)),
     ...clientFamilies(context),
     gauge('kafka_server_socket_server_metrics_connection_count', 'Connections of clients.', [
       { value: connectionCount },

@@ -2,7 +2,8 @@ import { ErrorCode } from '#protocol'
 import type { Clock, Timer } from '../../env/env.ts'
 import { MAX_RECORD_ERRORS } from '../../records/validate.ts'
 import type { Admission } from '../log/append-check.ts'
-import { ACKS_ALL, type Partition } from './partition.ts'
+import type { AppendResult } from '../log/append-result.ts'
+import { ACKS_ALL, ACKS_NONE, type Partition } from './partition.ts'
 import { PendingAppend } from './pending-appends.ts'
 
 export interface RecordError {
@@ -57,6 +58,8 @@ export class PartitionAppend extends PendingAppend {
 
 /** The appends of one Produce request. */
 export class AppendRequest {
+  /** The pause that back-pressure asks of the producer. */
+  throttleMs = 0
   readonly #acks: number
   readonly #timeoutMs: number
   readonly #clock: Clock
@@ -77,6 +80,10 @@ export class AppendRequest {
   /** True if a partition has refused its batch. */
   get failed(): boolean {
     return this.#failed
+  }
+
+  get isAnswered(): boolean {
+    return this.#acks !== ACKS_NONE
   }
 
   /** `checked` is the result of `admit` for the batch, if the caller has it. */
@@ -112,24 +119,36 @@ export class AppendRequest {
     partition.produceRequests++
     const result = partition.append(batch, this.#acks, append, checked)
     if (result.errorCode !== ErrorCode.NONE) {
-      partition.failedProduceRequests++
-      this.#failed = true
-      append.fail(result.errorCode, result.message ?? null)
-      if (result.recordErrors !== undefined) {
-        // Each batch names at least one of its records.
-        const named = result.recordErrors.slice(0, Math.max(1, this.#recordErrorsLeft))
-        this.#recordErrorsLeft -= named.length
-        append.recordErrors = named.map(({ batchIndex, message }) => ({
-          batchIndex,
-          batchIndexErrorMessage: message,
-        }))
-      }
+      this.#fail(append, partition, result)
       return
     }
     append.baseOffset = result.baseOffset
     append.logAppendTimeMs = result.logAppendTimeMs
     append.logStartOffset = partition.log.logStartOffset
     if (append.isWaiting && this.#acks === ACKS_ALL) this.#appends.push(append)
+  }
+
+  /** Answers as if the log had refused the batch. */
+  refuseWith(partition: Partition, result: AppendResult): PartitionAppend {
+    const append = new PartitionAppend(this, partition.index)
+    partition.produceRequests++
+    this.#fail(append, partition, result)
+    return append
+  }
+
+  #fail(append: PartitionAppend, partition: Partition, result: AppendResult): void {
+    partition.failedProduceRequests++
+    this.#failed = true
+    append.fail(result.errorCode, result.message ?? null)
+    if (result.recordErrors !== undefined) {
+      // Each batch names at least one of its records.
+      const named = result.recordErrors.slice(0, Math.max(1, this.#recordErrorsLeft))
+      this.#recordErrorsLeft -= named.length
+      append.recordErrors = named.map(({ batchIndex, message }) => ({
+        batchIndex,
+        batchIndexErrorMessage: message,
+      }))
+    }
   }
 
   refuse(index: number, errorCode: ErrorCode, message: string | null = null): PartitionAppend {

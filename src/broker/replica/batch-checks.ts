@@ -5,6 +5,7 @@ import type { Partition } from './partition.ts'
 
 // Decides where a producer's batch is checked: by the log, here, or on a thread of the pool.
 
+export type { Admission } from '../log/append-check.ts'
 export { Check, type CheckPool } from '../log/checker/check-pool.ts'
 
 /** Batches up to this size may be in memory that is overwritten once the handler has returned. */

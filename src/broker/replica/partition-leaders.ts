@@ -3,8 +3,10 @@ import { type Clock, NetworkError } from '../../env/env.ts'
 import type { MetadataView } from '../metadata/image.ts'
 import { NODE_CLIENT_ID, type Peer } from '../peer/peer.ts'
 import { AppendRequest } from './append-request.ts'
+import { senderInProcess } from './checked-batch.ts'
 import { LATEST } from './offset-lookup.ts'
 import { ACKS_ALL } from './partition.ts'
+import { appendChecked } from './producer-checks.ts'
 import type { ReplicaManager } from './replica-manager.ts'
 
 /** A connection to another broker. */
@@ -48,6 +50,7 @@ export function isSentByNode(clientId: string | null): boolean {
 /** Lets the broker itself write to partitions and query them, wherever their leaders are. */
 export class PartitionLeaders {
   readonly #options: PartitionLeadersOptions
+  readonly #sender = senderInProcess('broker')
 
   constructor(options: PartitionLeadersOptions) {
     this.#options = options
@@ -65,7 +68,8 @@ export class PartitionLeaders {
       return
     }
     const request = new AppendRequest(ACKS_ALL, TIMEOUT_MS, clock)
-    const append = request.append(replicas.leaderOf(topic, index), batch)
+    const leader = replicas.leaderOf(topic, index)
+    const append = await appendChecked(request, replicas.checks, leader, batch, this.#sender)
     await request.whenSettled()
     throwErrorOf(append)
   }

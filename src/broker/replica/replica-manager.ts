@@ -17,6 +17,7 @@ import { IsrChanges } from './isr-changes.ts'
 import type { ConnectToLeader } from './leader-endpoint.ts'
 import { Partition } from './partition.ts'
 import { PartitionEvents } from './partition-events.ts'
+import type { ProducerChecks } from './producer-checks.ts'
 import { readReplicaFor } from './read-replica.ts'
 import type { FollowerIdentity, Replication } from './replication.ts'
 import { ReplicationThrottle } from './replication-throttle.ts'
@@ -131,6 +132,8 @@ export class ReplicaManager {
   readonly fetchMemory: FetchMemory
   /** Undefined unless this broker has a bucket. Must be set before the first image. */
   remoteLogs: RemoteLogManager | undefined
+  /** Set once there are coordinators, before any producer is served. */
+  checks: ProducerChecks | undefined
   /** Undefined while no partition led by this broker has followers. */
   #lagCheck: Timer | undefined
   /** Undefined unless a log could not be opened. */

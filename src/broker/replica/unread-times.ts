@@ -93,7 +93,7 @@ export class UnreadTimes {
       const leftMs = reading.untilMs - this.#clock.monotonicMs()
       const tier = nextOffset < log.localLogStartOffset ? 'bucket' : 'disk'
       if (leftMs <= 0 || this.#overdue[tier] > 0) return Number.NaN
-      const step = search(partition, nextOffset, highWatermark)
+      const step = searchUnread(partition, nextOffset, highWatermark)
       const next = await within(this.#clock, leftMs, step, () => this.#abandon(step, tier))
       if (next === undefined) return Number.NaN
       found = next.found
@@ -140,7 +140,7 @@ function foundIn(generation: Generation, log: Log): Map<number, Found> {
 }
 
 /** Looks at the next batch with records. Resolves to undefined if the log cannot be read. */
-async function search(
+export async function searchUnread(
   partition: Partition,
   fromOffset: number,
   highWatermark: number,

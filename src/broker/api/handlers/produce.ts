@@ -8,8 +8,15 @@ import { othersTurn } from '../../../env/pause.ts'
 import { codecOf, HEADER_BYTES } from '../../../records/batch.ts'
 import { codecWork } from '../../../records/decompress.ts'
 import { batchOfMessages } from '../../../records/message-set.ts'
-import { AppendRequest, type PartitionAppend } from '../../replica/append-request.ts'
-import { Check, checkAhead, checkNow, keepBatch } from '../../replica/batch-checks.ts'
+import { AppendRequest, PartitionAppend } from '../../replica/append-request.ts'
+import {
+  type Admission,
+  Check,
+  checkAhead,
+  checkNow,
+  keepBatch,
+} from '../../replica/batch-checks.ts'
+import { CheckedBatch } from '../../replica/checked-batch.ts'
 import { appendDeferred, type DeferredBatch, mustDefer } from '../../replica/deferred-batches.ts'
 import { ACKS_ALL, ACKS_LEADER, ACKS_NONE, type Partition } from '../../replica/partition.ts'
 import { decompressionLimits } from '../decompression-limits.ts'
@@ -52,8 +59,11 @@ interface Postponed {
   readonly data: ProduceRequestPartitionProduceData
   readonly partitionResponses: PartitionAppend[]
   /** Set until its result is taken. */
-  check: Check | undefined
+  check: Pending | undefined
 }
+
+/** What a batch waits for: a thread, or the checks that its topic asks for. */
+type Pending = Check | CheckedBatch
 
 /** The last request of each connection that still has batches to append. */
 const lastAppending = new WeakMap<Caller, Promise<Turn>>()
@@ -91,7 +101,8 @@ const FIRST_ADDING_VERSION = 12
 // batches, or with much that the broker has to decompress, continues in later turns of the event
 // loop. A batch that takes long to decompress or convert is checked on another thread. The later
 // batches of its connection wait behind it, and each is then appended as if it had only just
-// arrived, so whatever has changed in the meantime applies to it.
+// arrived, so whatever has changed in the meantime applies to it. They also wait behind a batch
+// whose schemas are looked up or checked, or whose partition has a backlog to measure or a pause.
 //
 // v0, v1: messages of magic 0. v2: magic 1, log append time. v3: magic 2 only, transactional id.
 // v7: zstd. v8: record errors and error message. v9: flexible (KIP-482). v10: leader hints
@@ -119,10 +130,10 @@ function appendLater(
   const pool = broker.checkPool
   const bytes = work.postponed.reduce((sum, { data }) => sum + (data.records?.length ?? 0), 0)
   // The next request can be checked meanwhile. Its batches wait in `lastAppending`.
-  const overlaps = work.earlier !== undefined || work.postponed[0]!.check !== undefined
+  const overlaps = work.earlier !== undefined || work.postponed[0]!.check instanceof Check
   pool?.hold(caller, bytes)
   const appending = appendPostponed(context, request, work).finally(() => {
-    for (const { check } of work.postponed) if (check !== undefined) pool?.cancel(caller, check)
+    for (const { check } of work.postponed) if (check instanceof Check) pool?.cancel(caller, check)
     pool?.hold(caller, -bytes)
     // The response may take long, and need not keep the copies alive.
     work.postponed.length = 0
@@ -176,7 +187,8 @@ async function appendPostponed(
     for (;;) {
       const { check } = postponed
       postponed.check = undefined
-      if (check !== undefined) await broker.checkPool?.finished(caller, check)
+      if (check instanceof Check) await broker.checkPool?.finished(caller, check)
+      else if (check !== undefined) await check.waiting
       if (isOver(work.turn)) {
         await othersTurn(broker.clock)
         // Not before the end of the turn: other requests that continue then decompress their
@@ -184,7 +196,7 @@ async function appendPostponed(
         work.turn = newTurn()
       }
       const outcome = appendBatch(context, request, topic, data, work, check)
-      if (!(outcome instanceof Check)) {
+      if (outcome instanceof PartitionAppend) {
         partitionResponses.push(outcome)
         break
       }
@@ -229,10 +241,11 @@ function appendTopic(
       continue
     }
     const outcome = appendBatch(context, request, topic, data, work, undefined)
-    if (outcome instanceof Check) {
+    if (outcome instanceof PartitionAppend) partitionResponses.push(outcome)
+    else {
       const kept = { index, records: outcome.batch }
       postponed.push({ topic, data: kept, partitionResponses, check: outcome })
-    } else partitionResponses.push(outcome)
+    }
   }
   return { name: topic.name, topicId: topic.topicId, partitionResponses }
 }
@@ -258,8 +271,8 @@ function appendBatch(
   topic: ProduceRequestTopicProduceData,
   { index, records }: ProduceRequestPartitionProduceData,
   work: Work,
-  finished: Check | undefined,
-): PartitionAppend | Check {
+  finished: Pending | undefined,
+): PartitionAppend | Pending {
   const { appends } = work
   const { replicas, checkPool } = context.broker
   const byId = context.apiVersion >= 13
@@ -267,7 +280,7 @@ function appendBatch(
   const nameOrId = byId ? topic.topicId : topic.name
   work.turn.batchesLeft--
   const partition = replicas.find(nameOrId, byId, index)
-  let append: PartitionAppend
+  let append: PartitionAppend | Pending
   if (!isValidAcks(request.acks)) {
     append = appends.refuse(index, ErrorCode.INVALID_REQUIRED_ACKS)
   } else if (partition === undefined) {
@@ -276,8 +289,10 @@ function appendBatch(
     append = appends.refuse(index, ErrorCode.INVALID_TOPIC_EXCEPTION)
   } else if (records === null) {
     append = appends.refuse(index, ErrorCode.INVALID_RECORD, 'there is no batch')
+  } else if (finished instanceof CheckedBatch) {
+    append = appendIfAllowed(context, nameOrId, work, finished)
   } else if (!hasBatches) {
-    append = appendMessages(context, partition, records, appends)
+    append = appendMessages(context, nameOrId, partition, records, work)
   } else if (isUnsupported(context.apiVersion, records)) {
     append = appends.refuse(index, ErrorCode.UNSUPPORTED_COMPRESSION_TYPE)
   } else {
@@ -287,33 +302,72 @@ function appendBatch(
     if (!defers && replicas.retryOrder.overtakes(nameOrId, partition, batch)) {
       append = appends.refuse(index, ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER)
     } else {
-      const checked = checkNow(checkPool, context.caller, partition, batch, finished)
-      if (checked instanceof Check) return checked
-      append = defers ? appends.defer(index) : appends.append(partition, batch, checked)
-      if (defers) work.deferred.push({ append, topic: nameOrId, partition, batch, checked })
+      const admitted = checkNow(checkPool, context.caller, partition, batch, finished)
+      if (admitted instanceof Check) return admitted
+      const checked = replicas.checks?.begin(appends, partition, batch, admitted, context.caller)
+      if (checked !== undefined) append = appendIfAllowed(context, nameOrId, work, checked)
+      else if (defers) append = defer(work, nameOrId, partition, batch, admitted)
+      else append = appends.append(partition, batch, admitted)
     }
   }
+  if (!(append instanceof PartitionAppend)) return append
   if (append.errorCode !== ErrorCode.NONE && hasBatches && records !== null) {
     replicas.retryOrder.rejected(nameOrId, partition, append, records)
   }
   return append
 }
 
+function defer(
+  { appends, deferred }: Work,
+  topic: string,
+  partition: Partition,
+  batch: Buffer,
+  checked: Admission | undefined,
+): PartitionAppend {
+  const append = appends.defer(partition.index)
+  deferred.push({ append, topic, partition, batch, checked })
+  return append
+}
+
+/** For a topic that validates schemas or limits a backlog. Returns `checked` if it has to wait. */
+function appendIfAllowed(
+  { broker: { replicas } }: RequestContext,
+  topic: string,
+  work: Work,
+  checked: CheckedBatch,
+): PartitionAppend | CheckedBatch {
+  const { partition } = checked
+  const refusal = replicas.checks?.refusalOf(checked)
+  if (refusal !== undefined) return work.appends.refuseWith(partition, refusal)
+  if (checked.isWaiting) return checked
+  if (mustDefer(partition, checked.batch)) {
+    checked.keep()
+    return defer(work, topic, partition, checked.batch, checked.admitted)
+  }
+  // An earlier batch may have been rejected while this one has waited.
+  return replicas.retryOrder.overtakes(topic, partition, checked.batch)
+    ? work.appends.refuse(partition.index, ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER)
+    : work.appends.append(partition, checked.batch, checked.admitted)
+}
+
 /** Converts messages of old producers to a batch, and appends it. */
 function appendMessages(
-  { broker }: RequestContext,
+  context: RequestContext,
+  topic: string,
   partition: Partition,
   messages: Buffer,
-  appends: AppendRequest,
-): PartitionAppend {
+  work: Work,
+): PartitionAppend | CheckedBatch {
+  const { broker, caller } = context
+  const { appends } = work
   const batch = batchOfMessages(messages, {
     maxBatchBytes: partition.config['max.message.bytes'],
     limits: decompressionLimits(broker.config),
     gzipLevel: partition.config['compression.gzip.level'],
   })
-  return 'errorCode' in batch
-    ? appends.refuse(partition.index, batch.errorCode, batch.message)
-    : appends.append(partition, batch)
+  if ('errorCode' in batch) return appends.refuse(partition.index, batch.errorCode, batch.message)
+  const checked = broker.replicas.checks?.begin(appends, partition, batch, undefined, caller)
+  return checked ? appendIfAllowed(context, topic, work, checked) : appends.append(partition, batch)
 }
 
 function isValidAcks(acks: number): boolean {
@@ -327,12 +381,14 @@ function isUnsupported(apiVersion: number, batch: Buffer): boolean {
 
 function respond(
   context: RequestContext,
-  { acks }: ProduceRequest,
+  { acks, transactionalId }: ProduceRequest,
   appends: AppendRequest,
   responses: readonly TopicAppends[],
 ): HandlerResult<'Produce'> {
   if (acks === ACKS_NONE) return appends.failed ? CLOSE_CONNECTION : NO_RESPONSE
-  if (!appends.failed || context.apiVersion < 10) return { responses, throttleTimeMs: 0 }
+  // A client that is told to pause sends nothing to this broker, not even the commit (KIP-219).
+  const throttleTimeMs = transactionalId === null ? appends.throttleMs : 0
+  if (!appends.failed || context.apiVersion < 10) return { responses, throttleTimeMs }
   const hints = new LeaderHints(context)
   const byId = context.apiVersion >= 13
   for (const { name, topicId, partitionResponses } of responses) {
@@ -341,5 +397,5 @@ function respond(
       append.currentLeader = hints.hint(errorCode, byId ? topicId : name, byId, index)
     }
   }
-  return { responses, throttleTimeMs: 0, nodeEndpoints: hints.endpoints }
+  return { responses, throttleTimeMs, nodeEndpoints: hints.endpoints }
 }

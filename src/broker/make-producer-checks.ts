@@ -1,0 +1,33 @@
+import type { GroupCoordinator } from './group/group-coordinator.ts'
+import { GroupPositions } from './group/group-positions.ts'
+import type { makeNode } from './node.ts'
+import type { BrokerOptions } from './options.ts'
+import { BrokerPeers } from './peer/broker-peers.ts'
+import { BackPressure } from './replica/back-pressure.ts'
+import { ProducerChecks } from './replica/producer-checks.ts'
+import { SchemaChecks } from './replica/schema-checks.ts'
+
+/** Creates what refuses producers for their schemas, and holds them for consumers. */
+export function makeProducerChecks(
+  { env, config, connectionClock: clock = env.clock, startSchemaValidator: start }: BrokerOptions,
+  { brokerId, metadata, replicas, brokerAt }: ReturnType<typeof makeNode>,
+  groups: GroupCoordinator,
+) {
+  const logger = env.logger.child({ room: 'replica' })
+  const coordinators = new BrokerPeers(brokerAt)
+  const peer = (id: number) => coordinators.to(id)
+  const positions = new GroupPositions({ clock, brokerId, metadata, groups, peer })
+  const checks = new ProducerChecks(
+    new BackPressure({ clock, logger, findPosition: (...place) => positions.find(...place) }),
+    new SchemaChecks({
+      env,
+      config,
+      clock,
+      logger,
+      start,
+      incarnationId: () => metadata.current.brokers.get(brokerId)?.incarnationId,
+      find: (topic, index) => replicas.find(topic, false, index),
+    }),
+  )
+  return { checks, positions }
+}

@@ -1,0 +1,279 @@
+import { ErrorCode } from '#protocol'
+import { loggable } from '../../base/loggable.ts'
+import type { Clock, Logger, Timer } from '../../env/env.ts'
+import { within } from '../../env/pause.ts'
+import { type AppendResult, refused } from '../log/append-result.ts'
+import type { CheckedBatch, Sender } from './checked-batch.ts'
+import type { Partition } from './partition.ts'
+import {
+  type FindPosition,
+  type GroupBacklog,
+  limitsBacklog,
+  PartitionBacklog,
+} from './partition-backlog.ts'
+
+export interface BackPressureOptions {
+  /** The clock of connections, which a test does not stop. */
+  readonly clock: Clock
+  readonly logger: Logger
+  readonly findPosition: FindPosition
+}
+
+export interface BacklogReport {
+  readonly partition: Partition
+  readonly maxBytes: number
+  readonly groups: readonly (GroupBacklog & { readonly isHolding: boolean })[]
+  /** Undefined unless producers are held. */
+  readonly heldMs: number | undefined
+  /** Batches that were refused or throttled. */
+  readonly heldBatches: number
+}
+
+/** How often backlogs are measured: in the first seconds of a hold, and otherwise. */
+const QUICK_MS = 100
+const QUICK_FOR_MS = 2_000
+const USUAL_MS = 1_000
+/** After this time a measurement counts as unknown, until it ends. A batch may wait for it. */
+const MEASURE_MS = 1_000
+/**
+ * The pause of a throttled connection is half of the time held so far, within these. Five requests
+ * in flight stay well below the 30 s after which producers give one up.
+ */
+const MIN_PAUSE_MS = 250
+const MAX_PAUSE_MS = 3_000
+/**
+ * A consumer that starts at the end of the log commits only after it has got a record. So a group
+ * with members and no offset lets one batch through in this time.
+ */
+const FIRST_RECORD_MS = 5_000
+/** A hold that begins within this time after the last line is logged only if it lasts. */
+const SILENCE_MS = 10_000
+
+/** What is known of one partition. */
+interface Watch {
+  backlog: PartitionBacklog
+  measuring: Promise<void> | undefined
+  measuredMs: number
+  hold: Hold | undefined
+  heldBatches: number
+  loggedMs: number
+}
+
+interface Hold {
+  readonly sinceMs: number
+  /** Batches that wait for the pause of their connection. */
+  readonly paused: Set<() => void>
+  passedMs: number
+  isLogged: boolean
+}
+
+/**
+ * Holds the producers of partitions in which a named group has too much left to read. Backlogs are
+ * measured only while there are producers, a hold, or somebody who asks.
+ */
+export class BackPressure {
+  readonly #options: BackPressureOptions
+  readonly #watches = new WeakMap<Partition, Watch>()
+  readonly #held = new Set<Watch>()
+  readonly #pausedUntilMs = new WeakMap<Sender, number>()
+  #timer: Timer | undefined
+  #ticks = 0
+  #isStopped = false
+
+  constructor(options: BackPressureOptions) {
+    this.#options = options
+  }
+
+  /** See `ProducerChecks`. A batch passes if the backlog before it is within the limit. */
+  refusalOf(checked: CheckedBatch): AppendResult | undefined {
+    const { partition, request } = checked
+    if (checked.isLetThrough || this.#isStopped || !limitsBacklog(partition.config))
+      return undefined
+    const watch = this.#watchOf(partition)
+    const { backlog, hold } = watch
+    const isHeld = hold !== undefined && backlog.holders.length > 0
+    if (!isHeld && !checked.hasAwaitedBacklog && backlog.mayBeOver) {
+      checked.hasAwaitedBacklog = true
+      return checked.waitFor(this.#measure(watch))
+    }
+    void this.#refresh(watch, isHeld ? QUICK_MS : USUAL_MS)
+    if (!isHeld) checked.isLetThrough = true
+    // With acks=0, a refusal would lose the records.
+    else if (backlog.config['ottla.backlog.policy'] === 'throttle' || !request.isAnswered) {
+      return this.#throttle(checked, watch, hold)
+    } else if (this.#isDueFirstRecord(backlog, hold)) checked.isLetThrough = true
+    else {
+      watch.heldBatches++
+      // The error of a full disk, which all producers retry.
+      return refused(ErrorCode.KAFKA_STORAGE_ERROR, reasonOf(backlog))
+    }
+    return undefined
+  }
+
+  /** Describes those of the partitions that this broker leads, and that have a limit. */
+  async report(partitions: Iterable<Partition>): Promise<BacklogReport[]> {
+    const watches: Watch[] = []
+    for (const partition of partitions) {
+      if (partition.isLeader && limitsBacklog(partition.config))
+        watches.push(this.#watchOf(partition))
+    }
+    await Promise.all(watches.map((watch) => this.#measure(watch)))
+    const nowMs = this.#options.clock.monotonicMs()
+    return watches.map(({ backlog, hold, heldBatches }) => {
+      const { partition, maxBytes, groups = [], holders } = backlog
+      const told = groups.map((group) => ({ isHolding: holders.includes(group), ...group }))
+      return {
+        partition,
+        maxBytes,
+        groups: told,
+        heldMs: hold && nowMs - hold.sinceMs,
+        heldBatches,
+      }
+    })
+  }
+
+  stop(): void {
+    this.#isStopped = true
+    this.#timer?.cancel()
+    for (const { hold } of this.#held) for (const wake of hold?.paused ?? []) wake()
+  }
+
+  #throttle(checked: CheckedBatch, watch: Watch, hold: Hold): AppendResult | undefined {
+    const { request, sender } = checked
+    const { clock } = this.#options
+    const nowMs = clock.monotonicMs()
+    const leftMs = (this.#pausedUntilMs.get(sender) ?? 0) - nowMs
+    // A request pauses once, however many of its partitions are held.
+    if (request.throttleMs === 0 && leftMs > 0 && !checked.hasAwaitedPause) {
+      checked.hasAwaitedPause = true
+      return checked.waitFor(pauseWithin(hold, clock, leftMs))
+    }
+    // Its producer has given up, and may have sent it again.
+    if (sender.closed && request.isAnswered) return refused(ErrorCode.NOT_LEADER_OR_FOLLOWER)
+    const pauseMs = Math.min(MAX_PAUSE_MS, Math.max(MIN_PAUSE_MS, (nowMs - hold.sinceMs) / 2))
+    request.throttleMs = Math.max(request.throttleMs, Math.round(pauseMs))
+    this.#pausedUntilMs.set(sender, nowMs + request.throttleMs)
+    watch.heldBatches++
+    checked.isLetThrough = true
+    return undefined
+  }
+
+  #isDueFirstRecord({ holders }: PartitionBacklog, hold: Hold): boolean {
+    const nowMs = this.#options.clock.monotonicMs()
+    if (nowMs - hold.passedMs < FIRST_RECORD_MS) return false
+    if (!holders.every(({ position }) => position?.offset === -1 && position.hasMembers))
+      return false
+    hold.passedMs = nowMs
+    return true
+  }
+
+  #watchOf(partition: Partition): Watch {
+    const known = this.#watches.get(partition)
+    if (known?.backlog.isCurrent) return known
+    const never = Number.NEGATIVE_INFINITY
+    const backlog = new PartitionBacklog(partition, this.#options.clock)
+    const anew = { backlog, measuring: undefined, measuredMs: never }
+    const watch = Object.assign(known ?? { hold: undefined, heldBatches: 0, loggedMs: never }, anew)
+    this.#watches.set(partition, watch)
+    return watch
+  }
+
+  #refresh(watch: Watch, maxAgeMs: number): Promise<void> | undefined {
+    const ageMs = this.#options.clock.monotonicMs() - watch.measuredMs
+    return ageMs >= maxAgeMs ? this.#measure(watch) : undefined
+  }
+
+  /** Never rejects. One that hangs is not repeated, and is awaited only once. */
+  #measure(watch: Watch): Promise<void> {
+    if (watch.measuring !== undefined) return watch.measuring
+    const { clock, logger, findPosition } = this.#options
+    const { backlog } = watch
+    const measured = backlog
+      .measure(findPosition)
+      .catch((err: unknown) => {
+        backlog.forget()
+        logger.error({ err, topic: backlog.partition.topic }, 'a backlog could not be measured')
+      })
+      .then(() => {
+        if (watch.backlog !== backlog) return
+        watch.measuring = undefined
+        watch.measuredMs = clock.monotonicMs()
+        this.#decide(watch)
+      })
+    watch.measuring = within(clock, MEASURE_MS, measured, () => {
+      backlog.forget()
+      this.#decide(watch)
+    })
+    return watch.measuring
+  }
+
+  /** Begins or ends the hold. */
+  #decide(watch: Watch): void {
+    if (this.#isStopped) return
+    const { clock, logger } = this.#options
+    const { partition, holders, maxBytes, config, isCurrent } = watch.backlog
+    const place = { topic: partition.topic, partition: partition.index }
+    const nowMs = clock.monotonicMs()
+    if (holders.length === 0 || !isCurrent) {
+      const { hold } = watch
+      watch.hold = undefined
+      this.#held.delete(watch)
+      for (const wake of hold?.paused ?? []) wake()
+      if (!hold?.isLogged) return
+      logger.info(
+        { ...place, heldMs: Math.round(nowMs - hold.sinceMs) },
+        'producers are no longer held',
+      )
+      return
+    }
+    watch.hold ??= { sinceMs: nowMs, paused: new Set(), passedMs: nowMs, isLogged: false }
+    this.#held.add(watch)
+    this.#timer ??= clock.after(QUICK_MS, () => this.#tick())
+    if (watch.hold.isLogged || nowMs - watch.loggedMs < SILENCE_MS) return
+    watch.hold.isLogged = true
+    watch.loggedMs = nowMs
+    const groups = holders.map(({ groupId, bytes, position }) => {
+      return { groupId: loggable(groupId), backlogBytes: bytes, offset: position?.offset }
+    })
+    const policy = config['ottla.backlog.policy']
+    logger.warn(
+      { ...place, groups, maxBytes, policy },
+      'producers are held until consumers catch up',
+    )
+  }
+
+  /** One timer for all, so that the partitions of a topic share their requests to coordinators. */
+  #tick(): void {
+    const { clock } = this.#options
+    const isUsual = ++this.#ticks % (USUAL_MS / QUICK_MS) === 0
+    const nowMs = clock.monotonicMs()
+    for (const watch of this.#held) {
+      const { partition } = watch.backlog
+      if (!partition.isLeader || !limitsBacklog(partition.config)) this.#decide(watch)
+      else if (isUsual || nowMs - (watch.hold?.sinceMs ?? 0) < QUICK_FOR_MS) {
+        void this.#measure(this.#watchOf(partition))
+      }
+    }
+    this.#timer = this.#held.size === 0 ? undefined : clock.after(QUICK_MS, () => this.#tick())
+  }
+}
+
+/** Resolves after `ms`, or when the hold ends. */
+function pauseWithin({ paused }: Hold, clock: Clock, ms: number): Promise<void> {
+  return new Promise((resolve) => {
+    const wake = () => {
+      timer.cancel()
+      paused.delete(wake)
+      resolve()
+    }
+    const timer = clock.after(ms, wake)
+    paused.add(wake)
+  })
+}
+
+function reasonOf({ holders, maxBytes }: PartitionBacklog): string {
+  const { groupId = '', bytes, position } = holders[0] ?? {}
+  const state = position?.offset === -1 ? 'has no offset yet, and so ' : ''
+  const backlog = `${bytes} bytes left to read, more than ottla.backlog.max.bytes (${maxBytes})`
+  return `the group ${loggable(groupId)} ${state}has ${backlog}`
+}

@@ -1,0 +1,85 @@
+import { ErrorCode } from '#protocol'
+import { validatesSchemas } from '../../config/schema-validation.ts'
+import { HEADER_BYTES } from '../../records/batch.ts'
+import type { Admission } from '../log/append-check.ts'
+import { type AppendResult, refused } from '../log/append-result.ts'
+import type { AppendRequest, PartitionAppend } from './append-request.ts'
+import type { BackPressure } from './back-pressure.ts'
+import { CheckedBatch, type Sender } from './checked-batch.ts'
+import type { Partition } from './partition.ts'
+import { limitsBacklog } from './partition-backlog.ts'
+import type { SchemaChecks } from './schema-checks.ts'
+
+/** What a topic may ask of its producers besides a valid batch: patience, and schemas. */
+export class ProducerChecks {
+  readonly backPressure: BackPressure
+  readonly schemas: SchemaChecks
+
+  constructor(backPressure: BackPressure, schemas: SchemaChecks) {
+    this.backPressure = backPressure
+    this.schemas = schemas
+  }
+
+  /** Returns undefined if the topic asks for nothing. */
+  begin(
+    request: AppendRequest,
+    partition: Partition,
+    batch: Buffer,
+    admitted: Admission | undefined,
+    sender: Sender,
+  ): CheckedBatch | undefined {
+    const { config } = partition
+    if (!validatesSchemas(config) && !limitsBacklog(config)) return undefined
+    return new CheckedBatch(request, partition, batch, admitted, sender)
+  }
+
+  /**
+   * Returns the refusal of the batch, or undefined if it may be appended now. If it sets `waiting`
+   * instead, it must be called again after that.
+   */
+  refusalOf(checked: CheckedBatch): AppendResult | undefined {
+    const { partition, batch } = checked
+    checked.waiting = undefined
+    const errorCode = partition.refusal(-1)
+    if (errorCode !== ErrorCode.NONE) return refused(errorCode)
+    // The log refuses the one. The other is stored, and its producer must learn that.
+    if (batch.length < HEADER_BYTES || partition.log.isRetry(batch)) return undefined
+    const held = this.backPressure.refusalOf(checked)
+    return held !== undefined || checked.isWaiting ? held : this.schemas.refusalOf(checked)
+  }
+
+  /** Ends all waiting. */
+  stop(): void {
+    this.backPressure.stop()
+    this.schemas.stop()
+  }
+}
+
+/** The last batch from this process that waits, for each partition. */
+const lastWaiting = new WeakMap<Partition, Promise<unknown>>()
+
+/**
+ * For writers in this process: does what a Produce request would, in the order of the calls. If the
+ * topic asks for nothing, the batch is appended before this returns.
+ */
+export async function appendChecked(
+  request: AppendRequest,
+  checks: ProducerChecks | undefined,
+  partition: Partition,
+  batch: Buffer,
+  sender: Sender,
+): Promise<PartitionAppend> {
+  const checked = checks?.begin(request, partition, batch, undefined, sender)
+  if (checks === undefined || checked === undefined) return request.append(partition, batch)
+  const append = async () => {
+    for (;;) {
+      const refusal = checks.refusalOf(checked)
+      if (refusal !== undefined) return request.refuseWith(partition, refusal)
+      if (!checked.isWaiting) return request.append(partition, checked.batch, checked.admitted)
+      await checked.waiting
+    }
+  }
+  const appending = (lastWaiting.get(partition) ?? Promise.resolve()).then(append, append)
+  lastWaiting.set(partition, appending)
+  return appending
+}

@@ -1,0 +1,187 @@
+import { ErrorCode } from '#protocol'
+import { errorText } from '../../base/error-text.ts'
+import { getOrMake } from '../../base/get-or-make.ts'
+import { loggable } from '../../base/loggable.ts'
+import type { BrokerConfig } from '../../config/broker-config.ts'
+import { lookingAt, validatesSchemas } from '../../config/schema-validation.ts'
+import type { TopicConfig } from '../../config/topic-config.ts'
+import type { Clock, Env, Logger, Socket } from '../../env/env.ts'
+import { codecOf, HEADER_BYTES, recordCountOf } from '../../records/batch.ts'
+import { type SchemaUse, schemaUsesOf } from '../../records/schema-ids.ts'
+import type { RecordsToValidate, SchemaVerdict, SenderNames } from '../../records/schema-verdict.ts'
+import { admit } from '../log/append-check.ts'
+import { type AppendResult, refused } from '../log/append-result.ts'
+import { admittedRecords } from '../log/plain-records.ts'
+import type { CheckedBatch } from './checked-batch.ts'
+import type { Partition } from './partition.ts'
+
+/** What a broker lends to the code that knows schemas. */
+export interface ValidatorHost {
+  readonly env: Env
+  readonly config: BrokerConfig
+  /** The clock of connections. */
+  readonly clock: Clock
+  /** `Broker.connect`. */
+  connect(): Socket
+  incarnationId(): string | undefined
+}
+
+export interface SchemaValidator {
+  /** The topic with the schemas has changed. */
+  outdate(): void
+  /** False if only `validate` can tell. */
+  accepts(topic: string, config: TopicConfig, uses: readonly SchemaUse[]): boolean
+  /** Never rejects. The records must not change meanwhile. */
+  validate(
+    topic: string,
+    config: TopicConfig,
+    records: RecordsToValidate,
+    sender: SenderNames,
+  ): Promise<SchemaVerdict>
+  close(): void
+}
+
+export type StartSchemaValidator = (host: ValidatorHost) => Promise<SchemaValidator>
+
+export interface SchemaChecksOptions extends Omit<ValidatorHost, 'connect'> {
+  readonly logger: Logger
+  readonly start: StartSchemaValidator | undefined
+  /** Returns this broker's replica. */
+  readonly find: (topic: string, index: number) => Partition | undefined
+}
+
+/** Batches that a partition has refused. */
+export interface SchemaRefusals {
+  invalid: number
+  unavailable: number
+}
+
+/** At most one line for each topic and kind of refusal in this time. */
+const SILENCE_MS = 10_000
+
+/** Refuses batches for their schemas. Loads the code for that with the first one. */
+export class SchemaChecks {
+  readonly refusals = new WeakMap<Partition, SchemaRefusals>()
+  readonly #options: SchemaChecksOptions
+  readonly #schemasTopic: string
+  /** Oldest first. */
+  readonly #lines = new Map<string, { writtenMs: number; suppressed: number }>()
+  #server: Pick<ValidatorHost, 'connect'> | undefined
+  #loading: Promise<SchemaValidator> | undefined
+  #validator: SchemaValidator | undefined
+  #schemasReplica: Partition | undefined
+  #schemasEnd: number | undefined
+
+  constructor(options: SchemaChecksOptions) {
+    this.#options = options
+    this.#schemasTopic = options.config.get('ottla.schema.registry.topic')
+  }
+
+  start(server: Pick<ValidatorHost, 'connect'>): void {
+    this.#server = server
+  }
+
+  stop(): void {
+    this.#server = undefined
+    this.#validator?.close()
+  }
+
+  /** See `ProducerChecks`. */
+  refusalOf(checked: CheckedBatch): AppendResult | undefined {
+    if (checked.verdict !== undefined) return this.#refusalFor(checked, checked.verdict)
+    const { topic, config, log } = checked.partition
+    // No schema could ever be registered.
+    if (!validatesSchemas(config) || topic === this.#schemasTopic) return undefined
+    const rules = log.currentRules()
+    checked.admitted ??= admit(checked.batch, rules)
+    const { admitted } = checked
+    if (!Buffer.isBuffer(admitted)) return undefined
+    const isPlain = codecOf(admitted, 0) === 0
+    const bytes = isPlain ? admitted : admittedRecords(admitted, rules.limits).bytes
+    const [start, count] = [isPlain ? HEADER_BYTES : 0, recordCountOf(admitted, 0)]
+    const [keys, values] = [lookingAt(config, 'key'), lookingAt(config, 'value')]
+    const uses = schemaUsesOf(bytes, start, count, keys, values)
+    this.#noticeNewSchemas()
+    if (uses.length === 0 || this.#validator?.accepts(topic, config, uses)) return undefined
+    const isInBatch = bytes === checked.batch
+    checked.keep()
+    const records = { bytes: isInBatch ? checked.batch : bytes, start, count, uses }
+    return checked.waitFor(this.#validate(checked, config, records))
+  }
+
+  /** With a replica of the topic, a deletion takes effect without the delay of the next read. */
+  #noticeNewSchemas(): void {
+    const replica = this.#options.find(this.#schemasTopic, 0)
+    const end = replica?.lastStableOffset
+    if (replica === this.#schemasReplica && end === this.#schemasEnd) return
+    this.#schemasReplica = replica
+    this.#schemasEnd = end
+    this.#validator?.outdate()
+  }
+
+  async #validate(checked: CheckedBatch, config: TopicConfig, records: RecordsToValidate) {
+    const { connectionId, principal, remoteAddress } = checked.sender
+    const sender = { own: `${connectionId}`, lasting: `${remoteAddress} ${principal.name}` }
+    try {
+      this.#loading ??= this.#load()
+      const validator = await this.#loading
+      checked.verdict = await validator.validate(checked.partition.topic, config, records, sender)
+    } catch (error) {
+      this.#loading = undefined
+      checked.verdict = { kind: 'unavailable', reason: errorText(error) }
+    }
+  }
+
+  async #load(): Promise<SchemaValidator> {
+    const { start, env, config, clock, incarnationId } = this.#options
+    const server = this.#server
+    if (start === undefined) throw new Error('this broker was started without the code for it')
+    if (server === undefined) throw new Error('the broker is starting or stopping')
+    const connect = () => server.connect()
+    this.#validator = await start({ env, config, clock, incarnationId, connect })
+    if (this.#server === undefined) this.#validator.close()
+    return this.#validator
+  }
+
+  #refusalFor(checked: CheckedBatch, verdict: SchemaVerdict): AppendResult | undefined {
+    if (verdict.kind === 'valid') return undefined
+    const { partition, batch } = checked
+    getOrMake(this.refusals, partition, () => ({ invalid: 0, unavailable: 0 }))[verdict.kind]++
+    if (verdict.kind === 'unavailable') {
+      const { reason } = verdict
+      this.#log(checked, { reason }, 'a batch must be sent again: its schemas cannot be checked')
+      // The one error that all producers retry, and that says nothing about replicas.
+      return refused(ErrorCode.KAFKA_STORAGE_ERROR, `schemas cannot be checked now: ${reason}`)
+    }
+    const { records } = verdict
+    const { batchIndex, message, withoutData } = records[0]!
+    const fields = { batchIndex, invalidRecords: records.length, reason: withoutData }
+    this.#log(checked, fields, 'a batch was refused for its schemas')
+    const place = `record ${batchIndex} of the ${recordCountOf(batch, 0)} in the batch (from 0)`
+    const more = records.length > 1 ? `; ${records.length - 1} more are invalid` : ''
+    const refusal = refused(ErrorCode.INVALID_RECORD, `${place}: ${message}${more}`)
+    return { ...refusal, recordErrors: records }
+  }
+
+  /** Only the Java client shows the message of a refusal. */
+  #log({ partition, sender }: CheckedBatch, fields: object, message: string): void {
+    const { clock, logger } = this.#options
+    const { topic, index } = partition
+    const nowMs = clock.monotonicMs()
+    const key = `${topic} ${message}`
+    const line = this.#lines.get(key)
+    if (line !== undefined && nowMs - line.writtenMs < SILENCE_MS) {
+      line.suppressed++
+      return
+    }
+    for (const [each, { writtenMs }] of this.#lines) {
+      if (nowMs - writtenMs < 6 * SILENCE_MS) break
+      this.#lines.delete(each)
+    }
+    this.#lines.delete(key)
+    this.#lines.set(key, { writtenMs: nowMs, suppressed: 0 })
+    const from = { user: loggable(sender.principal.name), address: sender.remoteAddress }
+    const suppressed = line?.suppressed ? { suppressed: line.suppressed } : {}
+    logger.warn({ topic, partition: index, ...fields, ...from, ...suppressed }, message)
+  }
+}

@@ -1,0 +1,77 @@
+import { ErrorCode, KafkaError } from '#protocol'
+import type { Clock } from '../../env/env.ts'
+import { TimeBudget } from '../../env/time-budget.ts'
+import type { Log } from '../log/log.ts'
+import type { Partition } from './partition.ts'
+import { searchUnread } from './unread-times.ts'
+
+/** Time after which the search through aborted transactions is left for the next call. */
+const SEARCH_MS = 200
+
+/** Measures what one group has left to read in one partition, under one leader. */
+export class UnreadBytes {
+  readonly #partition: Partition
+  readonly #clock: Clock
+  #from = -1
+  /** Between `#from` and this offset there is nothing for a consumer. */
+  #next = -1
+  #isReadable = false
+
+  constructor(partition: Partition, clock: Clock) {
+    this.#partition = partition
+    this.#clock = clock
+  }
+
+  /**
+   * Returns the offset from which a group at `committed` has something to read below
+   * `stableOffset`; that offset if it has nothing; undefined if that is not known. Most clients never
+   * commit past markers and aborted transactions, which would otherwise hold producers for ever.
+   */
+  async nextReadable(committed: number, stableOffset: number): Promise<number | undefined> {
+    const from = Math.max(committed, this.#partition.log.logStartOffset)
+    if (from !== this.#from) [this.#from, this.#next, this.#isReadable] = [from, from, false]
+    const budget = new TimeBudget(this.#clock)
+    while (!this.#isReadable && this.#next < stableOffset) {
+      if (budget.totalMs > SEARCH_MS) return undefined
+      if (budget.isOver()) await budget.pause()
+      const step = await searchUnread(this.#partition, this.#next, stableOffset)
+      if (step === undefined) return undefined
+      if ('nextOffset' in step.found) this.#next = step.found.nextOffset
+      else this.#isReadable = true
+    }
+    return Math.min(this.#next, stableOffset)
+  }
+}
+
+/**
+ * Returns the stored bytes from the batch with this offset on, less `partition.acceptedBytes`, so
+ * that appends do not change the result. Rejects with `KafkaError`.
+ */
+export async function bytesBeforeAccepted(partition: Partition, offset: number): Promise<number> {
+  const { log } = partition
+  if (offset >= log.logEndOffset) return -partition.acceptedBytes
+  const inBucket = offset < log.localLogStartOffset ? await remoteBytes(partition, offset) : 0
+  const [first] = log.segmentsFrom(offset)
+  const position = first && (await log.positionOf(first, offset))
+  if (first?.removed || partition.log !== log) return bytesBeforeAccepted(partition, offset)
+  return inBucket + bytesFrom(log, offset) - (position ?? 0) - partition.acceptedBytes
+}
+
+function bytesFrom(log: Log, offset: number): number {
+  return log.segmentsFrom(offset).reduce((sum, { sizeBytes }) => sum + sizeBytes, 0)
+}
+
+/** From the manifest alone: within one of its entries, all offsets count the same. */
+async function remoteBytes({ log, remoteLog }: Partition, offset: number): Promise<number> {
+  const [loaded] = await Promise.allSettled([remoteLog?.load()])
+  const entries = remoteLog?.stored?.manifest.entries
+  if (loaded.status === 'rejected' || entries === undefined) {
+    throw new KafkaError(ErrorCode.KAFKA_STORAGE_ERROR)
+  }
+  let sum = 0
+  for (const { baseOffset, endOffset, sizeBytes } of entries) {
+    const unread = Math.min(endOffset, log.localLogStartOffset) - Math.max(baseOffset, offset)
+    if (unread > 0) sum += (sizeBytes * unread) / (endOffset - baseOffset)
+  }
+  return Math.round(sum)
+}
