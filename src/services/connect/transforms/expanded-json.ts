@@ -44,7 +44,10 @@ export class JsonExpansion {
     if (values.every(isList)) {
       const inner = values.flat()
       const items = inner.length === 0 ? scalar('string') : this.#schemaOf(inner, name)
-      return items && { type: 'array', isOptional: true, items }
+      const isRequired = items?.type === 'struct' && !inner.includes(null)
+      return (
+        items && { type: 'array', isOptional: true, items: { ...items, isOptional: !isRequired } }
+      )
     }
     if (values.every(isExactObject)) {
       const members = new Map<string, ExactJson[]>()

@@ -106,7 +106,6 @@ function extending(config: Config, marksDeletes: boolean) {
   /** By the envelope's, so that deletes and other changes share one. */
   const schemas = new WeakMap<Schema, Schema>()
   return (envelope: Data, row: Data, isDelete: boolean): Data => {
-    if (references.length === 0 && !marksDeletes) return row
     const added: (readonly [string, Data])[] = []
     if (marksDeletes) {
       const value = String(isDelete)
@@ -117,7 +116,7 @@ function extending(config: Config, marksDeletes: boolean) {
       if (data !== undefined) added.push([reference.name, data])
     }
     if (row.schema === null) {
-      if (!isExactObject(row.value)) return row
+      if (added.length === 0 || !isExactObject(row.value)) return row
       const members = added.map(([name, data]) => [name, data.schema ? null : data.value] as const)
       return { schema: null, value: { ...row.value, ...Object.fromEntries(members) } }
     }

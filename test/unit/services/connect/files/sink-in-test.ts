@@ -1,0 +1,57 @@
+import { NodeClock } from '../../../../../src/env/node/clock.ts'
+import { openObjectStore } from '../../../../../src/env/node/stores/open-store.ts'
+import { quietLogger } from '../../../../../src/env/quiet-logger.ts'
+import { parseSchemaless } from '../../../../../src/services/connect/data/json-scanner.ts'
+import type { SinkRecord } from '../../../../../src/services/connect/data/record.ts'
+import { type Data, NO_DATA } from '../../../../../src/services/connect/data/schema.ts'
+import { startFileSink } from '../../../../../src/services/connect/files/task.ts'
+import type { Config } from '../../../../../src/services/connect/plugins/definition.ts'
+import type { SinkContext } from '../../../../../src/services/connect/plugins/task.ts'
+import { settingsOf } from '../open-plugins.ts'
+
+export const JSON_LINES = { 'format.class': 'io.confluent.connect.s3.format.json.JsonFormat' }
+
+/** Text is JSON without a schema. */
+export function recordAt(offset: number, value: Data | string, partition = 0): SinkRecord {
+  return {
+    topic: 'orders',
+    key: NO_DATA,
+    value: typeof value === 'string' ? { schema: null, value: parseSchemaless(value) } : value,
+    headers: [],
+    timestampMs: offset * 1_000,
+    origin: { topic: 'orders', partition, offset },
+  }
+}
+
+/** The sink without a worker around it. */
+export function sinkOf(config: Config, more: Partial<SinkContext> = {}, maxWaitingBytes = 2 ** 27) {
+  const context: SinkContext = {
+    name: 'lake',
+    clusterId: 'cluster',
+    config: settingsOf(config).connector.config,
+    clock: new NodeClock(),
+    logger: quietLogger,
+    signal: new AbortController().signal,
+    refuseAddress: () => undefined,
+    openStore: openObjectStore,
+    report: () => undefined,
+    reject: (_, error) => Promise.reject(error),
+    state: { read: () => undefined, write: async () => undefined },
+    ...more,
+  }
+  return startFileSink(context, maxWaitingBytes)
+}
+
+export const placeOf = (partition: number) => ({ topic: 'orders', partition, offsetsVersion: '' })
+
+/** Puts the records into a new sink, whose `flush.size` is their number unless it is given. */
+export async function writeAll(
+  config: Config,
+  records: readonly SinkRecord[],
+  more: Partial<SinkContext> = {},
+  maxWaitingBytes?: number,
+) {
+  const sink = await sinkOf({ 'flush.size': `${records.length}`, ...config }, more, maxWaitingBytes)
+  await sink.open([...new Set(records.map(({ origin }) => origin.partition))].map(placeOf), [])
+  return { sink, positions: await sink.put({ records, positions: [] }) }
+}

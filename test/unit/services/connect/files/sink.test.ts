@@ -1,0 +1,246 @@
+import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { pathToFileURL } from 'node:url'
+import { parquetMetadata, parquetReadObjects } from 'hyparquet'
+import { afterEach, beforeEach, describe, expect, it } from 'vitest'
+import { NodeClock } from '../../../../../src/env/node/clock.ts'
+import { openObjectStore } from '../../../../../src/env/node/stores/open-store.ts'
+import { unscaledBytes } from '../../../../../src/services/connect/data/decimals.ts'
+import { decimalSchema } from '../../../../../src/services/connect/data/logical-types.ts'
+import type { SinkRecord } from '../../../../../src/services/connect/data/record.ts'
+import type { Data } from '../../../../../src/services/connect/data/schema.ts'
+import type { SinkContext } from '../../../../../src/services/connect/plugins/task.ts'
+import { refuse, S3Server } from '../../../../s3-server.ts'
+import { optional, struct } from '../all-types.ts'
+import { problemsOf } from '../open-plugins.ts'
+import { JSON_LINES, placeOf, recordAt, sinkOf, writeAll } from './sink-in-test.ts'
+
+const PARTITIONER = 'io.confluent.connect.storage.partitioner'
+let folder: string
+let inFolder: { 'store.url': string }
+
+beforeEach(() => {
+  folder = mkdtempSync(join(tmpdir(), 'lake-'))
+  inFolder = { 'store.url': pathToFileURL(folder).href }
+})
+afterEach(() => rmSync(folder, { recursive: true }))
+
+const keys = () =>
+  readdirSync(folder, { recursive: true, encoding: 'utf8' })
+    .filter((key) => key.includes('+'))
+    .sort()
+const bytesOf = (key: string) => new Uint8Array(readFileSync(join(folder, key))).buffer
+const rows = () => Promise.all(keys().map((key) => parquetReadObjects({ file: bytesOf(key) })))
+const write = (values: readonly (Data | string)[], config = {}, more: Partial<SinkContext> = {}) =>
+  writeAll(
+    { ...inFolder, ...config },
+    values.map((value, offset) => recordAt(offset, value)),
+    more,
+  )
+
+/** A clock that shows what the test sets. */
+function clockAt(time: { ms: number }) {
+  return Object.assign(new NodeClock(), { now: () => time.ms })
+}
+
+describe('files', () => {
+  it("have Confluent's names, and the position stays before records that wait", async () => {
+    const added = { 'ottla.offset.field': '_offset', 'ottla.key.field': '_key' }
+    const config = { ...JSON_LINES, ...added, 'flush.size': '2' }
+    const { positions } = await write(['{"id":18446744073709551617}', '[1]', '{}'], config)
+    expect(keys()).toEqual(['topics/orders/partition=0/orders+0+0000000000.json'])
+    expect(readFileSync(join(folder, keys()[0]!), 'utf8')).toBe(
+      '{"id":18446744073709551617,"_offset":0,"_key":null}\n{"value":[1],"_offset":1,"_key":null}\n',
+    )
+    expect(positions).toEqual([{ topic: 'orders', partition: 0, offset: 2 }])
+  })
+
+  it('end by the span of their timestamps, and by the schedule', async () => {
+    const time = { ms: 61_000 }
+    const rotation = { 'rotate.interval.ms': '2000', 'rotate.schedule.interval.ms': '60000' }
+    const config = { 'flush.size': '9', ...rotation }
+    const { sink } = await write(['1', '2', '3'], config, { clock: clockAt(time) })
+    for (const [ms, count] of [
+      [119_999, 1],
+      [120_000, 2],
+    ] as const) {
+      time.ms = ms
+      await sink.put({ records: [], positions: [] })
+      expect(keys()).toHaveLength(count)
+    }
+    expect(await rows()).toEqual([[{ value: 1n }, { value: 2n }], [{ value: 3n }]])
+  })
+
+  it('lie in the folder of their local time', async () => {
+    const config = {
+      'partitioner.class': `${PARTITIONER}.TimeBasedPartitioner`,
+      'path.format': "'day'=YYYY-MM-dd/HH",
+      'partition.duration.ms': '3600000',
+      'timestamp.extractor': 'RecordField',
+      'timestamp.field': 'at',
+      timezone: 'Europe/Berlin',
+      'topics.dir': '/a//b/',
+      'flush.size': '2',
+    }
+    const times = ['2024-03-30T23:00:00Z', '2024-03-31T01:00:00Z', '2024-03-31T03:59:59+02:00']
+    await write(
+      times.map((at) => JSON.stringify({ at })),
+      config,
+    )
+    expect(keys()).toEqual([
+      'a/b/orders/day=2024-03-31/00/orders+0+0000000000.snappy.parquet',
+      'a/b/orders/day=2024-03-31/03/orders+0+0000000001.snappy.parquet',
+    ])
+  })
+
+  it('end early, the largest first, when too much waits', async () => {
+    const value = JSON.stringify('x'.repeat(1_000))
+    const records = Array.from({ length: 300 }, (_, n) => recordAt(n, value, n < 5 ? n + 1 : 0))
+    const config = { ...inFolder, 'flush.size': '1000000' }
+    const { positions } = await writeAll(config, records, {}, 100_000)
+    expect(keys().every((key) => key.includes('partition=0'))).toBe(true)
+    const stored = positions.find(({ partition }) => partition === 0)!.offset
+    expect(stored).toBeGreaterThan(200)
+    expect((await rows()).flat()).toHaveLength(stored - 5)
+  })
+
+  it('are not overwritten when a log goes back, nor begun from a later state', async () => {
+    const { sink } = await write(['1', '2'])
+    const again = sink.put({ records: [recordAt(0, '3')], positions: [] })
+    await expect(again).rejects.toThrow('gone back from the offset 2 to 0')
+    const state = { read: () => ({ version: 2 }), write: async () => undefined }
+    const later = await sinkOf(inFolder, { state })
+    await expect(later.open([placeOf(0)], [])).rejects.toThrow('Run the release that wrote it')
+  })
+})
+
+describe('columns', () => {
+  it('are inferred from all records of a file', async () => {
+    await write([
+      '{"a":null,"n":1,"e":{},"id":1,"ID":2,"o":{"constructor":1}}',
+      '{"a":[1,null],"n":1.5,"e":{},"id":9007199254740993,"new":true,"o":{}}',
+    ])
+    const none = expect.toBeOneOf([null, undefined])
+    expect(await rows()).toEqual([
+      [
+        { a: none, n: 1, e: null, id: 1n, ID_1: 2n, o: expect.anything(), new: null },
+        {
+          a: [1n, null],
+          n: 1.5,
+          e: null,
+          id: 2n ** 53n + 1n,
+          ID_1: null,
+          o: expect.anything(),
+          new: true,
+        },
+      ],
+    ])
+  })
+
+  it('begin a new file when their type changes, but not for each record', async () => {
+    const values = Array.from({ length: 9 }, (_, n) => (n % 2 ? '{"v":"a"}' : '{"v":[1]}'))
+    await write(values, { 'flush.size': '4' })
+    const mixed = [{ v: 'a' }, { v: '[1]' }, { v: 'a' }, { v: '[1]' }]
+    expect(await rows()).toEqual([[{ v: [1n] }], mixed, mixed])
+  })
+
+  it('are shared by versions of a schema that take turns', async () => {
+    const one = { schema: struct({ id: optional('int32') }), value: [1] }
+    const two = {
+      schema: struct({ s: optional('string'), id: optional('int64') }),
+      value: ['a', 2],
+    }
+    await write([one, two, one, two])
+    const pair = [
+      { id: 1n, s: null },
+      { id: 2n, s: 'a' },
+    ]
+    expect(await rows()).toEqual([[...pair, ...pair]])
+  })
+
+  it('do not grow with names that are data', async () => {
+    const names = (from: number) => Array.from({ length: 900 }, (_, n) => `"${from + n}":1`)
+    await write([0, 1_000, 2_000].map((from) => `{"id":1,"by":{${names(from)}}}`))
+    const { schema } = parquetMetadata(bytesOf(keys()[0]!))
+    expect(schema.map(({ name }) => name)).toEqual(['root', 'id', 'by'])
+  })
+})
+
+describe('bad input', () => {
+  it('costs only the record that has it', async () => {
+    const price = (unscaled: bigint) => ({
+      schema: struct({ price: decimalSchema(0, 2) }),
+      value: [unscaledBytes(unscaled)],
+    })
+    const refused: string[] = []
+    const reject = async (_: SinkRecord, { message }: Error) => void refused.push(message)
+    const records = [
+      recordAt(0, price(99n)),
+      recordAt(1, price(100n)),
+      recordAt(2, 'null'),
+      ...['..', '../x', ''].map((topic, n) => ({ ...recordAt(3 + n, price(1n)), topic })),
+      recordAt(6, price(-99n)),
+    ]
+    await writeAll({ ...inFolder, 'flush.size': '2' }, records, { reject })
+    expect(await rows()).toEqual([[{ price: 99 }, { price: -99 }]])
+    expect(refused).toEqual([
+      'field "price": the decimal has more than the 2 digits of its column',
+      expect.stringContaining('behavior.on.null.values=ignore'),
+      ...Array(3).fill(expect.stringContaining('a transform has made')),
+    ])
+  })
+
+  it.each([
+    [{ 'topics.dir': 'a/../..' }, 'topics.dir'],
+    [{ 'file.delim': '/' }, 'file.delim'],
+    [{ 'store.url': 'http://user:secret@store', 's3.bucket.name': 'b' }, 'store.url'],
+    [{ 'store.url': 'http://store', 's3.bucket.name': 's3://b' }, 's3.bucket.name'],
+    [{ timezone: 'Mars' }, 'timezone'],
+    [{ 'format.class': 'io.confluent.connect.s3.format.avro.AvroFormat' }, 'format.class'],
+    [{ 'ottla.key.field': 'k', 'ottla.offset.field': 'K' }, 'ottla.key.field'],
+    [
+      {
+        'partitioner.class': `${PARTITIONER}.TimeBasedPartitioner`,
+        'partition.duration.ms': '1',
+        'path.format': "'..'/YYYY",
+      },
+      'path.format',
+    ],
+  ])('validation refuses %o', (config, key) => {
+    expect(problemsOf(config).map(({ key }) => key)).toEqual([key])
+  })
+
+  it('a folder that is a file fails the task', async () => {
+    writeFileSync(join(folder, 'topics'), '')
+    await expect(write(['1'])).rejects.toMatchObject({
+      name: 'ConnectError',
+      message: expect.stringContaining('Check store.url'),
+    })
+  })
+
+  it('wrong keys and refused addresses fail the task, and an outage does not', async () => {
+    const s3 = await S3Server.start()
+    const config = {
+      'store.url': s3.endpoint,
+      's3.bucket.name': 'lake',
+      'aws.access.key.id': 'key',
+      'aws.secret.access.key': 's3cret',
+    }
+    s3.intercept = (_, response) => refuse(response, 403, 'SignatureDoesNotMatch')
+    await expect(sinkOf(config)).rejects.toMatchObject({
+      name: 'ConnectError',
+      message: expect.stringMatching(/the secret key is wrong.*aws\.secret\.access\.key/),
+    })
+    s3.intercept = (_, response) => refuse(response, 409, 'OperationAborted')
+    await expect(sinkOf(config)).rejects.toMatchObject({ name: 'RetriableError' })
+    const openStore: SinkContext['openStore'] = (settings) =>
+      openObjectStore({ ...settings, refuseAddress: () => 'is not allowed' })
+    for (const url of [s3.endpoint, s3.endpoint.replace(/\/\/[^:]+/, '//localhost')]) {
+      await expect(sinkOf({ ...config, 'store.url': url }, { openStore })).rejects.toMatchObject({
+        name: 'ConnectError',
+        message: expect.stringContaining('is not allowed'),
+      })
+    }
+  })
+})
