@@ -16,6 +16,11 @@ export interface RosterOptions {
   readonly areBrokers: boolean
   /** The shortest session that the cluster allows. */
   readonly minSessionMs: number
+  /**
+   * With this, one that finds the group empty has all the work at once, and this is called. Its
+   * join takes `group.initial.rebalance.delay.ms`. Only for work that fences another who does it.
+   */
+  readonly beganAlone?: (() => void) | undefined
 }
 
 /** How long a node may finish its work when another takes over. That one waits as long. */
@@ -96,6 +101,7 @@ export class Roster {
     const { clock } = this.#client.world
     const { logger, group } = this.#options
     const failure = new LastingFailure(clock, logger, `join the group ${group}`)
+    await this.#beginAlone().catch((error: unknown) => failure.failed(error))
     while (!this.#isClosed) {
       try {
         await (this.#generationId === undefined ? this.#join() : this.#beat(this.#generationId))
@@ -112,6 +118,20 @@ export class Roster {
       }
       await pause(clock, HEARTBEAT_MS)
     }
+  }
+
+  async #beginAlone(): Promise<void> {
+    const { group, member, beganAlone } = this.#options
+    if (beganAlone === undefined) return
+    const { groups } = await this.#client.withRetries(() =>
+      this.#client.sendToCoordinator(group, 'DescribeGroups', { groups: [group] }),
+    )
+    const [{ errorCode = ErrorCode.NONE, members = [] } = {}] = groups
+    const isKnown = errorCode === ErrorCode.NONE || errorCode === ErrorCode.GROUP_ID_NOT_FOUND
+    if (!isKnown || members.length > 0) return
+    this.#members = this.#current = this.#previous = [member]
+    this.#heardMs = this.#client.world.clock.monotonicMs()
+    beganAlone()
   }
 
   get #identity() {

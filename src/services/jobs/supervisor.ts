@@ -155,6 +155,8 @@ export class Supervisor {
       member: String(node),
       areBrokers: !isStandalone,
       minSessionMs: config.get('group.min.session.timeout.ms'),
+      // Brokers all find a new job at the same time.
+      beganAlone: isStandalone ? () => this.reconcile() : undefined,
     })
   }
 

@@ -1,6 +1,7 @@
 /** From the config that a user wrote to what a worker needs, within the operator's limits. */
 import type { BrokerConfig } from '../../../config/broker-config.ts'
 import type { Resources } from '../../jobs/rights.ts'
+import { CONVERTERS } from '../converters/definitions.ts'
 import type { Config, Place, Problem } from '../plugins/definition.ts'
 import type { Configured, Settings } from '../plugins/settings.ts'
 import type { Plugins } from '../plugins/table.ts'
@@ -87,12 +88,11 @@ function pluginOf({ definition, config }: Configured): Plugin {
 
 function placesOf({ connector, keyConverter, valueConverter }: Settings): Place[] {
   const converters = { 'key.converter': keyConverter, 'value.converter': valueConverter }
-  const registries = Object.entries(converters).flatMap(([prefix, { config }]) =>
-    (config[REGISTRY_KEY] ?? '').split(',').flatMap((text) => {
-      if (!URL.canParse(text.trim())) return []
-      const { hostname: host, port } = new URL(text.trim())
-      return [{ key: `${prefix}.${REGISTRY_KEY}`, host, port: Number(port) }]
-    }),
+  const registries = Object.entries(converters).flatMap(([prefix, { definition, config }]) =>
+    (CONVERTERS.find((each) => each === definition)?.reaches?.(config) ?? []).map((place) => ({
+      ...place,
+      key: `${prefix}.${place.key}`,
+    })),
   )
   return [...connector.definition.reaches(connector.config), ...registries]
 }

@@ -1,0 +1,9 @@
+import { CONNECTORS_TOPIC } from './connect/runtime/names.ts'
+import { SUBSCRIPTIONS_TOPIC } from './push/webhooks/settings.ts'
+
+/** No HTTP port reads or changes these, with or without an authorizer. */
+export const SECRET_TOPICS: ReadonlyMap<string, { readonly of: string; readonly command: string }> =
+  new Map([
+    [SUBSCRIPTIONS_TOPIC, { of: 'webhooks', command: 'ottla subscription' }],
+    [CONNECTORS_TOPIC, { of: 'connectors', command: 'ottla connector' }],
+  ])
