@@ -71,8 +71,15 @@ export class Authorizer {
 /** Maximum number of cached decisions per connection. At the limit the cache is cleared. */
 const MAX_CACHED_DECISIONS = 4_096
 const OPERATION_CODES = 16
-/** Its records say with whose rights a query runs, so whoever writes there can act as anybody. */
-const QUERIES_TOPIC = '_ottla_queries'
+/**
+ * Their records say with whose rights a query or a connector runs, so whoever writes there can act
+ * as anybody, or move another's offsets. The configs of connectors have passwords too.
+ */
+const GUARDED_TOPICS: ReadonlyMap<string, readonly Operation[]> = new Map([
+  ['_ottla_queries', [Operation.WRITE]],
+  ['_ottla_connectors', [Operation.READ, Operation.WRITE]],
+  ['_ottla_connect_offsets', [Operation.WRITE]],
+])
 const OWN_PREFIX = '_ottla_'
 
 /** Permissions of one principal from one host, under one set of ACLs. */
@@ -161,14 +168,13 @@ export class Access {
 
   /**
    * Decides by the ACLs that match the resource. DENY takes precedence over ALLOW. If no ACL
-   * matches the resource, `allow.everyone.if.no.acl.found` decides. The topic of the queries is
-   * written only by nodes, and by those whose ACL names Ottla's own topics.
+   * matches the resource, `allow.everyone.if.no.acl.found` decides. Guarded topics are
+   * only for nodes, and for those whose ACL names Ottla's own topics.
    */
   #decide(operation: Operation, resourceType: ResourceType, name: string): boolean {
     const isGuarded =
-      name === QUERIES_TOPIC &&
       resourceType === ResourceType.TOPIC &&
-      operation === Operation.WRITE &&
+      GUARDED_TOPICS.get(name)?.includes(operation) === true &&
       !this.mayOnCluster(Operation.CLUSTER_ACTION)
     let covered = false
     let allowed = false

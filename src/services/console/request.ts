@@ -5,10 +5,10 @@ import { HttpError } from '../../http/http-error.ts'
 import type { EndUser, Quota } from '../../http/listener-security.ts'
 import type { Method, PathParameters } from '../../http/router.ts'
 import { Operation, ResourceType } from '../../security/acls/acl.ts'
-import { SUBSCRIPTIONS_TOPIC } from '../push/webhooks/settings.ts'
 import { refusalFor } from '../refusals.ts'
 import type { RecordDecoder } from '../registry/record-decoder.ts'
 import type { SchemaEncoder } from '../registry/schema-encoder.ts'
+import { SECRET_TOPICS } from '../secret-topics.ts'
 import type { RequestedTasks } from '../sql/requested-tasks.ts'
 import type { Body } from './body.ts'
 import type { ExportSlots } from './export-slots.ts'
@@ -97,9 +97,10 @@ export function refuseInternal(topic: string): void {
 
 /** Without an authorizer, every visitor could read it. */
 function refuseSecret(topic: string): void {
-  if (topic !== SUBSCRIPTIONS_TOPIC) return
-  const reason = `${topic} has the secrets of webhooks, so the console neither reads nor changes it`
-  throw new HttpError(403, `${reason}; use ottla subscription`)
+  const secrets = SECRET_TOPICS.get(topic)
+  if (secrets === undefined) return
+  const reason = `${topic} has the secrets of ${secrets.of}, so the console neither reads nor changes it`
+  throw new HttpError(403, `${reason}; use ${secrets.command}`)
 }
 
 export function quotaOf({ user, client }: Visitor): Quota | undefined {

@@ -7,8 +7,8 @@ import { describeTopics } from '../../client/topics.ts'
 import { HttpError } from '../../http/http-error.ts'
 import type { EndUser } from '../../http/listener-security.ts'
 import { Operation, ResourceType as Resource } from '../../security/acls/acl.ts'
-import { SUBSCRIPTIONS_TOPIC } from '../push/webhooks/settings.ts'
 import { ifAllowed } from '../refusals.ts'
+import { SECRET_TOPICS } from '../secret-topics.ts'
 import type { TopicData, TopicDetails, TopicSize } from './data.ts'
 import { authorize, type ConsoleRequest, numberIn } from './request.ts'
 import { bytesOf } from './sizes.ts'
@@ -33,7 +33,7 @@ export async function topicsData({ client, user, query }: ConsoleRequest): Promi
       const records = counts.get(name)
       return {
         name,
-        isInternal: topic.isInternal || name === SUBSCRIPTIONS_TOPIC,
+        isInternal: topic.isInternal || SECRET_TOPICS.has(name),
         partitions: topic.partitions.length,
         replicas: topic.partitions[0]?.replicaNodes.length ?? 0,
         ...troublesOf(topic.partitions),
@@ -78,7 +78,7 @@ export async function topicDetails({ client, user, name }: ConsoleRequest): Prom
   return {
     name,
     topicId: topic?.topicId ?? '',
-    isInternal: topic?.isInternal === true || name === SUBSCRIPTIONS_TOPIC,
+    isInternal: topic?.isInternal === true || SECRET_TOPICS.has(name),
     partitions: partitions.map(({ partition, leader, replicas, isr }) => {
       const key = partitionKey({ topic: name, partition })
       const bytes = sizes.get(key)

@@ -1,6 +1,6 @@
 import type { EndUser, ListenerSecurity } from '../../../http/listener-security.ts'
 import { CLUSTER_NAME, Operation, ResourceType } from '../../../security/acls/acl.ts'
-import { SUBSCRIPTIONS_TOPIC } from '../../../services/push/webhooks/settings.ts'
+import { SECRET_TOPICS } from '../../../services/secret-topics.ts'
 import { CodedError } from '../errors.ts'
 
 /**
@@ -36,14 +36,13 @@ export function maySee(user: EndUser, { topic }: { readonly topic: string }): bo
   return user.may(Operation.DESCRIBE, ResourceType.TOPIC, topic)
 }
 
-/** Returns a security under which no user may do anything with the topic that has the secrets. */
+/** Returns a security under which no user may do anything with the topics that have secrets. */
 export function hidingSubscriptions(security: ListenerSecurity): ListenerSecurity {
   const hiding = (user: EndUser): EndUser => ({
     principal: user.principal,
     quota: (clientId) => user.quota(clientId),
     may: (operation, type, name) =>
-      !(type === ResourceType.TOPIC && name === SUBSCRIPTIONS_TOPIC) &&
-      user.may(operation, type, name),
+      !(type === ResourceType.TOPIC && SECRET_TOPICS.has(name)) && user.may(operation, type, name),
   })
   return {
     host: security.host,
