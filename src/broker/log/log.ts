@@ -810,7 +810,8 @@ export class Log {
    * stays. Returns the number of bytes freed.
    */
   applyLocalRetention(nowMs: number, tieredEnd: number): Promise<number> {
-    return this.#trimmer.applyLocalRetention(nowMs, tieredEnd)
+    const end = this.#keys.index?.mayOffload(tieredEnd) ?? tieredEnd
+    return this.#trimmer.applyLocalRetention(nowMs, end)
   }
 
   async #translated<Result>(work: Promise<Result>): Promise<Result> {

@@ -30,6 +30,8 @@ import { SharedReads } from './shared-reads.ts'
 import { Verifications } from './verifications.ts'
 import { WaitingFetches } from './waiting-fetches.ts'
 
+export type { KeyPage, KeyQuery, KeyRecord } from '../log/keys/key-query.ts'
+
 export const ACKS_NONE = 0
 export const ACKS_LEADER = 1
 export const ACKS_ALL = -1

@@ -11,6 +11,7 @@ import { parseRemotePart, REMOTE_PART, UNKNOWN_REMOTE_PART } from '../remote-par
 import { TransactionIndex } from '../transaction-index.ts'
 import { type Finding, offsetsText, rangesText } from './finding.ts'
 import { forecastReplay, type Hole, holesOf, type ReplayForecast } from './holes.ts'
+import { checkKeyIndex } from './key-index-report.ts'
 import { reportSegment, type SegmentReport } from './segment-report.ts'
 import { type LoggedOffsets, NOTHING_LOGGED } from './wal-report.ts'
 
@@ -55,6 +56,7 @@ export async function reportPartition(
   const findings = [
     ...check.findings(),
     ...checkSmallFiles(disk, path),
+    ...(await checkKeyIndex(disk, path)),
     ...checkRemotePart(disk, path, check.logStartOffset),
   ]
   return {

@@ -3,6 +3,7 @@ import type { Disk } from '../../../env/env.ts'
 import { formatCheckpoint, parseCheckpoint, parseOffsets, parsePairs } from '../checkpoint-files.ts'
 import { DAMAGED_OFFSETS } from '../damaged-offsets.ts'
 import { fileName, LEADER_EPOCH_CHECKPOINT, offsetOfName } from '../file-names.ts'
+import { removeRuns } from '../keys/load-runs.ts'
 import { LeaderEpochs } from '../leader-epochs.ts'
 import { CLEAN_SHUTDOWN, RECOVERY_POINTS } from '../log-directory.ts'
 import { OWN_CHECKPOINT } from '../own-checkpoints.ts'
@@ -57,6 +58,8 @@ class PartitionRepair {
     const isSound = findings.every(({ kind }) => kind === 'note') && !this.#hasDamage()
     if (isSound && gapsUpTo === 0) return []
     await this.#markUnclean()
+    // The key index must not name records that are given up.
+    if (giveUpDamaged) await removeRuns(disk, path)
     for (const segment of segments) await this.#repairBatches(segment)
     const lastChanged = segments.findLast((segment) => this.#damagedIn(segment).length > 0)
     if (giveUpDamaged)

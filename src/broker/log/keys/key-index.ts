@@ -197,9 +197,6 @@ export class KeyIndex {
       return
     }
     parts?.upkeep.review()
-    // The next start would have to wait for the bucket.
-    const from = Math.max(log.logStartOffset, this.#ready?.tables.active.from ?? log.logEndOffset)
-    if (from < log.localLogStartOffset) this.#ready?.upkeep.storeSoon()
   }
 
   /** Must be called before the records from `offset` on are removed. */
@@ -221,6 +218,20 @@ export class KeyIndex {
       await Promise.allSettled([ready.upkeep.store()])
     }
     return ready === this.#ready && ready.tables.storedTo >= end
+  }
+
+  /**
+   * Returns how far segments below `offset` may leave the disk for the bucket, so that the next
+   * start need not read them there.
+   */
+  mayOffload(offset: number): number {
+    const { localLogStartOffset } = this.#log
+    const parts = this.#generation?.parts
+    if (parts === undefined) return localLogStartOffset
+    const { tables, upkeep } = parts
+    if (tables.to < localLogStartOffset) return offset
+    if (tables.active.from < offset) upkeep.storeSoon()
+    return Math.min(offset, tables.storedTo)
   }
 
   /** Called when a compaction of the records below `offset` has ended. */

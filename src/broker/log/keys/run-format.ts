@@ -4,6 +4,7 @@ import { crc32c } from '../../../records/crc32c.ts'
 import type { BloomFilter } from './bloom-filter.ts'
 import { ENTRY_BYTES } from './entries.ts'
 import { SECRET_BYTES } from './key-hasher.ts'
+import type { KeySample } from './key-sample.ts'
 
 export const PAGE_ENTRIES = 128
 export const PAGE_BYTES = PAGE_ENTRIES * ENTRY_BYTES
@@ -16,9 +17,11 @@ const NUMBER_COUNT = 12
 /** Thrown for a file that cannot be used. The index is then built again from the log. */
 export class DamagedRun extends Error {
   override readonly name = 'DamagedRun'
+  readonly reason: string
 
   constructor(path: string, reason: string) {
     super(`${path}: ${reason}`)
+    this.reason = reason
   }
 }
 
@@ -67,6 +70,14 @@ export function checkPages(
       throw new DamagedRun(path, `the checksum of page ${page} is wrong`)
     }
   }
+}
+
+/** Throws `DamagedRun` or `DiskError`. */
+export function readSample(file: DiskFile, { count, sampleBytes, sampleCrc }: Summary): KeySample {
+  const sample = new Float64Array(sampleBytes / 8)
+  file.readSync(bytesOf(sample), count * ENTRY_BYTES)
+  if (checksumOf(bytesOf(sample)) === sampleCrc) return sample
+  throw new DamagedRun(file.path, 'the checksum of its sample is wrong')
 }
 
 /** Returns the summary with the trailer. */

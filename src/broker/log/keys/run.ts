@@ -1,8 +1,8 @@
 import { mayContain } from './bloom-filter.ts'
-import { ENTRY_BYTES, type Hash, type Table, type Visit, type Walk } from './entries.ts'
+import type { Hash, Table, Visit, Walk } from './entries.ts'
 import type { KeySample } from './key-sample.ts'
 import type { RunFiles } from './run-files.ts'
-import { bytesOf, checksumOf, DamagedRun, PAGE_ENTRIES, type Summary } from './run-format.ts'
+import { PAGE_ENTRIES, readSample, type Summary } from './run-format.ts'
 
 /**
  * A file with the entries of a range of offsets, sorted by hash and offset. It never changes. Its
@@ -71,11 +71,7 @@ export class Run implements Table {
   }
 
   sample(): KeySample {
-    const { sampleBytes, sampleCrc } = this.summary
-    const sample = new Float64Array(sampleBytes / 8)
-    this.#files.use(this).readSync(bytesOf(sample), this.count * ENTRY_BYTES)
-    if (checksumOf(bytesOf(sample)) === sampleCrc) return sample
-    throw new DamagedRun(this.path, 'the checksum of its sample is wrong')
+    return readSample(this.#files.use(this), this.summary)
   }
 }
 
