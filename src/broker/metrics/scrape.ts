@@ -7,6 +7,7 @@ import { clusterFamilies, partitionFamilies } from './cluster-families.ts'
 import { directoryFamilies } from './directory-families.ts'
 import { counter, exposition, type Family, gauge } from './exposition.ts'
 import { groupFamilies } from './group-families.ts'
+import { keyIndexFamilies } from './key-index-families.ts'
 import { mirrorFamilies } from './mirror-families.ts'
 import { producerCheckFamilies } from './producer-check-families.ts'
 import { quorumFamilies } from './quorum-families.ts'
@@ -36,6 +37,7 @@ export async function scrape(
     ...remoteReadFamilies(context),
     ...backupFamilies(backup),
     ...mirrorFamilies(context),
+    ...(await keyIndexFamilies(context)),
     ...(await groupFamilies(context)),
     ...(await producerCheckFamilies(context)),
     ...clientFamilies(context),
