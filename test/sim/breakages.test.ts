@@ -1,5 +1,6 @@
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { ErrorCode } from '#protocol'
+import { Run } from '../../src/broker/log/keys/run.ts'
 import { FetchResponseBuilder } from '../../src/broker/replica/fetch-response-builder.ts'
 import { RemoteReader } from '../../src/broker/tiered/reading/remote-reader.ts'
 import {
@@ -21,6 +22,7 @@ import {
 import type { FaultName } from './faults.ts'
 import { type Breakage, simulate } from './simulate.ts'
 import type { Cast } from './workload/cast.ts'
+import { counters } from './workload/counters.ts'
 import { everyday } from './workload/everyday.ts'
 import { groups } from './workload/groups.ts'
 import { transactions } from './workload/transactions.ts'
@@ -95,6 +97,15 @@ test.each(worlds)('the checks find nothing without %s', async (_name, cast, _bre
   const settings = { 'log.segment.bytes': '4000' }
   const { broken } = await simulate({ seed: 1, cast, settings, faults, durationMs: 8_000 })
   expect(broken).toEqual([])
+})
+
+test('the checks detect a key index that forgets what it has written to disk', async () => {
+  const spy = vi.spyOn(Run.prototype, 'walk').mockReturnValue(true)
+  onTestFinished(() => spy.mockRestore())
+  const options = { seed: 1, cast: counters, settings: {}, faults: [], durationMs: 1_500 }
+  const broken = (await simulate(options)).broken.join('\n')
+  expect(broken).toMatch(/^one-chain /m)
+  expect(broken).toMatch(/^key-reads-are-current /m)
 })
 
 async function brokenWithBucket(cast: Cast, breakage: Breakage = {}): Promise<string> {

@@ -7,6 +7,7 @@ import {
   type Outcome,
   type Poll,
   type SeenBatch,
+  type SeenRecord,
   type Send,
   type Transaction,
 } from './history.ts'
@@ -43,6 +44,19 @@ function poll(position: number, values: string[], more: Partial<Poll> = {}): Pol
     logStartOffset: 0,
     ...more,
   }
+}
+
+function raise(value: string, expectedOffset: number, offset: number, outcome: Outcome = 'ok') {
+  const place = { key: 't-0', counter: 'c', isTransactional: false }
+  return { action: 'raise', value, expectedOffset, offset, outcome, ...place } as const
+}
+
+function last(...values: string[]): Poll {
+  return poll(0, values, { isolation: 'committed' })
+}
+
+function readKey(latest: SeenRecord | undefined) {
+  return { action: 'readKey', key: 't-0', counter: 'c', latest } as const
 }
 
 function batch(baseOffset: number, lastOffset: number, baseSequence: number, leaderEpoch = 0) {
@@ -266,6 +280,8 @@ const mutants: Readonly<Record<string, History>> = {
     commit(1, 1),
     committed(1),
   ),
+  'one-chain': historyOf(raise('a0', -1, 0), raise('a1', -1, 1, 'info'), last('a0', 'a1')),
+  'key-reads-are-current': historyOf(raise('a0', -1, 0), readKey(undefined)),
   'one-holder': historyOf(acquire([0]), { ...acquire([0]), process: 'b' }, settle([0])),
   'done-once': historyOf(acquire([0]), settle([0]), { ...acquire([0]), process: 'b' }),
   'all-settled': historyOf(
@@ -298,6 +314,20 @@ test('no-stale-commits detects a commit of a member whose partition belongs to a
   const history = historyOf(consumerOwn(6, 't-0'), commit(5, 2, 'h'))
   const names = checks.filter(({ find }) => find(history).length > 0).map(({ name }) => name)
   expect(names).toEqual(['no-stale-commits'])
+})
+
+test.each([
+  ['one-chain', 'a fork', [raise('a0', -1, 0), raise('a1', -1, 1)]],
+  ['one-chain', 'a refused write', [raise('a0', -1, -1, 'fail'), last('a0')]],
+  ['one-chain', 'a lost write', [raise('a0', -1, 0), last()]],
+  [
+    'key-reads-are-current',
+    'an aborted write',
+    [raise('a0', -1, -1, 'fail'), readKey({ offset: 0, value: 'a0' })],
+  ],
+])('%s detects %s', (name, _what, actions) => {
+  const check = checks.find((each) => each.name === name)
+  expect(check?.find(historyOf(...actions))).toHaveLength(1)
 })
 
 test('the checks accept a declared loss', () => {

@@ -222,6 +222,13 @@ export class Client {
     return only(only(response.topics).partitions)
   }
 
+  /** Reads the latest record of a key. */
+  readKey(partition: Partition, key: string): Promise<Responses['OttlaReadKey']> {
+    const page = { maxRecords: 1, maxBytes: 1, fromOffset: -1, beforeOffset: -1, asOfMs: -1 }
+    const request = { topic: partition.topic, key: Buffer.from(key), oldestFirst: false, ...page }
+    return this.send('OttlaReadKey', 0, request, { partition })
+  }
+
   metadata(topics: readonly string[]): Promise<MetadataResponse> {
     const request = { topics: topics.map((name) => ({ name })), allowAutoTopicCreation: false }
     return this.send('Metadata', 12, request)

@@ -7,7 +7,7 @@ import type { SeededRandom } from './seeded-random.ts'
 import type { World } from './world.ts'
 
 const HOUR_MS = 3_600_000
-const DERIVED = /\.(index|timeindex|snapshot)$|leader-epoch-checkpoint$/
+const DERIVED = /\.(index|timeindex|snapshot|keyindex)$|leader-epoch-checkpoint$/
 
 export type FaultName =
   | 'process crash'

@@ -200,6 +200,27 @@ export interface BucketHangs {
   readonly stuck: readonly string[]
 }
 
+/** A conditional append. In a transaction, `ok` means committed, and `fail` certainly not. */
+export interface Raise {
+  readonly action: 'raise'
+  readonly key: Key
+  /** The key of the record. */
+  readonly counter: string
+  readonly value: string
+  readonly expectedOffset: number
+  /** -1 unless it succeeded. */
+  readonly offset: number
+  readonly isTransactional: boolean
+}
+
+/** The latest record of a counter, as the key index has it. */
+export interface ReadKey {
+  readonly action: 'readKey'
+  readonly key: Key
+  readonly counter: string
+  readonly latest: SeenRecord | undefined
+}
+
 export type Action =
   | Send
   | Poll
@@ -223,6 +244,8 @@ export type Action =
   | OutOfRange
   | Tiers
   | BucketHangs
+  | Raise
+  | ReadKey
 
 export type Operation<A extends Action = Action> = A & {
   readonly index: number

@@ -3,6 +3,7 @@ import { parseArgs } from 'node:util'
 import { tryAllPoints } from './enumeration/all-points.ts'
 import { type SimulationResult, simulate } from './simulate.ts'
 import { simulateCluster } from './simulate-cluster.ts'
+import { counters } from './workload/counters.ts'
 import { everyday } from './workload/everyday.ts'
 import { groups } from './workload/groups.ts'
 import { records } from './workload/records.ts'
@@ -21,7 +22,9 @@ const { values } = parseArgs({
     groups: { type: 'boolean', default: false },
     /** With `--cluster`, runs the workload that trims, deletes and recreates logs. */
     records: { type: 'boolean', default: false },
-    /** Runs transactions, `--groups` or `--records` on three brokers. */
+    /** Runs the workload of conditional appends. */
+    counters: { type: 'boolean', default: false },
+    /** Runs transactions, `--groups`, `--records` or `--counters` on three brokers. */
     cluster: { type: 'boolean', default: false },
     /**
      * With `--cluster`, also compacts the internal topics all the time, and moves logs between
@@ -50,13 +53,10 @@ if (values['crash-points']) {
   process.exit(isWhole ? 0 : 1)
 }
 
-const cast = values.groups
-  ? groups
-  : values.records
-    ? records
-    : values.transactions || values.cluster
-      ? transactions
-      : everyday
+const casts = { groups, records, counters, transactions }
+const cast =
+  Object.entries(casts).find(([name]) => Reflect.get(values, name))?.[1] ??
+  (values.cluster ? transactions : everyday)
 const { upkeep, crashes } = values
 const first = Number(values.seed ?? values.from)
 const count = values.seed === undefined ? Number(values.seeds) : 1

@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest'
 import { simulate } from './simulate.ts'
 import { simulateCluster } from './simulate-cluster.ts'
+import { counters } from './workload/counters.ts'
 import { groups } from './workload/groups.ts'
 import { records } from './workload/records.ts'
 import { transactions } from './workload/transactions.ts'
@@ -51,6 +52,25 @@ test.each(CLUSTER_SEEDS)(
     const options = { seed, cast: records, durationMs: DURATION_MS }
     const { broken, faults } = await simulateCluster(options)
     expect({ seed, broken, faults }).toEqual({ seed, broken: [], faults })
+  },
+  120_000,
+)
+
+test.each([
+  ['one broker', () => simulate({ seed: 3, cast: counters, durationMs: 5_000 })],
+  [
+    'a tiered cluster',
+    () => simulateCluster({ seed: 4, cast: counters, crashes: true, durationMs: 4_000 }),
+  ],
+])(
+  'conditional appends form one chain while %s crashes',
+  async (_name, run) => {
+    const { broken, history, replays } = await run()
+    expect(broken).toEqual([])
+    const outcomes = history.of('raise').map(({ outcome }) => outcome)
+    expect(outcomes.filter((outcome) => outcome === 'ok').length).toBeGreaterThan(20)
+    expect(outcomes).toContain('fail')
+    expect(replays.some(({ crashes }) => crashes > 0)).toBe(true)
   },
   120_000,
 )

@@ -11,6 +11,7 @@ import { latestNeverBack } from './end-offset-never-back.ts'
 import { endedAsAcked } from './ended-as-acked.ts'
 import { fencing } from './fencing.ts'
 import { highWatermarkNeverBack } from './high-watermark-never-back.ts'
+import { keyReadsAreCurrent } from './key-reads-are-current.ts'
 import { lastStableOffset } from './last-stable-offset.ts'
 import { epochsRise } from './leader-epochs-rise.ts'
 import { logStartNeverBack } from './log-start-never-back.ts'
@@ -31,6 +32,7 @@ import { nothingSkipped } from './nothing-skipped.ts'
 import { nothingWaitsForTheBucket } from './nothing-waits-for-the-bucket.ts'
 import { offsetsAreOrdered } from './offset-order.ts'
 import { oneBatchPerSequence } from './one-batch-per-sequence.ts'
+import { oneChain } from './one-chain.ts'
 import { oneHolder } from './one-holder.ts'
 import { oneOutcome } from './one-outcome.ts'
 import { oneOwner } from './one-owner.ts'
@@ -83,4 +85,6 @@ export const checks: readonly Check[] = [
   neverOutOfRange,
   bucketHasTheRest,
   nothingWaitsForTheBucket,
+  oneChain,
+  keyReadsAreCurrent,
 ]

@@ -23,6 +23,11 @@ export const nothingRefusedIsRead: Check = {
         if (outcome === 'fail' || wasAsked !== 'commit') uncommitted.add(id)
       }
     }
+    for (const { key, value, outcome, isTransactional } of history.of('raise')) {
+      const id = `${key} ${value}`
+      sent.add(id)
+      if (outcome === 'fail') (isTransactional ? uncommitted : refused).add(id)
+    }
     for (const poll of history.ok('poll')) {
       for (const { offset, value } of poll.records) {
         const id = `${poll.key} ${value}`
