@@ -111,12 +111,14 @@ const schemasApart = {
         : { path: `./${basename(path, '.ts')}.js`, external: true },
     ),
 }
-/** The code of mirrors, with the client, is loaded once a cluster has one. */
+/** The code of mirrors and that which validates schemas, with the client, load on first use. */
 const mirrorApart = {
   name: 'mirrors beside this file',
   setup: ({ onResolve }) =>
-    onResolve({ filter: /\/mirror-host\.ts$/ }, ({ kind }) =>
-      kind === 'entry-point' ? undefined : { path: './mirror.js', external: true },
+    onResolve({ filter: /\/(mirror|validator)-host\.ts$/ }, ({ kind, path }) =>
+      kind === 'entry-point'
+        ? undefined
+        : { path: `./${basename(path, '-host.ts')}.js`, external: true },
     ),
 }
 /** The stores, of which one has the AWS SDK, are loaded only if a URL names them. */
@@ -254,6 +256,7 @@ const runner = {
 const ON_DEMAND = {
   services: 'src/launch/service-host.ts',
   mirror: 'src/launch/mirror-host.ts',
+  validator: 'src/launch/validator-host.ts',
   'schema-worker': 'src/services/registry/worker.ts',
   'sql-worker': 'src/launch/sql-worker.ts',
   'connect-worker': 'src/launch/connect-worker.ts',

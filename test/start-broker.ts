@@ -11,6 +11,7 @@ import { NodeNetwork } from '../src/env/node/network.ts'
 import { NodeRandom } from '../src/env/node/random.ts'
 import { openObjectStore } from '../src/env/node/stores/open-store.ts'
 import { startMirroring } from '../src/launch/mirroring.ts'
+import { startSchemaValidator } from '../src/launch/schema-validation.ts'
 import { noHttp } from './no-http.ts'
 
 export interface TestBroker {
@@ -40,6 +41,7 @@ export async function startTestBroker(
   const broker = await Broker.start({
     openObjectStore,
     startMirroring,
+    startSchemaValidator,
     env: {
       clock,
       random: new NodeRandom(),

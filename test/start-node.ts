@@ -11,6 +11,7 @@ import { openObjectStore } from '../src/env/node/stores/open-store.ts'
 import { PauseAwareClock } from '../src/env/pause-aware-clock.ts'
 import { quietLogger } from '../src/env/quiet-logger.ts'
 import { startMirroring } from '../src/launch/mirroring.ts'
+import { startSchemaValidator } from '../src/launch/schema-validation.ts'
 import { HOST } from './host.ts'
 import { noHttp } from './no-http.ts'
 
@@ -34,6 +35,7 @@ export async function startNode(
   const broker = await Broker.start({
     openObjectStore,
     startMirroring,
+    startSchemaValidator,
     env: {
       clock: new PauseAwareClock(new NodeClock()),
       random: new NodeRandom(),

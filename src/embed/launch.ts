@@ -11,6 +11,7 @@ import { NodeNetwork } from '../env/node/network.ts'
 import { NodeRandom } from '../env/node/random.ts'
 import { openObjectStore } from '../env/node/stores/open-store.ts'
 import { startMirroring } from '../launch/mirroring.ts'
+import { startSchemaValidator } from '../launch/schema-validation.ts'
 import type { RunningServices } from '../launch/service-host.ts'
 import { startServices } from '../launch/services.ts'
 import type { StartBrokerOptions } from './contract.ts'
@@ -100,6 +101,7 @@ export class OwnLaunch implements Launch {
       dataDirs: [this.#directory],
       openObjectStore,
       startMirroring,
+      startSchemaValidator,
     })
     const broker = await keptAlive(starting)
     const [listener] = broker.listeners

@@ -10,6 +10,7 @@ import { NodeRandom } from '../../src/env/node/random.ts'
 import { openObjectStore } from '../../src/env/node/stores/open-store.ts'
 import { PauseAwareClock } from '../../src/env/pause-aware-clock.ts'
 import { startMirroring } from '../../src/launch/mirroring.ts'
+import { startSchemaValidator } from '../../src/launch/schema-validation.ts'
 import { noHttp } from '../no-http.ts'
 import { SimulatedDisk } from '../sim/disk.ts'
 
@@ -113,6 +114,7 @@ export class Machine {
     const broker = await Broker.start({
       openObjectStore,
       startMirroring,
+      startSchemaValidator,
       env: {
         clock,
         random: new NodeRandom(),

@@ -194,6 +194,15 @@ describe.each(INSTALLS)('the package, installed $how', { timeout: TIMEOUT_MS }, 
       expect(created).toMatch(/orders +copying/)
     },
 
+    async 'validator.js'() {
+      const { address } = await serve()
+      await project.ottla(
+        `topic create orders -c confluent.value.schema.validation=true -b ${address}`,
+      )
+      const producing = project.ottla(`produce orders -v tea -b ${address}`)
+      await expect(producing).rejects.toThrow(/the value has no schema id/)
+    },
+
     async 'file-store.js'() {
       await readsFromBucket([`ottla.remote.storage.url=file:${project.path('bucket')}`])
     },

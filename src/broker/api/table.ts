@@ -60,6 +60,7 @@ import { offsetDelete } from './handlers/offset-delete.ts'
 import { offsetFetch } from './handlers/offset-fetch.ts'
 import { offsetForLeaderEpoch } from './handlers/offset-for-leader-epoch.ts'
 import { ottlaControl } from './handlers/ottla-control.ts'
+import { ottlaDescribeBacklogs } from './handlers/ottla-describe-backlogs.ts'
 import { ottlaMirror } from './handlers/ottla-mirror.ts'
 import { ottlaReadKey } from './handlers/ottla-read-key.ts'
 import { produce } from './handlers/produce.ts'
@@ -243,6 +244,7 @@ const rows: ApiTable = {
     forwarding: { isLocal: ({ action }) => action !== 'alter' },
   },
   OttlaReadKey: { versions: [0, 0], handle: ottlaReadKey, isUnadvertised: true },
+  OttlaDescribeBacklogs: { versions: [0, 0], handle: ottlaDescribeBacklogs, isUnadvertised: true },
 }
 
 /** The APIs with authorization. */

@@ -31,6 +31,7 @@ import { threadsOf } from '../../env/node/thread.ts'
 import { checkPorts } from '../../launch/check-ports.ts'
 import { startMirroring } from '../../launch/mirroring.ts'
 import { ProbePorts } from '../../launch/probe-ports.ts'
+import { startSchemaValidator } from '../../launch/schema-validation.ts'
 import type { RunningServices } from '../../launch/service-host.ts'
 import { startServices } from '../../launch/services.ts'
 import { type ServiceUrls, urlsBy } from '../../launch/table.ts'
@@ -202,6 +203,7 @@ function machineFor(config: BrokerConfig) {
       return openObjectStore(settings)
     },
     startMirroring,
+    startSchemaValidator,
   } satisfies Partial<BrokerOptions>
 }
 

@@ -8,6 +8,7 @@ import { NodeNetwork } from '../../env/node/network.ts'
 import { NodeRandom } from '../../env/node/random.ts'
 import { openObjectStore } from '../../env/node/stores/open-store.ts'
 import { startMirroring } from '../../launch/mirroring.ts'
+import { startSchemaValidator } from '../../launch/schema-validation.ts'
 import type { RunningServices } from '../../launch/service-host.ts'
 import { startServices } from '../../launch/services.ts'
 import type { EmbeddedNode } from '../contract.ts'
@@ -79,6 +80,7 @@ export class RunningNode implements EmbeddedNode {
         Broker.start({
           openObjectStore,
           startMirroring,
+          startSchemaValidator,
           env,
           config,
           dataDirs: [dataDir],

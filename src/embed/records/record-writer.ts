@@ -2,7 +2,9 @@ import { ErrorCode, errorName, isRetriable } from '#protocol'
 import { groupBy } from '../../base/group-by.ts'
 import type { TopicImage } from '../../broker/metadata/image.ts'
 import { AppendRequest } from '../../broker/replica/append-request.ts'
-import { ACKS_NONE, type Partition } from '../../broker/replica/partition.ts'
+import { senderInProcess } from '../../broker/replica/checked-batch.ts'
+import { ACKS_LEADER, type Partition } from '../../broker/replica/partition.ts'
+import { appendChecked } from '../../broker/replica/producer-checks.ts'
 import { murmur2 } from '../../client/partitioner.ts'
 import { isBacklogFull } from '../../client/refused-records.ts'
 import { within } from '../../env/pause.ts'
@@ -37,6 +39,7 @@ interface Appended {
 /** Appends records at their leaders, without a request that a fault could hit. */
 export class RecordWriter {
   readonly #view: ClusterView
+  readonly #sender = senderInProcess('library')
 
   constructor(view: ClusterView) {
     this.#view = view
@@ -96,7 +99,7 @@ export class RecordWriter {
       const lacking = `${topic.name}-${index} has too few replicas in sync`
       if (appended === undefined || !contains(leader, appended)) {
         if (!leader.hasEnoughInSync) return new NotYet(`${lacking} for min.insync.replicas`)
-        const result = this.#append(leader, batch, nowMs)
+        const result = await this.#append(leader, batch, nowMs)
         if (result instanceof NotYet) return result
         appended = result
       }
@@ -108,12 +111,19 @@ export class RecordWriter {
     })
   }
 
-  #append(leader: Partition, placed: readonly Placed[], timestampMs: number): Appended | NotYet {
+  async #append(
+    leader: Partition,
+    placed: readonly Placed[],
+    timestampMs: number,
+  ): Promise<Appended | NotYet> {
     const batch = buildBatch({ records: placed.map(({ record }) => record), timestampMs })
-    const request = new AppendRequest(ACKS_NONE, 0, this.#view.clock)
-    const { errorCode, errorMessage, recordErrors, baseOffset } = request.append(leader, batch)
+    const request = new AppendRequest(ACKS_LEADER, 0, this.#view.clock)
+    const node = this.#view.running.find(({ brokerId }) => brokerId === leader.leaderId)
+    const append = await appendChecked(request, node?.replicas.checks, leader, batch, this.#sender)
+    const { errorCode, errorMessage, recordErrors, baseOffset } = append
     if (errorCode === ErrorCode.NONE) {
-      return { baseOffset, endOffset: leader.log.logEndOffset, leaderEpoch: leader.leaderEpoch }
+      const endOffset = baseOffset + placed.length
+      return { baseOffset, endOffset, leaderEpoch: leader.log.epochAt(endOffset - 1) }
     }
     const [first] = recordErrors
     const reason = first?.batchIndexErrorMessage ?? errorMessage ?? errorName(errorCode)

@@ -150,6 +150,17 @@ export const ottlaReadKeyAuthorization: Authorization<'OttlaReadKey'> = (
     ? handle(context, request)
     : { throttleTimeMs: 0, records: [], ...topicRefused }
 
+/** Requires DescribeConfigs on the topic, whose config names the groups. */
+export const ottlaDescribeBacklogsAuthorization: Authorization<'OttlaDescribeBacklogs'> = (
+  access,
+  context,
+  request,
+  handle,
+) =>
+  access.may(Operation.DESCRIBE_CONFIGS, TOPIC, request.topic)
+    ? handle(context, request)
+    : { errorCode: topicRefused.errorCode, backlogs: [] }
+
 /** Requires Write on the transactional id. Without one, Write on any topic is enough (KIP-679). */
 export const initProducerIdAuthorization: Authorization<'InitProducerId'> = (
   access,

@@ -28,6 +28,7 @@ import {
   initProducerIdAuthorization,
   listOffsetsAuthorization,
   offsetForLeaderEpochAuthorization,
+  ottlaDescribeBacklogsAuthorization,
   ottlaReadKeyAuthorization,
   produceAuthorization,
 } from './records.ts'
@@ -199,4 +200,5 @@ export const authorizations: Authorizations = {
   OttlaControl: ottlaControlAuthorization,
   OttlaMirror: ottlaMirrorAuthorization,
   OttlaReadKey: ottlaReadKeyAuthorization,
+  OttlaDescribeBacklogs: ottlaDescribeBacklogsAuthorization,
 }

@@ -27,6 +27,7 @@ import { ToolFailure } from '../tool-failure.ts'
 import { type Noun, pairsOf } from './command.ts'
 import { all, done, facts, type Output, sections, table } from './output.ts'
 import { analyze } from './topic-analyze.ts'
+import { backlogSection } from './topic-backlogs.ts'
 
 export const command: Noun = {
   examples: [
@@ -224,9 +225,10 @@ function changesOf(options: ParsedOptions): ConfigChange[] {
 
 async function description(
   client: KafkaClient,
-  { name, topicId, partitions }: TopicDescription,
+  topic: TopicDescription,
   configs: readonly ConfigEntry[],
 ): Promise<Output> {
+  const { name, topicId, partitions } = topic
   const led = partitions.filter(({ leader }) => leader >= 0)
   const offsets = async (time: number) => {
     const questions = led.map(({ partition }) => ({ topic: name, partition, time }))
@@ -257,5 +259,6 @@ async function description(
       ]),
       'no partitions',
     ),
+    ...(await backlogSection(client, topic, configs)),
   })
 }

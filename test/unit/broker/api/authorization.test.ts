@@ -397,6 +397,7 @@ const othersBelow: readonly ApiName[] = [
   'OttlaControl',
   'OttlaMirror',
   'OttlaReadKey',
+  'OttlaDescribeBacklogs',
   'CreateDelegationToken',
   'RenewDelegationToken',
   'ExpireDelegationToken',
