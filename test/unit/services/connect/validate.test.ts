@@ -1,0 +1,100 @@
+import { describe, expect, it } from 'vitest'
+import type { Config } from '../../../../src/services/connect/plugins/definition.ts'
+import { validate } from '../../../../src/services/connect/plugins/validate.ts'
+
+const LAKE = {
+  name: 'lake',
+  'connector.class': 'io.confluent.connect.s3.S3SinkConnector',
+  topics: 'orders',
+  's3.bucket.name': 'lake',
+  'format.class': 'io.confluent.connect.s3.format.json.JsonFormat',
+  'flush.size': '3',
+}
+const reference = (name: string) => `\${env:${name}}`
+const messagesFor = (more: Config, resolved?: Config) =>
+  validate({ ...LAKE, ...more }, { resolved: resolved && { ...LAKE, ...resolved } }).problems.map(
+    ({ message }) => message,
+  )
+
+describe('the validation of a connector', () => {
+  it('splits a config among its plugins, with defaults and in their spelling', () => {
+    const { settings, problems } = validate({
+      ...LAKE,
+      topics: ' orders, refunds ,orders,',
+      'flush.size': ' +07 ',
+      'errors.tolerance': 'ALL',
+      'errors.deadletterqueue.topic.name': 'bad',
+      'key.converter': 'String',
+      'key.converter.schemas.enable': 'false',
+      'value.converter.schemas.enable': 'False',
+      transforms: 'a, a.b',
+      'transforms.a.type': 'ExtractNewRecordState',
+      'transforms.a.b.type': 'org.apache.kafka.connect.transforms.RegexRouter',
+      'transforms.a.b.regex': '(.*)',
+      'transforms.a.b.replacement': '$1',
+    })
+    expect(problems).toEqual([])
+    expect(settings).toMatchObject({
+      topics: ['orders', 'refunds'],
+      connector: { config: { 'flush.size': '7', 'topics.dir': 'topics' } },
+      errors: { isTolerant: true, deadLetters: { topic: 'bad', replicationFactor: -1 } },
+      keyConverter: { definition: { className: expect.stringMatching(/StringConverter$/) } },
+      valueConverter: { config: { 'schemas.enable': 'false' } },
+      transforms: [{ alias: 'a' }, { alias: 'a.b', config: { regex: '(.*)' } }],
+    })
+  })
+
+  it("gives the worker's converter keys only to a connector that names no converter", () => {
+    const defaults = {
+      'value.converter': 'JsonConverter',
+      'value.converter.schemas.enable': 'false',
+    }
+    const hasSchemas = (more: Config) =>
+      validate({ ...LAKE, ...more }, { defaults }).settings?.valueConverter.config['schemas.enable']
+    expect([hasSchemas({}), hasSchemas({ 'value.converter': 'Json' })]).toEqual(['false', 'true'])
+  })
+
+  it.each(['S3SinkConnector', 'S3Sink'])('knows a class as %s', (name) => {
+    expect(messagesFor({ 'connector.class': name })).toEqual([])
+  })
+
+  it.each<[Config, RegExp]>([
+    [{ 'flush.sise': '1' }, /^flush.sise is not supported by S3.*; did you mean flush.size\?$/],
+    [{ 'value.converter.schema.enable': 'false' }, /mean value.converter.schemas.enable\?$/],
+    [{ 'flush.size': '' }, /^Missing required configuration "flush.size"/],
+    [{ 'flush.size': '1.5' }, /^Invalid value 1.5 for configuration flush.size: .*whole number/],
+    [{ 'tasks.max': '2147483648' }, /at most 2147483647/],
+    [{ 'errors.tolerance': 'some' }, /one of none, all/],
+    [{ 'consumer.override.max.poll.records': '5' }, /^consumer.override.max.* is not supported: /],
+    [{ 'consumer.override.isolation.level': 'read_uncommitted' }, /only with the value read_comm/],
+    [{ predicates: 'isTombstone' }, /^predicates is not supported/],
+    [{ transforms: 'a' }, /^Missing required configuration "transforms.a.type"/],
+    [{ transforms: 'a,a' }, /each once/],
+    [{ 'transforms.a.type': 'RegexRouter' }, /transforms does not list a$/],
+    [{ transforms: 'a', 'transforms.a.type': 'Cast$Key', 'transforms.a.spec': 'x' }, /It has io/],
+    [{ topics: 'a b' }, /^Invalid value a b for configuration topics/],
+    [{ topics: '', 'topics.regex': '(' }, /regular expression/],
+    [{ 'errors.deadletterqueue.topic.name': 'orders' }, /must not read its dead letters/],
+    [{ 'connector.class': 'MongoSinkConnector' }, /It has .*S3Sink.* run Kafka Connect itself/],
+    [{ 'connector.class': 'io.aiven.kafka.connect.http.HttpSinkConnector' }, /use a webhook/],
+    [JSON.parse('{"__proto__": "x"}'), /^__proto__ is not supported/],
+    [{ constructor: 'x' }, /^constructor is not supported/],
+  ])('refuses %j', (more, message) => {
+    expect(messagesFor(more)).toEqual([expect.stringMatching(message)])
+  })
+
+  it('wants either topics or a pattern', () => {
+    expect(messagesFor({ topics: '' })[0]).toMatch(/one of topics or topics.regex/)
+    expect(messagesFor({ 'topics.regex': '.*' })[0]).toMatch(/Only one/)
+  })
+
+  it('leaves a placeholder alone until it is resolved, and never quotes its value', () => {
+    const written = { 'flush.size': reference('SIZE'), topics: `a,${reference('TOPICS')}` }
+    expect(messagesFor(written)).toEqual([])
+    expect(messagesFor(written, { 'flush.size': 'hunter2', topics: 'a,b,hunter 3' })).toEqual([
+      `Invalid value ${reference('SIZE')} for configuration flush.size: Expected a whole number`,
+      expect.stringMatching(/^Invalid value a,\$\{env:TOPICS\} for [^3]*$/),
+    ])
+    expect(messagesFor({ 'aws.secret.acces.key': 'hunter2' }).join()).not.toContain('hunter2')
+  })
+})
