@@ -1,5 +1,6 @@
 /** Writes a batch and its offsets in one transaction. */
 import { type Position, partitionKey } from '../../../../client/topic-partition.ts'
+import { pause } from '../../../../env/pause.ts'
 import type { SinkRecord } from '../../data/record.ts'
 import type { SinkContext } from '../../plugins/task.ts'
 import type { Connection } from '../connection.ts'
@@ -36,6 +37,8 @@ export interface Written {
 
 /** Then the task starts anew, after a pause. */
 const MAX_DEADLOCKS = 3
+/** For the other transaction to take the rows that it has waited for. */
+const DEADLOCK_PAUSE_MS = 200
 const DEADLOCK = /^40/
 /** What a table that has been changed, dropped or replaced causes. */
 const OUTDATED = /^(42|0A|3F)/
@@ -70,6 +73,7 @@ export class Writer {
         return await this.#attempt(batch, onSent)
       } catch (error) {
         if (attempt === MAX_DEADLOCKS || !DEADLOCK.test(sqlStateOf(error) ?? '')) throw error
+        await pause(this.#context.clock, DEADLOCK_PAUSE_MS)
       }
     }
   }

@@ -44,6 +44,8 @@ function fitOfType(name: string, modifier: number): Fit | undefined {
     case 'bpchar':
     case 'varbit':
       return lengthFit(name, modifier)
+    case 'bit':
+      return modifier < 0 ? undefined : bitsFit(modifier)
     case 'name':
       return bytesFit(NAME_BYTES)
     case 'char':
@@ -73,6 +75,13 @@ function lengthFit(name: string, modifier: number): Fit | undefined {
       throw new DataError(`the text has more than ${limit} characters`)
     }
     return text
+  }
+}
+
+function bitsFit(length: number): Fit {
+  return (text) => {
+    if (text.length === length) return text
+    throw new DataError(`${shown(text)} does not have ${length} bits`)
   }
 }
 

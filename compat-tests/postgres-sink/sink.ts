@@ -1,0 +1,17 @@
+// The Postgres sink on a real server, batch by batch. An argument chooses checks by their names.
+import { print } from '../runner/check.ts'
+import { postgresVersion, startPostgres } from '../servers/postgres.ts'
+import { runChecks } from './harness.ts'
+import { offsetChecks } from './offsets.ts'
+import { orderChecks } from './order.ts'
+import { tableChecks } from './tables.ts'
+import { valueChecks } from './values.ts'
+
+print({ client: 'the sink to PostgreSQL', version: postgresVersion })
+const server = await startPostgres({ fsync: 'off', deadlock_timeout: '50ms', timezone: 'UTC' })
+try {
+  const checks = { ...tableChecks, ...valueChecks, ...orderChecks, ...offsetChecks }
+  await runChecks(server, checks, process.argv[2])
+} finally {
+  await server.dispose()
+}

@@ -1,0 +1,112 @@
+import { deepEqual, equal, match } from 'node:assert/strict'
+import type { Checks, Scene } from './harness.ts'
+
+/** The type of a column, a value in JSON, and its text in the table or why it is refused. */
+type Case = readonly [type: string, json: string, outcome: string | RegExp]
+
+const PLAIN: readonly Case[] = [
+  ['bigint', '9223372036854775807', '9223372036854775807'],
+  ['bigint', '9223372036854775808', /out of range/],
+  ['int', '1.0e2', '100'],
+  ['int', '1.5', /not a whole number/],
+  ['numeric', '0.10000000000000000000000000010', '0.10000000000000000000000000010'],
+  ['numeric(5,2)', '1.2300', '1.23'],
+  ['numeric(5,2)', '1.235', /rounded/],
+  ['numeric(5,2)', '1000', /too large/],
+  ['numeric(3,-2)', '150', /rounded/],
+  ['price', '1.005', /rounded/],
+  ['price', '-1', /check constraint/],
+  ['price[]', '[1.005]', /rounded/],
+  ['money', '-12.3', '-$12.30'],
+  ['money', '0.001', /rounded/],
+  ['real', '0.1', '0.1'],
+  ['real', '16777217', /rounded/],
+  ['float8', '0.30000000000000004', '0.30000000000000004'],
+  ['float8', '9007199254740993', /rounded/],
+  ['float8', '"-Infinity"', '-Infinity'],
+  ['text', String.raw`"NULL \"a\", {b} \\ \n 😀"`, 'NULL "a", {b} \\ \n 😀'],
+  ['text', String.raw`"a\u0000"`, /NUL/],
+  ['text', String.raw`"\ud83d"`, /surrogate/],
+  ['varchar(2)', '"😀😀"', '😀😀'],
+  ['varchar(2)', '"ab "', /more than 2 characters/],
+  ['char(3)', '"ab"', 'ab '],
+  ['name', `"${'x'.repeat(64)}"`, /63 bytes/],
+  ['bytea', '"AP8="', '\\x00ff'],
+  ['bytea', '"not base64"', /base64/],
+  ['jsonb', '{"a":[12345678901234567890.10]}', '{"a": [12345678901234567890.10]}'],
+  ['jsonb', String.raw`{"a":"\u0000"}`, /Unicode/],
+  ['json', '"text"', '"text"'],
+  ['uuid', '"A0EEBC999C0B4EF8BB6D6BB9BD380A11"', 'a0eebc99-9c0b-4ef8-bb6d-6bb9bd380a11'],
+  ['mood', '"angry"', /invalid input value for enum/],
+  ['inet', '"x"', /invalid input syntax/],
+  ['bit(3)', '"10"', /does not have 3 bits/],
+  ['box', '"(1,2),(0,0)"', '(1,2),(0,0)'],
+  ['int[]', '[[1,null],[3,4]]', '{{1,NULL},{3,4}}'],
+  ['int[]', '[3000000000]', /out of range/],
+  [
+    'text[]',
+    String.raw`["a,b","q\"\\",null,"NULL",""]`,
+    String.raw`{"a,b","q\"\\",NULL,"NULL",""}`,
+  ],
+  ['varchar(1)[]', '["ab"]', /more than 1/],
+  ['date', '"-0043-03-15"', '0044-03-15 BC'],
+  ['date', '"2024-01-01T10:00:00"', /lose its time/],
+  ['date', '"today"', /ISO 8601/],
+  ['date', '"2023-02-29"', /out of range/],
+  ['timestamp', '"2024-01-01T00:30:00.123456+02:00"', '2023-12-31 22:30:00.123456'],
+  ['timestamp', '1700000000000', /no unit/],
+  ['timestamptz', '"+20000-01-01T00:00:00Z"', '20000-01-01 00:00:00+00'],
+  ['timestamptz', '"2024-01-01T00:00:00.0000001Z"', /rounded/],
+  ['timestamp(0)', '"2024-01-01 00:00:00.5"', /rounded/],
+  ['time', '"10:00:00+02"', /lose its zone/],
+  ['interval', '"P1Y2M3DT4H5M6.5S"', '1 year 2 mons 3 days 04:05:06.5'],
+  ['interval day', '"P1DT1H"', /smaller fields/],
+  ['interval day to minute', '"1 day 02:03:00"', '1 day 02:03:00'],
+  ['int not null', 'null', /not-null constraint.*Give the column a default/],
+]
+
+const OF_DEBEZIUM: readonly Case[] = [
+  ['numeric(5,2)', '"/4A="', '-1.28'],
+  ['numeric(5,2)', '"1.28"', '1.28'],
+  ['numeric', '{"scale":3,"value":"AQ=="}', '0.001'],
+  ['numeric', '"AQ=="', /decimal\.handling\.mode=string/],
+  ['date', '-1', '1969-12-31'],
+  ['time(3)', '1500', '00:00:01.5'],
+  ['timestamp', '-1', '1969-12-31 23:59:59.999999'],
+  ['timestamp(3)', '1', '1970-01-01 00:00:00.001'],
+  ['timestamp', '-9223372036832400000', '-infinity'],
+  ['interval', '-90000000001', '-1 days -01:00:00.000001'],
+  ['jsonb', String.raw`"{\"a\": 1}"`, '{"a": 1}'],
+  ['bit(10)', '"AwI="', '1000000011'],
+  ['point', '{"x":1.5,"y":-2,"wkb":"","srid":null}', '(1.5,-2)'],
+]
+
+async function compare(scene: Scene, cases: readonly Case[], wrap: (row: string) => string) {
+  await scene.run(`create type mood as enum ('ok');
+    create domain price as numeric(5,2) check (value >= 0);
+    ${cases.map(([type], at) => `create table t${at} (v ${type})`).join(';')}`)
+  const format = { 'collection.name.format': `\${topic}` }
+  const sink = await scene.sink(format, { isTolerant: true })
+  await sink.put(
+    ...cases.map(([, json], at) => ({ topic: `t${at}`, value: wrap(`{"v":${json}}`) })),
+  )
+  const messages = sink.dead.map(({ message }) => message)
+  for (const [at, [type, json, outcome]] of cases.entries()) {
+    const message = messages.find((each) => each.includes(`."t${at}":`))
+    const rows = await scene.rows(`select v from t${at}`)
+    if (typeof outcome === 'string') {
+      deepEqual(rows, [outcome], `${json} into ${type}: ${message ?? rows}`)
+      continue
+    }
+    equal(rows.length, 0, `${json} into ${type} is stored as ${rows}`)
+    match(message ?? '', outcome)
+    if (type !== 'price') match(message ?? '', /column "v"/)
+  }
+}
+
+export const valueChecks: Checks = {
+  'plain JSON arrives exactly, or is refused with its column': (scene) =>
+    compare(scene, PLAIN, (row) => row),
+  "Debezium's envelope without a schema is read by the types of the table": (scene) =>
+    compare(scene, OF_DEBEZIUM, (row) => `{"op":"c","source":{},"after":${row}}`),
+}
