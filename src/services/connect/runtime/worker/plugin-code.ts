@@ -1,5 +1,6 @@
 import { ConnectError } from '../../errors.ts'
 import { s3Sink } from '../../files/definition.ts'
+import { confluentPostgresSink, postgresSink } from '../../postgres/sink/definition.ts'
 import type { Toolbox } from './run.ts'
 
 /** Loads the code of one connector, with its driver, and no other. */
@@ -7,6 +8,9 @@ export const loadPlugin: Toolbox['load'] = async (className) => {
   switch (className) {
     case s3Sink.className:
       return { sink: (await import('../../files/task.ts')).startS3Sink }
+    case postgresSink.className:
+    case confluentPostgresSink.className:
+      return { sink: (await import('../../postgres/sink/task.ts')).startPostgresSink }
     default:
       throw new ConnectError(`there is no connector ${className}`)
   }
