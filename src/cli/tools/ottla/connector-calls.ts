@@ -1,6 +1,6 @@
 /** The REST API of Ottla's workers and of Kafka Connect's, as the commands use it. */
 import type { KafkaClient } from '../../../client/kafka-client.ts'
-import { callGateway, GatewayRefusal } from '../../../embed/gateway-call.ts'
+import { callGateway, type GatewayAccess, GatewayRefusal } from '../../../embed/gateway-call.ts'
 import type { Config } from '../../../services/connect/plugins/definition.ts'
 import type {
   ExpandedData,
@@ -32,6 +32,10 @@ export const serviceOption: OptionTable = {
   service: {
     argument: 'URL',
     doc: 'a worker (default: OTTLA_CONNECT_URL, that of the brokers, or localhost:8083)',
+  },
+  login: {
+    argument: 'NAME:PASSWORD',
+    doc: 'for the worker (default: OTTLA_CONNECT_LOGIN, or the login for the brokers)',
   },
 }
 
@@ -104,17 +108,27 @@ export async function connectApi(
   options: ParsedOptions,
   context: ToolContext,
 ): Promise<ConnectApi> {
+  const access = { ...accessOf(client.settings), ...loginIn(options, context) }
   const url = await findService(SERVICE, client, options, context)
   return new ConnectApi((method, path, json) =>
-    callGateway(url, accessOf(client.settings), method, path, json).catch((error: unknown) => {
-      if (!(error instanceof GatewayRefusal) || error.status === 401) {
-        throw failureOf(error, SERVICE, url)
+    callGateway(url, access, method, path, json).catch((error: unknown) => {
+      if (!(error instanceof GatewayRefusal)) throw failureOf(error, SERVICE, url)
+      if (error.status === 401) {
+        throw new ToolFailure(`the worker at ${url} needs a valid login; see --login`)
       }
       // Accepted, without a body.
       if (error.status === 202) return undefined
       throw new Refused(error.status, error.message.replace('as a gateway', 'as Kafka Connect'))
     }),
   )
+}
+
+function loginIn(options: ParsedOptions, { terminal }: ToolContext): GatewayAccess {
+  const login = options.one('login') ?? terminal.variables['OTTLA_CONNECT_LOGIN']
+  if (!login) return {}
+  const colon = login.indexOf(':')
+  if (colon < 1) throw new UsageError('a login is NAME:PASSWORD')
+  return { user: { username: login.slice(0, colon), password: login.slice(colon + 1) } }
 }
 
 export function isSame(one: Config, other: Config): boolean {

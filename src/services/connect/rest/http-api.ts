@@ -71,12 +71,7 @@ async function answered(handle: Handle, request: Request): Promise<Answer> {
   } catch (error) {
     const refusal = connectRefusalFor(error)
     if (refusal === undefined) throw error
-    // Clients know a missing connector by Connect's words.
-    const message = refusal.message.replace(
-      /^there is no connector (.*?)(; did you mean .*)?$/s,
-      (_, name: string, hint = '') => `Connector ${shortened(name)} not found${hint}`,
-    )
-    return answerFor({ status: refusal.status, message })
+    return answerFor(refusal)
   }
 }
 
@@ -87,7 +82,7 @@ function connectRefusalFor(error: unknown): HttpError | undefined {
   return error instanceof ConnectError ? new HttpError(409, error.message) : refusalFor(error)
 }
 
-function answerFor({ status, message }: Pick<HttpError, 'status' | 'message'>): Answer {
+function answerFor({ status, message }: HttpError): Answer {
   return { status, json: { error_code: status, message } }
 }
 
