@@ -111,7 +111,7 @@ await check('idempotence', 'the retry of a success is no conflict, if idempotent
 /** Writers with the same name share a producer, and so its batches. */
 const WRITERS = [
   [clients.java, ['java', 'java', 'java', 'java-commit', 'java-abort']],
-  [clients.librdkafka, ['librdkafka', 'librdkafka', 'librdkafka']],
+  [clients.librdkafka, ['librdkafka-1', 'librdkafka-2', ...Array(3).fill('librdkafka-shared')]],
   [clients.kafkajs, ['kafkajs-1', 'kafkajs-2', 'kafkajs-plain']],
 ] as const
 const producers = [...new Set(WRITERS.flatMap(([, names]) => names))]
@@ -178,9 +178,10 @@ await check(
     }
     checkChains(records)
     const wrong = misreported(attempts, records)
-    // Without idempotence, the retry of a success is refused. It is still stored only once.
+    // Without idempotence, the retry of a success is refused. So it is if librdkafka has taken a
+    // new epoch meanwhile, as it does after the refusal of another write. Both are stored once.
     const excused = ({ producer, outcome }: (typeof wrong)[number]) =>
-      producer.includes('plain') && outcome.kind === 'refused'
+      /plain|shared/.test(producer) && outcome.kind === 'refused'
     deepEqual(
       wrong.filter((each) => !excused(each)),
       [],

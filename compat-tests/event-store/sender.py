@@ -4,7 +4,10 @@ import sys
 import threading
 from functools import partial
 
-from confluent_kafka import KafkaError, Producer
+from confluent_kafka import Producer
+
+# The second is for the other records of a refused batch.
+REFUSALS = ("INVALID_RECORD", "_INVALID_DIFFERENT_RECORD")
 
 producers = {}
 printing = threading.Lock()
@@ -37,7 +40,7 @@ def report(number, error, message):
         if error is None:
             print(number, "stored", message.offset(), sep="\t")
         else:
-            kind = "refused" if error.code() == KafkaError.INVALID_RECORD else "unknown"
+            kind = "refused" if error.name() in REFUSALS else "unknown"
             print(number, kind, f"{error.name()}: {error.str()}", sep="\t")
 
 

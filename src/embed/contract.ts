@@ -397,13 +397,13 @@ export interface NewRecord {
 /** Why a conditional `produce` was refused. */
 export interface ConflictError extends Error {
   readonly name: 'ConflictError'
-  /** The offset to expect instead. Undefined while an open transaction has written the key. */
+  /** The offset to expect instead. Undefined if an open transaction or the call itself is the cause. */
   readonly currentOffset: number | undefined
 }
 
 export interface GetOptions {
-  /** Omits records with a later timestamp. A number is milliseconds since 1970. */
-  readonly asOf?: number | Date
+  /** Omits records with a later timestamp. In milliseconds since 1970. */
+  readonly asOf?: number
   readonly keySchema?: string | RecordSchema
 }
 

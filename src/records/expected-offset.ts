@@ -6,9 +6,9 @@ export const NO_RECORD = -1
 
 /** Why a conditional append was refused. */
 export interface Conflict {
-  /** Undefined together with `currentOffset`. */
+  /** Undefined while an open transaction has written the key. */
   readonly expectedOffset: number | undefined
-  /** The offset to expect instead. Undefined while an open transaction has written the key. */
+  /** The offset to expect instead. Also undefined if that of a record of the refused batch. */
   readonly currentOffset: number | undefined
 }
 
@@ -23,14 +23,15 @@ export function inTransactionMessage(): string {
 }
 
 const CONFLICT =
-  /^(?:record \d+: )?conflict: ottla-expected-offset (?:is (-?\d+), but the current offset of the key is (-?\d+)|cannot be met)/
+  /^(?:record \d+: )?conflict: ottla-expected-offset (?:is (-?\d+), but the current offset of the key is (-?\d+)(,)?|cannot be met)/
 
 /** Reads the message of an INVALID_RECORD. Returns undefined if it has another cause. */
 export function conflictIn(message: string): Conflict | undefined {
   const match = CONFLICT.exec(message)
   if (match === null) return undefined
   const [, expectedOffset, currentOffset] = match.map((text) => (text ? Number(text) : undefined))
-  return { expectedOffset, currentOffset }
+  // A clause after the offset says that it counts an earlier record of the batch.
+  return { expectedOffset, currentOffset: match[3] === undefined ? currentOffset : undefined }
 }
 
 export function isConditional(record: {

@@ -43,9 +43,8 @@ export function verdictsOn(
     judged.add(unit)
     const { expectedOffset, currentOffset } = conflictIn(error.message) ?? {}
     const [writer, inLog] = [lastWriters.get(key), currentOffsets.get(key)]
-    if (expectedOffset === undefined || currentOffset === undefined) refused.set(position, error)
-    else if (writer === undefined) {
-      currentOffsets.set(key, currentOffset)
+    if (expectedOffset === undefined || writer === undefined) {
+      if (currentOffset !== undefined) currentOffsets.set(key, currentOffset)
       refused.set(position, error)
     } else if (writer === unit) refused.set(position, new ConflictError(WITH_ITSELF, undefined))
     else if (inLog === undefined || inLog === expectedOffset) undecided.add(unit)

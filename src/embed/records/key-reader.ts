@@ -11,10 +11,7 @@ import { TEXT_OR_OBJECT } from './new-records.ts'
 import type { RecordFields } from './record-reader.ts'
 
 const GET_OPTIONS: OptionKinds<GetOptions> = {
-  asOf: {
-    is: 'a Date, or milliseconds since 1970',
-    accepts: (value) => typeof value !== 'string' && COUNT.accepts(Number(value)),
-  },
+  asOf: { ...COUNT, is: 'milliseconds since 1970' },
   keySchema: TEXT_OR_OBJECT,
 }
 const HISTORY_OPTIONS: OptionKinds<HistoryOptions> = {
@@ -28,7 +25,7 @@ const ALL = Number.MAX_SAFE_INTEGER
 export function queryOf(call: 'get' | 'history', options: HistoryOptions): Omit<KeyQuery, 'key'> {
   checkOptions<GetOptions>(call, options, call === 'get' ? GET_OPTIONS : HISTORY_OPTIONS)
   const { asOf, fromOffset, limit = ALL } = options
-  const shared = { asOfMs: asOf === undefined ? undefined : Number(asOf), maxBytes: ALL }
+  const shared = { asOfMs: asOf, maxBytes: ALL }
   if (call === 'get') return { maxRecords: 1, ...shared }
   return { maxRecords: limit, fromOffset, oldestFirst: true, ...shared }
 }

@@ -136,6 +136,11 @@ describe('the OpenAPI file', () => {
       await visit(`POST /v1/topics/{topic}/groups/{group}/${action}`, { leases: [] })
     }
 
+    await gateway.broker.createTopics([{ name: 'keyed', configs: { 'ottla.key.index': true } }])
+    await gateway.broker.produce('keyed', [{ key: 'a', value: 1 }])
+    await visit('GET /v1/topics/{topic}/keys/{key}', undefined, { topic: 'keyed', key: 'a' })
+    await visit('GET /v1/topics/{topic}/keys?key=a&history', undefined, { topic: 'keyed' })
+
     await visit('POST /v1/subscriptions', { name: 'hook', topic: 'orders', url })
     await visit('PATCH /v1/subscriptions/{name}', { concurrency: 2 })
     await visit('POST /v1/subscriptions/{name}/rotate', {})
