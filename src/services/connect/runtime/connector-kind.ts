@@ -86,7 +86,9 @@ export class ConnectorKind implements JobKind {
       watchMs: WATCH_MS,
       redact: redacting(secrets),
       reported: (report) =>
-        'line' in report ? this.#log(job, report.line) : reported(report.progress, 'running'),
+        'line' in report
+          ? this.#log(job, report.line)
+          : reported(report.progress, report.isStarted ? 'running' : 'starting'),
     })
     const notify = () => worker.notify(notice())
     this.#notifiers.add(notify)

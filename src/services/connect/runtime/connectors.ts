@@ -119,7 +119,7 @@ export class Connectors {
       isPaused: state === 'PAUSED',
       topicsVersion: this.#newVersion(),
     }
-    const check = async () => resourcesOf(settings)
+    const check = async () => resourcesOf(name, settings)
     const isStopped = state !== 'RUNNING'
     const { job } = await this.#jobs.create({ name, definition, user, address, check, isStopped })
     return this.#described(user, job)
@@ -242,7 +242,7 @@ export class Connectors {
     const config = { ...given, name }
     const settings = this.#settingsOf(config)
     const { type } = settings.connector.definition
-    const uses = { resources: resourcesOf(settings), address: caller.address }
+    const uses = { resources: resourcesOf(name, settings), address: caller.address }
     await this.#jobs.checkRights(caller.user, uses.resources)
     return this.#change(caller, name, ({ definition }, { state }) => {
       const stored = storedConnector(definition).config

@@ -61,7 +61,7 @@ export function prepare(config: Config, { limits, defaults, plugins }: Surroundi
 }
 
 /** Those that are known before it runs. */
-export function resourcesOf({ name, connector, topics, errors }: Settings): Resources {
+export function resourcesOf(name: string, { connector, topics, errors }: Settings): Resources {
   const isSink = connector.definition.type === 'sink'
   return {
     reads: topics,

@@ -69,7 +69,9 @@ export interface LogLine {
 
 export interface ConnectorTypes {
   readonly task: Task
-  readonly report: { readonly progress: Progress } | { readonly line: LogLine }
+  readonly report:
+    | { readonly progress: Progress; readonly isStarted: boolean }
+    | { readonly line: LogLine }
   readonly result: undefined
   readonly notice: Notice
 }

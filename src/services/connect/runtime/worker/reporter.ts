@@ -33,9 +33,10 @@ export class Reporter {
     this.#send = send
   }
 
-  /** The first report makes the task RUNNING. */
+  /** Makes the task RUNNING. */
   start(): void {
     this.#isStarted = true
+    this.#sent = ''
     this.flush()
   }
 
@@ -50,12 +51,14 @@ export class Reporter {
   }
 
   flush(): void {
-    if (!this.#isStarted) return
+    const isStarted = this.#isStarted
+    // A report would take the error of the last attempt out of the status.
+    if (!isStarted && Object.keys(this.task).length === 0) return
     const { counts, lag, waiting } = this
     const task = this.#plain(this.task)
     const progress = { counts, lag, waiting: waiting && this.#redact(waiting), task }
     const text = JSON.stringify(progress)
-    if (text !== this.#sent) this.#send({ progress })
+    if (text !== this.#sent) this.#send({ progress, isStarted })
     this.#sent = text
   }
 

@@ -1,6 +1,7 @@
 import { ErrorCode } from '#protocol'
 import { errorIn } from '../../../../client/broker-error.ts'
 import type { TopicPartition } from '../../../../client/topic-partition.ts'
+import { JobError } from '../../../jobs/messages.ts'
 import { ConnectError } from '../../errors.ts'
 import type { Run } from './run.ts'
 
@@ -15,7 +16,7 @@ const MAX_PARTITIONS = 10_000
 export class Subscription {
   readonly #run: Run
   readonly #pattern: RegExp | undefined
-  /** Of the pattern. The node ends the process if such a right is revoked. */
+  /** The node ends the process if such a right is revoked. */
   readonly #readable = new Set<string>()
 
   constructor(run: Run) {
@@ -35,6 +36,9 @@ export class Subscription {
       const { name, topicId, isInternal, errorCode, partitions } = topic
       if (name === null || errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION) continue
       if (named === undefined && (isInternal || !(await this.#matches(name)))) continue
+      // A reference in `topics` may stand for another topic here than where it was checked.
+      const message = await this.#refusal(name)
+      if (message !== undefined) throw new JobError({ kind: 'denied', message })
       const error = errorIn(topic)
       if (error?.code === ErrorCode.TOPIC_AUTHORIZATION_FAILED) {
         throw new ConnectError(`The login of the worker may not read the topic ${name}`)
@@ -56,10 +60,14 @@ export class Subscription {
   }
 
   async #matches(topic: string): Promise<boolean> {
-    const { task, refusal } = this.#run
-    if (this.#readable.has(topic)) return true
-    if (topic === task.plan.errors.deadLetters?.topic || !this.#pattern?.test(topic)) return false
-    if ((await refusal('read', topic)) === undefined) this.#readable.add(topic)
-    return this.#readable.has(topic)
+    const isDeadLetters = topic === this.#run.task.plan.errors.deadLetters?.topic
+    if (isDeadLetters || !this.#pattern?.test(topic)) return false
+    return (await this.#refusal(topic)) === undefined
+  }
+
+  async #refusal(topic: string): Promise<string | undefined> {
+    const refusal = this.#readable.has(topic) ? undefined : await this.#run.refusal('read', topic)
+    if (refusal === undefined) this.#readable.add(topic)
+    return refusal
   }
 }
