@@ -68,6 +68,16 @@ describe('the authorizer', () => {
     expect(mayWrite([ofNode])).toBe(false)
   })
 
+  it('guards the topics of the connectors in that way, and their passwords from readers', () => {
+    const all = access([allow({ operation: ALL, resourceName: '*' })])
+    expect(all.may(READ, TOPIC, '_ottla_connectors')).toBe(false)
+    expect(all.may(WRITE, TOPIC, '_ottla_connectors')).toBe(false)
+    expect(all.may(WRITE, TOPIC, '_ottla_connect_offsets')).toBe(false)
+    expect(all.may(READ, TOPIC, '_ottla_queries')).toBe(true)
+    const named = access([allow({ operation: READ, resourceName: '_ottla_connectors' })])
+    expect(named.may(READ, TOPIC, '_ottla_connectors')).toBe(true)
+  })
+
   it('does not look at the ACLs of a thousand other users for the same topics', () => {
     let looks = 0
     const others = Array.from({ length: 1_000 }, (_, index) => ({
