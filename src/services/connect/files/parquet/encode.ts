@@ -5,7 +5,7 @@ import { zstd } from '../../../../records/codecs/zstd.ts'
 import { isExactObject, isList } from '../../../registry/formats/exact-json.ts'
 import { parseSchemaless } from '../../data/json-scanner.ts'
 import { type ColumnType, leavesOf, MIXED } from './column-type.ts'
-import { type Layout, layoutOf, uniqueNames } from './layout.ts'
+import { type Layout, layoutOf, layoutsOf } from './layout.ts'
 
 export interface Table {
   /** Of lines, each a list of the value and the added columns. */
@@ -78,17 +78,12 @@ export async function encodeParquet(key: string, table: Table, clock: Clock): Pr
 
 /** The fields of the value are columns. Any other value is the one column `value`. */
 function columnsOf({ types: [type = MIXED, ...addedTypes], addedNames }: Table) {
-  const unique = uniqueNames()
-  const column = (name: string, of: ColumnType): Column => ({
-    layout: layoutOf(unique(name), of),
-    data: [],
-  })
-  const added = addedNames.map((name, index) => column(name, addedTypes[index] ?? MIXED))
+  const column = (layout: Layout): Column => ({ layout, data: [] })
+  const added = addedNames.map((name, at) => column(layoutOf(name, addedTypes[at] ?? MIXED)))
   const isSpread = type.kind === 'struct' && (type.fields.size > 0 || added.length > 0)
-  const whole = isSpread ? undefined : column('value', type.kind === 'struct' ? MIXED : type)
-  const fields = new Map(
-    isSpread ? [...type.fields].map(([name, of]) => [name, column(name, of)]) : [],
-  )
+  const types = isSpread ? type.fields : new Map([['value', type.kind === 'struct' ? MIXED : type]])
+  const fields = new Map([...layoutsOf(types, addedNames)].map(([name, of]) => [name, column(of)]))
+  const whole = isSpread ? undefined : fields.get('value')
   const addRow = (line: string, index: number) => {
     const row = parseSchemaless(line, ACCEPTED)
     if (!isList(row)) throw new TypeError('a row is no list')
@@ -105,5 +100,5 @@ function columnsOf({ types: [type = MIXED, ...addedTypes], addedNames }: Table) 
     for (const [at, { layout, data }] of added.entries())
       data.push(layout.cell(row[at + 1] ?? null))
   }
-  return { columns: [...(whole ? [whole] : fields.values()), ...added], addRow }
+  return { columns: [...fields.values(), ...added], addRow }
 }

@@ -29,16 +29,26 @@ const digitsOf = (json: ExactJson) => (json instanceof JsonNumber ? json.text : 
 const numberOf = (json: ExactJson) => Number(digitsOf(json))
 const longOf = (json: ExactJson) => BigInt(digitsOf(json))
 
-/** Readers ignore case, and some refuse an empty name, so such a name gets a number. */
-export function uniqueNames(): (name: string) => string {
-  const taken = new Set([''])
-  return (given) => {
-    const name = Buffer.from(given).toString().replaceAll('\0', '_')
-    let unique = name
-    for (let number = 1; taken.has(unique.toLowerCase()); number++) unique = `${name}_${number}`
-    taken.add(unique.toLowerCase())
-    return unique
+/**
+ * Readers ignore case, and some refuse an empty name, so such a name gets a number. Which one does
+ * must not depend on the order of the records, or files would disagree.
+ */
+export function layoutsOf(
+  fields: StructType['fields'],
+  reserved: readonly string[] = [],
+): Map<string, Layout> {
+  const taken = new Set(['', ...reserved.map((name) => name.toLowerCase())])
+  const take = (name: string) => taken.size < taken.add(name.toLowerCase()).size
+  const valid = (name: string) => Buffer.from(name).toString().replaceAll('\0', '_')
+  const names = new Map<string, string>()
+  const lowerCaseFirst = [...fields.keys()].sort().reverse()
+  for (const name of lowerCaseFirst) if (take(valid(name))) names.set(name, valid(name))
+  for (const name of lowerCaseFirst) {
+    for (let number = 1; !names.has(name); number++) {
+      if (take(`${valid(name)}_${number}`)) names.set(name, `${valid(name)}_${number}`)
+    }
   }
+  return new Map([...fields].map(([name, type]) => [name, layoutOf(names.get(name) ?? name, type)]))
 }
 
 export function layoutOf(name: string, type: ColumnType, isRequired = false): Layout {
@@ -83,8 +93,7 @@ function partsOf(type: ColumnType): [Declaration, readonly SchemaElement[], Layo
 }
 
 function structParts({ fields }: StructType): ReturnType<typeof partsOf> {
-  const unique = uniqueNames()
-  const layouts = new Map([...fields].map(([name, type]) => [name, layoutOf(unique(name), type)]))
+  const layouts = layoutsOf(fields)
   return [
     { num_children: fields.size },
     [...layouts.values()].flatMap(({ elements }) => elements),

@@ -118,7 +118,7 @@ describe('files', () => {
 describe('columns', () => {
   it('are inferred from all records of a file', async () => {
     await write([
-      '{"a":null,"n":1,"e":{},"id":1,"ID":2,"o":{"constructor":1}}',
+      '{"a":null,"n":1,"e":{},"ID":2,"id":1,"o":{"constructor":1}}',
       '{"a":[1,null],"n":1.5,"e":{},"id":9007199254740993,"new":true,"o":{}}',
     ])
     const none = expect.toBeOneOf([null, undefined])
