@@ -16,7 +16,7 @@ const MAX_CAUSE_IN_LIST = 80
 export function listOutput(all: readonly Shown[]): Output {
   const rows = all.map((shown) => {
     const { status, progress } = shown
-    const note = noteOn(shown) ?? ''
+    const note = noteOn(shown) ?? warningsOf(shown)[0] ?? ''
     const cut = note.length > MAX_CAUSE_IN_LIST ? `${note.slice(0, MAX_CAUSE_IN_LIST)}…` : note
     const { name, type } = status
     return [name, type, stateText(shown), workersOf(shown), progress?.records, lagOf(progress), cut]
@@ -31,6 +31,7 @@ export function descriptionOutput(shown: Shown, config: Config, topics: readonly
     ['worker', workersOf(shown)],
     ['tasks', status.tasks.length > 1 ? status.tasks.map((it) => it.state).join(', ') : null],
     [stateOf(status) === 'FAILED' ? 'cause' : 'doing', noteOn(shown)],
+    ...(progress?.warnings ?? []).map((warning): [string, Cell] => ['warning', warning]),
     ['records', progress?.records],
     ['skipped', progress?.skipped || null],
     ['lag', lagOf(progress)],
@@ -62,6 +63,10 @@ export function noteOn({ status, progress }: Shown): string | undefined {
   // Of a trace of Java, the first cause says most.
   const [first = '', ...more] = cause.split('\n')
   return more.findLast((line) => line.startsWith('Caused by: '))?.slice(11) ?? first
+}
+
+export function warningsOf({ progress }: Shown): string[] {
+  return (progress?.warnings ?? []).map((warning) => `warning: ${warning}`)
 }
 
 function workersOf({ status: { connector, tasks } }: Shown): string {

@@ -4,7 +4,7 @@ import { stateOf } from '../../../services/connect/rest/progress-text.ts'
 import type { ToolContext } from '../context.ts'
 import { ToolFailure } from '../tool-failure.ts'
 import type { ConnectApi, Shown } from './connector-calls.ts'
-import { noteOn, stateText } from './connector-output.ts'
+import { noteOn, stateText, warningsOf } from './connector-output.ts'
 import type { Output } from './output.ts'
 
 const LOOK_MS = 250
@@ -16,6 +16,7 @@ const SNAPSHOT_LINE_MS = 2_000
 export class Changes {
   readonly #clock: Clock
   readonly #told = new Map<string, { line: string; isSnapshot: boolean; atMs: number }>()
+  #warnings = new Set<string>()
 
   constructor(clock: Clock) {
     this.#clock = clock
@@ -25,7 +26,15 @@ export class Changes {
     const names = new Set(all.map(({ status }) => status.name))
     const gone = [...this.#told.keys()].filter((name) => !names.has(name))
     for (const name of gone) this.#told.delete(name)
-    return [...gone.map((name) => `${name} is deleted`), ...all.flatMap((it) => this.#lineFor(it))]
+    const warned = this.#warnings
+    this.#warnings = new Set(
+      all.flatMap((shown) => warningsOf(shown).map((line) => `${shown.status.name}, ${line}`)),
+    )
+    return [
+      ...gone.map((name) => `${name} is deleted`),
+      ...all.flatMap((shown) => this.#lineFor(shown)),
+      ...[...this.#warnings].filter((line) => !warned.has(line)),
+    ]
   }
 
   #lineFor(shown: Shown): string[] {
@@ -78,7 +87,8 @@ export async function outcomeOf(
       const isBusy = stateOf(status) === 'RUNNING' && Boolean(progress?.snapshot)
       const goesOn = waitsForSnapshot ? isStarting || isBusy : isStarting && !isLate
       if (!goesOn) {
-        const text: Output['text'] = (style) => `${style.shown(`${what}; ${itsState(shown)}`)}\n`
+        const lines = [`${what}; ${itsState(shown)}`, ...warningsOf(shown)]
+        const text: Output['text'] = (style) => `${lines.map(style.shown).join('\n')}\n`
         return { json: shown, text, isFailure: stateOf(status) === 'FAILED' }
       }
       if (isBusy) changes.linesFor([shown]).forEach(complain)

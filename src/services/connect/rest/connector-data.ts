@@ -1,6 +1,6 @@
 /** A connector in the forms of the REST API. */
 import { version } from '../../../base/version.ts'
-import { isObject, type Json } from '../../registry/json.ts'
+import { isObject, type Json, type JsonObject } from '../../registry/json.ts'
 import type { ConnectorDescription } from '../runtime/description.ts'
 import type { InfoData, ProgressData, StatusData } from './data.ts'
 
@@ -22,8 +22,8 @@ export function infoData({ name, className, config, tasks, type }: ConnectorDesc
 export function progressData(connector: ConnectorDescription): ProgressData {
   const { state, progress, restarts, tasks } = connector
   const { counts, lag, waiting, task } = progress
-  const { snapshot, slotLagBytes } =
-    state === 'RUNNING' ? task : { snapshot: null, slotLagBytes: null }
+  const current: JsonObject = state === 'RUNNING' ? task : {}
+  const { snapshot, slotLagBytes, warnings } = current
   return {
     snapshot: isObject(snapshot)
       ? {
@@ -37,6 +37,7 @@ export function progressData(connector: ConnectorDescription): ProgressData {
     lag,
     lagBytes: numberIn(slotLagBytes),
     problem: (state === 'RESTARTING' ? tasks[0]?.trace : waiting) ?? null,
+    warnings: Array.isArray(warnings) ? warnings.map(String) : [],
     restarts,
     details: task,
   }

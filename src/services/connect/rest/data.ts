@@ -33,7 +33,7 @@ export interface ProgressData {
     readonly rows: number
     readonly estimatedRows: number | null
   } | null
-  /** That it has stored. */
+  /** That a source has written, or a sink has taken. */
   readonly records: number
   /** Bad records that it has tolerated. */
   readonly skipped: number
@@ -43,6 +43,8 @@ export interface ProgressData {
   readonly lagBytes: number | null
   /** A failure that may pass, for which it tries again. */
   readonly problem: string | null
+  /** What does not stop it, but needs a look. */
+  readonly warnings: readonly string[]
   readonly restarts: number
   /** All that the task has reported. */
   readonly details: JsonObject

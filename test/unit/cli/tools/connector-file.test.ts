@@ -60,7 +60,14 @@ it('tells each change of a connector once, and a snapshot every few seconds', ()
     const part = { state, worker_id: 'w', trace }
     const status = { name: 'shop', type: 'source', connector: part, tasks: [{ id: 0, ...part }] }
     const counts = { records: 0, skipped: 0, lag: null, lagBytes: null, restarts: 0 }
-    const progress = { snapshot: null, problem: null, details: {}, ...counts, ...more }
+    const progress = {
+      snapshot: null,
+      problem: null,
+      warnings: [],
+      details: {},
+      ...counts,
+      ...more,
+    }
     return changes.linesFor([{ status, progress }])
   }
   const at = (rows: number) => ({
@@ -68,12 +75,14 @@ it('tells each change of a connector once, and a snapshot every few seconds', ()
   })
   const told = [lines('UNASSIGNED'), lines('RUNNING', at(1_000)), lines('RUNNING', at(2_000))]
   clock.advance(2_000)
-  told.push(lines('RUNNING', at(5_000)), lines('RUNNING'), lines('RUNNING'))
+  told.push(lines('RUNNING', at(5_000)), lines('RUNNING', { warnings: ['no key'] }))
+  told.push(lines('RUNNING', { warnings: ['no key'] }))
   told.push(lines('RESTARTING', { problem: 'no route' }), lines('FAILED', {}, 'no slot'))
   expect([...told.flat(), ...changes.linesFor([])]).toEqual([
     'shop, snapshot: 1,000 of about 4,000 rows (25 %), at public.orders',
     'shop, snapshot: 5,000 rows, at public.orders',
     'shop has read its snapshot, and follows the changes',
+    'shop, warning: no key',
     'shop is retrying: no route',
     'shop has failed: no slot',
     'shop is deleted',

@@ -14,8 +14,6 @@ const MOODS: Readonly<Record<State, string>> = {
   STOPPED: '',
 }
 
-const MAX_NOTE = 100
-
 export function Page({ parts: [name] }: Place) {
   const loaded = useView<readonly ConnectorData[]>('connectors')
   return (
@@ -23,7 +21,16 @@ export function Page({ parts: [name] }: Place) {
       <Heading title={name ?? 'Connectors'} />
       <WhenLoaded loaded={loaded}>
         {(all) => {
-          if (name === undefined) return <Connectors all={all} />
+          if (name === undefined) {
+            return (
+              <>
+                {all.map((each) => (
+                  <Notes key={each.status.name} connector={each} lead={`${each.status.name}: `} />
+                ))}
+                <Connectors all={all} />
+              </>
+            )
+          }
           const found = all.find(({ status }) => status.name === name)
           if (found === undefined) return <p class="empty">There is no connector “{name}”.</p>
           return <Details connector={found} />
@@ -53,7 +60,6 @@ function Connectors({ all }: { readonly all: readonly ConnectorData[] }) {
         { head: 'Worker', cell: workerOf },
         { head: 'Records', isNumber: true, cell: ({ progress }) => count(progress.records) },
         { head: 'Lag', isNumber: true, cell: lagOf },
-        { head: 'Note', cell: noteOn },
       ]}
     />
   )
@@ -66,7 +72,7 @@ function Details({ connector }: { readonly connector: ConnectorData }) {
     topics.map((topic, at) => [at > 0 && ', ', <a href={placeOf('topics', topic)}>{topic}</a>])
   return (
     <>
-      <Trouble problem={problem} />
+      <Notes connector={connector} />
       <Facts
         of={{
           State: tagOf(connector),
@@ -81,7 +87,6 @@ function Details({ connector }: { readonly connector: ConnectorData }) {
       <Facts
         of={{
           Class: <span title={className}>{className.replace(/^.*\./, '')}</span>,
-          ...(progress.snapshot && { Progress: snapshotText(progress.snapshot) }),
           ...(reads.length > 0 && { Reads: links(reads) }),
           ...(deadLetters !== null && { 'Dead letters': links([deadLetters]) }),
           ...(status.type === 'sink' && {
@@ -117,8 +122,23 @@ function problemOf({ status, progress }: ConnectorData): string | undefined {
   return causeOf(status) ?? 'The cause is shown to those who may change this connector.'
 }
 
-function noteOn(connector: ConnectorData): string {
-  const { snapshot } = connector.progress
-  const note = problemOf(connector) ?? (snapshot === null ? '–' : snapshotText(snapshot))
-  return note.length > MAX_NOTE ? `${note.slice(0, MAX_NOTE)}…` : note
+/** Apart from the table, whose columns these sentences would squeeze. */
+function Notes({
+  connector,
+  lead = '',
+}: {
+  readonly connector: ConnectorData
+  readonly lead?: string
+}) {
+  const { snapshot, warnings } = connector.progress
+  const problem = problemOf(connector)
+  return (
+    <>
+      <Trouble problem={problem && lead + problem} />
+      {warnings.map((warning) => (
+        <p class="warning">{lead + warning}</p>
+      ))}
+      {snapshot !== null && <p>{lead + snapshotText(snapshot)}</p>}
+    </>
+  )
 }
