@@ -27,8 +27,8 @@ const RESET_KEY = 'consumer.override.auto.offset.reset'
 export const HOW_TO_MOVE = 'stop the connector, change or reset its offsets, and resume it'
 
 /**
- * How far a sink has stored each partition, which its group gets. The metadata of a commit is the
- * `offsetsVersion` of the partition, so an offset that any tool has changed lacks it.
+ * How far a sink has stored each partition, which its group gets. The metadata of a commit has the
+ * `offsetsVersion` and the offset again, which tells whether a tool or a restore has changed it.
  */
 export class SinkPositions {
   readonly #run: Run
@@ -124,7 +124,8 @@ export class SinkPositions {
     const id = { topic, partition }
     const known = writer.entries.get('input', id)
     const version = known?.['offsetsVersion']
-    const isOwnOffset = committed !== undefined && committed.metadata === version
+    const isOwnOffset =
+      committed !== undefined && committed.metadata === `${version}@${committed.offset}`
     const isSameJob = known?.['jobId'] === task.jobId
     const isSameTopic = known?.['topicId'] === topicId
     // Without an offset in the group, the target knows best, unless this is a new connector.
@@ -155,5 +156,5 @@ function positionOf({ topic, partition, offset }: Position): Position {
 }
 
 function toCommit(input: Input) {
-  return { metadata: input.offsetsVersion, ...positionOf(input) }
+  return { metadata: `${input.offsetsVersion}@${input.offset}`, ...positionOf(input) }
 }
