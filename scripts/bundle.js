@@ -35,13 +35,17 @@ mkdirSync(`${root}/dist`)
 const external = Object.keys(optionalDependencies)
 /**
  * Without the package `long`, protobufjs uses numbers for int64, as the sources expect. `long`
- * would also compile a WebAssembly module at every start.
+ * would also compile a WebAssembly module at every start. pg needs neither its native binding nor
+ * the sockets of Cloudflare.
  */
-const withoutLong = {
-  name: 'without long',
+const withoutExtras = {
+  name: 'without extras',
   setup: ({ onResolve, onLoad }) => {
-    onResolve({ filter: /^long$/ }, ({ path }) => ({ path, namespace: 'absent' }))
-    onLoad({ filter: /^long$/, namespace: 'absent' }, () => ({ contents: '' }))
+    onResolve({ filter: /^(long|pg-native|pg-cloudflare)$/ }, ({ path }) => ({
+      path,
+      namespace: 'absent',
+    }))
+    onLoad({ filter: /^/, namespace: 'absent' }, () => ({ contents: '' }))
   },
 }
 /**
@@ -196,7 +200,7 @@ const shortLocals = {
 }
 const options = {
   plugins: [
-    withoutLong,
+    withoutExtras,
     librariesApart,
     servicesApart,
     schemasApart,
