@@ -25,6 +25,10 @@ export function namedRecords(
   // Making an error takes longer than storing a record.
   const made = new Map<string, BrokerError>()
   const named = new Map<number, BrokerError>()
+  if (recordErrors.length === 0) return named
+  // Each conflict has a message of its own, and most of an error's cost is its stack.
+  const { stackTraceLimit } = Error
+  Reflect.set(Error, 'stackTraceLimit', 0)
   for (const { batchIndex, batchIndexErrorMessage } of recordErrors) {
     if (batchIndex < 0 || batchIndex >= recordCount) continue
     const message = batchIndexErrorMessage ?? errorMessage ?? ''
@@ -33,6 +37,7 @@ export function namedRecords(
       getOrMake(made, message, () => errorOfRecord(errorCode, message)),
     )
   }
+  Reflect.set(Error, 'stackTraceLimit', stackTraceLimit)
   return named
 }
 

@@ -1,5 +1,5 @@
 import { ErrorCode, isRetriable, KafkaError } from '#protocol'
-import type { KeyQuery } from '../../broker/log/keys/key-query.ts'
+import type { KeyQuery } from '../../broker/replica/partition.ts'
 import { noKeyIndexMessage } from '../../records/expected-offset.ts'
 import { partitionOfKey } from '../../records/key-partition.ts'
 import { COUNT, checkOptions, type OptionKinds } from '../checked-options.ts'

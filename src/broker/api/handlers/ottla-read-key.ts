@@ -6,8 +6,7 @@ import {
 } from '#protocol'
 import { noKeyIndexMessage } from '../../../records/expected-offset.ts'
 import { partitionOfKey } from '../../../records/key-partition.ts'
-import type { KeyRecord } from '../../log/keys/key-query.ts'
-import type { Partition } from '../../replica/partition.ts'
+import type { KeyRecord, Partition } from '../../replica/partition.ts'
 import type { BrokerContext, Handler, RequestContext } from '../request-context.ts'
 
 const MAX_PAGE_RECORDS = 10_000
