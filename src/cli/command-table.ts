@@ -65,6 +65,13 @@ export const COMMANDS: readonly CommandRow[] = [
   { name: 'quota', program: 'client', summary: 'manage limits for clients' },
   { name: 'subscription', program: 'client', summary: 'manage webhooks' },
   { name: 'query', program: 'client', summary: 'manage continuous queries in SQL' },
+  {
+    name: 'connect',
+    program: 'client',
+    words: '[FILE…]',
+    summary: 'run connectors for Postgres and for files',
+  },
+  { name: 'connector', program: 'client', summary: 'manage connectors, also of Kafka Connect' },
   { name: 'cluster info', program: 'client', summary: 'show brokers, controller and features' },
   { name: 'cluster rebalance', program: 'client', summary: 'spread partitions evenly over nodes' },
   {

@@ -49,6 +49,10 @@ async function read(kind: NameKind, options: ParsedOptions, context: ToolContext
       return (await listGroups(client)).map(({ groupId }) => groupId)
     case 'node':
       return (await client.nodes()).map(({ id }) => String(id))
+    case 'connector': {
+      const { connectApi } = await import('../ottla/connector-calls.ts')
+      return (await connectApi(client, options, context)).call<string[]>('GET', '/connectors')
+    }
     case 'subject': {
       const { withRegistry } = await import('../schemas/with-registry.ts')
       return withRegistry({ client, options, context, isWriting: false }, (it) => it.subjects())
