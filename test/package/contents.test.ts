@@ -134,6 +134,24 @@ describe.each(INSTALLS)('the package, installed $how', { timeout: TIMEOUT_MS }, 
       expect(await ask()).toContain('"rows":[[7]]')
     },
 
+    async 'connect-worker.js'() {
+      const { connect, address } = await serve('--with=connect')
+      await project.ottla(`produce lines -v one -b ${address}`)
+      const body = JSON.stringify({
+        'connector.class': 'S3SinkConnector',
+        topics: 'lines',
+        'store.url': `file:${project.path('lake')}`,
+        'format.class': 'io.confluent.connect.s3.format.json.JsonFormat',
+        'flush.size': '1',
+        'value.converter': 'StringConverter',
+      })
+      const headers = { 'content-type': 'application/json' }
+      const url = `${connect}/connectors/lake`
+      expect((await fetch(`${url}/config`, { method: 'PUT', headers, body })).status).toBe(201)
+      const offsets = async () => (await fetch(`${url}/offsets`)).text()
+      await expect.poll(offsets).toContain('"kafka_offset":1')
+    },
+
     async 'record-schemas.js'() {
       const code = `
         import { startBroker } from 'ottla'
