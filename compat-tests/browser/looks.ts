@@ -50,6 +50,8 @@ const SCENES: readonly (readonly [string, string, string, ...string[]])[] = [
   ['sql-mistake', sqlPlace('SELECT id,\n  totl FROM orders'), 'Run', 'Run'],
   ['queries', 'sql/queries', 'running'],
   ['query', 'sql/queries/big-orders', 'INSERT INTO'],
+  ['connectors', 'connectors', 'failed'],
+  ['connector', 'connectors/jobs-to-lake', 'failed'],
   ['schemas', 'schemas', 'payments-value'],
   ['schema', 'schemas/payments-value', '"Payment"'],
   ['comparison', 'schemas/payments-value?version=2&with=1', 'lines added'],

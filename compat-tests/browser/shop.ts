@@ -1,5 +1,9 @@
 import { equal } from 'node:assert/strict'
+import { mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
 import { Kafka, logLevel, Partitioners } from 'kafkajs'
+import { fileSink } from '../connect-api/worker.ts'
 import { Command } from '../runner/command.ts'
 import { ottlaMain } from '../servers/ottla.ts'
 import { until } from '../servers/until.ts'
@@ -27,7 +31,7 @@ export async function startShop() {
       '--memory',
       '--host=127.0.0.1',
       '--port=0',
-      '--with=registry,console,sql',
+      '--with=registry,console,sql,connect',
       '--write',
     ],
     ...['admin', 'ann'].map((user) => `--user=${user}:${PASSWORD}`),
@@ -37,7 +41,7 @@ export async function startShop() {
     ...SETTINGS.map((setting) => `--set=${setting}`),
   ])
   const ready = await until('the broker is ready', () => /^.*"ready"\}$/m.exec(broker.printed)?.[0])
-  const { addresses, schemaRegistry, console: url, sql } = JSON.parse(ready)
+  const { addresses, schemaRegistry, console: url, sql, connect } = JSON.parse(ready)
   const sasl = { mechanism: 'plain', username: 'admin', password: PASSWORD } as const
   const kafka = new Kafka({ brokers: addresses, sasl, logLevel: logLevel.NOTHING })
   const admin = kafka.admin()
@@ -82,6 +86,14 @@ export async function startShop() {
     (await fetch(`${sql}/queries/big-orders`, { method: 'PUT', headers, body: QUERY })).status,
     201,
   )
+  const folder = mkdtempSync(join(tmpdir(), 'ottla-shop-'))
+  // The jobs are not JSON, so their sink fails.
+  for (const [topics, converter] of Object.entries({ orders: 'String', jobs: 'Json' })) {
+    const own = { topics, 'flush.size': 200, 'key.converter': 'String' }
+    const body = JSON.stringify({ ...fileSink(folder), ...own, 'value.converter': converter })
+    const path = `${connect}/connectors/${topics}-to-lake/config`
+    equal((await fetch(path, { method: 'PUT', headers, body })).status, 201)
+  }
   const login = [
     'security.protocol=SASL_PLAINTEXT',
     'sasl.username=admin',
@@ -105,6 +117,7 @@ export async function startShop() {
       await Promise.all([admin.disconnect(), producer.disconnect()])
       broker.child.kill('SIGTERM')
       equal((await broker.finish()).code, 0)
+      rmSync(folder, { recursive: true })
     },
   }
 }
