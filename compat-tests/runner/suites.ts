@@ -1,4 +1,5 @@
 import { join } from 'node:path'
+import { kafkaConnectPy } from '../connect-api/toolchain.ts'
 import { image, olderImage } from '../containers/images.ts'
 import { flinkClassPath } from '../flink/toolchain.ts'
 import { ottlaMain } from '../servers/ottla.ts'
@@ -290,6 +291,32 @@ export const suites: readonly Suite[] = [
       '--thorough',
     ),
     guards: 'src/services/sql/{continuous,flink}',
+  },
+  {
+    name: 'connect-client',
+    what: 'kafka-connect-py manages a connector of ottla connect',
+    limitMs: minutes(5),
+    lane: 'waiting',
+    ownBroker: true,
+    prepare() {
+      requireOttla()
+      kafkaConnectPy()
+      return typescript('connect-api/stock-client.ts')
+    },
+  },
+  {
+    name: 'connect-answers',
+    what: "the REST API beside Kafka Connect's, and ottla connector against that",
+    limitMs: minutes(10),
+    lane: 'busy',
+    ownBroker: true,
+    guards: 'src/services/connect/rest',
+    prepare() {
+      requireOttla()
+      requireProgram('javac')
+      kafkaJars()
+      return typescript('connect-api/same-answers.ts')
+    },
   },
   {
     name: 'shells',
