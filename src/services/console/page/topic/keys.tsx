@@ -47,12 +47,14 @@ export function Keys({ topic, query }: KeysProps) {
           options={ENCODINGS}
           state={[query.get('encoding') ?? '', set('encoding')]}
         />
-        <span class="dim">as of</span>
-        <Committed
-          kind="datetime-local"
-          label="As of"
-          state={[/^\d+$/.test(asOf) ? localTime(Number(asOf)) : '', setAsOf]}
-        />
+        <span class="check">
+          <span class="dim">as of</span>
+          <Committed
+            kind="datetime-local"
+            label="As of"
+            state={[/^\d+$/.test(asOf) ? localTime(Number(asOf)) : '', setAsOf]}
+          />
+        </span>
       </div>
       {query.has('key') ? (
         <History topic={topic} query={query} />
