@@ -137,6 +137,23 @@ function flink(name: string, what: string, limitMs: number, ...words: string[]):
   }
 }
 
+function eventStore(name: string, what: string, kills: number): Suite {
+  return {
+    name,
+    what,
+    limitMs: minutes(6 + kills),
+    lane: 'busy',
+    ownBroker: true,
+    prepare() {
+      requireOttla()
+      requireProgram('java')
+      clientJars(kafkaVersion)
+      python()
+      return typescript('event-store/event-store.ts', `--kills=${kills}`)
+    },
+  }
+}
+
 function javaClient(version: string): Suite {
   return {
     name: `java-${version}`,
@@ -279,6 +296,22 @@ export const suites: readonly Suite[] = [
       requireOttla()
       return typescript('fraud/fraud.ts')
     },
+  },
+  {
+    name: 'ledger',
+    what: 'examples/ledger with the packed package',
+    limitMs: minutes(5),
+    lane: 'busy',
+    ownBroker: true,
+    prepare() {
+      requireOttla()
+      return typescript('ledger/ledger.ts')
+    },
+  },
+  eventStore('event-store', 'conditional appends of stock clients while leaders are killed', 2),
+  {
+    ...eventStore('event-store-long', 'the same with more kills', 12),
+    guards: 'src/broker/log/keys, producer state in src/broker/log',
   },
   flink('flink', "continuous queries beside Flink's, also while nodes are killed", minutes(15)),
   {
