@@ -1,6 +1,7 @@
 import { CONVERTERS, type ConverterDefinition } from '../converters/definitions.ts'
 import { s3Sink } from '../files/definition.ts'
 import { confluentPostgresSink, postgresSink } from '../postgres/sink/definition.ts'
+import { postgresSource } from '../postgres/source/definition.ts'
 import { TRANSFORMS } from '../transforms/definitions.ts'
 import type { ConnectorDefinition, PluginDefinition } from './definition.ts'
 
@@ -12,7 +13,7 @@ export interface Plugins {
 
 /** Of two classes with the same short name, the first is meant. */
 export const PLUGINS: Plugins = {
-  connectors: [postgresSink, confluentPostgresSink, s3Sink],
+  connectors: [postgresSource, postgresSink, confluentPostgresSink, s3Sink],
   converters: CONVERTERS,
   transforms: TRANSFORMS,
 }

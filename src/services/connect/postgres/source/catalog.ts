@@ -1,0 +1,139 @@
+/** What the system catalogs say of one table. */
+import pg from 'pg'
+import type { Connection } from '../connection.ts'
+import type { SqlType } from './types/table.ts'
+
+export interface TableName {
+  readonly oid: number
+  readonly schema: string
+  readonly name: string
+}
+
+export interface Column {
+  readonly name: string
+  readonly type: SqlType
+  readonly modifier: number
+  readonly isRequired: boolean
+  readonly isGenerated: boolean
+  readonly defaultExpression?: string | undefined
+  /** As SQL. */
+  readonly collation?: string | undefined
+}
+
+export interface Description extends TableName {
+  readonly columns: readonly Column[]
+  /** The columns of the primary key, or else of a unique index. */
+  readonly key: readonly string[]
+  /** False if that index is partial. */
+  readonly isKeyTotal: boolean
+}
+
+export function sqlNameOf({ schema, name }: TableName): string {
+  return `${pg.escapeIdentifier(schema)}.${pg.escapeIdentifier(name)}`
+}
+
+export function nameOf({ schema, name }: TableName): string {
+  return `${schema}.${name}`
+}
+
+/** Returns the rows of a query with the types of JSON, which the caller states. */
+export async function jsonRows<Row>(
+  connection: Connection,
+  query: string,
+  values: readonly unknown[] = [],
+): Promise<Row[]> {
+  const text = `select pg_catalog.row_to_json(found) as json from (${query}) as found`
+  const rows = await connection.query<{ json: string }>(text, values)
+  return rows.map(({ json }): Row => JSON.parse(json))
+}
+
+const COLUMNS = `
+  select a.attname as name, a.atttypid::int8 as "typeOid", a.atttypmod as modifier,
+    a.attnotnull or t.typnotnull as "isRequired", a.attgenerated <> '' as "isGenerated",
+    pg_get_expr(d.adbin, d.adrelid) as expression,
+    (select format('%s.%I', collnamespace::regnamespace, collname)
+      from pg_collation where oid = a.attcollation) as collation
+  from pg_attribute a
+    join pg_type t on t.oid = a.atttypid
+    left join pg_attrdef d on d.adrelid = a.attrelid and d.adnum = a.attnum
+  where a.attrelid = $1 and a.attnum > 0 and not a.attisdropped
+  order by a.attnum`
+
+const KEY = `
+  select i.indpred is null as "isTotal", array(
+      select a.attname from unnest(i.indkey::int2[]) with ordinality as k (attnum, place)
+        join pg_attribute a on a.attrelid = i.indrelid and a.attnum = k.attnum
+      where k.place <= i.indnkeyatts order by k.place) as columns
+  from pg_index i join pg_class c on c.oid = i.indexrelid
+  where i.indrelid = $1 and i.indisunique and i.indisvalid and i.indexprs is null
+  order by i.indisprimary desc, i.indisreplident desc, i.indisclustered desc, c.relname
+  limit 1`
+
+const TYPE = `
+  select t.typname as name, t.typnamespace = 'pg_catalog'::regnamespace as "isBuiltIn",
+    t.typtype as kind, t.typdelim as delimiter, t.typbasetype::int8 as base,
+    t.typtypmod as modifier,
+    (select oid::int8 from pg_type where oid = t.typelem and typarray = t.oid) as item,
+    array(select enumlabel from pg_enum where enumtypid = t.oid order by enumsortorder) as labels
+  from pg_type t where t.oid = $1`
+
+interface ColumnRow extends Pick<Column, 'name' | 'modifier' | 'isRequired' | 'isGenerated'> {
+  readonly typeOid: number
+  readonly expression: string | null
+  readonly collation: string | null
+}
+
+interface TypeRow extends Pick<SqlType, 'name' | 'isBuiltIn' | 'kind' | 'delimiter'> {
+  readonly base: number
+  readonly modifier: number
+  readonly item: number | null
+  readonly labels: string[]
+}
+
+/** The log may still have values of a type that was dropped. */
+const DROPPED_TYPE: SqlType = { name: 'text', isBuiltIn: true, kind: 'b', delimiter: ',' }
+
+export class Catalog {
+  readonly connection: Connection
+  /** Only these never change. */
+  readonly #builtIn = new Map<number, SqlType>()
+
+  constructor(connection: Connection) {
+    this.connection = connection
+  }
+
+  /** A table that does not exist has no columns. */
+  async describe({ oid, schema, name }: TableName): Promise<Description> {
+    const columns: Column[] = []
+    for (const row of await jsonRows<ColumnRow>(this.connection, COLUMNS, [oid])) {
+      const { typeOid, expression, collation, ...rest } = row
+      columns.push({
+        type: await this.typeOf(typeOid),
+        defaultExpression: expression ?? undefined,
+        collation: collation ?? undefined,
+        ...rest,
+      })
+    }
+    const [key] = await jsonRows<{ isTotal: boolean; columns: string[] }>(this.connection, KEY, [
+      oid,
+    ])
+    const isKeyTotal = key?.isTotal ?? false
+    return { oid, schema, name, columns, key: key?.columns ?? [], isKeyTotal }
+  }
+
+  async typeOf(oid: number): Promise<SqlType> {
+    const known = this.#builtIn.get(oid)
+    if (known !== undefined) return known
+    const [row] = await jsonRows<TypeRow>(this.connection, TYPE, [oid])
+    if (row === undefined) return DROPPED_TYPE
+    const { base, modifier, item, labels, ...rest } = row
+    const type = {
+      item: item === null ? undefined : await this.typeOf(item),
+      base: base === 0 ? undefined : { type: await this.typeOf(base), modifier },
+      labels: row.kind === 'e' ? labels : undefined,
+      ...rest,
+    }
+    if (type.isBuiltIn) this.#builtIn.set(oid, type)
+    return type
+  }
+}

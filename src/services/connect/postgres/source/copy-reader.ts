@@ -1,0 +1,91 @@
+import type pg from 'pg'
+import { errorText } from '../../../../base/error-text.ts'
+import { ConnectError } from '../../errors.ts'
+import type { Connection } from '../connection.ts'
+
+/** Above this, the socket is not read, so the server waits. */
+const MAX_QUEUED_BYTES = 256 * 1024
+
+/**
+ * Runs a command whose answer is a stream of CopyData messages, as those of COPY and of
+ * START_REPLICATION are. `pg` calls its methods whose names begin with `handle`.
+ */
+export class CopyReader<Item> implements pg.Submittable {
+  readonly #connection: Connection
+  readonly #command: string
+  readonly #decode: (bytes: Buffer) => Item | undefined
+  #items: Item[] = []
+  #queuedBytes = 0
+  #hasEnded = false
+  #failure: Error | undefined
+  #wake: (() => void) | undefined
+
+  /** `decode` must copy what it keeps, as `pg` reuses the bytes. */
+  constructor(
+    connection: Connection,
+    command: string,
+    decode: (bytes: Buffer) => Item | undefined,
+  ) {
+    this.#connection = connection
+    this.#command = command
+    this.#decode = decode
+    connection.client.query(this)
+  }
+
+  /** Resolves to one item or more, and to undefined at the end. */
+  async take(most: number): Promise<Item[] | undefined> {
+    while (this.#items.length === 0 && !this.#hasEnded && this.#failure === undefined) {
+      await new Promise<void>((resolve) => {
+        this.#wake = resolve
+      })
+    }
+    if (this.#failure !== undefined) throw this.#failure
+    const items = this.#items
+    if (items.length > most) return items.splice(0, most)
+    this.#items = []
+    this.#queuedBytes = 0
+    this.#socket.resume()
+    return items.length === 0 ? undefined : items
+  }
+
+  submit(wire: pg.Connection): void {
+    wire.query(this.#command)
+  }
+
+  handleCopyData({ chunk }: { chunk: Buffer }): void {
+    if (this.#failure !== undefined) return
+    try {
+      const item = this.#decode(chunk)
+      if (item === undefined) return
+      this.#items.push(item)
+    } catch (error) {
+      this.#failure = new ConnectError(`A row of PostgreSQL cannot be read: ${errorText(error)}`)
+    }
+    this.#queuedBytes += chunk.length
+    if (this.#queuedBytes > MAX_QUEUED_BYTES) this.#socket.pause()
+    this.#notify()
+  }
+
+  handleCommandComplete(): void {
+    // ReadyForQuery follows, unless the server is shutting down.
+  }
+
+  handleReadyForQuery(): void {
+    this.#hasEnded = true
+    this.#notify()
+  }
+
+  handleError(error: Error): void {
+    this.#failure ??= this.#connection.explain(error)
+    this.#notify()
+  }
+
+  get #socket() {
+    return this.#connection.client.connection.stream
+  }
+
+  #notify(): void {
+    this.#wake?.()
+    this.#wake = undefined
+  }
+}

@@ -1,0 +1,214 @@
+import type { Config, ConfigKey, ConnectorDefinition, Problem } from '../../plugins/definition.ts'
+import { placesOfServer, problemsOfServer, SSL_MODES } from '../server.ts'
+import { keyRulesOf, patternsOf } from './patterns.ts'
+import { heartbeatTopicOf, serverOf } from './settings.ts'
+
+const required = (name: string, documentation: string): ConfigKey => ({
+  name,
+  type: 'STRING',
+  documentation,
+})
+
+const key = (
+  name: string,
+  type: ConfigKey['type'],
+  defaultValue: string | null,
+  documentation: string,
+  more: Partial<ConfigKey> = {},
+): ConfigKey => ({ name, type, defaultValue, documentation, ...more })
+
+/** The first value is the default. */
+const choice = (name: string, values: readonly string[], documentation: string): ConfigKey =>
+  key(name, 'STRING', values[0] ?? null, documentation, { values })
+
+const FILTERED = { schema: 'schema', table: 'schema.table', column: 'schema.table.column' }
+
+const KEYS: readonly ConfigKey[] = [
+  required('topic.prefix', 'Changes go to the topic PREFIX.SCHEMA.TABLE.'),
+  required('database.hostname', 'The name or address of the server.'),
+  key('database.port', 'INT', '5432', 'Its port.', { min: 1, max: 65_535 }),
+  required('database.user', 'A role with REPLICATION, which may read the tables.'),
+  key('database.password', 'PASSWORD', null, 'Its password.'),
+  required('database.dbname', 'The database.'),
+  key('database.sslmode', 'STRING', 'prefer', 'As in libpq.', { values: SSL_MODES }),
+  key('database.sslrootcert', 'STRING', null, "The authority of the server's certificate."),
+  key('database.sslcert', 'STRING', null, "The client's certificate."),
+  key('database.sslkey', 'PASSWORD', null, "The client's key."),
+  key('database.sslpassword', 'PASSWORD', null, 'The password of that key.'),
+  choice('plugin.name', ['pgoutput'], 'The output plugin, which is part of PostgreSQL.'),
+  key('slot.name', 'STRING', 'debezium', 'The replication slot. Each connector needs its own.'),
+  key('slot.drop.on.stop', 'BOOLEAN', 'false', 'For tests: changes until the next start are lost.'),
+  key('publication.name', 'STRING', 'dbz_publication', 'The publication of the tables.'),
+  choice(
+    'publication.autocreate.mode',
+    ['all_tables', 'filtered', 'no_tables', 'disabled'],
+    'Which tables a publication gets that does not exist yet.',
+  ),
+  key(
+    'publish.via.partition.root',
+    'BOOLEAN',
+    'false',
+    'Whether a new publication gives the changes of partitions the name of their table.',
+  ),
+  ...Object.entries(FILTERED).flatMap(([kind, name]) => [
+    key(`${kind}.include.list`, 'STRING', null, `Patterns for each ${name} to capture.`),
+    key(`${kind}.exclude.list`, 'STRING', null, `Patterns for each ${name} to leave out.`),
+  ]),
+  key('message.key.columns', 'STRING', null, 'Other keys, as in public.a:x,y;public.b:z.'),
+  choice(
+    'snapshot.mode',
+    ['initial', 'initial_only', 'no_data', 'never', 'when_needed', 'always'],
+    'When the rows that exist are read.',
+  ),
+  key('skipped.operations', 'LIST', 't', 'Of create, update, delete and truncate.', {
+    values: ['c', 'u', 'd', 't', 'none'],
+  }),
+  key('tombstones.on.delete', 'BOOLEAN', 'true', 'Whether a tombstone follows each delete.'),
+  key('skip.messages.without.change', 'BOOLEAN', 'false', 'Needs REPLICA IDENTITY FULL.'),
+  choice('decimal.handling.mode', ['precise', 'string', 'double'], 'For numeric and money.'),
+  key('money.fraction.digits', 'INT', '2', 'The scale of money.', { min: 0, max: 18 }),
+  choice(
+    'time.precision.mode',
+    [
+      'adaptive',
+      'adaptive_time_microseconds',
+      'connect',
+      'isostring',
+      'microseconds',
+      'nanoseconds',
+    ],
+    'For date, time and timestamp.',
+  ),
+  choice('interval.handling.mode', ['numeric', 'string'], 'Microseconds, or ISO 8601.'),
+  choice('binary.handling.mode', ['bytes', 'base64', 'base64-url-safe', 'hex'], 'For bytea.'),
+  choice('hstore.handling.mode', ['json', 'map'], 'For hstore.'),
+  key('include.unknown.datatypes', 'BOOLEAN', 'false', 'Sends other types as bytes of text.'),
+  key(
+    'unavailable.value.placeholder',
+    'STRING',
+    '__debezium_unavailable_value',
+    'Stands for a large value that an update has not changed.',
+  ),
+  choice(
+    'event.converting.failure.handling.mode',
+    ['warn', 'fail', 'skip'],
+    'For a value that its schema cannot hold: null with a warning, failure, or null.',
+  ),
+  choice('schema.name.adjustment.mode', ['none', 'avro'], 'Makes schema names valid in Avro.'),
+  choice('field.name.adjustment.mode', ['none', 'avro'], 'The same for field names.'),
+  key('heartbeat.interval.ms', 'INT', '0', 'Between heartbeats. 0 for none.', { min: 0 }),
+  key('topic.heartbeat.prefix', 'STRING', '__debezium-heartbeat', 'Of their topic.'),
+  key('max.batch.size', 'INT', '2048', 'The most changes that are passed on at once.', { min: 1 }),
+]
+
+const NO_SIGNALS = { advice: 'for a new snapshot, stop the connector and reset its offsets' }
+const NO_MASKS = { advice: 'leave the column out with column.exclude.list' }
+const NO_SCHEMA_HISTORY = { advice: 'PostgreSQL needs no history of schemas: remove it' }
+
+export const postgresSource: ConnectorDefinition = {
+  className: 'io.debezium.connector.postgresql.PostgresConnector',
+  type: 'source',
+  keys: KEYS,
+  // These tune queues, threads and timers that this connector does not have.
+  ignored: [
+    'max.queue.size',
+    'max.queue.size.in.bytes',
+    'poll.interval.ms',
+    'snapshot.fetch.size',
+    'snapshot.max.threads',
+    'query.fetch.size',
+    'status.update.interval.ms',
+    'slot.max.retries',
+    'slot.retry.delay.ms',
+    'retriable.restart.connector.wait.ms',
+    'database.tcpKeepAlive',
+    'include.schema.changes',
+  ],
+  unsupported: {
+    'database.server.name': { advice: 'use topic.prefix' },
+    'database.history.*': NO_SCHEMA_HISTORY,
+    'schema.history.internal.*': NO_SCHEMA_HISTORY,
+    'database.initial.statements': { advice: 'use ALTER ROLE … SET' },
+    'schema.whitelist': { advice: 'use schema.include.list' },
+    'table.whitelist': { advice: 'use table.include.list' },
+    'table.blacklist': { advice: 'use table.exclude.list' },
+    'table.ignore.builtin': { only: 'true' },
+    'heartbeat.action.query': { advice: 'a quiet slot advances without it' },
+    'provide.transaction.metadata': { only: 'false', advice: 'source.txId names the transaction' },
+    'extended.headers.enabled': { only: 'false' },
+    'signal.*': NO_SIGNALS,
+    'incremental.snapshot.*': NO_SIGNALS,
+    'notification.*': { advice: 'the status of the task shows its progress' },
+    'snapshot.select.statement.overrides': { advice: 'give the publication a row filter' },
+    'snapshot.select.statement.overrides.*': { advice: 'give the publication a row filter' },
+    'snapshot.include.collection.list': { advice: 'a snapshot has all captured tables' },
+    'snapshot.locking.mode': { only: 'none' },
+    'snapshot.delay.ms': { only: '0' },
+    'column.mask.*': NO_MASKS,
+    'column.truncate.*': NO_MASKS,
+    'column.propagate.source.type': {},
+    'datatype.propagate.source.type': {},
+    converters: { advice: 'choose among the handling modes' },
+    'replica.identity.autoset.values': { advice: 'run ALTER TABLE … REPLICA IDENTITY yourself' },
+    'slot.failover': { only: 'false', advice: 'create the slot yourself, with failover' },
+    'slot.stream.params': {},
+    'flush.lsn.source': { only: 'true' },
+    'xmin.fetch.interval.ms': { only: '0' },
+    'errors.max.retries': { only: '-1' },
+    'event.processing.failure.handling.mode': { only: 'fail' },
+    'schema.refresh.mode': { only: 'columns_diff' },
+    'message.prefix.*': { advice: 'messages of pg_logical_emit_message are not captured' },
+    'topic.delimiter': { only: '.', advice: 'rename topics with RegexRouter' },
+    'topic.naming.strategy': {
+      only: 'io.debezium.schema.SchemaTopicNamingStrategy',
+      advice: 'rename topics with RegexRouter',
+    },
+  },
+  check: (config) => [
+    ...problemsOfServer(serverOf(config)),
+    ...problemsOfNames(config),
+    ...problemsOfPatterns(config),
+  ],
+  reaches: (config) => placesOfServer(serverOf(config)),
+  topicPrefixes: (config) => [
+    `${config['topic.prefix']}.`,
+    ...(Number(config['heartbeat.interval.ms']) > 0 ? [heartbeatTopicOf(config)] : []),
+  ],
+}
+
+const TOPIC_PART = [/^[\w.-]{1,120}$/, 'up to 120 letters, digits, dots, hyphens and _'] as const
+const NAMES = {
+  'topic.prefix': TOPIC_PART,
+  'topic.heartbeat.prefix': TOPIC_PART,
+  'slot.name': [/^[a-z0-9_]{1,63}$/, 'up to 63 lower-case letters, digits and _'],
+  'publication.name': [/^[\w$-]{1,63}$/, 'up to 63 letters, digits, hyphens, $ and _'],
+  'unavailable.value.placeholder': [/^(hex:([0-9a-f]{2})+$|(?!hex:).)/is, 'text, or hex:BYTES'],
+} as const
+
+function problemsOfNames(config: Config): Problem[] {
+  return Object.entries(NAMES)
+    .filter(([name, [pattern]]) => !pattern.test(config[name] ?? ''))
+    .map(([name, [, expected]]) => ({ key: name, message: `must be ${expected}` }))
+}
+
+function problemsOfPatterns(config: Config): Problem[] {
+  const problems: Problem[] = []
+  const parse = (name: string, parser: (text: string | undefined) => unknown) => {
+    try {
+      parser(config[name])
+    } catch (error) {
+      if (!(error instanceof SyntaxError)) throw error
+      problems.push({ key: name, message: error.message })
+    }
+  }
+  for (const kind of Object.keys(FILTERED)) {
+    const [include, exclude] = [`${kind}.include.list`, `${kind}.exclude.list`]
+    parse(include, patternsOf)
+    parse(exclude, patternsOf)
+    if (config[include] && config[exclude]) {
+      problems.push({ key: exclude, message: `cannot be set together with ${include}` })
+    }
+  }
+  parse('message.key.columns', keyRulesOf)
+  return problems
+}

@@ -1,0 +1,150 @@
+/** The records for a row of a snapshot, and for a change. */
+import type { ConnectRecord, Header } from '../../data/record.ts'
+import { type Data, NO_DATA, type Value } from '../../data/schema.ts'
+import { HEARTBEAT_KEY, HEARTBEAT_VALUE, VERSION } from './envelope.ts'
+import type { Settings } from './settings.ts'
+import type { Row, Table } from './table.ts'
+
+/** What the `source` of an event says of its transaction, or of its snapshot. */
+export interface Transaction {
+  readonly id: number
+  readonly time: Instant
+  /** Where it has committed. */
+  readonly commitLsn: number
+  /** Where the one before it has ended. Null for a snapshot. */
+  readonly previousLsn: number | null
+  /** If it was replicated from another server. */
+  origin?: { readonly name: string; readonly lsn: number }
+}
+
+export interface Change {
+  readonly operation: 'c' | 'u' | 'd' | 't'
+  readonly table: Table
+  readonly transaction: Transaction
+  readonly lsn: number
+  readonly before: Row | undefined
+  readonly after: Row | undefined
+  /** Where `before` has real values. Undefined if everywhere. */
+  readonly identity: ReadonlySet<number> | undefined
+}
+
+export interface Instant {
+  readonly ms: number
+  readonly us: number
+  readonly ns: bigint
+}
+
+export function instantOf(us: number): Instant {
+  return { ms: Math.floor(us / 1000), us, ns: BigInt(us) * 1000n }
+}
+
+const NO_HEADERS: readonly Header[] = []
+
+/** Collects the records of one batch. */
+export class Events {
+  readonly records: ConnectRecord[] = []
+  readonly #settings: Settings
+  readonly #now: Instant
+
+  constructor(settings: Settings, nowMs: number) {
+    this.#settings = settings
+    this.#now = instantOf(Math.floor(nowMs) * 1000)
+  }
+
+  addRead(table: Table, row: Row, source: Value): void {
+    this.#add(table, table.keyOf(row), 'r', null, table.valuesOf(row), source)
+  }
+
+  addChange(change: Change): void {
+    const { operation, table, before, after } = change
+    const { skipped, skipsUnchanged } = this.#settings
+    const source = sourceOf(this.#settings, table, change.transaction, change.lsn, 'false')
+    if (before !== undefined && after !== undefined && hasNewKey(change, before, after)) {
+      const [oldKey, newKey] = [table.keyOf(before), table.keyOf(after)]
+      this.#addDelete(table, before, source, [{ key: '__debezium.newkey', data: newKey }])
+      const headers = [{ key: '__debezium.oldkey', data: oldKey }]
+      if (!skipped.has('c'))
+        this.#add(table, newKey, 'c', null, table.valuesOf(after), source, headers)
+    } else if (after !== undefined) {
+      if (skipped.has(operation) || (skipsUnchanged && isWithoutChange(change))) return
+      const old = before === undefined ? null : table.valuesOf(before)
+      this.#add(table, table.keyOf(after), operation, old, table.valuesOf(after), source)
+    } else if (before !== undefined) {
+      this.#addDelete(table, before, source, NO_HEADERS)
+    } else if (!skipped.has('t')) {
+      this.#add(table, NO_DATA, 't', null, null, source)
+    }
+  }
+
+  addHeartbeat(): void {
+    const { heartbeatTopic, prefix } = this.#settings
+    this.records.push({
+      topic: heartbeatTopic,
+      key: { schema: HEARTBEAT_KEY, value: [prefix] },
+      value: { schema: HEARTBEAT_VALUE, value: [this.#now.ms] },
+      headers: NO_HEADERS,
+    })
+  }
+
+  #addDelete(table: Table, row: Row, source: Value, headers: readonly Header[]): void {
+    if (this.#settings.skipped.has('d')) return
+    const key = table.keyOf(row)
+    this.#add(table, key, 'd', table.valuesOf(row), null, source, headers)
+    if (!this.#settings.hasTombstones) return
+    this.records.push({ topic: table.topic, key, value: NO_DATA, headers })
+  }
+
+  #add(
+    { topic, envelope }: Table,
+    key: Data,
+    operation: string,
+    before: Value,
+    after: Value,
+    source: Value,
+    headers = NO_HEADERS,
+  ): void {
+    const { ms, us, ns } = this.#now
+    const value = [before, after, source, null, operation, ms, us, ns]
+    this.records.push({ topic, key, value: { schema: envelope, value }, headers })
+  }
+}
+
+/** Its fields are those of `SOURCE` in envelope.ts. */
+export function sourceOf(
+  settings: Settings,
+  { description }: Table,
+  { id, time, previousLsn, origin }: Transaction,
+  lsn: number,
+  snapshot: string,
+): Value {
+  return [
+    VERSION,
+    'postgresql',
+    settings.prefix,
+    time.ms,
+    snapshot,
+    settings.server.database,
+    previousLsn === null ? `[null,"${lsn}"]` : `["${previousLsn}","${lsn}"]`,
+    time.us,
+    time.ns,
+    description.schema,
+    description.name,
+    id,
+    lsn,
+    null,
+    origin?.name ?? null,
+    origin?.lsn ?? null,
+  ]
+}
+
+function hasNewKey({ table, identity }: Change, before: Row, after: Row): boolean {
+  const { keyIndexes } = table
+  // What the log does not say of the old key cannot be deleted.
+  if (identity !== undefined && keyIndexes.some((index) => !identity.has(index))) return false
+  return keyIndexes.some((index) => before[index] !== after[index])
+}
+
+function isWithoutChange({ table, before, after, identity }: Change): boolean {
+  if (before === undefined || after === undefined || identity !== undefined) return false
+  return [...table.usedIndexes].every((index) => before[index] === after[index])
+}

@@ -1,0 +1,49 @@
+import { RetriableError } from '../../errors.ts'
+import { sqlStateOf } from '../failures.ts'
+import { findPublication, missingPublication } from './publication.ts'
+import { gapError, gapOf, stateOf } from './slot.ts'
+import type { Source } from './source.ts'
+import { listTables, warningsOf } from './tables.ts'
+
+const INTERVAL_MS = 2_000
+const TABLES_INTERVAL_MS = 30_000
+const ANSWER_TIMEOUT_MS = 60_000
+const LOCKED = '55P03'
+
+/**
+ * Shows the lag of the slot and what is amiss with the tables, on a connection of its own. Rejects
+ * when the task cannot go on, and when its sessions are closed.
+ */
+export async function monitor(source: Source, isStreaming: () => boolean): Promise<never> {
+  const { sessions, settings, progress, clock } = source
+  const connection = await sessions.open({ settings: { lock_timeout: '1s' } })
+  for (let listedMs = -Infinity; ; await sessions.pause(INTERVAL_MS)) {
+    const deadline = clock.after(ANSWER_TIMEOUT_MS, connection.destroy)
+    try {
+      const wasStreaming = isStreaming()
+      const state = await stateOf(connection, settings)
+      const { slot, lsn } = state
+      const gap = gapOf(state, undefined, settings)
+      if (gap !== undefined && settings.snapshotMode !== 'when_needed') throw gapError(gap)
+      // The next start finds out why. A broken network may not have told this end.
+      if (gap !== undefined || slot === null || (wasStreaming && slot.pid === null)) {
+        throw new RetriableError(`PostgreSQL no longer sends the changes of slot ${settings.slot}`)
+      }
+      progress.show({
+        slotLagBytes: Math.max(lsn - (slot.confirmedLsn ?? lsn), 0),
+        slotRetainedBytes: Math.max(lsn - (slot.restartLsn ?? lsn), 0),
+      })
+      // PostgreSQL 18 passes over all changes without it, with a mere warning.
+      const publication = await findPublication(connection, settings)
+      if (publication === undefined) throw missingPublication(settings)
+      if (clock.monotonicMs() - listedMs < TABLES_INTERVAL_MS) continue
+      listedMs = clock.monotonicMs()
+      const tables = await listTables(connection, settings)
+      progress.warnOfTables(warningsOf(tables, publication, settings))
+    } catch (error) {
+      if (sqlStateOf(error) !== LOCKED) throw error
+    } finally {
+      deadline.cancel()
+    }
+  }
+}

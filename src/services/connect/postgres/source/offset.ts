@@ -1,0 +1,108 @@
+/** Where a source stands. docs/reference/postgres-source-offsets.md describes the format. */
+import { isObject, type Json } from '../../../registry/json.ts'
+import { ConnectError } from '../../errors.ts'
+import type { SourceOffset } from '../../plugins/task.ts'
+
+export type Offset = {
+  /** All transactions that have committed before this position are sent. */
+  readonly lsn: number
+  readonly transaction?: PartOfTransaction
+  /** True until all tables are read. */
+  readonly snapshot?: boolean
+  /** More than one after an interruption. They are kept until `lsn` has passed them. */
+  readonly snapshots?: readonly Snapshot[]
+}
+
+/** The changes that are sent of the next transaction. Several can share one position. */
+export type PartOfTransaction = {
+  readonly commit_lsn: number
+  readonly change_lsn: number
+  readonly changes: number
+}
+
+export type Snapshot = {
+  /** It shows the transactions that have committed before this position. */
+  readonly lsn: number
+  /** The OIDs of the tables that it has read to their end. */
+  readonly tables: readonly number[]
+  readonly part?: PartOfTable
+  /** How many it has sent. */
+  readonly rows: number
+}
+
+export type Order = {
+  readonly by: 'key' | 'hash'
+  readonly columns: readonly string[]
+  readonly types: readonly string[]
+}
+
+/** The rows of a table up to a place in an order. */
+export type PartOfTable = Order & { readonly table: number; readonly through: readonly string[] }
+
+const VERSION = 1
+
+export function sourceOffsetOf(prefix: string, offset: Offset): SourceOffset {
+  return { partition: { server: prefix }, offset: { version: VERSION, ...offset } }
+}
+
+/** Users can change offsets, so nothing is taken for granted. */
+export function storedOffsetOf(prefix: string, all: readonly SourceOffset[]): Offset | undefined {
+  const stored = all.find(({ partition }) => partition['server'] === prefix)?.offset
+  if (stored === undefined) return undefined
+  const { version = VERSION, ...offset } = stored
+  if (version !== VERSION) {
+    throw new ConnectError('The offset was stored by a later release. Run that release again.')
+  }
+  if (isOffset(offset)) return offset
+  throw new ConnectError(
+    'The stored offset is not one of this connector. Stop it, and either reset its offsets or ' +
+      'set one such as {"lsn": 24023128}, with the position as a number and no other field.',
+  )
+}
+
+type Check = (value: Json | undefined) => boolean
+
+const isCount: Check = (value) => Number.isSafeInteger(value) && Number(value) >= 0
+const isText: Check = (value) => typeof value === 'string' && !value.includes('\0')
+const orMissing =
+  (check: Check): Check =>
+  (value) =>
+    value === undefined || check(value)
+const listOf =
+  (check: Check): Check =>
+  (value) =>
+    Array.isArray(value) && value.every(check)
+const objectOf =
+  (checks: Readonly<Record<string, Check>>): Check =>
+  (value) =>
+    isObject(value) &&
+    Object.keys(value).every((key) => Object.hasOwn(checks, key)) &&
+    Object.entries(checks).every(([key, check]) => check(value[key]))
+
+const isPartOfTable = objectOf({
+  table: isCount,
+  by: (value) => value === 'key' || value === 'hash',
+  columns: listOf(isText),
+  types: listOf(isText),
+  through: listOf(isText),
+})
+
+function isOffset(value: Json): value is Offset {
+  return objectOf({
+    lsn: isCount,
+    transaction: orMissing(
+      objectOf({ commit_lsn: isCount, change_lsn: isCount, changes: isCount }),
+    ),
+    snapshot: orMissing((flag) => typeof flag === 'boolean'),
+    snapshots: orMissing(
+      listOf(
+        objectOf({
+          lsn: isCount,
+          rows: isCount,
+          tables: listOf(isCount),
+          part: orMissing(isPartOfTable),
+        }),
+      ),
+    ),
+  })(value)
+}

@@ -1,0 +1,75 @@
+import { ConnectError } from '../../errors.ts'
+import type { SourceOffset } from '../../plugins/task.ts'
+import type { Connection } from '../connection.ts'
+import { sqlStateOf } from '../failures.ts'
+import { type Offset, storedOffsetOf } from './offset.ts'
+import type { Progress } from './progress.ts'
+import { preparePublication } from './publication.ts'
+import type { Sessions } from './sessions.ts'
+import type { Settings } from './settings.ts'
+import { checkServer, dropSlot, gapError, gapOf, type ServerState, stateOf } from './slot.ts'
+import { checkReadable, snapshotTablesOf } from './tables.ts'
+
+export interface Plan {
+  readonly connection: Connection
+  /** Undefined if no changes are wanted. */
+  readonly replication: Connection | undefined
+  readonly state: ServerState
+  /** Undefined to begin anew. */
+  readonly stored: Offset | undefined
+  /** Whether a snapshot comes first. */
+  readonly willRead: boolean
+  /** Undefined if the slot must be created. */
+  readonly slotLsn: number | undefined
+}
+
+/** Finds all that would fail the task before there is a slot, which would hold the server's log. */
+export async function prepare(
+  sessions: Sessions,
+  settings: Settings,
+  progress: Progress,
+  offsets: readonly SourceOffset[],
+): Promise<Plan> {
+  const { snapshotMode: mode } = settings
+  let stored = storedOffsetOf(settings.prefix, offsets)
+  const connection = await sessions.open()
+  await sessions.endOthers(connection)
+  const state = await stateOf(connection, settings)
+  checkServer(state, settings)
+  if (mode === 'initial_only') {
+    const willRead = stored === undefined || stored.snapshot === true
+    return { connection, replication: undefined, state, stored, willRead, slotLsn: undefined }
+  }
+  const replication = await openReplication(sessions, settings)
+  if (mode === 'always' && !stored?.snapshot) stored = undefined
+  let slotLsn = state.slot?.confirmedLsn ?? undefined
+  const gap = gapOf(state, stored, settings)
+  if (gap !== undefined) {
+    const isExpected = settings.dropsSlot && state.slot === null
+    if (stored !== undefined && mode !== 'when_needed' && !isExpected) throw gapError(gap)
+    progress.warn(`${gap}. The connector has begun anew, and deletes may be missing.`)
+    if (state.slot?.isLost) {
+      await dropSlot(connection, settings)
+      slotLsn = undefined
+    }
+    stored = undefined
+  }
+  const willRead = mode !== 'no_data' && (stored === undefined || stored.snapshot === true)
+  // Without a snapshot, the changes that a slot has kept are sent, and need the publication.
+  const isNew = stored === undefined && (willRead || slotLsn === undefined)
+  const tables = await preparePublication(connection, settings, { isNew, willRead })
+  if (willRead) checkReadable(snapshotTablesOf(tables, settings), settings)
+  return { connection, replication, state, stored, willRead, slotLsn }
+}
+
+async function openReplication(sessions: Sessions, { server }: Settings): Promise<Connection> {
+  try {
+    return await sessions.open({ isReplication: true })
+  } catch (error) {
+    if (sqlStateOf(error) !== '42501') throw error
+    throw new ConnectError(
+      `${server.user} may not read changes. Run ALTER ROLE … REPLICATION for it, or grant it ` +
+        "your provider's role for replication.",
+    )
+  }
+}

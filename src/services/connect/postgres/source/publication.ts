@@ -1,0 +1,132 @@
+import pg from 'pg'
+import { ConnectError } from '../../errors.ts'
+import type { Connection } from '../connection.ts'
+import { serverErrorOf } from '../failures.ts'
+import { jsonRows, nameOf, sqlNameOf } from './catalog.ts'
+import { captures, type Settings } from './settings.ts'
+import {
+  checkReadable,
+  IDENTITY_ADVICE,
+  type ListedTable,
+  listTables,
+  namesOf,
+  type Publication,
+  unpublishedOf,
+  withPartitions,
+} from './tables.ts'
+
+const VIA_ROOT = ' WITH (publish_via_partition_root = true)'
+
+export async function findPublication(connection: Connection, settings: Settings) {
+  const query = 'select * from pg_publication where pubname = $1'
+  return (await jsonRows<Publication>(connection, query, [settings.publication]))[0]
+}
+
+export function missingPublication({ publication }: Settings): ConnectError {
+  return new ConnectError(
+    `The publication ${publication} does not exist, and the server does not send changes from a ` +
+      'time without it. Correct publication.name, or stop the connector and reset its offsets.',
+  )
+}
+
+/** Creates or extends the publication as the mode says. Resolves to all tables. */
+export async function preparePublication(
+  connection: Connection,
+  settings: Settings,
+  { isNew, willRead }: { isNew: boolean; willRead: boolean },
+): Promise<ListedTable[]> {
+  const { publicationMode: mode } = settings
+  const name = pg.escapeIdentifier(settings.publication)
+  const publication = await findPublication(connection, settings)
+  let all = await listTables(connection, settings)
+  const captured = all.filter((table) => table.isLogged && captures(settings, table))
+  const publish = async (statement: string, tables: readonly ListedTable[]) => {
+    const isWritten = publication === undefined || publication.pubupdate || publication.pubdelete
+    if (isWritten) await protectUpdates(connection, withPartitions(tables, all))
+    if (willRead)
+      checkReadable(
+        tables.filter((table) => captures(settings, table)),
+        settings,
+      )
+    await runAsOwner(connection, statement)
+    all = await listTables(connection, settings)
+  }
+  const listOf = (tables: readonly ListedTable[]) =>
+    tables.map((table) => `ONLY ${sqlNameOf(table)}`).join(', ')
+  if (publication === undefined) {
+    if (!isNew) throw missingPublication(settings)
+    if (mode === 'disabled') {
+      throw new ConnectError(
+        `The publication ${settings.publication} does not exist. Create it with CREATE ` +
+          `PUBLICATION ${name} FOR TABLE …, or change publication.autocreate.mode.`,
+      )
+    }
+    const create = (scope: string) =>
+      `CREATE PUBLICATION ${name}${scope}${settings.isViaRoot ? VIA_ROOT : ''}`
+    if (mode === 'all_tables') {
+      await publish(
+        create(' FOR ALL TABLES'),
+        all.filter((table) => table.isLogged),
+      )
+    } else if (mode === 'no_tables') await publish(create(''), [])
+    else if (captured.length > 0) await publish(create(` FOR TABLE ${listOf(captured)}`), captured)
+    else throw new ConnectError('No table matches the filters. Correct table.include.list.')
+  } else if (mode === 'filtered' && !publication.puballtables) {
+    const query = `select prrelid::int8 as oid from pg_publication_rel
+      where prpubid = (select oid from pg_publication where pubname = $1)`
+    const rows = await jsonRows<{ oid: number }>(connection, query, [settings.publication])
+    const members = new Set(rows.map(({ oid }) => oid))
+    const more = unpublishedOf(captured, all).filter(({ oid }) => !members.has(oid))
+    if (more.length > 0) await publish(`ALTER PUBLICATION ${name} ADD TABLE ${listOf(more)}`, more)
+  }
+  if (mode !== 'no_tables') checkIncluded(all, settings)
+  return all
+}
+
+/** Refuses to publish what would break an application, as far as the statistics tell. */
+async function protectUpdates(connection: Connection, tables: readonly ListedTable[]) {
+  const unsafe = tables.filter((table) => !table.hasIdentity)
+  const query = `select oid::int8 from unnest($1::oid[]) as oid
+    where pg_stat_get_tuples_updated(oid) + pg_stat_get_tuples_deleted(oid) > 0`
+  const rows = await jsonRows<{ oid: number }>(connection, query, [unsafe.map(({ oid }) => oid)])
+  const updated = unsafe.filter((table) => rows.some(({ oid }) => oid === table.oid))
+  if (updated.length === 0) return
+  throw new ConnectError(
+    `Rows of ${namesOf(updated)} get updated or deleted, which PostgreSQL would refuse in a ` +
+      `published table without a replica identity. ${IDENTITY_ADVICE}, or leave it out with ` +
+      'table.exclude.list and publication.autocreate.mode=filtered.',
+  )
+}
+
+async function runAsOwner(connection: Connection, statement: string): Promise<void> {
+  try {
+    await connection.query(statement)
+  } catch (error) {
+    const { code, message } = serverErrorOf(error) ?? {}
+    // Another connector has been quicker.
+    if (code === '42710' || code === '23505') return
+    if (code !== '42501') throw error
+    const shortened = statement.length > 500 ? `${statement.slice(0, 500)}…` : statement
+    throw new ConnectError(
+      `The publication cannot be set up: ${message}. Let a superuser run ${shortened}; or set ` +
+        'publication.autocreate.mode=filtered, for which the role must own the tables and have ' +
+        'CREATE on the database.',
+    )
+  }
+}
+
+/** A pattern that finds tables, of which the server would send nothing, is a mistake. */
+function checkIncluded(all: readonly ListedTable[], settings: Settings): void {
+  const captured = all.filter((table) => captures(settings, table))
+  const unpublished = new Set(unpublishedOf(captured, all))
+  for (const { expression } of settings.tables.included) {
+    const found = captured.filter((table) => expression.test(nameOf(table)))
+    if (found.length === 0 || found.some((table) => !unpublished.has(table))) continue
+    throw new ConnectError(
+      `The publication ${settings.publication} lacks ${namesOf(found)}. ` +
+        (found.some((table) => table.isLogged)
+          ? 'Use ALTER PUBLICATION … ADD TABLE, or publication.autocreate.mode=filtered.'
+          : 'An unlogged table cannot be published: use ALTER TABLE … SET LOGGED.'),
+    )
+  }
+}

@@ -1,0 +1,135 @@
+import { ConnectError } from '../../errors.ts'
+import { type Catalog, type Column, type Description, nameOf } from './catalog.ts'
+import type { Relation } from './pgoutput.ts'
+import { captures } from './settings.ts'
+import type { Source } from './source.ts'
+import { type Row, Table } from './table.ts'
+import { rootOf } from './types/table.ts'
+
+const VISIBLE_RETRY_MS = 10
+const MAX_VISIBLE_RETRIES = 200
+
+/** A captured table as the log has it at this point. */
+export class Shape {
+  readonly table: Table
+  /** Where old rows have real values. Undefined if everywhere. */
+  readonly identity: ReadonlySet<number> | undefined
+  readonly #required: readonly number[]
+  readonly #enums: readonly (readonly [number, Set<string>])[]
+
+  /** `row` is accepted, whatever the catalog says now. */
+  constructor(relation: Relation, table: Table, row: Row | undefined) {
+    this.table = table
+    const { columns } = table.description
+    const flagged = relation.columns.flatMap(({ isIdentity }, index) => (isIdentity ? index : []))
+    this.identity = relation.identity === 'f' ? undefined : new Set(flagged)
+    this.#required = columns.flatMap(({ isRequired }, index) => (isRequired ? index : []))
+    this.#enums = columns.flatMap(({ type, modifier }, index) => {
+      const { labels } = rootOf(type, modifier).type
+      return labels ? [[index, new Set([...labels, row?.[index] ?? ''])] as const] : []
+    })
+  }
+
+  /** The log does not announce NOT NULL, nor the labels of an enum. */
+  fits(row: Row): boolean {
+    for (const index of this.#required) if (row[index] === null) return false
+    for (const [index, labels] of this.#enums) {
+      const label = row[index]
+      if (typeof label === 'string' && !labels.has(label)) return false
+    }
+    return true
+  }
+
+  /** Takes over the labels that were found only in the log, as renamed ones are. */
+  inherit(older: Shape): void {
+    for (const [index, labels] of this.#enums) {
+      for (const label of older.#enums.find(([at]) => at === index)?.[1] ?? []) labels.add(label)
+    }
+  }
+}
+
+/** The tables of the stream. Names and types come from the log, all else from today's catalog. */
+export class Relations {
+  readonly #source: Source
+  readonly #catalog: Catalog
+  readonly #relations = new Map<number, Relation>()
+  /** Null for a table that is not captured. */
+  readonly #shapes = new Map<number, Shape | null>()
+
+  constructor(source: Source, catalog: Catalog) {
+    this.#source = source
+    this.#catalog = catalog
+  }
+
+  announce(relation: Relation): void {
+    this.#relations.set(relation.oid, relation)
+    if (captures(this.#source.settings, relation)) this.#shapes.delete(relation.oid)
+    else this.#shapes.set(relation.oid, null)
+  }
+
+  /** Undefined if `load` must be asked. */
+  shapeOf(oid: number, row: Row | undefined): Shape | null | undefined {
+    const shape = this.#shapes.get(oid)
+    return row === undefined || shape?.fits(row) !== false ? shape : undefined
+  }
+
+  /** `row` is a new row of the transaction with this id. */
+  async load(oid: number, row: Row | undefined, transactionId: number): Promise<Shape> {
+    const relation = this.#relations.get(oid)
+    if (relation === undefined) throw new ConnectError(`PostgreSQL has not announced table ${oid}`)
+    await this.#untilVisible(transactionId)
+    const today = await this.#catalog.describe(relation)
+    const older = this.#shapes.get(oid)
+    const columns: Column[] = []
+    for (const [index, { name, typeOid, modifier, isIdentity }] of relation.columns.entries()) {
+      const known = today.columns.find((column) => column.name === name)
+      const wasNull =
+        row?.[index] === null || older?.table.description.columns[index]?.isRequired === false
+      columns.push({
+        name,
+        type: await this.#catalog.typeOf(typeOid),
+        modifier,
+        isRequired: !wasNull && (known?.isRequired ?? (isIdentity && relation.identity !== 'f')),
+        isGenerated: false,
+        defaultExpression: known?.defaultExpression,
+        collation: known?.collation,
+      })
+    }
+    const table = new Table({ ...today, columns, key: keyOf(relation, today) }, this.#source)
+    const shape = new Shape(relation, table, row)
+    if (older) shape.inherit(older)
+    this.#shapes.set(oid, shape)
+    const { identity } = shape
+    if (identity?.size && table.keyIndexes.some((index) => !identity.has(index))) {
+      this.#source.warn(
+        `Deletes in ${nameOf(relation)} have a wrong key, as its replica identity lacks columns ` +
+          'of the key. Use ALTER TABLE … REPLICA IDENTITY FULL.',
+      )
+    }
+    return shape
+  }
+
+  /** The log has a commit a moment before other sessions see what it did to the catalog. */
+  async #untilVisible(id: number): Promise<void> {
+    for (let round = 0; round < MAX_VISIBLE_RETRIES; round++) {
+      const [row] = await this.#catalog.connection.query('select pg_current_snapshot() as ids')
+      const [, next = 0, ...running] = (row?.['ids']?.match(/\d+/g) ?? []).map((id) => +id >>> 0)
+      if (((next - id) | 0) > 0 && !running.includes(id)) return
+      await this.#source.sessions.pause(VISIBLE_RETRY_MS)
+    }
+  }
+}
+
+/** The log knows the primary key of its time, but not the order of its columns. */
+function keyOf(relation: Relation, { key }: Description): readonly string[] {
+  const names = relation.columns.map(({ name }) => name)
+  const flagged = relation.columns.flatMap(({ name, isIdentity }) => (isIdentity ? name : []))
+  const isCurrent = key.length > 0 && key.every((name) => names.includes(name))
+  if (relation.identity === 'd' && flagged.length > 0) {
+    return key.length === flagged.length && key.every((name) => flagged.includes(name))
+      ? key
+      : flagged
+  }
+  if (isCurrent) return key
+  return relation.identity === 'i' ? flagged : []
+}

@@ -1,0 +1,72 @@
+import pg from 'pg'
+import type { Timer } from '../../../../env/env.ts'
+import { RetriableError } from '../../errors.ts'
+import type { Connection } from '../connection.ts'
+import { CopyReader } from './copy-reader.ts'
+import { decode, lsnText, type Message, statusUpdate } from './pgoutput.ts'
+import type { Source } from './source.ts'
+
+const STATUS_INTERVAL_MS = 1_000
+const SHORTEST_INTERVAL_MS = 20
+
+/** The stream of a slot. It stays alive however long nobody takes its messages. */
+export class Replication {
+  readonly #source: Source
+  readonly #connection: Connection
+  readonly #reader: CopyReader<Message>
+  #storedLsn = 0
+  #hasStarted = false
+  #timer: Timer | undefined
+
+  /** The server leaves out the transactions that have committed before `lsn`. */
+  constructor(source: Source, connection: Connection, lsn: number) {
+    this.#source = source
+    this.#connection = connection
+    const { slot, publication } = source.settings
+    const names = pg.escapeLiteral(pg.escapeIdentifier(publication))
+    const options = `proto_version '1', publication_names ${names}`
+    const command = `START_REPLICATION SLOT "${slot}" LOGICAL ${lsnText(lsn)} (${options})`
+    connection.client.connection.once('replicationStart', () => {
+      this.#hasStarted = true
+      this.#tick()
+    })
+    connection.client.once('end', () => this.#timer?.cancel())
+    this.#reader = new CopyReader(connection, command, (bytes) => {
+      const message = decode(bytes)
+      if (message?.kind === 'keepalive' && message.wantsAnswer) this.#sendStatus(false)
+      return message
+    })
+  }
+
+  get hasStarted(): boolean {
+    return this.#hasStarted
+  }
+
+  /** Resolves at least once a second, with a keepalive if there is nothing else. */
+  async take(most: number): Promise<Message[]> {
+    const messages = await this.#reader.take(most)
+    if (messages === undefined) throw new RetriableError('PostgreSQL has ended the replication')
+    return messages
+  }
+
+  /** Lets the server remove the log before `lsn`. */
+  acknowledge(lsn: number): void {
+    if (lsn <= this.#storedLsn) return
+    this.#storedLsn = lsn
+    if (this.#hasStarted) this.#sendStatus(false)
+  }
+
+  #tick(): void {
+    this.#sendStatus(true)
+    const { clock, settings } = this.#source
+    const wantedMs = Math.min(settings.heartbeatMs || STATUS_INTERVAL_MS, STATUS_INTERVAL_MS)
+    this.#timer = clock.after(Math.max(wantedMs, SHORTEST_INTERVAL_MS), () => this.#tick())
+  }
+
+  #sendStatus(wantsAnswer: boolean): void {
+    const { stream } = this.#connection.client.connection
+    if (!stream.writable) return
+    const status = statusUpdate(this.#storedLsn, this.#source.clock.now(), wantsAnswer)
+    stream.write(Buffer.concat([Buffer.from([0x64, 0, 0, 0, 4 + status.length]), status]))
+  }
+}

@@ -1,0 +1,83 @@
+import { createHash } from 'node:crypto'
+import { RetriableError } from '../../errors.ts'
+import type { TaskContext } from '../../plugins/task.ts'
+import { type Connection, type ConnectionOptions, connect } from '../connection.ts'
+import type { Settings } from './settings.ts'
+
+const SETTINGS = {
+  // A snapshot takes as long as Kafka needs.
+  statement_timeout: '0',
+  lock_timeout: '0',
+  transaction_timeout: '0',
+  idle_in_transaction_session_timeout: '0',
+  wal_sender_timeout: '60s',
+  // Policies then cause an error, and not a snapshot without some rows.
+  row_security: 'off',
+  synchronize_seqscans: 'off',
+  jit: 'off',
+}
+
+const FORMER_SESSIONS = `
+  select pg_terminate_backend(pid) from pg_stat_activity
+  where application_name = current_setting('application_name') and pid <> pg_backend_pid()
+    and usename = session_user and datname = current_database()`
+
+const RETRY_MS = 20
+const MAX_RETRIES = 250
+
+/** The connections of one task. They do not end with its signal, as a slot is dropped then. */
+export class Sessions {
+  readonly #context: TaskContext
+  readonly #settings: Settings
+  readonly #ending = new AbortController()
+  readonly #open = new Set<Connection>()
+
+  constructor(context: TaskContext, settings: Settings) {
+    this.#context = context
+    this.#settings = settings
+  }
+
+  async open({ isReplication = false, settings }: ConnectionOptions = {}): Promise<Connection> {
+    const { name, clusterId, clock, openStore } = this.#context
+    const { slot, server } = this.#settings
+    // The server keeps 63 characters, which must tell this connector's sessions from all others.
+    const hash = createHash('sha256')
+      .update(`${clusterId} ${slot} ${name}`)
+      .digest('hex')
+      .slice(0, 12)
+    const context = {
+      name: `${name.slice(0, 44)} ${hash}`,
+      clock,
+      signal: this.#ending.signal,
+      refuseAddress: (host: string, address: string) => this.#context.refuseAddress(host, address),
+      openStore,
+    }
+    const options = { isReplication, settings: { ...SETTINGS, ...settings } }
+    const connection = await connect(context, server, options)
+    this.#open.add(connection)
+    connection.client.once('end', () => this.#open.delete(connection))
+    return connection
+  }
+
+  /** Ends this connector's other sessions. A worker that hangs would keep its slot otherwise. */
+  async endOthers(connection: Connection): Promise<void> {
+    // One that is blocked in writing needs a second signal.
+    for (let round = 0; round < MAX_RETRIES; round++) {
+      if ((await connection.query(FORMER_SESSIONS)).length === 0) return
+      await this.pause(RETRY_MS)
+    }
+    throw new RetriableError('Earlier sessions of this connector in PostgreSQL have not ended yet')
+  }
+
+  pause(delayMs: number): Promise<void> {
+    return new Promise((resolve) => this.#context.clock.after(delayMs, resolve))
+  }
+
+  /** Whatever waits for a connection rejects. */
+  readonly destroy = (): void => this.#ending.abort()
+
+  async close(): Promise<void> {
+    await Promise.all([...this.#open].map((connection) => connection.close()))
+    this.destroy()
+  }
+}

@@ -1,0 +1,85 @@
+import type { Config } from '../../plugins/definition.ts'
+import { type Server, sslModeOf } from '../server.ts'
+import { keyRulesOf, NameFilter } from './patterns.ts'
+
+export function serverOf(config: Config): Server {
+  return {
+    host: (config['database.hostname'] ?? '').replace(/^\[(.*)\]$/, '$1'),
+    port: Number(config['database.port']),
+    database: config['database.dbname'] ?? '',
+    user: config['database.user'] ?? '',
+    password: config['database.password'],
+    sslMode: sslModeOf(config['database.sslmode'] ?? '') ?? 'prefer',
+    rootCertificate: config['database.sslrootcert'],
+    certificate: config['database.sslcert'],
+    key: config['database.sslkey'],
+    keyPassword: config['database.sslpassword'],
+    keys: {
+      host: 'database.hostname',
+      database: 'database.dbname',
+      user: 'database.user',
+      password: 'database.password',
+      sslMode: 'database.sslmode',
+      rootCertificate: 'database.sslrootcert',
+      certificate: 'database.sslcert',
+      key: 'database.sslkey',
+    },
+  }
+}
+
+export function heartbeatTopicOf(config: Config): string {
+  return `${config['topic.heartbeat.prefix']}.${config['topic.prefix']}`
+}
+
+export type Settings = Readonly<ReturnType<typeof settingsOf>>
+
+/** The config is valid, and has its defaults. definition.ts says what each key means. */
+export function settingsOf(config: Config) {
+  const text = (key: string) => config[key] ?? ''
+  const isOn = (key: string) => config[key] === 'true'
+  const filter = (kind: string) =>
+    new NameFilter(config[`${kind}.include.list`], config[`${kind}.exclude.list`])
+  const placeholder = text('unavailable.value.placeholder')
+  return {
+    server: serverOf(config),
+    prefix: text('topic.prefix'),
+    slot: text('slot.name'),
+    dropsSlot: isOn('slot.drop.on.stop'),
+    publication: text('publication.name'),
+    publicationMode: text('publication.autocreate.mode'),
+    isViaRoot: isOn('publish.via.partition.root'),
+    schemas: filter('schema'),
+    tables: filter('table'),
+    columns: filter('column'),
+    keyRules: keyRulesOf(config['message.key.columns']),
+    snapshotMode: text('snapshot.mode').replace('never', 'no_data'),
+    skipped: new Set(text('skipped.operations').split(',')),
+    hasTombstones: isOn('tombstones.on.delete'),
+    skipsUnchanged: isOn('skip.messages.without.change'),
+    decimalMode: text('decimal.handling.mode'),
+    moneyScale: Number(text('money.fraction.digits')),
+    timeMode: text('time.precision.mode'),
+    intervalMode: text('interval.handling.mode'),
+    binaryMode: text('binary.handling.mode'),
+    hstoreMode: text('hstore.handling.mode'),
+    hasUnknownTypes: isOn('include.unknown.datatypes'),
+    placeholder: /^hex:/i.test(placeholder)
+      ? Buffer.from(placeholder.slice(4), 'hex')
+      : Buffer.from(placeholder),
+    unfitMode: text('event.converting.failure.handling.mode'),
+    adjustsSchemaNames: text('schema.name.adjustment.mode') === 'avro',
+    adjustsFieldNames: text('field.name.adjustment.mode') === 'avro',
+    heartbeatMs: Number(text('heartbeat.interval.ms')),
+    heartbeatTopic: heartbeatTopicOf(config),
+    maxBatchSize: Number(text('max.batch.size')),
+  }
+}
+
+/** The sink's table of offsets would let a source and a sink feed each other for ever. */
+const NEVER_CAPTURED = new Set(['ottla_connect_offsets', 'spatial_ref_sys'])
+
+export function captures(settings: Settings, table: { schema: string; name: string }): boolean {
+  const { schema, name } = table
+  if (NEVER_CAPTURED.has(name)) return false
+  return settings.schemas.has(schema) && settings.tables.has(`${schema}.${name}`)
+}

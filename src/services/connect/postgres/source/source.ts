@@ -1,0 +1,19 @@
+import type { Clock } from '../../../../env/env.ts'
+import type { ConnectRecord } from '../../data/record.ts'
+import type { Offset } from './offset.ts'
+import type { Progress } from './progress.ts'
+import type { Sessions } from './sessions.ts'
+import type { TableContext } from './table.ts'
+
+/** What the parts of a task share. */
+export interface Source extends TableContext {
+  readonly clock: Clock
+  readonly sessions: Sessions
+  readonly progress: Progress
+}
+
+export interface Batch {
+  readonly records: readonly ConnectRecord[]
+  /** Undefined if no task could go on from here. */
+  readonly offset: Offset | undefined
+}

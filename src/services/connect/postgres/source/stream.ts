@@ -1,0 +1,129 @@
+import { ConnectError } from '../../errors.ts'
+import type { Catalog } from './catalog.ts'
+import { type Change, Events, instantOf, type Transaction } from './events.ts'
+import type { Offset, PartOfTransaction } from './offset.ts'
+import { Overlap } from './overlap.ts'
+import type { Message } from './pgoutput.ts'
+import { Relations } from './relations.ts'
+import type { Replication } from './replication.ts'
+import type { Batch, Source } from './source.ts'
+
+/** An offset without records is stored at most this often. */
+const QUIET_INTERVAL_MS = 900
+
+/** Turns the messages of a slot into batches, from an offset on. */
+export class ChangeStream {
+  readonly #source: Source
+  readonly #replication: Replication
+  readonly #relations: Relations
+  readonly #overlap: Overlap
+  #lsn: number
+  #previousLsn: number
+  #transaction: Transaction | undefined
+  /** The server sends a transaction from its start, also if a part of it is stored. */
+  #sent: PartOfTransaction | undefined
+  #changeLsn = 0
+  #changesAtLsn = 0
+
+  constructor(source: Source, catalog: Catalog, replication: Replication, from: Offset) {
+    this.#source = source
+    this.#replication = replication
+    this.#relations = new Relations(source, catalog)
+    this.#overlap = new Overlap(catalog, from.snapshots ?? [], !source.settings.skipped.has('t'))
+    this.#lsn = from.lsn
+    this.#previousLsn = from.lsn
+    this.#sent = from.transaction
+  }
+
+  async *batches(): AsyncGenerator<Batch, never> {
+    const { settings, clock } = this.#source
+    let [yieldedLsn, yieldedMs, heartbeatMs] = [this.#lsn, -Infinity, -Infinity]
+    for (;;) {
+      const changes = await this.#changesOf(await this.#replication.take(settings.maxBatchSize))
+      const events = new Events(settings, clock.now())
+      for (const change of await this.#overlap.remove(changes)) events.addChange(change)
+      const nowMs = clock.monotonicMs()
+      if (settings.heartbeatMs > 0 && nowMs - heartbeatMs >= 0.9 * settings.heartbeatMs) {
+        heartbeatMs = nowMs
+        events.addHeartbeat()
+      }
+      const isDue = this.#lsn > yieldedLsn && nowMs - yieldedMs >= QUIET_INTERVAL_MS
+      if (events.records.length === 0 && !isDue) continue
+      ;[yieldedLsn, yieldedMs] = [this.#lsn, nowMs]
+      yield { records: events.records, offset: this.#offset() }
+    }
+  }
+
+  #offset(): Offset {
+    const [lsn, transaction] = [this.#lsn, this.#sent]
+    const snapshots = this.#overlap.snapshotsAt(lsn)
+    return { lsn, ...(transaction && { transaction }), ...(snapshots && { snapshots }) }
+  }
+
+  async #changesOf(messages: readonly Message[]): Promise<Change[]> {
+    const changes: Change[] = []
+    for (const message of messages) {
+      if (!('oids' in message || 'after' in message)) {
+        this.#note(message)
+        continue
+      }
+      const transaction = this.#transaction
+      if (transaction === undefined) throw new ConnectError('A change is outside any transaction')
+      const { kind: operation, lsn } = message
+      if (!this.#isNew(transaction, lsn)) continue
+      const { before, after } = operation === 't' ? NO_ROWS : message
+      for (const oid of operation === 't' ? message.oids : [message.oid]) {
+        let shape = this.#relations.shapeOf(oid, after)
+        if (shape === undefined) shape = await this.#relations.load(oid, after, transaction.id)
+        if (shape === null) continue
+        const { table, identity } = shape
+        changes.push({ operation, table, transaction, lsn, before, after, identity })
+      }
+    }
+    return changes
+  }
+
+  /** Counts a change. Returns false if an earlier task has sent it. */
+  #isNew({ commitLsn }: Transaction, lsn: number): boolean {
+    const changes = lsn === this.#changeLsn ? this.#changesAtLsn + 1 : 1
+    this.#changeLsn = lsn
+    this.#changesAtLsn = changes
+    const sent = this.#sent
+    if (sent?.commit_lsn === commitLsn && (lsn - sent.change_lsn || changes - sent.changes) <= 0) {
+      return false
+    }
+    this.#sent = { commit_lsn: commitLsn, change_lsn: lsn, changes }
+    return true
+  }
+
+  #note(message: Exclude<Message, { kind: Change['operation'] }>): void {
+    switch (message.kind) {
+      case 'begin': {
+        const { id, commitLsn, us } = message
+        this.#transaction = { id, time: instantOf(us), commitLsn, previousLsn: this.#previousLsn }
+        break
+      }
+      case 'origin':
+        if (this.#transaction !== undefined) this.#transaction.origin = message
+        break
+      case 'relation':
+        this.#relations.announce(message)
+        break
+      case 'commit':
+        this.#transaction = undefined
+        this.#previousLsn = message.endLsn
+        this.#advance(message.endLsn)
+        break
+      case 'keepalive':
+        // Between transactions, it says that the log up to here has nothing more for this slot.
+        if (this.#transaction === undefined) this.#advance(message.lsn)
+    }
+  }
+
+  #advance(lsn: number): void {
+    this.#lsn = Math.max(this.#lsn, lsn)
+    if (this.#sent !== undefined && this.#sent.commit_lsn < this.#lsn) this.#sent = undefined
+  }
+}
+
+const NO_ROWS = { before: undefined, after: undefined }

@@ -1,0 +1,110 @@
+/** Reads one table in the transaction of a snapshot. */
+import pg from 'pg'
+import { ConnectError, RetriableError } from '../../errors.ts'
+import { type Catalog, jsonRows, nameOf, sqlNameOf } from './catalog.ts'
+import { CopyReader } from './copy-reader.ts'
+import type { Order, PartOfTable } from './offset.ts'
+import { columnsOf, isAfter, orderOf, sortKeysOf } from './row-order.ts'
+import { type Row, Table, type TableContext } from './table.ts'
+import type { ListedTable } from './tables.ts'
+
+export interface TableRows {
+  readonly table: Table
+  /** Undefined for a small table, which is sent in one transaction. */
+  readonly order: Order | undefined
+  /** Lines for `rowOf`. */
+  readonly lines: CopyReader<string>
+  /** Returns the place of a row in the order. */
+  placeOf(row: Row): string[]
+}
+
+/** Up to this size, rows come in the order of their storage, as Debezium's do. */
+const SMALL_TABLE_BYTES = 8 << 20
+
+/** After a rewrite, an older snapshot sees a table as empty. */
+const STORAGE = `
+  select coalesce(sum(pg_table_size(c.oid)), 0) as bytes,
+    to_regclass($2)::oid is distinct from $1::oid
+      or coalesce(bool_or(c.relfilenode is distinct from pg_relation_filenode(c.oid)), false)
+      as "hasChanged"
+  from pg_class c
+  where c.relkind = 'r'
+    and c.oid = any (array(select relid::oid from pg_partition_tree($1::oid)) || $1::oid)`
+
+export function changedTable(table: ListedTable): RetriableError {
+  return new RetriableError(`${nameOf(table)} was altered during the snapshot, which goes on anew`)
+}
+
+/** Returns what follows SELECT and its columns. */
+export function fromOf(table: ListedTable, condition = 'true'): string {
+  // Tables that inherit have their own changes, and so their own topics.
+  const name = `${table.isPartitioned ? '' : 'only '}${sqlNameOf(table)}`
+  return `from ${name} where (${table.published?.rowfilter ?? 'true'}) and ${condition}`
+}
+
+/** `sent` is what earlier snapshots have read of it. */
+export async function readTable(
+  catalog: Catalog,
+  context: TableContext,
+  listed: ListedTable,
+  sent: PartOfTable | undefined,
+): Promise<TableRows> {
+  const { connection } = catalog
+  // Takes the lock that keeps it as it is.
+  await connection.query(`select ${fromOf(listed)} limit 0`)
+  const [storage] = await jsonRows<{ bytes: number; hasChanged: boolean }>(connection, STORAGE, [
+    listed.oid,
+    sqlNameOf(listed),
+  ])
+  if (storage === undefined || storage.hasChanged) throw changedTable(listed)
+  const whole = await catalog.describe(listed)
+  const names = listed.isNarrowed ? listed.published?.attnames : undefined
+  const columns = whole.columns.filter(({ name }) => names?.includes(name) ?? true)
+  const table = new Table({ ...whole, columns }, context)
+  const order = sent ?? (storage.bytes > SMALL_TABLE_BYTES ? orderOf(table) : undefined)
+  if (sent !== undefined && columnsOf(sent, whole) === undefined) {
+    throw new ConnectError(
+      `The snapshot of ${nameOf(listed)} cannot go on, as one of the columns ` +
+        `${sent.columns.join(', ')} has changed. Stop the connector and reset its offsets.`,
+    )
+  }
+  const selected = columns.map(({ name }, index) =>
+    table.usedIndexes.has(index) ? pg.escapeIdentifier(name) : 'null',
+  )
+  const sortKeys = order ? sortKeysOf(order, order.columns.map(pg.escapeIdentifier)) : []
+  const indexes = sortKeys.map((key) =>
+    selected.includes(key) ? selected.indexOf(key) : selected.push(key) - 1,
+  )
+  const from = fromOf(listed, sent && isAfter(sortKeys, sent.through))
+  const orderBy = order ? `order by ${indexes.map((index) => index + 1).join(', ')}` : ''
+  const command = `copy (select ${selected.join(', ')} ${from} ${orderBy}) to stdout`
+  return {
+    table,
+    order,
+    lines: new CopyReader(connection, command, (line) => line.toString('utf8', 0, line.length - 1)),
+    placeOf: (row) => indexes.map((index) => `${row[index]}`),
+  }
+}
+
+const ESCAPES: Readonly<Record<string, string>> = {
+  b: '\b',
+  f: '\f',
+  n: '\n',
+  r: '\r',
+  t: '\t',
+  v: '\v',
+}
+
+/** Parses a line of COPY's text format. */
+export function rowOf(line: string): Row {
+  const row: Row = line.split('\t')
+  if (!line.includes('\\')) return row
+  for (let index = 0; index < row.length; index++) {
+    const text = row[index]
+    if (text === '\\N') row[index] = null
+    else if (text?.includes('\\')) {
+      row[index] = text.replace(/\\(.)/gs, (_, letter: string) => ESCAPES[letter] ?? letter)
+    }
+  }
+  return row
+}

@@ -1,0 +1,157 @@
+import type { Data, Schema, StructSchema, Value } from '../../data/schema.ts'
+import { NO_DATA } from '../../data/schema.ts'
+import { ConnectError } from '../../errors.ts'
+import { type Column, type Description, nameOf } from './catalog.ts'
+import { envelopeOf } from './envelope.ts'
+import { type ColumnType, textual, UnfitValue } from './types/column-type.ts'
+import { defaultOf } from './types/defaults.ts'
+import { columnTypeOf, placeholderOf, type TypeSettings } from './types/table.ts'
+
+/** The text of each column: null for NULL, undefined for a TOAST value that has not changed. */
+export type Row = (string | null | undefined)[]
+
+export interface TableContext {
+  readonly settings: TypeSettings
+  warn(message: string): void
+}
+
+interface Field {
+  readonly name: string
+  readonly schema: Schema
+  /** In a `Row`. */
+  readonly index: number
+  readonly type: ColumnType
+  readonly whenNull: Value
+}
+
+const MAX_TOPIC_LENGTH = 249
+
+/** The topic and the schemas of a table while its columns stay the same. It converts its rows. */
+export class Table {
+  readonly description: Description
+  readonly topic: string
+  readonly envelope: StructSchema
+  /** Where a `Row` has the columns of the key. */
+  readonly keyIndexes: readonly number[]
+  /** The same for all columns that events have. */
+  readonly usedIndexes: ReadonlySet<number>
+  readonly #context: TableContext
+  readonly #keySchema: StructSchema | undefined
+  readonly #keyFields: readonly Field[]
+  readonly #fields: readonly Field[]
+
+  constructor(description: Description, context: TableContext) {
+    this.description = description
+    this.#context = context
+    const { settings } = context
+    const { columns } = description
+    this.keyIndexes = keyIndexesOf(description, settings)
+    this.#keyFields = this.keyIndexes.flatMap((index) => this.#fieldOf(columns[index]!, index))
+    this.#fields = columns.flatMap((column, index) =>
+      settings.columns.has(this.#nameOf(index)) ? this.#fieldOf(column, index) : [],
+    )
+    if (new Set(this.#fields.map(({ name }) => name)).size < this.#fields.length) {
+      throw new ConnectError(
+        `Two columns of ${nameOf(description)} get one name from field.name.adjustment.mode. ` +
+          'Rename one, or put it into column.exclude.list.',
+      )
+    }
+    this.usedIndexes = new Set([...this.keyIndexes, ...this.#fields.map(({ index }) => index)])
+    this.topic = `${settings.prefix}.${nameOf(description)}`
+      .replace(/[^\w.-]/g, '_')
+      .slice(0, MAX_TOPIC_LENGTH)
+    const prefix = settings.adjustsSchemaNames ? forAvro(this.topic, /[^\w.]/g) : this.topic
+    const structOf = (suffix: string, all: readonly Field[], isOptional: boolean): StructSchema => {
+      const fields = all.map(({ name, schema }) => ({ name, schema }))
+      return { type: 'struct', isOptional, name: `${prefix}.${suffix}`, fields }
+    }
+    const hasKey = this.#keyFields.length > 0
+    this.#keySchema = hasKey ? structOf('Key', this.#keyFields, false) : undefined
+    this.envelope = envelopeOf(`${prefix}.Envelope`, structOf('Value', this.#fields, true))
+  }
+
+  keyOf(row: Row): Data {
+    const schema = this.#keySchema
+    return schema === undefined ? NO_DATA : { schema, value: this.#convert(this.#keyFields, row) }
+  }
+
+  valuesOf(row: Row): Value[] {
+    return this.#convert(this.#fields, row)
+  }
+
+  #convert(fields: readonly Field[], row: Row): Value[] {
+    const values = new Array<Value>(fields.length)
+    for (let at = 0; at < fields.length; at++) {
+      const field = fields[at]!
+      const text = row[field.index]
+      try {
+        if (text === null) values[at] = field.whenNull
+        else values[at] = text === undefined ? this.#unchanged(field) : field.type.read(text)
+      } catch (error) {
+        if (!(error instanceof UnfitValue)) throw error
+        values[at] = this.#insteadOf(field, error)
+      }
+    }
+    return values
+  }
+
+  #unchanged({ type }: Field): Value {
+    const placeholder = placeholderOf(type, this.#context.settings.placeholder)
+    if (placeholder !== undefined) return placeholder
+    throw new UnfitValue('a large value that updates leave out unless REPLICA IDENTITY is FULL')
+  }
+
+  #insteadOf({ index, schema }: Field, { message }: UnfitValue): null {
+    const { unfitMode } = this.#context.settings
+    const fact = `The column ${this.#nameOf(index)} has ${message}.`
+    if (unfitMode === 'fail' || !schema.isOptional) {
+      throw new ConnectError(`${fact} Change that setting, or put it into column.exclude.list.`)
+    }
+    if (unfitMode === 'warn') this.#context.warn(`${fact} Events have null in its place.`)
+    return null
+  }
+
+  #fieldOf(column: Column, index: number): Field[] {
+    const { settings } = this.#context
+    // Without a column of its key, different rows would share a key.
+    const type =
+      columnTypeOf(column.type, column.modifier, settings) ??
+      (this.keyIndexes.includes(index) ? textual() : undefined)
+    if (type === undefined) {
+      const advice = settings.hasUnknownTypes ? '' : ' Try include.unknown.datatypes=true.'
+      this.#context.warn(
+        `The column ${this.#nameOf(index)} is left out, as events have no type for it.${advice}`,
+      )
+      return []
+    }
+    const isOptional = type.schema.isOptional || !column.isRequired
+    const defaultValue = defaultOf(column, column.defaultExpression, type)
+    return [
+      {
+        name: settings.adjustsFieldNames ? forAvro(column.name, /\W/g) : column.name,
+        schema: { ...type.schema, isOptional, defaultValue },
+        index,
+        type,
+        whenNull: isOptional ? null : (defaultValue ?? type.zero),
+      },
+    ]
+  }
+
+  #nameOf(index: number): string {
+    return `${nameOf(this.description)}.${this.description.columns[index]?.name}`
+  }
+}
+
+function keyIndexesOf(description: Description, { keyRules }: TypeSettings): number[] {
+  const names = description.columns.map(({ name }) => name)
+  const chosen = keyRules.flatMap(({ expression }) =>
+    names.filter((name) => expression.test(`${nameOf(description)}.${name}`)),
+  )
+  return [...new Set(chosen.length > 0 ? chosen : description.key)]
+    .map((name) => names.indexOf(name))
+    .filter((index) => index !== -1)
+}
+
+function forAvro(name: string, invalid: RegExp): string {
+  return name.replace(invalid, '_').replace(/^\d/, '_$&').replace(/^\./, '_')
+}

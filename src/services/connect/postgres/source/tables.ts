@@ -1,0 +1,159 @@
+/** Which tables there are, and which of them the server publishes. */
+import { ConnectError } from '../../errors.ts'
+import type { Connection } from '../connection.ts'
+import { jsonRows, nameOf, type TableName } from './catalog.ts'
+import { captures, type Settings } from './settings.ts'
+
+export interface ListedTable extends TableName {
+  readonly isPartitioned: boolean
+  /** Of its tree of partitions, or its own OID. */
+  readonly root: number
+  readonly isLogged: boolean
+  /** Without one, the server refuses to update or delete its rows once it is published. */
+  readonly hasIdentity: boolean
+  readonly isReadable: boolean
+  readonly estimatedRows: number
+  /** Null unless its changes are published under its own name. */
+  readonly published: {
+    readonly rowfilter?: string | null
+    readonly attnames?: readonly string[] | null
+  } | null
+  /** Whether the publication leaves rows or columns out. */
+  readonly isNarrowed: boolean
+}
+
+export interface Publication {
+  readonly puballtables: boolean
+  readonly pubinsert: boolean
+  readonly pubupdate: boolean
+  readonly pubdelete: boolean
+}
+
+/** Columns that only some versions have are read through JSON. */
+const TABLES = `
+  with published as materialized (
+    select schemaname, tablename, to_jsonb(p) as facts from pg_publication_tables p where pubname = $1
+  )
+  select c.oid::int8 as oid, n.nspname as schema, c.relname as name,
+    c.relkind = 'p' as "isPartitioned", coalesce(pg_partition_root(c.oid), c.oid)::oid::int8 as root,
+    c.relpersistence = 'p' as "isLogged",
+    case when c.relkind = 'p' then true
+      when c.relreplident = 'f' then current_setting('server_version_num')::int < 180000
+        or not exists (select from pg_attribute a where a.attrelid = c.oid and not a.attisdropped
+          and a.attgenerated <> '' and not coalesce(p.facts->'attnames' ? a.attname, false))
+      else exists (select from pg_index i where i.indrelid = c.oid and i.indimmediate and
+        (c.relreplident = 'd' and i.indisprimary or c.relreplident = 'i' and i.indisreplident))
+    end as "hasIdentity",
+    has_schema_privilege(n.oid, 'usage') and has_any_column_privilege(c.oid, 'select')
+      and not row_security_active(c.oid) as "isReadable",
+    greatest(c.reltuples, 0)::int8 as "estimatedRows", p.facts as published,
+    p.facts->>'rowfilter' is not null or coalesce(p.facts ? 'attnames' and exists (
+      select from pg_attribute a where a.attrelid = c.oid and a.attnum > 0 and not a.attisdropped
+        and a.attgenerated = '' and not p.facts->'attnames' ? a.attname), false) as "isNarrowed"
+  from pg_class c join pg_namespace n on n.oid = c.relnamespace
+    left join published p on p.schemaname = n.nspname and p.tablename = c.relname
+  where c.relkind in ('r', 'p') and c.relpersistence <> 't'
+    and n.nspname not in ('pg_catalog', 'information_schema')
+  order by n.nspname, c.relname`
+
+const MAX_NAMES = 5
+
+export const IDENTITY_ADVICE =
+  'Give each a primary key, or REPLICA IDENTITY FULL if it has no generated column'
+
+export function listTables(connection: Connection, settings: Settings): Promise<ListedTable[]> {
+  return jsonRows<ListedTable>(connection, TABLES, [settings.publication])
+}
+
+/**
+ * Returns the tables of a snapshot, in Debezium's order. As there, a partitioned table and its
+ * partitions are each read if the filters have them, whichever of them the changes are named after.
+ */
+export function snapshotTablesOf(all: readonly ListedTable[], settings: Settings): ListedTable[] {
+  const published = rootsOf(all.filter((table) => table.published !== null))
+  const narrowed = rootsOf(all.filter((table) => table.isNarrowed))
+  const isFollowed = (table: ListedTable) =>
+    table.published !== null || (published.has(table.root) && !narrowed.has(table.root))
+  return all
+    .filter((table) => captures(settings, table))
+    .filter((table) => settings.snapshotMode === 'initial_only' || isFollowed(table))
+    .map((table) => ({ table, rank: settings.tables.rankOf(nameOf(table)) }))
+    .sort((one, other) => one.rank - other.rank)
+    .map(({ table }) => table)
+}
+
+export function checkReadable(tables: readonly ListedTable[], { server }: Settings): void {
+  const closed = tables.filter((table) => !table.isReadable)
+  if (closed.length === 0) return
+  throw new ConnectError(
+    `${server.user} cannot read all rows of ${namesOf(closed)}. Grant it SELECT, USAGE on the ` +
+      'schema, and BYPASSRLS if there are policies, or leave them out with table.exclude.list.',
+  )
+}
+
+function rootsOf(tables: readonly ListedTable[]): Set<number> {
+  return new Set(tables.map(({ root }) => root))
+}
+
+export function withPartitions(tables: readonly ListedTable[], all: readonly ListedTable[]) {
+  const oids = new Set(tables.map(({ oid }) => oid))
+  const roots = rootsOf(tables.filter(({ isPartitioned }) => isPartitioned))
+  return all.filter(({ oid, root }) => oids.has(oid) || roots.has(root))
+}
+
+/** Returns those of `tables` whose changes are published under no name. */
+export function unpublishedOf(tables: readonly ListedTable[], all: readonly ListedTable[]) {
+  const published = all.filter((table) => table.published !== null)
+  const [trees, wholeTrees] = [published, published.filter((one) => one.isPartitioned)].map(rootsOf)
+  return tables.filter(
+    (table) =>
+      table.published === null && !(table.isPartitioned ? trees : wholeTrees)?.has(table.root),
+  )
+}
+
+/** Returns what users should know of their tables. */
+export function warningsOf(
+  all: readonly ListedTable[],
+  publication: Publication,
+  settings: Settings,
+): string[] {
+  const captured = all.filter((table) => captures(settings, table))
+  const published = all.filter((table) => table.published !== null)
+  const unpublished = new Set(unpublishedOf(captured, all))
+  const followed = rootsOf(captured.filter((table) => table.published !== null))
+  const { pubinsert, pubupdate, pubdelete } = publication
+  const about = (tables: readonly ListedTable[], text: (names: string) => string) =>
+    tables.length === 0 ? [] : [text(namesOf(tables))]
+  const unmatched = settings.tables.included.filter(
+    ({ expression }) => !captured.some((table) => expression.test(nameOf(table))),
+  )
+  return [
+    ...about(
+      pubupdate || pubdelete ? withPartitions(published, all).filter((t) => !t.hasIdentity) : [],
+      (names) =>
+        `PostgreSQL refuses UPDATE and DELETE in ${names}, as published tables need a replica ` +
+        `identity. ${IDENTITY_ADVICE}.`,
+    ),
+    ...about(
+      [...unpublished],
+      (names) => `The publication ${settings.publication} lacks ${names}: no changes are sent.`,
+    ),
+    ...about(
+      captured.filter((table) => !unpublished.has(table) && !followed.has(table.root)),
+      (names) =>
+        `The changes of ${names} are published under names that the filters leave out. Change ` +
+        'publish_via_partition_root of the publication, or table.include.list.',
+    ),
+    ...(pubinsert && pubupdate && pubdelete
+      ? []
+      : [`The publication ${settings.publication} leaves out inserts, updates or deletes.`]),
+    ...unmatched
+      .slice(0, MAX_NAMES)
+      .map(({ text }) => `No table matches ${text} of table.include.list, as SCHEMA.TABLE.`),
+  ]
+}
+
+export function namesOf(tables: readonly TableName[]): string {
+  const more = tables.length > MAX_NAMES ? ` and ${tables.length - MAX_NAMES} more` : ''
+  return tables.slice(0, MAX_NAMES).map(nameOf).join(', ') + more
+}

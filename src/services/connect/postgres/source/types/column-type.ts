@@ -1,0 +1,54 @@
+import type { PrimitiveType, Schema, StructSchema, Value } from '../../../data/schema.ts'
+
+/** How the values of one type of PostgreSQL appear in events. */
+export interface ColumnType {
+  /** That of a column with NOT NULL and no default. */
+  readonly schema: Schema
+  /** Converts the server's text. Throws `UnfitValue`. */
+  read(text: string): Value
+  /** What Debezium puts into a required field of an old row that the log does not have. */
+  readonly zero: Value
+  /** What stands for an unchanged TOAST value, if the schema alone does not tell. */
+  readonly unchanged?: Value
+}
+
+/** The schema of its column cannot hold a value. The message has none of its text. */
+export class UnfitValue extends Error {}
+
+export function plain(type: PrimitiveType): Schema {
+  return { type, isOptional: false }
+}
+
+export function named(
+  type: PrimitiveType,
+  name: string,
+  parameters?: Readonly<Record<string, string>>,
+): Schema {
+  return { type, isOptional: false, name, version: 1, parameters }
+}
+
+export function optional<Kind extends Schema>(schema: Kind): Kind {
+  return { ...schema, isOptional: true }
+}
+
+export function struct(
+  name: string,
+  fields: Readonly<Record<string, Schema>>,
+  more: Pick<StructSchema, 'version' | 'doc'> = {},
+): StructSchema {
+  const list = Object.entries(fields).map(([field, schema]) => ({ name: field, schema }))
+  return { type: 'struct', isOptional: false, name, fields: list, ...more }
+}
+
+export function mapOf(keys: Schema, values: Schema): Schema {
+  return { type: 'map', isOptional: false, keys, values }
+}
+
+export function textual(schema: Schema = plain('string')): ColumnType {
+  return { schema, read: (text) => text, zero: '' }
+}
+
+/** `zero` is given as the server would write it. */
+export function columnType(schema: Schema, read: ColumnType['read'], zero: string): ColumnType {
+  return { schema, read, zero: read(zero) }
+}

@@ -1,0 +1,109 @@
+import { unscaledBytes } from '../../../data/decimals.ts'
+import { decimalSchema, VARIABLE_DECIMAL } from '../../../data/logical-types.ts'
+import type { Settings } from '../settings.ts'
+import { type ColumnType, columnType, named, plain, UnfitValue } from './column-type.ts'
+
+/** Up to this many characters, an integer is exact as a number, and fits six bytes. */
+const SHORT = 14
+const SPECIAL = new Map([
+  ['NaN', 'NAN'],
+  ['Infinity', 'POSITIVE_INFINITY'],
+  ['-Infinity', 'NEGATIVE_INFINITY'],
+])
+
+export const INT64 = columnType(
+  plain('int64'),
+  (text) => (text.length <= SHORT ? Number(text) : BigInt(text)),
+  '0',
+)
+
+const DOUBLE = columnType(plain('float64'), Number, '0')
+
+const VARIABLE_SCALE = columnType(
+  { ...VARIABLE_DECIMAL, doc: 'Variable scaled decimal' },
+  (text) => {
+    const point = text.indexOf('.')
+    let end = text.length
+    while (point !== -1 && text[end - 1] === '0') end--
+    const scale = point === -1 ? 0 : end - point - 1
+    return [scale, bytesOf(unscaled(text, scale))]
+  },
+  '0',
+)
+
+/** Undefined for a numeric without a precision. */
+export function precisionOf(modifier: number): { precision: number; scale: number } | undefined {
+  if (modifier < 4) return undefined
+  return { precision: (modifier - 4) >>> 16, scale: (((modifier - 4) & 0x7ff) ^ 1024) - 1024 }
+}
+
+export function numeric(modifier: number, { decimalMode }: Settings): ColumnType {
+  const { precision, scale = 0 } = precisionOf(modifier) ?? {}
+  if (decimalMode === 'double') return DOUBLE
+  if (decimalMode === 'string') {
+    return columnType(plain('string'), (text) => SPECIAL.get(text) ?? text, padded('0', scale))
+  }
+  if (precision === undefined) return VARIABLE_SCALE
+  const read = (text: string) => bytesOf(unscaled(text, scale))
+  return columnType(decimalSchema(scale, precision), read, '0')
+}
+
+/** `serverScale` is the number of decimals in the server's `lc_monetary`. */
+export function money(serverScale: number, { decimalMode, moneyScale }: Settings): ColumnType {
+  const decimalOf = (text: string) => {
+    const digits = text.replace(/\D/g, '').padStart(serverScale + 1, '0')
+    const point = digits.length - serverScale
+    const fraction = serverScale === 0 ? '' : `.${digits.slice(point)}`
+    return `${/[-(−]/.test(text) ? '-' : ''}${digits.slice(0, point)}${fraction}`
+  }
+  if (decimalMode === 'string') return columnType(plain('string'), decimalOf, '0')
+  if (decimalMode === 'double') return { ...DOUBLE, read: (text) => Number(decimalOf(text)) }
+  const read = (text: string) => {
+    const finer = BigInt(unscaled(decimalOf(text), moneyScale + 1))
+    return bytesOf(`${(finer + (finer < 0n ? -5n : 5n)) / 10n}`)
+  }
+  return columnType(decimalSchema(moneyScale), read, '0')
+}
+
+/** Returns a decimal with at least `scale` digits after its point. */
+export function padded(text: string, scale: number): string {
+  const [whole, fraction = ''] = text.split('.')
+  return scale <= 0 ? text : `${whole}.${fraction.padEnd(scale, '0')}`
+}
+
+/** Returns the integer part of a decimal times ten to the power of `scale`. */
+function unscaled(text: string, scale: number): string {
+  if (text.charCodeAt(text.length - 1) > 0x39) {
+    throw new UnfitValue('NaN or infinity, which needs decimal.handling.mode string or double')
+  }
+  const point = text.indexOf('.')
+  const whole = point === -1 ? text : text.slice(0, point)
+  if (scale < 0) return whole.slice(0, scale) || '0'
+  const fraction = point === -1 ? '' : text.slice(point + 1, point + 1 + scale)
+  return whole + fraction.padEnd(scale, '0')
+}
+
+/** Returns an integer in as few bytes of two's complement as it needs, the highest first. */
+function bytesOf(integer: string): Buffer {
+  if (integer.length > SHORT) return unscaledBytes(BigInt(integer))
+  const value = Number(integer)
+  let length = 1
+  for (let limit = 128; value >= limit || value < -limit; limit *= 256) length++
+  const bytes = Buffer.allocUnsafe(length)
+  bytes.writeIntBE(value, 0, length)
+  return bytes
+}
+
+export function bits(length: number): ColumnType {
+  if (length === 1) return columnType(plain('boolean'), (text) => text === '1', '0')
+  const read = (text: string) => {
+    // The lowest byte comes first, and leading zeros are left out.
+    const first = text.indexOf('1')
+    const bytes = Buffer.alloc(first === -1 ? 0 : Math.ceil((text.length - first) / 8))
+    for (let index = 0, end = text.length; index < bytes.length; index++, end -= 8) {
+      bytes[index] = Number.parseInt(text.slice(Math.max(end - 8, 0), end), 2)
+    }
+    return bytes
+  }
+  return columnType(named('bytes', 'io.debezium.data.Bits', { length: `${length}` }), read, '0')
+}

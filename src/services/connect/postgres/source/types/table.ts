@@ -1,0 +1,136 @@
+/** Debezium's schema and value for each type of PostgreSQL. */
+import { createHash } from 'node:crypto'
+import type { Value } from '../../../data/schema.ts'
+import type { Settings } from '../settings.ts'
+import { arrayOf, hstore, SPARSE_VECTOR, vector } from './collections.ts'
+import { type ColumnType, columnType, named, plain, textual } from './column-type.ts'
+import { SHAPES } from './geometry.ts'
+import { bits, INT64, money, numeric } from './numbers.ts'
+import { date, interval, time, timestamp, ZONED_TIME, zonedTimestamp } from './times.ts'
+
+/** A row of pg_type. */
+export interface SqlType {
+  readonly name: string
+  readonly isBuiltIn: boolean
+  /** As `typtype`: `b` for a base type, also of an extension. */
+  readonly kind: string
+  readonly delimiter: string
+  /** Of an array. */
+  readonly item?: SqlType | undefined
+  /** Of a domain. */
+  readonly base?: { readonly type: SqlType; readonly modifier: number } | undefined
+  /** Of an enum. */
+  readonly labels?: readonly string[] | undefined
+}
+
+export interface TypeSettings extends Settings {
+  readonly serverMoneyScale: number
+}
+
+type Maker = (modifier: number, settings: TypeSettings) => ColumnType
+
+const DATA = 'io.debezium.data.'
+const TEXTS = ['text', 'varchar', 'bpchar', 'char', 'name', 'citext', 'isbn']
+const NETWORKS = ['inet', 'cidr', 'macaddr', 'macaddr8']
+const RANGES = ['int4range', 'int8range', 'numrange', 'daterange', 'tsrange', 'tstzrange']
+const NAMED = { json: 'Json', jsonb: 'Json', xml: 'Xml', uuid: 'Uuid', ltree: 'Ltree' }
+
+const FIXED = new Map<string, ColumnType>([
+  ...[...TEXTS, ...NETWORKS, ...RANGES].map((name) => [name, textual()] as const),
+  ...Object.entries({ ...NAMED, tsvector: 'Tsvector' }).map(
+    ([name, logical]) => [name, textual(named('string', DATA + logical))] as const,
+  ),
+  ...Object.entries(SHAPES),
+  ['bool', columnType(plain('boolean'), (text) => text === 't', 'f')],
+  ['int2', columnType(plain('int16'), Number, '0')],
+  ['int4', columnType(plain('int32'), Number, '0')],
+  ['int8', INT64],
+  ['oid', INT64],
+  ['float4', columnType(plain('float32'), (text) => Math.fround(Number(text)), '0')],
+  ['float8', columnType(plain('float64'), Number, '0')],
+  ['timetz', ZONED_TIME],
+  ['vector', vector(`${DATA}DoubleVector`, 'float64')],
+  ['halfvec', vector(`${DATA}FloatVector`, 'float32')],
+  ['sparsevec', SPARSE_VECTOR],
+])
+
+const MADE = new Map<string, Maker>([
+  ['numeric', numeric],
+  ['money', (_, settings) => money(settings.serverMoneyScale, settings)],
+  ['bit', (length) => bits(length < 0 ? 2 ** 31 - 1 : length)],
+  ['varbit', (length) => bits(length < 0 ? 2 ** 31 - 1 : length)],
+  ['date', (_, settings) => date(settings)],
+  ['time', time],
+  ['timestamp', timestamp],
+  ['timestamptz', zonedTimestamp],
+  ['interval', (_, settings) => interval(settings)],
+  ['hstore', (_, settings) => hstore(settings)],
+  ['bytea', (_, settings) => binary(settings, (text) => Buffer.from(text.slice(2), 'hex'))],
+])
+
+/** Debezium leaves columns with arrays of these out, whatever it is told. */
+const NO_ARRAYS = new Set(['money', 'name', 'interval', 'varbit', 'xml', 'point', 'refcursor'])
+
+/** Returns the type below all domains. */
+export function rootOf(type: SqlType, modifier: number): { type: SqlType; modifier: number } {
+  const { base } = type
+  if (base === undefined) return { type, modifier }
+  return rootOf(base.type, modifier < 0 ? base.modifier : modifier)
+}
+
+/** Undefined if columns of this type are left out. */
+export function columnTypeOf(
+  declared: SqlType,
+  declaredModifier: number,
+  settings: TypeSettings,
+): ColumnType | undefined {
+  const { type, modifier } = rootOf(declared, declaredModifier)
+  const unknown = settings.hasUnknownTypes ? binary(settings, Buffer.from) : undefined
+  const { item } = type
+  if (item === undefined) return knownTypeOf(type, modifier, settings) ?? unknown
+  if (item.isBuiltIn && NO_ARRAYS.has(item.name)) return undefined
+  const known = knownTypeOf(item, modifier, settings)
+  if (known !== undefined) return arrayOf(known, item.labels === undefined, item.delimiter)
+  return unknown && arrayOf(unknown, false, item.delimiter)
+}
+
+function knownTypeOf(type: SqlType, modifier: number, settings: TypeSettings) {
+  if (type.labels !== undefined) {
+    return textual(named('string', `${DATA}Enum`, { allowed: type.labels.join() }))
+  }
+  // A table's row type may be called `date` too.
+  if (!type.isBuiltIn && type.kind !== 'b') return undefined
+  return FIXED.get(type.name) ?? MADE.get(type.name)?.(modifier, settings)
+}
+
+function binary({ binaryMode }: Settings, bytesOf: (text: string) => Buffer): ColumnType {
+  if (binaryMode === 'bytes') return columnType(plain('bytes'), bytesOf, '')
+  const read = (text: string) => {
+    const encoded = bytesOf(text).toString(binaryMode === 'hex' ? 'hex' : 'base64')
+    if (binaryMode !== 'base64-url-safe') return encoded
+    return encoded.replaceAll('+', '-').replaceAll('/', '_')
+  }
+  return columnType(plain('string'), read, '')
+}
+
+/** Returns what stands for an unchanged TOAST value, or undefined if nothing can. */
+export function placeholderOf(type: ColumnType, placeholder: Buffer): Value | undefined {
+  if (type.unchanged !== undefined) return type.unchanged
+  const isArray = type.schema.type === 'array'
+  const schema = isArray ? type.schema.items : type.schema
+  const wrapped = (value: Value) => (isArray ? [value] : value)
+  if (schema.type === 'string') {
+    return wrapped(schema.name === `${DATA}Uuid` ? uuidOf(placeholder) : placeholder.toString())
+  }
+  if (schema.type === 'bytes') return schema.name === undefined ? wrapped(placeholder) : undefined
+  if (isArray && /^(int|float)/.test(schema.type)) return [...Int8Array.from(placeholder)]
+  return undefined
+}
+
+/** Of version 3, as Java makes it. */
+function uuidOf(name: Buffer): string {
+  const hash = createHash('md5').update(name).digest()
+  hash.writeUInt8((hash.readUInt8(6) & 0x0f) | 0x30, 6)
+  hash.writeUInt8((hash.readUInt8(8) & 0x3f) | 0x80, 8)
+  return hash.toString('hex').replace(/^(.{8})(.{4})(.{4})(.{4})/, '$1-$2-$3-$4-')
+}
