@@ -16,20 +16,29 @@ export type KeySample = Float64Array
 export class KeySampler {
   /** True once further entries make no difference. */
   isFull = false
-  readonly #pairs: number[] = []
+  readonly #pairs: Float64Array
+  #length = 0
+
+  constructor(maxKeyCount: number) {
+    this.#pairs = new Float64Array(2 * Math.min(maxKeyCount, SAMPLE_KEYS + 1))
+  }
 
   /** Entries must come ordered by hash and offset. */
   add(entries: Entries, index: number): void {
     const pairs = this.#pairs
     const id = entries.leadAt(index) * 2 ** 22 + ((entries.words[index * 8 + 1]! >> 10) + 2 ** 21)
     const offset = (entries.flagsAt(index) & TOMBSTONE) === 0 ? entries.offsetAt(index) : -1
-    if (pairs.at(-2) === id) pairs[pairs.length - 1] = offset
-    else if (pairs.length > 2 * SAMPLE_KEYS) this.isFull = true
-    else pairs.push(id, offset)
+    if (this.#length === 0 || pairs[this.#length - 2] !== id) {
+      this.isFull = this.#length === pairs.length
+      if (this.isFull) return
+      this.#length += 2
+    }
+    pairs[this.#length - 2] = id
+    pairs[this.#length - 1] = offset
   }
 
   get sample(): KeySample {
-    return Float64Array.from(this.#pairs)
+    return this.#pairs.subarray(0, this.#length)
   }
 }
 

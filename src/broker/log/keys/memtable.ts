@@ -1,4 +1,5 @@
 import { ENTRY_WORDS, Entries, type Table, type Visit, type Walk } from './entries.ts'
+import { bitsFor, entriesPool } from './entries-pool.ts'
 
 const NO_ENTRIES = new Entries(0)
 const NO_LINKS = new Int32Array(0)
@@ -35,14 +36,16 @@ export class Memtable implements Table {
   add(source: Entries, start: number, end: number): void {
     const count = this.count + end - start
     if (count > this.entries.capacity) {
-      const larger = new Entries(2 ** bitsFor(count))
+      const larger = entriesPool.take(count)
       larger.words.set(this.entries.words.subarray(0, this.count * ENTRY_WORDS))
+      entriesPool.release(this.entries)
       this.entries = larger
     }
     const { entries } = this
     let { minTimestampMs } = this
-    for (let index = start, to = this.count; index < end; index++) {
-      entries.copyFrom(to++, source, index)
+    const added = source.words.subarray(start * ENTRY_WORDS, end * ENTRY_WORDS)
+    entries.words.set(added, this.count * ENTRY_WORDS)
+    for (let index = start; index < end; index++) {
       minTimestampMs = Math.min(minTimestampMs, source.timestampAt(index))
     }
     this.minTimestampMs = minTimestampMs
@@ -91,31 +94,43 @@ export class Memtable implements Table {
     for (let index = 0; index < count; index++) ends[(entries.leadAt(index) >> shift) + 1]!++
     for (let bucket = 1; bucket < ends.length; bucket++) ends[bucket]! += ends[bucket - 1]!
     const order = new Int32Array(count)
+    // The entries themselves are too scattered for the processor's cache.
+    const leads = new Int32Array(count)
     for (let index = 0; index < count; index++) {
-      order[ends[entries.leadAt(index) >> shift]!++] = index
+      const lead = entries.leadAt(index)
+      const at = ends[lead >> shift]!++
+      order[at] = index
+      leads[at] = lead
     }
     for (let bucket = 0, start = 0; start < count; bucket++) {
       const end = ends[bucket]!
-      if (end - start > 1) sortBucket(entries, order, start, end)
+      if (end - start > 1) sortBucket(entries, order, leads, start, end)
       start = end
     }
     return order
   }
 }
 
-function bitsFor(count: number): number {
-  return 32 - Math.clz32(Math.max(count, 4) - 1)
-}
-
-/** Sorts order[start, end), which is in the order of the offsets. */
-function sortBucket(entries: Entries, order: Int32Array, start: number, end: number): void {
+/** Sorts order[start, end), which is in the order of the offsets, together with its `leads`. */
+function sortBucket(
+  entries: Entries,
+  order: Int32Array,
+  leads: Int32Array,
+  start: number,
+  end: number,
+) {
   for (let next = start + 1; next < end; next++) {
     const index = order[next]!
+    const lead = leads[next]!
     let at = next
-    while (at > start && entries.compareHashes(order[at - 1]!, entries, index) > 0) {
-      order[at] = order[--at]!
+    for (; at > start; at--) {
+      const before = order[at - 1]!
+      if ((leads[at - 1]! - lead || entries.compareHashes(before, entries, index)) <= 0) break
+      order[at] = before
+      leads[at] = leads[at - 1]!
     }
     order[at] = index
+    leads[at] = lead
     if (next - at <= MAX_INSERTION_SORT) continue
     order.subarray(start, end).sort((a, b) => entries.compareHashes(a, entries, b) || a - b)
     return

@@ -13,21 +13,14 @@ export interface Output {
 }
 
 export async function writeMemtable(table: Memtable, output: Output): Promise<void> {
-  const order = table.sortedOrder()
-  for (let at = 0; at < order.length; ) {
-    at = fillInOrder(table.entries, order, at, output)
-    if (output.writer.isFull) await output.writer.write()
-    output.mustGoOn()
+  const { writer, keeps, mustGoOn } = output
+  const { entries } = table
+  const all = table.sortedOrder()
+  const order = keeps === undefined ? all : all.filter((index) => keeps(entries, index))
+  for (let at = 0; at < order.length; mustGoOn()) {
+    at = writer.addInOrder(entries, order, at)
+    if (writer.isFull) await writer.write()
   }
-}
-
-function fillInOrder(entries: Entries, order: Int32Array, start: number, output: Output): number {
-  const { writer, keeps } = output
-  let at = start
-  for (; at < order.length && !writer.isFull; at++) {
-    if (keeps === undefined || keeps(entries, order[at]!)) writer.add(entries, order[at]!)
-  }
-  return at
 }
 
 /** Merges neighbouring runs, given oldest first. */

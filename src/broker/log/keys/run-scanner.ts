@@ -1,5 +1,6 @@
 import type { DiskFile } from '../../../env/env.ts'
-import { ENTRY_BYTES, Entries } from './entries.ts'
+import { ENTRY_BYTES, type Entries } from './entries.ts'
+import { entriesPool } from './entries-pool.ts'
 import { checkPages, PAGE_ENTRIES, type Summary } from './run-format.ts'
 
 const CHUNK_ENTRIES = 128 * PAGE_ENTRIES
@@ -17,13 +18,19 @@ export class RunScanner {
   constructor(file: DiskFile, summary: Summary) {
     this.#file = file
     this.#summary = summary
-    this.chunk = new Entries(Math.min(summary.count, CHUNK_ENTRIES))
+    this.chunk = entriesPool.take(Math.min(summary.count, CHUNK_ENTRIES))
   }
 
-  /** Resolves to false at the end. Rejects with `DamagedRun` or `DiskError`. */
+  /**
+   * Resolves to false at the end, and must not be called again then. Rejects with `DamagedRun` or
+   * `DiskError`.
+   */
   async next(): Promise<boolean> {
     const count = Math.min(this.#summary.count - this.#readCount, CHUNK_ENTRIES)
-    if (count === 0) return false
+    if (count === 0) {
+      entriesPool.release(this.chunk)
+      return false
+    }
     const bytes = this.chunk.bytes.subarray(0, count * ENTRY_BYTES)
     await this.#file.read(bytes, this.#readCount * ENTRY_BYTES)
     checkPages(this.#file.path, this.#summary, this.#readCount / PAGE_ENTRIES, bytes)

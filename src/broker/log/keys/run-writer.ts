@@ -1,6 +1,7 @@
 import type { DiskFile } from '../../../env/env.ts'
 import { addToFilter, type BloomFilter, emptyFilter, shrunk } from './bloom-filter.ts'
 import { ENTRY_BYTES, Entries } from './entries.ts'
+import { entriesPool } from './entries-pool.ts'
 import { KeySampler } from './key-sample.ts'
 import { bytesOf, checksumOf, encodeSummary, PAGE_ENTRIES, type Summary } from './run-format.ts'
 
@@ -16,7 +17,7 @@ export class RunWriter {
   readonly #chunk: Entries
   readonly #pages: Int32Array
   readonly #filter: BloomFilter
-  readonly #sampler = new KeySampler()
+  readonly #sampler: KeySampler
   /** The last entry of the previous chunk. */
   readonly #previous = new Entries(1)
   #filled = 0
@@ -26,9 +27,10 @@ export class RunWriter {
 
   constructor(file: DiskFile, maxCount: number, maxKeyCount: number) {
     this.#file = file
-    this.#chunk = new Entries(Math.min(maxCount + 1, CHUNK_ENTRIES))
+    this.#chunk = entriesPool.take(Math.min(maxCount, CHUNK_ENTRIES))
     this.#pages = new Int32Array(2 * Math.ceil(maxCount / PAGE_ENTRIES))
     this.#filter = emptyFilter(maxKeyCount)
+    this.#sampler = new KeySampler(maxKeyCount)
     this.#previous.words[0] = -1
   }
 
@@ -39,6 +41,16 @@ export class RunWriter {
 
   add(source: Entries, index: number): void {
     this.#chunk.copyFrom(this.#filled++, source, index)
+  }
+
+  /** Adds the entries order[start…] until it is full, and returns where to go on. */
+  addInOrder(source: Entries, order: Int32Array, start: number): number {
+    const chunk = this.#chunk
+    const shift = this.#filled - start
+    const end = Math.min(order.length, CHUNK_ENTRIES - shift)
+    for (let at = start; at < end; at++) chunk.copyFrom(at + shift, source, order[at]!)
+    this.#filled = end + shift
+    return end
   }
 
   async write(): Promise<void> {
@@ -83,6 +95,7 @@ export class RunWriter {
   /** Resolves when the whole file is durable. */
   async finish(plan: RunPlan): Promise<Summary> {
     await this.write()
+    entriesPool.release(this.#chunk)
     const sample = bytesOf(this.#sampler.sample)
     const summary = {
       count: this.#count,

@@ -19,6 +19,7 @@ import {
   type Visit,
   type Walk,
 } from './entries.ts'
+import { entriesPool } from './entries-pool.ts'
 import type { IndexedLog } from './indexed-log.ts'
 import type { KeyHasher } from './key-hasher.ts'
 import { countKeys, type KeySample, KeySampler } from './key-sample.ts'
@@ -145,7 +146,9 @@ export class Tables {
 
   /** Replaces the oldest frozen memtable. */
   stored(run: Run): void {
-    this.#hold(-(this.frozen.shift()?.table.count ?? 0))
+    const { table } = this.frozen.shift()!
+    this.#hold(-table.count)
+    entriesPool.release(table.entries)
     this.runs.push(run)
     this.#changed()
   }
@@ -214,7 +217,7 @@ export class Tables {
 
   #sampleOf(table: Memtable): KeySample {
     const { entries } = table
-    const sampler = new KeySampler()
+    const sampler = new KeySampler(table.count)
     for (const index of table.sortedOrder()) {
       if (sampler.isFull) break
       if (!this.#aborted.has(entries.transactionAt(index))) sampler.add(entries, index)

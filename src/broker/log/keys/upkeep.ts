@@ -3,8 +3,8 @@ import { runsToMerge } from './merge-policy.ts'
 import type { Run } from './run.ts'
 import { type Build, rewriteRuns, storeFrozen } from './run-store.ts'
 
-/** A memtable is written with this many entries: 4 MiB. */
-const MEMTABLE_ENTRIES = 128 * 1024
+/** A memtable is written with this many entries, which with its last batch take 4 MiB. */
+const MEMTABLE_ENTRIES = 120 * 1024
 /** Beyond this many entries in all memtables, those with more than their share are written. */
 const SHARED_ENTRIES = 1024 * 1024
 /** Limit on the log that a start must read again, unless the segments are smaller. */
