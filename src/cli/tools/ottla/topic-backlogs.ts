@@ -16,7 +16,9 @@ export async function backlogSection(
   const policy = valueOfKey('ottla.backlog.policy') ?? 'throttle'
   const leaders = new Set(partitions.map(({ leader }) => leader).filter((id) => id >= 0))
   const responses = await Promise.all(
-    [...leaders].map((id) => client.sendToBroker(id, 'OttlaDescribeBacklogs', { topic })),
+    [...leaders].map(async (id) =>
+      (await client.broker(id)).requestIn(0, 'OttlaDescribeBacklogs', { topic }),
+    ),
   )
   for (const response of responses) accepted(response)
   const rows = responses
