@@ -1,0 +1,73 @@
+import type { Postgres } from '../servers/postgres.ts'
+
+type Config = Readonly<Record<string, string>>
+
+/** Its name is that of its slot, its publication and the prefix of its topics too. */
+export function connectorOf(server: Postgres, name: string, more: Config = {}): Config {
+  return {
+    name,
+    'connector.class': 'io.debezium.connector.postgresql.PostgresConnector',
+    'database.hostname': server.host,
+    'database.port': `${server.port}`,
+    'database.user': server.user,
+    'database.password': server.password,
+    'database.dbname': 'postgres',
+    'plugin.name': 'pgoutput',
+    'topic.prefix': name,
+    'slot.name': name,
+    'publication.name': name,
+    ...more,
+  }
+}
+
+const tables = (...names: string[]) => ({
+  'table.include.list': [...names, 'the_end'].map((name) => `public\\.${name}`).join(),
+})
+const TIMES = ['times', 'far', 'arrays', 'defaults', 'required']
+
+/** Each is one connector of Debezium and one of ours, on the tables of tables.sql. */
+export const CASES: Readonly<Record<string, Config>> = {
+  defaults: {},
+  strings: {
+    ...tables('numbers', 'special', 'texts', 'unknown', 'toasted', ...TIMES),
+    'decimal.handling.mode': 'string',
+    'time.precision.mode': 'isostring',
+    'binary.handling.mode': 'hex',
+    'interval.handling.mode': 'string',
+    'hstore.handling.mode': 'map',
+    'include.unknown.datatypes': 'true',
+    'unavailable.value.placeholder': 'unchanged',
+  },
+  doubles: {
+    ...tables('numbers', 'special', 'texts', ...TIMES),
+    'decimal.handling.mode': 'double',
+    'time.precision.mode': 'connect',
+    'binary.handling.mode': 'base64',
+  },
+  micros: {
+    ...tables('times', 'far', 'texts'),
+    'time.precision.mode': 'microseconds',
+    'binary.handling.mode': 'base64-url-safe',
+    'skipped.operations': 'u,d',
+    'publication.autocreate.mode': 'filtered',
+  },
+  nanos: {
+    ...tables('times', 'orders', 'whole'),
+    'time.precision.mode': 'nanoseconds',
+    'column.exclude.list': 'public.times.stamp,public.whole.note',
+    'skip.messages.without.change': 'true',
+    'skipped.operations': 'd',
+  },
+  options: {
+    'table.exclude.list':
+      'public.(numbers|special|texts|arrays|shapes|far|toasted|defaults|required)',
+    'column.exclude.list': 'public.orders.secret',
+    'message.key.columns': 'public.keyless:b,a;public.whole:note',
+    'skipped.operations': 'none',
+    'tombstones.on.delete': 'false',
+    'publish.via.partition.root': 'true',
+    'schema.name.adjustment.mode': 'avro',
+    'field.name.adjustment.mode': 'avro',
+    'time.precision.mode': 'adaptive_time_microseconds',
+  },
+}

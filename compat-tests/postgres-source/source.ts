@@ -1,0 +1,15 @@
+// The Postgres source on a real server, batch by batch. An argument chooses checks by their names.
+import { print } from '../runner/check.ts'
+import { postgresVersion, startPostgres } from '../servers/postgres.ts'
+import { runChecks } from './harness.ts'
+import { interruptionChecks } from './interruptions.ts'
+import { mistakeChecks } from './mistakes.ts'
+
+print({ client: 'the source from PostgreSQL', version: postgresVersion })
+const server = await startPostgres({ fsync: 'off', autovacuum: 'off' })
+try {
+  await runChecks(server, { ...interruptionChecks, ...mistakeChecks }, process.argv[2])
+} finally {
+  await server.dispose()
+}
+process.exit()
