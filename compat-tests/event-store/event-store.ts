@@ -43,6 +43,8 @@ const admin = new Kafka({ brokers, logLevel: logLevel.NOTHING, retry }).admin()
 await admin.connect()
 const configEntries = [{ name: 'ottla.key.index', value: 'true' }]
 const topics = ['counters', 'refusals'].map((topic) => ({ topic, numPartitions: 3, configEntries }))
+const limit = { name: 'ottla.key.index.max.keys', value: '1' }
+topics.push({ topic: 'full', numPartitions: 1, configEntries: [...configEntries, limit] })
 await admin.createTopics({ topics, timeout: 60_000, waitForLeaders: true })
 const counters = new Counters('counters', KEYS, gateways)
 
@@ -84,6 +86,21 @@ await check(
     deepEqual(await committed('refusals'), [])
   },
 )
+
+await check('produce', 'an index at its limit refuses new keys, and takes known ones', async () => {
+  const write = (producer: string, key: string, expected: number) => {
+    return { producer, topic: 'full', key, expected: String(expected), value: producer }
+  }
+  let offset = -1
+  for (const [name, sender] of Object.entries(clients)) {
+    const known = await within('a write', sender.send(write(name, 'first', offset)))
+    deepEqual(known, { kind: 'stored', offset: ++offset })
+    const outcome = await within('a write', sender.send(write(name, 'second', -1)))
+    ok(outcome.kind === 'refused', JSON.stringify(outcome))
+    match(outcome.message, name === 'java' ? /ottla.key.index.max.keys/ : /^INVALID_RECORD/)
+  }
+  equal((await committed('full')).length, 3)
+})
 
 await check('idempotence', 'the retry of a success is no conflict, if idempotent', async () => {
   const retried = async (producer: string, sender: Sender) => {
