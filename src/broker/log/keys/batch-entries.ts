@@ -14,6 +14,7 @@ const KEPT_CAPACITY = 16 * 1024
 export class BatchEntries {
   entries = new Entries(0)
   count = 0
+  hasHeaders = false
   #baseOffset = 0
   #baseMs = 0
   #isAppendTime = false
@@ -25,6 +26,7 @@ export class BatchEntries {
       this.entries = new Entries(KEPT_CAPACITY)
     }
     this.count = 0
+    this.hasHeaders = false
     this.#baseOffset = baseOffset
     this.#isAppendTime = isLogAppendTime(bytes, at)
     this.#baseMs = this.#isAppendTime ? maxTimestampOf(bytes, at) : baseTimestampOf(bytes, at)
@@ -37,6 +39,7 @@ export class BatchEntries {
       larger.words.set(this.entries.words)
       this.entries = larger
     }
+    if (record.headerCount > 0) this.hasHeaders = true
     hasher.update(record.bytes, record.keyStart, record.keyEnd)
     this.entries.set(
       this.count++,

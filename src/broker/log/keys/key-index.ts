@@ -123,6 +123,8 @@ export class KeyIndex {
       const limit = ready.limit.isNear(entries.count, nowMs) ? ready.limit : undefined
       if (expected === undefined && limit === undefined) return undefined
       const found = compare({ batch, entries, expected, tables: ready.tables, limit, nowMs })
+      const resent = found.conflictCount > 0 && keyIndexes.resent.answerTo(ready.tables.id, batch)
+      if (resent) return resent
       this.conflictCount += found.conflictCount
       return refusalOf(batch, found.errors)
     } catch (error) {

@@ -48,6 +48,8 @@ export interface LastRecord {
  * include entries of records that are aborted, deleted or compacted, until their run is rewritten.
  */
 export class Tables {
+  /** Unique in the broker, and so another one after a truncation. */
+  readonly id: number
   readonly hasher: KeyHasher
   readonly transactions: Transactions
   readonly runs: Run[]
@@ -69,6 +71,7 @@ export class Tables {
   constructor(log: IndexedLog, shared: SharedByIndexes, hasher: KeyHasher, runs: Run[]) {
     this.#log = log
     this.#shared = shared
+    this.id = shared.nextTablesId++
     this.hasher = hasher
     this.runs = runs
     this.from = runs[0]?.from ?? log.logStartOffset
@@ -92,7 +95,7 @@ export class Tables {
   }
 
   /** Adds the next batch of the log, whose entries are in `batch`. */
-  add(bytes: Buffer, at: number, { entries, count }: BatchEntries): void {
+  add(bytes: Buffer, at: number, { entries, count, hasHeaders }: BatchEntries): void {
     const { active } = this
     const lastOffset = lastOffsetOf(bytes, at)
     if (isControl(bytes, at)) this.#addControl(bytes, at)
@@ -103,6 +106,7 @@ export class Tables {
         for (let index = 0; index < count; index++) entries.joinTransaction(index, start)
       }
       active.add(entries, 0, count)
+      if (hasHeaders) this.#shared.resent.add(this.id, bytes, at)
       this.addedCount += count
       this.#hold(count)
     }

@@ -53,6 +53,33 @@ describe('a conditional append', () => {
       expect(send()).toMatchObject({ errorCode: NONE, duplicate: true, baseOffset: 0 })
     }))
 
+  it('is no conflict when it is resent in a new epoch, as librdkafka does', () =>
+    Indexed.run({}, async (t) => {
+      const timestampMs = t.clock.now()
+      const send = (key: string, value: string, producerEpoch: number, baseSequence: number) =>
+        t.append([record(key, value, -1)], {
+          producerId: 7,
+          producerEpoch,
+          baseSequence,
+          timestampMs,
+        })
+      send('a', 'first', 0, 0)
+      send('b', 'first', 0, 1)
+      await t.settle()
+      await t.stop('process')
+      await t.start()
+      await t.ready()
+      expect(send('b', 'first', 1, 0)).toMatchObject({
+        errorCode: ErrorCode.DUPLICATE_RESOURCE,
+        message: expect.stringMatching(/from offset 1 on/),
+      })
+      expect(send('b', 'other', 1, 0).errorCode).toBe(INVALID_RECORD)
+      // Writers that share a producer and send equal records have plain conflicts.
+      expect(send('a', 'first', 0, 2).errorCode).toBe(INVALID_RECORD)
+      expect(send('a', 'first', 1, 0).errorCode).toBe(INVALID_RECORD)
+      expect(t.log.logEndOffset).toBe(2)
+    }))
+
   it('leaves the sequence of its producer alone when it is refused', () =>
     Indexed.run({}, async (t) => {
       t.append([record('a')], producer(7, 0))
