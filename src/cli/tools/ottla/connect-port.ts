@@ -51,6 +51,12 @@ function usersIn(path: string, context: ToolContext): Map<string, string> {
     const lines = parseProperties(context.textIn(path))
     const wrong = lines.find(({ key, value }) => !/^[\w.@+-]+$/.test(key) || value.trim() === '')
     if (wrong !== undefined) throw new PropertiesError(`line ${wrong.line} is not NAME=PASSWORD`)
+    const quoted = lines.find(({ value }) => /^(["']).*\1\s*$/.test(value))
+    if (quoted !== undefined) {
+      throw new PropertiesError(
+        `line ${quoted.line} has quotes, which would be part of the password`,
+      )
+    }
     if (lines.length === 0) throw new PropertiesError('has no line NAME=PASSWORD')
     return new Map(lines.map(({ key, value }) => [key, value.trim()]))
   } catch (error) {

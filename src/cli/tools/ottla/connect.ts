@@ -46,12 +46,17 @@ export const command: Noun = {
         const settings = settingsOf(keys, files)
         await client.withRetries(() => client.nodes())
         const { startStandalone } = await import('../../../launch/service-host.ts')
+        const logging = loggingTo(context)
         const server = await startStandalone('connect', {
           metricsPort: options.number('metrics-port'),
           client: client.settings,
           settings,
           ...port,
-          ...loggingTo(context),
+          ...logging,
+          // `follow` tells of these.
+          warn: (fields, message) => {
+            if (!message.startsWith('a worker has failed')) logging.warn?.(fields, message)
+          },
         }).catch((error: unknown) => {
           throw error instanceof ConfigError ? new UsageError(error.message) : error
         })

@@ -79,6 +79,9 @@ function inProperties(text: string): Omit<ConnectorFile, 'source'> {
   if ('apiVersion' in config || 'config' in config || 'services' in config) {
     throw new ConfigShapeError('it looks like YAML; save the config as JSON or as properties')
   }
+  if (/^["']/.test(config['connector.class'] ?? '')) {
+    throw new ConfigShapeError('in properties, quotes are a part of the value; leave them out')
+  }
   return { config }
 }
 

@@ -26,6 +26,7 @@ describe('the file of a connector', () => {
     ['{"name": "a", "config": {"name": "b"}}', /another inside/],
     ['bootstrap.servers=localhost:1\nkey.converter=C', /configures a worker of Kafka Connect/],
     ['apiVersion: kafka.strimzi.io/v1\nkind: KafkaConnector', /YAML/],
+    ['connector.class="C"', /quotes are a part/],
     ['id,total\n1,2', /has no connector.class/],
     ['n\0a\0m\0e\0', /not UTF-8/],
   ])('is not %j', (text, message) => {
