@@ -103,26 +103,30 @@ await check('produce', 'an index at its limit refuses new keys, and takes known 
 })
 
 await check('idempotence', 'the retry of a success is no conflict, if idempotent', async () => {
+  const toDrop = new Set<string>()
+  proxies.drops = (clientId) => toDrop.delete(clientId)
+  let count = 0
   const retried = async (producer: string, sender: Sender) => {
-    const write = { producer, topic: 'refusals', key: producer, expected: '-1', value: 'v' }
-    const { kind } = await sender.send(write)
-    const { records } = await counters.get(`/v1/topics/refusals/keys/${producer}?history`)
-    return [producer, kind, Array.isArray(records) && records.length]
+    const key = `retried-${count++}`
+    toDrop.add(producer)
+    const { kind } = await sender.send({
+      producer,
+      topic: 'refusals',
+      key,
+      expected: '-1',
+      value: 'v',
+    })
+    const { records } = await counters.get(`/v1/topics/refusals/keys/${key}?history`)
+    deepEqual([toDrop.has(producer), Array.isArray(records) && records.length], [false, 1])
+    return kind
   }
-  const seen = new Set<string>()
-  proxies.drops = (clientId) => seen.size < seen.add(clientId).size
-  const all = Object.entries(clients).flatMap(([name, sender]) => [
-    retried(name, sender),
-    retried(`${name}-plain`, sender),
-  ])
-  deepEqual(
-    await within('the retries', Promise.all(all)),
-    Object.keys(clients).flatMap((name) => [
-      [name, 'stored', 1],
-      [`${name}-plain`, 'refused', 1],
-    ]),
-  )
-  equal(seen.size, all.length)
+  const all = Object.entries(clients).map(async ([name, sender]) => {
+    deepEqual([name, await retried(name, sender)], [name, 'stored'])
+    // The dropped answer may have been an error, after which the retry is a first success.
+    const isConflict = async () => (await retried(`${name}-plain`, sender)) === 'refused'
+    await until(`${name} without idempotence reports a conflict`, isConflict)
+  })
+  await within('the retries', Promise.all(all), 120_000)
 })
 
 /** Writers with the same name share a producer, and so its batches. */

@@ -91,6 +91,8 @@ export function kafkajsSender(address: string): Sender {
     }).producer({
       idempotent: !name.includes('plain'),
       maxInFlightRequests: 1,
+      // It would keep trying a node that is dead.
+      metadataMaxAge: 1_000,
       createPartitioner: Partitioners.DefaultPartitioner,
       retry,
     })
