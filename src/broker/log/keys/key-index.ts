@@ -1,7 +1,12 @@
 import { ErrorCode, KafkaError } from '#protocol'
 import { DiskError, type Timer } from '../../../env/env.ts'
 import { within } from '../../../env/pause.ts'
-import { baseOffsetOf, isControl, recordCountOf } from '../../../records/batch.ts'
+import {
+  baseOffsetOf,
+  isControl,
+  lastOffsetDeltaOf,
+  recordCountOf,
+} from '../../../records/batch.ts'
 import { recordsOrDefect } from '../../../records/decompress.ts'
 import { type AppendResult, refused } from '../append-result.ts'
 import { isPassing, RETRY_MS } from '../disk-errors.ts'
@@ -151,7 +156,14 @@ export class KeyIndex {
     if (!isChecked) entries.begin(bytes, at, baseOffsetOf(bytes, at))
     if (!isChecked && !isControl(bytes, at) && recordCountOf(bytes, at) > 0) {
       const records = recordsOrDefect(bytes, at, decompressionLimits)
-      while (records.next()) if (records.keyStart >= 0) entries.add(records, parts.tables.hasher)
+      const lastDelta = lastOffsetDeltaOf(bytes, at)
+      // A compressed batch may have been stored without a check of its offsets.
+      for (let before = -1; records.next(); ) {
+        const { keyStart, offsetDelta } = records
+        if (keyStart < 0 || offsetDelta <= before || offsetDelta > lastDelta) continue
+        entries.add(records, parts.tables.hasher)
+        before = offsetDelta
+      }
       if (records.defect !== undefined && this.#mayWarn()) {
         const fields = { offset: baseOffsetOf(bytes, at), reason: records.defect, ...this.#fields }
         env.logger.warn(fields, 'a batch cannot be read; the key index lacks its records')

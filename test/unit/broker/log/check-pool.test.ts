@@ -11,11 +11,13 @@ import {
   RETRY_MS,
 } from '../../../../src/broker/log/checker/check-pool.ts'
 import { IDLE_MS } from '../../../../src/broker/log/checker/check-thread.ts'
+import { findingsOf } from '../../../../src/broker/log/plain-records.ts'
 import type { StartThread } from '../../../../src/env/env.ts'
 import { MemoryDisk } from '../../../../src/env/memory/memory-disk.ts'
 import { stampCrc, stampMaxTimestamp } from '../../../../src/records/batch.ts'
 import { DEFAULT_DECOMPRESSION_LIMITS as limits } from '../../../../src/records/codecs/codec.ts'
 import { recompressed } from '../../../../src/records/decompress.ts'
+import { expectedOffsetHeader } from '../../../../src/records/expected-offset.ts'
 import { NOW_MS } from '../../manual-clock.ts'
 import { batchOf, testEnv, topicConfig } from './harness.ts'
 import { HeldThreads } from './held-threads.ts'
@@ -51,6 +53,20 @@ function rulesWith(overrides: Record<string, string> = {}): AppendRules {
 const packed = (values: string[], codec = 4) => recompressed(batchOf(values), codec, 3, limits)
 const cheap = packed(['cheap'])
 const expensive = packed(['x'.repeat(1 << 20)])
+
+it('a thread passes on the records for a key index, and a condition without one', async () => {
+  const { threads, connect } = openPool()
+  threads.passAll()
+  const records = [{ key: Buffer.from('k'), value: null, headers: [expectedOffsetHeader(1)] }]
+  const batch = () => recompressed(batchOf([], { records }), 4, 3, limits)
+  const findings = async (overrides: Record<string, string>) =>
+    findingsOf((await connect().check(batch(), rulesWith(overrides))) as Buffer)
+  expect(await findings({})).toEqual({ records: undefined, isUnprotected: true })
+  for (const type of ['producer', 'gzip']) {
+    const found = await findings({ 'ottla.key.index': 'true', 'compression.type': type })
+    expect(Buffer.from(found?.records ?? [])).toEqual(batchOf([], { records }).subarray(61))
+  }
+})
 
 it('a thread decides as the event loop does, in every codec', async () => {
   const { threads, connect } = openPool()
