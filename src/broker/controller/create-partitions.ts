@@ -57,6 +57,12 @@ export function decideCreatePartitions(
         throw new KafkaError(ErrorCode.POLICY_VIOLATION, reason)
       }
       const assignments = assignmentsOf(image, random, topic, requested)
+      if (config.topicConfig(topic.configs)['ottla.key.index'] && followsSource !== true) {
+        const reason =
+          'a topic with ottla.key.index=true gets no more partitions: most keys would move to ' +
+          'another one and lose their history; copy the records to a new topic'
+        throw new KafkaError(ErrorCode.INVALID_PARTITIONS, reason)
+      }
       if (records.length + assignments.length > MAX_CHANGES_PER_REQUEST) {
         throw new KafkaError(
           ErrorCode.POLICY_VIOLATION,
