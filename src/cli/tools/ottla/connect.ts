@@ -53,9 +53,9 @@ export const command: Noun = {
           settings,
           ...port,
           ...logging,
-          // `follow` tells of these.
+          // `follow` tells of a failure that lasts.
           warn: (fields, message) => {
-            if (!message.startsWith('a worker has failed')) logging.warn?.(fields, message)
+            if (!message.endsWith('waits for a restart')) logging.warn?.(fields, message)
           },
         }).catch((error: unknown) => {
           throw error instanceof ConfigError ? new UsageError(error.message) : error

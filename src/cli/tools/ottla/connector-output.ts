@@ -1,6 +1,6 @@
 import type { Config } from '../../../services/connect/plugins/definition.ts'
 import type { KeyData, PluginData, ProgressData } from '../../../services/connect/rest/data.ts'
-import { causeOf, snapshotText, stateOf } from '../../../services/connect/rest/progress-text.ts'
+import { causeOf, phaseText, stateOf } from '../../../services/connect/rest/progress-text.ts'
 import { isObject, type Json, type JsonObject } from '../../../services/registry/json.ts'
 import type { Shown } from './connector-calls.ts'
 import { type Cell, facts, type Output, table } from './output.ts'
@@ -58,7 +58,7 @@ export function stateText({ status, progress }: Shown): string {
 /** The cause of a failure, what it waits for, or how far its snapshot is. */
 export function noteOn({ status, progress }: Shown): string | undefined {
   const cause = causeOf(status) ?? progress?.problem
-  if (!cause) return progress?.snapshot ? snapshotText(progress.snapshot) : undefined
+  if (!cause) return progress && phaseText(progress)
   if (!cause.includes('\n\tat ')) return cause.replace(/\s+/g, ' ')
   // Of a trace of Java, the first cause says most.
   const [first = '', ...more] = cause.split('\n')

@@ -11,12 +11,12 @@ const LOOK_MS = 250
 /** For a worker to take a connector, and to find out that its password is wrong. */
 const PATIENCE_MS = 15_000
 const SNAPSHOT_LINE_MS = 2_000
+const CONNECTING = 'connecting'
 
 /** Turns what a worker says from time to time into lines that tell what is new. */
 export class Changes {
   readonly #clock: Clock
   readonly #told = new Map<string, { line: string; isSnapshot: boolean; atMs: number }>()
-  #warnings = new Set<string>()
 
   constructor(clock: Clock) {
     this.#clock = clock
@@ -26,28 +26,21 @@ export class Changes {
     const names = new Set(all.map(({ status }) => status.name))
     const gone = [...this.#told.keys()].filter((name) => !names.has(name))
     for (const name of gone) this.#told.delete(name)
-    const warned = this.#warnings
-    this.#warnings = new Set(
-      all.flatMap((shown) => warningsOf(shown).map((line) => `${shown.status.name}, ${line}`)),
-    )
-    return [
-      ...gone.map((name) => `${name} is deleted`),
-      ...all.flatMap((shown) => this.#lineFor(shown)),
-      ...[...this.#warnings].filter((line) => !warned.has(line)),
-    ]
+    return [...gone.map((name) => `${name} is deleted`), ...all.flatMap((it) => this.#lineFor(it))]
   }
 
   #lineFor(shown: Shown): string[] {
     const { name } = shown.status
     const [state, note, before] = [stateText(shown), noteOn(shown), this.#told.get(name)]
-    if (state === 'unassigned' && before === undefined) return []
-    const isSnapshot = state === 'running' && note !== undefined
+    const isSnapshot = state === 'running' && Boolean(shown.progress?.snapshot)
     const line = isSnapshot ? `${name}, ${note}` : sentenceOf(shown)
     const atMs = this.#clock.monotonicMs()
     if (line === before?.line) return []
     if (isSnapshot && before?.isSnapshot && atMs - before.atMs < SNAPSHOT_LINE_MS) return []
     this.#told.set(name, { line, isSnapshot, atMs })
-    const isDone = state === 'running' && !isSnapshot && before?.isSnapshot
+    // It is about to start.
+    if (state === 'unassigned' || note === CONNECTING) return []
+    const isDone = state === 'running' && note === undefined && before?.isSnapshot
     return [isDone ? `${name} has read its snapshot, and follows the changes` : line]
   }
 }
@@ -57,6 +50,8 @@ function sentenceOf(shown: Shown): string {
   const verb = state === 'failed' ? 'has' : 'is'
   return `${shown.status.name} ${verb} ${state}${note === undefined ? '' : `: ${note}`}`
 }
+
+type Watcher = Pick<ToolContext, 'complain'> & { readonly world: { readonly clock: Clock } }
 
 export interface Change {
   readonly name: string
@@ -69,9 +64,9 @@ export interface Change {
 
 /** Reports a change once the connector runs or has failed. */
 export async function outcomeOf(
-  api: ConnectApi,
+  api: Pick<ConnectApi, 'all'>,
   { name, what, waitsForSnapshot, isResumed = false }: Change,
-  { world: { clock }, complain }: ToolContext,
+  { world: { clock }, complain }: Watcher,
 ): Promise<Output> {
   const endMs = clock.monotonicMs() + PATIENCE_MS
   const changes = new Changes(clock)
@@ -83,8 +78,10 @@ export async function outcomeOf(
       const { status, progress } = shown
       const state = stateText(shown)
       const isStarting =
-        /^(unassigned|restarting)$/.test(state) || (isResumed && /^(paused|stopped)$/.test(state))
-      const isBusy = stateOf(status) === 'RUNNING' && Boolean(progress?.snapshot)
+        /^(unassigned|restarting)$/.test(state) ||
+        progress?.phase === CONNECTING ||
+        (isResumed && /^(paused|stopped)$/.test(state))
+      const isBusy = stateOf(status) === 'RUNNING' && Boolean(progress?.phase)
       const goesOn = waitsForSnapshot ? isStarting || isBusy : isStarting && !isLate
       if (!goesOn) {
         const lines = [`${what}; ${itsState(shown)}`, ...warningsOf(shown)]

@@ -23,8 +23,9 @@ export function progressData(connector: ConnectorDescription): ProgressData {
   const { state, progress, restarts, tasks } = connector
   const { counts, lag, waiting, task } = progress
   const current: JsonObject = state === 'RUNNING' ? task : {}
-  const { snapshot, slotLagBytes, warnings } = current
+  const { phase, snapshot, slotLagBytes, warnings } = current
   return {
+    phase: typeof phase === 'string' && !/^(streaming|done)$/.test(phase) ? phase : null,
     snapshot: isObject(snapshot)
       ? {
           table: typeof snapshot['table'] === 'string' ? snapshot['table'] : null,

@@ -27,6 +27,8 @@ export interface InfoData {
 
 /** What Kafka Connect does not tell. It is apart, since strict clients refuse further fields. */
 export interface ProgressData {
+  /** Of a source until it follows the changes, such as `connecting`. */
+  readonly phase: string | null
   /** Of a source, while it reads what the tables had. */
   readonly snapshot: {
     readonly table: string | null

@@ -16,9 +16,11 @@ export function causeOf({ connector, tasks }: StatusData): string | undefined {
   return [connector, ...tasks].find(({ state }) => state === 'FAILED')?.trace
 }
 
-/** The estimate is that of the database's statistics, and may be too low. */
-export function snapshotText(snapshot: NonNullable<ProgressData['snapshot']>): string {
+/** What a source does before it follows the changes. */
+export function phaseText({ phase, snapshot }: ProgressData): string | undefined {
+  if (snapshot === null) return phase ?? undefined
   const { table, rows, estimatedRows } = snapshot
+  // It is from the database's statistics, and may be too low.
   const isKnown = estimatedRows !== null && estimatedRows > rows
   const share = isKnown
     ? ` of about ${counted(estimatedRows)} rows (${Math.floor((100 * rows) / estimatedRows)} %)`

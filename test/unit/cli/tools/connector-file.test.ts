@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest'
 import { connectorIn } from '../../../../src/cli/tools/ottla/connector-file.ts'
 import { withoutSecrets } from '../../../../src/cli/tools/ottla/connector-output.ts'
-import { Changes } from '../../../../src/cli/tools/ottla/connector-watch.ts'
+import { Changes, outcomeOf } from '../../../../src/cli/tools/ottla/connector-watch.ts'
 import type { ProgressData, State } from '../../../../src/services/connect/rest/data.ts'
 import { ManualClock } from '../../manual-clock.ts'
 
@@ -54,38 +54,59 @@ it('hides the secrets of a config, but not what refers to them', () => {
   ])
 })
 
+function shop(state: State, more: Partial<ProgressData> = {}, trace = '') {
+  const part = { state, worker_id: 'w', trace }
+  const status = { name: 'shop', type: 'source', connector: part, tasks: [{ id: 0, ...part }] }
+  const counts = { records: 0, skipped: 0, lag: null, lagBytes: null, restarts: 0 }
+  const others = { phase: null, snapshot: null, problem: null, warnings: [], details: {} }
+  return [{ status, progress: { ...counts, ...others, ...more } }]
+}
+
+const reading = (rows: number) =>
+  shop('RUNNING', { phase: 'snapshot', snapshot: { table: 't', rows, estimatedRows: 4_000 } })
+
 it('tells each change of a connector once, and a snapshot every few seconds', () => {
   const clock = new ManualClock()
   const changes = new Changes(clock)
-  const lines = (state: State, more: Partial<ProgressData> = {}, trace = '') => {
-    const part = { state, worker_id: 'w', trace }
-    const status = { name: 'shop', type: 'source', connector: part, tasks: [{ id: 0, ...part }] }
-    const counts = { records: 0, skipped: 0, lag: null, lagBytes: null, restarts: 0 }
-    const progress = {
-      snapshot: null,
-      problem: null,
-      warnings: [],
-      details: {},
-      ...counts,
-      ...more,
-    }
-    return changes.linesFor([{ status, progress }])
-  }
-  const at = (rows: number) => ({
-    snapshot: { table: 'public.orders', rows, estimatedRows: 4_000 },
-  })
-  const told = [lines('UNASSIGNED'), lines('RUNNING', at(1_000)), lines('RUNNING', at(2_000))]
+  const told = [shop('UNASSIGNED'), reading(1_000), reading(2_000)].map((it) =>
+    changes.linesFor(it),
+  )
   clock.advance(2_000)
-  told.push(lines('RUNNING', at(5_000)), lines('RUNNING', { warnings: ['no key'] }))
-  told.push(lines('RUNNING', { warnings: ['no key'] }))
-  told.push(lines('RESTARTING', { problem: 'no route' }), lines('FAILED', {}, 'no slot'))
-  expect([...told.flat(), ...changes.linesFor([])]).toEqual([
-    'shop, snapshot: 1,000 of about 4,000 rows (25 %), at public.orders',
-    'shop, snapshot: 5,000 rows, at public.orders',
+  const failed = shop('FAILED', {}, 'no slot')
+  const later = [
+    ...[reading(5_000), shop('RUNNING'), shop('RUNNING')],
+    ...[shop('RESTARTING', { problem: 'no route' }), failed, shop('UNASSIGNED'), failed, []],
+  ]
+  expect([...told.flat(), ...later.flatMap((it) => changes.linesFor(it))]).toEqual([
+    'shop, snapshot: 1,000 of about 4,000 rows (25 %), at t',
+    'shop, snapshot: 5,000 rows, at t',
     'shop has read its snapshot, and follows the changes',
-    'shop, warning: no key',
     'shop is retrying: no route',
+    'shop has failed: no slot',
     'shop has failed: no slot',
     'shop is deleted',
   ])
+})
+
+it.each([
+  [true, null],
+  [false, 'waiting for open transactions'],
+])('waits for a source to connect, and for its snapshot if asked: %s', async (waits, phase) => {
+  const phases = ['connecting', 'waiting for open transactions']
+  const answers = [
+    ...phases.map((it) => shop('RUNNING', { phase: it })),
+    reading(1),
+    shop('RUNNING'),
+  ]
+  const clock = new ManualClock()
+  const api = { all: async () => answers.shift() ?? [] }
+  const change = { name: 'shop', what: 'created shop', waitsForSnapshot: waits }
+  let json: unknown
+  const watcher = { world: { clock }, complain: () => undefined }
+  void outcomeOf(api, change, watcher).then((output) => ({ json } = output))
+  const afterAMoment = () => {
+    clock.advance(250)
+    return json
+  }
+  await expect.poll(afterAMoment, { interval: 1 }).toMatchObject({ progress: { phase } })
 })

@@ -1,5 +1,5 @@
 import type { ConnectorData, State } from '../../../connect/rest/data.ts'
-import { causeOf, snapshotText, stateOf } from '../../../connect/rest/progress-text.ts'
+import { causeOf, phaseText, stateOf } from '../../../connect/rest/progress-text.ts'
 import { useView } from '../loading.ts'
 import { Facts, Heading, Table, Trouble, WhenLoaded } from '../parts.tsx'
 import { type Place, placeOf } from '../place.ts'
@@ -130,7 +130,8 @@ function Notes({
   readonly connector: ConnectorData
   readonly lead?: string
 }) {
-  const { snapshot, warnings } = connector.progress
+  const { warnings } = connector.progress
+  const phase = phaseText(connector.progress)
   const problem = problemOf(connector)
   return (
     <>
@@ -138,7 +139,7 @@ function Notes({
       {warnings.map((warning) => (
         <p class="warning">{lead + warning}</p>
       ))}
-      {snapshot !== null && <p>{lead + snapshotText(snapshot)}</p>}
+      {phase !== undefined && <p>{lead + phase}</p>}
     </>
   )
 }
