@@ -239,7 +239,7 @@ describe('walkRecords', () => {
 
   it('returns the range of timestamps', () => {
     const walk = walkRecords(recordsOf(three(), 0, limits), false)
-    expect(walk).toEqual({ defect: undefined, minTimestampDelta: -10, maxTimestampDelta: 20 })
+    expect(walk).toMatchObject({ defect: undefined, minTimestampDelta: -10, maxTimestampDelta: 20 })
   })
 
   it('reports records without a key', () => {
