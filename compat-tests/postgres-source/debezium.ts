@@ -7,7 +7,7 @@ import { debeziumVersion, startDebezium } from '../servers/debezium.ts'
 import { startPostgres } from '../servers/postgres.ts'
 import { until } from '../servers/until.ts'
 import { CASES, connectorOf } from './cases.ts'
-import { startWorker } from './worker.ts'
+import { childrenOf, startWorker } from './worker.ts'
 
 const sqlOf = (name: string) => readFileSync(new URL(name, import.meta.url), 'utf8')
 
@@ -119,12 +119,12 @@ try {
       )
     await server.query('create table big (id int primary key, pad text)')
     await insert(0)
-    await until('the other connectors have ended', () => worker.children().length === 0)
+    await until('the other connectors have ended', () => childrenOf(worker.broker.pid).length === 0)
     const config = { 'table.include.list': 'public.big', 'key.converter': 'StringConverter' }
     await worker.create(connectorOf(server, 'killed', config))
     const killAfter = async (offset: number) => {
       await until('some rows are committed', async () => (await worker.endOf(topic)) > offset)
-      for (const pid of worker.children()) process.kill(pid, 'SIGKILL')
+      for (const pid of childrenOf(worker.broker.pid)) process.kill(pid, 'SIGKILL')
     }
     await killAfter(1000)
     await until('the snapshot has ended', async () => (await worker.endOf(topic)) > half)

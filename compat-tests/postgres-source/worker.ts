@@ -15,6 +15,11 @@ export interface Status {
   readonly tasks?: readonly { readonly state: string; readonly trace?: string }[]
 }
 
+/** Those of a worker are its connectors. */
+export function childrenOf(pid: number): number[] {
+  return (readFileSync(`/proc/${pid}/task/${pid}/children`, 'utf8').match(/\d+/g) ?? []).map(Number)
+}
+
 export class Worker {
   readonly broker: BrokerProcess
   readonly client: KafkaClient
@@ -41,14 +46,6 @@ export class Worker {
   async failureOf(name: string): Promise<string | undefined> {
     const status = (await (await fetch(`${this.#url}/${name}/status`)).json()) as Status
     return status.tasks?.find(({ state }) => state === 'FAILED')?.trace
-  }
-
-  /** The processes of its connectors. */
-  children(): number[] {
-    const { pid } = this.broker
-    return (readFileSync(`/proc/${pid}/task/${pid}/children`, 'utf8').match(/\d+/g) ?? []).map(
-      Number,
-    )
   }
 
   async topics(): Promise<string[]> {
