@@ -1,6 +1,7 @@
 /** The REST API of Ottla's workers and of Kafka Connect's, as the commands use it. */
 import type { KafkaClient } from '../../../client/kafka-client.ts'
 import { callGateway, type GatewayAccess, GatewayRefusal } from '../../../embed/gateway-call.ts'
+import { NetworkError } from '../../../env/env.ts'
 import type { Config } from '../../../services/connect/plugins/definition.ts'
 import type {
   ExpandedData,
@@ -51,7 +52,10 @@ const SERVICE: Wanted = {
   ].join('\n'),
   servesAt: async (url, client) => {
     // No login: this port may be that of any program.
-    const root = await callGateway(url, {}, 'GET', '/', undefined).catch(() => undefined)
+    const root = await callGateway(url, {}, 'GET', '/', undefined).catch((error: unknown) => {
+      if (error instanceof NetworkError || error instanceof GatewayRefusal) return {}
+      throw error
+    })
     const { clusterId } = await client.metadata([])
     return Reflect.get(root ?? {}, 'kafka_cluster_id') === clusterId
   },
