@@ -39,54 +39,87 @@ export function schemaUsesOf(
   keys: Looking,
   values: Looking,
 ): SchemaUse[] {
-  const uses: SchemaUse[] = []
-  if (keys !== 'no') addUses(uses, bytes, start, count, 'key', keys === 'messages')
-  if (values !== 'no') addUses(uses, bytes, start, count, 'value', values === 'messages')
+  const keyId = keys === 'ids' ? onlyIdOf(bytes, start, count, 'key') : -1
+  const valueId = values === 'ids' ? onlyIdOf(bytes, start, count, 'value') : -1
+  const [otherKeys, otherValues] = [keyId < 0 ? keys : 'no', valueId < 0 ? values : 'no'] as const
+  let uses: SchemaUse[] = []
+  if (otherKeys !== 'no' || otherValues !== 'no') {
+    const search = new SchemaSearch(bytes, start, count, otherKeys, otherValues)
+    search.advance(count)
+    uses = search.uses
+  }
+  if (keyId >= 0)
+    uses.push({ part: 'key', id: keyId, ranges: [0, count], messageIndexes: undefined })
+  if (valueId >= 0)
+    uses.push({ part: 'value', id: valueId, ranges: [0, count], messageIndexes: undefined })
   return uses
 }
 
-function addUses(
-  uses: SchemaUse[],
-  bytes: Buffer,
-  start: number,
-  count: number,
-  part: RecordPart,
-  withMessages: boolean,
-): void {
-  const only = withMessages ? -1 : onlyIdOf(bytes, start, count, part)
-  if (only >= 0) {
-    uses.push({ part, id: only, ranges: [0, count], messageIndexes: undefined })
-    return
+/** What is known of the keys, or of the values, so far. */
+interface SearchedPart {
+  readonly part: RecordPart
+  readonly withMessages: boolean
+  readonly place: SchemaPlace
+  readonly byId: Map<SchemaId, SchemaUse>
+}
+
+/** `schemaUsesOf` in steps, for a batch with very many records. */
+export class SchemaSearch {
+  readonly uses: SchemaUse[] = []
+  readonly #records: RecordCursor
+  readonly #parts: SearchedPart[] = []
+
+  constructor(bytes: Buffer, start: number, count: number, keys: Looking, values: Looking) {
+    this.#records = new RecordCursor(bytes, start, bytes.length, count)
+    for (const [part, looking] of [
+      ['key', keys],
+      ['value', values],
+    ] as const) {
+      if (looking === 'no') continue
+      const withMessages = looking === 'messages'
+      this.#parts.push({ part, withMessages, place: new SchemaPlace(), byId: new Map() })
+    }
   }
-  const byId = new Map<SchemaId, SchemaUse>()
-  const records = new RecordCursor(bytes, start, bytes.length, count)
-  const place = new SchemaPlace()
-  while (uses.length <= MAX_SCHEMA_USES && records.next()) {
-    if (!place.find(records, part)) continue
+
+  /** Looks at this many more records. Returns false once there is nothing left to do. */
+  advance(count: number): boolean {
+    for (let left = count; left > 0; left--) {
+      if (this.uses.length > MAX_SCHEMA_USES || !this.#records.next()) return false
+      for (const searched of this.#parts) this.#add(searched)
+    }
+    return true
+  }
+
+  #add({ part, withMessages, place, byId }: SearchedPart): void {
+    if (!place.find(this.#records, part)) return
+    const { bytes, index } = this.#records
     const { id } = place
     let use = byId.get(id)
     if (use === undefined) {
       use = { part, id, ranges: [], messageIndexes: withMessages ? [] : undefined }
       byId.set(id, use)
-      uses.push(use)
+      this.uses.push(use)
     }
     const { ranges, messageIndexes } = use
-    if (ranges.at(-1) === records.index) ranges[ranges.length - 1] = records.index + 1
-    else if (ranges.length < 2 * MAX_RANGES) ranges.push(records.index, records.index + 1)
-    if (messageIndexes === undefined) continue
+    if (ranges.at(-1) === index) ranges[ranges.length - 1] = index + 1
+    else if (ranges.length < 2 * MAX_RANGES) ranges.push(index, index + 1)
+    if (messageIndexes === undefined) return
     const packed = packedIndexes(bytes, place.restStart, place.restEnd)
-    if (messageIndexes.includes(packed)) continue
+    if (messageIndexes.includes(packed)) return
     if (messageIndexes.push(packed) > MAX_MESSAGE_KINDS) use.messageIndexes = undefined
   }
 }
 
-/** Where the key or value of a record names its schema. */
+/** Where the key or value of a record names its schema. For the records of one batch. */
 export class SchemaPlace {
   id: SchemaId
   isInHeader = false
   /** What follows the id: the data, or the rest of the header. */
   restStart = 0
   restEnd = 0
+  /** The last GUID and its position: making its text takes longer than all else. */
+  #guid = ''
+  #guidStart = -1
 
   /** Returns false if that part of the current record is null. The last header wins. */
   find(records: RecordCursor, part: RecordPart): boolean {
@@ -115,12 +148,24 @@ export class SchemaPlace {
       this.restStart = start + ID_BYTES
     } else if (bytes[start] === 1 && end - start >= GUID_BYTES) {
       this.restStart = start + GUID_BYTES
-      const hex = bytes.toString('hex', start + 1, this.restStart)
-      this.id = hex.replace(/^(.{8})(.{4})(.{4})(.{4})/, '$1-$2-$3-$4-')
+      this.id = this.#guidAt(bytes, start + 1)
     } else {
       this.id = undefined
       this.restStart = end
     }
+  }
+
+  #guidAt(bytes: Buffer, start: number): string {
+    const length = GUID_BYTES - 1
+    let same = 0
+    if (this.#guidStart >= 0) {
+      while (same < length && bytes[start + same] === bytes[this.#guidStart + same]) same++
+    }
+    if (same === length) return this.#guid
+    const hex = bytes.toString('hex', start, start + length)
+    this.#guid = hex.replace(/^(.{8})(.{4})(.{4})(.{4})/, '$1-$2-$3-$4-')
+    this.#guidStart = start
+    return this.#guid
   }
 }
 

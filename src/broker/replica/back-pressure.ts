@@ -2,6 +2,7 @@ import { ErrorCode } from '#protocol'
 import { loggable } from '../../base/loggable.ts'
 import type { Clock, Logger, Timer } from '../../env/env.ts'
 import { within } from '../../env/pause.ts'
+import { eachInChunks } from '../../env/time-budget.ts'
 import { type AppendResult, refused } from '../log/append-result.ts'
 import type { CheckedBatch, Sender } from './checked-batch.ts'
 import type { Partition } from './partition.ts'
@@ -34,7 +35,7 @@ const QUICK_MS = 100
 const QUICK_FOR_MS = 2_000
 const USUAL_MS = 1_000
 /** After this time a measurement counts as unknown, until it ends. A batch may wait for it. */
-const MEASURE_MS = 1_000
+const MEASURE_MS = 3_000
 /**
  * The pause of a throttled connection is half of the time held so far, within these. Five requests
  * in flight stay well below the 30 s after which producers give one up.
@@ -117,8 +118,14 @@ export class BackPressure {
       if (partition.isLeader && limitsBacklog(partition.config))
         watches.push(this.#watchOf(partition))
     }
-    await Promise.all(watches.map((watch) => this.#measure(watch)))
-    const nowMs = this.#options.clock.monotonicMs()
+    const { clock } = this.#options
+    const endMs = clock.monotonicMs() + MEASURE_MS
+    const measuring = eachInChunks(clock, watches, async (watch) => {
+      if (clock.monotonicMs() < endMs) await this.#measure(watch)
+    })
+    // The others are reported as they were last measured.
+    await within(clock, MEASURE_MS, measuring, () => undefined)
+    const nowMs = clock.monotonicMs()
     return watches.map(({ backlog, hold, heldBatches }) => {
       const { partition, maxBytes, groups = [], holders } = backlog
       const told = groups.map((group) => ({ isHolding: holders.includes(group), ...group }))

@@ -3,7 +3,7 @@ import { getOrMake } from '../../base/get-or-make.ts'
 import type { TopicConfig } from '../../config/topic-config.ts'
 import type { Clock } from '../../env/env.ts'
 import type { Partition } from './partition.ts'
-import { bytesBeforeAccepted, UnreadBytes } from './unread-bytes.ts'
+import { UnreadBytes } from './unread-bytes.ts'
 
 /** Where a group is in a partition. */
 export interface GroupPosition {
@@ -26,6 +26,9 @@ export interface GroupBacklog {
   readonly bytes: number | undefined
 }
 
+/** A coordinator that only moves or loads must not let a flood of records in. */
+const LAST_KNOWN_MS = 3_000
+
 export function limitsBacklog(config: TopicConfig): boolean {
   return config['ottla.backlog.groups'].length > 0 && config['ottla.backlog.max.bytes'] >= 0
 }
@@ -42,6 +45,9 @@ export class PartitionBacklog {
   readonly #leaderEpoch: number
   readonly #clock: Clock
   readonly #unread = new Map<string, UnreadBytes>()
+  readonly #unstable: UnreadBytes
+  /** Since when the coordinator of a group cannot tell. */
+  readonly #unknownSinceMs = new Map<string, number>()
   /** `acceptedBytes` up to which no group can be over the limit. */
   #safeUpTo = -1
   /** The start of a transaction that was open. Until it ends, no backlog grows. */
@@ -53,6 +59,7 @@ export class PartitionBacklog {
     this.maxBytes = this.config['ottla.backlog.max.bytes']
     this.#leaderEpoch = partition.leaderEpoch
     this.#clock = clock
+    this.#unstable = new UnreadBytes(partition, clock)
   }
 
   get isCurrent(): boolean {
@@ -86,14 +93,14 @@ export class PartitionBacklog {
     const { lastStableOffset: stable, highWatermark } = partition
     // A transaction that is larger than the limit could never end if it counted while it is open.
     const isOpen = stable < highWatermark
-    const open = isOpen ? await this.#bytesFrom(stable) : undefined
+    const open = isOpen ? await this.#bytesFrom(this.#unstable, stable) : undefined
     const groups: GroupBacklog[] = []
     let largest = Number.NEGATIVE_INFINITY
     for (const [at, groupId] of groupIds.entries()) {
-      const position = positions[at]
+      const position = this.#orLastKnown(at, groupId, positions[at])
       const unread = getOrMake(this.#unread, groupId, () => new UnreadBytes(partition, this.#clock))
       const next = position && (await unread.nextReadable(position.offset, stable))
-      const from = next === undefined ? undefined : await this.#bytesFrom(next)
+      const from = next === undefined ? undefined : await this.#bytesFrom(unread, next)
       const end = isOpen ? open : -partition.acceptedBytes
       const isKnown = from !== undefined && end !== undefined
       if (isKnown) largest = Math.max(largest, from)
@@ -106,13 +113,23 @@ export class PartitionBacklog {
     this.#openFrom = isOpen ? stable : undefined
   }
 
+  #orLastKnown(at: number, groupId: string, position: GroupPosition | undefined) {
+    if (position !== undefined) {
+      this.#unknownSinceMs.delete(groupId)
+      return position
+    }
+    const nowMs = this.#clock.monotonicMs()
+    const sinceMs = getOrMake(this.#unknownSinceMs, groupId, () => nowMs)
+    return nowMs - sinceMs < LAST_KNOWN_MS ? this.groups?.[at]?.position : undefined
+  }
+
   get #groupIds(): readonly string[] {
     return [...new Set(this.config['ottla.backlog.groups'])]
   }
 
-  async #bytesFrom(offset: number): Promise<number | undefined> {
+  async #bytesFrom(unread: UnreadBytes, offset: number): Promise<number | undefined> {
     try {
-      return this.isCurrent ? await bytesBeforeAccepted(this.partition, offset) : undefined
+      return this.isCurrent ? await unread.bytesBeforeAccepted(offset) : undefined
     } catch (error) {
       if (error instanceof KafkaError) return undefined
       throw error

@@ -6,8 +6,9 @@ import type { BrokerConfig } from '../../config/broker-config.ts'
 import { lookingAt, validatesSchemas } from '../../config/schema-validation.ts'
 import type { TopicConfig } from '../../config/topic-config.ts'
 import type { Clock, Env, Logger, Socket } from '../../env/env.ts'
+import { othersTurn } from '../../env/pause.ts'
 import { codecOf, HEADER_BYTES, recordCountOf } from '../../records/batch.ts'
-import { type SchemaUse, schemaUsesOf } from '../../records/schema-ids.ts'
+import { SchemaSearch, type SchemaUse, schemaUsesOf } from '../../records/schema-ids.ts'
 import type { RecordsToValidate, SchemaVerdict, SenderNames } from '../../records/schema-verdict.ts'
 import { admit } from '../log/append-check.ts'
 import { type AppendResult, refused } from '../log/append-result.ts'
@@ -56,6 +57,8 @@ export interface SchemaRefusals {
   unavailable: number
 }
 
+/** A few milliseconds at most. A compressed batch can have millions. */
+const RECORDS_AT_ONCE = 20_000
 /** At most one line for each topic and kind of refusal in this time. */
 const SILENCE_MS = 10_000
 
@@ -100,13 +103,22 @@ export class SchemaChecks {
     const bytes = isPlain ? admitted : admittedRecords(admitted, rules.limits).bytes
     const [start, count] = [isPlain ? HEADER_BYTES : 0, recordCountOf(admitted, 0)]
     const [keys, values] = [lookingAt(config, 'key'), lookingAt(config, 'value')]
-    const uses = schemaUsesOf(bytes, start, count, keys, values)
+    const uses =
+      count > RECORDS_AT_ONCE ? undefined : schemaUsesOf(bytes, start, count, keys, values)
     this.#noticeNewSchemas()
-    if (uses.length === 0 || this.#validator?.accepts(topic, config, uses)) return undefined
+    if (uses && (uses.length === 0 || this.#validator?.accepts(topic, config, uses)))
+      return undefined
     const isInBatch = bytes === checked.batch
     checked.keep()
-    const records = { bytes: isInBatch ? checked.batch : bytes, start, count, uses }
-    return checked.waitFor(this.#validate(checked, config, records))
+    const records = { bytes: isInBatch ? checked.batch : bytes, start, count }
+    const finding =
+      uses ?? this.#usesOf(new SchemaSearch(records.bytes, start, count, keys, values))
+    return checked.waitFor(this.#validate(checked, config, records, finding))
+  }
+
+  async #usesOf(search: SchemaSearch): Promise<SchemaUse[]> {
+    while (search.advance(RECORDS_AT_ONCE)) await othersTurn(this.#options.clock)
+    return search.uses
   }
 
   /** With a replica of the topic, a deletion takes effect without the delay of the next read. */
@@ -119,7 +131,13 @@ export class SchemaChecks {
     this.#validator?.outdate()
   }
 
-  async #validate(checked: CheckedBatch, config: TopicConfig, records: RecordsToValidate) {
+  async #validate(
+    checked: CheckedBatch,
+    config: TopicConfig,
+    plain: Omit<RecordsToValidate, 'uses'>,
+    uses: SchemaUse[] | Promise<SchemaUse[]>,
+  ): Promise<void> {
+    const records = { uses: await uses, ...plain }
     const { connectionId, principal, remoteAddress } = checked.sender
     const sender = { own: `${connectionId}`, lasting: `${remoteAddress} ${principal.name}` }
     try {

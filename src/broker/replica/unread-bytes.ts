@@ -1,7 +1,7 @@
 import { ErrorCode, KafkaError } from '#protocol'
 import type { Clock } from '../../env/env.ts'
 import { TimeBudget } from '../../env/time-budget.ts'
-import type { Log } from '../log/log.ts'
+import type { Segment } from '../log/segment.ts'
 import type { Partition } from './partition.ts'
 import { searchUnread } from './unread-times.ts'
 
@@ -16,6 +16,10 @@ export class UnreadBytes {
   /** Between `#from` and this offset there is nothing for a consumer. */
   #next = -1
   #isReadable = false
+  /** Of the last look-up, so that a group that stands still costs no reads. */
+  #place:
+    | { readonly offset: number; readonly segment: Segment; readonly position: number }
+    | undefined
 
   constructor(partition: Partition, clock: Clock) {
     this.#partition = partition
@@ -41,24 +45,28 @@ export class UnreadBytes {
     }
     return Math.min(this.#next, stableOffset)
   }
-}
 
-/**
- * Returns the stored bytes from the batch with this offset on, less `partition.acceptedBytes`, so
- * that appends do not change the result. Rejects with `KafkaError`.
- */
-export async function bytesBeforeAccepted(partition: Partition, offset: number): Promise<number> {
-  const { log } = partition
-  if (offset >= log.logEndOffset) return -partition.acceptedBytes
-  const inBucket = offset < log.localLogStartOffset ? await remoteBytes(partition, offset) : 0
-  const [first] = log.segmentsFrom(offset)
-  const position = first && (await log.positionOf(first, offset))
-  if (first?.removed || partition.log !== log) return bytesBeforeAccepted(partition, offset)
-  return inBucket + bytesFrom(log, offset) - (position ?? 0) - partition.acceptedBytes
-}
-
-function bytesFrom(log: Log, offset: number): number {
-  return log.segmentsFrom(offset).reduce((sum, { sizeBytes }) => sum + sizeBytes, 0)
+  /**
+   * Returns the stored bytes from the batch with this offset on, less `partition.acceptedBytes`, so
+   * that appends do not change the result. Rejects with `KafkaError`.
+   */
+  async bytesBeforeAccepted(offset: number): Promise<number> {
+    const partition = this.#partition
+    const { log } = partition
+    if (offset >= log.logEndOffset) return -partition.acceptedBytes
+    const inBucket = offset < log.localLogStartOffset ? await remoteBytes(partition, offset) : 0
+    const [segment] = log.segmentsFrom(offset)
+    // The folder of a deleted log is gone, which must not look like a failed disk.
+    if (!log.isOpen) throw new KafkaError(ErrorCode.NOT_LEADER_OR_FOLLOWER)
+    if (segment === undefined) return inBucket - partition.acceptedBytes
+    if (this.#place?.offset !== offset || this.#place.segment !== segment) {
+      const position = await log.positionOf(segment, offset)
+      if (position === undefined || segment.removed) return this.bytesBeforeAccepted(offset)
+      this.#place = { offset, segment, position }
+    }
+    const local = log.segmentsFrom(offset).reduce((sum, { sizeBytes }) => sum + sizeBytes, 0)
+    return inBucket + local - this.#place.position - partition.acceptedBytes
+  }
 }
 
 /** From the manifest alone: within one of its entries, all offsets count the same. */
