@@ -1,0 +1,202 @@
+import { expect, it, onTestFinished } from 'vitest'
+import { ErrorCode } from '#protocol'
+import { exposition } from '../../../../src/broker/metrics/exposition.ts'
+import { producerCheckFamilies } from '../../../../src/broker/metrics/producer-check-families.ts'
+import {
+  type GroupPosition,
+  PartitionBacklog,
+} from '../../../../src/broker/replica/partition-backlog.ts'
+import { commitOffsets } from '../../../../src/client/committed-offsets.ts'
+import { TransactionalProducer } from '../../../../src/client/transactional-producer.ts'
+import { clusterClient } from '../../../cluster-client.ts'
+import { RawClient, requestFrame } from '../../../raw-client.ts'
+import { startTestBroker } from '../../../start-broker.ts'
+import { batchOf, TRANSACTION_SETTINGS, WireProducer } from '../../checked-topics.ts'
+import { ManualClock } from '../../manual-clock.ts'
+import { type LogLine, recordingLogger } from '../../recording-logger.ts'
+
+const { NONE, KAFKA_STORAGE_ERROR: HELD } = ErrorCode
+const kilobyte = (options = {}) => batchOf([Buffer.alloc(1_000)], options)
+const BATCH_BYTES = kilobyte().length
+const soon = { interval: 10 }
+
+async function started(settings: Record<string, string> = {}) {
+  const lines: LogLine[] = []
+  const broker = await startTestBroker(TRANSACTION_SETTINGS, recordingLogger(lines))
+  onTestFinished(() => broker.close())
+  const client = await clusterClient(`127.0.0.1:${broker.port}`, { timeoutMs: 30_000 })
+  onTestFinished(() => client.close())
+  const producer = await WireProducer.connect(broker.port)
+  const limit = { 'ottla.backlog.max.bytes': '2500', 'ottla.backlog.policy': 'refuse' }
+  await producer.createTopic('t', { 'ottla.backlog.groups': 'g', ...limit, ...settings }, 2)
+  const commit = (offset: number) =>
+    commitOffsets(client, { groupId: 'g' }, [{ topic: 't', partition: 0, offset }])
+  const partition = broker.context.replicas.find('t', false, 0)!
+  const backlogs = async () => {
+    const [report] = await broker.context.replicas.checks!.backPressure.report([partition])
+    return report?.groups.map(({ bytes }) => bytes)
+  }
+  const codes = async (count: number) => {
+    const all: number[] = []
+    while (all.length < count) all.push(await producer.code('t', kilobyte()))
+    return all
+  }
+  const goesOn = () => expect.poll(() => producer.code('t', kilobyte()), soon).toBe(NONE)
+  return { broker, client, producer, partition, lines, commit, backlogs, codes, goesOn }
+}
+
+it('refuses a partition from the batch behind the limit on, until the group has caught up', async () => {
+  const { broker, producer, lines, commit, codes, goesOn } = await started()
+  await commit(0)
+  expect(await codes(4)).toEqual([NONE, NONE, NONE, HELD])
+  expect((await producer.send('t', kilobyte())).errorMessage).toBe(
+    `the group g has ${3 * BATCH_BYTES} bytes left to read, more than ottla.backlog.max.bytes (2500)`,
+  )
+  expect(await producer.code('t', kilobyte(), 1)).toBe(NONE)
+  let metrics = ''
+  const families = await producerCheckFamilies(broker.context)
+  for await (const chunk of exposition(broker.context.clock, families)) metrics += chunk
+  expect(metrics).toContain(
+    `ottla_backlog_bytes{topic="t",partition="0",group="g"} ${3 * BATCH_BYTES}\n`,
+  )
+  expect(metrics).toContain('ottla_backlog_holding{topic="t",partition="0",group="g"} 1\n')
+  expect(metrics).toContain('ottla_backlog_holding{topic="t",partition="1",group="g"} 0\n')
+  expect(metrics).toContain('ottla_backlog_held_batches_total{topic="t",partition="0"} 2\n')
+
+  await commit(1)
+  await goesOn()
+  expect(await codes(1)).toEqual([HELD])
+  expect(lines.filter(({ message }) => message.includes(' held')).slice(0, 2)).toMatchObject([
+    { level: 'warn', fields: { topic: 't', partition: 0, groups: [{ groupId: 'g', offset: 0 }] } },
+    { level: 'info', message: 'producers are no longer held' },
+  ])
+})
+
+it('counts the whole log for a group that does not exist, and follows the slowest group', async () => {
+  const { producer, commit, codes, backlogs, goesOn } = await started({
+    'ottla.backlog.groups': 'g,late',
+  })
+  expect(await codes(4)).toEqual([NONE, NONE, NONE, HELD])
+  await commit(3)
+  await expect.poll(backlogs, soon).toEqual([0, 3 * BATCH_BYTES])
+  expect((await producer.send('t', kilobyte())).errorMessage).toMatch(
+    /group late has no offset yet/,
+  )
+  await producer.configure('t', 'ottla.backlog.groups', 'g')
+  expect(await codes(4)).toEqual([NONE, NONE, NONE, HELD])
+  await producer.configure('t', 'ottla.backlog.max.bytes', '-1')
+  await goesOn()
+})
+
+it('lets one batch at a time through a limit below its size, and forgets deleted records', async () => {
+  const { partition, commit, codes, goesOn } = await started({
+    'ottla.backlog.max.bytes': '0',
+    'segment.bytes': '1100',
+  })
+  expect(await codes(2)).toEqual([NONE, HELD])
+  await commit(1)
+  await goesOn()
+  expect(await codes(1)).toEqual([HELD])
+  await partition.deleteRecordsBefore(2)
+  await goesOn()
+})
+
+it('answers a retry as stored, and keeps the order of batches behind a refused one', async () => {
+  const { producer, commit, backlogs } = await started({ 'ottla.backlog.max.bytes': '0' })
+  const numbered = (baseSequence: number) =>
+    kilobyte({ producerId: 7, producerEpoch: 0, baseSequence })
+  const sent = await Promise.all([0, 1, 0].map((each) => producer.send('t', numbered(each))))
+  // The first is not yet committed when the second arrives, so that may pass too.
+  expect(sent[2]).toMatchObject({ errorCode: NONE, baseOffset: 0 })
+  const next = sent[1]?.errorCode === NONE ? 2 : 1
+  await backlogs()
+  expect(await producer.code('t', numbered(next))).toBe(HELD)
+  await commit(next)
+  await expect.poll(backlogs, soon).toEqual([0])
+  expect(await producer.code('t', numbered(next + 1))).toBe(HELD)
+  expect(await producer.send('t', numbered(next))).toMatchObject({
+    errorCode: NONE,
+    baseOffset: next,
+  })
+})
+
+it('counts neither open nor aborted transactions, nor markers at the end', async () => {
+  const { client, partition, commit, backlogs, codes, goesOn } = await started({
+    'ottla.backlog.max.bytes': '0',
+  })
+  const writer = new TransactionalProducer(client, { transactionalId: 'x' })
+  await writer.init()
+  const write = async () => {
+    await writer.begin()
+    for (let count = 0; count < 3; count++) {
+      const record = { topic: 't', partition: 0, key: null, value: Buffer.alloc(1_000) }
+      await (await writer.send(record)).delivery
+    }
+  }
+  await write()
+  await writer.abort()
+  await expect.poll(() => partition.lastStableOffset, soon).toBe(4)
+  expect(await backlogs()).toEqual([0])
+  await write()
+  await writer.commit()
+  await expect.poll(() => partition.lastStableOffset, soon).toBe(8)
+  expect(await codes(1)).toEqual([HELD])
+  await commit(7)
+  await goesOn()
+})
+
+it('throttles a connection, and lets it go on at once when the group has caught up', async () => {
+  const { broker, producer, partition, commit, codes } = await started({
+    'ottla.backlog.policy': 'throttle',
+  })
+  await codes(3)
+  const startMs = performance.now()
+  const [first, second] = await Promise.all([
+    producer.send('t', kilobyte()),
+    producer.send('t', kilobyte()),
+  ])
+  expect([first.errorCode, second.errorCode]).toEqual([NONE, NONE])
+  expect(first.throttleTimeMs).toBeGreaterThanOrEqual(250)
+  expect(performance.now() - startMs).toBeGreaterThan(first.throttleTimeMs - 5)
+  const other = await WireProducer.connect(broker.port)
+  expect(await other.send('t', kilobyte(), 1)).toMatchObject({ errorCode: NONE, throttleTimeMs: 0 })
+  await commit(100)
+  await expect.poll(async () => (await producer.send('t', kilobyte())).throttleTimeMs, soon).toBe(0)
+  expect(partition.log.logEndOffset).toBeGreaterThan(5)
+})
+
+it('throttles a producer with acks=0 instead of losing its records', async () => {
+  const { broker, partition, codes } = await started()
+  await codes(3)
+  const connection = await RawClient.connect(broker.port)
+  onTestFinished(() => connection.destroy())
+  const topicData = [{ name: 't', partitionData: [{ index: 0, records: kilobyte() }] }]
+  const frame = requestFrame('Produce', 9, 0, {
+    transactionalId: null,
+    acks: 0,
+    timeoutMs: 1,
+    topicData,
+  })
+  const startMs = performance.now()
+  connection.send(Buffer.concat([frame, frame]))
+  await expect.poll(() => partition.log.logEndOffset, soon).toBe(5)
+  expect(performance.now() - startMs).toBeGreaterThan(245)
+})
+
+it('keeps the last position of a group for a moment when its coordinator cannot tell', async () => {
+  const { partition, codes } = await started()
+  await codes(3)
+  const clock = new ManualClock()
+  const backlog = new PartitionBacklog(partition, clock)
+  const holders = async (position?: GroupPosition) => {
+    await backlog.measure(async () => position)
+    return backlog.holders.length
+  }
+  expect([
+    await holders(),
+    await holders({ offset: 0, hasMembers: false }),
+    await holders(),
+  ]).toEqual([0, 1, 1])
+  await clock.advance(3_000)
+  expect([await holders(), backlog.mayBeOver]).toEqual([0, false])
+})
