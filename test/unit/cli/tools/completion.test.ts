@@ -22,7 +22,7 @@ afterAll(() => broker.close())
 
 describe('completion', () => {
   it.each([
-    ['co', 'consume console config completion'],
+    ['co', 'consume console config connect connector completion'],
     ['completion ', 'bash zsh fish'],
     ['config ', 'get set unset keys'],
     ['cluster re', 'resume restart rebalance'],
