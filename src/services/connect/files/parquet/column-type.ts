@@ -35,6 +35,8 @@ export const MAX_DEPTH = 30
 /** An object with more fields is JSON text: its names are probably data. Postgres has 1,600. */
 const MAX_FIELDS = 2_000
 const MAX_LEAVES = 10_000
+/** Each item of a list takes time for all of them. */
+const MAX_LEAVES_IN_LIST = 500
 const DIGITS_OF_LONG = 19
 
 export function structOf(fields: ReadonlyMap<string, ColumnType>): ColumnType {
@@ -43,6 +45,10 @@ export function structOf(fields: ReadonlyMap<string, ColumnType>): ColumnType {
   return fields.size > MAX_FIELDS || leaves > MAX_LEAVES
     ? MIXED
     : { kind: 'struct', fields, leaves }
+}
+
+export function listOf(items: ColumnType): ColumnType {
+  return leavesOf(items) > MAX_LEAVES_IN_LIST ? MIXED : { kind: 'list', items }
 }
 
 /** How many columns of Parquet it takes. */
@@ -62,7 +68,7 @@ export function merged(
   if (old.kind === 'null') return next
   if (old.kind === 'list' && next.kind === 'list') {
     const items = merged(old.items, next.items, conflict)
-    return items === old.items ? old : { kind: 'list', items }
+    return items === old.items ? old : listOf(items)
   }
   if (old.kind === 'map' && next.kind === 'map') {
     if (!isSameScalar(old.keys, next.keys)) return conflict(next)

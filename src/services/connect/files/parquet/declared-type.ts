@@ -9,6 +9,7 @@ import { bytesOf, itemsOf, numberOf, stringOf } from '../../data/values.ts'
 import { DataError } from '../../errors.ts'
 import {
   type ColumnType,
+  listOf,
   MAX_DEPTH,
   MAX_PRECISION,
   MIXED,
@@ -60,7 +61,7 @@ function plainType(schema: Schema, depth: number): ColumnType {
     case 'float64':
       return { kind: 'float', bits: schema.type === 'float32' ? 32 : 64 }
     case 'array':
-      return { kind: 'list', items: inner(schema.items) }
+      return listOf(inner(schema.items))
     case 'map': {
       const { keys } = schema
       // Parquet has no key that is null.

@@ -2,9 +2,10 @@ import { gzipSync } from 'node:zlib'
 import { ByteWriter, ParquetWriter } from 'hyparquet-writer'
 import type { Clock } from '../../../../env/env.ts'
 import { zstd } from '../../../../records/codecs/zstd.ts'
-import { isExactObject, isList } from '../../../registry/formats/exact-json.ts'
+import { type ExactJson, isExactObject, isList } from '../../../registry/formats/exact-json.ts'
 import { parseSchemaless } from '../../data/json-scanner.ts'
-import { type ColumnType, leavesOf, MIXED } from './column-type.ts'
+import { cellCounter, GROUP_CELLS } from './cells.ts'
+import { type ColumnType, MIXED } from './column-type.ts'
 import { type Layout, layoutOf, layoutsOf } from './layout.ts'
 
 export interface Table {
@@ -22,7 +23,6 @@ interface Column {
 
 /** A row group is in the heap while it is written, at about ten times these bytes. */
 const GROUP_BYTES = 8 * 1024 * 1024
-const GROUP_CELLS = 2_000_000
 /** As the depth of a row, it lifts the limit on nesting: the converter has had its say. */
 const ACCEPTED = -Infinity
 const ZSTD_LEVEL = 3
@@ -38,7 +38,7 @@ const COMPRESSORS = {
   ZSTD: (bytes: Uint8Array) => zstd.compress(asBuffer(bytes), ZSTD_LEVEL),
 }
 
-/** Empties `chunks` as it goes, and lets the event loop turn after each. */
+/** Empties `chunks` as it goes, and lets the event loop turn after each row group. */
 export async function encodeParquet(key: string, table: Table, clock: Clock): Promise<Buffer> {
   const { columns, addRow } = columnsOf(table)
   const bytes = new ByteWriter()
@@ -51,8 +51,8 @@ export async function encodeParquet(key: string, table: Table, clock: Clock): Pr
     codec: CODECS.find(([extension]) => key.endsWith(extension))?.[1] ?? 'UNCOMPRESSED',
     compressors: COMPRESSORS,
   })
-  const maxRows = GROUP_CELLS / table.types.reduce((sum, type) => sum + leavesOf(type), 0)
-  let [rows, groupBytes] = [0, 0]
+  const cellsIn = cellCounter(table.types)
+  let [rows, cells, groupBytes] = [0, 0, 0]
   const writeGroup = async () => {
     const columnData = columns.map(({ layout, data }) => {
       while (data.length < rows) data.push(null)
@@ -61,14 +61,18 @@ export async function encodeParquet(key: string, table: Table, clock: Clock): Pr
     await writer.write({ columnData, rowGroupSize: rows })
     for (const column of columns) column.data = []
     rows = 0
+    cells = 0
     groupBytes = 0
     await new Promise<void>((resolve) => clock.endOfTick(resolve))
   }
   for (let chunk = table.chunks.shift(); chunk !== undefined; chunk = table.chunks.shift()) {
     for (const line of chunk.toString('utf8', 0, chunk.length - 1).split('\n')) {
-      addRow(line, rows++)
+      const row = parseSchemaless(line, ACCEPTED)
+      if (!isList(row)) throw new TypeError('a row is no list')
+      addRow(row, rows++)
+      cells += cellsIn(row)
       groupBytes += line.length
-      if (groupBytes >= GROUP_BYTES || rows >= maxRows) await writeGroup()
+      if (groupBytes >= GROUP_BYTES || cells >= GROUP_CELLS) await writeGroup()
     }
   }
   if (rows > 0) await writeGroup()
@@ -84,9 +88,7 @@ function columnsOf({ types: [type = MIXED, ...addedTypes], addedNames }: Table) 
   const types = isSpread ? type.fields : new Map([['value', type.kind === 'struct' ? MIXED : type]])
   const fields = new Map([...layoutsOf(types, addedNames)].map(([name, of]) => [name, column(of)]))
   const whole = isSpread ? undefined : fields.get('value')
-  const addRow = (line: string, index: number) => {
-    const row = parseSchemaless(line, ACCEPTED)
-    if (!isList(row)) throw new TypeError('a row is no list')
+  const addRow = (row: readonly ExactJson[], index: number) => {
     const [value = null] = row
     whole?.data.push(whole.layout.cell(value))
     if (isSpread && isExactObject(value)) {

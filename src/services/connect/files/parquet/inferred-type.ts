@@ -2,6 +2,7 @@
 import { type ExactJson, isList, JsonNumber } from '../../../registry/formats/exact-json.ts'
 import {
   type ColumnType,
+  listOf,
   MAX_DEPTH,
   MAX_PRECISION,
   MIXED,
@@ -29,7 +30,7 @@ export function inferredType(json: ExactJson, depth = 0): ColumnType {
     for (const item of json) {
       if (!holds(items, item)) items = merged(items, inferredType(item, depth + 1), () => MIXED)
     }
-    return { kind: 'list', items }
+    return listOf(items)
   }
   const entries = Object.entries(json)
   return structOf(new Map(entries.map(([name, each]) => [name, inferredType(each, depth + 1)])))

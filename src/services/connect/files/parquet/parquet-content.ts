@@ -7,7 +7,8 @@ import type { Content, StartContent } from '../content.ts'
 import { Lines } from '../lines.ts'
 import { rowWriter } from '../row-writer.ts'
 import { type AddedColumn, addedColumnsOf } from '../settings.ts'
-import { type ColumnType, leavesOf, MIXED, merged, NULL } from './column-type.ts'
+import { fullnessOf } from './cells.ts'
+import { type ColumnType, MIXED, merged, NULL } from './column-type.ts'
 import { declaredType, ROW_STYLE } from './declared-type.ts'
 import { encodeParquet } from './encode.ts'
 import { holds, inferredType } from './inferred-type.ts'
@@ -21,8 +22,6 @@ interface Shared {
 }
 
 const MAX_TOPICS = 10_000
-/** Rows times columns. Every cell takes time, also one that is null. */
-const MAX_CELLS = 50_000_000
 
 export function parquet(config: Config, clock: Clock): StartContent {
   const added = addedColumnsOf(config)
@@ -40,6 +39,7 @@ class ParquetContent implements Content {
   #types: readonly ColumnType[]
   /** For each of them, the declared type that was merged last. */
   #declared: readonly (ColumnType | undefined)[] = []
+  #isFull: ReturnType<typeof fullnessOf> | undefined
 
   constructor(shared: Shared, key: string, topic: string) {
     this.#shared = shared
@@ -57,7 +57,8 @@ class ParquetContent implements Content {
   }
 
   get isFull(): boolean {
-    return this.count * leavesOf(this.#types[0] ?? NULL) >= MAX_CELLS
+    this.#isFull ??= fullnessOf(this.#types)
+    return this.#isFull(this.count, this.sizeBytes)
   }
 
   add(record: SinkRecord, mayRefuse: boolean): boolean {
@@ -100,6 +101,7 @@ class ParquetContent implements Content {
     )
     const types = own.map((type, index) => merged(this.#types[index] ?? NULL, type, conflict))
     if (hasConflict && mayRefuse) return false
+    if (types.some((type, index) => type !== this.#types[index])) this.#isFull = undefined
     this.#types = types
     this.#declared = own
     keepNewest(this.#shared.typesOfTopics.set(this.#topic, types), MAX_TOPICS)

@@ -161,9 +161,11 @@ describe('columns', () => {
 
   it('do not grow with names that are data', async () => {
     const names = (from: number) => Array.from({ length: 900 }, (_, n) => `"${from + n}":1`)
-    await write([0, 1_000, 2_000].map((from) => `{"id":1,"by":{${names(from)}}}`))
+    await write(
+      [0, 1_000, 2_000].map((from) => `{"id":1,"by":{${names(from)}},"list":[{${names(0)}}]}`),
+    )
     const { schema } = parquetMetadata(bytesOf(keys()[0]!))
-    expect(schema.map(({ name }) => name)).toEqual(['root', 'id', 'by'])
+    expect(schema.map(({ name }) => name)).toEqual(['root', 'id', 'by', 'list'])
   })
 })
 
