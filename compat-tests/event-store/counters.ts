@@ -96,9 +96,8 @@ export function checkChains(records: readonly StoredCount[]): void {
 /** Returns the writes of which the client has told something other than what the log has. */
 export function misreported(attempts: readonly Attempt[], records: readonly StoredCount[]) {
   const offsets = new Map(records.map(({ id, offset }) => [id, offset]))
-  return attempts.filter(({ id, outcome }) =>
-    outcome.kind === 'stored'
-      ? offsets.get(id) !== outcome.offset
-      : outcome.kind !== 'unknown' && offsets.has(id),
-  )
+  return attempts.filter(({ id, outcome }) => {
+    if (outcome.kind === 'stored') return offsets.get(id) !== outcome.offset
+    return outcome.kind !== 'unknown' && offsets.has(id) !== (outcome.kind === 'duplicate')
+  })
 }

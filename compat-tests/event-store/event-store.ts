@@ -194,15 +194,14 @@ await check(
       20_000,
     ).catch(() => undefined)
     for (const producer of producers) {
-      const kinds = ['stored', 'refused', 'aborted', 'unknown'] as const
+      const kinds = ['stored', 'refused', 'aborted', 'duplicate', 'unknown'] as const
       console.error(producer, ...kinds.map((kind) => `${kind} ${counters.countOf(producer, kind)}`))
     }
     checkChains(records)
     const wrong = misreported(attempts, records)
-    // Without idempotence, the retry of a success is refused. So it is if librdkafka has taken a
-    // new epoch meanwhile, as it does after the refusal of another write. Both are stored once.
+    // Without idempotence, the retry of a success is refused. It is still stored only once.
     const excused = ({ producer, outcome }: (typeof wrong)[number]) =>
-      /plain|shared/.test(producer) && outcome.kind === 'refused'
+      producer.includes('plain') && outcome.kind === 'refused'
     deepEqual(
       wrong.filter((each) => !excused(each)),
       [],

@@ -6,8 +6,12 @@ from functools import partial
 
 from confluent_kafka import Producer
 
-# The second is for the other records of a refused batch.
-REFUSALS = ("INVALID_RECORD", "_INVALID_DIFFERENT_RECORD")
+KINDS = {
+    "INVALID_RECORD": "refused",
+    # For the other records of a refused batch.
+    "_INVALID_DIFFERENT_RECORD": "refused",
+    "DUPLICATE_RESOURCE": "duplicate",
+}
 
 producers = {}
 printing = threading.Lock()
@@ -40,7 +44,7 @@ def report(number, error, message):
         if error is None:
             print(number, "stored", message.offset(), sep="\t")
         else:
-            kind = "refused" if error.name() in REFUSALS else "unknown"
+            kind = KINDS.get(error.name(), "unknown")
             print(number, kind, f"{error.name()}: {error.str()}", sep="\t")
 
 

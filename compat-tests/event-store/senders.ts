@@ -18,10 +18,10 @@ export interface Write {
   readonly value: string
 }
 
-/** What the client has told its caller. */
+/** What the client has told its caller. A `duplicate` was stored by an earlier attempt. */
 export type Outcome =
   | { readonly kind: 'stored'; readonly offset: number }
-  | { readonly kind: 'refused' | 'aborted' | 'unknown'; readonly message: string }
+  | { readonly kind: 'refused' | 'aborted' | 'duplicate' | 'unknown'; readonly message: string }
 
 export interface Sender {
   send(write: Write): Promise<Outcome>
@@ -55,7 +55,8 @@ function programSender(program: string, words: readonly string[]): Sender {
   let count = 0
   createInterface({ input: stdout }).on('line', (line) => {
     const [number = '', kind, message = ''] = line.split('\t')
-    const other = (['refused', 'aborted'] as const).find((each) => each === kind) ?? 'unknown'
+    const other =
+      (['refused', 'aborted', 'duplicate'] as const).find((each) => each === kind) ?? 'unknown'
     waiting
       .get(number)
       ?.resolve(kind === 'stored' ? { kind, offset: Number(message) } : { kind: other, message })

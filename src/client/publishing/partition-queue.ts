@@ -4,7 +4,12 @@ import { buildBatch } from '../../records/build.ts'
 import { BrokerError, errorOfLeader } from '../broker-error.ts'
 import { isRetriable } from '../kafka-client.ts'
 import type { ProducerIdentity } from '../producer.ts'
-import { isBacklogFull, namedRecords, type PartitionResponse } from '../refused-records.ts'
+import {
+  ConflictError,
+  isBacklogFull,
+  namedRecords,
+  type PartitionResponse,
+} from '../refused-records.ts'
 import type { TopicPartition } from '../topic-partition.ts'
 import { halvesOf, opensGroup, unitOf, withoutRefused } from './atomic-groups.ts'
 import { type Entry, failAll } from './publication.ts'
@@ -23,6 +28,7 @@ const TOO_LARGE: ReadonlySet<number> = new Set([
 const INVALID: ReadonlySet<number> = new Set([
   ErrorCode.INVALID_RECORD,
   ErrorCode.INVALID_TIMESTAMP,
+  ErrorCode.DUPLICATE_RESOURCE,
 ])
 /** The broker has forgotten the producer, or remembers something else of it. */
 const OUT_OF_STEP: ReadonlySet<number> = new Set([
@@ -195,7 +201,9 @@ export class PartitionQueue implements TopicPartition {
       const halves = halvesOf(entries)
       if (halves !== undefined) this.#parts.push(halves[1], halves[0])
       else {
-        const error = TOO_LARGE.has(refusal.code) ? this.#tooLarge(refusal, entries) : refusal
+        const error = TOO_LARGE.has(refusal.code)
+          ? this.#tooLarge(refusal, entries)
+          : ofCaller(refusal)
         withoutRefused(entries, () => error)
       }
       return
@@ -224,4 +232,13 @@ export class PartitionQueue implements TopicPartition {
     this.#entries = [...begun.filter((entry) => !isInDoubt(entry)), ...this.#entries]
     this.trouble = error
   }
+}
+
+/**
+ * A broker takes a conflict for the retry of a success if an earlier epoch has stored equal records.
+ * This producer repeats no record in a new epoch, so those were another caller's.
+ */
+function ofCaller(refusal: BrokerError): BrokerError {
+  if (refusal.code !== ErrorCode.DUPLICATE_RESOURCE) return refusal
+  return new ConflictError('conflict: another request has stored equal records first', undefined)
 }

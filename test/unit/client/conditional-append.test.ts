@@ -73,6 +73,16 @@ describe('callers that share a batch', () => {
     expect(fault.fired).toBe(1)
   })
 
+  it('have a conflict with equal records of an earlier epoch', async () => {
+    const topic = await test.topic(1, INDEXED)
+    const timestampMs = Date.now()
+    const create = () => publisher.publish(topic, [record('a', -1)], { timestampMs })
+    await create()
+    const action = { error: 'OUT_OF_ORDER_SEQUENCE_NUMBER' }
+    test.broker.faults.add({ api: 'Produce', times: 1, action })
+    expect(await create()).toEqual([expect.any(ConflictError)])
+  })
+
   it('never have the events of a key divided', async () => {
     const topic = await test.topic(1, { 'max.message.bytes': 700_000, ...INDEXED })
     const large = (key: string, expected?: number) => record(key, expected, 'x'.repeat(300_000))
