@@ -24,6 +24,9 @@ export interface Read {
   readonly problems: readonly Problem[]
 }
 
+/** Each compares a key with all others, in the process of the broker. */
+const MAX_HINTS = 20
+
 export function readKeys(part: Part): Read {
   const { prefix, given, definition, common, isResolved } = part
   const keys = new Map([...common.keys, ...(definition?.keys ?? [])].map((key) => [key.name, key]))
@@ -56,7 +59,8 @@ export function readKeys(part: Part): Read {
     }
   }
   for (const [name, text] of given) {
-    const message = keys.has(name) ? undefined : refusalOf(part, name, text.trim(), keys)
+    const candidates = problems.length < MAX_HINTS ? [...keys.keys()] : []
+    const message = keys.has(name) ? undefined : refusalOf(part, name, text.trim(), candidates)
     if (message !== undefined) problems.push({ key: prefix + name, message })
   }
   const named = [...keys.values()].map((key) => ({ ...key, name: prefix + key.name }))
@@ -73,7 +77,7 @@ function refusalOf(
   { prefix, definition, common }: Part,
   name: string,
   text: string,
-  keys: ReadonlyMap<string, ConfigKey>,
+  candidates: readonly string[],
 ): string | undefined {
   if (definition === undefined) return undefined
   const full = shortened(prefix + name)
@@ -86,7 +90,7 @@ function refusalOf(
     const how = only ? `is supported only with the value ${only}` : 'is not supported'
     return `${full} ${how}${advice === undefined ? '' : `: ${advice}`}`
   }
-  const similar = [...keys.keys()].filter((key) => Math.abs(key.length - name.length) <= 8)
+  const similar = candidates.filter((key) => Math.abs(key.length - name.length) <= 8)
   const hint = didYouMean(name, similar).replace('mean ', () => `mean ${prefix}`)
   return `${full} is not supported by ${simpleName(definition.className)}${hint}`
 }

@@ -68,7 +68,8 @@ export function validate(config: Config, options: ValidateOptions = {}): Validat
   const transforms = reader.transforms(plugins.transforms)
   const topicConfigs = definition?.type === 'source' ? reader.topicConfigs() : {}
   const own = reader.connector(definition)
-  const problems = reader.problems.map((problem) => asShown(problem, config, given))
+  const replaced = Object.entries(config).filter(([key, text]) => given[key] !== text)
+  const problems = reader.problems.map((problem) => asShown(problem, replaced, given))
   const isValid = problems.length === 0 && definition && keyConverter && valueConverter
   const settings = isValid
     ? {
@@ -188,11 +189,15 @@ function withPrefix(entries: Iterable<[string, string]>, prefix: string): [strin
 }
 
 /** Names the key, and puts placeholders back in place of their values, which may be secrets. */
-function asShown({ key, message }: Problem, config: Config, resolved: Config): Problem {
+function asShown(
+  { key, message }: Problem,
+  replaced: readonly [string, string][],
+  resolved: Config,
+): Problem {
   let shown = message.includes(key) || key === 'connector.class' ? message : `${key}: ${message}`
-  for (const [name, written] of Object.entries(config)) {
+  for (const [name, written] of replaced) {
     const value = resolved[name]?.trim()
-    if (!value || value === written.trim()) continue
+    if (!value) continue
     // It may quote a part of the value.
     if (name === key && !shown.includes(value) && !shown.includes(' supported')) {
       return invalid(key, written, 'What it stands for is not valid here')

@@ -83,6 +83,14 @@ describe('the validation of a connector', () => {
     expect(messagesFor(more)).toEqual([expect.stringMatching(message)])
   })
 
+  it('names a thousand unknown keys, and looks for similar ones only for the first', () => {
+    const keys = Array.from({ length: 1_000 }, (_, at) => [`store.url${at.toString(36)}`, ''])
+    const messages = messagesFor(Object.fromEntries(keys))
+    expect([messages.length, messages.filter((it) => it.includes('mean')).length]).toEqual([
+      1_000, 20,
+    ])
+  })
+
   it('wants either topics or a pattern', () => {
     expect(messagesFor({ topics: '' })[0]).toMatch(/one of topics or topics.regex/)
     expect(messagesFor({ 'topics.regex': '.*' })[0]).toMatch(/Only one/)
