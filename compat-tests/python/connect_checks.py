@@ -60,7 +60,7 @@ def _():
     becomes("RUNNING", "FAILED")
     assert "JSON" in connect.get_connector_task_status(NAME, 0)["trace"]
     assert connect.list_connectors(expand="status")[NAME]["status"]["tasks"][0]["state"] == "FAILED"
-    assert connect.create_connector({"name": NAME, "config": SINK})["error_code"] == 409
+    assert refusal(lambda: connect.create_connector({"name": NAME, "config": SINK}))["error_code"] == 409
 
 
 @check("admin", "mends its config, gets it back as it was sent, and finds the records in files")
