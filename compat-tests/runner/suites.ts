@@ -2,6 +2,8 @@ import { join } from 'node:path'
 import { kafkaConnectPy } from '../connect-api/toolchain.ts'
 import { image, olderImage } from '../containers/images.ts'
 import { flinkClassPath } from '../flink/toolchain.ts'
+import { pyarrow } from '../lake/toolchain.ts'
+import { debeziumJars } from '../servers/debezium.ts'
 import { ottlaMain } from '../servers/ottla.ts'
 import { weed } from '../servers/seaweed.ts'
 import { target } from '../servers/server.ts'
@@ -446,6 +448,23 @@ export const suites: readonly Suite[] = [
       kafkaStoreJars()
       weed()
       return typescript('tiered/tiered.ts')
+    },
+  },
+  {
+    name: 'lake',
+    what: 'Parquet and JSON Lines in SeaweedFS while workers die; converters beside those of Java',
+    limitMs: minutes(8),
+    lane: 'waiting',
+    ownBroker: true,
+    prepare() {
+      requireOttla()
+      requireProgram('java')
+      kafkaJars()
+      debeziumJars()
+      python()
+      pyarrow()
+      weed()
+      return typescript('lake/lake.ts')
     },
   },
   {
