@@ -63,6 +63,8 @@ function tombstoneOf(record: SinkRecord, options: Options): Event | Skipped {
   const needsSource = options.nameFormat.some(({ text }) => text.includes('${source.'))
   if (needsSource || (options.deletes && options.keyMode !== 'record_key')) return 'tombstone'
   if (!options.deletes) return 'delete'
+  // It follows the delete event of a table without a key.
+  if (record.key.value === null) return 'tombstone'
   const key = keyOf(record, options, NONE)
   return { action: 'delete', key, fields: NONE, source: undefined, isSnapshot: false }
 }

@@ -8,7 +8,8 @@ import { shown } from '../names.ts'
 export type Fit = (text: string) => string
 
 const INTEGER = /^(?:0|-?[1-9]\d*)$/
-const NOT_FINITE = /^(?:nan|[-+]?inf(?:inity)?)$/i
+/** Also as Debezium writes them with decimal.handling.mode=string. */
+const NOT_FINITE = /^(?:nan|(?:[-+]|positive_|negative_)?inf(?:inity)?)$/i
 const NUMBER = /^[-+]?(\d*)(?:\.(\d*))?(?:e[-+]?\d+)?$/i
 const MAX_PRECISION_OF_JAVASCRIPT = 100
 
@@ -25,8 +26,14 @@ export function numericFit(modifier: number): Fit {
 }
 
 function anyNumber(text: string): string {
-  if (NUMBER.test(text) || NOT_FINITE.test(text)) return text
+  const number = NUMBER.test(text) ? text : notFinite(text)
+  if (number !== undefined) return number
   throw new DataError(`${shown(text)} is not a number`)
+}
+
+function notFinite(text: string): string | undefined {
+  if (!NOT_FINITE.test(text)) return undefined
+  return text.replace(/^positive_/i, '').replace(/^negative_/i, '-')
 }
 
 /** It has the lowest 11 bits of a numeric's modifier, with a sign. */
@@ -40,7 +47,8 @@ export function decimalFit(precision: number, scale: number): Fit {
   const usual = isUsual ? new RegExp(`^-?\\d{1,${precision - scale}}${fraction}$`) : undefined
   const limit = 10n ** BigInt(precision)
   return (text) => {
-    if (usual?.test(text) || NOT_FINITE.test(text)) return text
+    if (usual?.test(text)) return text
+    if (NOT_FINITE.test(text)) return anyNumber(text)
     const unscaled = unscaledFromText(text, scale)
     if (unscaled !== undefined && -limit < unscaled && unscaled < limit) return text
     if (unscaled !== undefined) throw new DataError(`${shown(text)} is too large`)
@@ -53,7 +61,7 @@ export function decimalFit(precision: number, scale: number): Fit {
 export function floatFit(bits: 32 | 64): Fit {
   const safeLength = bits === 32 ? 6 : 15
   return (text) => {
-    if (NOT_FINITE.test(text)) return text
+    if (NOT_FINITE.test(text)) return anyNumber(text)
     const digits = digitsOf(text)
     // The server refuses what is out of range.
     if (digits.length <= safeLength) return text

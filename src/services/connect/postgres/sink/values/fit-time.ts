@@ -14,7 +14,8 @@ const TIMESTAMP = new RegExp(
 )
 const TIME_OF_DAY = new RegExp(`^${TIME} ?(${ZONE})?$`, 'i')
 const USUAL_DATE = /^[1-9]\d{3}-\d\d-\d\d$/
-const INFINITY = /^[-+]?infinity$/i
+/** Also the days that Debezium's ISO texts have for it, which are beyond those of PostgreSQL. */
+const INFINITY = /^(?:[-+]?infinity$|[-+]5877611-06-2|\+292278994-08-16|-292275055-05-16)/i
 const NOT_ZERO = /[1-9]/
 const MAX_DIGITS = 6
 const ALL_DIGITS = 0xffff
@@ -30,7 +31,7 @@ const INTERVAL_FIELDS = [
 
 export function fitDate(text: string): string {
   if (USUAL_DATE.test(text)) return text
-  if (INFINITY.test(text)) return text.toLowerCase().replace('+', '')
+  if (INFINITY.test(text)) return infinityOf(text)
   const { date, time, zone, era } = partsOf(text)
   if (NOT_ZERO.test(time + zone)) throw new DataError(`${shown(text)} would lose its time`)
   return date + era
@@ -44,7 +45,7 @@ export function timestampFit(modifier: number): Fit {
   const checkFraction = fractionFit(digits)
   return (text) => {
     if (usual.test(text)) return text
-    if (INFINITY.test(text)) return text.replace('+', '')
+    if (INFINITY.test(text)) return infinityOf(text)
     const { date, time, zone, era } = partsOf(checkFraction(text))
     return `${date} ${time || '00:00'}${zone}${era}`
   }
@@ -71,6 +72,10 @@ export function intervalFit(modifier: number): Fit {
     if (smaller?.test(text)) throw new DataError(`${shown(text)} would lose its smaller fields`)
     return checkFraction(text)
   }
+}
+
+function infinityOf(text: string): string {
+  return text.startsWith('-') ? '-infinity' : 'infinity'
 }
 
 function fractionFit(digits: number): Fit {

@@ -25,7 +25,7 @@ import { textOfDays, textOfDuration, textOfTime, textOfTimestamp } from './time-
 export type EncodeJson = (json: ExactJson) => string
 
 export const TIME_TYPES = new Set('date time timetz timestamp timestamptz interval'.split(' '))
-const BASE64 = /^[\w+/]*={0,2}$/
+const BASE64 = /^[a-z\d+/]*={0,2}$/i
 const HEX = /^\\x[\da-f]*$/i
 
 export function jsonEncoder({ type, isArray }: Column, isDebezium: boolean): EncodeJson {

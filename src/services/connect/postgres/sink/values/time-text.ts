@@ -2,13 +2,15 @@
 import { type Digits, dateText, timestampText, timeText } from '../../../data/times.ts'
 import { DataError } from '../../../errors.ts'
 
-/** Debezium sends those of the JDBC driver, in any unit. */
-const INFINITE_TIMESTAMPS = new Map([
+/** As Debezium sends them: the ends of 64 bits, or the constants of the JDBC driver. */
+const INFINITE = new Map([
+  [2n ** 63n - 1n, 'infinity'],
+  [-(2n ** 63n), '-infinity'],
   [9_223_372_036_825_200_000n, 'infinity'],
   [-9_223_372_036_832_400_000n, '-infinity'],
 ])
 const INFINITE_DATES = new Map([
-  [-2_147_472_692, 'infinity'],
+  [2_146_033_979, 'infinity'],
   [-2_147_472_691, '-infinity'],
 ])
 const MICROS_OF_DAY = 86_400_000_000n
@@ -19,7 +21,7 @@ export function textOfDays(days: number | bigint): string {
 }
 
 export function textOfTimestamp(units: number | bigint, digits: Digits): string {
-  const infinite = typeof units === 'bigint' ? INFINITE_TIMESTAMPS.get(units) : undefined
+  const infinite = typeof units === 'bigint' ? INFINITE.get(units) : undefined
   return infinite ?? timestampText(units, digits)
 }
 
@@ -29,6 +31,8 @@ export function textOfTime(units: number | bigint, digits: Digits): string {
 }
 
 export function textOfDuration(micros: number | bigint): string {
+  const infinite = typeof micros === 'bigint' ? INFINITE.get(micros) : undefined
+  if (infinite !== undefined) return infinite
   const sign = micros < 0 ? '-' : ''
   const size = micros < 0 ? -BigInt(micros) : BigInt(micros)
   const time = timeText(Number(size % MICROS_OF_DAY), 6)
