@@ -112,7 +112,7 @@ try {
   for (const { name } of connectors('ours')) await worker.remove(name!)
 
   await check('restart', 'a worker that is killed in a snapshot and in a transaction', async () => {
-    const [topic, half] = ['killed.public.big', 60_000]
+    const [topic, half] = ['killed.public.big', 30_000]
     const insert = (from: number) =>
       server.query(
         `insert into big select n, repeat('x', 150) from generate_series(${from}, ${from + half - 1}) n`,
@@ -129,7 +129,7 @@ try {
     await killAfter(1000)
     await until('the snapshot has ended', async () => (await worker.endOf(topic)) > half)
     await insert(half)
-    await killAfter(half + 5000)
+    await killAfter(half + 1000)
     const keys: string[] = []
     let next = 0
     await until('the last row is there', async () => {

@@ -4,7 +4,7 @@ import { until } from '../servers/until.ts'
 import type { Checks, Event, Fields, Pipeline } from './harness.ts'
 
 /** Enough to make a table of 10,000 rows a large one, which is read in parts. */
-const PAD = `repeat('x', 900)`
+const PAD = `repeat('x', 450)`
 const ROWS = 'generate_series(1, 10000) as n'
 
 const LARGE_TABLES = `
@@ -212,7 +212,7 @@ export const interruptionChecks: Checks = {
     await pipeline.sql('create table t (id int primary key, version int, pad text)')
     await pipeline.start()
     await pipeline.catchUp()
-    await pipeline.sql(`insert into t select n, 0, ${PAD} from generate_series(1, 30000) as n`)
+    await pipeline.sql(`insert into t select n, 0, ${PAD} from generate_series(1, 60000) as n`)
     await pipeline.step()
     const blocked = async () => {
       const [sender] = await pipeline.sql(`select reply_time::text from pg_stat_replication

@@ -109,7 +109,7 @@ export const mistakeChecks: Checks = {
     await pipeline.catchUp()
     const other = new Pipeline(pipeline.server, 'other')
     const config = { 'slot.name': pipeline.name, 'database.dbname': pipeline.name }
-    await rejects(other.start(config), /is in use by process \d+ .* its own slot.name/)
+    await fails(other.start(config), /is in use by process \d+ .* its own slot.name/)
     await fails(other.start({ ...config, 'database.dbname': 'postgres' }), /is one for pgoutput in/)
     await pipeline.catchUp()
   },
@@ -155,7 +155,7 @@ export const mistakeChecks: Checks = {
     const counted = `select from pg_stat_user_tables where n_tup_upd > 0`
     await until('the update is counted', async () => (await pipeline.sql(counted)).length === 1)
     await fails(pipeline.start(), /Rows of public.t get updated .* REPLICA IDENTITY FULL/)
-    await pipeline.sql('update t set id = 4; ')
+    await pipeline.sql('update t set id = 4')
     await pipeline.sql('alter table t replica identity full')
     await pipeline.start()
     await pipeline.catchUp()

@@ -4,11 +4,16 @@ import { postgresVersion, startPostgres } from '../servers/postgres.ts'
 import { runChecks } from './harness.ts'
 import { interruptionChecks } from './interruptions.ts'
 import { mistakeChecks } from './mistakes.ts'
+import { tlsChecks } from './tls.ts'
 
 print({ client: 'the source from PostgreSQL', version: postgresVersion })
 const server = await startPostgres({ fsync: 'off', autovacuum: 'off' })
 try {
-  await runChecks(server, { ...interruptionChecks, ...mistakeChecks }, process.argv[2])
+  await runChecks(
+    server,
+    { ...interruptionChecks, ...tlsChecks, ...mistakeChecks },
+    process.argv[2],
+  )
 } finally {
   await server.dispose()
 }

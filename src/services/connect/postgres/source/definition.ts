@@ -103,14 +103,18 @@ const KEYS: readonly ConfigKey[] = [
 
 const NO_SIGNALS = { advice: 'for a new snapshot, stop the connector and reset its offsets' }
 const NO_MASKS = { advice: 'leave the column out with column.exclude.list' }
-const NO_SCHEMA_HISTORY = { advice: 'PostgreSQL needs no history of schemas: remove it' }
 
 export const postgresSource: ConnectorDefinition = {
   className: 'io.debezium.connector.postgresql.PostgresConnector',
   type: 'source',
   keys: KEYS,
-  // These tune queues, threads and timers that this connector does not have.
   ignored: [
+    // Often copied from other connectors. Debezium's has no use for them either.
+    'database.server.name',
+    'database.history.*',
+    'schema.history.internal.*',
+    'include.schema.changes',
+    // These tune queues, threads and timers that this one does not have.
     'max.queue.size',
     'max.queue.size.in.bytes',
     'poll.interval.ms',
@@ -122,12 +126,8 @@ export const postgresSource: ConnectorDefinition = {
     'slot.retry.delay.ms',
     'retriable.restart.connector.wait.ms',
     'database.tcpKeepAlive',
-    'include.schema.changes',
   ],
   unsupported: {
-    'database.server.name': { advice: 'use topic.prefix' },
-    'database.history.*': NO_SCHEMA_HISTORY,
-    'schema.history.internal.*': NO_SCHEMA_HISTORY,
     'database.initial.statements': { advice: 'use ALTER ROLE … SET' },
     'schema.whitelist': { advice: 'use schema.include.list' },
     'table.whitelist': { advice: 'use table.include.list' },

@@ -1,4 +1,3 @@
-import pg from 'pg'
 import type { Catalog } from './catalog.ts'
 import type { Change } from './events.ts'
 import type { PartOfTable, Snapshot } from './offset.ts'
@@ -103,8 +102,9 @@ export class Overlap {
       const texts = JSON.stringify(rows.map((row) => indexes.map((index) => row[index])))
       const found = await this.#catalog.connection.query<{ lsn: string }>(
         `select case ${cases.join(' ')} else ${reads.restLsn} end as lsn
-        from jsonb_array_elements(${pg.escapeLiteral(texts)}) with ordinality as found (texts, place)
+        from jsonb_array_elements($1) with ordinality as found (texts, place)
         order by found.place`,
+        [texts],
       )
       for (const [at, row] of rows.entries()) lsns.set(row, Number(found[at]?.lsn))
     }

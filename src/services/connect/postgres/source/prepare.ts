@@ -23,6 +23,9 @@ export interface Plan {
   readonly slotLsn: number | undefined
 }
 
+/** A connector that was just deleted lets go of its slot a moment later. */
+const [RELEASE_ROUNDS, RELEASE_ROUND_MS] = [20, 100]
+
 /** Finds all that would fail the task before there is a slot, which would hold the server's log. */
 export async function prepare(
   sessions: Sessions,
@@ -34,8 +37,12 @@ export async function prepare(
   let stored = storedOffsetOf(settings.prefix, offsets)
   const connection = await sessions.open()
   await sessions.endOthers(connection)
-  const state = await stateOf(connection, settings)
-  checkServer(state, settings)
+  let state = await stateOf(connection, settings)
+  for (let round = 0; round < RELEASE_ROUNDS && state.slot?.pid; round++) {
+    await sessions.pause(RELEASE_ROUND_MS)
+    state = await stateOf(connection, settings)
+  }
+  checkServer(state, settings, stored === undefined)
   if (mode === 'initial_only') {
     const willRead = stored === undefined || stored.snapshot === true
     return { connection, replication: undefined, state, stored, willRead, slotLsn: undefined }

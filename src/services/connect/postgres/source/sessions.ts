@@ -13,6 +13,8 @@ const SETTINGS = {
   wal_sender_timeout: '60s',
   // Policies then cause an error, and not a snapshot without some rows.
   row_security: 'off',
+  // Whoever may create functions in `public` must not be able to replace those of our queries.
+  search_path: 'pg_catalog, pg_temp',
   synchronize_seqscans: 'off',
   jit: 'off',
 }

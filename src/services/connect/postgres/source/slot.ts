@@ -43,7 +43,11 @@ export async function stateOf(connection: Connection, { slot }: Settings): Promi
 }
 
 /** Throws unless the server can send changes to this connector. */
-export function checkServer({ version, walLevel, slot }: ServerState, settings: Settings): void {
+export function checkServer(
+  { version, walLevel, slot }: ServerState,
+  settings: Settings,
+  isNew: boolean,
+): void {
   if (version < OLDEST_VERSION)
     throw new ConnectError('This connector needs PostgreSQL 13 or later')
   if (settings.snapshotMode === 'initial_only') return
@@ -60,7 +64,8 @@ export function checkServer({ version, walLevel, slot }: ServerState, settings: 
     throw new ConnectError(`The slot ${settings.slot} is one for ${use}. ${advice}`)
   }
   if (slot.pid !== null) {
-    throw new RetriableError(
+    // A new connector that kept trying would take the slot at the next restart of its owner.
+    throw new (isNew ? ConnectError : RetriableError)(
       `The slot ${settings.slot} is in use by process ${slot.pid} of PostgreSQL, which does not ` +
         `serve this connector. ${advice}`,
     )

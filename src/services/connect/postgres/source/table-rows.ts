@@ -19,7 +19,7 @@ export interface TableRows {
 }
 
 /** Up to this size, rows come in the order of their storage, as Debezium's do. */
-const SMALL_TABLE_BYTES = 8 << 20
+const SMALL_TABLE_BYTES = 4 << 20
 
 /** After a rewrite, an older snapshot sees a table as empty. */
 const STORAGE = `

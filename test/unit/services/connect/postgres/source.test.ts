@@ -1,0 +1,156 @@
+import fc from 'fast-check'
+import { describe, expect, it } from 'vitest'
+import { NodeClock } from '../../../../../src/env/node/clock.ts'
+import { openObjectStore } from '../../../../../src/env/node/stores/open-store.ts'
+import { unscaledOf } from '../../../../../src/services/connect/data/decimals.ts'
+import { validate } from '../../../../../src/services/connect/plugins/validate.ts'
+import { connect } from '../../../../../src/services/connect/postgres/connection.ts'
+import { storedOffsetOf } from '../../../../../src/services/connect/postgres/source/offset.ts'
+import { NameFilter } from '../../../../../src/services/connect/postgres/source/patterns.ts'
+import { settingsOf } from '../../../../../src/services/connect/postgres/source/settings.ts'
+import { columnTypeOf } from '../../../../../src/services/connect/postgres/source/types/table.ts'
+
+const CONFIG = {
+  name: 'shop',
+  'connector.class': 'PostgresConnector',
+  'topic.prefix': 'shop',
+  'database.hostname': '127.0.0.1',
+  'database.user': 'shop',
+  'database.dbname': 'shop',
+}
+
+function settingsWith(changes: Record<string, string> = {}) {
+  return settingsOf(validate({ ...CONFIG, ...changes }).settings?.connector.config ?? {})
+}
+
+function readerOf(name: string, modifier = -1, changes = {}, serverMoneyScale = 2) {
+  const type = { name, isBuiltIn: true, kind: 'b', delimiter: ',' }
+  return columnTypeOf(type, modifier, { ...settingsWith(changes), serverMoneyScale })!.read
+}
+
+const numericOf = (precision: number, scale: number) =>
+  readerOf('numeric', ((precision << 16) | (scale & 0x7ff)) + 4)
+
+describe('the config of the Postgres source', () => {
+  it.each([
+    ['database.hostname', '/var/run/postgresql'],
+    ['database.user', 'shop\0options\0-c role=admin'],
+    ['database.sslrootcert', 'root.crt'],
+    ['slot.name', 'a" PHYSICAL'],
+    ['publication.name', "a', binary 'true"],
+    ['topic.prefix', 'my shop'],
+    ['table.include.list', 'public.a)|(b'],
+    ['message.key.columns', 'public.orders'],
+    ['unavailable.value.placeholder', 'hex:xyz'],
+    ['plugin.name', 'decoderbufs'],
+    ['signal.data.collection', 'public.signals'],
+  ])('refuses %s=%j', (key, value) => {
+    expect(validate({ ...CONFIG, [key]: value }).problems.map((each) => each.key)).toEqual([key])
+  })
+
+  it('refuses an include list together with an exclude list', () => {
+    const { problems } = validate({
+      ...CONFIG,
+      'table.include.list': 'a',
+      'table.exclude.list': 'b',
+    })
+    expect(problems.map(({ key }) => key)).toEqual(['table.exclude.list'])
+  })
+
+  it('matches whole names in any case, with the patterns of Java', () => {
+    const filter = new NameFilter(String.raw`public.a, p\.b{1,2} ,\Qx.y+\E,(?i)q\.(?!no).*`, '')
+    const names = ['PUBLIC.A', 'public.ab', 'p.bb', 'p.bbb', 'x.y+', 'x.yy', 'q.yes', 'q.not']
+    expect(names.filter((name) => filter.has(name))).toEqual(['PUBLIC.A', 'p.bb', 'x.y+', 'q.yes'])
+  })
+
+  it('dials no address that is refused', async () => {
+    const context = {
+      name: 'shop',
+      clock: new NodeClock(),
+      signal: AbortSignal.abort(),
+      refuseAddress: (_: string, address: string) => `is ${address}, which is not allowed`,
+      openStore: openObjectStore,
+    }
+    await expect(connect(context, settingsWith().server)).rejects.toMatchObject({
+      name: 'ConnectError',
+      message: 'database.hostname: 127.0.0.1 is 127.0.0.1, which is not allowed',
+    })
+  })
+})
+
+describe('the offset of the Postgres source', () => {
+  const stored = (offset: object) => () =>
+    storedOffsetOf('shop', JSON.parse(JSON.stringify([{ partition: { server: 'shop' }, offset }])))
+
+  it('may be a position alone', () => {
+    expect(stored({ lsn: 5 })()).toEqual({ lsn: 5 })
+  })
+
+  it('is refused if a later release has stored it', () => {
+    expect(stored({ version: 2, lsn: 5 })).toThrow(/later release/)
+  })
+
+  it.each([
+    {},
+    { lsn: '0/5' },
+    { lsn: 5, lsn_proc: 5, txId: 7 },
+    { lsn: 5, snapshots: [{ lsn: '1; drop table t', rows: 0, tables: [] }] },
+  ])('is refused if it is %j', (offset) => {
+    expect(stored(offset)).toThrow(/reset its offsets/)
+  })
+})
+
+describe('the values of the Postgres source', () => {
+  it('has every digit of a numeric', () => {
+    const read = numericOf(60, 3)
+    const sizes = fc.integer({ min: 1, max: 150 }).map((bits) => 2n ** BigInt(bits))
+    const integers = sizes.chain((size) => fc.bigInt({ min: -size, max: size }))
+    fc.assert(
+      fc.property(integers, (unscaled) => {
+        const digits = `${unscaled < 0n ? -unscaled : unscaled}`.padStart(4, '0')
+        const text = `${unscaled < 0n ? '-' : ''}${digits.slice(0, -3)}.${digits.slice(-3)}`
+        expect(unscaledOf(read(text) as Buffer)).toBe(unscaled)
+      }),
+    )
+  })
+
+  it('has a numeric with a negative scale', () => {
+    expect(['-1200', '0'].map((text) => unscaledOf(numericOf(5, -2)(text) as Buffer))).toEqual([
+      -12n,
+      0n,
+    ])
+  })
+
+  it.each([
+    ['-$1,234.50', 2, '-1234.50'],
+    ['($0.05)', 2, '-0.05'],
+    ['1.234,50 €', 2, '1234.50'],
+    ['￥1,234', 0, '1234'],
+  ])('reads the money %s', (text, scale, expected) => {
+    expect(readerOf('money', -1, { 'decimal.handling.mode': 'string' }, scale)(text)).toBe(expected)
+  })
+
+  it('has every microsecond of a timestamp', () => {
+    const read = readerOf('timestamp')
+    const years = fc.integer({ min: -62_135_596_800_000, max: 253_402_300_799_000 })
+    fc.assert(
+      fc.property(years, fc.nat(999), (ms, us) => {
+        const iso = `${new Date(ms).toISOString().slice(0, -1)}${`${us}`.padStart(3, '0')}`
+        const text = iso
+          .replace('T', ' ')
+          .replace(/(\.\d*?)0*$/, '$1')
+          .replace(/\.$/, '')
+        expect(`${read(text)}`).toBe(`${BigInt(ms) * 1000n + BigInt(us)}`)
+      }),
+    )
+  })
+
+  it('has every microsecond of an interval', () => {
+    expect(readerOf('interval')('PT1.001S')).toBe(1_001_000n)
+    expect(readerOf('interval')('P1000YT-0.000001S')).toBe(31_557_599_999_999_999n)
+  })
+
+  it('does not wrap a time that is beyond 64 bits', () => {
+    expect(() => readerOf('timestamp')('294276-12-31 23:59:59')).toThrow(/beyond 64 bits/)
+  })
+})
