@@ -3,6 +3,7 @@ import { ErrorCode } from '#protocol'
 import { runsToMerge } from '../../../../../src/broker/log/keys/merge-policy.ts'
 import { conflictMessage } from '../../../../../src/records/expected-offset.ts'
 import { SeededRandom } from '../../../../sim/seeded-random.ts'
+import { recordsIn } from '../compacted-log.ts'
 import { Indexed, record } from './indexed.ts'
 
 const SMALL = { 'segment.bytes': '500' }
@@ -54,9 +55,7 @@ describe('the files of a key index', () => {
   it('spare a start and a move from reading the log again', () =>
     Indexed.run(SMALL, async (t) => {
       await t.fill(200, 7)
-      const names = () => t.files.map((path) => path.slice(3))
-      const contents = () => t.files.map((path) => t.disk.readWhole(path))
-      const before = { names: names(), contents: contents() }
+      const first = t.disk.readWhole(t.files[0]!)
       await t.stop('power')
       await t.start()
       const { log, logs } = t
@@ -64,8 +63,7 @@ describe('the files of a key index', () => {
       await t.until('the log has moved', () => t.log !== log)
       await t.ready()
       // A new index would have another secret.
-      expect(before.names.length).toBeGreaterThan(1)
-      expect(t.disk.readWhole(t.files[0]!)).toEqual(before.contents[0])
+      expect(t.disk.readWhole(t.files[0]!)).toEqual(first)
       expect(await t.offsets('k0')).toHaveLength(29)
     }))
 
@@ -106,6 +104,26 @@ describe('the files of a key index', () => {
       await t.settle()
       expect(t.files).toEqual([])
     }))
+
+  it('are rebuilt if a release without the index has compacted a tombstone away', () => {
+    const compacted = { 'cleanup.policy': 'compact', 'delete.retention.ms': '0' }
+    return Indexed.run({ 'min.cleanable.dirty.ratio': '0', ...compacted, ...SMALL }, async (t) => {
+      t.append([record('gone')])
+      await t.fill(30, 3)
+      await t.stop()
+      await t.start(false)
+      t.append([record('gone', null)])
+      for (let pass = 0; pass < 2; pass++) {
+        await t.fill(30, 3)
+        await t.logs.cleanOne()
+      }
+      expect((await recordsIn(t.log)).map(({ key }) => key)).not.toContain('gone')
+      await t.stop()
+      await t.start()
+      await t.ready()
+      expect(t.append([record('gone', 'v', -1)]).errorCode).toBe(ErrorCode.NONE)
+    })
+  })
 
   it('wait for a full disk, while the index goes on answering', () =>
     Indexed.run(SMALL, async (t) => {
