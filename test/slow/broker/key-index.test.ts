@@ -1,0 +1,73 @@
+import { readFileSync } from 'node:fs'
+import { expect, it } from 'vitest'
+import { ErrorCode } from '#protocol'
+import { keyIndexFamilies } from '../../../src/broker/metrics/key-index-families.ts'
+import { createPartitions } from '../../../src/client/topics.ts'
+import { startBroker } from '../../../src/embed/index.ts'
+import { Site, TIERED } from '../../unit/broker/backup/site.ts'
+import { oneBroker, untilSame } from '../../unit/mirror/side.ts'
+
+const INDEXED = { 'ottla.key.index': 'true' }
+const HISTORY = 'get accounts ann --history'
+
+it('a topic with a key index has the metrics of the manual, and gets no more partitions', async () => {
+  const side = await oneBroker()
+  await side.create('accounts', 1, INDEXED)
+  await side.must('produce accounts -k ann -v opened --expected-offset -1')
+  await side.ottla('produce accounts -k ann -v again --expected-offset -1')
+  const families = await keyIndexFamilies(side.broker().context)
+  const values = Object.fromEntries(families.map((it) => [it.name, [...it.samples][0]?.value]))
+  const page = new URL('../../../docs/internals/key-index.md', import.meta.url)
+  expect(Object.keys(values)).toEqual(readFileSync(page, 'utf8').match(/(?<=^\| `)ottla_\w+/gm))
+  expect(values).toMatchObject({
+    ottla_key_index_ready: 1,
+    ottla_key_index_keys: 1,
+    ottla_key_index_conflicts_total: 1,
+  })
+  const more = createPartitions(side.client, [{ name: 'accounts', partitionCount: 2 }])
+  await expect(more).rejects.toMatchObject({ code: ErrorCode.INVALID_PARTITIONS })
+})
+
+it('a restored cluster builds the index from the bucket', async () => {
+  const site = new Site()
+  const old = await site.start()
+  await old.ask(`topic create accounts -c ottla.key.index=true ${TIERED}`)
+  for (const value of ['a', 'b', 'lost']) await old.write('accounts -k ann', value)
+  await old.tiered('accounts', 2)
+  await old.broker.stop()
+  const { node } = await site.restored()
+  await node.ask('produce accounts -k ann -v c --expected-offset 1')
+  expect(await node.ask(HISTORY)).toBe('a\nb\nc\n')
+})
+
+it('the copy of a mirror can be read by key, and takes conditional appends once it stops', async () => {
+  const [source, copy] = await Promise.all([oneBroker(), oneBroker()])
+  await source.create('accounts', 1, INDEXED)
+  await source.must('produce accounts -k ann -v a')
+  await copy.must(`mirror create m -s ${source.address}`)
+  await untilSame(source, copy, 'accounts')
+  expect(await copy.must(HISTORY)).toBe('a\n')
+  await copy.must('mirror stop m')
+  const stale = await copy.ottla('produce accounts -k ann -v x --expected-offset -1')
+  expect(stale.stderr).toMatch(/conflict/i)
+  await copy.must('produce accounts -k ann -v b --expected-offset 0')
+  expect(await copy.must(HISTORY)).toBe('a\nb\n')
+})
+
+it('a snapshot brings the index back with its records', async () => {
+  const configs = { 'segment.bytes': 1_000, ...INDEXED }
+  await using broker = await startBroker({ topics: [{ name: 'accounts', configs }] })
+  broker.clock.freeze()
+  const raise = (from: number, count: number) =>
+    broker.produce('accounts', [
+      { key: 'ann', value: 'x'.repeat(600), expectedOffset: from - 1 },
+      ...Array.from({ length: count - 1 }, () => ({ key: 'ann', value: 1 })),
+    ])
+  for (const from of [0, 3, 6]) await raise(from, 3)
+  const snapshot = await broker.snapshot()
+  for (const from of [9, 12]) await raise(from, 3)
+  await broker.restore(snapshot)
+  await expect(raise(15, 1)).rejects.toMatchObject({ currentOffset: 8 })
+  await raise(9, 1)
+  expect(await broker.history('accounts', 'ann')).toHaveLength(10)
+})
