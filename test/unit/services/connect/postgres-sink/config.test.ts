@@ -1,0 +1,76 @@
+import { describe, expect, it } from 'vitest'
+import type { Config } from '../../../../../src/services/connect/plugins/definition.ts'
+import { validate } from '../../../../../src/services/connect/plugins/validate.ts'
+import { postgresSink } from '../../../../../src/services/connect/postgres/sink/definition.ts'
+import { loginOf } from '../../../../../src/services/connect/postgres/sink/jdbc-url.ts'
+import { partsOf } from '../../../../../src/services/connect/postgres/sink/names.ts'
+
+const BASE = {
+  name: 'copy',
+  'connector.class': 'JdbcSinkConnector',
+  topics: 't',
+  'connection.url': 'jdbc:postgresql://db/shop',
+  'connection.username': 'loader',
+}
+const login = (url: string) => loginOf({ ...BASE, 'connection.url': url }, 'connection.username')
+const problemsOf = (config: Config) =>
+  validate({ ...BASE, ...config }).problems.map(({ key, message }) => `${key}: ${message}`)
+
+describe('the config of the Postgres sink', () => {
+  it("reads a URL as Java's driver does", () => {
+    const query = 'user=a%40b&password=x+y%26&ssl=true&currentSchema=s&options=-c%20role=r'
+    expect(login(`jdbc:postgresql://[::1]:6000/my%20db?${query}`)).toMatchObject({
+      server: { host: '::1', port: 6000, database: 'my db', user: 'a@b', password: 'x y&' },
+      settings: { search_path: 's', role: 'r' },
+    })
+    expect(login('jdbc:postgresql://db/?ssl').server).toMatchObject({
+      port: 5432,
+      database: 'loader',
+      sslMode: 'verify-full',
+    })
+    expect(login('postgres://u:p%2F@db/d').server).toMatchObject({ user: 'u', password: 'p/' })
+  })
+
+  it('names the host and the folders that it would open', () => {
+    const url = 'jdbc:postgresql://db:6000/shop?sslrootcert=/certs/ca.pem'
+    expect(postgresSink.reaches({ ...BASE, 'connection.url': url })).toEqual([
+      { key: 'connection.url', host: 'db', port: 6000 },
+      { key: 'connection.url', folder: '/certs' },
+    ])
+  })
+
+  it.each([
+    ['jdbc:mysql://db/shop?password=secret', /is for mysql, but Ottla writes to PostgreSQL only/],
+    ['jdbc:oracle:thin:a/secret@db', /is for oracle/],
+    ['jdbc:postgresql://a:1,b:2/shop?password=secret', /with one host/],
+    ['jdbc:postgresql://db/shop?socketFactory=secret', /socketFactory .* not supported/],
+    ['jdbc:postgresql://db/shop?password=a&secret', /after the password/],
+    ['jdbc:postgresql://db/shop?password=secret%', /%25/],
+    ['jdbc:postgresql://db/shop?options=-c%20TimeZone=CET', /for these alone/],
+    ['jdbc:postgresql://db/shop?sslmode=on', /one of disable/],
+  ])('refuses %s, and keeps its secret', (url, message) => {
+    const problems = problemsOf({ 'connection.url': url })
+    expect(problems).toEqual([expect.stringMatching(message)])
+    expect(problems.join()).not.toContain('secret')
+  })
+
+  it.each([
+    [{ 'insert.mode': 'upsert' }, /^primary.key.mode: .* needs a key/],
+    [{ 'delete.enabled': 'true' }, /^delete.enabled: .*record_key/],
+    [{ 'primary.key.mode': 'kafka', 'primary.key.fields': 'a' }, /three columns/],
+    [{ 'collection.name.format': `\${table}` }, /knows only/],
+    [{ 'table.name.format': 'a..b' }, /^table.name.format: .* schema.table/],
+    [{ 'auto.create': 'true' }, /set schema.evolution=basic/],
+    [{ 'use.time.zone': 'CET' }, /only with the value UTC/],
+    [{ 'connection.username': '' }, /Set connection.username/],
+  ])('says what is wrong with %j', (config, message) => {
+    expect(problemsOf(config)).toEqual([expect.stringMatching(message)])
+  })
+
+  it('splits the format of names at dots outside of quotes and placeholders', () => {
+    expect(partsOf(`"My.""s".x_\${source.table}`, 'key')).toEqual([
+      { text: 'My."s', isQuoted: true },
+      { text: `x_\${source.table}`, isQuoted: false },
+    ])
+  })
+})
