@@ -310,6 +310,20 @@ export const suites: readonly Suite[] = [
       return typescript('ledger/ledger.ts')
     },
   },
+  {
+    name: 'topic-checks',
+    what: 'schema validation and back-pressure with Java, librdkafka and kafkajs',
+    limitMs: minutes(6),
+    lane: 'waiting',
+    ownBroker: true,
+    prepare() {
+      requireOttla()
+      requireProgram('java')
+      clientJars(kafkaVersion)
+      python()
+      return typescript('topic-checks/topic-checks.ts')
+    },
+  },
   eventStore('event-store', 'conditional appends of stock clients while leaders are killed', 2),
   {
     ...eventStore('event-store-long', 'the same with more kills', 12),

@@ -194,3 +194,18 @@ tests:
               summary: The bucket of ottla is behind, so disks fill up. The log says why.
       - { alertname: OttlaUploadsBehind, eval_time: 38m, exp_alerts: [] }
       - { alertname: OttlaUploadsBehind, eval_time: 60m, exp_alerts: *uploads }
+
+  - name: a group that holds producers for long raises an alert
+    interval: 1m
+    input_series:
+      - series: ottla_backlog_holding{job="ottla",instance="a",topic="t",partition="0",group="g"}
+        values: 1x2 0x6 1x9 0x9
+    alert_rule_test:
+      - { alertname: OttlaProducersHeld, eval_time: 12m, exp_alerts: [] }
+      - alertname: OttlaProducersHeld
+        eval_time: 17m
+        exp_alerts:
+          - exp_labels: { job: ottla, severity: warning, topic: t, group: g }
+            exp_annotations:
+              summary: Producers of t are held until g catches up.
+      - { alertname: OttlaProducersHeld, eval_time: 22m, exp_alerts: [] }

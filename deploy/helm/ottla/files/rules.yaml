@@ -117,3 +117,11 @@ groups:
           summary: >-
             {{ $labels.consumergroup }} is {{ $value | humanizeDuration }} behind on
             {{ $labels.topic }}.
+
+      - alert: OttlaProducersHeld
+        expr: max by (job, topic, group) (ottla_backlog_holding{job="ottla"}) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: Producers of {{ $labels.topic }} are held until {{ $labels.group }} catches up.
