@@ -5,6 +5,7 @@
  * Each row is also a multiple of JSON.parse and JSON.stringify on the same events without schemas,
  * which round the 64-bit numbers.
  */
+import { rmSync } from 'node:fs'
 import { pathToFileURL } from 'node:url'
 import { parseArgs } from 'node:util'
 import { startBroker } from '../src/embed/start-broker.ts'
@@ -66,7 +67,8 @@ for (const [name, converter] of Object.entries(converters)) {
 }
 await broker.close()
 
-const inFolder = { 'store.url': pathToFileURL(temporaryFolder('connect-formats')).href }
+const folder = temporaryFolder('connect-formats')
+const inFolder = { 'store.url': pathToFileURL(folder).href }
 const sinkLoad = (config: object, values: readonly (Data | string)[]) => {
   const records = values.map((value, offset) => recordAt(offset, value))
   return () => writeAll({ ...inFolder, ...config }, records)
@@ -84,6 +86,7 @@ for (let round = 0; round <= Number(options.rounds); round++) {
     if (round > 0) times.get(name)!.push((user + system) / events.length)
   }
 }
+rmSync(folder, { recursive: true })
 for (const [name, own] of times) {
   const ratio = median(own.map((us, round) => us / times.get(BASELINE)![round]!))
   printLine({ name, usPerRecord: Number(median(own).toFixed(2)), ratio: Number(ratio.toFixed(2)) })
