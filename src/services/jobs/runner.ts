@@ -17,8 +17,8 @@ export interface JobKind extends JobNames {
   missing?(name: string): string
   /** After these, a job waits for its user or for another node. Others are tried again. */
   readonly lastingFailures?: readonly Failure['kind'][]
-  /** Starts the worker, which must first fence any earlier one of this job. */
-  start(job: Job, rights: Rights, reported: Reported): RunningWorker
+  /** Starts the worker, which must first fence any earlier one. `last` is that one's progress. */
+  start(job: Job, rights: Rights, reported: Reported, last: JsonObject): RunningWorker
   /** Removes what the workers have stored for themselves. May be called more than once. */
   cleanUp(job: Job): Promise<void>
 }
@@ -128,11 +128,12 @@ export class Runner {
       rights.check()
       await rights.checkMissing(client)
       if (!isWanted()) return
-      this.#worker = kind.start(this.#job, rights, (progress, state) => {
+      const reported: Reported = (progress, state) => {
         const isChanged = this.#status.state !== state
         this.#set({ state, progress })
         if (isChanged) this.#options.changed()
-      })
+      }
+      this.#worker = kind.start(this.#job, rights, reported, this.#status.progress)
       this.#set({ pid: this.#worker.pid ?? null })
       await this.#worker.result
       if (isWanted()) this.#set({ state: 'finished', node: null })

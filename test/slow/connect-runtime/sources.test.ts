@@ -97,7 +97,9 @@ describe('a source', () => {
     expect([connector.state, await rig.offsets('large')]).toEqual(['RUNNING', [4]])
     await rig.connectors.patch(caller, 'large', { 'errors.tolerance': 'all' })
     await untilNumbers('large', [0, 1, 2, 3, 4, 6, 7, 8, 9])
-    await expect.poll(async () => (await rig.describe('large')).progress.counts.errors).toBe(1)
+    await expect
+      .poll(async () => (await rig.describe('large')).progress.counts)
+      .toMatchObject({ written: 9, errors: 1 })
   })
 
   it('is started again after an error that may pass, and shows no secret', async () => {

@@ -5,7 +5,9 @@ import { JobError } from '../../jobs/messages.ts'
 import type { Rights } from '../../jobs/rights.ts'
 import type { JobKind, Reported, RunningWorker } from '../../jobs/runner.ts'
 import { Worker } from '../../jobs/worker.ts'
+import type { JsonObject } from '../../registry/json.ts'
 import type { ServiceContext } from '../../service.ts'
+import { countsIn } from './description.ts'
 import { redacting } from './limits/redact.ts'
 import type { Loggers } from './loggers.ts'
 import { CONNECTORS } from './names.ts'
@@ -58,7 +60,7 @@ export class ConnectorKind implements JobKind {
     for (const notify of this.#notifiers) notify()
   }
 
-  start(job: Job, rights: Rights, reported: Reported): RunningWorker {
+  start(job: Job, rights: Rights, reported: Reported, last: JsonObject): RunningWorker {
     const { client, limits, loggers, script } = this.#options
     const { env, config } = this.#context
     let stored = storedConnector(job.definition)
@@ -76,7 +78,7 @@ export class ConnectorKind implements JobKind {
     const worker = new Worker<ConnectorTypes>({
       script,
       title: `connector ${job.name}`,
-      task: { jobId: job.id, plan, limits, secrets, ...notice() },
+      task: { jobId: job.id, plan, limits, secrets, counts: countsIn(last), ...notice() },
       client,
       rights,
       logger: env.logger,

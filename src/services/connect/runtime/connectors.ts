@@ -58,6 +58,7 @@ export class Connectors {
   readonly #loggers: Loggers
   readonly #kind: ConnectorKind
   readonly #jobs: Jobs
+  readonly #isStandalone: boolean
 
   constructor(context: ServiceContext, { host, worker }: ConnectorsOptions) {
     const { env, config, isStandalone = false } = context
@@ -71,6 +72,7 @@ export class Connectors {
       max: config.get(key),
     })
     this.#client = client
+    this.#isStandalone = isStandalone
     this.#surroundings = { limits, defaults: defaultsOf(config), plugins }
     this.#loggers = loggers
     this.#kind = new ConnectorKind(context, { ...this.#surroundings, client, loggers, script })
@@ -127,11 +129,15 @@ export class Connectors {
 
   /** Creates it, or replaces its config. The same config restarts only a task that has failed. */
   async put(caller: Caller, name: string, config: Config) {
-    const isNew = !(await this.list(caller)).some((each) => each.name === name)
-    const connector = await (isNew
-      ? this.create(caller, name, config)
-      : this.#replace(caller, name, config))
-    return { isNew, connector }
+    const exists = async () => (await this.list(caller)).some((each) => each.name === name)
+    try {
+      if (!(await exists()))
+        return { isNew: true, connector: await this.create(caller, name, config) }
+    } catch (error) {
+      // Workers that start together apply the same files.
+      if (!(error instanceof HttpError && error.status === 409 && (await exists()))) throw error
+    }
+    return { isNew: false, connector: await this.#replace(caller, name, config) }
   }
 
   /** Null removes a key. */
@@ -244,9 +250,12 @@ export class Connectors {
     const { type } = settings.connector.definition
     const uses = { resources: resourcesOf(name, settings), address: caller.address }
     await this.#jobs.checkRights(caller.user, uses.resources)
-    return this.#change(caller, name, ({ definition }, { state }) => {
+    return this.#change(caller, name, ({ definition, creator }, { state }) => {
       const stored = storedConnector(definition).config
-      if (isSame(stored, config)) return state === 'failed' ? { restarts: true } : undefined
+      // This is how a connector moves between the brokers and `ottla connect`.
+      const runsHere = (creator === null) === this.#isStandalone
+      if (isSame(stored, config) && runsHere)
+        return state === 'failed' ? { restarts: true } : undefined
       if (basis !== undefined && !isSame(stored, basis)) {
         throw new HttpError(409, `another request has changed the connector ${name}; try again`)
       }

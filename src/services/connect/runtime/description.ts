@@ -1,5 +1,5 @@
 import type { JobDescription } from '../../jobs/description.ts'
-import { isObject, type Json } from '../../registry/json.ts'
+import { isObject, type Json, type JsonObject } from '../../registry/json.ts'
 import type { Config } from '../plugins/definition.ts'
 import { storedConnector } from './stored-connector.ts'
 import type { Counts, Progress } from './task.ts'
@@ -83,18 +83,22 @@ export function describeConnector(job: JobDescription, mayChange: boolean): Conn
   }
 }
 
-function progressOf({ state, progress }: JobDescription): Progress {
-  const { counts, task } = progress
-  const { lag, waiting } = state === 'running' ? progress : { lag: null, waiting: null }
+export function countsIn({ counts }: JsonObject): Counts {
   const count = (name: keyof Counts) => (isObject(counts) && numberIn(counts[name])) || 0
   return {
-    counts: {
-      read: count('read'),
-      written: count('written'),
-      bytes: count('bytes'),
-      errors: count('errors'),
-      deadLetters: count('deadLetters'),
-    },
+    read: count('read'),
+    written: count('written'),
+    bytes: count('bytes'),
+    errors: count('errors'),
+    deadLetters: count('deadLetters'),
+  }
+}
+
+function progressOf({ state, progress }: JobDescription): Progress {
+  const { task } = progress
+  const { lag, waiting } = state === 'running' ? progress : { lag: null, waiting: null }
+  return {
+    counts: countsIn(progress),
     lag: numberIn(lag),
     waiting: typeof waiting === 'string' ? waiting : null,
     task: isObject(task) ? task : {},

@@ -36,9 +36,11 @@ export interface Task extends Notice {
   readonly plan: Plan
   readonly limits: Limits
   readonly secrets: Secrets
+  /** As the last process has reported them. */
+  readonly counts: Readonly<Counts>
 }
 
-/** Since the process has started. */
+/** Since the connector was created. A crash loses the last second, and what is read again counts. */
 export type Counts = {
   /** From the source, or from the topics of a sink. */
   read: number

@@ -1,7 +1,7 @@
 import type { Clock, Logger } from '../../../../env/env.ts'
 import { isObject, type JsonObject, parsedJson } from '../../../registry/json.ts'
 import { type Redact, redacted } from '../limits/redact.ts'
-import { type ConnectorTypes, type Counts, LOG_LEVELS, type LogLevel } from '../task.ts'
+import { type ConnectorTypes, type Counts, LOG_LEVELS, type LogLevel, type Task } from '../task.ts'
 
 type Send = (report: ConnectorTypes['report']) => void
 
@@ -13,7 +13,7 @@ const MAX_LINES_PER_SECOND = 100
 
 /** Sends the progress and the log of a connector to its node, without secrets. */
 export class Reporter {
-  readonly counts: Counts = { read: 0, written: 0, bytes: 0, errors: 0, deadLetters: 0 }
+  readonly counts: Counts
   lag: number | null = null
   waiting: string | null = null
   task: JsonObject = {}
@@ -26,7 +26,8 @@ export class Reporter {
   #sent = ''
   #lines = { sinceMs: 0, count: 0 }
 
-  constructor(clock: Clock, logLevel: LogLevel, redact: Redact, send: Send) {
+  constructor(clock: Clock, { counts, logLevel }: Task, redact: Redact, send: Send) {
+    this.counts = { ...counts }
     this.#clock = clock
     this.logLevel = logLevel
     this.#redact = redact

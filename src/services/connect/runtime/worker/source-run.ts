@@ -25,6 +25,9 @@ export async function runSource(run: Run, start: StartSource): Promise<void> {
   await closing(run, source, () => new SourceRun(run, source).untilEnd())
 }
 
+/** Aborts the records that have no offset yet. */
+class NoOffset extends RetriableError {}
+
 class SourceRun {
   readonly #run: Run
   readonly #source: SourceTask
@@ -53,6 +56,8 @@ class SourceRun {
     void this.#poll()
     try {
       while (await this.#queue.peek()) await this.#commitNext()
+    } catch (error) {
+      if (!(error instanceof NoOffset && stopping.aborted)) throw error
     } finally {
       this.#queue.end()
     }
@@ -121,7 +126,7 @@ class SourceRun {
     const topics = new Set<string>()
     for (let batch = await this.#queue.peek(); ; ) {
       if (batch === undefined) {
-        throw this.#failure ?? new RetriableError('The source has ended where it cannot resume')
+        throw this.#failure ?? new NoOffset('The source has ended where it cannot resume')
       }
       const { records, bytes, offset } = batch
       this.#queue.take()

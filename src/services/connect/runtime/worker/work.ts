@@ -27,7 +27,7 @@ export function workWith(toolbox: Toolbox): Work<ConnectorTypes> {
   return async (task, workplace) => {
     const { client, report } = workplace
     const redact = redacting(task.secrets)
-    const reporter = new Reporter(client.world.clock, task.logLevel, redact, report)
+    const reporter = new Reporter(client.world.clock, task, redact, report)
     try {
       await runConnector({ task, reporter, redact }, workplace, toolbox)
       return undefined

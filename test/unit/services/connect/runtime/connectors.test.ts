@@ -1,4 +1,4 @@
-import { afterAll, beforeAll, describe, expect, it } from 'vitest'
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
 import { type EmbeddedBroker, startBroker } from '../../../../../src/embed/index.ts'
 import { ANYBODY } from '../../../../../src/http/listener-security.ts'
 import { Operation, ResourceType } from '../../../../../src/security/acls/acl.ts'
@@ -54,6 +54,18 @@ describe('connectors that are stopped', () => {
     const patched = await connectors.patch(admin, 'taken', { topics: 'secret' })
     expect(patched).toMatchObject({ creator: 'User:admin', state: 'PAUSED' })
     await expect(connectors.patch(ann, 'taken', {})).rejects.toMatchObject({ status: 404 })
+  })
+
+  it('can be put twice at once, and move to the kind of worker that puts them', async () => {
+    const worker = await connectNode({ servers: broker.bootstrapServers, script: 'none' })
+    onTestFinished(() => worker.close())
+    const put = ({ connectors }: typeof node, count: string) =>
+      connectors.put(admin, 'twice', { count, ...SOURCE })
+    const both = await Promise.all([put(node, '1'), put(node, '2')])
+    expect(both.map(({ isNew }) => isNew).sort()).toEqual([false, true])
+    await node.connectors.stop(admin, 'twice')
+    expect((await put(node, '1')).connector.creator).toBe('User:admin')
+    expect((await put(worker, '1')).connector.creator).toBeNull()
   })
 
   it('show their passwords to no mere viewer, and on no HTTP port', async () => {
