@@ -9,9 +9,11 @@ import { type BuildOptions, build, type Metafile, transform } from 'esbuild'
  */
 const PLAIN_EXPORTS = 'module.exports = { __esModule: true, ...module.exports }'
 
+type ForBothSteps = 'target' | 'supported' | 'minifyWhitespace' | 'lineLimit' | 'logOverride'
+
 /** `entries` has the source of each file in `outdir`, by its name without an extension. */
 export async function buildSplit(
-  options: BuildOptions,
+  options: BuildOptions & Required<Pick<BuildOptions, ForBothSteps>>,
   entries: Readonly<Record<string, string>>,
   outdir: string,
 ): Promise<{ readonly metafile: Metafile }> {

@@ -17,7 +17,7 @@ import {
   type UnreadableBatch,
 } from './received-records.ts'
 
-type FetchedPartition = Parameters<typeof recordsFrom>[1]
+export type FetchedPartition = Parameters<typeof recordsFrom>[1]
 
 /**
  * Splits a partition of a Fetch response into one for each complete batch, for `recordsFrom`. A

@@ -1,5 +1,9 @@
-import { fetchedBatches, recordsOfBatch } from '../../client/fetched-batches.ts'
-import type { FetchedPartition, Fetcher } from '../../client/fetcher.ts'
+import {
+  type FetchedPartition,
+  fetchedBatches,
+  recordsOfBatch,
+} from '../../client/fetched-batches.ts'
+import type { Fetcher } from '../../client/fetcher.ts'
 import type { ReceivedRecord } from '../../client/received-records.ts'
 import type { TimeBudget } from '../../env/time-budget.ts'
 import { lastOffsetOf } from '../../records/batch.ts'
