@@ -5,6 +5,7 @@ import { flinkClassPath } from '../flink/toolchain.ts'
 import { pyarrow } from '../lake/toolchain.ts'
 import { debeziumJars } from '../servers/debezium.ts'
 import { ottlaMain } from '../servers/ottla.ts'
+import { postgresProgram } from '../servers/postgres.ts'
 import { weed } from '../servers/seaweed.ts'
 import { target } from '../servers/server.ts'
 import { kafkaStoreJars } from '../servers/tiered-kafka.ts'
@@ -152,6 +153,21 @@ function eventStore(name: string, what: string, kills: number): Suite {
       clientJars(kafkaVersion)
       python()
       return typescript('event-store/event-store.ts', `--kills=${kills}`)
+    },
+  }
+}
+
+function onPostgres(name: string, what: string, path: string, ...words: string[]): Suite {
+  return {
+    name,
+    what,
+    limitMs: minutes(10),
+    lane: 'busy',
+    ownBroker: true,
+    prepare() {
+      requireOttla()
+      postgresProgram('postgres')
+      return typescript(path, ...words)
     },
   }
 }
@@ -328,6 +344,24 @@ export const suites: readonly Suite[] = [
   {
     ...eventStore('event-store-long', 'the same with more kills', 12),
     guards: 'src/broker/log/keys, producer state in src/broker/log',
+  },
+  onPostgres('cdc', 'examples/cdc with the packed package', 'cdc/cdc.ts'),
+  onPostgres('postgres-sink', 'the sink on PostgreSQL, batch by batch', 'postgres-sink/sink.ts'),
+  onPostgres(
+    'pgbench',
+    'a database copied under load, while workers, broker and connections are killed',
+    'postgres-sink/pgbench.ts',
+  ),
+  {
+    ...onPostgres(
+      'pgbench-seeds',
+      'the same in each format, with more seeds and faults',
+      'postgres-sink/pgbench.ts',
+      '--seeds=2,3,4,5,6,7',
+      '--faults=12',
+    ),
+    limitMs: minutes(40),
+    guards: 'src/services/connect/{postgres,runtime}, src/services/jobs',
   },
   flink('flink', "continuous queries beside Flink's, also while nodes are killed", minutes(15)),
   {
