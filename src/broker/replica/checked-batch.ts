@@ -1,5 +1,6 @@
 import type { SchemaVerdict } from '../../records/schema-verdict.ts'
 import type { Admission } from '../log/append-check.ts'
+import type { AppendResult } from '../log/append-result.ts'
 import { findingsOf, noteFindings } from '../log/plain-records.ts'
 import type { AppendRequest } from './append-request.ts'
 import { keepBatch } from './batch-checks.ts'
@@ -32,6 +33,8 @@ export class CheckedBatch {
   /** True once back-pressure has let it through. */
   isLetThrough = false
   verdict: SchemaVerdict | undefined
+  /** Kept, so that it is counted and logged once. */
+  refusal: AppendResult | undefined
   #isKept = false
 
   constructor(

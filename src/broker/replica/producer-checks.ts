@@ -1,5 +1,6 @@
 import { ErrorCode } from '#protocol'
 import { validatesSchemas } from '../../config/schema-validation.ts'
+import type { TopicConfig } from '../../config/topic-config.ts'
 import { HEADER_BYTES } from '../../records/batch.ts'
 import type { Admission } from '../log/append-check.ts'
 import { type AppendResult, refused } from '../log/append-result.ts'
@@ -9,6 +10,10 @@ import { CheckedBatch, type Sender } from './checked-batch.ts'
 import type { Partition } from './partition.ts'
 import { limitsBacklog } from './partition-backlog.ts'
 import type { SchemaChecks } from './schema-checks.ts'
+
+export function hasProducerChecks(config: TopicConfig): boolean {
+  return validatesSchemas(config) || limitsBacklog(config)
+}
 
 /** What a topic may ask of its producers besides a valid batch: patience, and schemas. */
 export class ProducerChecks {
@@ -28,8 +33,7 @@ export class ProducerChecks {
     admitted: Admission | undefined,
     sender: Sender,
   ): CheckedBatch | undefined {
-    const { config } = partition
-    if (!validatesSchemas(config) && !limitsBacklog(config)) return undefined
+    if (!hasProducerChecks(partition.config)) return undefined
     return new CheckedBatch(request, partition, batch, admitted, sender)
   }
 
@@ -44,8 +48,11 @@ export class ProducerChecks {
     if (errorCode !== ErrorCode.NONE) return refused(errorCode)
     // The log refuses the one. The other is stored, and its producer must learn that.
     if (batch.length < HEADER_BYTES || partition.log.isRetry(batch)) return undefined
+    if (checked.refusal !== undefined) return checked.refusal
     const held = this.backPressure.refusalOf(checked)
-    return held !== undefined || checked.isWaiting ? held : this.schemas.refusalOf(checked)
+    if (checked.isWaiting) return undefined
+    checked.refusal = held ?? this.schemas.refusalOf(checked)
+    return checked.refusal
   }
 
   /** Ends all waiting. */

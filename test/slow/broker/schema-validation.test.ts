@@ -1,11 +1,13 @@
 import { randomBytes } from 'node:crypto'
 import { crc32 } from 'node:zlib'
+import { CompressionTypes, Kafka, logLevel, Partitioners } from 'kafkajs'
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest'
 import { ErrorCode } from '#protocol'
 import { type EmbeddedBroker, startBroker, startCluster } from '../../../src/embed/index.ts'
 import { DEFAULT_DECOMPRESSION_LIMITS as limits } from '../../../src/records/codecs/codec.ts'
 import { codecWork, recompressed } from '../../../src/records/decompress.ts'
 import { withSchemaId } from '../../../src/services/registry/wire-format.ts'
+import { connected } from '../../connected.ts'
 import { HOST } from '../../host.ts'
 import { batchOf, WireProducer } from '../../unit/checked-topics.ts'
 import { type LogLine, recordingLogger } from '../../unit/recording-logger.ts'
@@ -283,4 +285,25 @@ it('checks the messages of old producers too', async () => {
   }
   await expect.poll(() => codeOf(hex(id))).toBe(NONE)
   expect(await codeOf(Buffer.from('text'))).toBe(INVALID_RECORD)
+})
+
+it('loses nothing of an idempotent kafkajs after it has refused a part of a request', async () => {
+  const wire = await WireProducer.of(broker)
+  await wire.createTopic('parts', CONTENT, 2)
+  const id = await register('parts-value', avro('Part'))
+  const kafka = new Kafka({
+    brokers: broker.brokers,
+    logLevel: logLevel.NOTHING,
+    connectionTimeout: 30_000,
+  })
+  const createPartitioner = Partitioners.DefaultPartitioner
+  const producer = await connected(kafka.producer({ idempotent: true, createPartitioner }))
+  const send = (...data: string[]) => {
+    const messages = data.map((each, partition) => ({ partition, value: hex(id, each) }))
+    return producer.send({ topic: 'parts', messages, compression: CompressionTypes.GZIP })
+  }
+  await expect(send('0261', '04')).rejects.toMatchObject({ type: 'INVALID_RECORD' })
+  await send('0262', '0263')
+  const stored = (await broker.records('parts')).map(({ value }) => Buffer.from(value ?? []))
+  expect(stored.sort(Buffer.compare)).toEqual([hex(id, '0262'), hex(id, '0263')])
 })

@@ -20,6 +20,7 @@ import { CheckedBatch } from '../../replica/checked-batch.ts'
 import { appendDeferred, type DeferredBatch, mustDefer } from '../../replica/deferred-batches.ts'
 import { ACKS_ALL, ACKS_LEADER, ACKS_NONE, type Partition } from '../../replica/partition.ts'
 import { decompressionLimits } from '../decompression-limits.ts'
+import { isCheckedAsWhole, refusalsOfWhole } from '../kafkajs/whole-requests.ts'
 import { LeaderHints } from '../leader-hints.ts'
 import {
   type Caller,
@@ -43,6 +44,8 @@ interface Work {
   readonly postponed: Postponed[]
   /** Resolves when the earlier requests of the connection are appended; undefined if they are. */
   readonly earlier: Promise<Turn> | undefined
+  /** True if all batches are postponed, to be checked before any is appended. */
+  readonly isWhole: boolean
   /** What may still be done before the rest waits for a later turn of the event loop. */
   turn: Turn
 }
@@ -111,7 +114,8 @@ const FIRST_ADDING_VERSION = 12
 export const produce: Handler<'Produce'> = (context, request) => {
   const appends = new AppendRequest(request.acks, request.timeoutMs, context.broker.clock)
   const earlier = lastAppending.get(context.caller)
-  const work: Work = { appends, deferred: [], postponed: [], earlier, turn: newTurn() }
+  const isWhole = isCheckedAsWhole(context, request)
+  const work: Work = { appends, deferred: [], postponed: [], earlier, isWhole, turn: newTurn() }
   const responses: TopicAppends[] = []
   for (const topic of request.topicData) responses.push(appendTopic(context, request, topic, work))
   if (work.postponed.length > 0) return appendLater(context, request, work, responses)
@@ -182,6 +186,11 @@ async function appendPostponed(
 ): Promise<Turn> {
   const { caller, broker } = context
   if (work.earlier !== undefined) work.turn = await work.earlier
+  const refusals = work.isWhole && (await refusalsOfWhole(context, work.appends, work.postponed))
+  if (refusals) {
+    for (const [at, each] of refusals.entries()) work.postponed[at]?.partitionResponses.push(each)
+    return work.turn
+  }
   for (const postponed of work.postponed) {
     const { topic, data, partitionResponses } = postponed
     for (;;) {
@@ -234,7 +243,7 @@ function appendTopic(
   const partitionResponses: PartitionAppend[] = []
   for (const data of topic.partitionData) {
     const { index } = data
-    if (postponed.length > 0 || work.earlier !== undefined || isOver(work.turn)) {
+    if (postponed.length > 0 || work.isWhole || work.earlier !== undefined || isOver(work.turn)) {
       const kept = { index, records: data.records === null ? null : keepBatch(data.records) }
       const check = startCheck(context, topic, kept)
       postponed.push({ topic, data: kept, partitionResponses, check })

@@ -1,3 +1,4 @@
+import { Kafka, logLevel, Partitioners } from 'kafkajs'
 import { expect, it, onTestFinished } from 'vitest'
 import { ErrorCode } from '#protocol'
 import { exposition } from '../../../../src/broker/metrics/exposition.ts'
@@ -9,6 +10,7 @@ import {
 import { commitOffsets } from '../../../../src/client/committed-offsets.ts'
 import { TransactionalProducer } from '../../../../src/client/transactional-producer.ts'
 import { clusterClient } from '../../../cluster-client.ts'
+import { connected } from '../../../connected.ts'
 import { RawClient, requestFrame } from '../../../raw-client.ts'
 import { startTestBroker } from '../../../start-broker.ts'
 import { batchOf, TRANSACTION_SETTINGS, WireProducer } from '../../checked-topics.ts'
@@ -199,4 +201,31 @@ it('keeps the last position of a group for a moment when its coordinator cannot 
   ]).toEqual([0, 1, 1])
   await clock.advance(3_000)
   expect([await holders(), backlog.mayBeOver]).toEqual([0, false])
+})
+
+it('refuses a request of kafkajs as a whole, which would send its other batches again', async () => {
+  const { broker, commit, codes } = await started()
+  await codes(3)
+  const kafka = new Kafka({
+    brokers: [`127.0.0.1:${broker.port}`],
+    logLevel: logLevel.NOTHING,
+    connectionTimeout: 30_000,
+  })
+  const retry = { retries: 10_000, initialRetryTime: 5, maxRetryTime: 10 }
+  const producer = await connected(
+    kafka.producer({ retry, createPartitioner: Partitioners.DefaultPartitioner }),
+  )
+  const other = { topic: 'other', messages: [{ value: 'once' }] }
+  const sent = producer.sendBatch({
+    topicMessages: [other, { topic: 't', messages: [{ value: 'a', partition: 0 }] }],
+  })
+  const { replicas } = broker.context
+  await expect
+    .poll(() => replicas.find('t', false, 0)?.failedProduceRequests, soon)
+    .toBeGreaterThan(2)
+  await commit(3)
+  await sent
+  expect(['other', 't'].map((topic) => replicas.find(topic, false, 0)?.log.logEndOffset)).toEqual([
+    1, 4,
+  ])
 })

@@ -1,0 +1,99 @@
+import { ErrorCode, type ProduceRequest } from '#protocol'
+import { TimeBudget } from '../../../env/time-budget.ts'
+import { HEADER_BYTES, NO_PRODUCER_ID, producerIdOf } from '../../../records/batch.ts'
+import type { AppendRequest, PartitionAppend } from '../../replica/append-request.ts'
+import { Check, checkNow } from '../../replica/batch-checks.ts'
+import type { CheckedBatch } from '../../replica/checked-batch.ts'
+import { ACKS_NONE } from '../../replica/partition.ts'
+import { hasProducerChecks } from '../../replica/producer-checks.ts'
+import type { RequestContext } from '../request-context.ts'
+
+// When one partition refuses its batch, kafkajs 2.2 takes the whole request for unsent. Its retries
+// would store the other batches again and again. An idempotent producer that does not retry reuses
+// their sequence numbers, so that its next records would be taken for duplicates, and be lost.
+
+const PRODUCE_OF_KAFKAJS = 7
+const METADATA_OF_KAFKAJS = 6
+
+/** A batch of the request, in memory that stays valid, and the check that it has got. */
+interface Part {
+  readonly topic: { readonly name: string }
+  readonly data: { readonly index: number; readonly records: Buffer | null }
+  check: Check | CheckedBatch | undefined
+}
+
+/** Reports whether all batches must pass the checks of their topics before any is appended. */
+export function isCheckedAsWhole(
+  { apiVersion, caller, broker }: RequestContext,
+  { acks, topicData }: ProduceRequest,
+): boolean {
+  if (apiVersion !== PRODUCE_OF_KAFKAJS || acks === ACKS_NONE) return false
+  // It asks only the first broker for its versions, and then for metadata.
+  const { apiVersionsVersion, metadataVersion } = caller
+  const hasAskedNothing = apiVersionsVersion === undefined && metadataVersion === undefined
+  if (!hasAskedNothing && metadataVersion !== METADATA_OF_KAFKAJS) return false
+  if (topicData.length === 1 && topicData[0]?.partitionData.length === 1) return false
+  return topicData.some(({ name, partitionData }) =>
+    partitionData.some(({ index }) => {
+      const partition = broker.replicas.find(name, false, index)
+      return partition !== undefined && hasProducerChecks(partition.config)
+    }),
+  )
+}
+
+/** Resolves to a refusal for each part, or to undefined if they may be appended one by one. */
+export async function refusalsOfWhole(
+  context: RequestContext,
+  appends: AppendRequest,
+  parts: readonly Part[],
+): Promise<PartitionAppend[] | undefined> {
+  const { checks } = context.broker.replicas
+  const budget = new TimeBudget(context.broker.clock)
+  for (const part of parts) {
+    if (budget.isOver(true)) await budget.pause()
+    const checked = await begin(context, appends, part)
+    if (checked === undefined) continue
+    let refusal = checks?.refusalOf(checked)
+    while (checked.isWaiting) {
+      await checked.waiting
+      refusal = checks?.refusalOf(checked)
+    }
+    if (refusal === undefined) continue
+    const { errorCode, message = null } = refusal
+    const isIdempotent = producerIdOf(checked.batch, 0) !== NO_PRODUCER_ID
+    const concernsAll =
+      errorCode === ErrorCode.KAFKA_STORAGE_ERROR ||
+      (errorCode === ErrorCode.INVALID_RECORD && isIdempotent)
+    if (!concernsAll) continue
+    const own = appends.refuseWith(checked.partition, refusal)
+    return parts.map((each) =>
+      each === part ? own : appends.refuse(each.data.index, errorCode, message),
+    )
+  }
+  return undefined
+}
+
+/** Resolves to undefined if the topic asks for nothing. */
+async function begin(
+  { broker: { replicas, checkPool }, caller }: RequestContext,
+  appends: AppendRequest,
+  part: Part,
+): Promise<CheckedBatch | undefined> {
+  const { index, records } = part.data
+  const partition = replicas.find(part.topic.name, false, index)
+  if (records === null || records.length < HEADER_BYTES) return undefined
+  while (partition !== undefined && hasProducerChecks(partition.config)) {
+    const finished = part.check instanceof Check ? part.check : undefined
+    part.check = undefined
+    if (finished !== undefined) await checkPool?.finished(caller, finished)
+    // The config may have changed meanwhile, and a batch must not be admitted twice.
+    if (!hasProducerChecks(partition.config)) return undefined
+    const admitted = checkNow(checkPool, caller, partition, records, finished)
+    if (admitted instanceof Check) part.check = admitted
+    else {
+      part.check = replicas.checks?.begin(appends, partition, records, admitted, caller)
+      return part.check
+    }
+  }
+  return undefined
+}
