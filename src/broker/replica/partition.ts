@@ -416,8 +416,8 @@ export class Partition {
   }
 
   /**
-   * Reads committed records of a key. Rejects with `KafkaError`: INVALID_REQUEST if the topic has no
-   * key index; KAFKA_STORAGE_ERROR while the index is being built or the bucket is away;
+   * Reads committed records of a key. Rejects with `KafkaError`: INVALID_REQUEST if the topic has
+   * no key index; KAFKA_STORAGE_ERROR while the index is being built or the bucket is away;
    * OFFSET_NOT_AVAILABLE while a new leader does not know what is committed; those of `refusal`.
    */
   async readKey(query: KeyQuery): Promise<KeyPage> {

@@ -61,7 +61,9 @@ export class CatchUp {
     else this.#tail.push(Buffer.from(batch))
   }
 
-  /** Calls `done` in the moment when the index has all of the log. It may be run again if it fails. */
+  /**
+   * Calls `done` in the moment when the index has all of the log. It may be run again if it fails.
+   */
   async run(done: () => void): Promise<void> {
     const { context, log, mustGoOn, isBacklogged, add } = this.#options
     for (let goal = log.writtenOffset; ; ) {

@@ -5,7 +5,8 @@ export const SECRET_BYTES = 16
 /**
  * Hashes keys to 95 bits: HalfSipHash-1-3 with a third word of output, and a secret that fills its
  * whole state. Among a billion keys the chance of any collision is 1 in 10^11, and nobody who lacks
- * the secret can construct one. Unlike the cleaner's hash, it runs for every record that is produced.
+ * the secret can construct one. Unlike the cleaner's hash, it runs for every record that is
+ * produced.
  */
 export class KeyHasher implements Hash {
   /** The last hash. */

@@ -45,8 +45,8 @@ interface Generation {
 
 /**
  * The key index of one log (docs/internals/key-index.md). It is derived from the log alone, and
- * answers only while it describes all of it. Whenever that is in doubt, it starts over from those of
- * its files that are still right.
+ * answers only while it describes all of it. Whenever that is in doubt, it starts over from those
+ * of its files that are still right.
  */
 export class KeyIndex {
   /** Records that were refused because they expected another offset. */

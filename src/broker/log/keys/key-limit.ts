@@ -2,7 +2,9 @@ import type { IndexedLog } from './indexed-log.ts'
 import { SAMPLE_KEYS } from './key-sample.ts'
 import type { Tables } from './tables.ts'
 
-/** With less room than this, the key of each record is looked up, instead of counting again soon. */
+/**
+ * With less room than this, the key of each record is looked up, instead of counting again soon.
+ */
 const NEAR_KEYS = 64 * 1024
 /** A large index at its limit is counted this often, to notice that keys are gone. */
 const RECOUNT_MS = 1_000
@@ -13,7 +15,9 @@ export class KeyLimit {
   readonly #tables: Tables
   /** The last count, plus the keys that look-ups have shown to be new since. */
   #known = 0
-  /** `Tables.addedCount`, as far as `#known` accounts for it. Any further entry may be a new key. */
+  /**
+   * `Tables.addedCount`, as far as `#known` accounts for it. Any further entry may be a new key.
+   */
   #accounted: number
   #counted = { to: -1, logStartOffset: -1, count: 0, atMs: Number.NEGATIVE_INFINITY }
 

@@ -32,8 +32,8 @@ export interface KeyPage {
   readonly hasMore: boolean
   /**
    * The offset of the key's latest committed record, whatever the query selects; -1 if there is
-   * none or it is a tombstone. No record of the page is newer than that record. A conditional append
-   * that expects it succeeds unless somebody else has written to the key.
+   * none or it is a tombstone. No record of the page is newer than that record. A conditional
+   * append that expects it succeeds unless somebody else has written to the key.
    */
   readonly expectedOffset: number
 }

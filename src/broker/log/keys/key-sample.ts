@@ -8,8 +8,8 @@ export const SAMPLE_KEYS = 10_000
 const ID_SPACE = 2 ** 53
 
 /**
- * Pairs of the first 53 bits of a hash, in ascending order, and the offset of the key's last record;
- * -1 for a tombstone.
+ * Pairs of the first 53 bits of a hash, in ascending order, and the offset of the key's last
+ * record; -1 for a tombstone.
  */
 export type KeySample = Float64Array
 

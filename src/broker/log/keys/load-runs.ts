@@ -10,8 +10,8 @@ import type { Build } from './run-store.ts'
 type Place = Omit<Build, 'tables'>
 
 /**
- * Returns the runs that describe the log from its start on, up to `validTo` at most, and removes all
- * others: those that a crash has left behind, that are damaged, or that describe other records.
+ * Returns the runs that describe the log from its start on, up to `validTo` at most, and removes
+ * all others: those that a crash has left behind, that are damaged, or that describe other records.
  */
 export async function loadRuns(place: Place, validTo: number): Promise<Run[]> {
   const { context, log } = place

@@ -11,8 +11,9 @@ interface Candidate {
 }
 
 /**
- * Chooses neighbouring runs to merge; undefined if there are none. Runs form levels of falling size,
- * oldest first. Small ones between two large ones belong to their level, so that none is left over.
+ * Chooses neighbouring runs to merge; undefined if there are none. Runs form levels of falling
+ * size, oldest first. Small ones between two large ones belong to their level, so that none is left
+ * over.
  */
 export function runsToMerge<Run extends Candidate>(runs: readonly Run[]): Run[] | undefined {
   for (let start = 0; runs.length - start >= MERGED_AT_ONCE; ) {

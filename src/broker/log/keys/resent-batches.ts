@@ -27,10 +27,10 @@ interface Trace {
 }
 
 /**
- * After any refusal, librdkafka (2.16) raises the epoch of its producer and resends the batches whose
- * answers were lost, with new sequences. Such a batch conflicts with itself, and its writer would
- * repeat a write that has succeeded. It cannot be acknowledged either: two writers that share a
- * producer may send equal records in the same millisecond. So it gets an error of its own.
+ * After any refusal, librdkafka (2.16) raises the epoch of its producer and resends the batches
+ * whose answers were lost, with new sequences. Such a batch conflicts with itself, and its writer
+ * would repeat a write that has succeeded. It cannot be acknowledged either: two writers that share
+ * a producer may send equal records in the same millisecond. So it gets an error of its own.
  */
 export class ResentBatches {
   /** By partition and producer id, least recently used first. */
