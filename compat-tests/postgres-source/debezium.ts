@@ -71,7 +71,10 @@ try {
   const streaming = `select from pg_stat_replication where state = 'streaming'`
   await until('all stream', async () => (await server.query(streaming)).length === all.length)
   const changes = sqlOf('changes.sql').split('\n\n')
+  // Debezium may otherwise read the catalog before it shows what a transaction has altered.
+  process.kill(debezium.pid, 'SIGSTOP')
   for (const transaction of changes) await server.query(transaction)
+  process.kill(debezium.pid, 'SIGCONT')
   await untilEnd(2)
 
   for (const name of Object.keys(CASES)) {
@@ -120,7 +123,12 @@ try {
     await server.query('create table big (id int primary key, pad text)')
     await insert(0)
     await until('the other connectors have ended', () => childrenOf(worker.broker.pid).length === 0)
-    const config = { 'table.include.list': 'public.big', 'key.converter': 'StringConverter' }
+    const config = {
+      'table.include.list': 'public.big',
+      'key.converter': 'StringConverter',
+      'value.converter': 'JsonConverter',
+      'value.converter.schemas.enable': 'false',
+    }
     await worker.create(connectorOf(server, 'killed', config))
     const killAfter = async (offset: number) => {
       await until('some rows are committed', async () => (await worker.endOf(topic)) > offset)

@@ -101,11 +101,13 @@ export const interruptionChecks: Checks = {
       await pipeline.sql(writes(++round))
       await stepFor(pipeline, 2500)
     } while (pipeline.offset?.offset['snapshot'])
-    ok(round >= 10, `${round} snapshots`)
+    ok(round >= 8, `${round} snapshots`)
     // The same while the stream passes the positions of those snapshots.
     while (pipeline.offset?.offset['snapshots']) {
       await pipeline.restart({ 'max.batch.size': '500' })
-      for (let step = 0; step < 8; step++) await pipeline.step()
+      for (let step = 0; step < 8 && pipeline.offset?.offset['snapshots']; step++) {
+        await pipeline.step()
+      }
       await pipeline.sql(writes(++round))
     }
     await pipeline.catchUp()

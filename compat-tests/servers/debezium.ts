@@ -31,7 +31,9 @@ export class Debezium {
   }
 
   get pid(): number {
-    return this.#child.pid ?? 0
+    const { pid } = this.#child
+    if (pid === undefined) throw new Error('java has not started')
+    return pid
   }
 
   /** Throws if it has ended, or if a task has failed. */
