@@ -346,6 +346,26 @@ export const suites: readonly Suite[] = [
     guards: 'src/broker/log/keys, producer state in src/broker/log',
   },
   onPostgres('cdc', 'examples/cdc with the packed package', 'cdc/cdc.ts'),
+  onPostgres(
+    'postgres-source',
+    'the source on PostgreSQL, interrupted everywhere, and its errors',
+    'postgres-source/source.ts',
+  ),
+  {
+    name: 'debezium',
+    what: "the source's records beside Debezium's, byte for byte, and a worker that is killed",
+    limitMs: minutes(10),
+    lane: 'busy',
+    ownBroker: true,
+    prepare() {
+      requireOttla()
+      requireProgram('java')
+      kafkaJars()
+      debeziumJars()
+      postgresProgram('postgres')
+      return typescript('postgres-source/debezium.ts')
+    },
+  },
   onPostgres('postgres-sink', 'the sink on PostgreSQL, batch by batch', 'postgres-sink/sink.ts'),
   onPostgres(
     'pgbench',
