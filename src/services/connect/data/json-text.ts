@@ -104,6 +104,7 @@ function mapWriter(schema: MapSchema, style: JsonStyle): JsonWriter {
   }
 }
 
+/** Most of a change event is the same as in the one before, so each field keeps its last text. */
 function structWriter(schema: StructSchema, style: JsonStyle): JsonWriter {
   const fields = schema.fields.map(({ name, schema }, index) => ({
     name,
@@ -111,14 +112,23 @@ function structWriter(schema: StructSchema, style: JsonStyle): JsonWriter {
     write: jsonWriter(schema, style),
   }))
   if (fields.length === 0) return () => '{}'
+  const lastValues: (Value | undefined)[] = fields.map(() => undefined)
+  const lastTexts = fields.map(() => '')
   return (value) => {
     const values = itemsOf(value)
     let text = ''
     let index = 0
     try {
       for (const { label, write } of fields) {
-        text += label + write(values[index] ?? null)
-        index++
+        const each = values[index] ?? null
+        if (Object.is(each, lastValues[index])) {
+          // Reading a character makes V8 join the pieces, once for all later records.
+          lastTexts[index]?.charCodeAt(0)
+        } else {
+          lastTexts[index] = label + write(each)
+          lastValues[index] = each
+        }
+        text += lastTexts[index++]
       }
     } catch (error) {
       throw inField(fields[index]?.name ?? '', error)
