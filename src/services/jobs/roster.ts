@@ -27,11 +27,14 @@ export interface RosterOptions {
 export const HANDOVER_MS = 1_000
 
 const HEARTBEAT_MS = 500
+const LOOK_MS = 25
 const LEAST_SESSION_MS = 3_000
 const REBALANCE_TIMEOUT_MS = 10_000
 const REQUEST_TIMEOUT_MS = 3_000
 /** Longer than a new coordinator takes, so that its election interrupts nobody. */
 const MAX_SILENCE_MS = 30_000
+const NO_COORDINATOR =
+  'the group has no coordinator; the cluster may have fewer brokers than offsets.topic.replication.factor'
 const NOTHING = Buffer.alloc(0)
 
 /** Returns the one of these nodes that does the work with this id (rendezvous hashing). */
@@ -101,34 +104,38 @@ export class Roster {
     const { clock } = this.#client.world
     const { logger, group } = this.#options
     const failure = new LastingFailure(clock, logger, `join the group ${group}`)
-    await this.#beginAlone().catch((error: unknown) => failure.failed(error))
-    while (!this.#isClosed) {
+    let hasLooked = false
+    for (let attempt = 1; !this.#isClosed; attempt++) {
       try {
+        if (!hasLooked) await this.#beginAlone()
+        hasLooked = true
         await (this.#generationId === undefined ? this.#join() : this.#beat(this.#generationId))
         this.#heardMs = clock.monotonicMs()
         failure.succeeded()
       } catch (error) {
-        failure.failed(error)
         const code = error instanceof BrokerError ? error.code : undefined
+        const isAway = code === ErrorCode.COORDINATOR_NOT_AVAILABLE
+        failure.failed(isAway ? new BrokerError(code, NO_COORDINATOR) : error)
         if (code === ErrorCode.UNKNOWN_MEMBER_ID || code === ErrorCode.FENCED_INSTANCE_ID) {
           this.#memberId = ''
         }
         this.#generationId = undefined
         if (code === ErrorCode.REBALANCE_IN_PROGRESS) continue
       }
-      await pause(clock, HEARTBEAT_MS)
+      // The first group of a cluster waits for the topic of the offsets.
+      await pause(clock, hasLooked ? HEARTBEAT_MS : Math.min(HEARTBEAT_MS, attempt * LOOK_MS))
     }
   }
 
   async #beginAlone(): Promise<void> {
     const { group, member, beganAlone } = this.#options
     if (beganAlone === undefined) return
-    const { groups } = await this.#client.withRetries(() =>
-      this.#client.sendToCoordinator(group, 'DescribeGroups', { groups: [group] }),
-    )
+    const { groups } = await this.#client.sendToCoordinator(group, 'DescribeGroups', {
+      groups: [group],
+    })
     const [{ errorCode = ErrorCode.NONE, members = [] } = {}] = groups
-    const isKnown = errorCode === ErrorCode.NONE || errorCode === ErrorCode.GROUP_ID_NOT_FOUND
-    if (!isKnown || members.length > 0) return
+    if (errorCode !== ErrorCode.GROUP_ID_NOT_FOUND) accepted({ errorCode })
+    if (members.length > 0) return
     this.#members = this.#current = this.#previous = [member]
     this.#heardMs = this.#client.world.clock.monotonicMs()
     beganAlone()
