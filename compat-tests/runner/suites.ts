@@ -408,6 +408,21 @@ export const suites: readonly Suite[] = [
     },
   },
   {
+    name: 'connect-on-kafka',
+    what: 'workers of ottla connect on Apache Kafka, which hang and are killed',
+    limitMs: minutes(8),
+    guards: 'src/services/connect/runtime, src/services/jobs',
+    lane: 'busy',
+    ownBroker: true,
+    prepare() {
+      requireOttla()
+      requireProgram('java')
+      kafkaJars()
+      postgresProgram('postgres')
+      return typescript('connect-runtime/on-kafka.ts')
+    },
+  },
+  {
     name: 'connect-answers',
     what: "the REST API beside Kafka Connect's, and ottla connector against that",
     limitMs: minutes(10),
