@@ -25,7 +25,7 @@ begin
   delete from everything where id = n;
   if kind = 0 then
     insert into everything values (
-      n, 1, 9007199254740993 + n, 1.1, 0.1 + n, n / 7.0, 1.500, 12.3, 1234567.89, true,
+      n, 1, 9007199254740993 + n, 1.1, 0.1 + n, n / 7.0, 1.05, 12.3, 1234567.89, true,
       e'tab\t line\n back\\slash "quoted" NULL {a,b} é 😀', 'ü', 'ab', '\x00ff5c0a',
       '{"b": 1,  "a": 12345678901234567890.10}', '{"b": [12345678901234567890.10]}', '<a>b</a>',
       md5(n::text)::uuid, 'very, very glad', 'a=>1, "b \"c"=>NULL', '1', '1000000011',
@@ -39,7 +39,7 @@ begin
     insert into everything (id, small, big, single, double, fixed, free, day, stamp, stamp3, instant)
     values (
       n, 32767, 9223372036854775807, 'Infinity', 1.7976931348623157e308,
-      999999999999999999999999.999999, 12345678901234567890.000000000000000000100,
+      999999999999999999999999.999999, 12345678901234567890.0000000000000000001,
       'infinity', 'infinity', 'infinity', 'infinity');
   elsif kind = 2 then
     insert into everything (

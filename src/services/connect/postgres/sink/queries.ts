@@ -2,7 +2,7 @@
 import { quoted } from './names.ts'
 import type { Statement } from './plan.ts'
 import type { Column, Row, Table } from './table.ts'
-import { item } from './values/literals.ts'
+import { item, needsEscape } from './values/literals.ts'
 
 export interface Query {
   readonly statement: Statement
@@ -12,7 +12,8 @@ export interface Query {
 
 /** Read as another type: a timestamp would ignore an offset, and money depends on the locale. */
 const READ_AS: Readonly<Record<string, string>> = { timestamp: 'timestamptz', money: 'numeric' }
-const INTEGERS = new Set(['int2', 'int4', 'int8'])
+/** Their text is checked to be digits, or a UUID. */
+const NEVER_QUOTED = new Set(['int2', 'int4', 'int8', 'uuid'])
 
 export function queryOf(statement: Statement): Query {
   const { columns, rows, newKeys } = statement
@@ -77,6 +78,9 @@ function unnested({ type, isArray }: Column, index: number): string {
 }
 
 function parameterOf({ index, type, isArray }: Column, rows: readonly Row[]): string {
-  const isBare = INTEGERS.has(type.name) && !isArray
-  return `{${rows.map((row) => (isBare ? (row[index] ?? 'NULL') : item(row[index]))).join()}}`
+  const texts = rows.map((row) => row[index] ?? null)
+  if (!isArray && NEVER_QUOTED.has(type.name)) return `{${texts.map((text) => text ?? 'NULL')}}`
+  // Most columns have nothing to escape, and need no string for each item.
+  const isPlain = texts.every((text) => text !== null && !needsEscape(text))
+  return isPlain ? `{"${texts.join('","')}"}` : `{${texts.map(item)}}`
 }

@@ -94,9 +94,10 @@ export class Target {
   /** Returns a column whose value is the placeholder. */
   #putFields(row: Row, event: Event, key: readonly Column[], topic: string): Column | undefined {
     let unavailable: Column | undefined
+    const { isWritten } = this.#options
     let isEmpty = key.length === 0
     for (const field of event.fields) {
-      if (!this.#options.isWritten(topic, field.name)) continue
+      if (!isWritten(topic, field.name)) continue
       const isUntyped = field.schema === null && field.value === null
       const encoder = isUntyped ? this.encoderOf(field.name) : this.#required(field)
       if (encoder === undefined || encoder.column.isGenerated) continue

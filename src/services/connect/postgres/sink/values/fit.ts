@@ -9,11 +9,14 @@ const MONEY_DIGITS = 19
 const NAME_BYTES = 63
 /** The modifier of `varchar(n)` counts the bytes of its header too. */
 const HEADER_BYTES = 4
+/** Types whose check lets no arbitrary character pass. */
+const HAVE_A_FORM = /^(int\d|numeric|money|float\d|time|timetz|uuid)$/
 const UUID = /^[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}$/
 
 export function fitOf({ name, modifier }: BaseType): Fit {
   const checked = fitOfType(name, modifier)
-  return checked === undefined ? storable : (text) => checked(storable(text))
+  if (checked === undefined) return storable
+  return HAVE_A_FORM.test(name) ? checked : (text) => checked(storable(text))
 }
 
 function fitOfType(name: string, modifier: number): Fit | undefined {

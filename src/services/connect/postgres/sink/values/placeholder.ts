@@ -8,8 +8,11 @@ export class Placeholder {
   readonly #texts: readonly string[]
   readonly #uuid: string
 
-  constructor(text: string) {
-    const bytes = Buffer.from(text)
+  /** Takes text, or `hex:` and bytes. */
+  constructor(setting: string) {
+    const hex = /^hex:((?:[\da-f]{2})+)$/i.exec(setting)?.[1]
+    const bytes = hex === undefined ? Buffer.from(setting) : Buffer.from(hex, 'hex')
+    const text = bytes.toString()
     this.#bytes = bytes
     const encoded = (['base64', 'base64url', 'hex'] as const).map((form) => bytes.toString(form))
     this.#texts = text === '' ? [] : [text, ...encoded, JSON.stringify({ [text]: text })]
