@@ -138,8 +138,8 @@ describe('topic keys', () => {
     expect(chain ?? '').toBe(synonyms)
   })
 
-  it("are exactly these, besides Ottla's own", () => {
-    const ofKafka = [...topicKeyRows.keys()].filter((name) => !name.startsWith('ottla.'))
+  it('are exactly these, besides those of Ottla and of Confluent', () => {
+    const ofKafka = [...topicKeyRows.keys()].filter((name) => !/^(ottla|confluent)\./.test(name))
     expect(ofKafka.sort()).toEqual(KAFKA_TOPIC_KEYS.map(([name]) => name))
   })
 })

@@ -683,3 +683,10 @@ describe('super users', () => {
     async ({ run, code }) => expect(codesOf(await run('root'))).not.toContain(code),
   )
 })
+
+it('the backlogs of a topic are only for those who may read its config', async () => {
+  const codeFor = async (who: string) =>
+    (await send(who, 'OttlaDescribeBacklogs', 0, { topic: 'secret' })).errorCode
+  expect(await codeFor('nobody')).toBe(ErrorCode.TOPIC_AUTHORIZATION_FAILED)
+  expect(await codeFor('root')).toBe(ErrorCode.NONE)
+})
