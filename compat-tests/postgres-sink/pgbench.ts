@@ -10,7 +10,7 @@ import { check, print } from '../runner/check.ts'
 import { postgresVersion, startPostgres } from '../servers/postgres.ts'
 import { until } from '../servers/until.ts'
 import { Databases, HISTORY } from './databases.ts'
-import { FORMATS, Pipeline } from './pipeline.ts'
+import { DEADLINE_MS, FORMATS, Pipeline } from './pipeline.ts'
 
 const { values: options } = parseArgs({
   options: {
@@ -19,7 +19,6 @@ const { values: options } = parseArgs({
     accounts: { type: 'string', default: '20000' },
   },
 })
-const DEADLINE_MS = 180_000
 const RATE = 100
 
 const log = (text: string) => console.log(`${(performance.now() / 1000).toFixed(1)} s: ${text}`)

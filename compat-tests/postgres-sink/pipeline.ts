@@ -13,6 +13,8 @@ import { killIfThere, sinkTo, Worker } from './worker.ts'
 
 export const FORMATS = ['JSON without schemas', 'Avro', 'JSON with schemas'] as const
 
+export const DEADLINE_MS = 180_000
+
 const topicOf = (table: string) => `bank.public.${table}`
 
 export class Pipeline {
@@ -43,11 +45,12 @@ export class Pipeline {
       const worker = await this.#busyWorker(which)
       const other = this.#workers.find((each) => each !== worker)!
       worker.signal('SIGSTOP')
-      await until('the other worker runs all', async () => {
+      const hasTakenOver = async () => {
         const tasks = [...(await this.#tasks(other)).values()]
         const runners = new Set(tasks.map((task) => task?.state === 'RUNNING' && task.worker_id))
         return other.children().length === tasks.length && runners.size === 1 && !runners.has(false)
-      })
+      }
+      await until('the other worker runs all', hasTakenOver, DEADLINE_MS)
       worker.signal('SIGCONT')
     },
     broker: async () => {
