@@ -1,5 +1,4 @@
 /** What the sink stores of a file before it uploads it. See docs/reference/lake-sink-format.md. */
-import { createHash } from 'node:crypto'
 import type { ObjectStore } from '../../../env/object-store.ts'
 import { isObject, type Json, type JsonObject } from '../../registry/json.ts'
 import { ConnectError } from '../errors.ts'
@@ -10,8 +9,6 @@ export type Plan = {
   readonly first: number
   /** The offset after its last record. */
   readonly next: number
-  readonly sizeBytes: number
-  readonly sha256: string
 }
 
 const VERSION = 1
@@ -29,19 +26,18 @@ export function plansIn(state: JsonObject | undefined): Plan[] {
   )
 }
 
-export function digestOf(body: Buffer): string {
-  return createHash('sha256').update(body).digest('base64')
+/** Any object of its name counts, since no plan is made for a name that another one has. */
+export async function isUploaded(store: ObjectStore, { key }: Plan): Promise<boolean> {
+  return (await store.readRange(key, 0, 1)) !== undefined
 }
 
-/** An object of the same name may be from before the offsets were reset. */
-export async function isUploaded(store: ObjectStore, plan: Plan): Promise<boolean> {
-  const body = await store.readRange(plan.key, 0, plan.sizeBytes + 1)
-  return body !== undefined && digestOf(body) === plan.sha256
+export async function wouldOverwrite(store: ObjectStore, key: string, body: Buffer) {
+  const old = await store.readRange(key, 0, body.length + 1)
+  return old !== undefined && !old.equals(body)
 }
 
 function isPlan(json: Json): json is Plan {
   if (!isObject(json)) return false
-  const { key, first, next, sizeBytes, sha256 } = json
-  const areTexts = typeof key === 'string' && typeof sha256 === 'string'
-  return areTexts && [first, next, sizeBytes].every(Number.isSafeInteger)
+  const { key, first, next } = json
+  return typeof key === 'string' && [first, next].every(Number.isSafeInteger)
 }

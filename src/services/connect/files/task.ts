@@ -21,7 +21,7 @@ import { parquet } from './parquet/parquet-content.ts'
 import { type EndedFile, PartitionFiles, type Repeat, type Rules } from './partition-files.ts'
 import { partitionerOf } from './partitioner.ts'
 import { joined, keyOf } from './paths.ts'
-import { digestOf, isUploaded, type Plan, plansIn, stateOf } from './plan.ts'
+import { isUploaded, type Plan, plansIn, stateOf, wouldOverwrite } from './plan.ts'
 import { storeSettingsOf } from './settings.ts'
 
 /** Of the records that wait, as JSON, in all partitions. Beyond it the largest files are ended. */
@@ -29,6 +29,13 @@ const MAX_WAITING_BYTES = 128 * 1024 * 1024
 /** Their plans are stored together. */
 const FILES_AT_ONCE = 32
 const UPLOADS_AT_ONCE = 8
+
+interface EncodedFile {
+  readonly place: TopicPartition
+  readonly plan: Plan
+  readonly body: Buffer
+  readonly count: number
+}
 
 export const startS3Sink: StartSink = (context) => startFileSink(context, MAX_WAITING_BYTES)
 
@@ -162,20 +169,15 @@ class FileSink implements SinkTask {
   }
 
   async #storeFiles(files: readonly EndedFile[], areRepeated: boolean): Promise<void> {
-    const encoded: { place: TopicPartition; plan: Plan; body: Buffer; count: number }[] = []
+    const encoded: EncodedFile[] = []
     for (const { place, key, first, next, content } of files) {
-      const body = await content.encode()
-      const plan = { key, first, next, sizeBytes: body.length, sha256: digestOf(body) }
-      encoded.push({ place, plan, body, count: content.count })
+      const plan = { key, first, next }
+      encoded.push({ place, plan, body: await content.encode(), count: content.count })
     }
-    if (!areRepeated) {
-      const byPlace = [...groupBy(encoded, ({ place }) => place)]
-      await this.#context.state.write(
-        byPlace.map(([place, own]) => [place, stateOf(own.map(({ plan }) => plan))]),
-      )
-    }
+    if (!areRepeated) await this.#storePlans(encoded)
     for (const some of inChunks(encoded, UPLOADS_AT_ONCE)) {
-      const uploads = some.map(async ({ plan: { key, sizeBytes }, body, count }) => {
+      const uploads = some.map(async ({ plan: { key }, body, count }) => {
+        const sizeBytes = body.length
         const read = async (at: number, length: number) => body.subarray(at, at + length)
         await this.#store.upload(key, { sizeBytes, read })
         this.#written.files++
@@ -184,6 +186,23 @@ class FileSink implements SinkTask {
       })
       await Promise.all(uploads)
     }
+  }
+
+  async #storePlans(files: readonly EncodedFile[]): Promise<void> {
+    const { state } = this.#context
+    const clashes = await Promise.all(
+      files.map(({ plan, body }) => wouldOverwrite(this.#store, plan.key, body)),
+    )
+    const clash = files[clashes.indexOf(true)]
+    if (clash !== undefined) {
+      // The file may be that of a worker that has replaced this one. Then this write is refused.
+      await state.write([[clash.place, state.read(clash.place) ?? null]])
+      throw new ConnectError(
+        `${this.#store.url} has another ${clash.plan.key} already: from before the offsets were reset, from an earlier topic of this name, or from another connector. Nothing was overwritten. Move or delete the old files and restart the task, or choose another topics.dir.`,
+      )
+    }
+    const byPlace = [...groupBy(files, ({ place }) => place)]
+    await state.write(byPlace.map(([place, own]) => [place, stateOf(own.map(({ plan }) => plan))]))
   }
 
   #all(): PartitionFiles[] {

@@ -1,6 +1,6 @@
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { dirname, join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { parquetMetadata, parquetReadObjects } from 'hyparquet'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
@@ -10,6 +10,7 @@ import { unscaledBytes } from '../../../../../src/services/connect/data/decimals
 import { decimalSchema } from '../../../../../src/services/connect/data/logical-types.ts'
 import type { SinkRecord } from '../../../../../src/services/connect/data/record.ts'
 import type { Data } from '../../../../../src/services/connect/data/schema.ts'
+import { FencedError } from '../../../../../src/services/connect/errors.ts'
 import type { SinkContext } from '../../../../../src/services/connect/plugins/task.ts'
 import { refuse, S3Server } from '../../../../s3-server.ts'
 import { optional, struct } from '../all-types.ts'
@@ -94,6 +95,25 @@ describe('files', () => {
     ])
   })
 
+  it.each([
+    ['Daily', ['year=2024/month=12/day=31', 'year=2025/month=01/day=01']],
+    ['Hourly', ['year=2024/month=12/day=31/hour=23', 'year=2025/month=01/day=01/hour=00']],
+  ])('of the %sPartitioner follow a zone with half hours', async (name, folders) => {
+    const midnightMs = Date.parse('2025-01-01T00:00:00+05:30')
+    const records = [-1, 0, 3_599_999].map((ms, offset) => ({
+      ...recordAt(offset, '1'),
+      timestampMs: midnightMs + ms,
+    }))
+    const config = {
+      'partitioner.class': `${PARTITIONER}.${name}Partitioner`,
+      'timestamp.extractor': 'Record',
+      timezone: 'Asia/Kolkata',
+      'flush.size': '2',
+    }
+    await writeAll({ ...inFolder, ...config }, records)
+    expect(keys().map(dirname)).toEqual(folders.map((each) => `topics/orders/${each}`))
+  })
+
   it('end early, the largest first, when too much waits', async () => {
     const value = JSON.stringify('x'.repeat(1_000))
     const records = Array.from({ length: 300 }, (_, n) => recordAt(n, value, n < 5 ? n + 1 : 0))
@@ -103,6 +123,24 @@ describe('files', () => {
     const stored = positions.find(({ partition }) => partition === 0)!.offset
     expect(stored).toBeGreaterThan(200)
     expect((await rows()).flat()).toHaveLength(stored - 5)
+  })
+
+  it('of an earlier topic or other offsets stay, and may only be written alike', async () => {
+    await write(['1', '2'])
+    await write(['1', '2'])
+    const states: unknown[] = []
+    const state: SinkContext['state'] = {
+      read: () => undefined,
+      write: async (entries) => void states.push(...entries.map(([, value]) => value)),
+    }
+    await expect(write(['3', '4'], {}, { state })).rejects.toMatchObject({
+      name: 'ConnectError',
+      message: expect.stringMatching(/orders\+0\+0000000000.*another topics\.dir/),
+    })
+    expect(states).toEqual([null])
+    expect(await rows()).toEqual([[{ value: 1n }, { value: 2n }]])
+    const fenced = { ...state, write: () => Promise.reject(new FencedError('replaced')) }
+    await expect(write(['1'], {}, { state: fenced })).rejects.toThrow(FencedError)
   })
 
   it('are not overwritten when a log goes back, nor begun from a later state', async () => {
