@@ -8,5 +8,5 @@ export const UNION = `${NAMESPACE}.Union`
 export function scrubbed(name: string): string {
   const hex = (text: string) => Buffer.from(text).toString('hex').toUpperCase()
   const encoded = name.replace(/[^\w .*-]+/g, (text) => hex(text).replace(/../g, '%$&'))
-  return `${/^[A-Za-z_]/.test(encoded) ? '' : 'x'}${encoded.replace(/\W/g, '_')}`
+  return `${/^\D/.test(encoded) ? '' : 'x'}${encoded.replace(/\W/g, '_')}`
 }

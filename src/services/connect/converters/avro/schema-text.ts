@@ -133,7 +133,6 @@ class Translation {
     return {
       name: allowed,
       type: this.of(schema),
-      ...(schema.doc !== undefined && { doc: schema.doc }),
       ...(given !== undefined && { default: given }),
     }
   }
@@ -145,7 +144,7 @@ function metaData(schema: Schema): Attributes {
   return {
     ...(doc !== undefined && { 'connect.doc': doc }),
     ...(version !== undefined && { 'connect.version': numberJson(version) }),
-    ...(parameters !== undefined && { 'connect.parameters': parameters }),
+    ...(parameters && Object.keys(parameters).length > 0 && { 'connect.parameters': parameters }),
     ...(given !== undefined && { 'connect.default': given }),
     ...(name !== undefined && { 'connect.name': name }),
     ...((type === 'int8' || type === 'int16') && { 'connect.type': type }),

@@ -69,13 +69,19 @@ describe('AvroConverter', () => {
   })
 
   it("registers the schema that Confluent's would", async () => {
-    const row = struct({ n: optional('int16', { defaultValue: 1 }) }, { name: 'my-db.Value' })
+    const n = optional('int16', { defaultValue: 1, doc: 'few', parameters: {} })
+    const row = struct({ n }, { name: 'my-db.Value' })
     const schema = struct({ a: row, b: { ...row, isOptional: true } }, { name: 'E' })
     const strategy = 'io.confluent.kafka.serializers.subject.TopicRecordNameStrategy'
     const converter = await open('AvroConverter', { 'value.subject.name.strategy': strategy })
     const bytes = await converter.toBytes('named', { schema, value: [[null], null] })
     expect([...bytes!.subarray(5)]).toEqual([0, 2, 0])
-    const small = { type: 'int', 'connect.default': 1, 'connect.type': 'int16' }
+    const small = {
+      type: 'int',
+      'connect.doc': 'few',
+      'connect.default': 1,
+      'connect.type': 'int16',
+    }
     const [a, b] = JSON.parse((await ask('/subjects/named-E/versions/1')).schema).fields
     expect(a.type).toEqual({
       type: 'record',
@@ -88,13 +94,14 @@ describe('AvroConverter', () => {
   })
 
   it('changes the name of a field only if it may', async () => {
-    const data = { schema: struct({ '1st größe': optional('int32') }), value: [1] }
+    const fields = { '1st größe': optional('int32'), $id: optional('int32') }
+    const data = { schema: struct(fields), value: [1, 2] }
     await expect((await open('AvroConverter')).toBytes('odd', data)).rejects.toMatchObject(
       failure('ConnectError', 'value.converter.scrub.invalid.names=true'),
     )
     const { toBytes, fromBytes } = await open('AvroConverter', { 'scrub.invalid.names': 'true' })
     expect(textOf(await fromBytes('odd', await toBytes('odd', data)))).toBe(
-      '{"x1st_gr_C3_B6_C3_9Fe":1}',
+      '{"x1st_gr_C3_B6_C3_9Fe":1,"_24id":2}',
     )
   })
 
