@@ -1,8 +1,10 @@
 /** What Connect's common keys mean, and the rules among them. */
+import { CONNECTORS } from '../runtime/names.ts'
 import { TOPIC_CREATION } from './common-keys.ts'
 import type { Config, Problem } from './definition.ts'
 import { invalid } from './read-keys.ts'
 import type { Settings } from './settings.ts'
+import { topicPattern } from './topic-pattern.ts'
 import { hasPlaceholder, listIn } from './values.ts'
 
 const DEAD_LETTERS = 'errors.deadletterqueue.topic.name'
@@ -43,6 +45,10 @@ export function commonSettings(
 export function commonProblems(config: Config, isSink: boolean): Problem[] {
   const zeros = COUNTS.filter((key) => config[key] === '0')
   const problems = zeros.map((key) => invalid(key, '0', 'Expected at least 1, or -1'))
+  const { name } = config
+  if (name !== undefined && !CONNECTORS.names.pattern.test(name)) {
+    problems.push(invalid('name', JSON.stringify(name), `Expected ${CONNECTORS.names.rule}`))
+  }
   return isSink ? [...problems, ...sinkProblems(config)] : problems
 }
 
@@ -59,7 +65,7 @@ function sinkProblems(config: Config): Problem[] {
   const problems: Problem[] = []
   const wrong = hasPlaceholder(list) ? undefined : topics.find((topic) => !isTopicName(topic))
   if (wrong !== undefined) problems.push(invalid('topics', wrong, TOPIC_RULE))
-  if (!hasPlaceholder(regex) && !isPattern(regex)) {
+  if (!hasPlaceholder(regex) && topicPattern(regex) === undefined) {
     problems.push(invalid('topics.regex', regex, 'Expected a regular expression'))
   }
   if (deadLetters === '' || hasPlaceholder(deadLetters)) return problems
@@ -72,12 +78,4 @@ function sinkProblems(config: Config): Problem[] {
 
 function isTopicName(text: string): boolean {
   return /^(?!\.\.?$)[\w.-]{1,249}$/.test(text)
-}
-
-function isPattern(text: string): boolean {
-  try {
-    return new RegExp(text) instanceof RegExp
-  } catch {
-    return false
-  }
 }

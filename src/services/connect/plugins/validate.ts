@@ -18,7 +18,7 @@ import { findPlugin, unknownConnector, whatThereIs } from './find-plugin.ts'
 import { invalid, readKeys } from './read-keys.ts'
 import type { Configured, Settings } from './settings.ts'
 import { PLUGINS, type Plugins } from './table.ts'
-import { listIn } from './values.ts'
+import { listIn, placeholdersIn } from './values.ts'
 
 export interface ValidateOptions {
   /** The worker's `key.converter`, `value.converter` and their prefixed keys. */
@@ -101,7 +101,8 @@ class Reader {
     // As in Connect, the keys of the worker's converter do not reach one that a connector names.
     const inherited = named ? [] : withPrefix(Object.entries(defaults), prefix)
     const given = new Map([...inherited, ...this.#take(prefix)])
-    const definition = this.#find(key, named || defaults[key] || JSON_CONVERTER, known)
+    const origin = named ? key : `ottla.connect.${key}`
+    const definition = this.#find(origin, named || defaults[key] || JSON_CONVERTER, known)
     const config = this.#read(prefix, given, definition, OF_CONVERTERS)
     return definition && ({ definition, config } satisfies Configured)
   }
@@ -198,11 +199,24 @@ function asShown(
   for (const [name, written] of replaced) {
     const value = resolved[name]?.trim()
     if (!value) continue
+    const hidden = replacingWords(shown, value, written)
     // It may quote a part of the value.
-    if (name === key && !shown.includes(value) && !shown.includes(' supported')) {
-      return invalid(key, written, 'What it stands for is not valid here')
+    if (name === key && hidden === shown && !shown.includes(' supported')) {
+      return invalid(
+        key,
+        placeholdersIn(written).join(', '),
+        'What it stands for is not valid here',
+      )
     }
-    shown = shown.replaceAll(value, () => written)
+    shown = hidden
   }
   return { key, message: shown }
+}
+
+/** The password `postgres` would show in what is left of `jdbc:postgresql`. */
+function replacingWords(text: string, value: string, written: string): string {
+  const isInWord = (at: number) => at > 0 && /^\w\w$/.test(text.slice(at - 1, at + 1))
+  return text.replaceAll(value, (_, at: number) =>
+    isInWord(at) || isInWord(at + value.length) ? value : written,
+  )
 }

@@ -3,9 +3,8 @@ import { groupBy } from '../../../base/group-by.ts'
 import { COMMON_KEYS } from '../plugins/common-keys.ts'
 import type { Config, ConfigKey, PluginDefinition } from '../plugins/definition.ts'
 import type { Validation } from '../plugins/validate.ts'
+import { HIDDEN } from '../plugins/values.ts'
 import type { KeyData, ValidationData } from './data.ts'
-
-const HIDDEN = '[hidden]'
 
 export function keysData({ type, keys }: PluginDefinition): KeyData[] {
   if (type !== 'source' && type !== 'sink') return keys.map((key) => keyData(key, null, -1))

@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import type { Config } from '../../../../src/services/connect/plugins/definition.ts'
+import { topicPattern } from '../../../../src/services/connect/plugins/topic-pattern.ts'
 import { validate } from '../../../../src/services/connect/plugins/validate.ts'
 
 const LAKE = {
@@ -72,6 +73,7 @@ describe('the validation of a connector', () => {
     [{ transforms: 'a,a' }, /each once/],
     [{ 'transforms.a.type': 'RegexRouter' }, /transforms does not list a$/],
     [{ transforms: 'a', 'transforms.a.type': 'Cast$Key', 'transforms.a.spec': 'x' }, /It has io/],
+    [{ name: 'a'.repeat(201) }, /configuration name: Expected up to 200 characters/],
     [{ topics: 'a b' }, /^Invalid value a b for configuration topics/],
     [{ topics: '', 'topics.regex': '(' }, /regular expression/],
     [{ 'errors.deadletterqueue.topic.name': 'orders' }, /must not read its dead letters/],
@@ -96,12 +98,32 @@ describe('the validation of a connector', () => {
     expect(messagesFor({ 'topics.regex': '.*' })[0]).toMatch(/Only one/)
   })
 
+  it.each([
+    ['(?i)SHOP\\..*', 'shop.a', 'a.shop.b'],
+    ['\\Qshop.\\E\\p{Ll}+', 'shop.a', 'shopxa'],
+    ['(?!old).*|old1', 'old1', 'old12'],
+  ])("reads topics.regex in Java's syntax: %s", (regex, wanted, other) => {
+    expect(messagesFor({ topics: '', 'topics.regex': regex })).toEqual([])
+    expect([wanted, other].map((it) => topicPattern(regex)?.matches(it))).toEqual([true, false])
+  })
+
+  it("names the worker's key for a converter that comes from there", () => {
+    const { problems } = validate(LAKE, { defaults: { 'value.converter': 'Jason' } })
+    expect(problems.map(({ key }) => key)).toEqual(['ottla.connect.value.converter'])
+  })
+
+  it('leaves the words of a message whole that contain a secret', () => {
+    const written = { 'flush.size': 'x', 'aws.secret.access.key': reference('KEY') }
+    const resolved = { ...written, 'aws.secret.access.key': 'config' }
+    expect(messagesFor(written, resolved)).toEqual(messagesFor(written))
+  })
+
   it('leaves a placeholder alone until it is resolved, and never quotes its value', () => {
     const written = { 'flush.size': reference('SIZE'), topics: `a,${reference('TOPICS')}` }
     expect(messagesFor(written)).toEqual([])
     expect(messagesFor(written, { 'flush.size': 'hunter2', topics: 'a,b,hunter 3' })).toEqual([
       `Invalid value ${reference('SIZE')} for configuration flush.size: Expected a whole number`,
-      expect.stringMatching(/^Invalid value a,\$\{env:TOPICS\} for [^3]*$/),
+      expect.stringMatching(/^Invalid value \$\{env:TOPICS\} for [^3]*$/),
     ])
     expect(messagesFor({ 'aws.secret.acces.key': 'hunter2' }).join()).not.toContain('hunter2')
   })
