@@ -3,6 +3,7 @@ import { allowedBy } from '../../http/origin-guard.ts'
 import type { StartService } from '../service.ts'
 import { listenerForUsers } from '../user-listener.ts'
 import { connectApi, localCall } from './rest/http-api.ts'
+import { isOpenToOthers } from './rest/open-port.ts'
 import { Connectors } from './runtime/connectors.ts'
 
 /** Answers the REST API of Kafka Connect, and keeps the connectors of the cluster running. */
@@ -20,6 +21,13 @@ export const start: StartService = async (context) => {
       await connectors.close()
       throw error
     })
+  if (context.isStandalone !== true && isOpenToOthers(config, listener)) {
+    const advice = 'give its listener SASL or client certificates, or set ottla.connect.listener'
+    env.logger.warn(
+      { url, advice },
+      'whoever reaches this port can read the passwords of connectors',
+    )
+  }
   return {
     url,
     call: localCall(worker),

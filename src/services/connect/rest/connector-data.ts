@@ -38,10 +38,17 @@ export function progressData(connector: ConnectorDescription): ProgressData {
     lag,
     lagBytes: numberIn(slotLagBytes),
     problem: (state === 'RESTARTING' ? tasks[0]?.trace : waiting) ?? null,
-    warnings: Array.isArray(warnings) ? warnings.map(String) : [],
+    warnings: Array.isArray(warnings) ? warnings.map(String) : waitsFor(connector),
     restarts,
     details: task,
   }
+}
+
+/** The two kinds of workers do not run each other's connectors. */
+function waitsFor({ state, connector, creator }: ConnectorDescription): string[] {
+  if (state !== 'UNASSIGNED' || connector.worker_id !== '') return []
+  const kind = creator === null ? 'of ottla connect' : 'in a broker (--with connect)'
+  return [`it waits for a worker ${kind}`]
 }
 
 function numberIn(json: Json | undefined): number | null {
