@@ -7,6 +7,7 @@ import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vites
 import { createAcls } from '../../src/client/acls.ts'
 import { type EmbeddedBroker, startBroker, startCluster } from '../../src/embed/index.ts'
 import { Operation, PatternType, Permission, ResourceType } from '../../src/security/acls/acl.ts'
+import { selfSigned } from '../../src/security/self-signed.ts'
 import { clusterClient } from '../cluster-client.ts'
 import { OttlaProcess } from '../unit/cli/process.ts'
 import { tool } from '../unit/cli/tools/tool-run.ts'
@@ -172,8 +173,36 @@ describe('ottla connect', () => {
     expect([code, stderr]).toEqual([2, expect.stringMatching(message)])
   })
 
+  it('lets in only the certificates that it trusts', async () => {
+    await using broker = await startBroker()
+    const pemOf = (name: string) => {
+      const { privateKey, certificate } = selfSigned([name], Date.now())
+      return [saved(`${name}.pem`, privateKey + certificate), saved(`${name}.crt`, certificate)]
+    }
+    const [[own, ownCertificate], [ann, annCertificate], [eve]] = [
+      pemOf('127.0.0.1'),
+      pemOf('ann'),
+      pemOf('eve'),
+    ]
+    const keys = [`keystore.location=${own}`, `truststore.location=${annCertificate}`]
+    const tls = [...keys, 'client.auth=required'].map((key) => `--set=ssl.${key}`)
+    const variables = { OTTLA_BROKERS: broker.bootstrapServers }
+    const worker = new OttlaProcess(['connect', '--port=0', '--tls', ...tls], folder, variables)
+    onTestFinished(() => void worker.process.kill('SIGKILL'))
+    const [, url = ''] = await worker.prints(/: (https:\/\/127\.0\.0\.1:\d+)\n/)
+    const list = (...properties: string[]) => {
+      const words = ['connector', 'list', '--service', url]
+      return tool([...words, ...properties.flatMap((it) => ['-X', it])], { variables })
+    }
+    const trust = ['security.protocol=SSL', `ssl.truststore.location=${ownCertificate}`]
+    expect((await list()).stderr).toMatch(/certificate\n +whom to trust/)
+    expect((await list(...trust)).code).toBe(1)
+    expect((await list(...trust, `ssl.keystore.location=${eve}`)).code).toBe(1)
+    expect((await list(...trust, `ssl.keystore.location=${ann}`)).code).toBe(0)
+  })
+
   it('applies its files, and ottla connector manages them', async () => {
-    await using broker = await startBroker({ topics: ['orders'] })
+    await using broker = await startBroker({ topics: ['orders'], connect: true })
     await broker.produce('orders', [{ value: 'one' }, { value: 'two' }])
     const variables = { OTTLA_BROKERS: broker.bootstrapServers, SIZE: '1' }
     const users = `--users=${saved('logins', 'ann = a:b \r\n')}`
@@ -212,9 +241,15 @@ describe('ottla connect', () => {
     await worker.prints(/lake has failed: .*JSON/)
     expect(await connector('describe lake')).toMatch(/state +failed\n.*cause .*JSON.*\{env:SIZE\}/s)
     expect(await connector('create lake -f -', JSON.stringify(SINK))).toMatch(/different connector/)
+    const file = saved('lake.json', JSON.stringify(SINK))
+    expect(await connector(`validate ${file} connector.class=S3Sink`)).toBe(`${file} is valid\n`)
     worker.process.kill('SIGTERM')
     expect(await worker.end()).toMatchObject({ code: 0, stderr: '' })
     expect(worker.stdout.match(/has failed/g)).toHaveLength(1)
+    const inBroker = callerOf(broker.connectUrl)
+    await inBroker('POST', '/connectors/lake/restart')
+    const { json } = await inBroker('GET', '/connectors?expand=progress')
+    expect(json.lake.progress.warnings).toEqual(['it waits for a worker of ottla connect'])
 
     await start('lake.properties').prints(/lake.properties: updated lake\n.* lake is running\n/s)
   })

@@ -16,6 +16,8 @@ import { Changes } from './connector-watch.ts'
 import { loggingTo, serveUntilStopped } from './standalone.ts'
 
 const LOOK_MS = 1_000
+/** As for a worker in a broker. That of commands is shorter than the election of a leader. */
+const MIN_TIMEOUT_MS = 10_000
 const OWN_KEYS = /^(ottla\.connect\.(?!port$|listener$)|ottla\.http\.allowed\.|ssl\.)/
 
 export const command: Noun = {
@@ -46,16 +48,17 @@ export const command: Noun = {
         const settings = settingsOf(keys, files)
         await client.withRetries(() => client.nodes())
         const { startStandalone } = await import('../../../launch/service-host.ts')
+        const timeoutMs = Math.max(client.settings.timeoutMs, MIN_TIMEOUT_MS)
         const logging = loggingTo(context)
         const server = await startStandalone('connect', {
           metricsPort: options.number('metrics-port'),
-          client: client.settings,
+          client: { ...client.settings, timeoutMs },
           settings,
           ...port,
           ...logging,
-          // `follow` tells of a failure that lasts.
+          // `follow` tells of these failures.
           warn: (fields, message) => {
-            if (!message.endsWith('waits for a restart')) logging.warn?.(fields, message)
+            if (!message.startsWith('a worker has failed')) logging.warn?.(fields, message)
           },
         }).catch((error: unknown) => {
           throw error instanceof ConfigError ? new UsageError(error.message) : error

@@ -61,6 +61,11 @@ const SERVICE: Wanted = {
   },
 }
 
+const TLS_ADVICE = [
+  '  whom to trust:         -X security.protocol=SSL -X ssl.truststore.location=FILE',
+  '  a client certificate:  also -X ssl.keystore.location=FILE',
+].join('\n')
+
 export class ConnectApi {
   readonly #send: Send
 
@@ -116,6 +121,9 @@ export async function connectApi(
   const url = await findService(SERVICE, client, options, context)
   return new ConnectApi((method, path, json) =>
     callGateway(url, access, method, path, json).catch((error: unknown) => {
+      if (error instanceof NetworkError && error.message.includes('certificate')) {
+        throw new ToolFailure(`cannot use the worker at ${url}: ${error.message}\n${TLS_ADVICE}`)
+      }
       if (!(error instanceof GatewayRefusal)) throw failureOf(error, SERVICE, url)
       if (error.status === 401) {
         throw new ToolFailure(`the worker at ${url} needs a valid login; see --login`)

@@ -105,7 +105,8 @@ function problemLines(source: string, problems: readonly { message: string }[]):
 async function givenConnector(options: ParsedOptions, context: ToolContext) {
   const [first, ...rest] = options.words
   const pairs = pairsOf(rest)
-  const isFile = !options.has('file') && !pairs.has('connector.class')
+  const looksLikeFile = /^-$|\.(json|properties)$/i.test(first ?? '')
+  const isFile = !options.has('file') && (looksLikeFile || !pairs.has('connector.class'))
   const path = isFile ? first : options.one('file')
   if (first === undefined && path === undefined) throw new UsageError('expected a FILE')
   const file: ConnectorFile =

@@ -2,6 +2,7 @@ import { basename } from 'node:path'
 import { fileText } from '../../../config/file-text.ts'
 import { PropertiesError, parseProperties } from '../../../config/properties.ts'
 import type { Config } from '../../../services/connect/plugins/definition.ts'
+import { HIDDEN } from '../../../services/connect/plugins/values.ts'
 import { ConfigShapeError, configIn } from '../../../services/connect/rest/config-json.ts'
 import {
   isExactObject,
@@ -54,6 +55,10 @@ export function connectorIn(text: string, path: string): ConnectorFile {
     throw new ToolFailure(`${source}: ${error.message}`)
   }
   if (!file.config['connector.class']) throw refusal(whyNoConnector(file.config))
+  const masked = Object.keys(file.config).find((key) => file.config[key]?.includes(HIDDEN))
+  if (masked !== undefined) {
+    throw refusal(`has ${HIDDEN} in ${masked}; ottla connector describe --show-secrets prints it`)
+  }
   const name = file.config['name']?.trim() || basename(path).replace(/\.\w+$|^-$/, '')
   return { ...file, source, config: name === '' ? file.config : { ...file.config, name } }
 }

@@ -1,14 +1,17 @@
 import type { Config } from '../../../services/connect/plugins/definition.ts'
+import { HIDDEN } from '../../../services/connect/plugins/values.ts'
 import type { KeyData, PluginData, ProgressData } from '../../../services/connect/rest/data.ts'
 import { causeOf, phaseText, stateOf } from '../../../services/connect/rest/progress-text.ts'
 import { isObject, type Json, type JsonObject } from '../../../services/registry/json.ts'
 import type { Shown } from './connector-calls.ts'
 import { type Cell, facts, type Output, table } from './output.ts'
 
-const SECRET_KEY = /passw|secret|token|credential|user\.info|jaas|(api|private|ssl)\.?key$/i
-const SECRET_IN_URL = /(?<=:\/\/[^/@:\s]*:)\S+(?=@)|(?<=password=)[^&\s]+/gi
+const SECRET_KEY =
+  /pass(w|phrase|$)|pwd|secret|token|credential|user\.info|jaas|keyfile|authorization$|(api|private|ssl|keystore|account|access)[._-]?key$/i
+/** After the user of a URL, or as a parameter. */
+const SECRET_IN_URL =
+  /(?<=:\/\/[^/@:\s]*:).+(?=@)|(?<=(?:password|pwd|secret|token|key)=)(?:'[^']*'|[^&]+)/gi
 const ONLY_PLACEHOLDER = /^\$\{[^{}]*\}$/
-const HIDDEN = '[hidden]'
 const MAX_CAUSE_IN_LIST = 80
 
 // In JSON, these have what the worker answers.

@@ -11,12 +11,22 @@ const LOOK_MS = 250
 /** For a worker to take a connector, and to find out that its password is wrong. */
 const PATIENCE_MS = 15_000
 const SNAPSHOT_LINE_MS = 2_000
+/** For a worker to take a connector over. */
+const UNASSIGNED_MS = 10_000
 const CONNECTING = 'connecting'
+
+interface Told {
+  readonly line: string
+  readonly isSnapshot: boolean
+  readonly atMs: number
+  /** Whether the line is kept back, until its state has lasted. */
+  isHeld: boolean
+}
 
 /** Turns what a worker says from time to time into lines that tell what is new. */
 export class Changes {
   readonly #clock: Clock
-  readonly #told = new Map<string, { line: string; isSnapshot: boolean; atMs: number }>()
+  readonly #told = new Map<string, Told>()
 
   constructor(clock: Clock) {
     this.#clock = clock
@@ -35,9 +45,13 @@ export class Changes {
     const isSnapshot = state === 'running' && Boolean(shown.progress?.snapshot)
     const line = isSnapshot ? `${name}, ${note}` : sentenceOf(shown)
     const atMs = this.#clock.monotonicMs()
-    if (line === before?.line) return []
+    if (line === before?.line) {
+      if (!before.isHeld || atMs - before.atMs < UNASSIGNED_MS) return []
+      before.isHeld = false
+      return [[line, ...(shown.progress?.warnings ?? [])].join(': ')]
+    }
     if (isSnapshot && before?.isSnapshot && atMs - before.atMs < SNAPSHOT_LINE_MS) return []
-    this.#told.set(name, { line, isSnapshot, atMs })
+    this.#told.set(name, { line, isSnapshot, atMs, isHeld: state === 'unassigned' })
     // It is about to start.
     if (state === 'unassigned' || note === CONNECTING) return []
     const isDone = state === 'running' && note === undefined && before?.isSnapshot
@@ -88,7 +102,8 @@ export async function outcomeOf(
         const text: Output['text'] = (style) => `${lines.map(style.shown).join('\n')}\n`
         return { json: shown, text, isFailure: stateOf(status) === 'FAILED' }
       }
-      if (isBusy) changes.linesFor([shown]).forEach(complain)
+      if (isBusy || (waitsForSnapshot && state === 'unassigned'))
+        changes.linesFor([shown]).forEach(complain)
     }
     await pause(clock, LOOK_MS)
   }

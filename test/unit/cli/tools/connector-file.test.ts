@@ -27,6 +27,7 @@ describe('the file of a connector', () => {
     ['bootstrap.servers=localhost:1\nkey.converter=C', /configures a worker of Kafka Connect/],
     ['apiVersion: kafka.strimzi.io/v1\nkind: KafkaConnector', /YAML/],
     ['connector.class="C"', /quotes are a part/],
+    ['{"config": {"connector.class": "C", "pwd": "[hidden]"}}', /in pwd; .*--show-secrets/],
     ['id,total\n1,2', /has no connector.class/],
     ['n\0a\0m\0e\0', /not UTF-8/],
   ])('is not %j', (text, message) => {
@@ -52,6 +53,20 @@ it('hides the secrets of a config, but not what refers to them', () => {
     'https://ann:[hidden]@registry:8081',
     'record_key',
   ])
+})
+
+it.each([
+  ['connection.url', 'postgresql://ann:hunter 2@db/shop'],
+  ['connection.url', "host=db password='a hunter2'"],
+  ['connection.url', 'jdbc:sqlserver://db;PWD=a hunter2'],
+  ['connection.string', 'Endpoint=sb://a/;SharedAccessKey=hunter2'],
+  ['snowflake.private.key.passphrase', 'hunter2'],
+  ['producer.override.ssl.keystore.key', 'hunter2'],
+  ['http.headers.authorization', 'Bearer hunter2'],
+  ['azblob.account.key', 'hunter2'],
+  ['keyfile', '{"private_key": "hunter2"}'],
+])('hides the secret in %s=%s', (key, value) => {
+  expect(withoutSecrets({ [key]: value })[key]).not.toContain('hunter')
 })
 
 function shop(state: State, more: Partial<ProgressData> = {}, trace = '') {
@@ -86,6 +101,16 @@ it('tells each change of a connector once, and a snapshot every few seconds', ()
     'shop has failed: no slot',
     'shop is deleted',
   ])
+})
+
+it('tells once that no worker takes a connector, but not at once', () => {
+  const clock = new ManualClock()
+  const changes = new Changes(clock)
+  const told = [0, 9_000, 1_000, 60_000].map((ms) => {
+    clock.advance(ms)
+    return changes.linesFor(shop('UNASSIGNED', { warnings: ['it waits'] }))
+  })
+  expect(told).toEqual([[], [], ['shop is unassigned: it waits'], []])
 })
 
 it.each([
