@@ -1,8 +1,10 @@
 import { ErrorCode } from '#protocol'
+import type { LinearPattern } from '../../../../base/linear-pattern.ts'
 import { errorIn } from '../../../../client/broker-error.ts'
 import type { TopicPartition } from '../../../../client/topic-partition.ts'
 import { JobError } from '../../../jobs/messages.ts'
 import { ConnectError } from '../../errors.ts'
+import { topicPattern } from '../../plugins/topic-pattern.ts'
 import type { Run } from './run.ts'
 
 export interface InputPartition extends TopicPartition {
@@ -15,14 +17,14 @@ const MAX_PARTITIONS = 10_000
 /** Finds the partitions of `topics`, or of `topics.regex`. */
 export class Subscription {
   readonly #run: Run
-  readonly #pattern: RegExp | undefined
+  readonly #pattern: LinearPattern | undefined
   /** The node ends the process if such a right is revoked. */
   readonly #readable = new Set<string>()
 
   constructor(run: Run) {
     const { topicsRegex } = run.task.plan
     this.#run = run
-    this.#pattern = topicsRegex === undefined ? undefined : new RegExp(`^(?:${topicsRegex})$`)
+    this.#pattern = topicsRegex === undefined ? undefined : topicPattern(topicsRegex)
   }
 
   /** Also tells the status of those that are not there yet. */
@@ -61,7 +63,7 @@ export class Subscription {
 
   async #matches(topic: string): Promise<boolean> {
     const isDeadLetters = topic === this.#run.task.plan.errors.deadLetters?.topic
-    if (isDeadLetters || !this.#pattern?.test(topic)) return false
+    if (isDeadLetters || !this.#pattern?.matches(topic)) return false
     return (await this.#refusal(topic)) === undefined
   }
 
