@@ -1,6 +1,6 @@
 /**
  * npx tsx bench/postgres-source.ts   the Postgres source beside Debezium
- *   --rows N                         of the table, and of each backlog of changes (200,000)
+ *   --rows N                         of the table, and of each backlog (200,000; at least 50,000)
  *   --rounds N                       (1)
  *   --schemas                        JSON with its schema in each record
  *   --alone                          without Debezium
@@ -33,6 +33,8 @@ const { values: options } = parseArgs({
     tenfold: { type: 'boolean', default: false },
   },
 })
+// A smaller table is committed at once, so no time would pass after its first record.
+if (!(Number(options.rows) >= 50_000)) throw new Error('--rows must be at least 50000')
 const DEADLINE_MS = 600_000
 const JSON_CONVERTER = 'org.apache.kafka.connect.json.JsonConverter'
 
@@ -99,10 +101,10 @@ async function measure(name: string, start: Start, rows: number): Promise<Figure
   const sum = (of: (pid: number) => number) =>
     [worker.pid, ...childrenOf(worker.pid)].reduce((total, pid) => total + of(pid), 0)
   const figures: Figures = {}
-  const phase = async (kind: string, lastId: number) => {
+  const phase = async (kind: string, lastId: number, count = rows) => {
     const [fromMs, usedMs] = [performance.now(), sum(processorMs)]
-    figures[`${kind}RowsPerSecond`] = (1000 * rows) / ((await arrival(lastId)) - fromMs)
-    figures[`${kind}ProcessorUsPerRow`] = (1000 * (sum(processorMs) - usedMs)) / rows
+    figures[`${kind}RowsPerSecond`] = (1000 * count) / ((await arrival(lastId)) - fromMs)
+    figures[`${kind}ProcessorUsPerRow`] = (1000 * (sum(processorMs) - usedMs)) / count
     figures[`${kind}PeakMegabytes`] = sum(peakMegabytes)
   }
   const backlog = async (statement: string) => {
@@ -114,7 +116,7 @@ async function measure(name: string, start: Start, rows: number): Promise<Figure
   try {
     await until(`${name} has a record`, async () => (await topics.endOf(topic)) > 0, DEADLINE_MS)
     figures['firstRecordMs'] = performance.now() - startMs
-    await phase('snapshot', rows)
+    await phase('snapshot', rows, rows - (await topics.endOf(topic)))
     await backlog(insertOf(`${rows + 1}`, `${2 * rows}`))
     await phase('large', 2 * rows)
     await backlog(`do $$ begin for low in ${2 * rows + 1}..${3 * rows} by 10 loop
