@@ -60,9 +60,11 @@ export class Databases {
     child.stderr.on('data', (chunk) => {
       errors += chunk
     })
-    process.once('exit', () => child.kill('SIGKILL'))
+    const kill = () => child.kill('SIGKILL')
+    process.once('exit', kill)
     return async () => {
-      if (child.kill('SIGKILL')) await once(child, 'exit')
+      process.off('exit', kill)
+      if (kill()) await once(child, 'exit')
       // The server may still be at a commit that it has sent.
       const sessions = "pg_stat_activity where application_name = 'pgbench'"
       await until('its sessions end', async () => (await this.count('postgres', sessions)) === 0)

@@ -35,7 +35,7 @@ export class Worker {
   constructor(broker: string, port: number) {
     this.#broker = broker
     this.port = port
-    process.once('exit', () => this.#endAll())
+    process.once('exit', this.#endAll)
   }
 
   static async start(broker: string): Promise<Worker> {
@@ -110,7 +110,8 @@ export class Worker {
     await killed
   }
 
-  #endAll(): void {
+  readonly #endAll = (): void => {
+    process.off('exit', this.#endAll)
     for (const group of this.#groups.splice(0)) killIfThere(-group)
   }
 }
