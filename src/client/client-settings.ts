@@ -18,6 +18,8 @@ export interface ClientSettings {
    * leader.
    */
   readonly timeoutMs: number
+  /** How long a producer waits for a group whose backlog is full. Default: `timeoutMs`. */
+  readonly backlogTimeoutMs?: number
   readonly tls: TlsClientSettings | undefined
   readonly verifiesHostName: boolean
   readonly sasl: SaslCredentials | undefined
@@ -47,6 +49,8 @@ export interface SettingsDefaults {
 
 const DEFAULT_PORT = 9092
 const REQUEST_TIMEOUT_MS = 30_000
+/** As long as Java's producer waits. Consumers commit only every few seconds. */
+const BACKLOG_TIMEOUT_MS = 120_000
 
 /** Rejects with `ClientSettingsError`. */
 export async function clientSettings(
@@ -65,6 +69,7 @@ export async function clientSettings(
     softwareVersion: defaults.softwareVersion,
     requestTimeoutMs: milliseconds(properties, 'request.timeout.ms', REQUEST_TIMEOUT_MS),
     timeoutMs: milliseconds(properties, 'default.api.timeout.ms', defaults.timeoutMs),
+    backlogTimeoutMs: milliseconds(properties, 'default.api.timeout.ms', BACKLOG_TIMEOUT_MS),
     tls: protocol.endsWith('SSL') ? await tlsOf(properties, readFile) : undefined,
     verifiesHostName: properties.get('ssl.endpoint.identification.algorithm') !== '',
     sasl: protocol.startsWith('SASL_')

@@ -11,7 +11,13 @@ import { accepted, BrokerError, errorOfLeader } from './broker-error.ts'
 import { isRetriable, type KafkaClient } from './kafka-client.ts'
 import { connectToLeader, Leaders } from './leaders.ts'
 import { Partitioner } from './partitioner.ts'
-import { conditionalKeys, errorOfCompanion, keyOf, namedRecords } from './refused-records.ts'
+import {
+  conditionalKeys,
+  errorOfCompanion,
+  isBacklogFull,
+  keyOf,
+  namedRecords,
+} from './refused-records.ts'
 import { byTopic, type Position, partitionKey, type TopicPartition } from './topic-partition.ts'
 
 export interface ProducerOptions {
@@ -25,6 +31,8 @@ export interface ProducerOptions {
   readonly createsTopics: boolean
   /** Whether a batch that is too large or has an invalid record is sent again in parts. */
   readonly splitsBatches: boolean
+  /** Called whenever a batch has to wait for a group whose backlog is full. */
+  readonly onHeld?: ((reason: Error) => void) | undefined
 }
 
 export interface ProducerIdentity {
@@ -67,6 +75,8 @@ interface Batch {
   readonly records: readonly Queued[]
   readonly bytes: Buffer
   readonly sinceMs: number
+  /** When a full backlog has last refused it. Other errors get their time from then on. */
+  heldAtMs?: number
   /** True after an attempt whose outcome is unknown. */
   mayBeStored: boolean
 }
@@ -460,7 +470,6 @@ export class Producer {
       batch.mayBeStored ||= !(error instanceof BrokerError) || error.isRetriable
       const isTooLarge = error instanceof BrokerError && error.code === ErrorCode.MESSAGE_TOO_LARGE
       const isClosed = error instanceof NetworkError && error.code === 'ECANCELED'
-      const ageMs = clock.monotonicMs() - batch.sinceMs
       if (this.#cancelled !== undefined || isClosed) {
         this.#giveUp(queue, error)
       } else if (isTooLarge && batch.records.length > 1 && this.#options.splitsBatches) {
@@ -469,7 +478,7 @@ export class Producer {
         pushAll(queue.records, batch.records)
         pushAll(queue.records, later)
         queue.batch = undefined
-      } else if (isRetriable(error) && ageMs < this.#client.settings.timeoutMs) {
+      } else if (isRetriable(error) && this.#waitsOn(batch, error)) {
         retried.push(queue)
       } else {
         this.#giveUp(queue, error)
@@ -484,6 +493,19 @@ export class Producer {
         if (!isRetriable(reason)) for (const queue of queues) this.#giveUp(queue, reason)
       })
     }
+  }
+
+  /** Returns whether a batch with a temporary error has time left. */
+  #waitsOn(batch: Batch, error: Error): boolean {
+    const { timeoutMs, backlogTimeoutMs = timeoutMs } = this.#client.settings
+    const nowMs = this.#client.world.clock.monotonicMs()
+    // A transaction would time out meanwhile.
+    const isHeld =
+      error instanceof BrokerError && isBacklogFull(error) && this.#transaction === undefined
+    if (!isHeld) return nowMs - (batch.heldAtMs ?? batch.sinceMs) < timeoutMs
+    batch.heldAtMs = nowMs
+    this.#options.onHeld?.(error)
+    return nowMs - batch.sinceMs < backlogTimeoutMs
   }
 
   /** Fails the batch of a queue, if it has one. */

@@ -46,6 +46,22 @@ it('answers 503 while a backlog is full, and stores nothing', async () => {
   expect(await gateway.broker.records(topic)).toHaveLength(2)
 })
 
+it('lets `ottla produce` wait for the group, longer than for other errors', async () => {
+  const { topic, catchUp } = await heldTopic('refuse')
+  const impatient = await ottla(`produce ${topic} -v never -X default.api.timeout.ms=1000`)
+  expect(impatient).toMatchObject({ code: 1, stderr: expect.stringContaining('the group slow') })
+  const { recorder } = gateway.broker
+  recorder.clear()
+  const producing = ottla(`produce ${topic}`, 'a\nb\n')
+  // With 100 ms between them, these outlast the 5 s of the command.
+  const attempts = () => recorder.requests.filter(({ api }) => api === 'Produce').length
+  await expect.poll(attempts, { timeout: 30_000 }).toBeGreaterThan(52)
+  await catchUp()
+  const { code, stderr } = await producing
+  expect([code, stderr.match(/waiting for consumers: the group slow/g)?.length]).toEqual([0, 1])
+  expect((await gateway.broker.records(topic)).slice(1).map((it) => it.text())).toEqual(['a', 'b'])
+})
+
 it('sends nothing over a connection that another topic has had throttled', async () => {
   const [{ topic, catchUp }, free] = [await heldTopic('throttle'), await gateway.topic()]
   const { recorder } = gateway.broker

@@ -16,7 +16,7 @@ const MAX_BYTES = 64 * 1024 * 1024
  */
 export async function sendExpecting(
   client: KafkaClient,
-  { topic, partition, codec }: SenderOptions,
+  { topic, partition, codec, onHeld }: SenderOptions,
   expectedOffset: number,
   batches: AsyncIterable<Iterable<InputRecord>> | Iterable<Iterable<InputRecord>>,
   complete: (record: InputRecord) => InputRecord,
@@ -42,7 +42,7 @@ export async function sendExpecting(
   for await (const batch of batches) for (const record of batch) add(complete(record))
   if (records.length === 0) throw new ToolFailure('the input has no record')
   const whole = { batchBytes: Infinity, bufferBytes: Infinity, splitsBatches: false }
-  const producer = new Producer(client, { codec, createsTopics: false, ...whole })
+  const producer = new Producer(client, { codec, onHeld, createsTopics: false, ...whole })
   const stored = { count: records.length, offset: expectedOffset }
   const all = records.map((record) => ({ ...record, topic, partition }))
   const { delivery } = await producer.sendAll(all, ({ offset }) => {

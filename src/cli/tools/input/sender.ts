@@ -5,7 +5,7 @@ import { ToolFailure } from '../tool-failure.ts'
 import type { InputRecord } from './input-records.ts'
 import { counted } from './text.ts'
 
-export interface SenderOptions extends Pick<ProducerOptions, 'acks' | 'codec'> {
+export interface SenderOptions extends Pick<ProducerOptions, 'acks' | 'codec' | 'onHeld'> {
   readonly topic: string
   /** For records that name none. */
   readonly partition: number | undefined
@@ -34,10 +34,10 @@ export class Sender {
   #lastSentLine = 0
 
   constructor(client: KafkaClient, options: SenderOptions) {
-    const { acks, codec } = options
+    const { acks, codec, onHeld } = options
     this.#client = client
     this.#options = options
-    this.#producer = new Producer(client, { acks, codec, bufferBytes: BUFFER_BYTES })
+    this.#producer = new Producer(client, { acks, codec, onHeld, bufferBytes: BUFFER_BYTES })
   }
 
   /** Resolves when there is room for more. A record that fails sets `failure`. */

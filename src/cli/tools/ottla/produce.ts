@@ -80,7 +80,12 @@ async function produce(
     complain(`ottla: ${text}`)
   }
   const reading = inputOptionsOf(options, path, note)
+  let wasHeld = false
   const sending = {
+    onHeld({ message }: Error) {
+      if (!wasHeld) note(`waiting for consumers: ${message}`)
+      wasHeld = true
+    },
     topic,
     partition: options.number('partition'),
     repartitions: options.has('repartition'),
