@@ -61,8 +61,6 @@ export class KeyReader {
     let resets = 0
     const attempt = async () => {
       const leaders = this.#leaders.get(topic) ?? (await Leaders.of(client, [topic]))
-      // After a failure, the leader may have moved.
-      this.#leaders.delete(topic)
       const count = leaders.partitionsOf.get(topic)?.length ?? 1
       const leader = leaders.of({ topic, partition: partitionOfKey(key, 0, key.length, count) })
       const connection = await connectToLeader(client, leader)
@@ -79,9 +77,14 @@ export class KeyReader {
       this.#leaders.set(topic, leaders)
       return response
     }
+    const failed = (error: unknown) => {
+      // The leader may have moved.
+      this.#leaders.delete(topic)
+      throw error
+    }
     fork.reads++
     try {
-      return pageOf(topic, key, selection, await client.withRetries(attempt))
+      return pageOf(topic, key, selection, await client.withRetries(() => attempt().catch(failed)))
     } finally {
       fork.reads--
     }

@@ -11,7 +11,10 @@ import type { Entry } from './publication.ts'
 export interface Verdicts {
   /** By position in the batch. */
   readonly refused: ReadonlyMap<number, BrokerError>
-  /** What `unitOf` returns for the records that the broker has to judge again, after the others. */
+  /**
+   * What `unitOf` returns for the records that have lost against another of the batch. The broker
+   * judges them again after the others, to tell the offset of the winner.
+   */
   readonly undecided: ReadonlySet<object>
 }
 
@@ -26,10 +29,11 @@ export function verdictsOn(
   entries: readonly Entry[],
   named: ReadonlyMap<number, BrokerError>,
 ): Verdicts {
-  const undecided = new Set<object>()
   if (![...named.values()].some((error) => error instanceof ConflictError)) {
-    return { refused: named, undecided }
+    return { refused: named, undecided: new Set() }
   }
+  /** By unit: the one that it has lost against. */
+  const winners = new Map<object, object>()
   const refused = new Map<number, BrokerError>()
   /** By key: whose record the broker has taken for the last. */
   const lastWriters = new Map<string | undefined, object>()
@@ -47,8 +51,11 @@ export function verdictsOn(
       if (currentOffset !== undefined) currentOffsets.set(key, currentOffset)
       refused.set(position, error)
     } else if (writer === unit) refused.set(position, new ConflictError(WITH_ITSELF, undefined))
-    else if (inLog === undefined || inLog === expectedOffset) undecided.add(unit)
+    else if (inLog === undefined || inLog === expectedOffset) winners.set(unit, writer)
     else refused.set(position, new ConflictError(conflictMessage(expectedOffset, inLog), inLog))
   }
-  return { refused, undecided }
+  // If the winner is refused, the loser may yet be stored, and so has to keep its place.
+  const failed = new Set(entries.filter((_, position) => refused.has(position)).map(unitOf))
+  const losers = [...winners].flatMap(([unit, winner]) => (failed.has(winner) ? [] : [unit]))
+  return { refused, undecided: new Set(losers) }
 }

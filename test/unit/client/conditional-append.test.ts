@@ -50,10 +50,10 @@ describe('callers that share a batch', () => {
     expect(await together(topic, ...calls)).toEqual([['is -1'], [0, 1], ['is 1'], [2]])
   })
 
-  it('have no conflict with a record that is not stored', async () => {
+  it('have no conflict with a record that is not stored, and keep their order', async () => {
     const topic = await test.topic(1, INDEXED)
-    const calls = [[record('a', 5), record('a')], [record('a', -1)]]
-    expect(await together(topic, ...calls)).toEqual([['is -1', 'is -1'], [0]])
+    const calls = [[record('a', 5), record('a')], [record('a', -1)], [record('a')], [record('b')]]
+    expect(await together(topic, ...calls)).toEqual([['is -1', 'is -1'], [0], [1], [2]])
   })
 
   it('take few requests, however many contend for a key', async () => {
@@ -116,6 +116,16 @@ describe('KeyReader', () => {
     await together(topic, [record('a')])
     test.broker.faults.add({ api: 'OttlaReadKey', times: 2, action: { drop: 'before' } })
     expect((await new KeyReader(test.client).read(topic, key, latest)).expectedOffset).toBe(0)
+  })
+
+  it('looks for the leaders once, however many reads overlap', async () => {
+    const topic = await test.topic(3, INDEXED)
+    const reader = new KeyReader(test.client)
+    const readMany = () => Promise.all(numbers(20).map(() => reader.read(topic, key, latest)))
+    await readMany()
+    test.broker.recorder.clear()
+    await readMany()
+    expect(test.broker.recorder.requests.filter(({ api }) => api === 'Metadata')).toEqual([])
   })
 
   it('recognizes a broker that closes the connection at this request, as Kafka does', async () => {
