@@ -12,18 +12,18 @@ import { decompressWithin } from '../../records/decompress.ts'
 import { type CompressionData, shareOf } from './report.ts'
 import { bytesOf, type SampledBatch } from './stratum-reader.ts'
 
-/** With the levels that are Kafka's defaults. */
-const CODECS: readonly (readonly [Codec, level: number])[] = [
-  [zstd, 3],
-  [gzip, -1],
-  [lz4, 9],
-  [snappy, 0],
-]
-/**
- * What is compressed at once, and the size of a full batch. A larger one gains little more, and is
- * taken to pack like its start.
- */
+/** The size of a full batch. */
 const FULL_BYTES = 128 * 1024
+/**
+ * With the levels that are Kafka's defaults, and how much is compressed at once: at least as far as
+ * the codec looks back. A larger batch is taken to pack like its start.
+ */
+const CODECS: readonly (readonly [Codec, level: number, pieceBytes: number])[] = [
+  [zstd, 3, 2 * 1024 * 1024],
+  [gzip, -1, FULL_BYTES],
+  [lz4, 9, FULL_BYTES],
+  [snappy, 0, FULL_BYTES],
+]
 /** Of the stored batches of one stratum, the first are compressed, up to one of these. */
 const MAX_BATCHES = 32
 const MAX_BYTES = 256 * 1024
@@ -33,13 +33,16 @@ class Trial {
   #stored = 0
   readonly #packed = CODECS.map(() => 0)
 
-  /** `weight` is the number of batches that this one stands for. */
-  async add(plain: Buffer, stored: number, weight: number, budget: TimeBudget): Promise<void> {
-    const piece = plain.subarray(0, FULL_BYTES)
+  /** `weight` is the number of batches that this one stands for. With `kept`, it stays as it is. */
+  async add(plain: Buffer, stored: number, weight: number, budget: TimeBudget, kept?: Codec) {
     this.#stored += weight * stored
-    for (const [index, [codec, level]] of CODECS.entries()) {
-      const packed = (codec.compress(piece, level).length * plain.length) / piece.length
-      this.#packed[index] = (this.#packed[index] ?? 0) + weight * (HEADER_BYTES + packed)
+    for (const [index, [codec, level, pieceBytes]] of CODECS.entries()) {
+      const piece = plain.subarray(0, pieceBytes)
+      const packed =
+        codec === kept
+          ? stored
+          : HEADER_BYTES + (codec.compress(piece, level).length * plain.length) / piece.length
+      this.#packed[index] = (this.#packed[index] ?? 0) + weight * packed
       if (budget.isOver(true)) await budget.pause()
     }
   }
@@ -81,7 +84,7 @@ export class CodecSavings {
         : packed
       this.#tried.batches++
       this.#tried.bytes += plain.length
-      await this.#same.add(plain, batch.length, records.length / count, this.#budget)
+      await this.#same.add(plain, batch.length, records.length / count, this.#budget, codec)
     }
     for (const record of records) {
       if (this.#hasFilled) break

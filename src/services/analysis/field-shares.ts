@@ -1,4 +1,5 @@
 import { crc32c } from '../../records/crc32c.ts'
+import { BinarySizes } from './binary-sizes.ts'
 import { JsonWalk, type Visitor } from './json-walk.ts'
 import type { KeyState } from './key-counts.ts'
 import { type FieldShare, shareOf, type ValuesData } from './report.ts'
@@ -40,6 +41,7 @@ class Field {
 export class FieldShares {
   readonly #root = new Field('', 0, 0)
   readonly #counts = { json: 0, decoded: 0, other: 0, tombstones: 0 }
+  readonly #binarySizes = new BinarySizes()
   #fields = 0
   #digests = 0
   #bytes = 0
@@ -64,7 +66,7 @@ export class FieldShares {
   }
 
   /** Shares out the bytes of binary data, which has no names, by what its values roughly take. */
-  addDecoded(value: Buffer, dataBytes: number, json: Buffer, key: KeyState | undefined): void {
+  addDecoded(value: Buffer, data: Buffer, json: Buffer, key: KeyState | undefined): void {
     this.#counts.decoded++
     this.#bytes += value.length
     /** Fields whose container has not ended yet. */
@@ -73,12 +75,12 @@ export class FieldShares {
     this.#walk(json, key, (field, _, start, end) => {
       let weight = 0
       while ((open.at(-1)?.start ?? -1) > start) weight += open.pop()?.weight ?? 0
-      weight ||= binaryBytes(json, start, end)
+      weight ||= this.#binarySizes.of(field, json.subarray(start, end), data)
       open.push({ start, weight })
       weights.push([field, weight])
     })
     const total = open.reduce((sum, { weight }) => sum + weight, 0)
-    for (const [field, weight] of weights) field.bytes += (dataBytes * weight) / total
+    for (const [field, weight] of weights) field.bytes += (data.length * weight) / total
   }
 
   values(): ValuesData {
@@ -165,13 +167,4 @@ function pathOf({ path }: Field, written: string): string {
   const name = whole.length > MAX_NAME_LENGTH ? `${whole.slice(0, MAX_NAME_LENGTH)}…` : whole
   const isPlain = written === OTHERS || /^[\p{L}\p{N}_$@-]+$/u.test(name)
   return `${path}${path === '' ? '' : '.'}${isPlain ? name : JSON.stringify(name)}`
-}
-
-/** Of a value without fields: text with its length, a number as a varint or a double, or a flag. */
-function binaryBytes(json: Buffer, start: number, end: number): number {
-  const first = String.fromCharCode(json[start] ?? 0)
-  if (first === '"') return end - start - 1
-  if (!/[-\d]/.test(first)) return 1
-  const isFraction = json.subarray(start, end).includes('.')
-  return isFraction ? 8 : Math.min(10, Math.ceil((end - start) / 2))
 }

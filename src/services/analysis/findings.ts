@@ -9,6 +9,7 @@ const SKEWED = 1.5
 /** Among fewer, chance makes skew. */
 const MIN_RECORDS = 100
 const NAMED_FIELDS = 4
+const ENVELOPE = "Connect's JsonConverter leaves the schema out with schemas.enable=false."
 
 /** Says what stands out, and what would help. */
 export function findingsOf(figures: Figures, isCompacted: boolean): readonly string[] {
@@ -17,7 +18,7 @@ export function findingsOf(figures: Figures, isCompacted: boolean): readonly str
     compression(figures),
     compaction(figures, isCompacted),
     fieldsWith(figures, 'always null', 'Leave them out.'),
-    fieldsWith(figures, 'always the same', ''),
+    fieldsWith(figures, 'always the same', hasEnvelope(figures) ? ENVELOPE : ''),
     fieldsWith(figures, 'repeats per key', 'A compacted topic of its own could hold that once.'),
     layout(figures),
     skewOfPartitions(figures),
@@ -41,7 +42,7 @@ function compression({ compression }: Figures): string | undefined {
   if (fullBatches - Math.max(0, sameBatches) < NOTABLE) {
     return sameBatches < NOTABLE ? undefined : `${asIs} of the stored bytes.`
   }
-  const cure = `with full batches (the producer's linger.ms and batch.size) ${percent(fullBatches)}`
+  const cure = `${percent(fullBatches)} with full batches (the producer's linger.ms and batch.size)`
   if (sameBatches >= NOTABLE) return `${asIs} of the stored bytes, and ${cure}.`
   return `Batches are too small to compress well. ${codec} would save ${cure}.`
 }
@@ -68,6 +69,11 @@ function fieldsWith({ fields }: Figures, note: string, advice: string): string |
   const what = note === 'repeats per key' ? 'what repeats per key' : `what is ${note}`
   const list = names.slice(0, NAMED_FIELDS).join(', ') + more
   return `${percent(share)} of the values' bytes go to ${what}: ${list}. ${advice}`
+}
+
+function hasEnvelope({ fields }: Figures): boolean {
+  const named = (name: string) => fields.find(({ path }) => path === name)
+  return named('schema')?.isConstant === true && named('payload') !== undefined
 }
 
 function layout({ values: { namesShare, whitespaceShare } }: Figures): string | undefined {

@@ -4,8 +4,8 @@ import type { ReceivedRecord } from '../../client/received-records.ts'
 import { type CompactionData, type KeysData, shareOf } from './report.ts'
 import { bytesOf } from './stratum-reader.ts'
 
-/** Of a longer key, this much is kept, with a digest of the whole. */
-const KEPT_BYTES = 48
+/** Of a longer key, start and end are kept, with a digest. Those of Connect differ only at the end. */
+const [START_BYTES, KEPT_BYTES] = [16, 48]
 const MOST_FREQUENT = 5
 
 /** A key in one partition, which is what compaction sees. */
@@ -66,7 +66,7 @@ export class KeyCounts {
   }
 
   /**
-   * `sampled` is the share of the topic's records in the sample. The keys that it has missed are
+   * `sampled` is the share of its partitions' records in the sample. The keys that it has missed are
    * estimated from those in one stratum and in two (Chao and Lin, 2012). Counting records instead
    * would take keys whose records follow each other for well known.
    */
@@ -90,14 +90,17 @@ export class KeyCounts {
 
 function idOf(key: Buffer): string {
   if (key.length <= KEPT_BYTES) return key.toString('latin1')
-  return key.toString('latin1', 0, KEPT_BYTES) + createHash('sha256').update(key).digest('base64')
+  const end = key.toString('latin1', key.length - (KEPT_BYTES - START_BYTES))
+  const digest = createHash('sha256').update(key).digest('base64')
+  return key.toString('latin1', 0, START_BYTES) + end + digest
 }
 
 function textOf(id: string): string {
   const bytes = Buffer.from(id.slice(0, KEPT_BYTES), 'latin1')
-  const rest = id.length > KEPT_BYTES ? '…' : ''
-  // The cut may be within a character.
-  const text = new TextDecoder().decode(bytes, { stream: rest !== '' })
-  const isText = !/[\p{Cc}\ufffd]/u.test(text)
-  return (isText ? text : `0x${bytes.toString('hex')}`) + rest
+  const isCut = id.length > KEPT_BYTES
+  const parts = isCut ? [bytes.subarray(0, START_BYTES), bytes.subarray(START_BYTES)] : [bytes]
+  // The cuts may be within characters.
+  const text = parts.join('…').replace(/\ufffd?…\ufffd{0,3}/, '…')
+  if (!/[\p{Cc}\ufffd]/u.test(text)) return text
+  return `0x${parts.map((part) => part.toString('hex')).join('…')}`
 }

@@ -50,7 +50,7 @@ export class Measures {
     await this.#measureWaiting()
   }
 
-  /** `sampled` is the share of the topic's records that were added. */
+  /** `sampled` is the share that was added of the records of their partitions. */
   async result(sampled: number) {
     return {
       sizes: this.#sizes.result(),
@@ -99,7 +99,7 @@ export class Measures {
     if (decoded === undefined || decoded.length > this.#maxValueBytes) return false
     const json = Buffer.from(decoded)
     if (!isJsonWithFields(json)) return false
-    this.#fields.addDecoded(value, data.length, json, key)
+    this.#fields.addDecoded(value, data, json, key)
     return true
   }
 }

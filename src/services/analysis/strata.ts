@@ -6,6 +6,7 @@ export interface Range {
 
 /** The golden ratio's multiples fall evenly, and in no rhythm that keys could share. */
 const JITTER = 0.618_033_988_75
+const RUNS = 3
 
 export function offsetsIn(ranges: readonly Range[]): number {
   return ranges.reduce((sum, { start, end }) => sum + end - start, 0)
@@ -33,4 +34,16 @@ export function strataOf(ranges: readonly Range[], count: number): readonly (rea
     }
   }
   return strata.filter(({ length }) => length > 0)
+}
+
+/**
+ * Divides a stratum of several partitions into some that all begin in its first. A key stays in its
+ * partition, so only several runs of records from there tell whether keys come again.
+ */
+export function runsOf(stratum: readonly Range[]): readonly (readonly Range[])[] {
+  const [first, rest] = [strataOf(stratum.slice(0, 1), RUNS), strataOf(stratum.slice(1), RUNS)]
+  return Array.from({ length: Math.max(first.length, rest.length) }, (_, index) => [
+    ...(first[index] ?? []),
+    ...(rest[index] ?? []),
+  ])
 }

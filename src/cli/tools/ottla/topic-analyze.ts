@@ -31,7 +31,7 @@ export const analyze: Command = {
       short: 'n',
       argument: 'N',
       aliases: ['number'],
-      doc: `read at most this many records (default: ${SAMPLE_RECORDS})`,
+      doc: `measure at most this many records (default: ${SAMPLE_RECORDS})`,
     },
     all: { doc: 'list all fields and partitions, not only the largest' },
   },

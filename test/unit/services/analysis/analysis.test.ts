@@ -1,3 +1,4 @@
+import { randomBytes } from 'node:crypto'
 import { Kafka, logLevel, Partitioners } from 'kafkajs'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { startBroker } from '../../../../src/embed/index.ts'
@@ -71,10 +72,13 @@ describe('ottla topic analyze', () => {
   })
 
   it.each([
-    ['scattered', (index: number) => mixed(index) % 4_000],
-    ['consecutive', (index: number) => Math.floor(index / 5)],
-  ])('estimates compaction from a sample, for %s keys', async (topic, keyOf) => {
-    await create(`${topic} -p 2`)
+    ['scattered', 2, (index: number) => mixed(index) % 4_000],
+    ['consecutive', 2, (index: number) => Math.floor(index / 5)],
+    ['scattered', 50, (index: number) => mixed(index) % 2_000],
+    ['consecutive', 50, (index: number) => Math.floor(index / 2)],
+  ])('estimates compaction for %s keys in %i partitions', async (name, partitions, keyOf) => {
+    const topic = name + partitions
+    await create(`${topic} -p ${partitions}`)
     const records = range(20_000, (index) => ({ key: `${10_000 + keyOf(index)}`, value: 'v' }))
     await broker.produce(topic, records)
     const { sample, compaction } = await analysisOf(`${topic} --sample 3000`)
@@ -82,6 +86,63 @@ describe('ottla topic analyze', () => {
     const truth = 1 - new Set(records.map(({ key }) => key)).size / records.length
     expect(Math.abs(compaction.estimatedSaving - truth)).toBeLessThan(0.06)
     expect(compaction.measuredSaving).toBeLessThanOrEqual(compaction.estimatedSaving)
+  })
+
+  it('foretells zstd for a large record that repeats itself from afar', async () => {
+    await create('large')
+    await create('large-packed -c compression.type=zstd')
+    const value = randomBytes(75_000).toString('base64').repeat(5)
+    for (const topic of ['large', 'large-packed']) await broker.produce(topic, [value])
+    const [plain, packed] = [await analysisOf('large'), await analysisOf('large-packed')]
+    const saved = 1 - packed.partitions[0].bytes / plain.partitions[0].bytes
+    expect(plain.compression.savings[0].sameBatches).toBeCloseTo(saved, 2)
+    expect(packed.compression.savings[0]).toMatchObject({ codec: 'zstd', sameBatches: 0 })
+  })
+
+  it('reads all of a compacted topic that fits into the sample', async () => {
+    await create('sparse -p 2 -c cleanup.policy=compact -c segment.ms=1000')
+    const records = range(3_000, () => ({ key: 'a', value: 'v', partition: 1 }))
+    await broker.produce('sparse', records)
+    await broker.clock.advance(2_000)
+    await broker.produce('sparse', records.slice(0, 1))
+    const compacted = async () => {
+      await broker.clock.advance(15_000)
+      return (await broker.records('sparse')).length
+    }
+    await expect.poll(compacted).toBeLessThan(3)
+    const dense = range(500, (index) => ({ key: `${index}`, value: 'v', partition: 0 }))
+    await broker.produce('sparse', dense)
+    const { sample } = await analysisOf('sparse --sample 1000')
+    expect(sample).toMatchObject({
+      isWhole: true,
+      records: (await broker.records('sparse')).length,
+    })
+  })
+
+  it('tells the keys of Connect apart, and names the setting for its schemas', async () => {
+    await create('changes')
+    const schema = { type: 'struct', name: 'ä'.repeat(100) }
+    const enveloped = (id: number) => ({ schema, payload: { id } })
+    const records = range(20, (id) => ({ key: enveloped(id % 2), value: enveloped(id) }))
+    await broker.produce('changes', records)
+    const { keys, findings } = await analysisOf('changes')
+    expect(keys.mostFrequent.map(({ key }) => key)).toEqual(
+      range(2, (id) => `{"schema":{"type…äääää"},"payload":{"id":${id}}}`),
+    )
+    expect(findings.join()).toContain('schemas.enable=false')
+  })
+
+  it('does not take enums, bytes and long integers of Protobuf for text', async () => {
+    await create('proto')
+    const schema = `syntax = "proto3"; enum State { NONE = 0; PAYMENT_HAS_BEEN_RECEIVED = 1; }
+      message Order { int64 id = 1; State state = 2; string zip = 3; bytes token = 4; }`
+    const token = Buffer.alloc(60, 200).toString('base64')
+    const value = { id: 1e12, state: 1, zip: '1234567890'.repeat(3), token }
+    await broker.produce('proto', [{ value }], { valueSchema: { type: 'PROTOBUF', schema } })
+    const fields = fieldsOf(await analysisOf('proto'))
+    for (const [name, bytes] of Object.entries({ id: 7, state: 2, zip: 32, token: 62 })) {
+      expect(Math.abs(fields[name].bytes - bytes), name).toBeLessThanOrEqual(2)
+    }
   })
 
   it('shares out the bytes of Avro among its fields', async () => {
