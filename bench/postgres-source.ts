@@ -5,7 +5,7 @@
  *   --schemas                        JSON with its schema in each record
  *   --alone                          without Debezium
  *   --tenfold                        also ours with ten times the rows, for its memory
- * A new worker process reads a table, then one large transaction, then transactions of ten rows, into
+ * A new worker reads a table, then one large transaction, then transactions of ten rows, into
  * the same broker. The server's sender is suspended while a backlog is written. Memory is the sum of
  * the peaks of a worker's processes.
  */
