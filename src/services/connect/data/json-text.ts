@@ -17,6 +17,7 @@ export interface JsonStyle {
 
 export type JsonWriter = (value: Value) => string
 
+const MAX_KEPT_CHARACTERS = 2_000
 const NEEDS_ESCAPE = /[^ !#-[\]-\ud7ff\ue000-\uffff]/
 const TO_ESCAPE = new RegExp(NEEDS_ESCAPE, 'g')
 
@@ -104,12 +105,23 @@ function mapWriter(schema: MapSchema, style: JsonStyle): JsonWriter {
   }
 }
 
-/** Most of a change event is the same as in the one before, so each field keeps its last text. */
+/** Bytes can be a view of all that was fetched with them, which must not be kept for each schema. */
+function hasBytes(schema: Schema): boolean {
+  if (schema.type === 'struct') return schema.fields.some((field) => hasBytes(field.schema))
+  if (schema.type === 'map') return hasBytes(schema.keys) || hasBytes(schema.values)
+  return schema.type === 'array' ? hasBytes(schema.items) : schema.type === 'bytes'
+}
+
+/**
+ * Most of a change event is the same as in the one before, so each field keeps its last text if that
+ * is short. This counts on values never being changed.
+ */
 function structWriter(schema: StructSchema, style: JsonStyle): JsonWriter {
   const fields = schema.fields.map(({ name, schema }, index) => ({
     name,
     label: `${index === 0 ? '{' : ','}${quoted(name)}:`,
     write: jsonWriter(schema, style),
+    maxKept: hasBytes(schema) ? 0 : MAX_KEPT_CHARACTERS,
   }))
   if (fields.length === 0) return () => '{}'
   const lastValues: (Value | undefined)[] = fields.map(() => undefined)
@@ -119,16 +131,21 @@ function structWriter(schema: StructSchema, style: JsonStyle): JsonWriter {
     let text = ''
     let index = 0
     try {
-      for (const { label, write } of fields) {
+      for (const { label, write, maxKept } of fields) {
         const each = values[index] ?? null
         if (Object.is(each, lastValues[index])) {
           // Reading a character makes V8 join the pieces, once for all later records.
           lastTexts[index]?.charCodeAt(0)
+          text += lastTexts[index]
         } else {
-          lastTexts[index] = label + write(each)
-          lastValues[index] = each
+          const member = label + write(each)
+          if (member.length <= maxKept) {
+            lastTexts[index] = member
+            lastValues[index] = each
+          }
+          text += member
         }
-        text += lastTexts[index++]
+        index++
       }
     } catch (error) {
       throw inField(fields[index]?.name ?? '', error)

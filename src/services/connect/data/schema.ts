@@ -55,7 +55,7 @@ export type Schema = PrimitiveSchema | ArraySchema | MapSchema | StructSchema
 
 /**
  * A value of a `Schema`. A logical type has the value of its physical type, such as the unscaled
- * bytes of a decimal.
+ * bytes of a decimal. It is never changed once it is in a record.
  *
  *     int64    a bigint, or a number if it is a safe integer
  *     bytes    a Buffer

@@ -21,6 +21,21 @@ const envelope = (type: object, payload: string) =>
   )
 
 describe('JsonConverter', () => {
+  it('keeps neither bytes nor long values of a record that it has written', async () => {
+    const { toBytes } = await converterOf('JsonConverter', { 'schemas.enable': 'false' })
+    const text = optional('string')
+    const schema = struct({ a: struct({ b: optional('bytes') }), c: struct({ text }) })
+    const [bytes, long] = [Buffer.from([0]), ['a'.repeat(5_000)]]
+    const value = [[bytes], long]
+    await toBytes('t', { schema, value })
+    // What it had kept would be written as it was.
+    bytes[0] = 1
+    long[0] = 'b'
+    expect(String(await toBytes('t', { schema, value }))).toBe(
+      '{"a":{"b":"AQ=="},"c":{"text":"b"}}',
+    )
+  })
+
   it.each(['BASE64', 'NUMERIC'])('reads every type as it wrote it, with %s', async (format) => {
     const { toBytes, fromBytes } = await converterOf('JsonConverter', { 'decimal.format': format })
     const read = []
