@@ -144,8 +144,13 @@ export class RegistryClient {
       })
     const { status, body: bytes } = await request().catch((error: unknown) => {
       if (!(error instanceof NetworkError)) throw error
-      const lasts = error.code === 'EACCES' || /certificate|^TLS/i.test(error.message)
       const message = `cannot reach the schema registry at ${base}: ${error.message}`
+      if (/certificate/i.test(error.message)) {
+        throw new ConnectError(
+          `${message}. For a CA of your own, set ${this.setting}.schema.registry.ssl.truststore.certificates.`,
+        )
+      }
+      const lasts = error.code === 'EACCES' || error.message.startsWith('TLS')
       throw lasts ? new ConnectError(message) : new RetriableError(message)
     })
     if (bytes === undefined || status >= 500 || status === 408 || status === 429) {

@@ -1,9 +1,11 @@
 import { once } from 'node:events'
 import { createServer, type RequestListener } from 'node:http'
+import { createServer as createSecureServer } from 'node:https'
 import type { AddressInfo } from 'node:net'
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
 import type { EmbeddedBroker } from '../../../../../src/embed/contract.ts'
 import { startBroker } from '../../../../../src/embed/start-broker.ts'
+import { selfSigned } from '../../../../../src/security/self-signed.ts'
 import { jsonWriter } from '../../../../../src/services/connect/data/json-text.ts'
 import type { Data } from '../../../../../src/services/connect/data/schema.ts'
 import { formatOf } from '../../../../../src/services/registry/formats/formats.ts'
@@ -50,8 +52,11 @@ const record = (name: string, fields: Record<string, unknown>) => ({
 const failure = (name: string, text: string) => ({ name, message: expect.stringContaining(text) })
 const failed = async (work: () => unknown) => work()
 
-async function serve(respond: RequestListener): Promise<string> {
-  const server = createServer(respond)
+async function serve(
+  respond: RequestListener,
+  tls?: { key: string; cert: string },
+): Promise<string> {
+  const server = tls ? createSecureServer(tls, respond) : createServer(respond)
   await once(server.listen(0, HOST), 'listening')
   onTestFinished(() => void server.close().closeAllConnections())
   return `${HOST}:${(server.address() as AddressInfo).port}`
@@ -193,6 +198,22 @@ describe('the registry', () => {
     const urls = `http://${broken}, ${broker.schemaRegistryUrl}/`
     const { fromBytes } = await open('AvroConverter', { 'schema.registry.url': urls })
     expect((await fromBytes('t', await framed('text', 'AVRO', '"string"', '"a"'))).value).toBe('a')
+  })
+
+  it('is trusted over TLS only with its certificate, which the error asks for', async () => {
+    const { privateKey: key, certificate: cert } = await selfSigned([HOST], Date.now())
+    const address = await serve((_, response) => response.end('{"schema":"\\"int\\""}'), {
+      key,
+      cert,
+    })
+    const config = { 'schema.registry.url': `https://${address}` }
+    const setting = 'schema.registry.ssl.truststore.certificates'
+    const distrusting = await open('AvroConverter', config)
+    await expect(distrusting.fromBytes('t', bytes)).rejects.toMatchObject(
+      failure('ConnectError', `value.converter.${setting}`),
+    )
+    const trusting = await open('AvroConverter', { ...config, [setting]: cert })
+    expect((await trusting.fromBytes('t', bytes)).value).toBe(1)
   })
 
   it('is not dialled at an address that is refused', async () => {
