@@ -51,6 +51,7 @@ export function startFileSink(context: SinkContext, maxWaitingBytes: number): Pr
       close()
       throw error
     }
+    noteWaiting(context)
     return new FileSink(context, store, maxWaitingBytes)
   })
 }
@@ -214,6 +215,16 @@ class FileSink implements SinkTask {
     if (files === undefined) throw new Error(`${partitionKey(place)} has not been opened`)
     return files
   }
+}
+
+/** Whoever tries the sink with a few records looks for their file in vain. */
+function noteWaiting({ config, logger }: SinkContext): void {
+  const size = Number(config['flush.size'])
+  if (size === 1 || Number(config['rotate.schedule.interval.ms']) > 0) return
+  logger.warn(
+    {},
+    `the last records of a partition are in no file until there are ${size} (flush.size). To write them by the clock, set rotate.schedule.interval.ms.`,
+  )
 }
 
 function rulesOf({ config, clock }: SinkContext, ended: Rules['ended']): Rules {

@@ -10,7 +10,7 @@ import { type ColumnType, leavesOf } from './column-type.ts'
 type Count = (json: ExactJson) => number
 
 /** Of a row group. Cells that are null count too: the event loop waits for the whole group. */
-export const GROUP_CELLS = 1_000_000
+export const GROUP_CELLS = 500_000
 
 /** Of all groups of a file together. Each has an entry in the footer, which is in the heap. */
 const MAX_COLUMN_CHUNKS = 100_000

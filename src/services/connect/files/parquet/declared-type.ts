@@ -1,11 +1,12 @@
 /** The types of data with a schema, and the JSON in which its values wait for their file. */
 import { getOrMake } from '../../../../base/get-or-make.ts'
 import { plainDecimal, unscaledOf } from '../../data/decimals.ts'
+import { INFINITE_DAYS, INFINITE_UNITS } from '../../data/infinities.ts'
 import type { JsonStyle, JsonWriter } from '../../data/json-text.ts'
 import { type LogicalType, logicalTypeOf } from '../../data/logical-types.ts'
 import type { Schema } from '../../data/schema.ts'
 import { instantNanos } from '../../data/times.ts'
-import { bytesOf, itemsOf, numberOf, stringOf } from '../../data/values.ts'
+import { bytesOf, integerOf, itemsOf, numberOf, stringOf } from '../../data/values.ts'
 import { DataError } from '../../errors.ts'
 import {
   type ColumnType,
@@ -18,8 +19,9 @@ import {
 } from './column-type.ts'
 
 const BITS = { int8: 8, int16: 16, int32: 32, int64: 64 } as const
+/** With their negatives, DuckDB's infinities. Its queries fail at those of Debezium. */
 const MAX_LONG = 2n ** 63n - 1n
-/** As DuckDB has them. */
+const MAX_INT = 2n ** 31n - 1n
 const INFINITIES = new Map([
   ['infinity', MAX_LONG],
   ['-infinity', -MAX_LONG],
@@ -92,6 +94,8 @@ export const ROW_STYLE: JsonStyle = {
     const logical = logicalTypeOf(schema)
     if (logical?.kind === 'decimal') return decimalWriter(decimalType(logical), logical.scale)
     if (logical?.kind === 'zoned-timestamp') return (value) => String(microsOf(stringOf(value)))
+    if (logical?.kind === 'timestamp') return timeWriter(INFINITE_UNITS, MAX_LONG)
+    if (logical?.kind === 'date') return timeWriter(INFINITE_DAYS, MAX_INT)
     if (logical?.kind !== 'variable-decimal') return undefined
     return (value) => {
       const [scale, bytes] = itemsOf(value)
@@ -109,6 +113,14 @@ function decimalWriter(type: ColumnType, scale: number): JsonWriter {
     const unscaled = unscaledOf(bytesOf(value))
     if (unscaled < limit && unscaled > -limit) return plainDecimal(unscaled, scale)
     throw new DataError(`the decimal has more than the ${type.precision} digits of its column`)
+  }
+}
+
+function timeWriter(signs: typeof INFINITE_UNITS, infinity: bigint): JsonWriter {
+  return (value) => {
+    const number = integerOf(value)
+    const sign = signs.get(number)
+    return String(sign === undefined ? number : BigInt(sign) * infinity)
   }
 }
 

@@ -38,7 +38,7 @@ const COMPRESSORS = {
   ZSTD: (bytes: Uint8Array) => zstd.compress(asBuffer(bytes), ZSTD_LEVEL),
 }
 
-/** Empties `chunks` as it goes, and lets the event loop turn after each row group. */
+/** Empties `chunks` as it goes, and lets the event loop turn after each of them and each row group. */
 export async function encodeParquet(key: string, table: Table, clock: Clock): Promise<Buffer> {
   const { columns, addRow } = columnsOf(table)
   const bytes = new ByteWriter()
@@ -53,6 +53,7 @@ export async function encodeParquet(key: string, table: Table, clock: Clock): Pr
   })
   const cellsIn = cellCounter(table.types)
   let [rows, cells, groupBytes] = [0, 0, 0]
+  const turn = () => new Promise<void>((resolve) => clock.endOfTick(resolve))
   const writeGroup = async () => {
     const columnData = columns.map(({ layout, data }) => {
       while (data.length < rows) data.push(null)
@@ -63,7 +64,7 @@ export async function encodeParquet(key: string, table: Table, clock: Clock): Pr
     rows = 0
     cells = 0
     groupBytes = 0
-    await new Promise<void>((resolve) => clock.endOfTick(resolve))
+    await turn()
   }
   for (let chunk = table.chunks.shift(); chunk !== undefined; chunk = table.chunks.shift()) {
     for (const line of chunk.toString('utf8', 0, chunk.length - 1).split('\n')) {
@@ -74,6 +75,7 @@ export async function encodeParquet(key: string, table: Table, clock: Clock): Pr
       groupBytes += line.length
       if (groupBytes >= GROUP_BYTES || cells >= GROUP_CELLS) await writeGroup()
     }
+    await turn()
   }
   if (rows > 0) await writeGroup()
   await writer.finish()

@@ -3,9 +3,10 @@ import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { parquetMetadata, parquetReadObjects } from 'hyparquet'
-import { afterEach, beforeEach, describe, expect, it } from 'vitest'
+import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest'
 import { NodeClock } from '../../../../../src/env/node/clock.ts'
 import { openObjectStore } from '../../../../../src/env/node/stores/open-store.ts'
+import { quietLogger } from '../../../../../src/env/quiet-logger.ts'
 import { unscaledBytes } from '../../../../../src/services/connect/data/decimals.ts'
 import { decimalSchema } from '../../../../../src/services/connect/data/logical-types.ts'
 import type { SinkRecord } from '../../../../../src/services/connect/data/record.ts'
@@ -71,6 +72,14 @@ describe('files', () => {
       expect(keys()).toHaveLength(count)
     }
     expect(await rows()).toEqual([[{ value: 1n }, { value: 2n }], [{ value: 3n }]])
+  })
+
+  it('wait for flush.size without a schedule, which the log says', async () => {
+    const warn = vi.fn()
+    for (const config of [{}, { 'flush.size': '1' }, { 'rotate.schedule.interval.ms': '1' }]) {
+      await sinkOf({ ...inFolder, ...config }, { logger: { ...quietLogger, warn } })
+    }
+    expect(warn.mock.calls).toEqual([[{}, expect.stringContaining('until there are 1000')]])
   })
 
   it('lie in the folder of their local time', async () => {
@@ -195,6 +204,34 @@ describe('columns', () => {
       { id: 2n, s: 'a' },
     ]
     expect(await rows()).toEqual([[...pair, ...pair]])
+  })
+
+  it("have DuckDB's infinities in place of Debezium's", async () => {
+    const timeOf = (type: 'int32' | 'int64', name: string) =>
+      optional(type, { name: `io.debezium.time.${name}` })
+    const schema = struct({
+      day: timeOf('int32', 'Date'),
+      ms: timeOf('int64', 'Timestamp'),
+      us: timeOf('int64', 'MicroTimestamp'),
+    })
+    const max = 2n ** 63n - 1n
+    const values = [
+      [2_146_033_979, 9_223_372_036_825_200_000n, max],
+      [-2_147_472_691, -9_223_372_036_832_400_000n, -max - 1n],
+      [-1, -1, -1],
+    ]
+    await write(values.map((value) => ({ schema, value })))
+    const raw = (value: unknown) => value
+    const parsers = {
+      dateFromDays: raw,
+      timestampFromMilliseconds: raw,
+      timestampFromMicroseconds: raw,
+    }
+    expect(await parquetReadObjects({ file: bytesOf(keys()[0]!), parsers })).toEqual([
+      { day: 2 ** 31 - 1, ms: max, us: max },
+      { day: 1 - 2 ** 31, ms: -max, us: -max },
+      { day: -1, ms: -1n, us: -1n },
+    ])
   })
 
   it('do not grow with names that are data', async () => {
