@@ -100,7 +100,7 @@ function textOf(id: string): string {
   const isCut = id.length > KEPT_BYTES
   const parts = isCut ? [bytes.subarray(0, START_BYTES), bytes.subarray(START_BYTES)] : [bytes]
   // The cuts may be within characters.
-  const text = parts.join('…').replace(/\ufffd?…\ufffd{0,3}/, '…')
+  const text = parts.join('…').replace(/\ufffd?\u2026\ufffd{0,3}/, '…')
   if (!/[\p{Cc}\ufffd]/u.test(text)) return text
   return `0x${parts.map((part) => part.toString('hex')).join('…')}`
 }
