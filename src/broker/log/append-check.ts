@@ -197,9 +197,9 @@ function admitPlain(
   if (!Buffer.isBuffer(admitted)) return admitted
   const stored = withCodec(codecWanted, admitted, decompressed, config)
   const records = decompressed !== undefined && keepsRecords(config) ? decompressed : undefined
-  const isUnprotected = walk.isConditional && !config['ottla.key.index']
-  if (Buffer.isBuffer(stored) && (records !== undefined || isUnprotected)) {
-    noteFindings(stored, { records, isUnprotected })
+  const { isConditional } = walk
+  if (Buffer.isBuffer(stored) && (records !== undefined || isConditional)) {
+    noteFindings(stored, { records, isConditional })
   }
   return stored
 }

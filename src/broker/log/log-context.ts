@@ -72,7 +72,7 @@ export function makeContext(env: LogEnv, limits: ContextLimits = {}): LogContext
       limits.maxProducerIdsPerLog ?? DEFAULT_MAX_PRODUCER_IDS_PER_LOG,
       limits.maxProducerIds ?? DEFAULT_MAX_PRODUCER_IDS,
     ),
-    keyIndexes: new SharedByIndexes(env.disk),
+    keyIndexes: new SharedByIndexes(env.disk, env.clock),
     onChecked: limits.onChecked ?? (() => undefined),
   }
 }

@@ -7,10 +7,12 @@ import {
   baseOffsetOf,
   isControl,
   isLogAppendTime,
+  isTransactional,
   lastOffsetDeltaOf,
   lastOffsetOf,
   leaderEpochOf,
   NO_PRODUCER_ID,
+  producerEpochOf,
   producerIdOf,
   stampOffset,
 } from '../../records/batch.ts'
@@ -21,6 +23,7 @@ import { type AppendResult, accepted, duplicate, refused, refusedFor } from './a
 import type { LogSlice, ReadRequest, SendableSlice } from './batch-reader.ts'
 import type { DamagedOffsets } from './damaged-offsets.ts'
 import { RETRY_MS, storageError } from './disk-errors.ts'
+import { reusesSequence } from './keys/client-batches.ts'
 import { IndexSwitch } from './keys/index-switch.ts'
 import type { KeySource } from './keys/indexed-log.ts'
 import type { KeyIndex } from './keys/key-index.ts'
@@ -401,7 +404,9 @@ export class Log {
     if (!Buffer.isBuffer(admitted)) return refusedFor(admitted)
     this.#keys.follow(config, this.#owner.keySource)
     const result = this.#appendAdmitted(admitted, leaderEpoch, nowMs)
-    if (findingsOf(admitted)?.isUnprotected) this.#keys.warnOfCondition(this.topicId)
+    if (!config['ottla.key.index'] && findingsOf(admitted)?.isConditional) {
+      this.#keys.warnOfCondition(this.topicId)
+    }
     dropFindings(admitted)
     return result
   }
@@ -418,16 +423,28 @@ export class Log {
       const known = this.#producers.duplicateOf(admitted)
       if (known !== undefined) {
         const { lastOffset, offsetDelta, timestampMs } = known
+        if (this.#reusesSequence(admitted, lastOffset - offsetDelta)) return reusesSequence
         return duplicate(lastOffset - offsetDelta, lastOffset, appendTimeMs < 0 ? -1 : timestampMs)
       }
       const errorCode = this.#producers.check(admitted, true)
       if (errorCode !== ErrorCode.NONE) return refused(errorCode)
     }
     // After the check for duplicates, or the retry of a success would conflict with itself.
-    const refusal = this.#keys.index?.check(admitted)
+    const refusal = this.#keys.index?.batches.check(admitted)
     if (refusal !== undefined) return refusal
     stampOffset(admitted, this.#writer.endOffset, leaderEpoch)
     return this.#accept(admitted, nowMs, appendTimeMs, true)
+  }
+
+  /**
+   * After a request of which a part was refused, kafkajs uses the sequences of the stored part
+   * again. On a topic with a key index, where refusals are usual, that must not pass for a retry.
+   */
+  #reusesSequence(batch: Buffer, baseOffset: number): boolean {
+    const { index } = this.#keys
+    if (index === undefined) return false
+    const isOpen = this.hasOpenTransaction(producerIdOf(batch, 0), producerEpochOf(batch, 0))
+    return (isTransactional(batch, 0) && !isOpen) || index.batches.differsFrom(batch, baseOffset)
   }
 
   #appendOwn(batch: Buffer, leaderEpoch: number): AppendResult {

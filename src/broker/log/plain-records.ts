@@ -3,13 +3,15 @@ import { recordCountOf } from '../../records/batch.ts'
 import type { DecompressionLimits } from '../../records/codecs/codec.ts'
 import { recordsOf } from '../../records/decompress.ts'
 import { RecordCursor } from '../../records/record-cursor.ts'
+import type { LookedUp } from './keys/tables.ts'
 
 /** What the check of a batch has found that is needed until it is appended. */
 export interface Findings {
   /** The decompressed records, if the topic has rules for their content. */
   readonly records: Uint8Array | undefined
-  /** Whether a record has the header of a conditional append, on a topic without a key index. */
-  readonly isUnprotected: boolean
+  /** Whether a record has the header of a conditional append. */
+  readonly isConditional: boolean
+  readonly lookedUp?: LookedUp
 }
 
 /** Most batches have none, and so the result of `admit` can stay a plain buffer. */

@@ -1,4 +1,5 @@
 import { inChunks } from '../../base/in-chunks.ts'
+import { Slots } from '../../base/slots.ts'
 import type { BrokerConfig } from '../../config/broker-config.ts'
 import { NO_LIMIT } from '../../config/keys/row.ts'
 import type { Logger, Random } from '../../env/env.ts'
@@ -7,7 +8,6 @@ import { Throttler } from '../log/throttler.ts'
 import type { Fence } from './fence.ts'
 import { requireConditions } from './probe.ts'
 import type { Bucket } from './remote-segments.ts'
-import { Slots } from './slots.ts'
 
 /** Partitions that read or write manifests, or delete objects, at the same time. */
 const MAX_CHORES = 16

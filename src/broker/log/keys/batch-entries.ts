@@ -2,8 +2,11 @@ import {
   baseTimestampOf,
   isLogAppendTime,
   maxTimestampOf,
+  NO_PRODUCER_ID,
+  producerIdOf,
   recordCountOf,
 } from '../../../records/batch.ts'
+import { crc32c } from '../../../records/crc32c.ts'
 import type { RecordCursor } from '../../../records/record-cursor.ts'
 import { Entries, TOMBSTONE } from './entries.ts'
 import type { KeyHasher } from './key-hasher.ts'
@@ -14,7 +17,11 @@ const KEPT_CAPACITY = 16 * 1024
 export class BatchEntries {
   entries = new Entries(0)
   count = 0
-  hasHeaders = false
+  /** Whether it has a producer id, and a record with a condition. */
+  isTraced = false
+  /** Of its keys and its conditional records. Not of timestamps, which kafkajs renews in a retry. */
+  digest = 0
+  #hasProducer = false
   #baseOffset = 0
   #baseMs = 0
   #isAppendTime = false
@@ -26,21 +33,28 @@ export class BatchEntries {
       this.entries = new Entries(KEPT_CAPACITY)
     }
     this.count = 0
-    this.hasHeaders = false
+    this.isTraced = false
+    this.digest = 0
+    this.#hasProducer = producerIdOf(bytes, at) !== NO_PRODUCER_ID
     this.#baseOffset = baseOffset
     this.#isAppendTime = isLogAppendTime(bytes, at)
     this.#baseMs = this.#isAppendTime ? maxTimestampOf(bytes, at) : baseTimestampOf(bytes, at)
   }
 
   /** Adds the cursor's current record, which has a key. */
-  add(record: RecordCursor, hasher: KeyHasher): void {
+  add(record: RecordCursor, hasher: KeyHasher, isConditional: boolean): void {
     if (this.count === this.entries.capacity) {
       const larger = new Entries(4 * this.count)
       larger.words.set(this.entries.words)
       this.entries = larger
     }
-    if (record.headerCount > 0) this.hasHeaders = true
     hasher.update(record.bytes, record.keyStart, record.keyEnd)
+    let mark = hasher.b ^ (record.end - record.keyEnd)
+    if (isConditional && this.#hasProducer) {
+      this.isTraced = true
+      mark ^= crc32c(record.bytes, record.keyEnd, record.end)
+    }
+    this.digest = Math.imul(this.digest, 31) ^ mark
     this.entries.set(
       this.count++,
       hasher,

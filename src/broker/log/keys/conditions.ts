@@ -16,7 +16,7 @@ import { type Hash, TOMBSTONE } from './entries.ts'
 import type { KeyHasher } from './key-hasher.ts'
 import type { KeyLimit } from './key-limit.ts'
 import { Memtable } from './memtable.ts'
-import type { Tables } from './tables.ts'
+import type { LookedUp, Tables } from './tables.ts'
 
 // What a topic with a key index demands of the records of its clients.
 
@@ -73,7 +73,7 @@ export function demandsOf(
       demands.expected ??= []
       demands.expected[batchIndex] = expected
     }
-    if (hasher !== undefined) batch.add(records, hasher)
+    if (hasher !== undefined) batch.add(records, hasher, expected !== undefined)
   }
   return demands
 }
@@ -84,28 +84,37 @@ export interface Comparison {
   readonly entries: BatchEntries
   readonly expected: Demands['expected']
   readonly tables: Tables
+  readonly lookedUp: LookedUp | undefined
   /** Undefined unless new keys must be counted. */
   readonly limit: KeyLimit | undefined
   readonly nowMs: number
+}
+
+export interface Outcome {
+  readonly errors: RecordError[]
+  readonly conflictCount: number
+  /** Only counted with a `limit`. */
+  readonly newKeyCount: number
 }
 
 /**
  * Compares a batch with the log end. A record that conflicts counts as not stored for those after
  * it, so that the others can be sent again without it.
  */
-export function compare(comparison: Comparison): { errors: RecordError[]; conflictCount: number } {
-  const { batch, expected, tables, limit, nowMs } = comparison
+export function compare(comparison: Comparison): Outcome {
+  const { batch, expected, tables, lookedUp, limit, nowMs } = comparison
   const { entries, count } = comparison.entries
   const producerId = producerIdOf(batch, 0)
   const earlier = new Memtable(0)
   const errors: RecordError[] = []
   const newKeys: number[] = []
-  for (let batchIndex = 0; batchIndex < count; batchIndex++) {
+  const end = limit === undefined ? (expected?.length ?? 0) : count
+  for (let batchIndex = 0; batchIndex < end; batchIndex++) {
     const wanted = expected?.[batchIndex]
     if (wanted !== undefined || limit !== undefined) {
       const hash = entries.hashAt(batchIndex)
       const own = lastOffsetIn(earlier, hash)
-      const stored = own === undefined ? tables.lastRecordOf(hash) : undefined
+      const stored = own === undefined ? tables.lastRecordOf(hash, lookedUp, batchIndex) : undefined
       const current = own ?? stored?.offset ?? NO_RECORD
       const isHeld = stored?.writerId !== undefined && stored.writerId !== producerId
       if (wanted !== undefined && (isHeld || wanted !== current)) {
@@ -117,15 +126,14 @@ export function compare(comparison: Comparison): { errors: RecordError[]; confli
       const isNew = current === NO_RECORD && (entries.flagsAt(batchIndex) & TOMBSTONE) === 0
       if (isNew) newKeys.push(batchIndex)
     }
-    if (batchIndex + 1 < count) earlier.add(entries, batchIndex, batchIndex + 1)
+    if (batchIndex + 1 < end) earlier.add(entries, batchIndex, batchIndex + 1)
   }
   const conflictCount = errors.length
   if (limit !== undefined && conflictCount === 0) {
     const surplus = newKeys.slice(limit.room(newKeys.length, nowMs)).slice(0, MAX_RECORD_ERRORS)
     for (const batchIndex of surplus) errors.push({ batchIndex, message: full(limit.maxKeys) })
-    if (surplus.length === 0) limit.admitted(count, newKeys.length)
   }
-  return { errors, conflictCount }
+  return { errors, conflictCount, newKeyCount: newKeys.length }
 }
 
 function lastOffsetIn(table: Memtable, hash: Hash): number | undefined {

@@ -1,5 +1,4 @@
 import { ErrorCode, KafkaError } from '#protocol'
-import { keepNewest } from '../../../base/keep-newest.ts'
 import type { TopicConfig } from '../../../config/topic-config.ts'
 import { DiskError } from '../../../env/env.ts'
 import { EXPECTED_OFFSET_HEADER } from '../../../records/expected-offset.ts'
@@ -9,8 +8,6 @@ import { KeyIndex } from './key-index.ts'
 import type { KeyPage, KeyQuery } from './key-query.ts'
 import { removeRuns } from './load-runs.ts'
 import { readKey } from './read-key.ts'
-
-const MAX_WARNED_TOPICS = 10_000
 
 /** Creates and removes the key index of a log, as `ottla.key.index` says. */
 export class IndexSwitch {
@@ -72,10 +69,8 @@ export class IndexSwitch {
 
   /** Logs, once for the topic, that a producer relies on an index that it does not have. */
   warnOfCondition(topicId: string | undefined): void {
-    const { warnedTopics } = this.#context.keyIndexes
     const { topic } = this.#log
-    if (warnedTopics.has(topicId ?? topic)) return
-    keepNewest(warnedTopics.add(topicId ?? topic), MAX_WARNED_TOPICS)
+    if (!this.#context.keyIndexes.isFirstWarning(`unprotected ${topicId ?? topic}`)) return
     this.#context.env.logger.warn(
       { topic },
       `the header ${EXPECTED_OFFSET_HEADER} protects nothing here: the topic needs ottla.key.index=true`,

@@ -1,36 +1,27 @@
 import { ErrorCode, KafkaError } from '#protocol'
 import { DiskError, type Timer } from '../../../env/env.ts'
 import { within } from '../../../env/pause.ts'
-import {
-  baseOffsetOf,
-  isControl,
-  lastOffsetDeltaOf,
-  recordCountOf,
-} from '../../../records/batch.ts'
-import { recordsOrDefect } from '../../../records/decompress.ts'
-import { type AppendResult, refused } from '../append-result.ts'
+import { baseOffsetOf } from '../../../records/batch.ts'
 import { isPassing, RETRY_MS } from '../disk-errors.ts'
 import type { LogContext } from '../log-context.ts'
-import { admittedRecords } from '../plain-records.ts'
 import { CatchUp, OutdatedRuns } from './catch-up.ts'
-import { compare, demandsOf, refusalOf } from './conditions.ts'
+import { ClientBatches, type IndexParts, NOT_READY } from './client-batches.ts'
 import type { IndexedLog, KeySource } from './indexed-log.ts'
 import { KeyHasher, SECRET_BYTES } from './key-hasher.ts'
 import { KeyLimit } from './key-limit.ts'
 import { loadRuns } from './load-runs.ts'
 import type { Run } from './run.ts'
 import { DamagedRun } from './run-format.ts'
+import { readStoredBatch } from './stored-batch.ts'
 import { Tables } from './tables.ts'
 import { Upkeep } from './upkeep.ts'
 
 /** Less than this is quicker to read at the next start than to store. */
 const WORTH_STORING_BYTES = 256 * 1024
 const WARN_EVERY_MS = 60_000
-
-const NOT_READY = 'the key index is being built; try again'
-// All clients retry this error.
-const notReady = refused(ErrorCode.KAFKA_STORAGE_ERROR, NOT_READY)
-const isBehind = refused(ErrorCode.KAFKA_STORAGE_ERROR, 'the key index waits for the disk')
+const MISPLACED =
+  'records lie in another partition than that of their key: reads by key and conditional appends ' +
+  "do not see them; copy them to a new topic with Java's default partitioner"
 
 /** Ends the background work of an index that was given up. */
 class GivenUp extends Error {
@@ -39,7 +30,7 @@ class GivenUp extends Error {
 
 /** The index between two truncations, repairs or starts. */
 interface Generation {
-  parts?: { readonly tables: Tables; readonly upkeep: Upkeep; readonly limit: KeyLimit }
+  parts?: IndexParts
   catchUp?: CatchUp | undefined
 }
 
@@ -49,20 +40,19 @@ interface Generation {
  * of its files that are still right.
  */
 export class KeyIndex {
-  /** Records that were refused because they expected another offset. */
-  conflictCount = 0
+  readonly batches: ClientBatches
   readonly source: KeySource
   readonly #context: LogContext
   readonly #log: IndexedLog
   #generation: Generation | undefined
   /** Set while the index has all of the log. */
-  #ready: Generation['parts']
+  #ready: IndexParts | undefined
   /** Resolves when earlier generations touch no more files. */
   #quiet: Promise<unknown>
   /** Runs that end above it describe records that are gone. */
   #validTo = Number.POSITIVE_INFINITY
-  /** Until it has been complete once, the log may have been compacted without it. */
-  #wasReady = false
+  /** Compaction has removed no record from this offset on since the runs were written. */
+  #uncompactedFrom = Number.POSITIVE_INFINITY
   #isClosed = false
   #warnedMs = Number.NEGATIVE_INFINITY
   readonly #retries = new Map<Timer, () => void>()
@@ -73,6 +63,9 @@ export class KeyIndex {
     this.#context = context
     this.#log = log
     this.source = source
+    const ready = () => this.#ready
+    const failed = (error: unknown) => this.#handle(error)
+    this.batches = new ClientBatches({ context, log, source, ready, failed })
     this.#quiet = files ?? Promise.resolve()
     context.keyIndexes.indexCount++
     if (files !== undefined || !log.isOpen || log.logStartOffset < log.logEndOffset) return
@@ -84,6 +77,10 @@ export class KeyIndex {
 
   get isReady(): boolean {
     return this.#ready !== undefined
+  }
+
+  get conflictCount(): number {
+    return this.batches.conflictCount
   }
 
   get sizeBytes(): number {
@@ -98,7 +95,7 @@ export class KeyIndex {
   /** Undefined unless the index is ready. Takes milliseconds if the log has changed. */
   countKeys(): number | undefined {
     try {
-      return this.#ready?.limit.count(this.#context.env.clock.monotonicMs())
+      return this.#ready?.limit.estimate(this.#context.env.clock.monotonicMs())
     } catch (error) {
       this.#handle(error)
       return undefined
@@ -106,37 +103,6 @@ export class KeyIndex {
   }
 
   // Appends.
-
-  /**
-   * Returns why a client's batch must not be appended at the log end, or undefined. It must then be
-   * appended, and passed to `accepted`, at once.
-   */
-  check(batch: Buffer): AppendResult | undefined {
-    const { keyIndexes, decompressionLimits, env } = this.#context
-    const { partition, logEndOffset } = this.#log
-    const ready = this.#ready
-    const entries = keyIndexes.batch
-    entries.begin(batch, 0, logEndOffset)
-    const place = { partition, partitionCount: this.source.partitionCount() }
-    const records = admittedRecords(batch, decompressionLimits)
-    const { expected, errors } = demandsOf(records, place, entries, ready?.tables.hasher)
-    if (errors.length > 0) return refusalOf(batch, errors)
-    if (ready === undefined) return expected === undefined ? undefined : notReady
-    if (ready.upkeep.backlog > 1) return isBehind
-    try {
-      const nowMs = env.clock.monotonicMs()
-      const limit = ready.limit.isNear(entries.count, nowMs) ? ready.limit : undefined
-      if (expected === undefined && limit === undefined) return undefined
-      const found = compare({ batch, entries, expected, tables: ready.tables, limit, nowMs })
-      const resent = found.conflictCount > 0 && keyIndexes.resent.answerTo(ready.tables.id, batch)
-      if (resent) return resent
-      this.conflictCount += found.conflictCount
-      return refusalOf(batch, found.errors)
-    } catch (error) {
-      this.#handle(error)
-      return notReady
-    }
-  }
 
   /** Must be called for every batch that the log accepts. */
   accepted(batch: Buffer, isChecked: boolean): void {
@@ -150,27 +116,25 @@ export class KeyIndex {
     if (!isChecked && ready.upkeep.backlog > 2) this.#restart(Number.POSITIVE_INFINITY)
   }
 
-  #add(parts: NonNullable<Generation['parts']>, bytes: Buffer, at: number, isChecked: boolean) {
-    const { keyIndexes, decompressionLimits, env } = this.#context
-    const entries = keyIndexes.batch
-    if (!isChecked) entries.begin(bytes, at, baseOffsetOf(bytes, at))
-    if (!isChecked && !isControl(bytes, at) && recordCountOf(bytes, at) > 0) {
-      const records = recordsOrDefect(bytes, at, decompressionLimits)
-      const lastDelta = lastOffsetDeltaOf(bytes, at)
-      // A compressed batch may have been stored without a check of its offsets.
-      for (let before = -1; records.next(); ) {
-        const { keyStart, offsetDelta } = records
-        if (keyStart < 0 || offsetDelta <= before || offsetDelta > lastDelta) continue
-        entries.add(records, parts.tables.hasher)
-        before = offsetDelta
-      }
-      if (records.defect !== undefined && this.#mayWarn()) {
-        const fields = { offset: baseOffsetOf(bytes, at), reason: records.defect, ...this.#fields }
-        env.logger.warn(fields, 'a batch cannot be read; the key index lacks its records')
-      }
+  #add({ tables, upkeep }: IndexParts, bytes: Buffer, at: number, isChecked: boolean): void {
+    if (!isChecked) this.#readStored(tables.hasher, bytes, at)
+    tables.add(bytes, at, this.#context.keyIndexes.batch)
+    upkeep.added()
+  }
+
+  #readStored(hasher: KeyHasher, bytes: Buffer, at: number): void {
+    const { keyIndexes, decompressionLimits: limits, env } = this.#context
+    const { topic, partition } = this.#log
+    const partitionCount = this.source.partitionCount()
+    const reader = { entries: keyIndexes.batch, hasher, limits, partition, partitionCount }
+    const { defect, isMisplaced } = readStoredBatch(reader, bytes, at)
+    if (defect !== undefined && this.#mayWarn()) {
+      const fields = { offset: baseOffsetOf(bytes, at), reason: defect, ...this.#fields }
+      env.logger.warn(fields, 'a batch cannot be read; the key index lacks its records')
     }
-    parts.tables.add(bytes, at, entries)
-    parts.upkeep.added()
+    if (isMisplaced && keyIndexes.isFirstWarning(`misplaced ${topic}`)) {
+      env.logger.warn({ offset: baseOffsetOf(bytes, at), ...this.#fields }, MISPLACED)
+    }
   }
 
   // Reads.
@@ -194,7 +158,7 @@ export class KeyIndex {
     } catch (error) {
       this.#handle(error)
     }
-    throw new KafkaError(notReady.errorCode, NOT_READY)
+    throw new KafkaError(ErrorCode.KAFKA_STORAGE_ERROR, NOT_READY)
   }
 
   // Following the log.
@@ -215,7 +179,10 @@ export class KeyIndex {
 
   /** Must be called before the records from `offset` on are removed. */
   cut(offset: number): void {
-    this.#validTo = Math.min(this.#validTo, offset)
+    const { config, highWatermark } = this.#log
+    // The runs may have entries of records that were compacted because of those that go now.
+    const mayBeCompacted = offset < highWatermark && config['cleanup.policy'].includes('compact')
+    this.#validTo = Math.min(this.#validTo, mayBeCompacted ? 0 : offset)
     this.#giveUp()
   }
 
@@ -231,6 +198,7 @@ export class KeyIndex {
       ready.upkeep.storeSoon()
       await Promise.allSettled([ready.upkeep.store()])
     }
+    ready.tables.compactionCount++
     return ready === this.#ready && ready.tables.storedTo >= end
   }
 
@@ -279,6 +247,7 @@ export class KeyIndex {
 
   #giveUp(): void {
     const parts = this.#generation?.parts
+    this.#uncompactedFrom = this.#ready?.tables.storedTo ?? this.#uncompactedFrom
     this.#generation = undefined
     this.#ready = undefined
     parts?.tables.close()
@@ -312,10 +281,11 @@ export class KeyIndex {
 
   async #load(generation: Generation): Promise<CatchUp> {
     const place = this.#placeOf(generation)
-    const loading = this.#quiet.then(() => {
+    const load = () => {
       place.mustGoOn()
       return loadRuns(place, this.#validTo)
-    })
+    }
+    const loading = this.#quiet.then(() => this.#context.keyIndexes.loads.run(load))
     this.#quiet = Promise.allSettled([loading])
     const runs = await loading
     place.mustGoOn()
@@ -325,35 +295,39 @@ export class KeyIndex {
       tables: parts.tables,
       add: (bytes, at) => this.#add(parts, bytes, at, false),
       isBacklogged: () => parts.upkeep.backlog > 0.5,
-      refusesGaps: runs.length > 0 && !this.#wasReady,
+      refusesGaps: runs.length > 0 && parts.tables.to < this.#uncompactedFrom,
       ...place,
     })
   }
 
-  #assemble(generation: Generation, runs: Run[]): NonNullable<Generation['parts']> {
+  #assemble(generation: Generation, runs: Run[]): IndexParts {
     const { keyIndexes, env } = this.#context
     const hasher = new KeyHasher(runs[0]?.summary.secret ?? env.random.bytes(SECRET_BYTES))
     const tables = new Tables(this.#log, keyIndexes, hasher, runs)
     const build = { tables, ...this.#placeOf(generation) }
-    const upkeep = new Upkeep(build, (error) => this.#failed(generation, error))
+    const upkeep = new Upkeep(build, (error, pauseMs) => this.#failed(generation, error, pauseMs))
     generation.parts = { tables, upkeep, limit: new KeyLimit(this.#log, tables) }
     return generation.parts
   }
 
   #becomeReady(generation: Generation): void {
     generation.catchUp = undefined
-    this.#ready = generation.parts
-    this.#wasReady = true
+    const ready = generation.parts
+    this.#ready = ready
+    // The next start must not need the bucket.
+    if (ready !== undefined && ready.tables.storedTo < this.#log.localLogStartOffset) {
+      ready.upkeep.storeSoon()
+    }
     for (const wake of this.#waiters) wake()
     this.review()
   }
 
   /** Handles an error of background work, and resolves when that may be tried again. */
-  async #failed(generation: Generation, error: unknown): Promise<void> {
+  async #failed(generation: Generation, error: unknown, pauseMs = 0): Promise<void> {
     if (generation === this.#generation) this.#handle(error)
     if (generation !== this.#generation) return
     await new Promise<void>((resolve) => {
-      const timer = this.#context.env.clock.after(RETRY_MS, () => {
+      const timer = this.#context.env.clock.after(Math.max(RETRY_MS, pauseMs), () => {
         this.#retries.delete(timer)
         resolve()
       })

@@ -31,6 +31,13 @@ export class KeyLimit {
     return this.#log.config['ottla.key.index.max.keys']
   }
 
+  /** Like `count`, but spares a large index the work while it has changed by less than its error. */
+  estimate(nowMs: number): number {
+    const { to, logStartOffset, count } = this.#counted
+    const changes = this.#tables.to - to + this.#log.logStartOffset - logStartOffset
+    return count > SAMPLE_KEYS && changes < count / 100 ? count : this.count(nowMs)
+  }
+
   count(nowMs: number): number {
     const { to, addedCount } = this.#tables
     const { logStartOffset } = this.#log

@@ -1,8 +1,8 @@
 import { KafkaError } from '#protocol'
-import type { DiskFile } from '../../../env/env.ts'
+import { DiskError, type DiskFile } from '../../../env/env.ts'
 import { TimeBudget } from '../../../env/time-budget.ts'
 import type { LogContext } from '../log-context.ts'
-import type { Entries } from './entries.ts'
+import { type Entries, TOMBSTONE } from './entries.ts'
 import { eachBatchIn, type IndexedLog, type KeySource } from './indexed-log.ts'
 import { type Output, writeMemtable, writeMerged } from './merge.ts'
 import { Run } from './run.ts'
@@ -59,10 +59,26 @@ export async function rewriteRuns(build: Build, runs: readonly Run[], compactedT
   const first = runs[0]!
   const { to, secret, end } = runs.at(-1)!.summary
   const from = Math.min(Math.max(first.from, log.logStartOffset), to - 1)
+  // A merge can take gigabytes, and must not be what fills the disk.
+  const sizeBytes = runs.reduce((sum, run) => sum + run.sizeBytes, 0)
+  if (disk.space(log.directory).freeBytes < 2 * sizeBytes) {
+    throw new DiskError('ENOSPC', first.path, 'merge')
+  }
   if (from > first.from) tables.from = Math.max(tables.from, from)
   const allAborted = runs.flatMap(({ aborted }) => aborted)
+  const { compactionCount } = tables
   const remains = await remainsIn(build, from, Math.min(to, compactedTo))
-  const isLeft = (offset: number) => offset >= from && (remains?.(offset) ?? true)
+  // The entry of a tombstone outlasts those of the records that it has deleted. Older runs may still
+  // have them, and so may these if compaction has gone on while the log was read.
+  const older = tables.runs.filter((run) => run.to <= first.from)
+  const isOutdated = compactionCount !== tables.compactionCount
+  const mayHideOthers = (entries: Entries, index: number) =>
+    (entries.flagsAt(index) & TOMBSTONE) !== 0 &&
+    (isOutdated || older.some((run) => run.mayHave(entries.hashAt(index))))
+  const isLeft = (entries: Entries, index: number) => {
+    const offset = entries.offsetAt(index)
+    return offset >= from && ((remains?.(offset) ?? true) || mayHideOthers(entries, index))
+  }
   const keeps = filterOf(allAborted, from > first.from || remains ? isLeft : undefined)
   const fill = async (writer: RunWriter) => {
     const files: DiskFile[] = []
@@ -84,14 +100,11 @@ export async function rewriteRuns(build: Build, runs: readonly Run[], compactedT
   for (const { path } of runs) if (path !== made.path) await disk.remove(path)
 }
 
-function filterOf(
-  aborted: readonly number[],
-  isLeft?: (offset: number) => boolean,
-): Output['keeps'] {
+function filterOf(aborted: readonly number[], isLeft?: Output['keeps']): Output['keeps'] {
   if (aborted.length === 0 && isLeft === undefined) return undefined
   const starts = new Set(aborted)
   return (entries: Entries, index: number) =>
-    !starts.has(entries.transactionAt(index)) && (isLeft?.(entries.offsetAt(index)) ?? true)
+    !starts.has(entries.transactionAt(index)) && (isLeft?.(entries, index) ?? true)
 }
 
 /** Reads which of the offsets in [from, to) the log still has. Other offsets count as present. */

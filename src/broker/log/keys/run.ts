@@ -37,8 +37,12 @@ export class Run implements Table {
     return this.summary.pages.byteLength + this.summary.filter.byteLength
   }
 
+  mayHave({ a, b, c }: Hash): boolean {
+    return mayContain(this.summary.filter, a, b, c)
+  }
+
   walk({ hash, from, to, oldestFirst }: Walk, visit: Visit): boolean {
-    if (!mayContain(this.summary.filter, hash.a, hash.b, hash.c)) return true
+    if (!this.mayHave(hash)) return true
     const step = oldestFirst ? 1 : -1
     let index = oldestFirst ? this.#seek(hash, from) : this.#seek(hash, to) - 1
     for (; index >= 0 && index < this.count; index += step) {

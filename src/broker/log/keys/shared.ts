@@ -1,27 +1,43 @@
-import type { Disk } from '../../../env/env.ts'
+import { keepNewest } from '../../../base/keep-newest.ts'
+import { Slots } from '../../../base/slots.ts'
+import type { Clock, Disk } from '../../../env/env.ts'
 import { SerialQueue } from '../serial-queue.ts'
 import { BatchEntries } from './batch-entries.ts'
+import { LookAhead } from './look-ahead.ts'
 import { ResentBatches } from './resent-batches.ts'
 import { RunFiles } from './run-files.ts'
+
+/** Thousands of indexes start together, and fill their memtables at the same pace. */
+const FILES_AT_ONCE = 8
+const MAX_WARNINGS = 10_000
 
 /** What the key indexes of a broker share, so that its limits do not grow with their number. */
 export class SharedByIndexes {
   readonly files: RunFiles
   readonly batch = new BatchEntries()
   readonly resent = new ResentBatches()
+  readonly lookAhead: LookAhead
+  readonly loads = new Slots(() => FILES_AT_ONCE)
+  readonly stores = new Slots(() => FILES_AT_ONCE)
   /** Slices of reading logs into their indexes. */
   readonly catchUps = new SerialQueue()
   /** Apart, so that runs do not pile up behind a merge that takes minutes. */
   readonly smallMerges = new SerialQueue()
   readonly largeMerges = new SerialQueue()
-  /** The topics without an index about whose conditional appends the broker has warned. */
-  readonly warnedTopics = new Set<string>()
   indexCount = 0
   nextTablesId = 0
   /** In all memtables. */
   heldEntries = 0
+  readonly #warnings = new Set<string>()
 
-  constructor(disk: Disk) {
+  constructor(disk: Disk, clock: Clock) {
     this.files = new RunFiles(disk)
+    this.lookAhead = new LookAhead(clock)
+  }
+
+  isFirstWarning(name: string): boolean {
+    if (this.#warnings.has(name)) return false
+    keepNewest(this.#warnings.add(name), MAX_WARNINGS)
+    return true
   }
 }

@@ -3,6 +3,7 @@ import {
   crcOf,
   isControl,
   isTransactional,
+  lastOffsetDeltaOf,
   lastOffsetOf,
   leaderEpochOf,
   producerIdOf,
@@ -43,6 +44,16 @@ export interface LastRecord {
   readonly writerId: number | undefined
 }
 
+/** What the tables have said about the keys of a batch, some time before its append. */
+export interface LookedUp {
+  readonly tablesId: number
+  readonly compactionCount: number
+  /** The log end at that time. */
+  readonly to: number
+  /** `LastRecord.offset`, by the index of the record. */
+  readonly offsets: (number | undefined)[]
+}
+
 /**
  * The entries of all records in [from, to): runs, then frozen memtables, then the active one. They
  * include entries of records that are aborted, deleted or compacted, until their run is rewritten.
@@ -60,6 +71,8 @@ export class Tables {
   heldEntries = 0
   /** Entries added since it was created. */
   addedCount = 0
+  /** Times that compaction has replaced segments. */
+  compactionCount = 0
   readonly #log: IndexedLog
   readonly #shared: SharedByIndexes
   /** Oldest first. */
@@ -95,7 +108,7 @@ export class Tables {
   }
 
   /** Adds the next batch of the log, whose entries are in `batch`. */
-  add(bytes: Buffer, at: number, { entries, count, hasHeaders }: BatchEntries): void {
+  add(bytes: Buffer, at: number, { entries, count, isTraced, digest }: BatchEntries): void {
     const { active } = this
     const lastOffset = lastOffsetOf(bytes, at)
     if (isControl(bytes, at)) this.#addControl(bytes, at)
@@ -106,7 +119,8 @@ export class Tables {
         for (let index = 0; index < count; index++) entries.joinTransaction(index, start)
       }
       active.add(entries, 0, count)
-      if (hasHeaders) this.#shared.resent.add(this.id, bytes, at)
+      const isWhole = count === lastOffsetDeltaOf(bytes, at) + 1
+      if (isTraced && isWhole) this.#shared.resent.add(this.id, bytes, at, digest)
       this.addedCount += count
       this.#hold(count)
     }
@@ -197,9 +211,27 @@ export class Tables {
     return true
   }
 
-  lastRecordOf(hash: Hash): LastRecord {
-    let last: LastRecord = { offset: -1, writerId: undefined }
-    const walk = { hash, from: this.#log.logStartOffset, to: this.to, oldestFirst: false }
+  nothingLookedUp(): LookedUp {
+    return { tablesId: this.id, compactionCount: this.compactionCount, to: this.to, offsets: [] }
+  }
+
+  /** If `lookedUp` knows the record `batchIndex`, only what has come since is searched. */
+  lastRecordOf(hash: Hash, lookedUp: LookedUp | undefined, batchIndex: number): LastRecord {
+    const known = lookedUp?.offsets[batchIndex]
+    const holds =
+      lookedUp?.tablesId === this.id && lookedUp.compactionCount === this.compactionCount
+    if (known === undefined || !holds) return this.lastRecordBelow(hash, this.to)
+    const offset = known < this.#log.logStartOffset ? -1 : known
+    return this.#lastRecordIn(hash, lookedUp.to, this.to) ?? { offset, writerId: undefined }
+  }
+
+  lastRecordBelow(hash: Hash, to: number): LastRecord {
+    return this.#lastRecordIn(hash, 0, to) ?? { offset: -1, writerId: undefined }
+  }
+
+  #lastRecordIn(hash: Hash, from: number, to: number): LastRecord | undefined {
+    let last: LastRecord | undefined
+    const walk = { hash, from: Math.max(from, this.#log.logStartOffset), to, oldestFirst: false }
     this.walk(walk, (offset, flags) => {
       if (this.isAborted(offset, flags)) return true
       const writerId = this.transactions.producerOf(transactionOf(offset, flags))

@@ -10,12 +10,16 @@ const SHARED_ENTRIES = 1024 * 1024
 /** Limit on the log that a start must read again, unless the segments are smaller. */
 const MEMTABLE_LOG_BYTES = 64 * 1024 * 1024
 const LARGE_MERGE_ENTRIES = 4 * 1024 * 1024
+/** After a merge has failed, it pauses this many times as long as it has run. */
+const PAUSE_FACTOR = 10
+
+/** Resolves when the work may be tried again, which is after `pauseMs` at the earliest. */
+type Failed = (error: unknown, pauseMs?: number) => Promise<void>
 
 /** Writes the memtables of one index, and merges and trims its runs, in the background. */
 export class Upkeep {
   readonly #build: Build
-  /** Resolves when the work may be tried again. */
-  readonly #failed: (error: unknown) => Promise<void>
+  readonly #failed: Failed
   readonly #stores = new SerialQueue()
   readonly #running = new Set<Promise<unknown>>()
   #isStoring = false
@@ -24,7 +28,7 @@ export class Upkeep {
   #compactedTo = 0
   readonly #unswept = new Set<Run>()
 
-  constructor(build: Build, failed: (error: unknown) => Promise<void>) {
+  constructor(build: Build, failed: Failed) {
     this.#build = build
     this.#failed = failed
   }
@@ -63,11 +67,15 @@ export class Upkeep {
 
   /** Writes the memtables that are frozen now. Rejects if that fails. */
   store(): Promise<void> {
-    const { tables } = this.#build
+    const { tables, context, mustGoOn } = this.#build
     const wanted = [...tables.frozen]
     return this.#stores.run(async () => {
       for (const frozen of wanted) {
-        if (tables.frozen[0] === frozen) await this.#track(storeFrozen(this.#build, frozen))
+        if (tables.frozen[0] !== frozen) continue
+        await context.keyIndexes.stores.run(() => {
+          mustGoOn()
+          return this.#track(storeFrozen(this.#build, frozen))
+        })
         this.review()
       }
     })
@@ -110,14 +118,24 @@ export class Upkeep {
     const { smallMerges, largeMerges } = context.keyIndexes
     const count = runs.reduce((sum, run) => sum + run.count, 0)
     for (const run of runs) run.isBusy = true
-    const work = async () => {
-      mustGoOn()
-      const needsSweep = runs.filter((run) => this.#unswept.delete(run)).length > 0
-      await this.#track(rewriteRuns(this.#build, runs, needsSweep ? this.#compactedTo : 0))
+    const { clock } = context.env
+    let startMs = clock.monotonicMs()
+    let unswept: Run[] = []
+    try {
+      await (count < LARGE_MERGE_ENTRIES ? smallMerges : largeMerges).run(async () => {
+        mustGoOn()
+        startMs = clock.monotonicMs()
+        unswept = runs.filter((run) => this.#unswept.delete(run))
+        await this.#track(
+          rewriteRuns(this.#build, runs, unswept.length > 0 ? this.#compactedTo : 0),
+        )
+      })
+    } catch (error) {
+      for (const run of unswept) this.#unswept.add(run)
+      await this.#failed(error, PAUSE_FACTOR * (clock.monotonicMs() - startMs))
     }
-    await (count < LARGE_MERGE_ENTRIES ? smallMerges : largeMerges).run(work).catch(this.#failed)
     for (const run of runs) run.isBusy = false
-    // Another compaction has ended in the meantime.
+    // It has failed, or another compaction has ended in the meantime.
     if (runs.filter((run) => this.#unswept.delete(run)).length > 0) {
       const successor = tables.runs.find(({ to }) => to >= runs.at(-1)!.to)
       if (successor !== undefined) this.#unswept.add(successor)

@@ -61,7 +61,7 @@ it('a thread passes on the records for a key index, and a condition without one'
   const batch = () => recompressed(batchOf([], { records }), 4, 3, limits)
   const findings = async (overrides: Record<string, string>) =>
     findingsOf((await connect().check(batch(), rulesWith(overrides))) as Buffer)
-  expect(await findings({})).toEqual({ records: undefined, isUnprotected: true })
+  expect(await findings({})).toEqual({ records: undefined, isConditional: true })
   for (const type of ['producer', 'gzip']) {
     const found = await findings({ 'ottla.key.index': 'true', 'compression.type': type })
     expect(Buffer.from(found?.records ?? [])).toEqual(batchOf([], { records }).subarray(61))

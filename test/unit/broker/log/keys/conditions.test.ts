@@ -1,5 +1,7 @@
-import { describe, expect, it } from 'vitest'
+import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import { ErrorCode } from '#protocol'
+import { admit } from '../../../../../src/broker/log/append-check.ts'
+import { Tables } from '../../../../../src/broker/log/keys/tables.ts'
 import {
   conflictIn,
   conflictMessage,
@@ -78,6 +80,55 @@ describe('a conditional append', () => {
       expect(send('a', 'first', 0, 2).errorCode).toBe(INVALID_RECORD)
       expect(send('a', 'first', 1, 0).errorCode).toBe(INVALID_RECORD)
       expect(t.log.logEndOffset).toBe(2)
+    }))
+
+  it('is not taken for a retry if it only has the sequence of a stored batch', () =>
+    Indexed.run({}, async (t) => {
+      const { OUT_OF_ORDER_SEQUENCE_NUMBER: OUT_OF_ORDER } = ErrorCode
+      t.append([record('a', 'v', -1)], producer(7, 0))
+      for (const other of [record('a', 'v', 0), record('a', 'w', -1), record('b', 'v', -1)]) {
+        expect(t.append([other], producer(7, 0)).errorCode).toBe(OUT_OF_ORDER)
+      }
+      const later = { timestampMs: t.clock.now() + 1_000, ...producer(7, 0) }
+      expect(t.append([record('a', 'v', -1)], later).duplicate).toBe(true)
+      const send = () => t.append([record('b', 'v', -1)], producer(8, 0, true))
+      expect([send().duplicate, send().duplicate]).toEqual([false, true])
+      t.end(8, false)
+      expect(send().errorCode).toBe(OUT_OF_ORDER)
+    }))
+
+  it('has its keys looked up in turns if the disk is slow, and sees what happens meanwhile', () =>
+    Indexed.run({ 'segment.bytes': '500' }, async (t) => {
+      t.append([record('held')], producer(7, 0, true))
+      await t.fill(40, 40)
+      const keys = Array.from({ length: 10 }, (_, index) => record(`k${index}`, 'v', index + 1))
+      const batch = t.batch([...keys, record('held', 'v', -1)])
+      admit(batch, t.log.currentRules())
+      let slowMs = 0
+      vi.spyOn(t.clock, 'monotonicMs').mockImplementation(() => t.world.nowMs + slowMs++)
+      const work = t.log.keyIndex?.batches.lookAhead(batch)
+      expect(work).toBeInstanceOf(Promise)
+      await work
+      t.append([record('k3')])
+      t.end(7, false)
+      await t.log.advanceLogStart(2)
+      const searches = vi.spyOn(Tables.prototype, 'lastRecordBelow')
+      onTestFinished(() => searches.mockRestore())
+      expect(t.log.append(batch, 'client', 0, batch).recordErrors).toEqual([
+        { batchIndex: 0, message: conflictMessage(1, -1) },
+        { batchIndex: 3, message: conflictMessage(4, 41) },
+      ])
+      // For the key that a transaction has held.
+      expect(searches).toHaveBeenCalledOnce()
+    }))
+
+  it('is warned of once if old records lie in other partitions than their keys', () =>
+    Indexed.run({ 'ottla.key.index': 'false' }, async (t) => {
+      t.partitionCount = 3
+      await t.fill(12, 12)
+      t.configure({ 'ottla.key.index': 'true' })
+      await t.ready()
+      expect(t.linesWith('records lie in another partition')).toHaveLength(1)
     }))
 
   it('leaves the sequence of its producer alone when it is refused', () =>

@@ -1,12 +1,19 @@
-import { describe, expect, it } from 'vitest'
+import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import { ErrorCode } from '#protocol'
 import { runsToMerge } from '../../../../../src/broker/log/keys/merge-policy.ts'
+import { Upkeep } from '../../../../../src/broker/log/keys/upkeep.ts'
+import { stampOffset } from '../../../../../src/records/batch.ts'
 import { conflictMessage } from '../../../../../src/records/expected-offset.ts'
 import { SeededRandom } from '../../../../sim/seeded-random.ts'
 import { recordsIn } from '../compacted-log.ts'
 import { Indexed, record } from './indexed.ts'
 
 const SMALL = { 'segment.bytes': '500' }
+const EAGER_COMPACTION = {
+  'cleanup.policy': 'compact',
+  'delete.retention.ms': '0',
+  'min.cleanable.dirty.ratio': '0',
+}
 
 describe('reading a key', () => {
   it('shows neither records nor commits above the high watermark', () =>
@@ -106,8 +113,7 @@ describe('the files of a key index', () => {
     }))
 
   it('are rebuilt if a release without the index has compacted a tombstone away', () => {
-    const compacted = { 'cleanup.policy': 'compact', 'delete.retention.ms': '0' }
-    return Indexed.run({ 'min.cleanable.dirty.ratio': '0', ...compacted, ...SMALL }, async (t) => {
+    return Indexed.run({ ...EAGER_COMPACTION, ...SMALL }, async (t) => {
       t.append([record('gone')])
       await t.fill(30, 3)
       await t.stop()
@@ -135,6 +141,52 @@ describe('the files of a key index', () => {
       await t.settle()
       expect(t.log.keyIndex?.sizeBytes).toBeGreaterThan(0)
       expect(t.linesWith('will retry')).toHaveLength(1)
+    }))
+
+  it.each(['a restart', 'a truncation', 'a sweep'])(
+    'bring no deleted key back after %s, if a run could not be swept',
+    (event) =>
+      Indexed.run({ ...EAGER_COMPACTION, ...SMALL }, async (t) => {
+        t.append([record('gone')])
+        await t.fill(10, 3)
+        t.disk.inject({ operation: 'write', path: /\/0{20}-.*keyindex/, code: 'ENOSPC' })
+        const { baseOffset } = t.append([record('gone', null)])
+        for (let pass = 0; pass < 2; pass++) {
+          await t.fill(10, 3)
+          await t.logs.cleanOne()
+        }
+        await t.settle()
+        if (event === 'a truncation') await t.log.truncateTo(baseOffset)
+        if (event === 'a restart') await t.stop('power').then(() => t.start())
+        await t.ready()
+        expect((await recordsIn(t.log)).map(({ key }) => key)).not.toContain('gone')
+        expect(t.append([record('gone', 'v', -1)]).message).toBeUndefined()
+      }),
+  )
+
+  it('are not merged with the last space of the disk', () =>
+    Indexed.run(SMALL, async (t) => {
+      const space = vi.spyOn(t.disk, 'space').mockReturnValue({ freeBytes: 999, totalBytes: 1e3 })
+      await t.fill(100, 5)
+      const count = t.files.length
+      space.mockRestore()
+      await t.settle()
+      expect(t.files.length).toBeLessThan(count - 6)
+    }))
+
+  it('hold producers back, and a follower reads again, while they cannot be written', () =>
+    Indexed.run({}, async (t) => {
+      t.append([record('a')])
+      const backlog = vi.spyOn(Upkeep.prototype, 'backlog', 'get').mockReturnValue(3)
+      onTestFinished(() => backlog.mockRestore())
+      expect(t.append([record('a')]).message).toBe('the key index waits for the disk')
+      const fetched = t.batch([record('a')])
+      stampOffset(fetched, 1, 0)
+      expect(t.log.append(fetched, 'replication', 0).errorCode).toBe(ErrorCode.NONE)
+      await t.settle()
+      expect(t.log.keyIndex?.isReady).toBe(false)
+      backlog.mockRestore()
+      expect(await t.offsets('a')).toEqual([1, 0])
     }))
 
   it('stay few, whatever their sizes', () => {

@@ -1,0 +1,133 @@
+import { ErrorCode } from '#protocol'
+import { recordCountOf } from '../../../records/batch.ts'
+import { type AppendResult, refused } from '../append-result.ts'
+import type { LogContext } from '../log-context.ts'
+import { admittedRecords, findingsOf, noteFindings } from '../plain-records.ts'
+import { compare, type Demands, demandsOf, refusalOf } from './conditions.ts'
+import type { Hash } from './entries.ts'
+import type { IndexedLog, KeySource } from './indexed-log.ts'
+import type { KeyLimit } from './key-limit.ts'
+import type { Tables } from './tables.ts'
+import type { Upkeep } from './upkeep.ts'
+
+export const NOT_READY = 'the key index is being built; try again'
+// All clients retry this error.
+const notReady = refused(ErrorCode.KAFKA_STORAGE_ERROR, NOT_READY)
+const isBehind = refused(ErrorCode.KAFKA_STORAGE_ERROR, 'the key index waits for the disk')
+export const reusesSequence = refused(
+  ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER,
+  'the batch has the sequence of a stored one, but is no retry of it; use a new producer',
+)
+
+export interface IndexParts {
+  readonly tables: Tables
+  readonly upkeep: Upkeep
+  readonly limit: KeyLimit
+}
+
+export interface ClientBatchesHost {
+  readonly context: LogContext
+  readonly log: IndexedLog
+  readonly source: KeySource
+  /** Undefined unless the index has all of the log. */
+  readonly ready: () => IndexParts | undefined
+  /** Takes the error of a look-up. */
+  readonly failed: (error: unknown) => void
+}
+
+/** Decides about the batches of clients, which have passed `admit`. */
+export class ClientBatches {
+  /** Records that were refused because they expected another offset. */
+  conflictCount = 0
+  readonly #host: ClientBatchesHost
+
+  constructor(host: ClientBatchesHost) {
+    this.#host = host
+  }
+
+  /**
+   * Returns why a batch must not be appended at the log end, or undefined. Unless it is a trial, it
+   * must then be appended, and passed to `KeyIndex.accepted`, at once.
+   */
+  check(batch: Buffer, isTrial = false): AppendResult | undefined {
+    const { keyIndexes, env } = this.#host.context
+    const ready = this.#host.ready()
+    const { expected, errors } = this.#read(batch)
+    if (errors.length > 0) return refusalOf(batch, errors)
+    if (ready === undefined) return expected === undefined ? undefined : notReady
+    if (ready.upkeep.backlog > 1) return isBehind
+    try {
+      const { tables } = ready
+      const entries = keyIndexes.batch
+      const nowMs = env.clock.monotonicMs()
+      const limit = ready.limit.isNear(entries.count, nowMs) ? ready.limit : undefined
+      if (expected === undefined && limit === undefined) return undefined
+      const lookedUp = findingsOf(batch)?.lookedUp
+      const found = compare({ batch, entries, expected, tables, lookedUp, limit, nowMs })
+      const resent =
+        found.conflictCount > 0 && keyIndexes.resent.answerTo(tables.id, batch, entries.digest)
+      if (resent) return resent
+      this.conflictCount += found.conflictCount
+      if (found.errors.length === 0 && !isTrial) limit?.admitted(entries.count, found.newKeyCount)
+      return refusalOf(batch, found.errors)
+    } catch (error) {
+      this.#host.failed(error)
+      return notReady
+    }
+  }
+
+  /** Reports whether the batch is known to have other records than the one at `baseOffset`. */
+  differsFrom(batch: Buffer, baseOffset: number): boolean {
+    const { resent, batch: entries } = this.#host.context.keyIndexes
+    const tables = this.#host.ready()?.tables
+    const stored = tables && resent.digestAt(tables.id, batch, baseOffset)
+    if (stored === undefined) return false
+    return this.#read(batch).errors.length === 0 && entries.digest !== stored
+  }
+
+  /**
+   * Does the reading that `check` would need. Returns a promise, which never rejects, if that takes
+   * more than this turn of the event loop. The batch need not stay valid meanwhile.
+   */
+  lookAhead(batch: Buffer): Promise<void> | undefined {
+    const { context, ready, failed } = this.#host
+    const { keyIndexes, env } = context
+    const parts = ready()
+    const findings = findingsOf(batch)
+    if (parts === undefined || parts.tables.runs.length === 0) return undefined
+    if (findings?.lookedUp !== undefined) return undefined
+    const attempt = (work: () => void) => {
+      try {
+        if (ready() === parts) work()
+      } catch (error) {
+        failed(error)
+        return false
+      }
+      return ready() === parts
+    }
+    let isNear = false
+    attempt(() => {
+      isNear = parts.limit.isNear(recordCountOf(batch, 0), env.clock.monotonicMs())
+    })
+    if (!isNear && !findings?.isConditional) return undefined
+    const { expected, errors } = this.#read(batch)
+    const { entries, count } = keyIndexes.batch
+    const wanted: [number, Hash][] = []
+    for (let index = 0; index < count && errors.length === 0; index++) {
+      if (isNear || expected?.[index] !== undefined) wanted.push([index, entries.hashAt(index)])
+    }
+    const lookedUp = parts.tables.nothingLookedUp()
+    noteFindings(batch, { records: undefined, isConditional: false, ...findings, lookedUp })
+    return keyIndexes.lookAhead.run(parts.tables, wanted, lookedUp, attempt)
+  }
+
+  /** If the index is ready, this also fills the shared `BatchEntries`. */
+  #read(batch: Buffer): Demands {
+    const { context, log, source, ready } = this.#host
+    const entries = context.keyIndexes.batch
+    entries.begin(batch, 0, log.logEndOffset)
+    const place = { partition: log.partition, partitionCount: source.partitionCount() }
+    const records = admittedRecords(batch, context.decompressionLimits)
+    return demandsOf(records, place, entries, ready()?.tables.hasher)
+  }
+}
