@@ -1,4 +1,4 @@
-import { lstatSync, readlinkSync, realpathSync } from 'node:fs'
+import { existsSync, lstatSync, readlinkSync, realpathSync } from 'node:fs'
 import { basename, dirname, isAbsolute, join, relative, resolve, sep } from 'node:path'
 
 const MAX_LINKS = 40
@@ -9,8 +9,9 @@ const MAX_LINKS = 40
  */
 export function realPath(path: string, links = 0): string {
   const absolute = resolve(path)
+  // Only the system knows where `..` leads after another link.
+  if (existsSync(absolute)) return realpathSync.native(absolute)
   const stats = lstatSync(absolute, { throwIfNoEntry: false })
-  if (stats !== undefined && !stats.isSymbolicLink()) return realpathSync.native(absolute)
   if (links > MAX_LINKS) throw new Error('it has too many symbolic links')
   if (dirname(absolute) === absolute) return absolute
   const parent = realPath(dirname(absolute), links)

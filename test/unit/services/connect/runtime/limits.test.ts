@@ -18,6 +18,7 @@ symlinkSync(root, join(lake, 'out'))
 symlinkSync(join(root, 'later'), join(lake, 'dangling'))
 symlinkSync(join(lake, 'circle'), join(lake, 'circle'))
 symlinkSync(lake, join(root, 'in'))
+symlinkSync('out/..', join(lake, 'above'))
 afterAll(() => {
   vi.unstubAllEnvs()
   rmSync(root, { recursive: true })
@@ -77,6 +78,7 @@ describe('the limits of connectors', () => {
       'lake/out/a',
       'lake/dangling/a',
       'lake/circle',
+      'lake/above/a',
       'in/data/a',
     ]
     expect(outside.filter(allows)).toEqual([])
