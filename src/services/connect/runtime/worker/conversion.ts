@@ -1,12 +1,10 @@
 import type { RecordToSend } from '../../../../client/producer.ts'
 import type { ReceivedRecord } from '../../../../client/received-records.ts'
 import type { Clock } from '../../../../env/env.ts'
-import { pause } from '../../../../env/pause.ts'
 import { headerBytes } from '../../converters/open.ts'
 import type { ConnectRecord, Header, SinkRecord } from '../../data/record.ts'
 import type { Data, Schema } from '../../data/schema.ts'
-import { DataError, RetriableError } from '../../errors.ts'
-import type { Config } from '../../plugins/definition.ts'
+import { DataError } from '../../errors.ts'
 import type { Converter, Transform } from '../../plugins/task.ts'
 
 /** Where a record has failed, in the words of Connect's headers. */
@@ -36,23 +34,20 @@ const HEADERS: Stage = {
   name: 'HEADER_CONVERTER',
   className: 'org.apache.kafka.connect.storage.SimpleHeaderConverter',
 }
-const FIRST_PAUSE_MS = 300
 
-/** Takes records through the converters and transforms, one at a time. */
+/**
+ * Takes records through the converters and transforms, one at a time. An error that may pass starts
+ * the task again, whatever `errors.retry.timeout` is, so that its status tells of it.
+ */
 export class Conversion {
   /** The last that a record has entered. */
   stage: Stage = HEADERS
   readonly #steps: Steps
   readonly #clock: Clock
-  readonly #retryMs: number
-  readonly #maxPauseMs: number
 
-  constructor(steps: Steps, config: Config, clock: Clock) {
-    const retryMs = Number(config['errors.retry.timeout'] ?? 0)
+  constructor(steps: Steps, clock: Clock) {
     this.#steps = steps
     this.#clock = clock
-    this.#retryMs = retryMs < 0 ? Number.POSITIVE_INFINITY : retryMs
-    this.#maxPauseMs = Math.max(1, Number(config['errors.retry.delay.max.ms'] ?? 60_000))
   }
 
   /** Undefined if a transform drops it. This and `decode` throw or reject with `DataError`. */
@@ -68,23 +63,6 @@ export class Conversion {
     const key = this.#fromBytes(this.#steps.key, raw.topic, raw.key)
     if (key instanceof Promise) return key.then((data) => this.#decodeValue(raw, data))
     return this.#decodeValue(raw, key)
-  }
-
-  /**
-   * Settles as `first`, or repeats `again` for `errors.retry.timeout` while the error may pass.
-   * After that the task is restarted: an outage must not turn good records into dead letters.
-   */
-  async retried<Value>(first: Promise<Value>, again: () => Soon<Value>): Promise<Value> {
-    const endMs = this.#clock.monotonicMs() + this.#retryMs
-    for (let attempt = 0; ; attempt++) {
-      try {
-        return await (attempt === 0 ? first : again())
-      } catch (error) {
-        const leftMs = endMs - this.#clock.monotonicMs()
-        if (!(error instanceof RetriableError) || leftMs <= 0) throw error
-        await pause(this.#clock, Math.min(leftMs, this.#maxPauseMs, FIRST_PAUSE_MS * 2 ** attempt))
-      }
-    }
   }
 
   #encodeValue(record: ConnectRecord, key: Buffer | null): Soon<RecordToSend> {

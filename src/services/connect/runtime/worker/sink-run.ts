@@ -154,7 +154,7 @@ class SinkRun {
       for (const raw of part) {
         try {
           const soon = conversion.decode(raw)
-          const record = soon instanceof Promise ? await this.#retried(soon, raw) : soon
+          const record = soon instanceof Promise ? await soon : soon
           if (record !== undefined) records.push(record)
         } catch (error) {
           const failure = this.#setAside(raw, error, letters)
@@ -169,11 +169,6 @@ class SinkRun {
     }
     await Promise.all(letters)
     return { batch: { records, positions } }
-  }
-
-  #retried(first: Promise<SinkRecord | undefined>, raw: ReceivedRecord) {
-    const { conversion } = this.#run
-    return conversion.retried(first, () => conversion.decode(raw))
   }
 
   /** Returns what fails the task, if the error is not tolerated. */

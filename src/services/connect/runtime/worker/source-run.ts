@@ -1,6 +1,5 @@
 import type { RecordToSend } from '../../../../client/producer.ts'
 import { endOfTurn } from '../../../../env/pause.ts'
-import type { ConnectRecord } from '../../data/record.ts'
 import { DataError, RetriableError } from '../../errors.ts'
 import type { SourceBatch, SourceOffset, SourceTask, StartSource } from '../../plugins/task.ts'
 import type { Entry } from '../entries.ts'
@@ -88,7 +87,7 @@ class SourceRun {
       let record: RecordToSend | undefined
       try {
         const soon = conversion.encode(each)
-        record = soon instanceof Promise ? await this.#retried(soon, each) : soon
+        record = soon instanceof Promise ? await soon : soon
         if (record === undefined) continue
         conversion.stage = PRODUCE
         if (!this.#topics.takes(record)) await this.#topics.admit(record)
@@ -102,11 +101,6 @@ class SourceRun {
     }
     reporter.counts.read += given.length
     return { records, bytes, offset }
-  }
-
-  #retried(first: Promise<RecordToSend | undefined>, record: ConnectRecord) {
-    const { conversion } = this.#run
-    return conversion.retried(first, () => conversion.encode(record))
   }
 
   async #commitNext(): Promise<void> {

@@ -77,7 +77,7 @@ async function runConnector(
   }
   const steps = await stepsOf(task.plan, context, toolbox)
   if (stopping.aborted) return
-  const conversion = new Conversion(steps, connector.config, clock)
+  const conversion = new Conversion(steps, clock)
   const end = (failure?: unknown) => ending.abort(failure)
   const run: Run = { ...given, client, context, writer, conversion, used, stopping, end, refusal }
   await ('source' in plugin ? runSource(run, plugin.source) : runSink(run, plugin.sink))
