@@ -19,6 +19,12 @@ const GONE: ReadonlySet<number> = new Set([
   ErrorCode.INVALID_PRODUCER_EPOCH,
 ])
 
+/** Of the worker or a broker. No change to a connector would help, and all would need a restart. */
+const OF_THE_CLUSTER: ReadonlySet<number> = new Set([
+  ErrorCode.SASL_AUTHENTICATION_FAILED,
+  ErrorCode.UNKNOWN_SERVER_ERROR,
+])
+
 /** `unavailable` starts the task again. All else, a bug too, leaves it FAILED. */
 export function failureOf(error: unknown): Failure {
   if (error instanceof TransactionAbortableError) return failureOf(error.cause)
@@ -34,7 +40,8 @@ export function failureOf(error: unknown): Failure {
 
 function mayPass(error: unknown): boolean {
   if (error instanceof ObjectStoreError) return error.failure !== 'settings'
-  if (error instanceof BrokerError && GONE.has(error.code)) return true
+  if (error instanceof BrokerError && (GONE.has(error.code) || OF_THE_CLUSTER.has(error.code)))
+    return true
   // EACCES is an address that the operator does not allow.
   if (error instanceof NetworkError) return error.code !== 'EACCES'
   const kinds = [RetriableError, FencedError, ProducerFencedError]
