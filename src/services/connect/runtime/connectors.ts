@@ -18,7 +18,7 @@ import { metricsOf } from './metrics.ts'
 import { groupOf } from './names.ts'
 import { alterOffsets, type OffsetChange, offsetsOf, resetOffsets, topicsIn } from './offsets.ts'
 import { defaultsOf, prepare, resourcesOf, type Surroundings } from './prepare.ts'
-import { readEntries } from './read-entries.ts'
+import { readEntriesIfAny } from './read-entries.ts'
 import { type StoredConnector, storedConnector } from './stored-connector.ts'
 
 export interface ConnectorsOptions {
@@ -184,7 +184,7 @@ export class Connectors {
   /** Those that it has used since it was created, or since `resetTopics` (KIP-558). */
   async topics({ user }: Caller, name: string): Promise<string[]> {
     const { topicsVersion } = storedConnector((await this.#jobs.describe(user, name)).definition)
-    const entries = (await readEntries(this.#client, name)).all('topic')
+    const entries = (await readEntriesIfAny(this.#client, name)).all('topic')
     const current = entries.filter(({ value }) => value['topicsVersion'] === topicsVersion)
     return current.map(({ id }) => String(id['topic'])).sort()
   }

@@ -10,7 +10,7 @@ import type { SourceOffset } from '../plugins/task.ts'
 import type { ConnectorDescription } from './description.ts'
 import type { Entry } from './entries.ts'
 import { groupOf } from './names.ts'
-import { readEntries } from './read-entries.ts'
+import { readEntriesIfAny } from './read-entries.ts'
 import { Writer } from './writer.ts'
 
 export interface OffsetChange {
@@ -29,7 +29,7 @@ export async function offsetsOf(
   { name, type }: Named,
 ): Promise<SourceOffset[]> {
   if (type === 'source') {
-    const entries = await readEntries(client, name)
+    const entries = await readEntriesIfAny(client, name)
     return entries.all('offset').map(({ id, value }) => ({ partition: id, offset: value }))
   }
   const committed = await committedOffsets(client, groupOf(name))

@@ -19,13 +19,18 @@ const MAX_BYTES = 256 * 1024
 /** Type of a control record that commits a transaction (KIP-98). */
 const COMMIT = 1
 
+/** As `readEntries`, before any connector has run too. */
+export async function readEntriesIfAny(client: KafkaClient, connector: string): Promise<Entries> {
+  const exists = await topicExists(client, OFFSETS_TOPIC)
+  return exists ? readEntries(client, connector) : new Entries(connector)
+}
+
 /**
  * Reads the committed entries of a connector. It follows the markers of transactions itself: with
  * read_committed, the open transaction of any connector that has died would hold up all others.
  */
 export async function readEntries(client: KafkaClient, connector: string): Promise<Entries> {
   const entries = new Entries(connector)
-  if (!(await topicExists(client, OFFSETS_TOPIC))) return entries
   const { prefix } = entries
   const isOwn = ({ key }: ReceivedRecord) => key?.subarray(0, prefix.length).equals(prefix)
   /** By producer id. */
@@ -55,7 +60,8 @@ export async function readEntries(client: KafkaClient, connector: string): Promi
 
 async function offsetAt(client: KafkaClient, place: 'earliest' | 'latest'): Promise<number> {
   const [found] = await listOffsets(client, [{ ...PARTITION, time: OffsetTime[place] }])
-  return found?.offset ?? 0
+  if (found !== undefined && found.offset >= 0) return found.offset
+  throw errorOfLeader(ErrorCode.OFFSET_NOT_AVAILABLE)
 }
 
 async function fetchFrom(client: KafkaClient, fetchOffset: number) {

@@ -51,7 +51,10 @@ export class SinkPositions {
   /** Resolves to where reading begins. */
   async open(partitions: readonly InputPartition[], sink: SinkTask): Promise<Position[]> {
     const { client, context, writer } = this.#run
-    const committed = byPartition(await committedOffsets(client, groupOf(context.name), partitions))
+    // The last commit of the worker before may not have reached the group yet.
+    const committed = byPartition(
+      await committedOffsets(client, groupOf(context.name), partitions, { requireStable: true }),
+    )
     const time = OffsetTime[context.config[RESET_KEY] === 'latest' ? 'latest' : 'earliest']
     const questions = partitions.map((each) => ({ time, ...each }))
     const starts = byPartition(await listOffsets(client, questions, 'read_committed'))
