@@ -10,8 +10,11 @@ export interface JobProcessOptions {
   readonly heard: (message: unknown) => void
   /** Of its environment, besides those that load programs. */
   readonly variables?: Readonly<Record<string, string | undefined>> | undefined
-  /** How often it looks at its memory and its parent. Default: often enough for native code. */
-  readonly watchMs?: number | undefined
+  /**
+   * For a script without native code, which does its work in small batches. It needs less memory,
+   * and looks at its limit and its parent only between the turns of its event loop.
+   */
+  readonly isLean?: boolean | undefined
 }
 
 export interface JobProcess {
@@ -33,10 +36,12 @@ interface Arguments {
   readonly parent: number
   readonly folder: string
   readonly maxMemoryBytes: number
-  readonly watchMs: number
+  readonly isLean: boolean
 }
 
-const WATCH_MS = 25
+const LEAN_WATCH_MS = 250
+/** V8 would take three times 16 MiB for young objects. */
+const LEAN_FLAGS = ['--max-semi-space-size=4']
 const OUT_OF_MEMORY = /Last few GCs|out of memory|bad_alloc/i
 const MAX_STDERR_CHARACTERS = 2_000
 /** What loads programs. All other variables may hold secrets. */
@@ -49,18 +54,19 @@ const REMOVAL = { recursive: true, force: true, maxRetries: 3 }
  */
 export function startJobProcess(
   script: string,
-  { title, maxMemoryBytes, heard, variables, watchMs = WATCH_MS }: JobProcessOptions,
+  { title, maxMemoryBytes, heard, variables, isLean = false }: JobProcessOptions,
 ): JobProcess {
   const { spawn } = process.getBuiltinModule('node:child_process')
   const { tmpdir } = process.getBuiltinModule('node:os')
   const { join } = process.getBuiltinModule('node:path')
   const { rm } = process.getBuiltinModule('node:fs/promises')
   const folder = join(tmpdir(), `ottla-${crypto.randomUUID()}`)
-  const own: Arguments = { parent: process.pid, folder, maxMemoryBytes, watchMs }
+  const own: Arguments = { parent: process.pid, folder, maxMemoryBytes, isLean }
   // V8 then collects its garbage before the limit is reached.
   const heap = `--max-old-space-size=${Math.floor(maxMemoryBytes / 2 ** 21)}`
   const inherited = Object.entries(process.env).filter(([name]) => INHERITED.test(name))
-  const child = spawn(process.execPath, [heap, bundledScript(script), title, JSON.stringify(own)], {
+  const words = [heap, ...(isLean ? LEAN_FLAGS : []), bundledScript(script), title]
+  const child = spawn(process.execPath, [...words, JSON.stringify(own)], {
     env: {
       ...Object.fromEntries(inherited),
       ...variables,
@@ -104,23 +110,42 @@ export function startJobProcess(
  * for native code.
  */
 const WATCHDOG = `
-const { parent, folder, maxMemoryBytes, watchMs } = require('node:worker_threads').workerData
+const { parent, folder, maxMemoryBytes } = require('node:worker_threads').workerData
 const fs = require('node:fs')
 const endAfter = (run) => { try { run() } finally { process.kill(process.pid, 'SIGKILL') } }
 setInterval(() => {
   if (process.ppid !== parent) endAfter(() => fs.rmSync(folder, ${JSON.stringify(REMOVAL)}))
   if (process.memoryUsage.rss() > maxMemoryBytes) endAfter(() => fs.writeSync(2, 'out of memory'))
-}, watchMs)`
+}, 25)`
+
+/** As `WATCHDOG`, without the 12 MB of a thread. */
+function watchBetweenTurns({ parent, folder, maxMemoryBytes }: Arguments): void {
+  const { rmSync, writeSync } = process.getBuiltinModule('node:fs')
+  setInterval(() => {
+    const isOrphan = process.ppid !== parent || !process.connected
+    if (!isOrphan && process.memoryUsage.rss() <= maxMemoryBytes) return
+    try {
+      if (isOrphan) rmSync(folder, REMOVAL)
+      else writeSync(2, 'out of memory')
+    } finally {
+      process.kill(process.pid, 'SIGKILL')
+    }
+  }, LEAN_WATCH_MS)
+}
 
 /**
  * For the script of a job. From now on the process ends with its parent, and at its limit. Returns
  * the function that sends a message.
  */
 export function joinParent(heard: (message: unknown) => void): (message: object) => void {
-  const { Worker } = process.getBuiltinModule('node:worker_threads')
   const { writeFile } = process.getBuiltinModule('node:fs')
   const own: Arguments = JSON.parse(process.argv.at(-1) ?? '')
-  new Worker(WATCHDOG, { eval: true, workerData: own })
+  if (own.isLean) watchBetweenTurns(own)
+  else
+    new (process.getBuiltinModule('node:worker_threads').Worker)(WATCHDOG, {
+      eval: true,
+      workerData: own,
+    })
   // Temporary files have records in them.
   process.umask(0o077)
   // Where memory runs out for all, Linux shall end this process and not the broker.

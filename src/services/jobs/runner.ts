@@ -17,6 +17,8 @@ export interface JobKind extends JobNames {
   missing?(name: string): string
   /** After these, a job waits for its user or for another node. Others are tried again. */
   readonly lastingFailures?: readonly Failure['kind'][]
+  /** Whether the first node without a broker begins before it has joined the others. */
+  readonly beginsAlone?: boolean
   /** Starts the worker, which must first fence any earlier one. `last` is that one's progress. */
   start(job: Job, rights: Rights, reported: Reported, last: JsonObject): RunningWorker
   /** Removes what the workers have stored for themselves. May be called more than once. */

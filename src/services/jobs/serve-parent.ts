@@ -37,7 +37,7 @@ export type Work<Types extends JobTypes> = (
 
 const REQUEST_TIMEOUT_MS = 30_000
 /** Never dialled: the parent connects to any broker. */
-const BOOTSTRAP = [{ host: 'cluster', port: 1 }]
+const ANY_BROKER = { host: 'the cluster', port: 0 }
 
 /** For the script of a `Worker`: does the task that the parent sends. */
 export function serveParent<Types extends JobTypes>(world: ClientWorld, work: Work<Types>): void {
@@ -63,7 +63,7 @@ export function serveParent<Types extends JobTypes>(world: ClientWorld, work: Wo
 
   async function run(task: Types['task'], timeoutMs: number): Promise<void> {
     const settings = {
-      bootstrap: BOOTSTRAP,
+      bootstrap: [ANY_BROKER],
       clientId: 'ottla-worker',
       softwareVersion: version,
       requestTimeoutMs: REQUEST_TIMEOUT_MS,
@@ -87,7 +87,10 @@ export function serveParent<Types extends JobTypes>(world: ClientWorld, work: Wo
       tell({ type: 'done', result })
     } catch (error) {
       const other = { kind: 'unavailable', message: errorText(error) } as const
-      tell({ type: 'failed', failure: error instanceof JobError ? error.failure : other })
+      const failure = error instanceof JobError ? error.failure : other
+      const { host, port } = ANY_BROKER
+      const message = failure.message.replaceAll(`${host}:${port}`, host)
+      tell({ type: 'failed', failure: { ...failure, message } })
     }
   }
 

@@ -156,7 +156,7 @@ export class Supervisor {
       areBrokers: !isStandalone,
       minSessionMs: config.get('group.min.session.timeout.ms'),
       // Brokers all find a new job at the same time.
-      beganAlone: isStandalone ? () => this.reconcile() : undefined,
+      beganAlone: isStandalone && kind.beginsAlone === true ? () => this.reconcile() : undefined,
     })
   }
 

@@ -20,7 +20,7 @@ import { Relay } from './relay.ts'
 import type { Rights } from './rights.ts'
 
 export interface WorkerOptions<Types extends JobTypes>
-  extends Pick<JobProcessOptions, 'variables' | 'watchMs'> {
+  extends Pick<JobProcessOptions, 'variables' | 'isLean'> {
   /** One of the package, which calls `serveParent`. */
   readonly script: string
   /** For the list of processes and the log. */
@@ -56,7 +56,7 @@ export class Worker<Types extends JobTypes> {
   #deadline: Timer | undefined
 
   constructor(options: WorkerOptions<Types>) {
-    const { script, title, task, client, rights, maxMemoryBytes, variables, watchMs } = options
+    const { script, title, task, client, rights, maxMemoryBytes, variables, isLean } = options
     this.#options = options
     this.#chores = new Chores(client.world.clock, options.logger)
     this.#relay = new Relay(client, rights.user, (message) => {
@@ -64,7 +64,7 @@ export class Worker<Types extends JobTypes> {
     })
     // The script is of this package.
     const heard = (message: unknown) => this.#heard(message as ToParent<Types>)
-    this.#child = startJobProcess(script, { title, maxMemoryBytes, heard, variables, watchMs })
+    this.#child = startJobProcess(script, { title, maxMemoryBytes, heard, variables, isLean })
     this.#tell({ type: 'start', task, timeoutMs: client.settings.timeoutMs })
     this.#watchLater()
     this.result = this.#child.ended.then((ending) => {

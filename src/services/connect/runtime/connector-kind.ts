@@ -22,8 +22,8 @@ export interface KindOptions extends Surroundings {
 }
 
 const MEMORY_KEY = 'ottla.connect.memory.bytes'
-/** Records pass in small batches, so memory grows slowly, and each look wakes an idle process. */
-const WATCH_MS = 250
+const ANY_WORKER =
+  'Any worker of the cluster may get this connector. Give each the same variables, files and keys ottla.connect.allowed.…, and restart it.'
 /** They say whom TLS trusts, and have no secret. */
 const OF_TRUST = /^(NODE_EXTRA_CA_CERTS|SSL_CERT_(FILE|DIR))$/
 /** Where the SDK looks for credentials. */
@@ -35,6 +35,7 @@ export class ConnectorKind implements JobKind {
   readonly plural = CONNECTORS.plural
   readonly names = CONNECTORS.names
   readonly lastingFailures = ['invalid', 'denied', 'limit'] as const
+  readonly beginsAlone = true
   readonly #context: ServiceContext
   readonly #options: KindOptions
   /** One for each process. */
@@ -67,7 +68,7 @@ export class ConnectorKind implements JobKind {
     // This node may have other limits, variables and files than the one that accepted the config.
     const { settings, problems, secrets } = prepare(stored.config, this.#options)
     if (settings === undefined) {
-      const message = problems.map((problem) => problem.message).join('\n')
+      const message = [...problems.map((problem) => problem.message), ANY_WORKER].join('\n')
       throw new JobError({ kind: 'invalid', message })
     }
     const plan = { ...planOf(settings), name: job.name }
@@ -85,7 +86,7 @@ export class ConnectorKind implements JobKind {
       maxMemoryBytes: config.get(MEMORY_KEY),
       memoryKey: MEMORY_KEY,
       variables: variablesFor(limits.lendsAwsCredentials),
-      watchMs: WATCH_MS,
+      isLean: true,
       redact: redacting(secrets),
       reported: (report) =>
         'line' in report
