@@ -10,6 +10,15 @@ const mayRead = (resourceType: ResourceType, resourceName: string) => ({
   ...{ resourceType, resourceName, patternType: PatternType.LITERAL, principal: 'User:ann' },
   ...{ host: '*', operation: Operation.READ, permissionType: Permission.ALLOW },
 })
+const sinkTo = (folder: string) => ({
+  ...{ 'connector.class': 'S3SinkConnector', topics: 'orders', 'store.url': `file:${folder}` },
+  ...{ 'format.class': 'io.confluent.connect.s3.format.json.JsonFormat', 'flush.size': '1' },
+  'value.converter': 'StringConverter',
+})
+const filesIn = (folder: string) =>
+  readdirSync(folder, { recursive: true, encoding: 'utf8' }).filter((name) =>
+    name.endsWith('.json'),
+  )
 
 it('keeps a sink to the folders of the operator and the ACLs of its creator', async () => {
   const lake = mkdtempSync(join(inject('sharedFolder'), 'lake-'))
@@ -42,16 +51,8 @@ it('keeps a sink to the folders of the operator and the ACLs of its creator', as
         body: JSON.stringify(body),
       })
     ).text()
-  const put = (folder: string) =>
-    call('PUT', 'config', {
-      ...{ 'connector.class': 'S3SinkConnector', topics: 'orders', 'store.url': `file:${folder}` },
-      ...{ 'format.class': 'io.confluent.connect.s3.format.json.JsonFormat', 'flush.size': '1' },
-      'value.converter': 'StringConverter',
-    })
-  const files = () =>
-    readdirSync(lake, { recursive: true, encoding: 'utf8' }).filter((name) =>
-      name.endsWith('.json'),
-    )
+  const put = (folder: string) => call('PUT', 'config', sinkTo(folder))
+  const files = () => filesIn(lake)
 
   expect(await put(lake)).toMatch(/403.*may not read the topic orders/)
   const ofTopic = mayRead(ResourceType.TOPIC, 'orders')
@@ -64,4 +65,23 @@ it('keeps a sink to the folders of the operator and the ACLs of its creator', as
   await broker.produce('orders', ['two'])
   await expect.poll(() => call('GET', 'status')).toMatch(/FAILED.*User:ann may not read the topic/)
   expect(files()).toHaveLength(1)
+})
+
+it('ends its connectors at a reset, and runs those of a snapshot', async () => {
+  const lake = mkdtempSync(join(inject('sharedFolder'), 'lake-'))
+  const broker = await startBroker({ connect: true, topics: ['orders'] })
+  onTestFinished(() => broker.close())
+  const url = `${broker.connectUrl}/connectors`
+  const text = async (path: string) => (await fetch(`${url}${path}`)).text()
+  const headers = { 'content-type': 'application/json' }
+  await fetch(`${url}/lake/config`, { method: 'PUT', headers, body: JSON.stringify(sinkTo(lake)) })
+  await broker.produce('orders', ['one'])
+  await expect.poll(() => text('/lake/offsets')).toContain('"kafka_offset":1')
+  const snapshot = broker.snapshot()
+  await broker.reset()
+  expect(await text('')).toBe('[]')
+  await broker.restore(snapshot)
+  await broker.produce('orders', ['two'])
+  await expect.poll(() => text('/lake/offsets')).toContain('"kafka_offset":2')
+  expect(filesIn(lake)).toHaveLength(2)
 })

@@ -48,6 +48,9 @@ export const startNumbers: StartSource = async ({ config, logger, report }, [sto
         return config['ends'] === 'true' ? undefined : new Promise<never>(() => undefined)
       }
       await setTimeout(setting('pause.ms'))
+      if (next === setting('fail.at') && config['failure'] === 'memory') {
+        for (const held = []; ; await setTimeout(5)) held.push(Buffer.alloc(8 * 2 ** 20, 1))
+      }
       if (next === setting('fail.at')) {
         const Failure = config['failure'] === 'lasting' ? ConnectError : RetriableError
         logger.warn({ password: config['password'] }, 'the source fails')

@@ -1,8 +1,9 @@
+import assert from 'node:assert/strict'
 import { existsSync, mkdtempSync, readFileSync } from 'node:fs'
 import { join, relative } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { build } from 'esbuild'
-import { expect, inject } from 'vitest'
+import { inject, vi } from 'vitest'
 import { type EmbeddedBroker, startBroker } from '../../../src/embed/index.ts'
 import { ANYBODY } from '../../../src/http/listener-security.ts'
 import type { State } from '../../../src/services/connect/runtime/description.ts'
@@ -13,6 +14,10 @@ const folder = mkdtempSync(join(inject('sharedFolder'), 'connect-'))
 const bundles = new Map<string, Promise<string>>()
 
 export const caller = { user: ANYBODY, address: '127.0.0.1' }
+
+/** For tests that run at the same time, each of which has an `expect` of its own. */
+export const eventually = <Value>(attempt: () => Value | Promise<Value>) =>
+  vi.waitFor(attempt, { timeout: 30_000, interval: 20 })
 
 /** Resolves to the path of a script of this folder that Node can run. */
 export function bundled(name: 'worker' | 'node-process'): Promise<string> {
@@ -61,10 +66,12 @@ export async function startRig(options: Pick<NodeOptions, 'settings' | 'user'> =
         ...{ 'connector.class': 'Lines', file: join(folder, name) },
         ...('topics.regex' in config ? config : { topics: name, ...config }),
       }),
-    async until(name: string, state: State) {
-      await expect.poll(async () => describe(name), { interval: 20 }).toMatchObject({ state })
-      return describe(name)
-    },
+    until: (name: string, state: State) =>
+      eventually(async () => {
+        const connector = await describe(name)
+        assert.equal(connector.state, state, JSON.stringify(connector))
+        return connector
+      }),
     async offsets(name: string) {
       const offsets = await connectors.offsets(caller, name)
       return offsets.map(({ offset }) => offset['next'] ?? offset['kafka_offset'])

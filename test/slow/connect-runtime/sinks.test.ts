@@ -1,11 +1,12 @@
-import { afterAll, beforeAll, describe, expect, it } from 'vitest'
+import assert from 'node:assert/strict'
+import { afterAll, beforeAll, describe, it } from 'vitest'
 import { commitOffsets } from '../../../src/client/committed-offsets.ts'
 import { deleteRecords } from '../../../src/client/records-deletion.ts'
 import { createPartitions, deleteTopics } from '../../../src/client/topics.ts'
 import { TransactionalProducer } from '../../../src/client/transactional-producer.ts'
 import { ANYBODY } from '../../../src/http/listener-security.ts'
 import { Operation } from '../../../src/security/acls/acl.ts'
-import { caller, linesOf, type Rig, startRig, upTo, values } from './rig.ts'
+import { caller, eventually, linesOf, type Rig, startRig, upTo, values } from './rig.ts'
 
 const JSON_VALUES = {
   'value.converter': 'JsonConverter',
@@ -18,13 +19,13 @@ const deadLettersIn = (topic: string) => ({
   'errors.deadletterqueue.context.headers.enable': 'true',
 })
 
-describe('a sink', () => {
+describe.concurrent('a sink', () => {
   let rig: Rig
   const denied = new Set([`${Operation.READ} all.secret`])
   const may = (operation: Operation, _: unknown, name: string) =>
     !denied.has(`${operation} ${name}`)
   const untilLines = (sink: string, ...lines: string[]) =>
-    expect.poll(() => linesOf(sink).sort()).toEqual(lines)
+    eventually(() => assert.deepEqual(linesOf(sink).sort(), lines))
   const moveTo = (name: string, kafka_offset: number) =>
     rig.connectors.alterOffsets(caller, name, [
       { partition: { kafka_topic: name, kafka_partition: 0 }, offset: { kafka_offset } },
@@ -35,7 +36,9 @@ describe('a sink', () => {
   })
   afterAll(() => rig.close())
 
-  it('reads what is committed in the topics that it may read, also in new ones', async () => {
+  it('reads what is committed in the topics that it may read, also in new ones', async ({
+    expect,
+  }) => {
     const { broker, client, connectors } = rig
     await rig.sink('all', { 'topics.regex': 'all\\..*|_ottla_.*|__.*' })
     expect((await rig.until('all', 'RUNNING')).progress.waiting).toMatch('matches no topic')
@@ -62,7 +65,7 @@ describe('a sink', () => {
     expect(linesOf('all')).toHaveLength(2)
   })
 
-  it('stops at a bad record, or stores it among the dead letters', async () => {
+  it('stops at a bad record, or stores it among the dead letters', async ({ expect }) => {
     const { broker, connectors } = rig
     const broken = { key: 'k', value: Buffer.from([0x7b, 0xff]), headers: { own: 'x' } }
     await broker.produce('bad', ['"a"', broken, '"reject"', '"b"'])
@@ -93,7 +96,7 @@ describe('a sink', () => {
     )
   })
 
-  it('does not pass a record that cannot become a dead letter', async () => {
+  it('does not pass a record that cannot become a dead letter', async ({ expect }) => {
     await rig.broker.createTopics([{ name: 'full.dead', configs: { 'max.message.bytes': 100 } }])
     await rig.broker.produce('full', ['reject', 'a'])
     await rig.sink('full', deadLettersIn('full.dead'))
@@ -103,7 +106,7 @@ describe('a sink', () => {
     expect(await rig.offsets('full')).toEqual([0])
   })
 
-  it('reads a record again that is rejected long after it was handed over', async () => {
+  it('reads a record again that is rejected long after it was handed over', async ({ expect }) => {
     const filling = upTo(40).map(() => 'x'.repeat(500_000))
     for (const value of ['reject', ...filling, 'end']) await rig.broker.produce('late', [value])
     await rig.sink('late', { ...deadLettersIn('late.dead'), 'holds.until': 'end' })
@@ -111,7 +114,9 @@ describe('a sink', () => {
     expect((await rig.broker.records('late.dead')).map((each) => each.text())).toEqual(['reject'])
   })
 
-  it('keeps the version and the state of a partition until its offset is changed', async () => {
+  it('keeps the version and the state of a partition until its offset is changed', async ({
+    expect,
+  }) => {
     const { broker, client, connectors } = rig
     await broker.createTopics([{ name: 'moved', partitions: 2 }])
     await broker.produce(
@@ -135,7 +140,9 @@ describe('a sink', () => {
     expect([of('moved-1').map((line) => line[2]), versions('moved-1')]).toEqual([['1', '2'], 1])
   })
 
-  it('skips neither deleted records nor those of a topic that was created again', async () => {
+  it('skips neither deleted records nor those of a topic that was created again', async ({
+    expect,
+  }) => {
     const { broker, client, connectors } = rig
     const trace = async () => (await rig.until('gap', 'FAILED')).tasks[0]?.trace
     await broker.produce('gap', ['a', 'b', 'c'])

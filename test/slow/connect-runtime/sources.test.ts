@@ -1,4 +1,5 @@
-import { afterAll, beforeAll, describe, expect, it } from 'vitest'
+import assert from 'node:assert/strict'
+import { afterAll, beforeAll, describe, it } from 'vitest'
 import { describeTopics } from '../../../src/client/topics.ts'
 import {
   ProducerFencedError,
@@ -8,11 +9,11 @@ import { ANYBODY } from '../../../src/http/listener-security.ts'
 import { Operation } from '../../../src/security/acls/acl.ts'
 import { Entries } from '../../../src/services/connect/runtime/entries.ts'
 import { Writer } from '../../../src/services/connect/runtime/writer.ts'
-import { caller, numbersIn, type Rig, startRig, upTo } from './rig.ts'
+import { caller, eventually, numbersIn, type Rig, startRig, upTo } from './rig.ts'
 
 const PARTITION = { of: 'test', source: 'numbers' }
 
-describe('a source', () => {
+describe.concurrent('a source', () => {
   let rig: Rig
   /** Such as "WRITE topic". */
   const denied = new Set<string>()
@@ -20,12 +21,15 @@ describe('a source', () => {
     !denied.has(`${operation} ${name}`)
   const untilNumbers = async (topic: string, numbers: number[]) => {
     await rig.broker.waitForRecords(topic, { timeoutMs: 30_000 })
-    await expect.poll(() => numbersIn(rig.broker, topic)).toEqual(numbers)
+    await eventually(async () => assert.deepEqual(await numbersIn(rig.broker, topic), numbers))
   }
 
   beforeAll(async () => {
     process.env['TEST_CONNECT_PASSWORD'] = 'swordfish'
-    const settings = { 'ottla.connect.allowed.variables': 'TEST_CONNECT_*' }
+    const settings = {
+      'ottla.connect.allowed.variables': 'TEST_CONNECT_*',
+      'ottla.connect.memory.bytes': `${192 * 2 ** 20}`,
+    }
     rig = await startRig({ settings, user: { ...ANYBODY, may } })
   })
   afterAll(() => {
@@ -33,7 +37,7 @@ describe('a source', () => {
     return rig.close()
   })
 
-  it('transforms its records, creates their topic, and reports', async () => {
+  it('transforms its records, creates their topic, and reports', async ({ expect }) => {
     const { connectors, broker, client } = rig
     await rig.source('plain', {
       ...{ transforms: 'r', 'transforms.r.type': 'RegexRouter' },
@@ -66,7 +70,9 @@ describe('a source', () => {
     expect(await connectors.topics(caller, 'plain')).toEqual([])
   })
 
-  it('goes on from its offsets, which a user may change while it is stopped', async () => {
+  it('goes on from its offsets, which a user may change while it is stopped', async ({
+    expect,
+  }) => {
     const { connectors } = rig
     await rig.source('moved', { count: '3' })
     await untilNumbers('moved', [0, 1, 2])
@@ -87,7 +93,7 @@ describe('a source', () => {
     expect(await rig.offsets('moved')).toEqual([])
   })
 
-  it('fails at a record that is too large, and skips it only if told to', async () => {
+  it('fails at a record that is too large, and skips it only if told to', async ({ expect }) => {
     await rig.source('large', {
       'large.at': '5',
       'topic.creation.default.max.message.bytes': '1000',
@@ -102,7 +108,7 @@ describe('a source', () => {
       .toMatchObject({ written: 9, errors: 1 })
   })
 
-  it('is started again after an error that may pass, and shows no secret', async () => {
+  it('is started again after an error that may pass, and shows no secret', async ({ expect }) => {
     const password = `\${env:TEST_CONNECT_PASSWORD}`
     const failing = { count: '16', 'fail.at': '12', failure: 'passing', 'offset.every': '2' }
     await rig.source('flaky', { password, ...failing })
@@ -119,7 +125,14 @@ describe('a source', () => {
     expect(rig.log.join()).not.toContain('swordfish')
   })
 
-  it('writes only where its creator may, at each moment', async () => {
+  it('fails at its limit of memory', async ({ expect }) => {
+    await rig.source('greedy', { 'fail.at': '0', failure: 'memory' })
+    expect((await rig.until('greedy', 'FAILED')).tasks[0]?.trace).toBe(
+      'it needs more than 192 MiB of memory (ottla.connect.memory.bytes)',
+    )
+  })
+
+  it('writes only where its creator may, at each moment', async ({ expect }) => {
     const { connectors, broker } = rig
     await rig.source('guarded', { count: '100000', 'pause.ms': '10' })
     await broker.waitForRecords('guarded', { timeoutMs: 30_000 })
@@ -132,7 +145,9 @@ describe('a source', () => {
       .toMatch("only for Ottla's")
   })
 
-  it('has one writer, which no open transaction of another connector holds up', async () => {
+  it('has one writer, which no open transaction of another connector holds up', async ({
+    expect,
+  }) => {
     const { client } = rig
     const entry = (next: number) => ({ kind: 'offset', id: PARTITION, value: { next } }) as const
     const first = await Writer.takeOver(client, 'fenced')
