@@ -1,9 +1,8 @@
 // Connectors in `ottla connect` for a cluster of Apache Kafka with one broker.
 import assert from 'node:assert/strict'
-import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs'
+import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { fileSink } from '../connect-api/worker.ts'
 import { check, print } from '../runner/check.ts'
 import { Command, run } from '../runner/command.ts'
 import { kafkaVersion } from '../runner/toolchains.ts'
@@ -11,12 +10,7 @@ import { ottlaMain } from '../servers/ottla.ts'
 import { startPostgres } from '../servers/postgres.ts'
 import { startRealKafka } from '../servers/real-kafka.ts'
 import { until } from '../servers/until.ts'
-
-const ROWS = 2_000
-const PLAIN_JSON = {
-  'key.converter.schemas.enable': 'false',
-  'value.converter.schemas.enable': 'false',
-}
+import { Pipeline } from './pipeline.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'connect-on-kafka-'))
 const [kafka, postgres] = await Promise.all([
@@ -25,9 +19,8 @@ const [kafka, postgres] = await Promise.all([
 ])
 const brokers = kafka.address
 const workers: Command[] = []
-/** Of the worker that answers. */
-let url = ''
-let rows = 0
+const pipeline = new Pipeline(postgres, folder)
+const { call, untilTask, insert, linesOf, eachRowArrivesOnce } = pipeline
 
 async function ottla(line: string, input = ''): Promise<string> {
   const words = [ottlaMain, ...line.split(' '), '-b', brokers]
@@ -37,79 +30,19 @@ async function ottla(line: string, input = ''): Promise<string> {
 async function startWorker(): Promise<Command> {
   const worker = new Command(process.execPath, [ottlaMain, 'connect', '--port=0', '-b', brokers])
   workers.push(worker)
-  url = await until(
+  pipeline.url = await until(
     'the worker names its address',
     () => /http:\/\/127\.0\.0\.1:\d+/.exec(worker.printed)?.[0],
   )
   return worker
 }
 
-async function call(method: string, path: string, body?: object) {
-  const headers = { 'content-type': 'application/json' }
-  const response = await fetch(`${url}/connectors/${path}`, {
-    method,
-    headers,
-    body: JSON.stringify(body),
-  })
-  const text = await response.text()
-  assert.ok(response.ok, text)
-  return text === '' ? undefined : JSON.parse(text)
-}
-
-function untilTask(name: string, state: string): Promise<{ trace: string }> {
-  return until(`${name} is ${state}`, async () => {
-    const [task] = (await call('GET', `${name}/status`)).tasks
-    return task?.state === state && task
-  })
-}
-
-async function insert(): Promise<void> {
-  await postgres.query(`insert into t select generate_series(${rows + 1}, ${rows + ROWS})`)
-  rows += ROWS
-}
-
-function linesOf(topic: string): string[] {
-  const root = join(folder, 'lake', 'topics', topic)
-  const names = existsSync(root) ? readdirSync(root, { recursive: true, encoding: 'utf8' }) : []
-  const texts = names
-    .filter((name) => name.endsWith('.json'))
-    .map((name) => readFileSync(join(root, name), 'utf8'))
-  return texts.join('').split('\n').slice(0, -1)
-}
-
-async function eachRowArrivesOnce(): Promise<void> {
-  const ids = () => linesOf('db.public.t').map((line): number => JSON.parse(line).after.id)
-  await until(`the files have ${rows} rows`, () => new Set(ids()).size >= rows)
-  const expected = Array.from({ length: rows }, (_, index) => index + 1)
-  assert.deepEqual(
-    ids().sort((one, other) => one - other),
-    expected,
-  )
-}
-
 print({ client: 'ottla connect on Apache Kafka', version: kafkaVersion })
 try {
-  const sink = {
-    ...fileSink(folder),
-    ...PLAIN_JSON,
-    'value.converter': 'JsonConverter',
-    'key.converter': 'StringConverter',
-  }
   const first = await startWorker()
 
   await check('transactions', 'a table goes through a topic into files', async () => {
-    await postgres.query('create table t (id int primary key)')
-    await insert()
-    await call('PUT', 'lake/config', {
-      ...{ ...sink, topics: '', 'topics.regex': 'db\\..*' },
-      ...{ 'flush.size': '500', 'rotate.schedule.interval.ms': '1000', timezone: 'UTC' },
-    })
-    await call('PUT', 'db/config', {
-      ...{ 'connector.class': 'PostgresConnector', 'topic.prefix': 'db', ...PLAIN_JSON },
-      ...{ 'database.hostname': postgres.host, 'database.port': `${postgres.port}` },
-      ...{ 'database.user': postgres.user, 'database.password': postgres.password },
-      ...{ 'database.dbname': 'postgres', 'topic.creation.default.partitions': '3' },
-    })
+    await pipeline.create()
     await eachRowArrivesOnce()
     assert.deepEqual(await call('GET', 'db/topics'), { db: { topics: ['db.public.t'] } })
   })
@@ -136,7 +69,7 @@ try {
   await check('offsets', 'a bad record fails a sink, until its offset is passed', async () => {
     await ottla('topic create lines -p 1')
     await ottla('produce lines', '1\n{\n3\n{\n5\n')
-    await call('PUT', 'lines/config', sink)
+    await call('PUT', 'lines/config', pipeline.sink)
     assert.match((await untilTask('lines', 'FAILED')).trace, /offset 1 of lines-0/)
     await call('PUT', 'lines/stop')
     await until(
