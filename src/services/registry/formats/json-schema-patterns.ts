@@ -1,4 +1,5 @@
 import { compileRe2, type RE2JS, RE2JSException } from '../../../base/re2.ts'
+import { withoutLookahead } from './json-schema-lookahead.ts'
 import type { Steps } from './json-schema-steps.ts'
 
 /** What compiling costs, in steps of a comparison. */
@@ -18,25 +19,35 @@ const SPACES = String.raw`\t-\r \x{a0}\x{1680}${EM_SPACES}\x{2028}\x{2029}\x{202
 const ANY = String.raw`\s\S`
 const TOKENS = /\\ud[89ab][\da-f]{2}\\ud[c-f][\da-f]{2}|\\u[\da-f]{4}|\\u\{[\da-f]{1,6}\}|\\?./gis
 
+/** A pattern matches if all of `wanted` do, and none of `unwanted`. */
+interface Program {
+  readonly wanted: readonly RE2JS[]
+  readonly unwanted: readonly RE2JS[]
+  readonly size: number
+}
+
 /** Matches the patterns of schemas with RE2, which never backtracks. */
 export class Patterns {
-  readonly #compiled = new Map<string, RE2JS | undefined>()
+  readonly #compiled = new Map<string, Program | undefined>()
   #kept = 0
 
-  /** Undefined if RE2 cannot run the pattern: it has lookaround or backreferences, or is huge. */
+  /**
+   * Undefined if RE2 cannot run the pattern: it is huge, or has backreferences, or lookaround other
+   * than lookahead right after its `^`.
+   */
   matches(pattern: string, text: string, steps: Steps): boolean | undefined {
     if (!this.#compiled.has(pattern)) this.#compile(pattern, steps)
     const program = this.#compiled.get(pattern)
-    steps.take(1 + (text.length * (program?.programSize() ?? 0)) / MATCHING_PER_STEP)
-    return program?.matcher(text).find()
+    steps.take(1 + (text.length * (program?.size ?? 0)) / MATCHING_PER_STEP)
+    const isFound = (part: RE2JS) => part.matcher(text).find()
+    return program?.wanted.every(isFound) && !program.unwanted.some(isFound)
   }
 
   #compile(pattern: string, steps: Steps): void {
     const wide = pattern.match(WIDE_CLASSES)?.length ?? 0
     steps.take(pattern.length * STEPS_PER_CHARACTER + wide * STEPS_PER_WIDE_CLASS)
-    const program = compiled(pattern)
-    const size = program?.programSize() ?? 0
-    steps.take(size * STEPS_PER_INSTRUCTION)
+    const program = compiled(pattern, steps)
+    const size = program?.size ?? 0
     this.#kept += size
     if (this.#kept > MAX_KEPT) {
       this.#compiled.clear()
@@ -58,9 +69,17 @@ function prefixOf(pattern: string): string {
   return repetition === undefined ? literal : literal.slice(0, -1)
 }
 
-function compiled(pattern: string): RE2JS | undefined {
+function compiled(pattern: string, steps: Steps): Program | undefined {
+  let size = 0
+  const compile = (part: string) => {
+    const program = compileRe2(translated(part))
+    size += program.programSize()
+    steps.take(program.programSize() * STEPS_PER_INSTRUCTION)
+    return program
+  }
   try {
-    return compileRe2(translated(pattern))
+    const { wanted, unwanted } = withoutLookahead(pattern)
+    return { wanted: wanted.map(compile), unwanted: unwanted.map(compile), size }
   } catch (error) {
     if (error instanceof RE2JSException) return undefined
     throw error

@@ -131,7 +131,7 @@ describe('JSON Schema', () => {
   const user = parsed('JSON', {
     type: 'object',
     required: ['age'],
-    properties: { age: { type: 'integer', minimum: 0 }, code: { pattern: '^(?!x)' } },
+    properties: { age: { type: 'integer', minimum: 0 }, code: { pattern: '(?<!x)a' } },
     additionalProperties: { type: 'number' },
   })
 
@@ -145,6 +145,22 @@ describe('JSON Schema', () => {
     ['{"age":3,"\xff":1}', 'the text is not UTF-8'],
   ])('%s', (text, message) => {
     expect(misfitOf(user, Buffer.from(text, 'latin1'))?.message).toEqual(message)
+  })
+
+  it.each([
+    String.raw`^(?!\.)(?!.*\.\.)[\w.]+@\w+$`,
+    String.raw`^(?!^[-+.]*$)[+-]?\d*\.?\d*$`,
+    String.raw`^(?=.*[)|(])(?=a|\()(.)(?:.|..)$`,
+  ])('runs the lookahead of %s as JavaScript does', (pattern) => {
+    const schema = parsed('JSON', { pattern })
+    const texts = ['a.b@c', '.a@c', 'a..b@c', 'a@', '-1.5', '-.', '', 'a|', '(ab', 'b)', 'ab']
+    const fitting = texts.filter((text) => !misfitOf(schema, Buffer.from(JSON.stringify(text))))
+    expect(fitting).toEqual(texts.filter((text) => new RegExp(pattern).test(text)))
+    expect(fitting).not.toEqual([])
+  })
+
+  it.each(['^(?!a)b|c', '^(?!a)?b', '^(?=a)a(?!b)', '^(?=a'])('does not guess at %s', (pattern) => {
+    expect(misfitOf(parsed('JSON', { pattern }), Buffer.from('"c"'))?.message).toMatch(/lookaround/)
   })
 
   it('keeps names and values of the record out of the text for logs', () => {
