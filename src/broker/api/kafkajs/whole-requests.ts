@@ -1,6 +1,11 @@
 import { ErrorCode, type ProduceRequest } from '#protocol'
 import { TimeBudget } from '../../../env/time-budget.ts'
-import { HEADER_BYTES, NO_PRODUCER_ID, producerIdOf } from '../../../records/batch.ts'
+import {
+  HEADER_BYTES,
+  NO_PRODUCER_ID,
+  producerEpochOf,
+  producerIdOf,
+} from '../../../records/batch.ts'
 import type { AppendRequest, PartitionAppend } from '../../replica/append-request.ts'
 import { Check, checkNow } from '../../replica/batch-checks.ts'
 import type { CheckedBatch } from '../../replica/checked-batch.ts'
@@ -33,6 +38,9 @@ export function isCheckedAsWhole(
   const hasAskedNothing = apiVersionsVersion === undefined && metadataVersion === undefined
   if (!hasAskedNothing && metadataVersion !== METADATA_OF_KAFKAJS) return false
   if (topicData.length === 1 && topicData[0]?.partitionData.length === 1) return false
+  // Other clients with these versions, such as Sarama, have the epoch -1 unless they are idempotent.
+  const first = topicData[0]?.partitionData[0]?.records
+  if (first && first.length >= HEADER_BYTES && producerEpochOf(first, 0) < 0) return false
   return topicData.some(({ name, partitionData }) =>
     partitionData.some(({ index }) => {
       const partition = broker.replicas.find(name, false, index)
