@@ -2,7 +2,15 @@ import { TOPIC_NAME_STRATEGY } from './keys/produce-checks.ts'
 import type { TopicConfig } from './topic-config.ts'
 
 export function validatesSchemas(config: TopicConfig): boolean {
-  return config['confluent.value.schema.validation'] || config['confluent.key.schema.validation']
+  return config['confluent.key.schema.validation'] || validatesValues(config)
+}
+
+/** Whoever sets only `ottla.schema.validation` expects a check. */
+function validatesValues(config: TopicConfig): boolean {
+  return (
+    config['confluent.value.schema.validation'] ??
+    (config['ottla.schema.validation'] !== null && !config['confluent.key.schema.validation'])
+  )
 }
 
 /** What has to be known of keys or values: nothing, their schemas, or also their record types. */
@@ -10,10 +18,7 @@ export function lookingAt(config: TopicConfig, part: 'key' | 'value'): 'no' | 'i
   const [isValidated, strategy] =
     part === 'key'
       ? [config['confluent.key.schema.validation'], config['confluent.key.subject.name.strategy']]
-      : [
-          config['confluent.value.schema.validation'],
-          config['confluent.value.subject.name.strategy'],
-        ]
+      : [validatesValues(config), config['confluent.value.subject.name.strategy']]
   if (!isValidated) return 'no'
   return strategy === TOPIC_NAME_STRATEGY ? 'ids' : 'messages'
 }

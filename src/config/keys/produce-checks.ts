@@ -28,9 +28,9 @@ export const produceCheckKeys = {
   },
   'confluent.value.schema.validation': {
     type: 'boolean',
-    default: false,
+    default: null,
     listedIfSet: true,
-    doc: 'Whether a value that is not null must have the id of a schema that is registered under its subject.',
+    doc: 'Whether a value that is not null must have the id of a schema that is registered under its subject. If unset: true if ottla.schema.validation is set and keys are not checked.',
   },
   'confluent.key.subject.name.strategy': {
     ...strategy,
@@ -42,10 +42,10 @@ export const produceCheckKeys = {
   },
   'ottla.schema.validation': {
     type: 'string',
-    default: 'id',
+    default: null,
     values: ['id', 'content'],
     listedIfSet: true,
-    doc: 'What confluent.key.schema.validation and confluent.value.schema.validation check. id: that the schema is registered. content: also that the data fits it.',
+    doc: 'What confluent.key.schema.validation and confluent.value.schema.validation check. id, as if unset: that the schema is registered. content: also that the data fits it. Without those two, it has values checked.',
   },
   'ottla.backlog.groups': {
     type: 'list',
@@ -69,6 +69,6 @@ export const produceCheckKeys = {
     default: 'throttle',
     values: ['throttle', 'refuse'],
     listedIfSet: true,
-    doc: 'How producers are held. throttle: their batches are stored, and their connections pause. refuse: they get a retriable error.',
+    doc: 'How producers are held. throttle: each request waits for the groups, up to 5 seconds, and is then stored. refuse: they get a retriable error.',
   },
 } as const satisfies KeyRows

@@ -109,6 +109,15 @@ it('takes the schemas of its subject from the moment they are registered until t
   await expect(broker.produce('ids', ['text'])).rejects.toThrow(/no schema id/)
 })
 
+it('checks values if only the depth is set, unless that is switched off', async () => {
+  const { producer, errors } = await topicWith('depth', { 'ottla.schema.validation': 'content' })
+  const id = await register('depth-value', avro('Deep'))
+  const records = [{ key: Buffer.from('any'), value: hex(id) }, hex(id, '04')]
+  expect(await errors(records)).toEqual([expect.stringMatching(/^1: .*field sku/)])
+  await producer.configure('depth', 'confluent.value.schema.validation', 'false')
+  expect(await errors(records)).toEqual([])
+})
+
 it('finds schemas of keys, in contexts, behind aliases and in headers', async () => {
   const { errors } = await topicWith('keys', {
     'confluent.key.schema.validation': 'true',
