@@ -90,7 +90,7 @@ async function checkHolding(client: Client): Promise<void> {
       await until('the limit is reached', async () => (await endOf(topic)) >= 20)
       await until(
         'it is held',
-        async () => (await metric('ottla_backlog_held_batches_total', topic)) > 1,
+        async () => (await metric('ottla_backlog_held_batches_total', topic)) > 0,
       )
       const words = ['topic', 'describe', topic, '-o', 'json', '-b', server.address]
       const { stdout } = await run(process.execPath, [ottlaMain, ...words])

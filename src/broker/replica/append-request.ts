@@ -60,8 +60,10 @@ export class PartitionAppend extends PendingAppend {
 export class AppendRequest {
   /** The pause that back-pressure asks of the producer. */
   throttleMs = 0
+  /** Until when back-pressure lets its batches wait. */
+  heldUntilMs: number | undefined = undefined
+  readonly timeoutMs: number
   readonly #acks: number
-  readonly #timeoutMs: number
   readonly #clock: Clock
   #waiting = 0
   #appends: PartitionAppend[] = []
@@ -73,7 +75,7 @@ export class AppendRequest {
 
   constructor(acks: number, timeoutMs: number, clock: Clock) {
     this.#acks = acks
-    this.#timeoutMs = timeoutMs
+    this.timeoutMs = timeoutMs
     this.#clock = clock
   }
 
@@ -179,7 +181,7 @@ export class AppendRequest {
 
   #startTimer(): void {
     if (this.#waiting === 0 || this.#timer !== undefined) return
-    this.#timer = this.#clock.after(Math.max(this.#timeoutMs, 0), () => this.#expire())
+    this.#timer = this.#clock.after(Math.max(this.timeoutMs, 0), () => this.#expire())
   }
 
   /** Answers with REQUEST_TIMED_OUT. The batches stay in the log and may still be replicated. */

@@ -4,7 +4,7 @@ import type { Clock, Logger, Timer } from '../../env/env.ts'
 import { within } from '../../env/pause.ts'
 import { eachInChunks } from '../../env/time-budget.ts'
 import { type AppendResult, refused } from '../log/append-result.ts'
-import type { CheckedBatch, Sender } from './checked-batch.ts'
+import { type CheckedBatch, NO_CONNECTION, type Sender } from './checked-batch.ts'
 import type { Partition } from './partition.ts'
 import {
   type FindPosition,
@@ -36,10 +36,10 @@ const QUICK_FOR_MS = 2_000
 const USUAL_MS = 1_000
 /** After this time a measurement counts as unknown, until it ends. A batch may wait for it. */
 const MEASURE_MS = 3_000
-/**
- * The pause of a throttled connection is half of the time held so far, within these. Five requests
- * in flight stay well below the 30 s after which producers give one up.
- */
+/** How long a throttled request waits. Five of them in flight stay within their timeout. */
+const WAIT_PER_TIMEOUT = 1 / 6
+const MAX_WAIT_MS = 5_000
+/** The pause that follows is half of the time held so far, less that wait, within these. */
 const MIN_PAUSE_MS = 250
 const MAX_PAUSE_MS = 3_000
 /**
@@ -62,7 +62,7 @@ interface Watch {
 
 interface Hold {
   readonly sinceMs: number
-  /** Batches that wait for the pause of their connection. */
+  /** Batches that wait for its end. */
   readonly paused: Set<() => void>
   passedMs: number
   isLogged: boolean
@@ -93,7 +93,9 @@ export class BackPressure {
     const watch = this.#watchOf(partition)
     const { backlog, hold } = watch
     const isHeld = hold !== undefined && backlog.holders.length > 0
-    if (!isHeld && !checked.hasAwaitedBacklog && backlog.mayBeOver) {
+    // A writer in this process does not retry, so it is not refused for an old measurement.
+    const mustMeasure = isHeld ? checked.sender.connectionId === NO_CONNECTION : backlog.mayBeOver
+    if (mustMeasure && !checked.hasAwaitedBacklog) {
       checked.hasAwaitedBacklog = true
       return checked.waitFor(this.#measure(watch))
     }
@@ -145,22 +147,27 @@ export class BackPressure {
     for (const { hold } of this.#held) for (const wake of hold?.paused ?? []) wake()
   }
 
+  /**
+   * The batch waits here first, since only that can end as soon as the group has caught up, and
+   * many clients ignore a pause. It is stored before its producer would give the request up.
+   */
   #throttle(checked: CheckedBatch, watch: Watch, hold: Hold): AppendResult | undefined {
     const { request, sender } = checked
     const { clock } = this.#options
     const nowMs = clock.monotonicMs()
-    const leftMs = (this.#pausedUntilMs.get(sender) ?? 0) - nowMs
-    // A request pauses once, however many of its partitions are held.
-    if (request.throttleMs === 0 && leftMs > 0 && !checked.hasAwaitedPause) {
-      checked.hasAwaitedPause = true
-      return checked.waitFor(pauseWithin(hold, clock, leftMs))
+    const waitMs = Math.min(MAX_WAIT_MS, Math.max(0, request.timeoutMs) * WAIT_PER_TIMEOUT)
+    // A request waits once, however many of its partitions are held.
+    request.heldUntilMs ??= Math.max(nowMs + waitMs, this.#pausedUntilMs.get(sender) ?? 0)
+    if (!checked.wasHeld) watch.heldBatches++
+    checked.wasHeld = true
+    if (nowMs < request.heldUntilMs) {
+      return checked.waitFor(pauseWithin(hold, clock, request.heldUntilMs - nowMs))
     }
     // Its producer has given up, and may have sent it again.
     if (sender.closed && request.isAnswered) return refused(ErrorCode.NOT_LEADER_OR_FOLLOWER)
-    const pauseMs = Math.min(MAX_PAUSE_MS, Math.max(MIN_PAUSE_MS, (nowMs - hold.sinceMs) / 2))
-    request.throttleMs = Math.max(request.throttleMs, Math.round(pauseMs))
+    const pauseMs = Math.min(MAX_PAUSE_MS, (nowMs - hold.sinceMs) / 2) - waitMs
+    request.throttleMs = Math.round(Math.max(request.throttleMs, MIN_PAUSE_MS, pauseMs))
     this.#pausedUntilMs.set(sender, nowMs + request.throttleMs)
-    watch.heldBatches++
     checked.isLetThrough = true
     return undefined
   }

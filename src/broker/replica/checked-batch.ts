@@ -14,8 +14,15 @@ export interface Sender {
   readonly closed: boolean
 }
 
+export const NO_CONNECTION = -1
+
 export function senderInProcess(name: string): Sender {
-  return { connectionId: -1, remoteAddress: 'in process', principal: { name }, closed: false }
+  return {
+    connectionId: NO_CONNECTION,
+    remoteAddress: 'in process',
+    principal: { name },
+    closed: false,
+  }
 }
 
 /** A batch on its way through `ProducerChecks`, with what it has waited for. */
@@ -29,7 +36,8 @@ export class CheckedBatch {
   /** Never rejects. */
   waiting: Promise<void> | undefined
   hasAwaitedBacklog = false
-  hasAwaitedPause = false
+  /** So that it is counted once. */
+  wasHeld = false
   /** True once back-pressure has let it through. */
   isLetThrough = false
   verdict: SchemaVerdict | undefined

@@ -2,10 +2,11 @@ import { mkdtempSync, readdirSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { Kafka, logLevel } from 'kafkajs'
-import { expect, it, onTestFinished } from 'vitest'
+import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest'
 import { ErrorCode } from '#protocol'
 import { commitOffsets } from '../../../src/client/committed-offsets.ts'
 import {
+  type EmbeddedBroker,
   type EmbeddedKafka,
   type StartOptions,
   startBroker,
@@ -52,6 +53,15 @@ async function backlogOf(kafka: EmbeddedKafka) {
 const untilCode = (producer: WireProducer, code: number) =>
   expect.poll(() => producer.code('t', kilobyte())).toBe(code)
 
+// The last test needs a hold that is 5 s old, so that begins before the others.
+let full: EmbeddedBroker
+beforeAll(async () => {
+  full = await startBroker({ host: HOST, topics: [{ name: 't', configs: LIMIT }] })
+  await full.produce('t', [VALUE, VALUE, VALUE])
+  await described(full)
+})
+afterAll(() => full.close())
+
 it('holds at every leader, wherever the coordinator is, and after a failover', async () => {
   const cluster = await startCluster({ host: HOST, topics: [{ name: 't', configs: LIMIT }] })
   onTestFinished(() => cluster.close())
@@ -83,7 +93,8 @@ it('holds and lets go while the clock stands still, also the library itself', as
   await untilCode(producer, HELD)
   await expect(broker.produce('t', [VALUE])).rejects.toThrow(/ottla.backlog.max.bytes/)
   await commit(broker, 1_000)
-  await untilCode(producer, NONE)
+  await broker.produce('t', [VALUE])
+  expect(await producer.code('t', kilobyte())).toBe(NONE)
   expect(await backlogOf(broker)).toMatchObject({
     backlogBytes: 0,
     producers: 'free',
@@ -107,22 +118,6 @@ it('holds for a webhook until it has delivered', async () => {
   expect(await backlogOf(broker)).toMatchObject({ group, offset: 0, producers: 'refused' })
   open()
   await untilCode(producer, NONE)
-})
-
-it('gives a first record to a group that starts at the end of a full log', async () => {
-  const { broker, producer } = await started()
-  await untilCode(producer, HELD)
-  const kafka = new Kafka({ brokers: broker.brokers, logLevel: logLevel.NOTHING })
-  const consumer = await connected(kafka.consumer({ groupId: 'g', maxWaitTimeInMs: 50 }))
-  await consumer.subscribe({ topics: ['t'], fromBeginning: false })
-  const offsets: number[] = []
-  await consumer.run({
-    eachMessage: async ({ message }) => void offsets.push(Number(message.offset)),
-  })
-  await expect
-    .poll(() => producer.code('t', kilobyte()).then(() => offsets.length))
-    .toBeGreaterThan(1)
-  expect(offsets[0]).toBeGreaterThanOrEqual(3)
 })
 
 it('counts what is only in the bucket', async () => {
@@ -163,4 +158,20 @@ it('lets go when compaction has made the backlog small', async () => {
   }
   await expect.poll(compacted).toMatchObject({ offset: null, producers: 'free' })
   expect(await broker.records('t')).toHaveLength(2)
+})
+
+it('gives a first record to a group that starts at the end of a full log', async () => {
+  const producer = await WireProducer.of(full)
+  expect(await producer.code('t', kilobyte())).toBe(HELD)
+  const kafka = new Kafka({ brokers: full.brokers, logLevel: logLevel.NOTHING })
+  const consumer = await connected(kafka.consumer({ groupId: 'g', maxWaitTimeInMs: 50 }))
+  await consumer.subscribe({ topics: ['t'], fromBeginning: false })
+  const offsets: number[] = []
+  await consumer.run({
+    eachMessage: async ({ message }) => void offsets.push(Number(message.offset)),
+  })
+  await expect
+    .poll(() => producer.code('t', kilobyte()).then(() => offsets.length))
+    .toBeGreaterThan(1)
+  expect(offsets[0]).toBeGreaterThanOrEqual(3)
 })

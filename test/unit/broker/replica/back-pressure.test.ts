@@ -20,6 +20,7 @@ import { type LogLine, recordingLogger } from '../../recording-logger.ts'
 const { NONE, KAFKA_STORAGE_ERROR: HELD } = ErrorCode
 const kilobyte = (options = {}) => batchOf([Buffer.alloc(1_000)], options)
 const BATCH_BYTES = kilobyte().length
+const THROTTLE = { 'ottla.backlog.policy': 'throttle' }
 const soon = { interval: 10 }
 
 async function started(settings: Record<string, string> = {}) {
@@ -147,24 +148,43 @@ it('counts neither open nor aborted transactions, nor markers at the end', async
   await goesOn()
 })
 
-it('throttles a connection, and lets it go on at once when the group has caught up', async () => {
-  const { broker, producer, partition, commit, codes } = await started({
-    'ottla.backlog.policy': 'throttle',
-  })
+it('lets a throttled batch wait until the group has caught up, on any connection', async () => {
+  const { broker, producer, partition, commit, codes } = await started(THROTTLE)
   await codes(3)
+  const [second, third] = [
+    await WireProducer.connect(broker.port),
+    await WireProducer.connect(broker.port),
+  ]
+  const sent = Promise.all([producer.send('t', kilobyte()), second.send('t', kilobyte())])
+  const { backPressure } = broker.context.replicas.checks!
+  await expect
+    .poll(async () => (await backPressure.report([partition]))[0]?.heldBatches, soon)
+    .toBe(2)
+  expect(await third.send('t', kilobyte(), 1)).toMatchObject({ errorCode: NONE, throttleTimeMs: 0 })
+  expect(partition.log.logEndOffset).toBe(3)
+  await commit(3)
+  expect(await sent).toMatchObject(Array(2).fill({ errorCode: NONE, throttleTimeMs: 0 }))
+})
+
+it('stores a throttled request before its timeout, and makes the next wait for its pause', async () => {
+  const { producer, partition, codes } = await started(THROTTLE)
+  await codes(3)
+  const topicData = [{ name: 't', partitionData: [{ index: 0, records: kilobyte() }] }]
+  const send = () => producer.client.send('Produce', 9, { acks: 1, timeoutMs: 300, topicData })
   const startMs = performance.now()
-  const [first, second] = await Promise.all([
-    producer.send('t', kilobyte()),
-    producer.send('t', kilobyte()),
-  ])
-  expect([first.errorCode, second.errorCode]).toEqual([NONE, NONE])
-  expect(first.throttleTimeMs).toBeGreaterThanOrEqual(250)
-  expect(performance.now() - startMs).toBeGreaterThan(first.throttleTimeMs - 5)
-  const other = await WireProducer.connect(broker.port)
-  expect(await other.send('t', kilobyte(), 1)).toMatchObject({ errorCode: NONE, throttleTimeMs: 0 })
-  await commit(100)
-  await expect.poll(async () => (await producer.send('t', kilobyte())).throttleTimeMs, soon).toBe(0)
-  expect(partition.log.logEndOffset).toBeGreaterThan(5)
+  const [{ throttleTimeMs }] = await Promise.all([send(), send()])
+  expect(throttleTimeMs).toBeGreaterThanOrEqual(250)
+  expect(performance.now() - startMs).toBeGreaterThan(300 / 6 + throttleTimeMs - 5)
+  expect(partition.log.logEndOffset).toBe(5)
+})
+
+it('refuses only the held batch of another client with the versions of kafkajs', async () => {
+  const { producer, codes } = await started()
+  await codes(3)
+  const partitionData = [0, 1].map((index) => ({ index, records: kilobyte() }))
+  const request = { acks: 1, timeoutMs: 30_000, topicData: [{ name: 't', partitionData }] }
+  const { responses } = await producer.client.send('Produce', 7, request)
+  expect(responses[0]?.partitionResponses.map(({ errorCode }) => errorCode)).toEqual([HELD, NONE])
 })
 
 it('throttles a producer with acks=0 instead of losing its records', async () => {
