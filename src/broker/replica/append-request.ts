@@ -112,8 +112,8 @@ export class AppendRequest {
     else if (this.#acks === ACKS_ALL) this.#startTimer()
   }
 
-  refuseDeferred(append: PartitionAppend, errorCode: ErrorCode): void {
-    append.fail(errorCode, null)
+  refuseDeferred(append: PartitionAppend, errorCode: ErrorCode, message?: string): void {
+    append.fail(errorCode, message ?? null)
     this.settled(errorCode)
   }
 

@@ -63,6 +63,12 @@ export class CheckedBatch {
     return this.waiting !== undefined
   }
 
+  /** Size of the records that its check has decompressed and kept. */
+  get plainBytes(): number {
+    const { admitted } = this
+    return Buffer.isBuffer(admitted) ? (findingsOf(admitted)?.records?.length ?? 0) : 0
+  }
+
   /** Moves the batch to memory that outlasts the handler of its request. */
   keep(): void {
     if (this.#isKept) return

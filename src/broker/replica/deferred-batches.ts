@@ -6,6 +6,7 @@ import {
   producerIdOf,
 } from '../../records/batch.ts'
 import type { Admission } from '../log/append-check.ts'
+import type { AppendResult } from '../log/append-result.ts'
 import type { AppendRequest, PartitionAppend } from './append-request.ts'
 import type { Partition } from './partition.ts'
 import type { RetryOrder } from './retry-order.ts'
@@ -46,7 +47,8 @@ export function mustDefer(partition: Partition, batch: Buffer): boolean {
 
 /**
  * Appends the waiting batches once the coordinator has confirmed their partitions. An unexpected
- * error is an unhandled rejection, as for any bug outside of a handler.
+ * error is an unhandled rejection, as for any bug outside of a handler. `isAtOnce` is as for
+ * `resumeDeferred`.
  */
 export function appendDeferred(
   host: DeferredBatchesHost,
@@ -55,27 +57,58 @@ export function appendDeferred(
   transactionalId: string | null,
   joining: Joining,
   knowsAbortable: boolean,
+  isAtOnce: boolean,
 ): void {
+  if (isAtOnce && !deferred.some(({ partition, batch }) => mustDefer(partition, batch))) {
+    resumeDeferred(host, appends, deferred, () => ErrorCode.NONE, isAtOnce)
+    return
+  }
   const writer = writerOf(transactionalId, deferred)
   if (typeof writer === 'number') {
     for (const { append } of deferred) appends.refuseDeferred(append, writer)
     return
   }
-  const { retryOrder } = host.replicas
   // A request may contain a partition twice; it is queued once.
   const partitions = [...new Set(deferred.map(({ partition }) => partition))]
   void whenInTransaction(host, writer, joining, partitions, (codes) => {
     const codeOf = new Map(partitions.map((partition, index) => [partition, codes[index]!]))
-    for (const { append, topic, partition, batch, checked } of deferred) {
+    const refusalOf = (partition: Partition) => {
       const code = codeOf.get(partition)!
-      if (code !== ErrorCode.NONE) {
-        appends.refuseDeferred(append, refusalOfWrite(code, joining, knowsAbortable))
-      } else if (retryOrder.overtakes(topic, partition, batch)) {
-        appends.refuseDeferred(append, ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER)
-      } else appends.resume(append, partition, batch, checked)
-      if (append.errorCode !== ErrorCode.NONE) retryOrder.rejected(topic, partition, append, batch)
+      return code === ErrorCode.NONE ? code : refusalOfWrite(code, joining, knowsAbortable)
     }
+    resumeDeferred(host, appends, deferred, refusalOf, isAtOnce)
   })
+}
+
+/** With `isAtOnce`, none of the batches is appended if a key index refuses one. */
+function resumeDeferred(
+  { replicas: { retryOrder } }: DeferredBatchesHost,
+  appends: AppendRequest,
+  deferred: readonly DeferredBatch[],
+  refusalOf: (partition: Partition) => ErrorCode,
+  isAtOnce: boolean,
+): void {
+  const refusal = isAtOnce ? firstKeyRefusal(deferred) : undefined
+  for (const { append, topic, partition, batch, checked } of deferred) {
+    const code = refusalOf(partition)
+    if (code !== ErrorCode.NONE) appends.refuseDeferred(append, code)
+    else if (refusal !== undefined) {
+      appends.refuseDeferred(append, refusal.errorCode, refusal.message)
+    } else if (retryOrder.overtakes(topic, partition, batch)) {
+      appends.refuseDeferred(append, ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER)
+    } else appends.resume(append, partition, batch, checked)
+    if (append.errorCode !== ErrorCode.NONE) retryOrder.rejected(topic, partition, append, batch)
+  }
+}
+
+function firstKeyRefusal(deferred: readonly DeferredBatch[]): AppendResult | undefined {
+  for (const { partition, checked } of deferred) {
+    const { log } = partition
+    if (!Buffer.isBuffer(checked) || partition.refusal(-1) !== ErrorCode.NONE) continue
+    const refusal = log.isRetry(checked) ? undefined : log.keyIndex?.batches.check(checked, true)
+    if (refusal !== undefined) return refusal
+  }
+  return undefined
 }
 
 /** Returns the transaction to which the batches belong, or the error if there is none. */

@@ -9,8 +9,9 @@ import {
 import { bigBuffers } from '../../base/big-buffers.ts'
 import type { BrokerConfig } from '../../config/broker-config.ts'
 import { type Clock, DiskError, type Logger, NetworkError, type Timer } from '../../env/env.ts'
-import { within } from '../../env/pause.ts'
+import { othersTurn, within } from '../../env/pause.ts'
 import { baseOffsetOf, HEADER_BYTES, lastOffsetOf, sizeOf } from '../../records/batch.ts'
+import { codecWork } from '../../records/decompress.ts'
 import { FollowedPartition } from './followed-partition.ts'
 import type { LeaderEndpoint } from './leader-endpoint.ts'
 import type { Partition } from './partition.ts'
@@ -37,6 +38,8 @@ const MAX_EPOCH = 2_147_483_647
 const FIRST_RETRY_MS = 20
 /** A log that takes longer to store its records, or to be truncated, does not delay the others. */
 const MAX_WAIT_MS = 500
+/** Bytes that key indexes may decompress in one turn of the event loop, and for one partition. */
+const CODEC_WORK_PER_TURN = 16 * 1024 * 1024
 /**
  * After a partition has been added, others may follow. During this time fetches wait only briefly.
  */
@@ -334,8 +337,14 @@ export class FollowerFetcher {
 
   async #accept(response: FetchResponse): Promise<void> {
     const later: Promise<void>[] = []
+    let workEnd = codecWork() + CODEC_WORK_PER_TURN
     for (const { topicId, partitions } of response.responses) {
       for (const fetched of partitions) {
+        if (codecWork() > workEnd) {
+          await othersTurn(this.#options.clock)
+          workEnd = codecWork() + CODEC_WORK_PER_TURN
+          if (this.#stopped) return
+        }
         const followed = this.#followed.get(keyOf(topicId, fetched.partitionIndex))
         // Skip answers to requests from before this partition's role changed.
         if (followed === undefined || followed.told === undefined || !followed.isCurrent) continue
@@ -388,8 +397,10 @@ export class FollowerFetcher {
     const { partition } = followed
     const { records, highWatermark, logStartOffset } = fetched
     this.#options.throttle.copied(partition, records)
+    // What is left over is fetched again.
+    const workEnd = codecWork() + CODEC_WORK_PER_TURN
     for (const chunk of records ?? []) {
-      for (let at = 0; at < chunk.length; ) {
+      for (let at = 0; at < chunk.length && codecWork() <= workEnd; ) {
         const size = Math.min(Math.max(sizeOf(chunk, at), 1), chunk.length - at)
         const batch = chunk.subarray(at, at + size)
         if (this.#beginsBefore(partition, batch)) {

@@ -2,7 +2,7 @@ import { ErrorCode } from '#protocol'
 import { validatesSchemas } from '../../config/schema-validation.ts'
 import type { TopicConfig } from '../../config/topic-config.ts'
 import { HEADER_BYTES } from '../../records/batch.ts'
-import type { Admission } from '../log/append-check.ts'
+import { type Admission, admit } from '../log/append-check.ts'
 import { type AppendResult, refused } from '../log/append-result.ts'
 import type { AppendRequest, PartitionAppend } from './append-request.ts'
 import type { BackPressure } from './back-pressure.ts'
@@ -12,7 +12,7 @@ import { limitsBacklog } from './partition-backlog.ts'
 import type { SchemaChecks } from './schema-checks.ts'
 
 export function hasProducerChecks(config: TopicConfig): boolean {
-  return validatesSchemas(config) || limitsBacklog(config)
+  return validatesSchemas(config) || limitsBacklog(config) || config['ottla.key.index']
 }
 
 /** What a topic may ask of its producers besides a valid batch: patience, and schemas. */
@@ -52,6 +52,7 @@ export class ProducerChecks {
     const held = this.backPressure.refusalOf(checked)
     if (checked.isWaiting) return undefined
     checked.refusal = held ?? this.schemas.refusalOf(checked)
+    if (checked.refusal === undefined && !checked.isWaiting) lookUpKeys(checked)
     return checked.refusal
   }
 
@@ -60,6 +61,16 @@ export class ProducerChecks {
     this.backPressure.stop()
     this.schemas.stop()
   }
+}
+
+/** Reads what the key index will need for the append, and waits if that takes long. */
+function lookUpKeys(checked: CheckedBatch): void {
+  const { log } = checked.partition
+  if (log.keyIndex === undefined) return
+  checked.admitted ??= admit(checked.batch, log.currentRules())
+  if (!Buffer.isBuffer(checked.admitted)) return
+  const work = log.keyIndex.batches.lookAhead(checked.admitted)
+  if (work !== undefined) checked.waitFor(work)
 }
 
 /** The last batch from this process that waits, for each partition. */

@@ -1,9 +1,13 @@
 import { readFileSync } from 'node:fs'
+import { Kafka, logLevel, Partitioners } from 'kafkajs'
 import { expect, it } from 'vitest'
 import { ErrorCode } from '#protocol'
 import { keyIndexFamilies } from '../../../src/broker/metrics/key-index-families.ts'
 import { createPartitions } from '../../../src/client/topics.ts'
 import { startBroker } from '../../../src/embed/index.ts'
+import { partitionOfKey } from '../../../src/records/key-partition.ts'
+import { connected } from '../../connected.ts'
+import { HOST } from '../../host.ts'
 import { Site, TIERED } from '../../unit/broker/backup/site.ts'
 import { oneBroker, untilSame } from '../../unit/mirror/side.ts'
 
@@ -71,3 +75,53 @@ it('a snapshot brings the index back with its records', async () => {
   await raise(9, 1)
   expect(await broker.history('accounts', 'ann')).toHaveLength(10)
 })
+
+it.each([false, true])(
+  'loses no write of kafkajs whose sends to two partitions conflict (transactions: %s)',
+  async (isTransactional) => {
+    const topics = [{ name: 'accounts', partitions: 2, configs: INDEXED }]
+    await using broker = await startBroker({ host: HOST, topics })
+    const { brokers } = broker
+    const kafka = new Kafka({ brokers, logLevel: logLevel.NOTHING, connectionTimeout: 30_000 })
+    const acknowledged = new Map<string, string[]>()
+    let conflicts = 0
+    const write = async (own: string) => {
+      const producer = await connected(
+        kafka.producer({
+          idempotent: true,
+          createPartitioner: Partitioners.DefaultPartitioner,
+          retry: { initialRetryTime: 10, retries: 100 },
+          ...(isTransactional && { transactionalId: own }),
+        }),
+      )
+      const message = async (key: string, value: string) => {
+        const offset = (await broker.history('accounts', key)).at(-1)?.offset ?? -1
+        return { key, value, headers: { 'ottla-expected-offset': `${offset}` } }
+      }
+      const values: string[] = []
+      acknowledged.set(own, values)
+      for (let tries = 0; values.length < 4; tries++) {
+        const messages = [await message(own, `${tries}`), await message('bank', own)]
+        if (tries === 1) messages[1]!.headers['ottla-expected-offset'] = '999'
+        const transaction = isTransactional ? await producer.transaction() : undefined
+        try {
+          await (transaction ?? producer).send({ topic: 'accounts', messages })
+          await transaction?.commit()
+          values.push(`${tries}`)
+        } catch (error) {
+          expect(error).toMatchObject({ type: 'INVALID_RECORD' })
+          conflicts++
+          await transaction?.abort()
+        }
+      }
+    }
+    const partitionOf = (key: string) => partitionOfKey(Buffer.from(key), 0, key.length, 2)
+    const others = [...'abcdefghij'].filter((key) => partitionOf(key) !== partitionOf('bank'))
+    await Promise.all(others.slice(0, 3).map(write))
+    expect(conflicts).toBeGreaterThan(2)
+    for (const [key, values] of acknowledged) {
+      const stored = async () => (await broker.history('accounts', key)).map((it) => `${it.value}`)
+      await expect.poll(stored).toEqual(values)
+    }
+  },
+)

@@ -20,7 +20,7 @@ import { CheckedBatch } from '../../replica/checked-batch.ts'
 import { appendDeferred, type DeferredBatch, mustDefer } from '../../replica/deferred-batches.ts'
 import { ACKS_ALL, ACKS_LEADER, ACKS_NONE, type Partition } from '../../replica/partition.ts'
 import { decompressionLimits } from '../decompression-limits.ts'
-import { isCheckedAsWhole, refusalsOfWhole } from '../kafkajs/whole-requests.ts'
+import { isAppendedAtOnce, isCheckedAsWhole, refusalsOfWhole } from '../kafkajs/whole-requests.ts'
 import { LeaderHints } from '../leader-hints.ts'
 import {
   type Caller,
@@ -46,6 +46,8 @@ interface Work {
   readonly earlier: Promise<Turn> | undefined
   /** True if all batches are postponed, to be checked before any is appended. */
   readonly isWhole: boolean
+  /** True if all batches are deferred, to be appended in the same moment. */
+  isAtOnce: boolean
   /** What may still be done before the rest waits for a later turn of the event loop. */
   turn: Turn
 }
@@ -115,7 +117,15 @@ export const produce: Handler<'Produce'> = (context, request) => {
   const appends = new AppendRequest(request.acks, request.timeoutMs, context.broker.clock)
   const earlier = lastAppending.get(context.caller)
   const isWhole = isCheckedAsWhole(context, request)
-  const work: Work = { appends, deferred: [], postponed: [], earlier, isWhole, turn: newTurn() }
+  const work: Work = {
+    appends,
+    deferred: [],
+    postponed: [],
+    earlier,
+    isWhole,
+    isAtOnce: false,
+    turn: newTurn(),
+  }
   const responses: TopicAppends[] = []
   for (const topic of request.topicData) responses.push(appendTopic(context, request, topic, work))
   if (work.postponed.length > 0) return appendLater(context, request, work, responses)
@@ -191,6 +201,7 @@ async function appendPostponed(
     for (const [at, each] of refusals.entries()) work.postponed[at]?.partitionResponses.push(each)
     return work.turn
   }
+  work.isAtOnce = work.isWhole && isAppendedAtOnce(work.postponed)
   for (const postponed of work.postponed) {
     const { topic, data, partitionResponses } = postponed
     for (;;) {
@@ -219,7 +230,7 @@ async function appendPostponed(
 function whenAppended(
   context: RequestContext,
   request: ProduceRequest,
-  { appends, deferred }: Work,
+  { appends, deferred, isAtOnce }: Work,
   responses: readonly TopicAppends[],
 ): HandlerResult<'Produce'> | Promise<HandlerResult<'Produce'>> {
   const settled = appends.whenSettled()
@@ -227,7 +238,15 @@ function whenAppended(
     const { apiVersion, broker } = context
     const joining = apiVersion >= FIRST_ADDING_VERSION ? 'add' : 'verify'
     const knowsAbortable = apiVersion >= FIRST_VERSION_WITH_ABORTABLE
-    appendDeferred(broker, appends, deferred, request.transactionalId, joining, knowsAbortable)
+    appendDeferred(
+      broker,
+      appends,
+      deferred,
+      request.transactionalId,
+      joining,
+      knowsAbortable,
+      isAtOnce,
+    )
   }
   if (settled === undefined) return respond(context, request, appends, responses)
   return settled.then(() => respond(context, request, appends, responses))
@@ -305,7 +324,7 @@ function appendBatch(
   } else if (isUnsupported(context.apiVersion, records)) {
     append = appends.refuse(index, ErrorCode.UNSUPPORTED_COMPRESSION_TYPE)
   } else {
-    const defers = mustDefer(partition, records)
+    const defers = work.isAtOnce || mustDefer(partition, records)
     // The frame may be overwritten once this handler has returned.
     const batch = defers ? Buffer.from(records) : records
     if (!defers && replicas.retryOrder.overtakes(nameOrId, partition, batch)) {
@@ -338,7 +357,7 @@ function defer(
   return append
 }
 
-/** For a topic that validates schemas or limits a backlog. Returns `checked` if it has to wait. */
+/** For a topic with `hasProducerChecks`. Returns `checked` if it has to wait. */
 function appendIfAllowed(
   { broker: { replicas } }: RequestContext,
   topic: string,
@@ -349,7 +368,7 @@ function appendIfAllowed(
   const refusal = replicas.checks?.refusalOf(checked)
   if (refusal !== undefined) return work.appends.refuseWith(partition, refusal)
   if (checked.isWaiting) return checked
-  if (mustDefer(partition, checked.batch)) {
+  if (work.isAtOnce || mustDefer(partition, checked.batch)) {
     checked.keep()
     return defer(work, topic, partition, checked.batch, checked.admitted)
   }

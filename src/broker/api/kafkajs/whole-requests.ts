@@ -5,10 +5,11 @@ import {
   NO_PRODUCER_ID,
   producerEpochOf,
   producerIdOf,
+  recordCountOf,
 } from '../../../records/batch.ts'
 import type { AppendRequest, PartitionAppend } from '../../replica/append-request.ts'
 import { Check, checkNow } from '../../replica/batch-checks.ts'
-import type { CheckedBatch } from '../../replica/checked-batch.ts'
+import { CheckedBatch } from '../../replica/checked-batch.ts'
 import { ACKS_NONE } from '../../replica/partition.ts'
 import { hasProducerChecks } from '../../replica/producer-checks.ts'
 import type { RequestContext } from '../request-context.ts'
@@ -19,6 +20,9 @@ import type { RequestContext } from '../request-context.ts'
 
 const PRODUCE_OF_KAFKAJS = 7
 const METADATA_OF_KAFKAJS = 6
+/** Limits on the decompressed records that a request holds, and appends in one turn. */
+const MAX_PLAIN_BYTES = 64 * 1024 * 1024
+const MAX_RECORDS_AT_ONCE = 100_000
 
 /** A batch of the request, in memory that stays valid, and the check that it has got. */
 interface Part {
@@ -57,7 +61,9 @@ export async function refusalsOfWhole(
 ): Promise<PartitionAppend[] | undefined> {
   const { checks } = context.broker.replicas
   const budget = new TimeBudget(context.broker.clock)
+  let plainBytes = 0
   for (const part of parts) {
+    if (plainBytes > MAX_PLAIN_BYTES) break
     if (budget.isOver(true)) await budget.pause()
     const checked = await begin(context, appends, part)
     if (checked === undefined) continue
@@ -66,6 +72,7 @@ export async function refusalsOfWhole(
       await checked.waiting
       refusal = checks?.refusalOf(checked)
     }
+    plainBytes += checked.plainBytes
     if (refusal === undefined) continue
     const { errorCode, message = null } = refusal
     const isIdempotent = producerIdOf(checked.batch, 0) !== NO_PRODUCER_ID
@@ -79,6 +86,19 @@ export async function refusalsOfWhole(
     )
   }
   return undefined
+}
+
+/**
+ * Reports whether the parts, which have passed `refusalsOfWhole`, are appended in the same moment.
+ * What a key index says holds no longer than that.
+ */
+export function isAppendedAtOnce(parts: readonly Part[]): boolean {
+  const all = parts.map(({ check }) => check).filter((check) => check instanceof CheckedBatch)
+  return (
+    all.some(({ partition }) => partition.log.keyIndex !== undefined) &&
+    all.reduce((sum, { plainBytes }) => sum + plainBytes, 0) <= MAX_PLAIN_BYTES &&
+    all.reduce((sum, { batch }) => sum + recordCountOf(batch, 0), 0) <= MAX_RECORDS_AT_ONCE
+  )
 }
 
 /** Resolves to undefined if the topic asks for nothing. */
