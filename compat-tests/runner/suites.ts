@@ -408,6 +408,15 @@ export const suites: readonly Suite[] = [
     },
   },
   {
+    ...onPostgres(
+      'connect-in-a-cluster',
+      'connectors in nodes that are killed, hang, and lose their majority for a minute',
+      'connect-runtime/in-a-cluster.ts',
+      '--outage=60',
+    ),
+    guards: 'src/services/connect/runtime, src/services/jobs',
+  },
+  {
     name: 'connect-on-kafka',
     what: 'workers of ottla connect on Apache Kafka, which hang and are killed',
     limitMs: minutes(8),
