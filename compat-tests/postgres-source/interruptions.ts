@@ -94,47 +94,104 @@ export const interruptionChecks: Checks = {
       'table.exclude.list': 'public.parted_.',
       'publish.via.partition.root': 'true',
     }
-    let round = 0
+    let [round, cutTransactions] = [0, 0]
     do {
       await pipeline.restart()
       await stepFor(pipeline, 1500)
       await pipeline.sql(writes(++round))
-      await stepFor(pipeline, 2500)
+      // The same while the rows that are sent get their changes.
+      if (round % 3 === 0 && pipeline.offset?.offset['snapshot']) {
+        await pipeline.restart({ 'max.batch.size': '100' })
+        await stepFor(pipeline, 10)
+        if (pipeline.offset.offset['transaction']) cutTransactions++
+      } else await stepFor(pipeline, 2500)
     } while (pipeline.offset?.offset['snapshot'])
-    ok(round >= 8, `${round} snapshots`)
-    // The same while the stream passes the positions of those snapshots.
-    while (pipeline.offset?.offset['snapshots']) {
-      await pipeline.restart({ 'max.batch.size': '500' })
-      for (let step = 0; step < 8 && pipeline.offset?.offset['snapshots']; step++) {
-        await pipeline.step()
-      }
-      await pipeline.sql(writes(++round))
-    }
+    ok(round >= 8 && cutTransactions > 0, `${round} snapshots, ${cutTransactions} transactions`)
     await pipeline.catchUp()
     for (const table of ['numbered', 'named', 'keyless', 'appended', 'parted', 'small']) {
       await assertEqualToTable(pipeline, table)
     }
   },
 
-  async 'a small table has no offset before its end'(pipeline) {
+  async 'a small table has no offset before its end, unless it is read a second time'(pipeline) {
     await pipeline.sql('create table t as select generate_series(1, 5000) as id, 0 as version')
     await pipeline.start({ 'max.batch.size': '100', 'table.include.list': 'public.t' })
     for (let step = 0; step < 5; step++) await pipeline.step()
     equal(pipeline.offset, undefined)
     ok(Number(pipeline.progress.snapshot?.['rows']) > 0)
+    await pipeline.restart({ 'max.batch.size': '100', 'table.include.list': 'public.t' })
+    await stepFor(pipeline, 1)
+    ok(pipeline.events.length <= 100)
     await pipeline.restart()
     await pipeline.catchUp()
     await assertEqualToTable(pipeline, 't')
   },
 
-  async 'a truncate between two parts of a snapshot keeps the rows that follow it'(pipeline) {
+  async 'a truncate between two parts of a snapshot is followed by each later row once'(pipeline) {
     await interruptedInNumbered(pipeline, { 'skipped.operations': 'none' })
     await pipeline.sql(`truncate numbered; insert into numbered values (1, 0), (19999, 0)`)
     await pipeline.start({ 'max.batch.size': '1' })
     while (pipeline.events.at(-1)?.op !== 't') await pipeline.step()
     await pipeline.restart()
     await pipeline.catchUp()
+    const summary = pipeline.summary()
+    deepEqual(summary.slice(summary.indexOf('t undefined') + 1), ['c 1', 'r 19999'])
+    equal(summary.indexOf('r 19999'), summary.length - 1)
+  },
+
+  async 'a row that moves into the part that is sent brings its large values'(pipeline) {
+    await interruptedInNumbered(pipeline)
+    await pipeline.sql(`update numbered set pad = (select string_agg(md5(n::text), '') from ${ROWS})
+      where id = 20000; update numbered set id = 1 where id = 20000; create table added as select 7`)
+    await pipeline.start()
+    await stepFor(pipeline, 1000)
+    await pipeline.restart()
+    await pipeline.catchUp()
+    const moved = pipeline.events.filter(({ op }) => op !== 'r')
+    deepEqual(
+      moved.map(({ op, after }) => [op, after?.['id'], `${after?.['pad']}`.length]),
+      [['c', 1, 320_000]],
+    )
+    equal(pipeline.events.filter(({ table }) => table === 'added').length, 1)
     await assertEqualToTable(pipeline, 'numbered')
+  },
+
+  async 'updates of message.key.columns between two parts lose and repeat no row'(pipeline) {
+    await pipeline.sql(`create table t (id int primary key, version int, pad text);
+      insert into t select n, n, ${PAD} from ${ROWS}`)
+    pipeline.config = { 'message.key.columns': 'public.t:version' }
+    await pipeline.start()
+    await stepFor(pipeline, 3000)
+    await pipeline.sql('update t set version = -version where id % 50 = 0')
+    await pipeline.restart()
+    await pipeline.catchUp()
+    const read = pipeline.events.filter(({ op }) => op === 'r').map(({ after }) => after?.['id'])
+    deepEqual([read.length, new Set(read).size], [10_000, 10_000])
+    const last = new Map(pipeline.events.map(({ after }) => [after?.['id'], after?.['version']]))
+    equal([...last.values()].filter((version) => Number(version) < 0).length, 200)
+  },
+
+  async 'a snapshot does not go on after a new collation of its key'(pipeline) {
+    await pipeline.sql(`create table t (id text primary key, pad text);
+      insert into t select n, ${PAD} from ${ROWS}`)
+    await pipeline.start()
+    await stepFor(pipeline, 1000)
+    await pipeline.stop()
+    await pipeline.sql('alter table t alter id type text collate "und-x-icu"')
+    await pipeline.start()
+    await rejects(pipeline.catchUp(), /cannot go on, as one of the columns id has changed/)
+  },
+
+  async 'snapshot.mode=always ends an interrupted snapshot, and then begins anew'(pipeline) {
+    await interruptedInNumbered(pipeline, { 'snapshot.mode': 'always' })
+    for (const step of ['delete from numbered where id = 2', 'delete from numbered where id > 8']) {
+      await pipeline.sql(step)
+      await pipeline.restart()
+      await pipeline.step()
+      await pipeline.catchUp()
+      await assertEqualToTable(pipeline, 'numbered')
+      pipeline.events.length = 0
+    }
   },
 
   async 'a snapshot goes on after a new column, but not after a new type of its key'(pipeline) {

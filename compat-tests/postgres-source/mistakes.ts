@@ -106,12 +106,27 @@ export const mistakeChecks: Checks = {
 
   async 'the slot of another connector is left alone'(pipeline) {
     await pipeline.start()
-    await pipeline.catchUp()
+    // Also during its snapshot.
+    await pipeline.step()
     const other = new Pipeline(pipeline.server, 'other')
     const config = { 'slot.name': pipeline.name, 'database.dbname': pipeline.name }
     await fails(other.start(config), /is in use by process \d+ .* its own slot.name/)
     await fails(other.start({ ...config, 'database.dbname': 'postgres' }), /is one for pgoutput in/)
     await pipeline.catchUp()
+  },
+
+  async 'of two connectors that begin with one slot, one fails and says why'(pipeline) {
+    const twin = new Pipeline(pipeline.server, 'twin')
+    twin.config = { 'slot.name': pipeline.name, 'database.dbname': pipeline.name }
+    try {
+      await Promise.all([pipeline.start(), twin.start()])
+      const results = await Promise.allSettled([pipeline.step(), twin.step()])
+      const failures = results.flatMap((each) => (each.status === 'rejected' ? each.reason : []))
+      equal(failures.length, 1)
+      match(`${failures[0]}`, /^ConnectError: .* in use .* its own slot.name/)
+    } finally {
+      await twin.stop()
+    }
   },
 
   async 'a publication that lacks a table is refused or extended, as the mode says'(pipeline) {

@@ -32,14 +32,19 @@ export class CopyReader<Item> implements pg.Submittable {
     connection.client.query(this)
   }
 
-  /** Resolves to one item or more, and to undefined at the end. */
-  async take(most: number): Promise<Item[] | undefined> {
+  /** Resolves when `take` would not wait. */
+  async ready(): Promise<void> {
     while (this.#items.length === 0 && !this.#hasEnded && this.#failure === undefined) {
       await new Promise<void>((resolve) => {
         this.#wake = resolve
       })
     }
     if (this.#failure !== undefined) throw this.#failure
+  }
+
+  /** Resolves to one item or more, and to undefined at the end. */
+  async take(most: number): Promise<Item[] | undefined> {
+    await this.ready()
     const items = this.#items
     if (items.length > most) return items.splice(0, most)
     this.#items = []

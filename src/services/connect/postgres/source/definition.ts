@@ -111,7 +111,11 @@ export const postgresSource: ConnectorDefinition = {
   ignored: [
     // Often copied from other connectors. Debezium's has no use for them either.
     'database.server.name',
+    'database.server.id',
+    'database.include.list',
+    'database.history',
     'database.history.*',
+    'schema.history.internal',
     'schema.history.internal.*',
     'include.schema.changes',
     // These tune queues, threads and timers that this one does not have.
@@ -130,6 +134,9 @@ export const postgresSource: ConnectorDefinition = {
   unsupported: {
     'database.initial.statements': { advice: 'use ALTER ROLE … SET' },
     'schema.whitelist': { advice: 'use schema.include.list' },
+    'schema.blacklist': { advice: 'use schema.exclude.list' },
+    'column.whitelist': { advice: 'use column.include.list' },
+    'column.blacklist': { advice: 'use column.exclude.list' },
     'table.whitelist': { advice: 'use table.include.list' },
     'table.blacklist': { advice: 'use table.exclude.list' },
     'table.ignore.builtin': { only: 'true' },

@@ -14,19 +14,18 @@ const LOCKED = '55P03'
  * Shows the lag of the slot and what is amiss with the tables, on a connection of its own. Rejects
  * when the task cannot go on, and when its sessions are closed.
  */
-export async function monitor(source: Source, isStreaming: () => boolean): Promise<never> {
+export async function monitor(source: Source): Promise<never> {
   const { sessions, settings, progress, clock } = source
   const connection = await sessions.open({ settings: { lock_timeout: '1s' } })
   for (let listedMs = -Infinity; ; await sessions.pause(INTERVAL_MS)) {
     const deadline = clock.after(ANSWER_TIMEOUT_MS, connection.destroy)
     try {
-      const wasStreaming = isStreaming()
       const state = await stateOf(connection, settings)
       const { slot, lsn } = state
       const gap = gapOf(state, undefined, settings)
       if (gap !== undefined && settings.snapshotMode !== 'when_needed') throw gapError(gap)
       // The next start finds out why. A broken network may not have told this end.
-      if (gap !== undefined || slot === null || (wasStreaming && slot.pid === null)) {
+      if (gap !== undefined || slot === null || slot.pid === null) {
         throw new RetriableError(`PostgreSQL no longer sends the changes of slot ${settings.slot}`)
       }
       progress.show({

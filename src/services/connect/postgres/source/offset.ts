@@ -7,10 +7,8 @@ export type Offset = {
   /** All transactions that have committed before this position are sent. */
   readonly lsn: number
   readonly transaction?: PartOfTransaction
-  /** True until all tables are read. */
-  readonly snapshot?: boolean
-  /** More than one after an interruption. They are kept until `lsn` has passed them. */
-  readonly snapshots?: readonly Snapshot[]
+  /** Until all tables are read. Only the rows that it names have had their changes. */
+  readonly snapshot?: Snapshot
 }
 
 /** The changes that are sent of the next transaction. Several can share one position. */
@@ -21,8 +19,6 @@ export type PartOfTransaction = {
 }
 
 export type Snapshot = {
-  /** It shows the transactions that have committed before this position. */
-  readonly lsn: number
   /** The OIDs of the tables that it has read to their end. */
   readonly tables: readonly number[]
   readonly part?: PartOfTable
@@ -93,16 +89,8 @@ function isOffset(value: Json): value is Offset {
     transaction: orMissing(
       objectOf({ commit_lsn: isCount, change_lsn: isCount, changes: isCount }),
     ),
-    snapshot: orMissing((flag) => typeof flag === 'boolean'),
-    snapshots: orMissing(
-      listOf(
-        objectOf({
-          lsn: isCount,
-          rows: isCount,
-          tables: listOf(isCount),
-          part: orMissing(isPartOfTable),
-        }),
-      ),
+    snapshot: orMissing(
+      objectOf({ rows: isCount, tables: listOf(isCount), part: orMissing(isPartOfTable) }),
     ),
   })(value)
 }

@@ -1,89 +1,58 @@
-import type { Catalog } from './catalog.ts'
+import pg from 'pg'
+import type { Catalog, Column } from './catalog.ts'
 import type { Change } from './events.ts'
 import type { PartOfTable, Snapshot } from './offset.ts'
 import { columnsOf, fromText, isAfter, sortKeysOf } from './row-order.ts'
-import type { Row } from './table.ts'
-
-/** When the rows of a table were read: each part in turn, and then the rest. */
-interface Reads {
-  readonly parts: { readonly lsn: number; readonly part: PartOfTable }[]
-  /** 0 if they were not. */
-  restLsn: number
-}
+import type { Row, Table } from './table.ts'
+import { fromOf, orChanged } from './table-rows.ts'
+import type { ListedTable } from './tables.ts'
 
 /**
- * An interrupted snapshot goes on in a later one, and the changes begin at the first. This removes
- * the changes that a row already had when it was read.
+ * An interrupted snapshot goes on at a later moment. First the rows that are sent get their changes
+ * up to that moment. This removes the changes of all other rows, which will be read with them.
  */
 export class Overlap {
+  /** The later moment, which the catalog's transaction shows. */
+  readonly lsn: number
+  readonly sent: Snapshot
   readonly #catalog: Catalog
-  readonly #sendsTruncates: boolean
-  readonly #tables = new Map<number, Reads>()
-  readonly #endLsn: number
-  #snapshots: readonly Snapshot[]
+  readonly #unfinished: ReadonlyMap<number, ListedTable>
 
-  constructor(catalog: Catalog, snapshots: readonly Snapshot[], sendsTruncates: boolean) {
+  constructor(catalog: Catalog, lsn: number, sent: Snapshot, unfinished: readonly ListedTable[]) {
+    this.lsn = lsn
+    this.sent = sent
     this.#catalog = catalog
-    this.#snapshots = snapshots
-    this.#sendsTruncates = sendsTruncates
-    this.#endLsn = snapshots.at(-1)?.lsn ?? 0
-    const readsOf = (oid: number) => {
-      const reads = this.#tables.get(oid) ?? { parts: [], restLsn: 0 }
-      this.#tables.set(oid, reads)
-      return reads
+    this.#unfinished = new Map(unfinished.map((table) => [table.oid, table]))
+  }
+
+  async remove(changes: readonly Change[]): Promise<Change[]> {
+    const { part } = this.sent
+    const isSent = part && this.#unfinished.has(part.table) && (await this.#locate(changes, part))
+    const kept: Change[] = []
+    for (const change of changes) {
+      const { table, before, after } = change
+      const listed = this.#unfinished.get(table.description.oid)
+      if (listed === undefined) kept.push(change)
+      if (!isSent || listed?.oid !== part.table) continue
+      const [old, next] = [before && isSent.get(before), after && isSent.get(after)]
+      const [isOldSent, isNewSent] = [old ?? next ?? true, next ?? old ?? true]
+      if (isOldSent && isNewSent) kept.push(change)
+      // An update has moved the row out of the part, or into it.
+      else if (isOldSent) kept.push({ ...change, operation: 'd', after: undefined })
+      else if (isNewSent && after) {
+        const whole = await this.#completed(after, table, listed, part)
+        kept.push({ ...change, operation: 'c', before: undefined, after: whole })
+      }
     }
-    for (const { lsn, tables, part } of snapshots) {
-      for (const oid of tables) readsOf(oid).restLsn = lsn
-      if (part !== undefined) readsOf(part.table).parts.push({ lsn, part })
-    }
+    return kept
   }
 
-  /** Returns what an offset at this position must keep. */
-  snapshotsAt(lsn: number): readonly Snapshot[] | undefined {
-    return lsn < this.#endLsn ? this.#snapshots : undefined
-  }
-
-  async remove(changes: Change[]): Promise<Change[]> {
-    if ((changes[0]?.transaction.commitLsn ?? this.#endLsn) >= this.#endLsn) return changes
-    const lsnsOfRows = await this.#locate(changes)
-    return changes.flatMap((change): Change[] => {
-      const { table, transaction, before, after } = change
-      const reads = this.#tables.get(table.description.oid)
-      if (reads === undefined) return [change]
-      const firstLsn = reads.parts[0]?.lsn ?? reads.restLsn
-      if (transaction.commitLsn < firstLsn) return []
-      if (change.operation === 't' && this.#sendsTruncates) this.#forget(table.description.oid)
-      const [oldLsn, newLsn] = [before && lsnsOfRows.get(before), after && lsnsOfRows.get(after)]
-      const isOldSent = transaction.commitLsn >= (oldLsn ?? newLsn ?? firstLsn)
-      const isNewSent = transaction.commitLsn >= (newLsn ?? oldLsn ?? firstLsn)
-      if (isOldSent === isNewSent) return isOldSent ? [change] : []
-      // An update has moved the row from one part to another.
-      if (isOldSent) return [{ ...change, operation: 'd', after: undefined }]
-      return [{ ...change, operation: 'c', before: undefined }]
-    })
-  }
-
-  /** Consumers forget all rows at a truncate, also those that were read after it. */
-  #forget(oid: number): void {
-    this.#tables.delete(oid)
-    this.#snapshots = this.#snapshots.map(({ lsn, rows, tables, part }) => ({
-      lsn,
-      rows,
-      tables: tables.filter((each) => each !== oid),
-      ...(part === undefined || part.table === oid ? {} : { part }),
-    }))
-  }
-
-  /** Returns when each row was read, as far as its table has parts and its values tell. */
-  async #locate(changes: readonly Change[]): Promise<Map<Row, number>> {
-    const lsns = new Map<Row, number>()
+  /** Returns whether each row is in the part, as far as its values tell. */
+  async #locate(changes: readonly Change[], part: PartOfTable): Promise<Map<Row, boolean>> {
+    const isSent = new Map<Row, boolean>()
     for (const table of new Set(changes.map((change) => change.table))) {
-      const reads = this.#tables.get(table.description.oid)
-      const order = reads?.parts[0]?.part
-      if (reads === undefined || order === undefined) continue
-      const columns = columnsOf(order, table.description)
-      if (columns === undefined) continue
-      const indexes = columns.map((column) => table.description.columns.indexOf(column))
+      if (table.description.oid !== part.table) continue
+      const { indexes, sortKeys } = placesOf(table, part)
       const rows = changes
         .filter((change) => change.table === table)
         .flatMap(({ before, after, identity }) => [
@@ -94,20 +63,44 @@ export class Overlap {
           (row): row is Row => row !== undefined && !indexes.some((at) => row[at] === undefined),
         )
       // Only the server knows how its types and collations compare.
-      const values = columns.map((column, at) => fromText(order, column, `(found.texts->>${at})`))
-      const sortKeys = sortKeysOf(order, values)
-      const cases = reads.parts.map(
-        ({ lsn, part }) => `when not ${isAfter(sortKeys, part.through)} then ${lsn}`,
-      )
-      const texts = JSON.stringify(rows.map((row) => indexes.map((index) => row[index])))
-      const found = await this.#catalog.connection.query<{ lsn: string }>(
-        `select case ${cases.join(' ')} else ${reads.restLsn} end as lsn
+      const found = await this.#catalog.connection.query(
+        `select ${isAfter(sortKeys, part.through)} as later
         from jsonb_array_elements($1) with ordinality as found (texts, place)
         order by found.place`,
-        [texts],
+        [JSON.stringify(rows.map((row) => indexes.map((index) => row[index])))],
       )
-      for (const [at, row] of rows.entries()) lsns.set(row, Number(found[at]?.lsn))
+      for (const [at, row] of rows.entries()) isSent.set(row, found[at]?.['later'] === 'f')
     }
-    return lsns
+    return isSent
   }
+
+  /** Adds the large values that an update has left out, as no other event would have them. */
+  async #completed(row: Row, table: Table, listed: ListedTable, part: PartOfTable): Promise<Row> {
+    const absent = [...table.usedIndexes].filter((index) => row[index] === undefined)
+    if (absent.length === 0) return row
+    const { columns } = await this.#catalog.describe(listed)
+    const remains = ({ name }: Column) => columns.some((column) => column.name === name)
+    const selected = absent.flatMap((index) => {
+      const column = table.description.columns[index]!
+      return remains(column) ? `${pg.escapeIdentifier(column.name)} as "${index}"` : []
+    })
+    const { indexes, sortKeys } = placesOf(table, part)
+    const own = sortKeysOf(part, part.columns.map(pg.escapeIdentifier))
+    const same = `(${own.join(', ')}) = (select ${sortKeys.join(', ')}
+      from (select $1::jsonb) as found (texts))`
+    const [found] = await this.#catalog.connection
+      .query(`select ${selected.join(', ')} ${fromOf(listed, same)}`, [
+        JSON.stringify(indexes.map((index) => row[index])),
+      ])
+      .catch((error: unknown) => Promise.reject(orChanged(error, listed)))
+    return row.map((text, index) => (text === undefined ? found?.[index] : text))
+  }
+}
+
+/** Returns where rows have the columns of the order, and its keys for those in `found.texts`. */
+function placesOf({ description }: Table, part: PartOfTable) {
+  const columns = columnsOf(part, description)
+  const values = columns.map((column, at) => fromText(part, column, `(found.texts->>${at})`))
+  const indexes = columns.map((column) => description.columns.indexOf(column))
+  return { indexes, sortKeys: sortKeysOf(part, values) }
 }

@@ -44,7 +44,7 @@ export async function prepare(
   }
   checkServer(state, settings, stored === undefined)
   if (mode === 'initial_only') {
-    const willRead = stored === undefined || stored.snapshot === true
+    const willRead = stored === undefined || stored.snapshot !== undefined
     return { connection, replication: undefined, state, stored, willRead, slotLsn: undefined }
   }
   const replication = await openReplication(sessions, settings)
@@ -61,7 +61,7 @@ export async function prepare(
     }
     stored = undefined
   }
-  const willRead = mode !== 'no_data' && (stored === undefined || stored.snapshot === true)
+  const willRead = mode !== 'no_data' && (stored === undefined || stored.snapshot !== undefined)
   // Without a snapshot, the changes that a slot has kept are sent, and need the publication.
   const isNew = stored === undefined && (willRead || slotLsn === undefined)
   const tables = await preparePublication(connection, settings, { isNew, willRead })

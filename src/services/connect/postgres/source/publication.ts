@@ -94,7 +94,8 @@ async function protectUpdates(connection: Connection, tables: readonly ListedTab
   throw new ConnectError(
     `Rows of ${namesOf(updated)} get updated or deleted, which PostgreSQL would refuse in a ` +
       `published table without a replica identity. ${IDENTITY_ADVICE}, or leave it out with ` +
-      'table.exclude.list and publication.autocreate.mode=filtered.',
+      'table.exclude.list and publication.autocreate.mode=filtered. If that no longer happens, ' +
+      'create or extend the publication yourself.',
   )
 }
 

@@ -15,21 +15,16 @@ export class Replication {
   readonly #connection: Connection
   readonly #reader: CopyReader<Message>
   #storedLsn = 0
-  #hasStarted = false
   #timer: Timer | undefined
 
-  /** The server leaves out the transactions that have committed before `lsn`. */
-  constructor(source: Source, connection: Connection, lsn: number) {
+  private constructor(source: Source, connection: Connection, lsn: number) {
     this.#source = source
     this.#connection = connection
     const { slot, publication } = source.settings
     const names = pg.escapeLiteral(pg.escapeIdentifier(publication))
     const options = `proto_version '1', publication_names ${names}`
     const command = `START_REPLICATION SLOT "${slot}" LOGICAL ${lsnText(lsn)} (${options})`
-    connection.client.connection.once('replicationStart', () => {
-      this.#hasStarted = true
-      this.#tick()
-    })
+    connection.client.connection.once('replicationStart', () => this.#tick())
     connection.client.once('end', () => this.#timer?.cancel())
     this.#reader = new CopyReader(connection, command, (bytes) => {
       const message = decode(bytes)
@@ -38,8 +33,11 @@ export class Replication {
     })
   }
 
-  get hasStarted(): boolean {
-    return this.#hasStarted
+  /** Resolves when it has the slot. Transactions that have committed before `lsn` are left out. */
+  static async start(source: Source, connection: Connection, lsn: number): Promise<Replication> {
+    const replication = new Replication(source, connection, lsn)
+    await replication.#reader.ready()
+    return replication
   }
 
   /** Resolves at least once a second, with a keepalive if there is nothing else. */
@@ -53,7 +51,7 @@ export class Replication {
   acknowledge(lsn: number): void {
     if (lsn <= this.#storedLsn) return
     this.#storedLsn = lsn
-    if (this.#hasStarted) this.#sendStatus(false)
+    this.#sendStatus(false)
   }
 
   #tick(): void {

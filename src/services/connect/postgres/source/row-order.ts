@@ -1,9 +1,10 @@
 /**
  * The order in which a large table is read. It follows from the values that a row's changes have
- * too, so one can tell later which part of an interrupted snapshot a change belongs to.
+ * too, so one can tell later whether an interrupted snapshot has sent the row of a change.
  */
 import pg from 'pg'
-import type { Column, Description } from './catalog.ts'
+import { ConnectError } from '../../errors.ts'
+import { type Column, type Description, nameOf } from './catalog.ts'
 import type { Order } from './offset.ts'
 import type { Table } from './table.ts'
 import { rootOf } from './types/table.ts'
@@ -13,23 +14,30 @@ const MAX_HASHED_COLUMNS = 99
 
 const rootTypeOf = ({ type, modifier }: Column) => rootOf(type, modifier).type
 
-/** By the key if an index has that order, else by a hash of the key or of the whole row. */
+/** By a unique index, else by a hash of its columns, of the records' key or of the whole row. */
 export function orderOf({ description, keyIndexes, usedIndexes }: Table): Order {
   const { columns, key, isKeyTotal } = description
-  const keyColumns = keyIndexes.map((index) => columns[index]!)
-  const isIndexed =
-    isKeyTotal &&
-    keyColumns.length === key.length &&
-    keyColumns.every((column, at) => column.name === key[at] && isComparable(column))
-  const hashed = keyColumns.length > 0 ? keyColumns : columns.filter((_, at) => usedIndexes.has(at))
-  const chosen = isIndexed
-    ? keyColumns
-    : hashed.filter(({ isGenerated }) => !isGenerated).slice(0, MAX_HASHED_COLUMNS)
+  // The log has no generated columns.
+  const logged = (indexes: readonly number[]) =>
+    indexes.flatMap((index) => columns[index] ?? []).filter(({ isGenerated }) => !isGenerated)
+  const unique = logged(key.map((name) => columns.findIndex((column) => column.name === name)))
+  const isWhole = isKeyTotal && unique.length === key.length
+  const by = isWhole && unique.every(isComparable) ? 'key' : 'hash'
+  // The old values of the primary key are in the log, those of `message.key.columns` may not be.
+  const choices = [isWhole ? unique : [], logged(keyIndexes), logged([...usedIndexes])]
+  const chosen = (choices.find(({ length }) => length > 0) ?? []).slice(0, MAX_HASHED_COLUMNS)
   return {
-    by: isIndexed ? 'key' : 'hash',
+    by,
     columns: chosen.map(({ name }) => name),
-    types: chosen.map((column) => rootTypeOf(column).name),
+    types: chosen.map((column) => typeTextOf(by, column)),
   }
+}
+
+/** Has all that the place of a value depends on. */
+function typeTextOf(by: Order['by'], column: Column): string {
+  const { type, modifier } = rootOf(column.type, column.modifier)
+  if (by === 'key') return column.collation ? `${type.name} ${column.collation}` : type.name
+  return modifier < 0 || type.name === 'varchar' ? type.name : `${type.name} ${modifier}`
 }
 
 /** The operators of other types depend on the search path. */
@@ -38,14 +46,18 @@ function isComparable(column: Column): boolean {
   return column.isRequired && type.isBuiltIn && type.item === undefined
 }
 
-/** Undefined if the table no longer has these columns with these types. */
-export function columnsOf(order: Order, description: Description): Column[] | undefined {
+/** Throws if the table no longer has these columns with these types. */
+export function columnsOf(order: Order, description: Description): Column[] {
   const found = order.columns.flatMap((name, at) =>
     description.columns.filter(
-      (column) => column.name === name && rootTypeOf(column).name === order.types[at],
+      (column) => column.name === name && typeTextOf(order.by, column) === order.types[at],
     ),
   )
-  return found.length === order.columns.length ? found : undefined
+  if (found.length === order.columns.length) return found
+  throw new ConnectError(
+    `The snapshot of ${nameOf(description)} cannot go on, as one of the columns ` +
+      `${order.columns.join(', ')} has changed. Stop the connector and reset its offsets.`,
+  )
 }
 
 /** Returns the expressions to sort by, for those of the columns. */

@@ -1,6 +1,6 @@
 import { ConnectError, RetriableError } from '../../errors.ts'
 import type { Connection } from '../connection.ts'
-import { serverErrorOf } from '../failures.ts'
+import { sqlStateOf } from '../failures.ts'
 import { jsonRows } from './catalog.ts'
 import type { Offset } from './offset.ts'
 import { lsnOf, lsnText } from './pgoutput.ts'
@@ -35,6 +35,7 @@ const STATE = `
       from pg_replication_slots s where slot_name = $1) as slot`
 
 const OLDEST_VERSION = 130_000
+const OWN_SLOT = 'Give this connector its own slot.name.'
 
 export async function stateOf(connection: Connection, { slot }: Settings): Promise<ServerState> {
   const [state] = await jsonRows<ServerState>(connection, STATE, [slot])
@@ -58,18 +59,24 @@ export function checkServer(
     )
   }
   if (slot === null) return
-  const advice = 'Give this connector its own slot.name.'
   if (slot.plugin !== 'pgoutput' || slot.database !== settings.server.database) {
     const use = slot.plugin === null ? 'a standby' : `${slot.plugin} in ${slot.database}`
-    throw new ConnectError(`The slot ${settings.slot} is one for ${use}. ${advice}`)
+    throw new ConnectError(`The slot ${settings.slot} is one for ${use}. ${OWN_SLOT}`)
   }
-  if (slot.pid !== null) {
-    // A new connector that kept trying would take the slot at the next restart of its owner.
-    throw new (isNew ? ConnectError : RetriableError)(
-      `The slot ${settings.slot} is in use by process ${slot.pid} of PostgreSQL, which does not ` +
-        `serve this connector. ${advice}`,
-    )
-  }
+  if (slot.pid !== null) throw slotInUse(settings, isNew, `process ${slot.pid} of PostgreSQL`)
+}
+
+function slotInUse({ slot }: Settings, isNew: boolean, user: string): ConnectError {
+  // A new connector that kept trying would take the slot at the next restart of its owner.
+  return new (isNew ? ConnectError : RetriableError)(
+    `The slot ${slot} is in use by ${user}, which does not serve this connector. ${OWN_SLOT}`,
+  )
+}
+
+/** Returns the error, or a better one if another has been quicker to create or read the slot. */
+export function orInUse(error: unknown, settings: Settings, isNew: boolean): unknown {
+  const isTaken = ['42710', '55006'].includes(sqlStateOf(error) ?? '')
+  return isTaken ? slotInUse(settings, isNew, 'another session') : error
 }
 
 /** Returns why the changes after the offset cannot be read, if so. */
@@ -106,18 +113,28 @@ export interface Start {
   readonly lsn: number
   /** Shows the database at `lsn`, until the connection that has made it gets another command. */
   readonly snapshotName: string
+  /** Call it when the snapshot is in use. A temporary slot would hold the server's log. */
+  release(): Promise<void>
 }
 
-/** Waits for the transactions that are open. Without a name, the slot ends with the connection. */
+/** Waits for the transactions that are open. Without a name, the slot is temporary. */
 export async function createSlot(replication: Connection, name?: string): Promise<Start> {
   const [session] = await replication.query('select pg_backend_pid() as pid')
-  const slot = name === undefined ? `ottla_snapshot_${session?.['pid']} TEMPORARY` : `"${name}"`
+  const temporary = `ottla_snapshot_${session?.['pid']}`
+  const slot = name === undefined ? `${temporary} TEMPORARY` : `"${name}"`
+  const release = async () => {
+    if (name === undefined) await replication.query(`DROP_REPLICATION_SLOT ${temporary}`)
+  }
   try {
     const command = `CREATE_REPLICATION_SLOT ${slot} LOGICAL pgoutput EXPORT_SNAPSHOT`
     const [row] = await replication.query(command)
-    return { lsn: lsnOf(`${row?.['consistent_point']}`), snapshotName: `${row?.['snapshot_name']}` }
+    return {
+      lsn: lsnOf(`${row?.['consistent_point']}`),
+      snapshotName: `${row?.['snapshot_name']}`,
+      release,
+    }
   } catch (error) {
-    if (serverErrorOf(error)?.code !== '53400') throw error
+    if (sqlStateOf(error) !== '53400') throw error
     throw new ConnectError(
       'PostgreSQL has no free replication slot. Drop one that is not in use (see ' +
         'pg_replication_slots), or raise max_replication_slots.',

@@ -1,70 +1,79 @@
 import pg from 'pg'
 import type { Value } from '../../data/schema.ts'
-import type { Connection } from '../connection.ts'
-import { sqlStateOf } from '../failures.ts'
-import { Catalog, nameOf } from './catalog.ts'
+import { type Catalog, nameOf } from './catalog.ts'
 import { Events, instantOf, sourceOf, type Transaction } from './events.ts'
 import type { Offset, PartOfTable, Snapshot } from './offset.ts'
+import { Overlap } from './overlap.ts'
 import type { Batch, Source } from './source.ts'
+import type { ChangeStream } from './stream.ts'
 import type { Row } from './table.ts'
-import { changedTable, fromOf, readTable, rowOf } from './table-rows.ts'
+import { fromOf, orChanged, readTable, rowOf } from './table-rows.ts'
 import { checkReadable, type ListedTable, listTables, snapshotTablesOf } from './tables.ts'
 
-/** No such table, column or schema. */
-const ALTERED = new Set(['42P01', '42703', '3F000'])
+export interface Beginning {
+  readonly lsn: number
+  /** Without one, the snapshot is taken now. */
+  readonly snapshotName?: string
+  /** What interrupted snapshots have sent. */
+  readonly sent: Snapshot | undefined
+  /** Whether an earlier task may have begun, even if it has stored nothing. */
+  readonly isRepeated: boolean
+}
 
 /** Reads, at one point in time, the rows that earlier snapshots have not sent. */
 export class SnapshotReader {
   readonly #source: Source
   readonly #catalog: Catalog
-  readonly #earlier: Offset | undefined
+  readonly #beginning: Beginning
   readonly #transaction: Transaction
-  #done: readonly number[] = []
-  #rows = 0
+  #done: readonly number[]
+  #rows: number
 
-  private constructor(source: Source, catalog: Catalog, at: Transaction, earlier?: Offset) {
+  private constructor(source: Source, catalog: Catalog, beginning: Beginning, id: number) {
     this.#source = source
     this.#catalog = catalog
-    this.#transaction = at
-    this.#earlier = earlier
+    this.#beginning = beginning
+    const time = instantOf(Math.floor(source.clock.now()) * 1000)
+    this.#transaction = { id, time, commitLsn: beginning.lsn, previousLsn: null }
+    this.#done = beginning.sent?.tables ?? []
+    this.#rows = beginning.sent?.rows ?? 0
   }
 
-  /** Without a name, the snapshot is taken now. `earlier` is the offset of an interrupted one. */
-  static async open(
-    source: Source,
-    connection: Connection,
-    { lsn, snapshotName }: { lsn: number; snapshotName?: string },
-    earlier: Offset | undefined,
-  ): Promise<SnapshotReader> {
+  /** The catalog shows that point in time until all batches are taken. */
+  static async open(source: Source, catalog: Catalog, beginning: Beginning) {
+    const { connection } = catalog
+    const { snapshotName } = beginning
     await connection.query('begin isolation level repeatable read, read only')
     if (snapshotName !== undefined) {
       await connection.query(`set transaction snapshot ${pg.escapeLiteral(snapshotName)}`)
     }
     const [row] = await connection.query('select pg_snapshot_xmax(pg_current_snapshot()) as id')
     await connection.query('savepoint unlocked')
-    const time = instantOf(Math.floor(source.clock.now()) * 1000)
-    const at = { id: Number(row?.['id']), time, commitLsn: lsn, previousLsn: null }
-    return new SnapshotReader(source, new Catalog(connection), at, earlier)
+    return new SnapshotReader(source, catalog, beginning, Number(row?.['id']))
   }
 
-  /** Returns the offset of its last batch, from which the changes follow. */
-  async *batches(): AsyncGenerator<Batch, Offset> {
+  /** With `stream`, the rows that are sent first get their changes up to the time of the others. */
+  async *batches(stream?: ChangeStream): AsyncGenerator<Batch, void> {
     const { settings, progress } = this.#source
     const { connection } = this.#catalog
-    const finished = new Set(this.#snapshotsBefore.flatMap(({ tables }) => tables))
+    const { lsn, sent } = this.#beginning
+    const finished = new Set(this.#done)
     const all = snapshotTablesOf(await listTables(connection, settings), settings)
     const tables = all.filter(({ oid }) => !finished.has(oid))
     checkReadable(tables, settings)
     progress.enter('snapshot')
     const estimatedRows = all.reduce((sum, table) => sum + table.estimatedRows, 0) || null
-    const rowsBefore = this.#snapshotsBefore.reduce((sum, { rows }) => sum + rows, 0)
     const show = (table: ListedTable) => {
-      const tablesDone = all.length - tables.length + this.#done.length
-      const rows = rowsBefore + this.#rows
-      const counts = { rows, estimatedRows, tablesDone, tables: all.length }
+      const tablesDone = all.length - tables.length + this.#done.length - finished.size
+      const counts = { rows: this.#rows, estimatedRows, tablesDone, tables: all.length }
       progress.show({ snapshot: { table: nameOf(table), ...counts } })
     }
+    // An offset has room for one unfinished table, and a new table may be listed before it.
+    const isBegun = ({ oid }: ListedTable) => Number(oid === sent?.part?.table)
+    tables.sort((one, other) => isBegun(other) - isBegun(one))
     let [current] = tables
+    if (current) show(current)
+    if (stream && sent) yield* stream.batches(new Overlap(this.#catalog, lsn, sent, tables))
     try {
       let last: ListedTable | undefined
       for (current of tables.toReversed()) {
@@ -82,39 +91,29 @@ export class SnapshotReader {
         }
       }
     } catch (error) {
-      throw current && ALTERED.has(sqlStateOf(error) ?? '') ? changedTable(current) : error
+      throw current ? orChanged(error, current) : error
     }
-    await connection.close()
-    const { lsn, snapshots = [] } = this.#offsetAt()
-    const offset = snapshots.length > 1 ? { lsn, snapshots } : { lsn }
-    yield { records: [], offset }
-    return offset
-  }
-
-  get #snapshotsBefore(): readonly Snapshot[] {
-    return this.#earlier?.snapshots ?? []
+    await connection.query('commit')
+    yield { records: [], offset: { lsn } }
   }
 
   #offsetAt(part?: PartOfTable): Offset {
-    const lsn = this.#transaction.commitLsn
-    const own = { lsn, rows: this.#rows, tables: this.#done, ...(part && { part }) }
-    const snapshots = [...this.#snapshotsBefore, own]
-    return { lsn: this.#earlier?.lsn ?? lsn, snapshot: true, snapshots }
+    const snapshot = { rows: this.#rows, tables: this.#done, ...(part && { part }) }
+    return { lsn: this.#beginning.lsn, snapshot }
   }
 
   async *#read(listed: ListedTable, isLastTable: boolean): AsyncGenerator<Batch> {
     const { settings, clock } = this.#source
     const { oid } = listed
-    const sent = this.#snapshotsBefore.findLast(({ part }) => part?.table === oid)?.part
-    const { table, order, lines, placeOf } = await readTable(
-      this.#catalog,
-      this.#source,
-      listed,
+    const { sent: { part: begun } = {}, isRepeated } = this.#beginning
+    const sent = begun?.table === oid ? begun : undefined
+    const { table, order, lines, placeOf } = await readTable(this.#catalog, this.#source, listed, {
       sent,
-    )
+      isRepeated,
+    })
     const marked = (marker: string): Value =>
       sourceOf(settings, table, this.#transaction, this.#transaction.commitLsn, marker)
-    const isFirstTable = this.#rows === 0 && this.#earlier === undefined
+    const isFirstTable = this.#rows === 0
     const usual = marked('true')
     let source = sent ? usual : marked(isFirstTable ? 'first' : 'first_in_data_collection')
     let events = new Events(settings, clock.now())

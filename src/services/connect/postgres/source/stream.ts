@@ -1,8 +1,8 @@
 import { ConnectError } from '../../errors.ts'
 import type { Catalog } from './catalog.ts'
 import { type Change, Events, instantOf, type Transaction } from './events.ts'
-import type { Offset, PartOfTransaction } from './offset.ts'
-import { Overlap } from './overlap.ts'
+import type { Offset, PartOfTransaction, Snapshot } from './offset.ts'
+import type { Overlap } from './overlap.ts'
 import type { Message } from './pgoutput.ts'
 import { Relations } from './relations.ts'
 import type { Replication } from './replication.ts'
@@ -16,7 +16,9 @@ export class ChangeStream {
   readonly #source: Source
   readonly #replication: Replication
   readonly #relations: Relations
-  readonly #overlap: Overlap
+  /** Taken from the server, but beyond the end of an overlap. */
+  #ahead: Message[] | undefined
+  #endLsn = Infinity
   #lsn: number
   #previousLsn: number
   #transaction: Transaction | undefined
@@ -29,19 +31,21 @@ export class ChangeStream {
     this.#source = source
     this.#replication = replication
     this.#relations = new Relations(source, catalog)
-    this.#overlap = new Overlap(catalog, from.snapshots ?? [], !source.settings.skipped.has('t'))
     this.#lsn = from.lsn
     this.#previousLsn = from.lsn
     this.#sent = from.transaction
   }
 
-  async *batches(): AsyncGenerator<Batch, never> {
+  /** Ends only at the end of an overlap, from where the next call goes on. */
+  async *batches(overlap?: Overlap): AsyncGenerator<Batch, void> {
     const { settings, clock } = this.#source
     let [yieldedLsn, yieldedMs, heartbeatMs] = [this.#lsn, -Infinity, -Infinity]
-    for (;;) {
-      const changes = await this.#changesOf(await this.#replication.take(settings.maxBatchSize))
+    this.#endLsn = overlap?.lsn ?? Infinity
+    while (this.#lsn < this.#endLsn) {
+      const changes = await this.#changesOf(await this.#take())
       const events = new Events(settings, clock.now())
-      for (const change of await this.#overlap.remove(changes)) events.addChange(change)
+      for (const change of overlap ? await overlap.remove(changes) : changes)
+        events.addChange(change)
       const nowMs = clock.monotonicMs()
       if (settings.heartbeatMs > 0 && nowMs - heartbeatMs >= 0.9 * settings.heartbeatMs) {
         heartbeatMs = nowMs
@@ -50,14 +54,22 @@ export class ChangeStream {
       const isDue = this.#lsn > yieldedLsn && nowMs - yieldedMs >= QUIET_INTERVAL_MS
       if (events.records.length === 0 && !isDue) continue
       ;[yieldedLsn, yieldedMs] = [this.#lsn, nowMs]
-      yield { records: events.records, offset: this.#offset() }
+      yield { records: events.records, offset: this.#offset(overlap?.sent) }
     }
   }
 
-  #offset(): Offset {
+  #offset(snapshot: Snapshot | undefined): Offset {
     const [lsn, transaction] = [this.#lsn, this.#sent]
-    const snapshots = this.#overlap.snapshotsAt(lsn)
-    return { lsn, ...(transaction && { transaction }), ...(snapshots && { snapshots }) }
+    return { lsn, ...(transaction && { transaction }), ...(snapshot && { snapshot }) }
+  }
+
+  async #take(): Promise<Message[]> {
+    const lsn = this.#endLsn
+    const messages =
+      this.#ahead ?? (await this.#replication.take(this.#source.settings.maxBatchSize))
+    const end = messages.findIndex((each) => each.kind === 'begin' && each.commitLsn >= lsn)
+    this.#ahead = end === -1 ? undefined : messages.splice(end)
+    return end === -1 ? messages : [...messages, { kind: 'keepalive', lsn, wantsAnswer: false }]
   }
 
   async #changesOf(messages: readonly Message[]): Promise<Change[]> {
@@ -121,7 +133,7 @@ export class ChangeStream {
   }
 
   #advance(lsn: number): void {
-    this.#lsn = Math.max(this.#lsn, lsn)
+    this.#lsn = Math.max(this.#lsn, Math.min(lsn, this.#endLsn))
     if (this.#sent !== undefined && this.#sent.commit_lsn < this.#lsn) this.#sent = undefined
   }
 }

@@ -1,6 +1,7 @@
 /** Reads one table in the transaction of a snapshot. */
 import pg from 'pg'
-import { ConnectError, RetriableError } from '../../errors.ts'
+import { RetriableError } from '../../errors.ts'
+import { sqlStateOf } from '../failures.ts'
 import { type Catalog, jsonRows, nameOf, sqlNameOf } from './catalog.ts'
 import { CopyReader } from './copy-reader.ts'
 import type { Order, PartOfTable } from './offset.ts'
@@ -20,6 +21,8 @@ export interface TableRows {
 
 /** Up to this size, rows come in the order of their storage, as Debezium's do. */
 const SMALL_TABLE_BYTES = 4 << 20
+/** With a slow broker, it may be a small table that has taken too long for one transaction. */
+const REPEATED_TABLE_BYTES = 128 << 10
 
 /** After a rewrite, an older snapshot sees a table as empty. */
 const STORAGE = `
@@ -31,8 +34,16 @@ const STORAGE = `
   where c.relkind = 'r'
     and c.oid = any (array(select relid::oid from pg_partition_tree($1::oid)) || $1::oid)`
 
-export function changedTable(table: ListedTable): RetriableError {
+/** No such table, column or schema. */
+const ALTERED = new Set(['42P01', '42703', '3F000'])
+
+function changedTable(table: ListedTable): RetriableError {
   return new RetriableError(`${nameOf(table)} was altered during the snapshot, which goes on anew`)
+}
+
+/** Returns the error of a query, or a better one if the table has been altered. */
+export function orChanged(error: unknown, table: ListedTable): unknown {
+  return ALTERED.has(sqlStateOf(error) ?? '') ? changedTable(table) : error
 }
 
 /** Returns what follows SELECT and its columns. */
@@ -47,7 +58,7 @@ export async function readTable(
   catalog: Catalog,
   context: TableContext,
   listed: ListedTable,
-  sent: PartOfTable | undefined,
+  { sent, isRepeated }: { sent: PartOfTable | undefined; isRepeated: boolean },
 ): Promise<TableRows> {
   const { connection } = catalog
   // Takes the lock that keeps it as it is.
@@ -61,13 +72,9 @@ export async function readTable(
   const names = listed.isNarrowed ? listed.published?.attnames : undefined
   const columns = whole.columns.filter(({ name }) => names?.includes(name) ?? true)
   const table = new Table({ ...whole, columns }, context)
-  const order = sent ?? (storage.bytes > SMALL_TABLE_BYTES ? orderOf(table) : undefined)
-  if (sent !== undefined && columnsOf(sent, whole) === undefined) {
-    throw new ConnectError(
-      `The snapshot of ${nameOf(listed)} cannot go on, as one of the columns ` +
-        `${sent.columns.join(', ')} has changed. Stop the connector and reset its offsets.`,
-    )
-  }
+  const isLarge = storage.bytes > (isRepeated ? REPEATED_TABLE_BYTES : SMALL_TABLE_BYTES)
+  const order = sent ?? (isLarge ? orderOf(table) : undefined)
+  if (sent !== undefined) columnsOf(sent, whole)
   const selected = columns.map(({ name }, index) =>
     table.usedIndexes.has(index) ? pg.escapeIdentifier(name) : 'null',
   )

@@ -105,7 +105,7 @@ export class Table {
     const { unfitMode } = this.#context.settings
     const fact = `The column ${this.#nameOf(index)} has ${message}.`
     if (unfitMode === 'fail' || !schema.isOptional) {
-      throw new ConnectError(`${fact} Change that setting, or put it into column.exclude.list.`)
+      throw new ConnectError(`${fact} Change that, or put the column into column.exclude.list.`)
     }
     if (unfitMode === 'warn') this.#context.warn(`${fact} Events have null in its place.`)
     return null

@@ -9,13 +9,13 @@ import type {
 import type { Connection } from '../connection.ts'
 import { Catalog } from './catalog.ts'
 import { monitor } from './monitor.ts'
-import { type Offset, sourceOffsetOf } from './offset.ts'
+import { sourceOffsetOf } from './offset.ts'
 import { type Plan, prepare } from './prepare.ts'
 import { Progress } from './progress.ts'
 import { Replication } from './replication.ts'
 import { Sessions } from './sessions.ts'
 import { settingsOf } from './settings.ts'
-import { createSlot, dropSlot } from './slot.ts'
+import { createSlot, dropSlot, orInUse } from './slot.ts'
 import { SnapshotReader } from './snapshot.ts'
 import type { Batch, Source } from './source.ts'
 import { ChangeStream } from './stream.ts'
@@ -102,47 +102,41 @@ class PostgresSource implements SourceTask {
 
   async *#run(plan: Plan): AsyncGenerator<Batch, void> {
     const source = this.#source
-    const { sessions, progress } = source
-    const { connection, replication, stored, willRead } = plan
+    const { settings, sessions, progress } = source
+    const { replication, stored, willRead } = plan
+    const catalog = new Catalog(plan.connection)
     if (replication === undefined) {
       if (willRead) {
-        const start = { lsn: plan.state.lsn }
-        yield* (await SnapshotReader.open(source, connection, start, stored)).batches()
+        const sent = stored?.snapshot
+        const beginning = { lsn: plan.state.lsn, sent, isRepeated: sent !== undefined }
+        yield* (await SnapshotReader.open(source, catalog, beginning)).batches()
       }
       await sessions.close()
       return progress.enter('done')
     }
-    const offset = yield* this.#begin(plan, replication)
-    progress.enter('streaming')
-    const slot = willRead ? await sessions.open({ isReplication: true }) : replication
-    const catalog = new Catalog(willRead ? await sessions.open() : connection)
-    this.#replication = new Replication(source, slot, offset.lsn)
+    const explain = (error: unknown) => Promise.reject(orInUse(error, settings, !stored))
+    const { from, reader } = await this.#begin(plan, catalog, replication).catch(explain)
+    // Already during the snapshot, so that no other connector takes the slot.
+    this.#replication = await Replication.start(source, replication, from.lsn).catch(explain)
     if (stored !== undefined) this.#replication.acknowledge(stored.lsn)
-    yield* new ChangeStream(source, catalog, this.#replication, offset).batches()
+    monitor(source).catch(this.#fail)
+    const stream = new ChangeStream(source, catalog, this.#replication, from)
+    if (reader !== undefined) yield* reader.batches(stream)
+    else if (plan.slotLsn === undefined) yield { records: [], offset: from }
+    progress.enter('streaming')
+    yield* stream.batches()
   }
 
-  /** Creates the slot and reads the tables, as far as needed. Returns where the changes begin. */
-  async *#begin(plan: Plan, replication: Connection): AsyncGenerator<Batch, Offset> {
+  /** Creates the slot and the snapshot, as far as needed. Returns where the changes begin. */
+  async #begin({ stored, willRead, slotLsn }: Plan, catalog: Catalog, replication: Connection) {
     const source = this.#source
-    const { connection, stored, willRead, slotLsn } = plan
-    const watch = () =>
-      monitor(source, () => this.#replication?.hasStarted ?? false).catch(this.#fail)
-    if (!willRead && slotLsn !== undefined) {
-      watch()
-      return stored ?? { lsn: slotLsn }
-    }
+    if (!willRead && slotLsn !== undefined) return { from: stored ?? { lsn: slotLsn } }
     source.progress.enter('waiting for open transactions')
-    const start = await createSlot(
-      replication,
-      slotLsn === undefined ? source.settings.slot : undefined,
-    )
-    watch()
-    if (!willRead) {
-      yield { records: [], offset: { lsn: start.lsn } }
-      return { lsn: start.lsn }
-    }
-    const reader = await SnapshotReader.open(source, connection, start, stored)
-    await replication.close()
-    return yield* reader.batches()
+    const hasSlot = slotLsn !== undefined
+    const start = await createSlot(replication, hasSlot ? undefined : source.settings.slot)
+    const beginning = { ...start, sent: stored?.snapshot, isRepeated: hasSlot }
+    const reader = willRead ? await SnapshotReader.open(source, catalog, beginning) : undefined
+    await start.release()
+    return { from: stored ?? { lsn: start.lsn }, reader }
   }
 }

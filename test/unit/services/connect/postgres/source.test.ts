@@ -48,6 +48,19 @@ describe('the config of the Postgres source', () => {
     expect(validate({ ...CONFIG, [key]: value }).problems.map((each) => each.key)).toEqual([key])
   })
 
+  it('accepts the keys that tutorials carry over from other databases', () => {
+    const { problems } = validate({
+      ...CONFIG,
+      'tasks.max': '1',
+      'database.server.id': '184054',
+      'database.server.name': 'dbserver1',
+      'database.include.list': 'shop',
+      'schema.history.internal': 'io.debezium.storage.file.history.FileSchemaHistory',
+      'schema.history.internal.kafka.topic': 'schema-changes',
+    })
+    expect(problems).toEqual([])
+  })
+
   it('refuses an include list together with an exclude list', () => {
     const { problems } = validate({
       ...CONFIG,
@@ -94,7 +107,7 @@ describe('the offset of the Postgres source', () => {
     {},
     { lsn: '0/5' },
     { lsn: 5, lsn_proc: 5, txId: 7 },
-    { lsn: 5, snapshots: [{ lsn: '1; drop table t', rows: 0, tables: [] }] },
+    { lsn: 5, snapshot: { rows: 0, tables: ['1; drop table t'] } },
   ])('is refused if it is %j', (offset) => {
     expect(stored(offset)).toThrow(/reset its offsets/)
   })
