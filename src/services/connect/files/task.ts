@@ -221,7 +221,7 @@ class FileSink implements SinkTask {
 function noteWaiting({ config, logger }: SinkContext): void {
   const size = Number(config['flush.size'])
   if (size === 1 || Number(config['rotate.schedule.interval.ms']) > 0) return
-  logger.warn(
+  logger.info(
     {},
     `the last records of a partition are in no file until there are ${size} (flush.size). To write them by the clock, set rotate.schedule.interval.ms.`,
   )

@@ -75,11 +75,11 @@ describe('files', () => {
   })
 
   it('wait for flush.size without a schedule, which the log says', async () => {
-    const warn = vi.fn()
+    const info = vi.fn()
     for (const config of [{}, { 'flush.size': '1' }, { 'rotate.schedule.interval.ms': '1' }]) {
-      await sinkOf({ ...inFolder, ...config }, { logger: { ...quietLogger, warn } })
+      await sinkOf({ ...inFolder, ...config }, { logger: { ...quietLogger, info } })
     }
-    expect(warn.mock.calls).toEqual([[{}, expect.stringContaining('until there are 1000')]])
+    expect(info.mock.calls).toEqual([[{}, expect.stringContaining('until there are 1000')]])
   })
 
   it('lie in the folder of their local time', async () => {
