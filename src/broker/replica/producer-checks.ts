@@ -15,7 +15,7 @@ export function hasProducerChecks(config: TopicConfig): boolean {
   return validatesSchemas(config) || limitsBacklog(config) || config['ottla.key.index']
 }
 
-/** What a topic may ask of its producers besides a valid batch: patience, and schemas. */
+/** What a topic may ask of its producers besides a valid batch: patience, schemas, and keys. */
 export class ProducerChecks {
   readonly backPressure: BackPressure
   readonly schemas: SchemaChecks
