@@ -96,7 +96,6 @@ async function checkHolding(client: Client): Promise<void> {
       const { stdout } = await run(process.execPath, [ottlaMain, ...words])
       const [{ backlogs, partitions }] = JSON.parse(stdout.toString())
       assert.deepEqual([backlogs[0].group, backlogs[0].producers], [topic, state])
-      // Batches in flight count once they are committed.
       assert.ok(partitions[0].endOffset < (policy === 'refuse' ? 50 : COUNT), stdout.toString())
       assert.equal(await client.take('read', topic, COUNT), NUMBERS)
       assert.equal(await endOf(topic), COUNT)

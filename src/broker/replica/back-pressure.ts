@@ -285,6 +285,7 @@ function pauseWithin({ paused }: Hold, clock: Clock, ms: number): Promise<void> 
   })
 }
 
+/** Our clients tell it from a full disk by the name of the key. */
 function reasonOf({ holders, maxBytes }: PartitionBacklog): string {
   const { groupId = '', bytes, position } = holders[0] ?? {}
   const state = position?.offset === -1 ? 'has no offset yet, and so ' : ''

@@ -104,7 +104,7 @@ export class PartitionBacklog {
       const end = isOpen ? open : -partition.acceptedBytes
       const isKnown = from !== undefined && end !== undefined
       if (isKnown) largest = Math.max(largest, from)
-      const bytes = isKnown ? (next === stable ? 0 : Math.max(0, from - end)) : undefined
+      const bytes = isKnown ? (isOpen && next === stable ? 0 : Math.max(0, from - end)) : undefined
       groups.push({ groupId, position, bytes })
     }
     this.groups = groups

@@ -109,18 +109,12 @@ it('answers a retry as stored, and keeps the order of batches behind a refused o
   const numbered = (baseSequence: number) =>
     kilobyte({ producerId: 7, producerEpoch: 0, baseSequence })
   const sent = await Promise.all([0, 1, 0].map((each) => producer.send('t', numbered(each))))
-  // The first is not yet committed when the second arrives, so that may pass too.
-  expect(sent[2]).toMatchObject({ errorCode: NONE, baseOffset: 0 })
-  const next = sent[1]?.errorCode === NONE ? 2 : 1
-  await backlogs()
-  expect(await producer.code('t', numbered(next))).toBe(HELD)
-  await commit(next)
+  const stored = { errorCode: NONE, baseOffset: 0 }
+  expect(sent).toMatchObject([stored, { errorCode: HELD }, stored])
+  await commit(1)
   await expect.poll(backlogs, soon).toEqual([0])
-  expect(await producer.code('t', numbered(next + 1))).toBe(HELD)
-  expect(await producer.send('t', numbered(next))).toMatchObject({
-    errorCode: NONE,
-    baseOffset: next,
-  })
+  expect(await producer.code('t', numbered(2))).toBe(HELD)
+  expect(await producer.send('t', numbered(1))).toMatchObject({ errorCode: NONE, baseOffset: 1 })
 })
 
 it('counts neither open nor aborted transactions, nor markers at the end', async () => {
@@ -221,6 +215,18 @@ it('keeps the last position of a group for a moment when its coordinator cannot 
   ]).toEqual([0, 1, 1])
   await clock.advance(3_000)
   expect([await holders(), backlog.mayBeOver]).toEqual([0, false])
+})
+
+it('counts batches that still wait for the followers', async () => {
+  const { partition, codes } = await started()
+  await codes(3)
+  const lagging = new Proxy(partition, {
+    get: (target, key) =>
+      key === 'highWatermark' || key === 'lastStableOffset' ? 0 : Reflect.get(target, key),
+  })
+  const backlog = new PartitionBacklog(lagging, new ManualClock())
+  await backlog.measure(async () => ({ offset: 0, hasMembers: true }))
+  expect(backlog.holders).toMatchObject([{ bytes: 3 * BATCH_BYTES }])
 })
 
 it('refuses a request of kafkajs as a whole, which would send its other batches again', async () => {
