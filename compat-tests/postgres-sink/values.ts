@@ -65,28 +65,48 @@ const PLAIN: readonly Case[] = [
   ['int not null', 'null', /not-null constraint.*Give the column a default/],
 ]
 
-const OF_DEBEZIUM: readonly Case[] = [
+const OF_SOURCE_TYPES: readonly Case[] = [
   ['numeric(5,2)', '"/4A="', '-1.28'],
-  ['numeric(5,2)', '"1.28"', '1.28'],
-  ['numeric', '{"scale":3,"value":"AQ=="}', '0.001'],
-  ['numeric', '"AQ=="', /decimal\.handling\.mode=string/],
-  ['date', '-1', '1969-12-31'],
+  ['numeric(9,0)', '"1234"', '-2658824'],
+  ['numeric(5,2)', '"1.28"', /is for decimal\.handling\.mode=precise/],
+  ['numeric', '"AQ=="', /has no scale/],
   ['time(3)', '1500', '00:00:01.5'],
   ['timestamp', '-1', '1969-12-31 23:59:59.999999'],
   ['timestamp(3)', '1', '1970-01-01 00:00:00.001'],
   ['timestamp', '-9223372036832400000', '-infinity'],
+]
+
+const OF_DEBEZIUM: readonly Case[] = [
+  ['numeric(5,2)', '"/4A="', /has no scale.*column\.types\.match\.source/],
+  ['numeric(5,2)[]', '["/4A="]', /has no scale/],
+  ['money', '"/4A="', /has no scale/],
+  ['numeric(6,2)', '"1234"', '1234.00'],
+  ['numeric(5,2)', '"1.28"', '1.28'],
+  ['numeric', '{"scale":3,"value":"AQ=="}', '0.001'],
+  ['numeric', '"AQ=="', /decimal\.handling\.mode=string/],
+  ['date', '-1', '1969-12-31'],
+  ['time(3)', '1500', /has no unit/],
+  ['timestamp', '1700000000000', /has no unit.*isostring/],
+  ['timestamp', '"2024-01-01T00:00:00Z"', '2024-01-01 00:00:00'],
   ['interval', '-90000000001', '-1 days -01:00:00.000001'],
   ['jsonb', String.raw`"{\"a\": 1}"`, '{"a": 1}'],
   ['bit(10)', '"AwI="', '1000000011'],
   ['point', '{"x":1.5,"y":-2,"wkb":"","srid":null}', '(1.5,-2)'],
 ]
 
-async function compare(scene: Scene, cases: readonly Case[], wrap: (row: string) => string) {
+const inEnvelope = (row: string) => `{"op":"c","source":{},"after":${row}}`
+
+async function compare(
+  scene: Scene,
+  cases: readonly Case[],
+  wrap: (row: string) => string,
+  config = {},
+) {
   await scene.run(`create type mood as enum ('ok');
     create domain price as numeric(5,2) check (value >= 0);
     ${cases.map(([type], at) => `create table t${at} (v ${type})`).join(';')}`)
   const format = { 'collection.name.format': `\${topic}` }
-  const sink = await scene.sink(format, { isTolerant: true })
+  const sink = await scene.sink({ ...format, ...config }, { isTolerant: true })
   await sink.put(
     ...cases.map(([, json], at) => ({ topic: `t${at}`, value: wrap(`{"v":${json}}`) })),
   )
@@ -107,6 +127,8 @@ async function compare(scene: Scene, cases: readonly Case[], wrap: (row: string)
 export const valueChecks: Checks = {
   'plain JSON arrives exactly, or is refused with its column': (scene) =>
     compare(scene, PLAIN, (row) => row),
-  "Debezium's envelope without a schema is read by the types of the table": (scene) =>
-    compare(scene, OF_DEBEZIUM, (row) => `{"op":"c","source":{},"after":${row}}`),
+  "in Debezium's envelope without a schema, no scale and no unit is guessed": (scene) =>
+    compare(scene, OF_DEBEZIUM, inEnvelope),
+  'the columns give them, if the user says that they are like those of the source': (scene) =>
+    compare(scene, OF_SOURCE_TYPES, inEnvelope, { 'column.types.match.source': 'true' }),
 }

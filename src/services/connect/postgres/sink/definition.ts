@@ -1,6 +1,6 @@
 /** The keys of Debezium's JDBC sink, and those of Confluent's for the same things. */
 import type { ConfigKey, ConnectorDefinition } from '../../plugins/definition.ts'
-import { INSERT_MODES, KEY_MODES } from './options.ts'
+import { INSERT_MODES, KEY_MODES, SAME_TYPES } from './options.ts'
 import { check, reaches } from './rules.ts'
 
 function optional(name: string, type: ConfigKey['type'], documentation: string): ConfigKey {
@@ -46,6 +46,10 @@ const OF_BOTH: readonly ConfigKey[] = [
     defaultValue: '__debezium_unavailable_value',
     documentation: 'What the source sends for an unchanged TOAST value. It is never stored.',
   },
+  flag(
+    SAME_TYPES,
+    "Whether the columns have the source's scales and precisions, which Debezium's envelope without schemas needs for decimals and times.",
+  ),
 ]
 
 export const postgresSink: ConnectorDefinition = {

@@ -72,7 +72,7 @@ export async function addColumns(
     await connection.query('rollback to savepoint trial')
     const column = tried?.columns.find((each) => quoted(each.name) === names.get(field))
     const data: Data = { schema, value: schema.defaultValue }
-    return column === undefined ? null : new Encoder(column).encode(data, false)
+    return column === undefined ? null : new Encoder(column, false).encode(data, false)
   }
   await changing(
     inTransaction(connection, async () => {

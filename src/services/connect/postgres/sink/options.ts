@@ -5,6 +5,7 @@ import { type NamePart, partsOf } from './names.ts'
 
 export const INSERT_MODES = ['insert', 'upsert', 'update'] as const
 export const KEY_MODES = ['none', 'kafka', 'record_key', 'record_value', 'record_header'] as const
+export const SAME_TYPES = 'column.types.match.source'
 
 /** What the class calls its keys, for messages. */
 export interface Words {
@@ -29,6 +30,8 @@ export interface Options {
   /** Confluent takes the dots of a topic for those between database, schema and table. */
   readonly splitsTopic: boolean
   readonly keepsCase: boolean
+  /** The user's word that a column has the scale and the precision of the source's. */
+  readonly hasSourceTypes: boolean
   readonly batchSize: number
   readonly placeholder: string
   readonly words: Words
@@ -81,6 +84,7 @@ export function optionsOf(config: Config): Options {
     splitsTopic: words === CONFLUENT,
     keepsCase:
       config['quote.identifiers'] === 'true' || config['quote.sql.identifiers'] === 'always',
+    hasSourceTypes: config[SAME_TYPES] === 'true',
     batchSize: Number(config['batch.size']),
     placeholder: config['unavailable.value.placeholder'] ?? '',
     words,

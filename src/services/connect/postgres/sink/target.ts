@@ -37,7 +37,9 @@ export class Target {
     this.table = table
     this.#options = options
     this.#placeholder = placeholder
-    this.#encoders = new Map(table.columns.map((column) => [column.name, new Encoder(column)]))
+    this.#encoders = new Map(
+      table.columns.map((column) => [column.name, new Encoder(column, options.hasSourceTypes)]),
+    )
     this.#lastKey = table.primaryKey
   }
 
@@ -67,11 +69,15 @@ export class Target {
   }
 
   #keyOf(row: Row, { key, source, action }: Event): readonly Column[] {
-    try {
+    if (action !== 'delete' || source !== undefined) {
       return this.#putKey(row, key, source !== undefined)
+    }
+    // A tombstone does not say whether its key is in Debezium's form, such as a date in days.
+    const { hasSourceTypes } = this.#options
+    try {
+      return this.#putKey(row, key, hasSourceTypes)
     } catch (error) {
-      // A tombstone does not say that its key is in Debezium's form, such as a date in days.
-      if (!(error instanceof DataError) || action !== 'delete' || source !== undefined) throw error
+      if (!(error instanceof DataError) || hasSourceTypes) throw error
       return this.#putKey(row.fill(undefined), key, true)
     }
   }

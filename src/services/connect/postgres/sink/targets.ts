@@ -16,6 +16,8 @@ import { Placeholder } from './values/placeholder.ts'
 
 /** A user may change a table at any time. Errors have it read again at once. */
 const MAX_AGE_MS = 5_000
+const UNTYPED =
+  "Debezium's envelope has no schema, so decimals and bytes are stored as text in base64, and times as numbers: send schemas, or create the table yourself"
 
 export class Targets {
   readonly #context: TaskContext
@@ -62,6 +64,8 @@ export class Targets {
       const fields = this.#typedFields(topic, event)
       await createTable(this.#connection, name, event.key, fields, this.#options)
       this.#context.logger.info({ table: qualified(name) }, 'created a table')
+      if (event.source?.schema === null)
+        this.#context.logger.warn({ table: qualified(name) }, UNTYPED)
       target = await this.#readAgain(topic, event)
     }
     if (target !== null) return target

@@ -1,17 +1,19 @@
 import type { Data, Schema } from '../../../data/schema.ts'
 import type { Column } from '../table.ts'
-import { type EncodeJson, jsonEncoder } from './from-json.ts'
+import { type EncodeJson, type Envelope, jsonEncoder } from './from-json.ts'
 import { type Encode, schemaEncoder } from './from-schema.ts'
 
 /** Makes the text of values for one column. */
 export class Encoder {
   readonly column: Column
   readonly #bySchema = new WeakMap<Schema, Encode>()
+  readonly #envelope: Envelope
   #ofJson: EncodeJson | undefined
   #ofDebezium: EncodeJson | undefined
 
-  constructor(column: Column) {
+  constructor(column: Column, hasSourceType: boolean) {
     this.column = column
+    this.#envelope = hasSourceType ? 'of its type' : 'of any type'
   }
 
   /** Throws `DataError`. */
@@ -19,10 +21,10 @@ export class Encoder {
     if (data.value === null) return null
     if (data.schema !== null) return this.#of(data.schema)(data.value)
     if (isDebezium) {
-      this.#ofDebezium ??= jsonEncoder(this.column, true)
+      this.#ofDebezium ??= jsonEncoder(this.column, this.#envelope)
       return this.#ofDebezium(data.value)
     }
-    this.#ofJson ??= jsonEncoder(this.column, false)
+    this.#ofJson ??= jsonEncoder(this.column, 'none')
     return this.#ofJson(data.value)
   }
 

@@ -1,6 +1,6 @@
 /**
- * Makes the text for a column of a value without a schema. In Debezium's envelope, the column's
- * type says what the value means, so it must be that of the source's column.
+ * Makes the text for a column of a value without a schema. Debezium's envelope then lacks the scale
+ * of a decimal and the unit of a time. The column gives them only if the user says that it may.
  */
 import {
   type ExactJson,
@@ -15,6 +15,7 @@ import {
 import { plainDecimal, unscaledOf } from '../../../data/decimals.ts'
 import { schemalessText } from '../../../data/json-text.ts'
 import { DataError } from '../../../errors.ts'
+import { SAME_TYPES } from '../options.ts'
 import type { BaseType, Column } from '../table.ts'
 import { fitOf } from './fit.ts'
 import { fitInteger, scaleOf } from './fit-number.ts'
@@ -24,14 +25,18 @@ import { textOfDays, textOfDuration, textOfTime, textOfTimestamp } from './time-
 /** The value is not null. Throws `DataError`. */
 export type EncodeJson = (json: ExactJson) => string
 
+/** Whether the value is in Debezium's envelope, and what the source's column is known to be. */
+export type Envelope = 'none' | 'of any type' | 'of its type'
+
 export const TIME_TYPES = new Set('date time timetz timestamp timestamptz interval'.split(' '))
 const BASE64 = /^[a-z\d+/]*={0,2}$/i
+const DIGITS = /^(\d+|Infinity)$/
 const HEX = /^\\x[\da-f]*$/i
 
-export function jsonEncoder({ type, isArray }: Column, isDebezium: boolean): EncodeJson {
+export function jsonEncoder({ type, isArray }: Column, envelope: Envelope): EncodeJson {
   const checked = fitOf(type)
   const plain = plainWriter(type)
-  const special = isDebezium ? debeziumWriter(type) : undefined
+  const special = envelope === 'none' ? undefined : debeziumWriter(type, envelope === 'of its type')
   const encode: EncodeJson = (json) => checked(special?.(json) ?? plain(json))
   if (!isArray) return encode
   const encodeArray: EncodeJson = (json) => {
@@ -59,7 +64,7 @@ function plainWriter({ name }: BaseType): EncodeJson {
 }
 
 /** The function returns undefined for a value that means what it says. */
-function debeziumWriter({ name, modifier }: BaseType) {
+function debeziumWriter({ name, modifier }: BaseType, isSourceType: boolean) {
   const digits = modifier >= 0 && modifier <= 3 ? 3 : 6
   const ofInteger = (write: (integer: bigint) => string) => (json: ExactJson) =>
     json instanceof JsonNumber ? write(BigInt(fitInteger(json.text))) : undefined
@@ -70,15 +75,15 @@ function debeziumWriter({ name, modifier }: BaseType) {
     case 'date':
       return ofInteger(textOfDays)
     case 'time':
-      return ofInteger((units) => textOfTime(units, digits))
+      return ofInteger(isSourceType ? (units) => textOfTime(units, digits) : refuseUnits)
     case 'timestamp':
-      return ofInteger((units) => textOfTimestamp(units, digits))
+      return ofInteger(isSourceType ? (units) => textOfTimestamp(units, digits) : refuseUnits)
     case 'interval':
       return ofInteger(textOfDuration)
     case 'numeric':
-      return (json: ExactJson) => decimalText(json, modifier < 0 ? undefined : scaleOf(modifier))
+      return decimalWriter(isSourceType && modifier >= 0 ? scaleOf(modifier) : undefined)
     case 'money':
-      return (json: ExactJson) => decimalText(json, modifier)
+      return decimalWriter(isSourceType ? modifier : undefined)
     case 'bit':
     case 'varbit':
       return (json: ExactJson) =>
@@ -88,19 +93,37 @@ function debeziumWriter({ name, modifier }: BaseType) {
   }
 }
 
-/** `decimal.handling.mode` decides between base64 and digits, and the record does not say which. */
-function decimalText(json: ExactJson, scale: number | undefined): string | undefined {
-  if (isExactObject(json)) {
-    const [ownScale, value] = [member(json, 'scale'), member(json, 'value')]
-    if (!(ownScale instanceof JsonNumber) || typeof value !== 'string') return undefined
-    return plainDecimal(unscaledOf(base64Bytes(value)), Number(fitInteger(ownScale.text)))
+function refuseUnits(units: bigint): never {
+  throw lacking(`${units} has no unit`, 'time.precision.mode=isostring')
+}
+
+/** `1234` is base64 too. With a scale all text is base64, and without one none is. */
+function decimalWriter(scale: number | undefined) {
+  return (json: ExactJson): string | undefined => {
+    if (isExactObject(json)) {
+      const [ownScale, value] = [member(json, 'scale'), member(json, 'value')]
+      if (!(ownScale instanceof JsonNumber) || typeof value !== 'string') return undefined
+      return plainDecimal(unscaledOf(base64Bytes(value)), Number(fitInteger(ownScale.text)))
+    }
+    if (typeof json !== 'string') return undefined
+    const isEncoded = json !== '' && isBase64(json)
+    if (scale === undefined) {
+      if (!isEncoded || DIGITS.test(json)) return undefined
+      throw lacking(
+        `${excerpt(json)} is in base64, and has no scale`,
+        'decimal.handling.mode=string',
+      )
+    }
+    if (isEncoded) return plainDecimal(unscaledOf(base64Bytes(json)), scale)
+    throw new DataError(
+      `${excerpt(json)} is not in base64 (${SAME_TYPES}=true is for decimal.handling.mode=precise)`,
+    )
   }
-  if (typeof json !== 'string') return undefined
-  const isDigits = /^\d+$/.test(json) && (scale ?? 0) <= 0
-  if (isDigits || json === 'Infinity' || !isBase64(json)) return undefined
-  if (scale !== undefined) return plainDecimal(unscaledOf(base64Bytes(json)), scale)
-  throw new DataError(
-    `${excerpt(json)} is a decimal in base64, whose scale neither the record nor the column gives (send records with a schema, or with decimal.handling.mode=string)`,
+}
+
+function lacking(what: string, mode: string): DataError {
+  return new DataError(
+    `${what} (have the source send schemas or use ${mode}; or, if each column has exactly the type of the source's, set ${SAME_TYPES}=true)`,
   )
 }
 

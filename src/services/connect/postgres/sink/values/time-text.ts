@@ -1,28 +1,17 @@
 /** The text of the numbers that Connect and Debezium have for times. */
+import { INFINITE_DAYS, INFINITE_UNITS } from '../../../data/infinities.ts'
 import { type Digits, dateText, timestampText, timeText } from '../../../data/times.ts'
 import { DataError } from '../../../errors.ts'
 
-/** As Debezium sends them: the ends of 64 bits, or the constants of the JDBC driver. */
-const INFINITE = new Map([
-  [2n ** 63n - 1n, 'infinity'],
-  [-(2n ** 63n), '-infinity'],
-  [9_223_372_036_825_200_000n, 'infinity'],
-  [-9_223_372_036_832_400_000n, '-infinity'],
-])
-const INFINITE_DATES = new Map([
-  [2_146_033_979, 'infinity'],
-  [-2_147_472_691, '-infinity'],
-])
 const MICROS_OF_DAY = 86_400_000_000n
 
 export function textOfDays(days: number | bigint): string {
   if (Math.abs(Number(days)) > 2 ** 31) throw new DataError(`day ${days} is out of range`)
-  return INFINITE_DATES.get(Number(days)) ?? dateText(Number(days))
+  return infinity(INFINITE_DAYS.get(Number(days))) ?? dateText(Number(days))
 }
 
 export function textOfTimestamp(units: number | bigint, digits: Digits): string {
-  const infinite = typeof units === 'bigint' ? INFINITE.get(units) : undefined
-  return infinite ?? timestampText(units, digits)
+  return infinity(INFINITE_UNITS.get(units)) ?? timestampText(units, digits)
 }
 
 export function textOfTime(units: number | bigint, digits: Digits): string {
@@ -31,10 +20,14 @@ export function textOfTime(units: number | bigint, digits: Digits): string {
 }
 
 export function textOfDuration(micros: number | bigint): string {
-  const infinite = typeof micros === 'bigint' ? INFINITE.get(micros) : undefined
+  const infinite = infinity(INFINITE_UNITS.get(micros))
   if (infinite !== undefined) return infinite
   const sign = micros < 0 ? '-' : ''
   const size = micros < 0 ? -BigInt(micros) : BigInt(micros)
   const time = timeText(Number(size % MICROS_OF_DAY), 6)
   return `${sign}${size / MICROS_OF_DAY} days ${sign}${time}`
+}
+
+function infinity(sign: 1 | -1 | undefined): string | undefined {
+  return sign && (sign > 0 ? 'infinity' : '-infinity')
 }
