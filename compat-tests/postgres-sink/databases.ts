@@ -97,7 +97,11 @@ export class Databases {
 
   /** Each different row, with how often it is there. */
   async #rows(database: string, table: string): Promise<string[]> {
-    const sql = `select count(*) || ' × ' || t::text as text from ${table} as t group by t::text`
+    // Like Debezium, the source drops the last zeros of a numeric without a scale: 1.500 is 1.5.
+    const isTrimmed = database === this.original && table === 'everything'
+    const row = isTrimmed ? "t #= hstore('free', trim_scale(free)::text)" : 't'
+    const sql = `select count(*) || ' × ' || (${row})::text as text from ${table} as t
+      group by (${row})::text`
     return (await this.server.query<{ text: string }>(sql, { database })).map(({ text }) => text)
   }
 

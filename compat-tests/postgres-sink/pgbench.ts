@@ -2,7 +2,7 @@
 // the connections are killed, and compares the copy with the original.
 //   --seeds 1,2    one run for each; a seed chooses the format, the faults and their moments
 //   --faults N     in each run, after those during the snapshot (4: each kind once)
-//   --accounts N   rows in each of two tables before the snapshot
+//   --accounts N   rows in each of two tables before the snapshot (10,000 or more)
 import { setTimeout as sleep } from 'node:timers/promises'
 import { parseArgs } from 'node:util'
 import { SeededRandom } from '../../test/sim/seeded-random.ts'
@@ -10,13 +10,13 @@ import { check, print } from '../runner/check.ts'
 import { postgresVersion, startPostgres } from '../servers/postgres.ts'
 import { until } from '../servers/until.ts'
 import { Databases, HISTORY } from './databases.ts'
-import { DEADLINE_MS, FORMATS, Pipeline } from './pipeline.ts'
+import { DEADLINE_MS, FORMATS, LARGE_TABLES, Pipeline } from './pipeline.ts'
 
 const { values: options } = parseArgs({
   options: {
     seeds: { type: 'string', default: '1' },
     faults: { type: 'string', default: '4' },
-    accounts: { type: 'string', default: '20000' },
+    accounts: { type: 'string', default: '10000' },
   },
 })
 const RATE = 100
@@ -44,6 +44,7 @@ async function run(pipeline: Pipeline, databases: Databases, seed: number): Prom
       const from = `pgbench_tellers t, ${HISTORY} h where t.tid = ${id} and h.tid = ${id}`
       return (await databases.count(copy, from).catch(unlessMissing)) > 0
     })
+    log('caught up')
   }
   const strike = async (fault: keyof Pipeline['faults']) => {
     log(`fault: ${fault}`)
@@ -54,10 +55,10 @@ async function run(pipeline: Pipeline, databases: Databases, seed: number): Prom
   try {
     await pipeline.createConnectors()
     const early = shuffled(['processes', 'connections'] as const, random)
-    // In the middle of the table with a key, and of the one without.
-    for (const table of ['pgbench_accounts', HISTORY]) {
-      await waitFor(`the snapshot is at ${table}`, () => pipeline.hasRecords(table))
+    for (const table of LARGE_TABLES) {
+      await waitFor(`the snapshot is in the middle of ${table}`, () => pipeline.isInMiddleOf(table))
       await strike(early.pop()!)
+      pipeline.gate.release(table)
     }
     const faults: (keyof Pipeline['faults'])[] = []
     for (let count = 0; count < Number(options.faults); count++) {
@@ -97,7 +98,7 @@ try {
         await Promise.all([databases.create(Number(options.accounts)), pipeline.start()])
         await run(pipeline, databases, seed)
       } catch (error) {
-        console.log(pipeline.logs())
+        console.log(await pipeline.logs())
         throw error
       } finally {
         await pipeline.dispose()

@@ -9,15 +9,20 @@ import { startOttla } from '../servers/ottla.ts'
 import { freePort } from '../servers/readiness.ts'
 import { until } from '../servers/until.ts'
 import { type Databases, HISTORY, KEYED } from './databases.ts'
+import { SnapshotGate } from './snapshot-gate.ts'
 import { killIfThere, sinkTo, Worker } from './worker.ts'
 
 export const FORMATS = ['JSON without schemas', 'Avro', 'JSON with schemas'] as const
 
 export const DEADLINE_MS = 180_000
 
+/** One with a key, and one without. */
+export const LARGE_TABLES = ['pgbench_accounts', HISTORY]
+
 const topicOf = (table: string) => `bank.public.${table}`
 
 export class Pipeline {
+  readonly gate: SnapshotGate
   readonly #databases: Databases
   readonly #format: (typeof FORMATS)[number]
   readonly #workers: Worker[] = []
@@ -26,6 +31,7 @@ export class Pipeline {
   #registryPort = 0
 
   constructor(databases: Databases, format: (typeof FORMATS)[number]) {
+    this.gate = new SnapshotGate(databases.server, LARGE_TABLES)
     this.#databases = databases
     this.#format = format
   }
@@ -85,6 +91,7 @@ export class Pipeline {
       ...sinkTo(server, copy),
       'collection.name.format': `\${source.table}`,
       'schema.evolution': 'basic',
+      'column.types.match.source': `${!hasSchemas}`,
     }
     const connectors = {
       keyed: {
@@ -99,7 +106,7 @@ export class Pipeline {
         'connector.class': 'io.debezium.connector.postgresql.PostgresConnector',
         'topic.prefix': 'bank',
         'database.hostname': server.host,
-        'database.port': `${server.port}`,
+        'database.port': `${await this.gate.listen()}`,
         'database.user': server.user,
         'database.password': server.password,
         'database.dbname': original,
@@ -113,8 +120,9 @@ export class Pipeline {
     }
   }
 
-  /** Also those of a transaction that is still open. */
-  async hasRecords(table: string): Promise<boolean> {
+  /** Whether the snapshot has sent some of its rows, committed or not, and cannot read the others. */
+  async isInMiddleOf(table: string): Promise<boolean> {
+    if (!this.gate.holds(table)) return false
     const [client, topic] = [this.#client!, topicOf(table)]
     if (!(await client.metadata([topic])).topics[0]?.partitions.length) return false
     const question = { topic, partition: 0, time: OffsetTime.latest }
@@ -123,11 +131,8 @@ export class Pipeline {
   }
 
   async isAllStored(): Promise<boolean> {
-    const { server, copy } = this.#databases
-    const sql = 'select topic, partition, next_offset::integer as offset from ottla_connect_offsets'
-    const stored = await server.query<Position>(sql, { database: copy })
-    const questions = stored.map((each) => ({ ...each, time: OffsetTime.latest }))
-    const ends = await listOffsets(this.#client!, questions, 'read_uncommitted')
+    const stored = await this.#stored()
+    const ends = await this.#ends(stored, 'read_uncommitted')
     const isAtEnd = (end: Position) =>
       stored.some(({ topic, offset }) => topic === end.topic && offset === end.offset)
     return stored.length === KEYED.length + 1 && ends.every(isAtEnd)
@@ -139,15 +144,39 @@ export class Pipeline {
     return false
   }
 
-  logs(): string {
+  /** With what tells where a copy has stopped: the slot, the sinks' offsets, the topics' ends. */
+  async logs(): Promise<string> {
+    const { server } = this.#databases
     const workers = this.#workers.map(({ log }) => log.slice(-4_000))
-    return [...workers, this.#broker?.log(), this.#databases.server.log()].join('\n-----\n')
+    const stored = this.#stored()
+    const states = await Promise.allSettled([
+      server.query(
+        'select active, pg_current_wal_lsn() - confirmed_flush_lsn as lag from pg_replication_slots',
+      ),
+      stored,
+      stored.then((each) => this.#ends(each, 'read_committed')),
+      stored.then((each) => this.#ends(each, 'read_uncommitted')),
+    ])
+    const texts = states.map((state) => JSON.stringify(state))
+    return [...workers, this.#broker?.log(), server.log(), ...texts].join('\n-----\n')
   }
 
   async dispose(): Promise<void> {
+    this.gate.close()
     this.#client?.close()
     await Promise.all(this.#workers.map((worker) => worker.dispose()))
     await this.#broker?.dispose()
+  }
+
+  #stored(): Promise<Position[]> {
+    const { server, copy } = this.#databases
+    const sql = 'select topic, partition, next_offset::integer as offset from ottla_connect_offsets'
+    return server.query<Position>(sql, { database: copy })
+  }
+
+  #ends(partitions: readonly Position[], isolation: 'read_committed' | 'read_uncommitted') {
+    const questions = partitions.map((each) => ({ ...each, time: OffsetTime.latest }))
+    return listOffsets(this.#client!, questions, isolation)
   }
 
   #converter(part: string): Record<string, string> {

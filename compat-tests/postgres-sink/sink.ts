@@ -2,6 +2,7 @@
 import { print } from '../runner/check.ts'
 import { postgresVersion, startPostgres } from '../servers/postgres.ts'
 import { runChecks } from './harness.ts'
+import { checkInWorker } from './in-worker.ts'
 import { offsetChecks } from './offsets.ts'
 import { orderChecks } from './order.ts'
 import { tableChecks } from './tables.ts'
@@ -12,6 +13,7 @@ const server = await startPostgres({ fsync: 'off', deadlock_timeout: '50ms', tim
 try {
   const checks = { ...tableChecks, ...valueChecks, ...orderChecks, ...offsetChecks }
   await runChecks(server, checks, process.argv[2])
+  if ('in a worker'.includes(process.argv[2] ?? '')) await checkInWorker(server)
 } finally {
   await server.dispose()
 }

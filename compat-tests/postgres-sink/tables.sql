@@ -1,5 +1,8 @@
 -- Beside the tables of pgbench: one with every type that the source knows, and one with TOAST values.
 create extension hstore;
+-- Few rows then make a table large enough for a snapshot that goes on where it was interrupted.
+alter table pgbench_accounts set (fillfactor = 10);
+alter table pgbench_history set (fillfactor = 10);
 create type mood as enum ('sad', 'very, very glad');
 create domain price as numeric(8, 2);
 
@@ -25,7 +28,7 @@ begin
   delete from everything where id = n;
   if kind = 0 then
     insert into everything values (
-      n, 1, 9007199254740993 + n, 1.1, 0.1 + n, n / 7.0, 1.05, 12.3, 1234567.89, true,
+      n, 1, 9007199254740993 + n, 1.1, 0.1 + n, n / 7.0, 1.500, 12.3, 1234567.89, true,
       e'tab\t line\n back\\slash "quoted" NULL {a,b} é 😀', 'ü', 'ab', '\x00ff5c0a',
       '{"b": 1,  "a": 12345678901234567890.10}', '{"b": [12345678901234567890.10]}', '<a>b</a>',
       md5(n::text)::uuid, 'very, very glad', 'a=>1, "b \"c"=>NULL', '1', '1000000011',
