@@ -5,7 +5,8 @@
  *   --loads A,B                       of insert, upsert and envelope (all)
  * insert and upsert read flat JSON, envelope reads Debezium's snapshot in JSON without schemas. Each
  * fills an empty table with a primary key. The sink's time runs from its first commit to its last,
- * and includes fetching and parsing. COPY gets text that is ready in memory.
+ * and includes fetching and parsing. COPY gets text that is ready in memory. Beside each rate is the
+ * processor time of the connector's process and of its session in the server, which work at once.
  */
 import { Readable } from 'node:stream'
 import { pipeline } from 'node:stream/promises'
@@ -69,10 +70,19 @@ async function fill(topic: string): Promise<void> {
   client.close()
 }
 
-async function copy(): Promise<number> {
-  const startMs = performance.now()
+async function sessionWhere(condition: string): Promise<number> {
+  return (await database.query(`select pid from pg_stat_activity where ${condition}`)).rows[0].pid
+}
+
+const usSince = (pid: number, beforeMs: number) => (processorMs(pid) - beforeMs) * 1_000
+
+async function copy(round: number): Promise<number> {
+  const session = await sessionWhere('pid = pg_backend_pid()')
+  const [startMs, usedBeforeMs] = [performance.now(), processorMs(session)]
   await pipeline(Readable.from(lines), database.query(copyFrom('copy orders from stdin')))
-  return (count / (performance.now() - startMs)) * 1_000
+  const rate = (count / (performance.now() - startMs)) * 1_000
+  printLine({ load: 'copy', round, serverUsPerRecord: usSince(session, usedBeforeMs) / count })
+  return rate
 }
 
 async function sink(load: string, round: number): Promise<number> {
@@ -90,9 +100,11 @@ async function sink(load: string, round: number): Promise<number> {
     const { rows } = await database.query('select max(id) + 1 as count from orders')
     return Number(rows[0].count)
   }
-  const first = await until('the first rows', async () => (await stored()) || undefined)
+  await until('the first rows', async () => (await stored()) || undefined)
   const [pid = 0] = worker.children()
-  const [startMs, usedBeforeMs] = [performance.now(), processorMs(pid)]
+  const session = await sessionWhere(`application_name = 'ottla ${name}'`)
+  const first = await stored()
+  const [startMs, ownMs, serverMs] = [performance.now(), processorMs(pid), processorMs(session)]
   let megabytes = 0
   const isDone = async () => {
     megabytes = Math.max(megabytes, residentMegabytes(pid))
@@ -100,8 +112,9 @@ async function sink(load: string, round: number): Promise<number> {
   }
   await until('the last rows', isDone, DEADLINE_MS)
   const rate = ((count - first) / (performance.now() - startMs)) * 1_000
-  const cpuUsPerRecord = ((processorMs(pid) - usedBeforeMs) * 1_000) / (count - first)
-  printLine({ load, round, cpuUsPerRecord, megabytes })
+  const cpuUsPerRecord = usSince(pid, ownMs) / (count - first)
+  const serverUsPerRecord = usSince(session, serverMs) / (count - first)
+  printLine({ load, round, cpuUsPerRecord, serverUsPerRecord, megabytes })
   await worker.call('DELETE', `/connectors/${name}`)
   await until('the connector has ended', () => !worker.children().includes(pid))
   return rate
@@ -116,7 +129,7 @@ try {
     const all = ['copy', ...loads]
     for (const load of round % 2 === 0 ? all : all.toReversed()) {
       await database.query(`${TABLE}; checkpoint`)
-      rates.set(load, load === 'copy' ? await copy() : await sink(load, round))
+      rates.set(load, load === 'copy' ? await copy(round) : await sink(load, round))
       printLine({ load, round, rowsPerSecond: Math.round(rates.get(load)!) })
     }
     for (const load of loads) ratios.get(load)!.push(rates.get(load)! / rates.get('copy')!)
