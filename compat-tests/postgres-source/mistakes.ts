@@ -121,9 +121,12 @@ export const mistakeChecks: Checks = {
     try {
       await Promise.all([pipeline.start(), twin.start()])
       const results = await Promise.allSettled([pipeline.step(), twin.step()])
-      const failures = results.flatMap((each) => (each.status === 'rejected' ? each.reason : []))
-      equal(failures.length, 1)
-      match(`${failures[0]}`, /^ConnectError: .* in use .* its own slot.name/)
+      const losers = [pipeline, twin].filter((_, at) => results[at]?.status === 'rejected')
+      equal(losers.length, 1)
+      for (const each of results) {
+        if (each.status === 'rejected') equal(each.reason.name, 'RetriableError')
+      }
+      await fails(losers[0]!.restart(), /is in use by process \d+ .* its own slot.name/)
     } finally {
       await twin.stop()
     }

@@ -35,7 +35,6 @@ const STATE = `
       from pg_replication_slots s where slot_name = $1) as slot`
 
 const OLDEST_VERSION = 130_000
-const OWN_SLOT = 'Give this connector its own slot.name.'
 
 export async function stateOf(connection: Connection, { slot }: Settings): Promise<ServerState> {
   const [state] = await jsonRows<ServerState>(connection, STATE, [slot])
@@ -59,24 +58,18 @@ export function checkServer(
     )
   }
   if (slot === null) return
+  const advice = 'Give this connector its own slot.name.'
   if (slot.plugin !== 'pgoutput' || slot.database !== settings.server.database) {
     const use = slot.plugin === null ? 'a standby' : `${slot.plugin} in ${slot.database}`
-    throw new ConnectError(`The slot ${settings.slot} is one for ${use}. ${OWN_SLOT}`)
+    throw new ConnectError(`The slot ${settings.slot} is one for ${use}. ${advice}`)
   }
-  if (slot.pid !== null) throw slotInUse(settings, isNew, `process ${slot.pid} of PostgreSQL`)
-}
-
-function slotInUse({ slot }: Settings, isNew: boolean, user: string): ConnectError {
-  // A new connector that kept trying would take the slot at the next restart of its owner.
-  return new (isNew ? ConnectError : RetriableError)(
-    `The slot ${slot} is in use by ${user}, which does not serve this connector. ${OWN_SLOT}`,
-  )
-}
-
-/** Returns the error, or a better one if another has been quicker to create or read the slot. */
-export function orInUse(error: unknown, settings: Settings, isNew: boolean): unknown {
-  const isTaken = ['42710', '55006'].includes(sqlStateOf(error) ?? '')
-  return isTaken ? slotInUse(settings, isNew, 'another session') : error
+  if (slot.pid !== null) {
+    // A new connector that kept trying would take the slot at the next restart of its owner.
+    throw new (isNew ? ConnectError : RetriableError)(
+      `The slot ${settings.slot} is in use by process ${slot.pid} of PostgreSQL, which does not ` +
+        `serve this connector. ${advice}`,
+    )
+  }
 }
 
 /** Returns why the changes after the offset cannot be read, if so. */
@@ -134,6 +127,10 @@ export async function createSlot(replication: Connection, name?: string): Promis
       release,
     }
   } catch (error) {
+    // The next start finds out whether that was another worker of this connector.
+    if (sqlStateOf(error) === '42710') {
+      throw new RetriableError(`Another session has just created the slot ${name}`)
+    }
     if (sqlStateOf(error) !== '53400') throw error
     throw new ConnectError(
       'PostgreSQL has no free replication slot. Drop one that is not in use (see ' +

@@ -15,7 +15,7 @@ import { Progress } from './progress.ts'
 import { Replication } from './replication.ts'
 import { Sessions } from './sessions.ts'
 import { settingsOf } from './settings.ts'
-import { createSlot, dropSlot, orInUse } from './slot.ts'
+import { createSlot, dropSlot } from './slot.ts'
 import { SnapshotReader } from './snapshot.ts'
 import type { Batch, Source } from './source.ts'
 import { ChangeStream } from './stream.ts'
@@ -102,7 +102,7 @@ class PostgresSource implements SourceTask {
 
   async *#run(plan: Plan): AsyncGenerator<Batch, void> {
     const source = this.#source
-    const { settings, sessions, progress } = source
+    const { sessions, progress } = source
     const { replication, stored, willRead } = plan
     const catalog = new Catalog(plan.connection)
     if (replication === undefined) {
@@ -114,10 +114,9 @@ class PostgresSource implements SourceTask {
       await sessions.close()
       return progress.enter('done')
     }
-    const explain = (error: unknown) => Promise.reject(orInUse(error, settings, !stored))
-    const { from, reader } = await this.#begin(plan, catalog, replication).catch(explain)
+    const { from, reader } = await this.#begin(plan, catalog, replication)
     // Already during the snapshot, so that no other connector takes the slot.
-    this.#replication = await Replication.start(source, replication, from.lsn).catch(explain)
+    this.#replication = await Replication.start(source, replication, from.lsn)
     if (stored !== undefined) this.#replication.acknowledge(stored.lsn)
     monitor(source).catch(this.#fail)
     const stream = new ChangeStream(source, catalog, this.#replication, from)
