@@ -25,6 +25,8 @@ const PLAIN: readonly Case[] = [
   ['float8', '9007199254740993', /rounded/],
   ['float8', '"-Infinity"', '-Infinity'],
   ['text', String.raw`"NULL \"a\", {b} \\ \n 😀"`, 'NULL "a", {b} \\ \n 😀'],
+  ['text', String.raw`"a\",\"b"`, 'a","b'],
+  ['text', String.raw`"a\\b"`, 'a\\b'],
   ['text', String.raw`"a\u0000"`, /NUL/],
   ['text', String.raw`"\ud83d"`, /surrogate/],
   ['varchar(2)', '"😀😀"', '😀😀'],

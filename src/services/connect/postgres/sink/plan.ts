@@ -171,7 +171,7 @@ function shapeOf(kind: Statement['kind'], { table, key, row }: Change): string {
 
 /** Quicker than `shapeOf`, for the usual case that a change is like the one before. */
 function isLike(statement: Planned | undefined, kind: Statement['kind'], change: Change): boolean {
-  const [first] = statement?.rows ?? []
+  const first = statement?.rows[0]
   if (first === undefined || statement?.kind !== kind || statement.key !== change.key) return false
   const { row } = change
   for (let index = 0; index < row.length; index++) {

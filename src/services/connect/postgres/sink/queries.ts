@@ -2,7 +2,7 @@
 import { quoted } from './names.ts'
 import type { Statement } from './plan.ts'
 import type { Column, Row, Table } from './table.ts'
-import { item, needsEscape } from './values/literals.ts'
+import { item } from './values/literals.ts'
 
 export interface Query {
   readonly statement: Statement
@@ -79,8 +79,16 @@ function unnested({ type, isArray }: Column, index: number): string {
 
 function parameterOf({ index, type, isArray }: Column, rows: readonly Row[]): string {
   const texts = rows.map((row) => row[index] ?? null)
-  if (!isArray && NEVER_QUOTED.has(type.name)) return `{${texts.map((text) => text ?? 'NULL')}}`
-  // Most columns have nothing to escape, and need no string for each item.
-  const isPlain = texts.every((text) => text !== null && !needsEscape(text))
-  return isPlain ? `{"${texts.join('","')}"}` : `{${texts.map(item)}}`
+  if (texts.includes(null)) return `{${texts.map(item)}}`
+  if (!isArray && NEVER_QUOTED.has(type.name)) return `{${texts}}`
+  // Most columns have nothing to escape: their only quotes are those between the items.
+  const joined = texts.join('","')
+  const isPlain = !joined.includes('\\') && quotesIn(joined) === 2 * (texts.length - 1)
+  return isPlain ? `{"${joined}"}` : `{${texts.map(item)}}`
+}
+
+function quotesIn(text: string): number {
+  let count = 0
+  for (let at = text.indexOf('"'); at !== -1; at = text.indexOf('"', at + 1)) count++
+  return count
 }

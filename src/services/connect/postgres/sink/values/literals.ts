@@ -2,14 +2,10 @@
 
 const TO_ESCAPE = /["\\]/
 
-export function needsEscape(text: string): boolean {
-  return TO_ESCAPE.test(text)
-}
-
 /** An item of an array or of an hstore. */
 export function item(text: string | null | undefined): string {
   if (text === null || text === undefined) return 'NULL'
-  return needsEscape(text) ? `"${text.replace(/["\\]/g, '\\$&')}"` : `"${text}"`
+  return TO_ESCAPE.test(text) ? `"${text.replace(/["\\]/g, '\\$&')}"` : `"${text}"`
 }
 
 /** `items` are made by `item`, or are arrays. */
