@@ -55,7 +55,8 @@ export function descriptionOutput(shown: Shown, config: Config, topics: readonly
 
 export function stateText({ status, progress }: Shown): string {
   const state = stateOf(status)
-  return state !== 'FAILED' && progress?.problem ? 'retrying' : state.toLowerCase()
+  if (state === 'FAILED' || !progress?.problem) return state.toLowerCase()
+  return state === 'RESTARTING' ? 'retrying' : 'waiting'
 }
 
 /** The cause of a failure, what it waits for, or how far its snapshot is. */

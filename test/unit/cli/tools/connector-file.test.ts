@@ -90,12 +90,14 @@ it('tells each change of a connector once, and a snapshot every few seconds', ()
   const failed = shop('FAILED', {}, 'no slot')
   const later = [
     ...[reading(5_000), shop('RUNNING'), shop('RUNNING')],
+    shop('RUNNING', { problem: 'no topic' }),
     ...[shop('RESTARTING', { problem: 'no route' }), failed, shop('UNASSIGNED'), failed, []],
   ]
   expect([...told.flat(), ...later.flatMap((it) => changes.linesFor(it))]).toEqual([
     'shop, snapshot: 1,000 of about 4,000 rows (25 %), at t',
     'shop, snapshot: 5,000 rows, at t',
     'shop has read its snapshot, and follows the changes',
+    'shop is waiting: no topic',
     'shop is retrying: no route',
     'shop has failed: no slot',
     'shop has failed: no slot',

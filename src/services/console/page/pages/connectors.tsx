@@ -105,7 +105,9 @@ function Details({ connector }: { readonly connector: ConnectorData }) {
 
 function tagOf({ status, progress }: ConnectorData) {
   const state = stateOf(status)
-  if (state !== 'FAILED' && progress.problem !== null) return <span class="tag busy">retrying</span>
+  if (state !== 'FAILED' && progress.problem !== null) {
+    return <span class="tag busy">{state === 'RESTARTING' ? 'retrying' : 'waiting'}</span>
+  }
   return <span class={`tag ${MOODS[state]}`}>{state.toLowerCase()}</span>
 }
 
