@@ -125,6 +125,16 @@ describe.concurrent('a source', () => {
     expect(rig.log.join()).not.toContain('swordfish')
   })
 
+  it('fails on a worker that lacks its secret, and says why it is there', async () => {
+    const config = { 'connector.class': 'Numbers', password: `\${env:TEST_CONNECT_OTHER}` }
+    process.env['TEST_CONNECT_OTHER'] = 'swordfish'
+    await rig.connectors.create(caller, 'elsewhere', config, 'STOPPED')
+    delete process.env['TEST_CONNECT_OTHER']
+    await rig.connectors.resume(caller, 'elsewhere')
+    const { tasks } = await rig.until('elsewhere', 'FAILED')
+    assert.match(tasks[0]?.trace ?? '', /no such variable\nAny worker of the cluster/)
+  })
+
   it('fails at its limit of memory', async ({ expect }) => {
     await rig.source('greedy', { 'fail.at': '0', failure: 'memory' })
     expect((await rig.until('greedy', 'FAILED')).tasks[0]?.trace).toBe(

@@ -1,7 +1,8 @@
 import { spawn } from 'node:child_process'
-import { expect, it, onTestFinished } from 'vitest'
+import { expect, it, onTestFinished, vi } from 'vitest'
 import { startBroker } from '../../../src/embed/index.ts'
 import { ownerOf } from '../../../src/services/jobs/roster.ts'
+import { isAlive } from '../is-alive.ts'
 import { connectNode } from './node.ts'
 import { bundled, caller, numbersIn, upTo, workerScript } from './rig.ts'
 
@@ -59,8 +60,14 @@ it('writes each record once while workers hang and die', { timeout: 120_000 }, a
   await worksOn(other)
   signal(owner, 'SIGCONT')
   await worksOn(owner)
-  signal(owner, 'SIGKILL')
+  // Both write their statuses until they agree.
+  const orphan = await vi.waitUntil(async () => {
+    const { pid, connector } = await connectors.describe(caller, 'n')
+    return connector.worker_id === owner && pid
+  }, 30_000)
+  process.kill(groups.get(owner) ?? Number.NaN, 'SIGKILL')
   spawned.delete(groups.get(owner) ?? 0)
+  await expect.poll(() => isAlive(orphan)).toBe(false)
   await worksOn(other)
 
   await connectors.stop(caller, 'n')
