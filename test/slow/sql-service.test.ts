@@ -1,5 +1,5 @@
 import { once } from 'node:events'
-import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { tmpdir } from 'node:os'
@@ -19,6 +19,7 @@ import { HOST } from '../host.ts'
 import { OttlaProcess } from '../unit/cli/process.ts'
 import { tool } from '../unit/cli/tools/tool-run.ts'
 import { ManualClock } from '../unit/manual-clock.ts'
+import { isAlive } from './is-alive.ts'
 
 const COPY = 'CREATE TABLE orders (id INT);\nINSERT INTO copies SELECT id FROM orders;'
 const ENDLESS = 'SELECT count(*) FROM range(1e15::BIGINT) WHERE hash(range) = 1'
@@ -34,16 +35,6 @@ function visitorOf(url: string | undefined, user = '') {
     return text === '' ? undefined : JSON.parse(text)
   }
   return { open, call, ask: (sql: string) => call('POST', '/sql', sql) }
-}
-
-function isAlive(pid: number): boolean {
-  try {
-    process.kill(pid, 0)
-    // In a container, nobody may collect an orphan that has ended.
-    return !existsSync('/proc/self') || !/\) Z/.test(readFileSync(`/proc/${pid}/stat`, 'utf8'))
-  } catch {
-    return false
-  }
 }
 
 const orders = (...ids: number[]) => ids.map((id) => ({ value: JSON.stringify({ id }) }))
