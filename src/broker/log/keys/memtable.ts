@@ -1,9 +1,9 @@
 import { ENTRY_WORDS, Entries, type Table, type Visit, type Walk } from './entries.ts'
-import { bitsFor, entriesPool } from './entries-pool.ts'
+import { entriesPool } from './entries-pool.ts'
+import { sortEntries } from './sort-entries.ts'
 
 const NO_ENTRIES = new Entries(0)
 const NO_LINKS = new Int32Array(0)
-const MAX_INSERTION_SORT = 16
 
 /** The latest entries, in the order of their offsets. */
 export class Memtable implements Table {
@@ -86,53 +86,6 @@ export class Memtable implements Table {
 
   /** Returns the indexes of the entries, ordered by hash and then by offset. */
   sortedOrder(): Int32Array {
-    const { entries, count } = this
-    const bits = bitsFor(count)
-    const shift = 31 - bits
-    // Hashes are spread evenly, so a counting sort by their first bits leaves little to do.
-    const ends = new Int32Array(2 ** bits + 1)
-    for (let index = 0; index < count; index++) ends[(entries.leadAt(index) >> shift) + 1]!++
-    for (let bucket = 1; bucket < ends.length; bucket++) ends[bucket]! += ends[bucket - 1]!
-    const order = new Int32Array(count)
-    // The entries themselves are too scattered for the processor's cache.
-    const leads = new Int32Array(count)
-    for (let index = 0; index < count; index++) {
-      const lead = entries.leadAt(index)
-      const at = ends[lead >> shift]!++
-      order[at] = index
-      leads[at] = lead
-    }
-    for (let bucket = 0, start = 0; start < count; bucket++) {
-      const end = ends[bucket]!
-      if (end - start > 1) sortBucket(entries, order, leads, start, end)
-      start = end
-    }
-    return order
-  }
-}
-
-/** Sorts order[start, end), which is in the order of the offsets, together with its `leads`. */
-function sortBucket(
-  entries: Entries,
-  order: Int32Array,
-  leads: Int32Array,
-  start: number,
-  end: number,
-) {
-  for (let next = start + 1; next < end; next++) {
-    const index = order[next]!
-    const lead = leads[next]!
-    let at = next
-    for (; at > start; at--) {
-      const before = order[at - 1]!
-      if ((leads[at - 1]! - lead || entries.compareHashes(before, entries, index)) <= 0) break
-      order[at] = before
-      leads[at] = leads[at - 1]!
-    }
-    order[at] = index
-    leads[at] = lead
-    if (next - at <= MAX_INSERTION_SORT) continue
-    order.subarray(start, end).sort((a, b) => entries.compareHashes(a, entries, b) || a - b)
-    return
+    return sortEntries(this.entries, this.count)
   }
 }
