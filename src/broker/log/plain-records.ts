@@ -3,7 +3,7 @@ import { recordCountOf } from '../../records/batch.ts'
 import type { DecompressionLimits } from '../../records/codecs/codec.ts'
 import { recordsOf } from '../../records/decompress.ts'
 import { RecordCursor } from '../../records/record-cursor.ts'
-import type { LookedUp } from './keys/tables.ts'
+import type { LookedUp } from './keys/look-ahead.ts'
 
 /** What the check of a batch has found that is needed until it is appended. */
 export interface Findings {

@@ -118,7 +118,12 @@ export class ClientBatches {
     }
     const lookedUp = parts.tables.nothingLookedUp()
     noteFindings(batch, { records: undefined, isConditional: false, ...findings, lookedUp })
-    return keyIndexes.lookAhead.run(parts.tables, wanted, lookedUp, attempt)
+    const lookUp = ([batchIndex, hash]: [number, Hash]) => {
+      const { offset, writerId } = parts.tables.lastRecordBelow(hash, lookedUp.to)
+      // An open transaction may yet be aborted.
+      if (writerId === undefined) lookedUp.offsets[batchIndex] = offset
+    }
+    return keyIndexes.lookAhead.run(wanted, lookUp, attempt)
   }
 
   /** If the index is ready, this also fills the shared `BatchEntries`. */

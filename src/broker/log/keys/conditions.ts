@@ -15,8 +15,9 @@ import type { BatchEntries } from './batch-entries.ts'
 import { type Hash, TOMBSTONE } from './entries.ts'
 import type { KeyHasher } from './key-hasher.ts'
 import type { KeyLimit } from './key-limit.ts'
+import type { LookedUp } from './look-ahead.ts'
 import { Memtable } from './memtable.ts'
-import type { LookedUp, Tables } from './tables.ts'
+import type { Tables } from './tables.ts'
 
 // What a topic with a key index demands of the records of its clients.
 

@@ -1,13 +1,18 @@
 import type { Clock } from '../../../env/env.ts'
 import { othersTurn } from '../../../env/pause.ts'
-import type { Hash } from './entries.ts'
-import type { LookedUp, Tables } from './tables.ts'
 
 /** Time for look-ups, of all batches together, after which other requests get a turn. */
 const SLICE_MS = 5
 
-/** The keys of a batch that must be looked up, by the index of their record. */
-export type WantedKeys = readonly (readonly [batchIndex: number, hash: Hash])[]
+/** What the tables have said about the keys of a batch, some time before its append. */
+export interface LookedUp {
+  readonly tablesId: number
+  readonly compactionCount: number
+  /** The log end at that time. */
+  readonly to: number
+  /** `LastRecord.offset`, by the index of the record. */
+  readonly offsets: (number | undefined)[]
+}
 
 /**
  * Looks up the keys of batches before they are appended. The append itself is synchronous, and a
@@ -23,28 +28,24 @@ export class LookAhead {
   }
 
   /**
-   * Fills `found`. Returns a promise if that goes on in later turns. `attempt` runs a look-up, and
-   * returns false if the tables cannot be used any more.
+   * Calls `lookUp` for each of `keys`. Returns a promise if that goes on in later turns. `attempt`
+   * runs some of these calls, and returns false if the tables cannot be used any more.
    */
-  run(
-    tables: Tables,
-    wanted: WantedKeys,
-    found: LookedUp,
-    attempt: (lookUp: () => void) => boolean,
+  run<Key>(
+    keys: readonly Key[],
+    lookUp: (key: Key) => void,
+    attempt: (work: () => void) => boolean,
   ): Promise<void> | undefined {
     let at = 0
     const slice = () => {
       const startMs = this.#clock.monotonicMs() - this.#spentMs
       do {
-        const [batchIndex, hash] = wanted[at++]!
-        const { offset, writerId } = tables.lastRecordBelow(hash, found.to)
-        // An open transaction may yet be aborted.
-        if (writerId === undefined) found.offsets[batchIndex] = offset
+        lookUp(keys[at++]!)
         this.#spentMs = this.#clock.monotonicMs() - startMs
-      } while (at < wanted.length && this.#spentMs <= SLICE_MS)
+      } while (at < keys.length && this.#spentMs <= SLICE_MS)
     }
-    const isDone = () => !attempt(slice) || at === wanted.length
-    if (wanted.length === 0 || (this.#spentMs <= SLICE_MS && isDone())) return undefined
+    const isDone = () => !attempt(slice) || at === keys.length
+    if (keys.length === 0 || (this.#spentMs <= SLICE_MS && isDone())) return undefined
     return this.#inLaterTurns(isDone)
   }
 

@@ -24,6 +24,7 @@ import { entriesPool } from './entries-pool.ts'
 import type { IndexedLog } from './indexed-log.ts'
 import type { KeyHasher } from './key-hasher.ts'
 import { countKeys, type KeySample, KeySampler } from './key-sample.ts'
+import type { LookedUp } from './look-ahead.ts'
 import { Memtable } from './memtable.ts'
 import type { Run } from './run.ts'
 import type { TableEnd } from './run-format.ts'
@@ -42,16 +43,6 @@ export interface LastRecord {
   readonly offset: number
   /** Undefined unless its transaction is open. */
   readonly writerId: number | undefined
-}
-
-/** What the tables have said about the keys of a batch, some time before its append. */
-export interface LookedUp {
-  readonly tablesId: number
-  readonly compactionCount: number
-  /** The log end at that time. */
-  readonly to: number
-  /** `LastRecord.offset`, by the index of the record. */
-  readonly offsets: (number | undefined)[]
 }
 
 /**
