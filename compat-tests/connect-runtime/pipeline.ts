@@ -74,10 +74,12 @@ export class Pipeline {
 
   readonly linesOf = (topic: string): string[] => {
     const root = join(this.#folder, 'lake', 'topics', topic)
-    const names = existsSync(root) ? readdirSync(root, { recursive: true, encoding: 'utf8' }) : []
-    const texts = names
-      .filter((name) => name.endsWith('.json'))
-      .map((name) => readFileSync(join(root, name), 'utf8'))
+    const pathsIn = (folder: string) => readdirSync(folder).map((name) => join(folder, name))
+    // No deeper: the folder of an unfinished file may go at any moment.
+    const paths = existsSync(root) ? pathsIn(root).flatMap(pathsIn) : []
+    const texts = paths
+      .filter((path) => path.endsWith('.json'))
+      .map((path) => readFileSync(path, 'utf8'))
     return texts.join('').split('\n').slice(0, -1)
   }
 
