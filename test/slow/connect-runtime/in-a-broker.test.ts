@@ -83,5 +83,5 @@ it('ends its connectors at a reset, and runs those of a snapshot', async () => {
   await broker.restore(snapshot)
   await broker.produce('orders', ['two'])
   await expect.poll(() => text('/lake/offsets')).toContain('"kafka_offset":2')
-  expect(filesIn(lake)).toHaveLength(2)
+  await expect.poll(() => filesIn(lake)).toHaveLength(2)
 })
