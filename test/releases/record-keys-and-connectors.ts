@@ -15,7 +15,9 @@ const folder = mkdtempSync(join(tmpdir(), 'ottla-release-'))
 const main = fileURLToPath(new URL('../../dist/main.js', import.meta.url))
 const broker = await startOn(main, join(folder, 'data'))
 try {
-  const record = (index: number) => ({ key: `account-${index % KEYS}`, value: { index } })
+  // The index of a log of less than 256 KiB is not stored.
+  const note = '.'.repeat(4_000)
+  const record = (index: number) => ({ key: `account-${index % KEYS}`, value: { index, note } })
   await broker.produce(
     TOPIC,
     Array.from({ length: RECORDS }, (_, index) => record(index)),
