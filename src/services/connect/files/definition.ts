@@ -1,22 +1,10 @@
 import { parseStoreUrl } from '../../../base/store-url.ts'
-import type {
-  Config,
-  ConfigKey,
-  ConnectorDefinition,
-  Place,
-  Problem,
-} from '../plugins/definition.ts'
+import type { Config, ConnectorDefinition, Place, Problem } from '../plugins/definition.ts'
+import { textKey as key } from '../plugins/key.ts'
 import { isTimeZone } from './local-time.ts'
 import { PARTITIONERS, parsePathFormat } from './partitioner.ts'
 import { isInsideFolder } from './paths.ts'
 import { ADDED_COLUMNS, addedKey, JSON_FORMAT, PARQUET_FORMAT } from './settings.ts'
-
-const key = (
-  name: string,
-  defaultValue: string | null,
-  documentation: string,
-  more: Partial<ConfigKey> = {},
-): ConfigKey => ({ name, type: 'STRING', defaultValue, documentation, ...more })
 
 const INTERVAL = { type: 'LONG', min: -1 } as const
 const OF_BUCKET = { advice: 'Set it as a default of the bucket.' }

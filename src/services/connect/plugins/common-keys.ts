@@ -1,18 +1,12 @@
 /** The keys that Kafka Connect itself reads in the config of a connector. */
+
 import type { ConfigKey, ConnectorDefinition, PluginDefinition } from './definition.ts'
+import { key } from './key.ts'
 
 export type KeySet = Pick<PluginDefinition, 'keys' | 'unsupported' | 'ignored'>
 
 export const JSON_CONVERTER = 'org.apache.kafka.connect.json.JsonConverter'
 export const TOPIC_CREATION = 'topic.creation.default.'
-
-const key = (
-  name: string,
-  type: ConfigKey['type'],
-  defaultValue: string | null,
-  documentation: string,
-  more: Partial<ConfigKey> = {},
-): ConfigKey => ({ name, type, defaultValue, documentation, ...more })
 
 const OF_ALL: readonly ConfigKey[] = [
   { name: 'name', type: 'STRING', documentation: 'Unique among the connectors of the cluster.' },

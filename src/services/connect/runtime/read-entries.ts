@@ -6,12 +6,12 @@ import type { KafkaClient } from '../../../client/kafka-client.ts'
 import { connectToLeader, Leaders } from '../../../client/leaders.ts'
 import { listOffsets, OffsetTime } from '../../../client/offsets.ts'
 import { type ReceivedRecord, recordsFrom } from '../../../client/received-records.ts'
+import { topicExists } from '../../../client/topic-existence.ts'
 import { isControl, isTransactional, lastOffsetOf, producerIdOf } from '../../../records/batch.ts'
 import { DEFAULT_DECOMPRESSION_LIMITS } from '../../../records/codecs/codec.ts'
 import { recordsOf } from '../../../records/decompress.ts'
 import { Entries } from './entries.ts'
 import { OFFSETS_TOPIC } from './names.ts'
-import { topicExists } from './topics.ts'
 
 const PARTITION = { topic: OFFSETS_TOPIC, partition: 0 }
 /** The records of one response are applied in one turn of the event loop. */

@@ -4,6 +4,7 @@ import type { OffsetToCommit } from '../../../client/committed-offsets.ts'
 import { alterConfigs, ResourceType } from '../../../client/configs.ts'
 import type { KafkaClient } from '../../../client/kafka-client.ts'
 import type { ProducerOptions, RecordToSend } from '../../../client/producer.ts'
+import { createAndAwait, topicExists } from '../../../client/topic-existence.ts'
 import {
   TransactionalProducer,
   type TransactionalProducerOptions,
@@ -12,7 +13,7 @@ import { MIB, MINUTE_MS } from '../../../config/keys/row.ts'
 import type { Entries, Entry } from './entries.ts'
 import { groupOf, OFFSETS_TOPIC, transactionalIdOf } from './names.ts'
 import { readEntries } from './read-entries.ts'
-import { createAndAwait, possibleReplicas, topicConfig, topicExists } from './topics.ts'
+import { possibleReplicas, topicConfig } from './topics.ts'
 
 /** What a transaction stores besides the records of a source. */
 export interface Commit {

@@ -1,4 +1,5 @@
-import type { Config, ConfigKey, PluginDefinition, Problem } from '../plugins/definition.ts'
+import type { Config, PluginDefinition, Problem } from '../plugins/definition.ts'
+import { textKey as key } from '../plugins/key.ts'
 import { checkRenaming, type RenamingKeys } from './renaming.ts'
 
 export const EXTRACT_NEW_RECORD_STATE = 'io.debezium.transforms.ExtractNewRecordState'
@@ -8,13 +9,6 @@ export const EVENT_ROUTER = 'io.debezium.transforms.outbox.EventRouter'
 export const REGEX_ROUTER_KEYS: RenamingKeys = ['regex', 'replacement']
 export const EVENT_ROUTER_KEYS: RenamingKeys = ['route.topic.regex', 'route.topic.replacement']
 export const PLACEMENT_KEY = 'table.fields.additional.placement'
-
-const key = (
-  name: string,
-  defaultValue: string | null,
-  documentation: string,
-  more: Partial<ConfigKey> = {},
-): ConfigKey => ({ name, type: 'STRING', defaultValue, documentation, ...more })
 
 const FLAG = { type: 'BOOLEAN' } as const
 const LIST = { type: 'LIST' } as const

@@ -1,4 +1,5 @@
 import type { Config, ConfigKey, ConnectorDefinition, Problem } from '../../plugins/definition.ts'
+import { key } from '../../plugins/key.ts'
 import { placesOfServer, problemsOfServer, SSL_MODES } from '../server.ts'
 import { keyRulesOf, patternsOf } from './patterns.ts'
 import { heartbeatTopicOf, serverOf } from './settings.ts'
@@ -8,14 +9,6 @@ const required = (name: string, documentation: string): ConfigKey => ({
   type: 'STRING',
   documentation,
 })
-
-const key = (
-  name: string,
-  type: ConfigKey['type'],
-  defaultValue: string | null,
-  documentation: string,
-  more: Partial<ConfigKey> = {},
-): ConfigKey => ({ name, type, defaultValue, documentation, ...more })
 
 /** The first value is the default. */
 const choice = (name: string, values: readonly string[], documentation: string): ConfigKey =>

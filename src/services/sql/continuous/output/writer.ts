@@ -2,7 +2,8 @@ import { ErrorCode } from '#protocol'
 import { BrokerError } from '../../../../client/broker-error.ts'
 import type { KafkaClient } from '../../../../client/kafka-client.ts'
 import type { RecordToSend } from '../../../../client/producer.ts'
-import { createTopic, type TopicToCreate } from '../../../../client/topics.ts'
+import { createAndAwait } from '../../../../client/topic-existence.ts'
+import type { TopicToCreate } from '../../../../client/topics.ts'
 import {
   ProducerFencedError,
   TransactionAbortableError,
@@ -92,17 +93,5 @@ export class Writer {
 
 /** Resolves when the topic exists, and the broker that is asked knows it. */
 export async function ensureTopic(client: KafkaClient, topic: TopicToCreate): Promise<void> {
-  if (await shapeOfTopic(client, topic.name)) return
-  try {
-    await createTopic(client, topic)
-  } catch (error) {
-    if (!(error instanceof BrokerError)) throw error
-    if (error.code !== ErrorCode.TOPIC_ALREADY_EXISTS) {
-      throw new BrokerError(error.code, `cannot create the topic ${topic.name}: ${error.message}`)
-    }
-  }
-  await client.withRetries(async () => {
-    if (!(await shapeOfTopic(client, topic.name)))
-      throw new BrokerError(ErrorCode.LEADER_NOT_AVAILABLE)
-  })
+  if (!(await shapeOfTopic(client, topic.name))) await createAndAwait(client, topic)
 }

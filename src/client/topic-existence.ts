@@ -1,0 +1,30 @@
+import { ErrorCode } from '#protocol'
+import { accepted, BrokerError } from './broker-error.ts'
+import type { KafkaClient } from './kafka-client.ts'
+import { createTopic, type TopicToCreate } from './topics.ts'
+
+export function topicExists(client: KafkaClient, name: string): Promise<boolean> {
+  return client.withRetries(async () => {
+    const [found] = (await client.metadata([name])).topics
+    if (found === undefined || found.errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
+      return false
+    accepted(found)
+    return true
+  })
+}
+
+/** Resolves when the broker that is asked knows it. It is no error if another was faster. */
+export async function createAndAwait(client: KafkaClient, topic: TopicToCreate): Promise<void> {
+  try {
+    await createTopic(client, topic)
+  } catch (error) {
+    if (!(error instanceof BrokerError)) throw error
+    if (error.code !== ErrorCode.TOPIC_ALREADY_EXISTS) {
+      throw new BrokerError(error.code, `cannot create the topic ${topic.name}: ${error.message}`)
+    }
+  }
+  await client.withRetries(async () => {
+    if (!(await topicExists(client, topic.name)))
+      throw new BrokerError(ErrorCode.LEADER_NOT_AVAILABLE)
+  })
+}
