@@ -9,11 +9,12 @@ import { stepsOf } from './steps.ts'
 const commands = stepsOf(readPage('examples/README.md')).filter((step) => 'command' in step)
 
 describe('examples/README.md', () => {
-  it('has a command for each example', () => {
+  it('has a command for each example that needs no server', () => {
     const folders = readdirSync(join(root, 'examples')).filter((name) => name !== 'README.md')
     const isRun = (name: string) =>
       commands.some((step) => step.command.includes(`examples/${name}`))
-    expect(folders.filter((name) => !isRun(name))).toEqual([])
+    // That one needs PostgreSQL. The suite of its name in compat-tests runs it.
+    expect(folders.filter((name) => !isRun(name))).toEqual(['cdc'])
   })
 
   for (const { command, output } of commands) {
