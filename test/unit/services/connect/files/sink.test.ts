@@ -168,10 +168,10 @@ describe('columns', () => {
       '{"a":null,"n":1,"e":{},"ID":2,"id":1,"o":{"constructor":1}}',
       '{"a":[1,null],"n":1.5,"e":{},"id":9007199254740993,"new":true,"o":{}}',
     ])
-    const none = expect.toBeOneOf([null, undefined])
+    // The reader has undefined for a list that is null.
     expect(await rows()).toEqual([
       [
-        { a: none, n: 1, e: null, id: 1n, ID_1: 2n, o: expect.anything(), new: null },
+        { a: undefined, n: 1, e: null, id: 1n, ID_1: 2n, o: expect.anything(), new: null },
         {
           a: [1n, null],
           n: 1.5,
