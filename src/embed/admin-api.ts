@@ -1,4 +1,5 @@
 import { KafkaError } from '#protocol'
+import { didYouMean } from '../base/nearest.ts'
 import type { HttpRequest, HttpResponse } from '../env/env.ts'
 import { HttpError } from '../http/http-error.ts'
 import type { Handler, HttpApi } from '../http/http-port.ts'
@@ -6,37 +7,42 @@ import { readText } from '../http/request-body.ts'
 import { response, textResponse } from '../http/responses.ts'
 import type { PathParameters, Route } from '../http/router.ts'
 import { notReadyResponse, probeRoutes, type WhyNotReady } from '../launch/probes.ts'
-import type { AdminBrokers } from './admin-brokers.ts'
-import { type AdminHandler, type Body, brokerRoutes } from './admin-routes.ts'
+import { type AdminBrokers, NEW_BROKER } from './admin-brokers.ts'
+import { type AdminRoute, brokerRoutes } from './admin-routes.ts'
+import { checkOptions } from './checked-options.ts'
 
-type BrokersHandler = (
-  brokers: AdminBrokers,
-  request: HttpRequest,
-  parameters: PathParameters,
-) => Promise<HttpResponse>
+interface PortRoute extends Omit<AdminRoute, 'handle'> {
+  handle(brokers: AdminBrokers, given: object, parameters: PathParameters): Promise<HttpResponse>
+}
 
-const ONE_BROKER = '/v1/test/brokers/:broker'
+const BROKERS = '/v1/test/brokers'
+const ONE_BROKER = `${BROKERS}/:broker`
+/** A longer path gets no suggestion, since the search costs the square of its length. */
+const MAX_SUGGESTED_LENGTH = 300
 
-const routes: readonly Route<BrokersHandler>[] = [
-  ['GET', '/v1/test/brokers', async (brokers) => json(200, brokers.list())],
-  [
-    'POST',
-    '/v1/test/brokers',
-    async (brokers, request) => json(201, await brokers.add(await bodyOf(request))),
-  ],
-  [
-    'DELETE',
-    ONE_BROKER,
-    async (brokers, _request, { broker = '' }) => {
+export const adminRoutes: readonly PortRoute[] = [
+  {
+    method: 'GET',
+    path: BROKERS,
+    fields: {},
+    handle: async (brokers) => json(200, brokers.list()),
+  },
+  {
+    method: 'POST',
+    path: BROKERS,
+    fields: NEW_BROKER,
+    handle: async (brokers, given) => json(201, await brokers.add(given)),
+  },
+  {
+    method: 'DELETE',
+    path: ONE_BROKER,
+    fields: {},
+    async handle(brokers, _given, { broker = '' }) {
       await brokers.remove(broker)
       return json(200, {})
     },
-  ],
-  ...['/v1/test', ONE_BROKER].flatMap((prefix) =>
-    brokerRoutes.map(
-      ([method, path, handle]): Route<BrokersHandler> => [method, prefix + path, forBroker(handle)],
-    ),
-  ),
+  },
+  ...['/v1/test', ONE_BROKER].flatMap((prefix) => brokerRoutes.map((it) => forBroker(prefix, it))),
 ]
 
 /**
@@ -48,38 +54,53 @@ export function adminApi(
   whyNotReady: WhyNotReady,
 ): HttpApi {
   const whenServed =
-    (handle: BrokersHandler): Handler =>
+    (route: PortRoute): Handler =>
     async (request, parameters) => {
       const brokers = await served()
       if (brokers === undefined) return notReadyResponse(whyNotReady())
-      return handle(brokers, request, parameters).catch((error: unknown) => {
+      try {
+        return await route.handle(brokers, await givenIn(request, route), parameters)
+      } catch (error) {
         throw explained(error)
-      })
+      }
     }
   return {
     name: 'the admin port',
     routes: [
       ...probeRoutes(whyNotReady),
-      ...routes.map(([method, path, handle]): Route<Handler> => [method, path, whenServed(handle)]),
+      ...adminRoutes.map((route): Route<Handler> => [route.method, route.path, whenServed(route)]),
     ],
-    errorResponse: ({ status, message }) => json(status, { error: message }),
+    errorResponse: ({ status, message }, { path }) =>
+      json(status, { error: status === 404 ? message + nearestPath(path) : message }),
   }
 }
 
-function forBroker(handle: AdminHandler): BrokersHandler {
-  return async (brokers, request, { broker: id, name = '' }) => {
-    const result = await handle({
-      broker: id === undefined ? brokers.main : brokers.find(id),
-      snapshots: brokers.snapshots,
-      name,
-      query: request.query,
-      body: await bodyOf(request),
-    })
-    return typeof result === 'string' ? textResponse(200, result) : json(200, result ?? {})
+function forBroker(prefix: string, { method, path, fields, handle }: AdminRoute): PortRoute {
+  return {
+    method,
+    path: prefix + path,
+    fields,
+    async handle(brokers, given, { broker: id, name = '' }) {
+      const broker = id === undefined ? brokers.main : brokers.find(id)
+      const result = await handle({ broker, snapshots: brokers.snapshots, name, given })
+      return typeof result === 'string' ? textResponse(200, result) : json(200, result ?? {})
+    },
   }
 }
 
-async function bodyOf(request: HttpRequest): Promise<Body> {
+/** Returns the query of a GET, and the body of any other request. The other must be empty. */
+async function givenIn(request: HttpRequest, { method, path, fields }: PortRoute): Promise<object> {
+  const [query, body] = [Object.fromEntries(request.query), await bodyOf(request)]
+  const call = `${method} ${path}`
+  const [given, other] = method === 'GET' ? [query, body] : [body, query]
+  if (Object.keys(other).length > 0) {
+    throw new HttpError(400, `${call} takes no ${method === 'GET' ? 'body' : 'query'}`)
+  }
+  checkOptions(call, given, fields)
+  return given
+}
+
+async function bodyOf(request: HttpRequest): Promise<object> {
   const text = await readText(request)
   if (text.trim() === '') return {}
   let value: unknown
@@ -91,7 +112,18 @@ async function bodyOf(request: HttpRequest): Promise<Body> {
   if (typeof value !== 'object' || value === null || Array.isArray(value)) {
     throw new HttpError(400, 'the body is not a JSON object')
   }
-  return { ...value }
+  // Many languages write null for a field that is not set.
+  return Object.fromEntries(Object.entries(value).filter(([, field]) => field !== null))
+}
+
+/** Returns the end of a message about a path that no route has. */
+function nearestPath(path: string): string {
+  if (path.length > MAX_SUGGESTED_LENGTH) return ''
+  const segments = path.split('/')
+  const filled = (pattern: string, index: number) =>
+    pattern.startsWith(':') ? (segments[index] ?? pattern) : pattern
+  const paths = adminRoutes.map((route) => route.path.split('/').map(filled).join('/'))
+  return paths.includes(path) ? '' : didYouMean(path, paths)
 }
 
 function json(status: number, body: unknown): HttpResponse {
@@ -101,6 +133,7 @@ function json(status: number, body: unknown): HttpResponse {
 /** The client can cause any error of the library: a timeout, an unknown name, an invalid option. */
 function explained(error: unknown): unknown {
   if (error instanceof HttpError || !(error instanceof Error)) return error
-  if (error instanceof RangeError) return new HttpError(400, error.message)
+  const isSlip = [RangeError, TypeError, SyntaxError].some((type) => error instanceof type)
+  if (isSlip) return new HttpError(400, error.message)
   return new HttpError(error instanceof KafkaError ? 404 : 409, error.message)
 }

@@ -1,9 +1,22 @@
 import { HttpError } from '../http/http-error.ts'
+import { FLAG, type OptionKinds, TEXT } from './checked-options.ts'
 import type { EmbeddedBroker, StartBroker, StartBrokerOptions } from './contract.ts'
 import { KeptSnapshots } from './kept-snapshots.ts'
-import { warnOfOtherFields } from './other-fields.ts'
+import { PROPERTIES, TOPICS } from './topic-fields.ts'
 
 const MAX_BROKERS = 1_000
+
+type NewBroker = Pick<StartBrokerOptions, 'topics' | 'properties' | 'anyReplicationFactor'> & {
+  /** The name of a kept one. */
+  readonly snapshot?: string
+}
+
+export const NEW_BROKER: OptionKinds<NewBroker> = {
+  topics: TOPICS,
+  properties: PROPERTIES,
+  snapshot: TEXT,
+  anyReplicationFactor: FLAG,
+}
 
 /**
  * The broker of an admin port, and further ones in its process, each with its own topics, groups
@@ -34,31 +47,15 @@ export class AdminBrokers {
   }
 
   async add({
-    topics,
-    properties,
     snapshot,
-    anyReplicationFactor,
-    ...others
-  }: Readonly<Record<string, unknown>>): Promise<{ id: string; bootstrapServers: string }> {
+    ...options
+  }: NewBroker): Promise<{ id: string; bootstrapServers: string }> {
     if (this.#others.size >= MAX_BROKERS) {
       throw new HttpError(400, `the limit of ${MAX_BROKERS} brokers is reached`)
     }
-    warnOfOtherFields('POST /brokers', others, [
-      'topics',
-      'properties',
-      'snapshot',
-      'anyReplicationFactor',
-    ])
-    // `startBroker` checks the options, and its errors become the response.
-    const options = {
-      host: this.main.host,
-      anyReplicationFactor,
-      ...(topics === undefined ? {} : { topics }),
-      ...(properties === undefined ? {} : { properties }),
-      ...(snapshot === undefined ? {} : { snapshot: this.snapshots.find(String(snapshot)) }),
-    } as StartBrokerOptions
+    const content = snapshot === undefined ? {} : { snapshot: this.snapshots.find(snapshot) }
     const id = String(++this.#started)
-    const broker = await this.#start(options)
+    const broker = await this.#start({ host: this.main.host, ...options, ...content })
     this.#others.set(id, broker)
     return { id, bootstrapServers: broker.bootstrapServers }
   }

@@ -1,8 +1,10 @@
 import type { Broker } from '../broker/broker.ts'
+import type { TopicToCreate } from '../config/create-topics.ts'
 import type { Env } from '../env/env.ts'
 import { NodeClock } from '../env/node/clock.ts'
 import { type HttpPort, type HttpPortOptions, openHttpPort } from '../http/http-port.ts'
 import type { WhyNotReady } from '../launch/probes.ts'
+import type { RunningServices } from '../launch/service-host.ts'
 import { adminApi } from './admin-api.ts'
 import { AdminBrokers } from './admin-brokers.ts'
 import { Instruments } from './instruments.ts'
@@ -14,6 +16,9 @@ export interface AdministeredBroker {
   readonly broker: Broker
   readonly env: Env
   readonly dataDirs: readonly string[]
+  readonly services: RunningServices
+  /** Those that were given at the start. */
+  readonly topics: readonly TopicToCreate[]
 }
 
 /** An HTTP port with which tests in other processes control the broker. */
@@ -45,12 +50,17 @@ export class AdminPort {
     return this.#http.url
   }
 
-  serve({ broker, env, dataDirs }: AdministeredBroker): void {
+  serve({ broker, env, dataDirs, services, topics }: AdministeredBroker): void {
     const { host = '127.0.0.1', port = 0 } = broker.listeners[0] ?? {}
     const launch = new ForeignLaunch(port, env.disk, dataDirs)
     const { instruments } = this
+    const declared = {
+      topics: topics.map(({ name, partitionCount: partitions, configs: configEntries }) => {
+        return { name, partitions, configEntries }
+      }),
+    }
     this.#brokers = new AdminBrokers(
-      new RunningBroker({ broker, launch, instruments, host }),
+      new RunningBroker({ broker, launch, instruments, host, services, declared }),
       startBroker,
     )
     this.#isServed()

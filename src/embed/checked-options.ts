@@ -1,136 +1,140 @@
+// Refuses what the test API does not understand. Vitest and Jest check no types, and an option that
+// is ignored lets a test pass without checking what it says.
 import { didYouMean } from '../base/nearest.ts'
-import { warnOfOtherFields } from './other-fields.ts'
-import { isNewTopic } from './topic-fields.ts'
 
-/** What an option must be, for the message, and the values that are. */
-interface Kind {
+/** What a value must be. */
+export interface Kind {
+  /** Completes the sentence "it must be". */
   readonly is: string
   readonly accepts: (value: unknown) => boolean
-  /** Of an object, or of each object of a list. Others get a warning. */
-  readonly fields?: readonly string[]
+  /** Otherwise, undefined stands for the default. */
+  readonly isRequired?: boolean
+  /** If the value is an object, all fields that it may have. */
+  readonly fields?: Readonly<Record<string, Kind>>
+  /** If the value is a list or a map of names, the kind of each item. */
+  readonly items?: Kind
+  /** The texts that it accepts, for a suggestion. */
+  readonly words?: readonly string[]
 }
 
 /** The options of `Options`, each with what it must be. */
 export type OptionKinds<Options> = Readonly<Record<keyof Options, Kind>>
 
-export const FLAG: Kind = {
-  is: 'true or false',
-  accepts: (value) => typeof value === 'boolean',
+/** No name in the API is longer. */
+const SHOWN_CHARACTERS = 60
+
+export const ANYTHING: Kind = { is: 'anything', accepts: () => true }
+export const FLAG: Kind = { is: 'true or false', accepts: (value) => typeof value === 'boolean' }
+export const TEXT: Kind = { is: 'a string', accepts: (value) => typeof value === 'string' }
+export const BYTES: Kind = { is: 'a Buffer', accepts: (value) => ArrayBuffer.isView(value) }
+export const FUNCTION: Kind = { is: 'a function', accepts: (value) => typeof value === 'function' }
+export const OBJECT: Kind = { is: 'an object', accepts: (value) => classOf(value) === 'Object' }
+export const NUMBER: Kind = {
+  is: 'a number',
+  accepts: (value) => typeof value === 'number' && !Number.isNaN(value),
 }
 export const COUNT: Kind = {
   is: 'a whole number from 0 on',
   accepts: (value) => Number.isInteger(value) && Number(value) >= 0,
 }
-export const NUMBER: Kind = {
-  is: 'a number',
-  accepts: (value) => typeof value === 'number',
-}
-export const TEXT: Kind = {
-  is: 'a string',
-  accepts: isText,
-}
-export const TEXTS: Kind = {
-  is: 'a list of strings',
-  accepts: (value) => isListOf(value, isText),
-}
-export const BYTES: Kind = {
-  is: 'a Buffer',
-  accepts: (value) => ArrayBuffer.isView(value),
-}
-export const STORAGE: Kind = {
-  is: "'memory' or { dir }",
-  accepts: (value) => value === 'memory' || hasTexts(value, 'dir'),
-  fields: ['dir'],
-}
-export const USERS: Kind = {
-  is: 'a list of { username, password }',
-  accepts: (value) => isListOf(value, (user) => hasTexts(user, 'username', 'password')),
-  fields: ['username', 'password'],
-}
-export const TOPICS: Kind = {
-  is: 'a list of names or { name, partitions, configs }',
-  accepts: (value) => isListOf(value, isNewTopic),
-}
-export const GROUPS: Kind = {
-  is: 'a list of { groupId, offsets }',
-  accepts: (value) =>
-    isListOf(
-      value,
-      (group) => hasTexts(group, 'groupId') && Array.isArray(fieldOf(group, 'offsets')),
-    ),
-  fields: ['groupId', 'offsets'],
-}
-export const KINESIS: Kind = {
-  is: 'true, false or { streams }, with a list of names or { name, shards }',
-  accepts: (value) =>
-    FLAG.accepts(value) ||
-    hasLists(value, { streams: (stream) => isText(stream) || hasTexts(stream, 'name') }),
-  fields: ['streams'],
-}
-export const PUBSUB: Kind = {
-  is: 'true, false or { project, topics, subscriptions }, with lists of names and of { name, topic }',
-  accepts: (value) =>
-    FLAG.accepts(value) ||
-    hasLists(value, { topics: isText, subscriptions: (each) => hasTexts(each, 'name', 'topic') }),
-  fields: ['project', 'topics', 'subscriptions'],
-}
-export const PROPERTIES: Kind = {
-  is: 'an object with keys of server.properties',
-  accepts: (value) => typeof value === 'object' && value !== null && !Array.isArray(value),
-}
-export const LOGGER: Kind = {
-  is: 'a log level or a logger',
-  accepts: (value) =>
-    typeof fieldOf(value, 'child') === 'function' ||
-    ['trace', 'debug', 'info', 'warn', 'error', 'silent'].some((level) => level === value),
+/** For counts that programs take from a variable or from kafkajs, which have them as texts. */
+export const COUNT_OR_DIGITS: Kind = {
+  is: COUNT.is,
+  accepts: (value) => COUNT.accepts(value) || (typeof value === 'string' && /^\d+$/.test(value)),
 }
 
-/**
- * Throws a `TypeError` for options that do not exist or have a wrong type: JavaScript callers have
- * no compiler that reports them.
- */
+export function required(kind: Kind): Kind {
+  return { ...kind, isRequired: true }
+}
+
+export function oneOf(...words: readonly string[]): Kind {
+  const accepts = (value: unknown) => words.some((word) => word === value)
+  return { is: `one of ${words.map((word) => `'${word}'`).join(', ')}`, accepts, words }
+}
+
+export function objectOf<Options>(fields: OptionKinds<Options>): Kind {
+  return { ...OBJECT, is: `an object with { ${Object.keys(fields).join(', ')} }`, fields }
+}
+
+export function listOf(is: string, item: Kind): Kind {
+  return { is: `a list of ${is}`, accepts: Array.isArray, items: required(item) }
+}
+
+/** Accepts both kinds. Only the second may have fields or items. */
+export function either(one: Kind, other: Kind, is = `${one.is}, or ${other.is}`): Kind {
+  return { ...other, is, accepts: (value) => one.accepts(value) || other.accepts(value) }
+}
+
+/** Throws a `TypeError` for options that do not exist or have a wrong type, at any depth. */
 export function checkOptions<Options extends object>(
   caller: string,
-  options: Options,
+  options: unknown,
   kinds: OptionKinds<Options>,
-): void {
-  if (!PROPERTIES.accepts(options)) throw new TypeError(`${caller} takes an object with options`)
-  const known = new Map<string, Kind>(Object.entries(kinds))
-  for (const [name, value] of Object.entries(options)) {
-    const kind = known.get(name)
-    if (kind === undefined) {
-      throw new TypeError(`${caller} has no option ${name}${didYouMean(name, known.keys())}`)
-    }
-    if (value !== undefined && !kind.accepts(value)) {
-      throw new TypeError(`${caller}: ${name} must be ${kind.is}`)
-    }
-    if (kind.fields === undefined) continue
-    for (const each of [value].flat().filter(PROPERTIES.accepts)) {
-      warnOfOtherFields(`${caller}: ${name}`, each, kind.fields)
-    }
+): asserts options is Options {
+  if (!OBJECT.accepts(options)) {
+    const names = Object.keys(kinds).join(', ')
+    throw new TypeError(`${caller} takes an object with options { ${names} }${contrast(options)}`)
+  }
+  checkFields(`${caller} has no option`, `${caller}: `, Object(options), kinds)
+}
+
+/** Throws a `TypeError` that begins with `name`, unless the value is of the kind. */
+export function checkValue(name: string, value: unknown, kind: Kind): void {
+  if (value === undefined && kind.isRequired !== true) return
+  const { fields, items, words = [] } = kind
+  if (!kind.accepts(value)) {
+    const hint = typeof value === 'string' ? nearestWord(cut(value), words) : ''
+    throw new TypeError(`${name} must be ${kind.is}${contrast(value)}${hint}`)
+  }
+  if (fields !== undefined && OBJECT.accepts(value)) {
+    checkFields(`${name} has no field`, `${name}.`, Object(value), fields)
+  } else if (items !== undefined && (Array.isArray(value) || OBJECT.accepts(value))) {
+    for (const [key, item] of Object.entries(Object(value)))
+      checkValue(`${name}[${key}]`, item, items)
   }
 }
 
-function isText(value: unknown): boolean {
-  return typeof value === 'string'
+/** Returns 'Object', 'Map', 'Date' and so on. Prototypes do not tell: Jest has its own realm. */
+export function classOf(value: unknown): string {
+  return Object.prototype.toString.call(value).slice('[object '.length, -1)
 }
 
-function isListOf(value: unknown, accepts: (item: unknown) => boolean): boolean {
-  return Array.isArray(value) && value.every(accepts)
+/** A field that is lacking is reported last, since it may only be misspelt. */
+function checkFields(
+  complaint: string,
+  prefix: string,
+  given: Readonly<Record<string, unknown>>,
+  kinds: Readonly<Record<string, Kind>>,
+): void {
+  // By the known names, since the fields may be getters of a class.
+  const known = Object.entries(kinds)
+  for (const [name, kind] of known) {
+    if (given[name] !== undefined) checkValue(prefix + name, given[name], kind)
+  }
+  for (const [name, value] of Object.entries(given)) {
+    if (value === undefined || Object.hasOwn(kinds, name)) continue
+    const names = Object.keys(kinds)
+    const hint = didYouMean(cut(name), names, `; it takes ${names.join(', ') || 'none'}`)
+    throw new TypeError(`${complaint} ${cut(name)}${hint}`)
+  }
+  for (const [name, kind] of known) {
+    if (given[name] === undefined && kind.isRequired) checkValue(prefix + name, undefined, kind)
+  }
 }
 
-/** Each of the lists may be absent. */
-function hasLists(value: unknown, lists: Readonly<Record<string, Kind['accepts']>>): boolean {
-  return (
-    PROPERTIES.accepts(value) &&
-    Object.entries(lists).every(([name, accepts]) => isListOf(fieldOf(value, name) ?? [], accepts))
-  )
+function nearestWord(text: string, words: readonly string[]): string {
+  const same = words.find((word) => word.toLowerCase() === text.toLowerCase())
+  return didYouMean(same ?? text, words)
 }
 
-function hasTexts(value: unknown, ...names: readonly string[]): boolean {
-  return names.every((name) => isText(fieldOf(value, name)))
+/** Says what the value is instead. A text is not shown, since it may be a password. */
+function contrast(value: unknown): string {
+  if (typeof value === 'string' || OBJECT.accepts(value)) return ''
+  if (Object(value) !== value) return `, not ${String(value)}`
+  const name = typeof value === 'function' ? 'function' : classOf(value)
+  return name === 'Array' ? ', not a list' : `, not a ${name}`
 }
 
-function fieldOf(value: unknown, name: string): unknown {
-  return typeof value === 'object' && value !== null ? Reflect.get(value, name) : undefined
+function cut(text: string): string {
+  return text.slice(0, SHOWN_CHARACTERS)
 }

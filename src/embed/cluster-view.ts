@@ -1,4 +1,5 @@
 import { ErrorCode, KafkaError } from '#protocol'
+import { didYouMean } from '../base/nearest.ts'
 import type { BrokerContext } from '../broker/api/request-context.ts'
 import type { Broker } from '../broker/broker.ts'
 import type { ClusterImage, PartitionImage, TopicImage } from '../broker/metadata/image.ts'
@@ -10,6 +11,7 @@ import { NotYet, type Probe, poll, until } from './until.ts'
 
 const NO_LEADER = -1
 const ANY_EPOCH = -1
+const MAX_TOPIC_NAME_LENGTH = 249
 /** Longer than a failover with the default settings. */
 const SETTLING_MS = 5_000
 /** Nothing shows a request that is on its way from one node to another. */
@@ -94,7 +96,13 @@ export class ClusterView {
   topic(name: string): TopicImage {
     const topic = this.image.topicsByName.get(name)
     if (topic !== undefined) return topic
-    throw refusal(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, `there is no topic ${name}`)
+    const reason = `there is no topic ${name}${this.nearestTopic(name)}`
+    throw refusal(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, reason)
+  }
+
+  /** Returns the end of a message about a topic that does not exist. */
+  nearestTopic(name: string): string {
+    return didYouMean(name.slice(0, MAX_TOPIC_NAME_LENGTH), this.image.topicsByName.keys())
   }
 
   /** Throws `KafkaError` if there is none. */

@@ -115,7 +115,7 @@ export interface EmbeddedKafka extends ServiceAddresses, AsyncDisposable {
   /**
    * Deletes all topics, records, groups, committed offsets and altered configs. Takes milliseconds;
    * connections stay open. Group members rejoin, and clients find recreated topics with their next
-   * metadata refresh.
+   * metadata refresh. It resolves when what `kinesis` and `pubsub` declare exists again.
    */
   reset(): Promise<void>
   /** Also resets what the options name. */
@@ -129,7 +129,7 @@ export interface EmbeddedKafka extends ServiceAddresses, AsyncDisposable {
     records: readonly (NewRecord | string | Uint8Array)[],
     options?: ProduceOptions,
   ): Promise<RecordPosition[]>
-  /** Returns the current records of a topic, partition by partition, in offset order. */
+  /** Returns all that a topic stores, partition by partition, in offset order. */
   records(topic: string, options?: ReadOptions): Promise<StoredRecord[]>
   /**
    * Returns the latest committed record of a key, or undefined if it has none or is deleted. The
@@ -139,8 +139,8 @@ export interface EmbeddedKafka extends ServiceAddresses, AsyncDisposable {
   /** Like `get`, for all records of the key with its tombstones, oldest first. */
   history(topic: string, key: unknown, options?: HistoryOptions): Promise<StoredRecord[]>
   /**
-   * Resolves with all matching records as soon as there are at least `count`. The error after a
-   * timeout shows what the topic contains instead.
+   * Resolves with all matching committed records as soon as there are at least `count`. The error
+   * after a timeout shows what the topic contains instead.
    */
   waitForRecords(topic: string, options?: WaitForRecordsOptions): Promise<StoredRecord[]>
   /**
@@ -156,6 +156,7 @@ export interface EmbeddedKafka extends ServiceAddresses, AsyncDisposable {
   waitForGroup(groupId: string, state: GroupState, options?: WaitOptions): Promise<GroupSnapshot>
   /**
    * Resolves when the group has committed the end offsets of all its topics, or of `topic` alone.
+   * Its topics are those that it has offsets for, and those that its members subscribe to.
    */
   caughtUp(groupId: string, options?: WaitOptions & { readonly topic?: string }): Promise<void>
   /** Calls the listener for each event. Returns a function that removes the listener. */
@@ -285,6 +286,11 @@ export interface ResetOptions {
   /** As `faults.clear()` does; those with a `probability` begin again with their seed. */
   readonly faults?: boolean
   readonly recorder?: boolean
+  /**
+   * Creates again what was given at the start: `topics`, `groups`, and the webhooks of the key
+   * `ottla.webhooks.subscriptions`. The content of a `snapshot` does not come back.
+   */
+  readonly declared?: boolean
 }
 
 export interface BrokerClock {
@@ -492,8 +498,9 @@ export interface RecordSchema {
 export interface ReadOptions {
   /** Default: all partitions. */
   readonly partition?: number
+  /** Default: 'read_uncommitted', which includes records of open and aborted transactions. */
   readonly isolationLevel?: 'read_uncommitted' | 'read_committed'
-  /** Maximum number of records. Default: 10,000. */
+  /** Maximum number of records. Default: no limit. */
   readonly limit?: number
 }
 
@@ -503,6 +510,11 @@ export interface WaitOptions {
 }
 
 export interface WaitForRecordsOptions extends ReadOptions, WaitOptions {
+  /**
+   * By default, a wait sees all records but those of open and aborted transactions. With
+   * 'read_committed' it stops at the first open transaction, as a consumer does.
+   */
+  readonly isolationLevel?: 'read_uncommitted' | 'read_committed'
   /** Maximum number of records to examine. Default: no limit. */
   readonly limit?: number
   /** Number of matching records to wait for. Default: 1. */

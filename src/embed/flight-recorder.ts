@@ -1,8 +1,10 @@
 import { keyOfListenerKey } from '../config/broker-config.ts'
 import { brokerKeyRows } from '../config/keys.ts'
 import type { Clock } from '../env/env.ts'
+import { warn } from '../env/node/warning.ts'
 import { HEADER_BYTES } from '../records/batch.ts'
 import type { FlightRecorder, RecordedRequest } from './contract.ts'
+import { checkingCalls, RECORDER } from './signatures.ts'
 
 /**
  * Fields recorded only by size: passwords are secret, and fetched records appear in the requests
@@ -14,6 +16,7 @@ const SIZES_ONLY = new Set(['records', 'authBytes', 'details'])
  * the log and, in cycles, to all requests that wait there.
  */
 const NEVER_SENT = 'target'
+const RECORDED_REQUESTS = 1_000
 /** Limit for any other field of bytes, such as assignments and subscriptions. */
 const KEPT_BYTES = 4_096
 /** Limit for the record batches of one request together. */
@@ -33,11 +36,16 @@ export class RequestRing implements FlightRecorder {
   readonly #entries: Entry[] = []
   /** Index of the oldest entry once the ring is full. */
   #next = 0
+  /** Whether the test has chosen the size, or was told that requests are lacking. */
+  #isLimitKnown: boolean
+  #hasDropped = false
 
-  constructor(clock: Clock, size: number) {
+  constructor(clock: Clock, size: number | undefined) {
     this.#clock = clock
     this.#epochMs = clock.now() - clock.monotonicMs()
-    this.#size = size
+    this.#size = size ?? RECORDED_REQUESTS
+    this.#isLimitKnown = size !== undefined
+    checkingCalls(this, RECORDER)
   }
 
   get isOn(): boolean {
@@ -45,12 +53,17 @@ export class RequestRing implements FlightRecorder {
   }
 
   get requests(): readonly RecordedRequest[] {
+    if (this.#hasDropped && !this.#isLimitKnown) {
+      this.#isLimitKnown = true
+      warn(`the recorder has only the last ${this.#size} requests; recordedRequests keeps more`)
+    }
     return [...this.#entries.slice(this.#next), ...this.#entries.slice(0, this.#next)]
   }
 
   clear(): void {
     this.#entries.length = 0
     this.#next = 0
+    this.#hasDropped = false
   }
 
   toJsonLines(): string {
@@ -71,6 +84,7 @@ export class RequestRing implements FlightRecorder {
     }
     if (this.#entries.length < this.#size) this.#entries.push(entry)
     else {
+      this.#hasDropped = true
       this.#entries[this.#next] = entry
       this.#next = (this.#next + 1) % this.#size
     }

@@ -1,4 +1,33 @@
+import {
+  COUNT_OR_DIGITS,
+  either,
+  FLAG,
+  listOf,
+  OBJECT,
+  objectOf,
+  required,
+  TEXT,
+} from './checked-options.ts'
 import type { KinesisOptions, PubSubOptions, ServiceOptions } from './contract.ts'
+
+const STREAM = either(TEXT, objectOf({ name: required(TEXT), shards: COUNT_OR_DIGITS }))
+
+export const KINESIS = either(
+  FLAG,
+  objectOf<KinesisOptions>({ streams: listOf('names or { name, shards }', STREAM) }),
+  'true, false or { streams }',
+)
+
+export const PUBSUB = either(
+  FLAG,
+  objectOf<PubSubOptions>({
+    project: TEXT,
+    topics: listOf('names', TEXT),
+    // The gateway checks their fields.
+    subscriptions: listOf('{ name, topic }', { ...OBJECT, is: '{ name, topic }' }),
+  }),
+  'true, false or { project, topics, subscriptions }',
+)
 
 /** Returns the keys of the broker for what the options `kinesis` and `pubsub` declare. */
 export function declaredSettings({

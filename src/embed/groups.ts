@@ -1,4 +1,5 @@
 import { ErrorCode, errorName } from '#protocol'
+import { readSubscription } from '../broker/group/consumer/embedded-protocol.ts'
 import type { GroupCoordinator } from '../broker/group/group-coordinator.ts'
 import { unlessRefused } from '../broker/group/unless-refused.ts'
 import { OFFSETS_TOPIC } from '../config/internal-topics.ts'
@@ -6,6 +7,7 @@ import type { ClusterView } from './cluster-view.ts'
 import type { GroupSnapshot, GroupSpec, GroupState } from './contract.ts'
 import { groupText } from './failure-text.ts'
 import { RecordReader } from './records/record-reader.ts'
+import { GROUP_STATES } from './signatures.ts'
 import { NotYet } from './until.ts'
 
 const CONSUMER_GROUP_STATES = {
@@ -15,21 +17,14 @@ const CONSUMER_GROUP_STATES = {
   Stable: 'Stable',
 } as const
 
-export const GROUP_STATES: readonly GroupState[] = [
-  'Empty',
-  'PreparingRebalance',
-  'CompletingRebalance',
-  'Stable',
-  'Dead',
-]
-
 /** Creates a group by committing its offsets. The topics must exist. */
 export async function createGroup(view: ClusterView, spec: GroupSpec): Promise<void> {
   const { groupId } = spec
   const offsets = spec.offsets.map(({ topic: name, partition, offset }) => {
     const topic = view.topic(name)
     view.partition(topic, partition)
-    return { topic: name, topicId: topic.topicId, partition, offset, leaderEpoch: -1, metadata: '' }
+    const position = { partition: Number(partition), offset: Number(offset) }
+    return { topic: name, topicId: topic.topicId, leaderEpoch: -1, metadata: '', ...position }
   })
   await unlessRefused(view.newest.groups.coordinatorOf(groupId))
   const groups = await view.until(undefined, async () => {
@@ -79,15 +74,34 @@ export async function caughtUp(
   if (committed === undefined) return noCoordinator(groupId)
   if (only === undefined && committed.length === 0) return behind('it has no committed offsets')
   if (only !== undefined && !view.image.topicsByName.has(only)) {
-    return behind(`there is no topic ${only}`)
+    return behind(`there is no topic ${only}${view.nearestTopic(only)}`)
   }
   const lag: string[] = []
-  for (const name of only === undefined ? committed.map(({ topic }) => topic) : [only]) {
+  const ofMembers = groups && only === undefined ? await topicsOfMembers(view, groups, groupId) : []
+  const names = only === undefined ? [...committed.map(({ topic }) => topic), ...ofMembers] : [only]
+  for (const name of new Set(names)) {
     const partitions = committed.find(({ topic }) => topic === name)?.partitions ?? []
     const offsets = new Map(partitions.map((each) => [each.partition, each.committed.offset]))
     for await (const text of lagIn(view, name, offsets)) lag.push(text)
   }
   return lag.length === 0 || behind(lag.join(', '))
+}
+
+/** Returns the topics that the members read, also those of which they have committed nothing. */
+async function topicsOfMembers(
+  view: ClusterView,
+  groups: GroupCoordinator,
+  groupId: string,
+): Promise<string[]> {
+  const classic = await unlessRefused(groups.describe(groupId))
+  if (classic !== undefined) {
+    return classic.members.flatMap(({ metadata }) => readSubscription(metadata)?.topics ?? [])
+  }
+  const group = await unlessRefused(groups.describeConsumer(groupId))
+  return (group?.members ?? []).flatMap(({ subscribedTopicNames, target }) => [
+    ...subscribedTopicNames,
+    ...[...target.keys()].flatMap((topicId) => view.image.topicsById.get(topicId)?.name ?? []),
+  ])
 }
 
 /** Describes the partitions of a topic that have records behind these offsets. */

@@ -14,8 +14,6 @@ export interface InstrumentOptions {
   readonly sparesNodes?: boolean
 }
 
-const RECORDED_REQUESTS = 1_000
-
 /** The clock, fault rules and flight recorder with which tests control and observe nodes. */
 export class Instruments {
   /** Runs independently of the broker's clock. */
@@ -28,7 +26,7 @@ export class Instruments {
   readonly apis: ApiTable
 
   constructor(machineClock: Clock, options: InstrumentOptions = {}) {
-    const { seed = 1, recordedRequests = RECORDED_REQUESTS, sparesNodes = false } = options
+    const { seed = 1, recordedRequests, sparesNodes = false } = options
     this.machineClock = machineClock
     this.clock = new ControllableClock(machineClock)
     this.clusterClock = {

@@ -1,3 +1,5 @@
+import { didYouMean } from '../base/nearest.ts'
+
 const MAX_SNAPSHOTS = 100
 
 /** Snapshots by the names that tests gave them. */
@@ -19,8 +21,9 @@ export class KeptSnapshots {
 
   find(name: string): Buffer {
     const snapshot = this.#byName.get(name)
-    if (snapshot === undefined) throw new RangeError(`there is no snapshot ${name}`)
-    return snapshot
+    if (snapshot !== undefined) return snapshot
+    const hint = didYouMean(name.slice(0, 100), this.#byName.keys())
+    throw new RangeError(`there is no snapshot ${name}${hint}`)
   }
 
   forget(name: string): void {

@@ -7,8 +7,9 @@ import type { EmbeddedBroker } from './contract.ts'
 import type { GatewayAccess } from './gateway-call.ts'
 import type { Instruments } from './instruments.ts'
 import type { Launch } from './launch.ts'
-import { RunningKafka } from './running-kafka.ts'
+import { type Declared, RunningKafka } from './running-kafka.ts'
 import { addressesOf, envOf } from './service-options.ts'
+import { BROKER, checkingCalls } from './signatures.ts'
 
 export interface RunningBrokerParts {
   readonly broker: Broker
@@ -17,7 +18,8 @@ export interface RunningBrokerParts {
   readonly instruments: Instruments
   readonly host: string
   readonly access?: GatewayAccess
-  readonly services?: RunningServices | undefined
+  readonly services: RunningServices
+  readonly declared: Declared
 }
 
 /** The implementation of `EmbeddedBroker`. */
@@ -27,14 +29,20 @@ export class RunningBroker extends RunningKafka implements EmbeddedBroker {
   readonly host: string
   readonly port: number
   readonly #launch: Launch
-  readonly #services: RunningServices | undefined
+  readonly #services: RunningServices
   /** A restore replaces its broker. */
   readonly #node: ViewedNode & { broker: Broker }
   #restored: Promise<void> = Promise.resolve()
 
-  constructor({ broker, launch, instruments, host, access, services }: RunningBrokerParts) {
+  constructor(parts: RunningBrokerParts) {
+    const { broker, launch, instruments, host, access, services, declared } = parts
     const node = { id: broker.context.brokerId, state: 'running' as const, broker }
-    super(new ClusterView('broker', [node], instruments.machineClock), instruments, access)
+    super(
+      new ClusterView('broker', [node], instruments.machineClock),
+      instruments,
+      declared,
+      access,
+    )
     this.host = host
     this.port = launch.port
     this.bootstrapServers = hostPort(host, this.port)
@@ -42,8 +50,9 @@ export class RunningBroker extends RunningKafka implements EmbeddedBroker {
     this.#launch = launch
     this.#services = services
     this.#node = node
-    Object.assign(this, addressesOf(services?.urls ?? {}, broker.context.config))
+    Object.assign(this, addressesOf(services.urls, broker.context.config))
     this.#listenTo(broker)
+    checkingCalls(this, BROKER)
   }
 
   #listenTo(broker: Broker): void {
@@ -58,7 +67,7 @@ export class RunningBroker extends RunningKafka implements EmbeddedBroker {
 
   get env(): Record<string, string> {
     const { config } = this.#node.broker.context
-    return envOf(this.bootstrapServers, this.#services?.urls ?? {}, config)
+    return envOf(this.bootstrapServers, this.#services.urls, config)
   }
 
   get clusterId(): string {
@@ -78,9 +87,10 @@ export class RunningBroker extends RunningKafka implements EmbeddedBroker {
 
   async #restore(snapshot: Buffer): Promise<void> {
     this.view.requireOpen()
+    await this.servicesDeclared()
     this.#node.broker = await this.#launch.restart(this.#node.broker, snapshot)
-    this.#services?.restored()
     this.#listenTo(this.#node.broker)
+    await this.restoreServices({ withWebhooks: false })
   }
 
   /** Creates the topic of committed offsets, so that the first consumer need not wait for it. */
@@ -89,17 +99,20 @@ export class RunningBroker extends RunningKafka implements EmbeddedBroker {
   }
 
   protected override gatewayUrl(): string | undefined {
-    return this.#services?.urls.http
+    return this.#services.urls.http
   }
 
   protected override emptied(): Promise<void> {
-    this.#services?.restored()
     return this.prepareGroups()
+  }
+
+  protected override hosts() {
+    return [{ services: this.#services, state: this.#node.state }]
   }
 
   protected override async stopNodes(): Promise<void> {
     await this.#restored
-    await this.#services?.close()
+    await this.#services.close()
     const { broker } = this.#node
     this.faults.release(broker.context)
     await broker.stop()

@@ -1,8 +1,11 @@
-import { endOfTurn } from '../env/pause.ts'
+import { endOfTurn, within } from '../env/pause.ts'
+import type { RunningServices } from '../launch/service-host.ts'
+import type { Restoring } from '../services/service.ts'
 import type { ClusterView } from './cluster-view.ts'
 import type {
   BrokerEvents,
   EmbeddedKafka,
+  EmbeddedNode,
   FlightRecorder,
   GetOptions,
   GroupSnapshot,
@@ -16,6 +19,7 @@ import type {
   RecordPosition,
   ResetOptions,
   ResettableClock,
+  StartOptions,
   StoredRecord,
   WaitForRecordsOptions,
   WaitOptions,
@@ -27,10 +31,20 @@ import type { GatewayAccess } from './gateway-call.ts'
 import { caughtUp, createGroup, groupIn } from './groups.ts'
 import type { Instruments } from './instruments.ts'
 import { nodesInProcess } from './nodes-in-process.ts'
-import { warnOfOtherFields } from './other-fields.ts'
 import { TopicRecords } from './records/topic-records.ts'
+import { CLOCK, checkingCalls, SUBSCRIPTIONS } from './signatures.ts'
 import { type Subscriptions, subscriptionsAt } from './subscriptions.ts'
-import { createTopics } from './topics.ts'
+import { allServed, createTopics } from './topics.ts'
+
+/** How long a reset or a restore waits for the services. */
+const SERVICES_MS = 10_000
+
+/** The topics and groups that were given at the start. */
+export type Declared = Pick<StartOptions, 'topics' | 'groups'>
+
+interface ServiceHost extends Pick<EmbeddedNode, 'state'> {
+  readonly services: RunningServices | undefined
+}
 
 /** The implementation of all that a broker and a cluster have in common. */
 export abstract class RunningKafka implements EmbeddedKafka {
@@ -47,14 +61,17 @@ export abstract class RunningKafka implements EmbeddedKafka {
   readonly #view: ClusterView
   readonly #records: TopicRecords
   readonly #events = new Events()
+  readonly #declared: Declared
   #closed: Promise<void> | undefined
 
   constructor(
     view: ClusterView,
     { clock, faults, recorder }: Instruments,
+    declared: Declared,
     access: GatewayAccess = {},
   ) {
     this.#view = view
+    this.#declared = declared
     this.#records = new TopicRecords(view, clock)
     this.faults = faults
     this.recorder = recorder
@@ -73,6 +90,8 @@ export abstract class RunningKafka implements EmbeddedKafka {
         await view.replicated()
       },
     }
+    checkingCalls(this.subscriptions, SUBSCRIPTIONS)
+    checkingCalls(this.clock, CLOCK)
   }
 
   protected get view(): ClusterView {
@@ -87,7 +106,9 @@ export abstract class RunningKafka implements EmbeddedKafka {
   protected abstract gatewayUrl(): string | undefined
 
   /** Called when `reset` has deleted all data. */
-  protected abstract emptied(): Promise<void>
+  protected async emptied(): Promise<void> {}
+
+  protected abstract hosts(): readonly ServiceHost[]
 
   protected abstract stopNodes(): Promise<void>
 
@@ -102,19 +123,40 @@ export abstract class RunningKafka implements EmbeddedKafka {
   async reset(options: ResetOptions = {}): Promise<void> {
     const view = this.#view
     view.requireOpen()
-    // As a hook of a test runner, it is called with whatever that passes.
-    const given: ResetOptions = typeof options === 'object' && options !== null ? options : {}
-    warnOfOtherFields('reset', given, ['clock', 'faults', 'recorder'])
-    if (given.faults === true) {
+    const { topics = [], groups = [] } = options.declared ? this.#declared : {}
+    if (options.faults) {
       this.faults.reset()
       // Requests that were held go first, so that what they store is deleted too.
       await endOfTurn(view.clock)
     }
-    if (given.clock === true) await this.clock.reset()
+    if (options.clock) await this.clock.reset()
+    // What the services are still creating would outlive the reset.
+    await this.servicesDeclared()
     await view.change(({ controller }) => controller.removeEverything())
     for (const { controller } of view.running) controller.topics.deletedNames.clear()
     await this.emptied()
-    if (given.recorder === true) this.recorder.clear()
+    // Before the services, which would create the topics that they declare with defaults.
+    await createTopics(view, topics)
+    await this.restoreServices({ withWebhooks: options.declared === true })
+    await this.createGroups(groups)
+    if (options.recorder) this.recorder.clear()
+  }
+
+  /** Tells the services that the data is replaced. Resolves when what they declare exists. */
+  protected async restoreServices(how: Restoring): Promise<void> {
+    for (const { services } of this.hosts()) services?.restored(how)
+    await this.servicesDeclared()
+    await allServed(this.#view)
+  }
+
+  /** Resolves when no running node is still creating the resources in its configuration. */
+  protected async servicesDeclared(): Promise<void> {
+    const running = this.hosts().filter(({ state }) => state === 'running')
+    const declared = Promise.all(running.map(({ services }) => services?.declared()))
+    const late = `after ${SERVICES_MS} ms: the declared streams, topics or subscriptions do not exist`
+    await this.faults.sparingServices(() =>
+      within(this.#view.clock, SERVICES_MS, declared, () => Promise.reject(new Error(late))),
+    )
   }
 
   produce(

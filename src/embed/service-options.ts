@@ -3,8 +3,9 @@ import { environmentVariables } from '../env/node/variables.ts'
 import { clientFacts } from '../launch/client-facts.ts'
 import { SERVICES, type Service, type ServiceUrls, urlsBy } from '../launch/table.ts'
 import { brokerVariables, connectionString, hostOf } from '../launch/variables.ts'
-import { FLAG, KINESIS, type OptionKinds, PUBSUB } from './checked-options.ts'
+import { FLAG, type OptionKinds } from './checked-options.ts'
 import type { ServiceAddresses, ServiceOptions } from './contract.ts'
+import { KINESIS, PUBSUB } from './gateway-options.ts'
 
 // The published types cannot import the table. These fail to compile if they lack a service.
 type Options = Pick<ServiceOptions, Service['option']>

@@ -8,7 +8,7 @@ import { NodeClock } from '../env/node/clock.ts'
 import { NodeDisk } from '../env/node/disk.ts'
 import type { RunningServices } from '../launch/service-host.ts'
 import { serviceSettings } from '../launch/service-settings.ts'
-import { BYTES, COUNT, checkOptions, type OptionKinds } from './checked-options.ts'
+import { BYTES, COUNT, objectOf } from './checked-options.ts'
 import { type ClientListener, clientListener } from './client-listener.ts'
 import { ClusterView } from './cluster-view.ts'
 import type { StartBroker, StartBrokerOptions } from './contract.ts'
@@ -16,23 +16,20 @@ import { Instruments } from './instruments.ts'
 import { OwnLaunch } from './launch.ts'
 import { RunningBroker } from './running-broker.ts'
 import { servicesIn } from './service-options.ts'
+import { checkedArguments } from './signatures.ts'
 import { START_OPTIONS, testDefaults } from './start-options.ts'
 import { createTopics } from './topics.ts'
 
 const SOURCE = 'startBroker'
 
-const OPTIONS: OptionKinds<StartBrokerOptions> = {
-  port: COUNT,
-  snapshot: BYTES,
-  ...START_OPTIONS,
-}
+const OPTIONS = objectOf<StartBrokerOptions>({ port: COUNT, snapshot: BYTES, ...START_OPTIONS })
 
 /**
  * Starts a broker in this process. When the promise resolves, clients can produce and consume
  * immediately.
  */
-export const startBroker: StartBroker = async (options = {}) => {
-  checkOptions(SOURCE, options, OPTIONS)
+export const startBroker: StartBroker = async (...given) => {
+  const [options = {}] = checkedArguments(SOURCE, { options: OPTIONS }, given)
   const host = options.host ?? '127.0.0.1'
   const instruments = new Instruments(new NodeClock(), options)
   const listener = await clientListener(options, host, SOURCE)
@@ -56,6 +53,7 @@ export const startBroker: StartBroker = async (options = {}) => {
       host,
       access: listener.access,
       services,
+      declared: options,
     })
     await running.prepareGroups()
     await running.createGroups(options.groups ?? [])

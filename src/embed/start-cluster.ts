@@ -14,7 +14,7 @@ import { NodeNetwork } from '../env/node/network.ts'
 import { NodeRandom } from '../env/node/random.ts'
 import { PauseAwareClock } from '../env/pause-aware-clock.ts'
 import { serviceSettings, settingOfNode } from '../launch/service-settings.ts'
-import { COUNT, checkOptions, type OptionKinds, TEXTS } from './checked-options.ts'
+import { COUNT, listOf, objectOf, TEXT } from './checked-options.ts'
 import { type ClientListener, clientListener } from './client-listener.ts'
 import { RunningCluster } from './cluster/running-cluster.ts'
 import { RunningNode } from './cluster/running-node.ts'
@@ -22,18 +22,19 @@ import type { StartCluster, StartClusterOptions } from './contract.ts'
 import { Instruments } from './instruments.ts'
 import { loggerOf } from './logger.ts'
 import { servicesIn } from './service-options.ts'
+import { checkedArguments } from './signatures.ts'
 import { START_OPTIONS, testDefaults } from './start-options.ts'
 
 const SOURCE = 'startCluster'
 const LOOPBACK = '127.0.0.1'
 const MEMORY_DIRECTORY = '/memory'
 
-const OPTIONS: OptionKinds<StartClusterOptions> = {
+const OPTIONS = objectOf<StartClusterOptions>({
   brokers: COUNT,
-  racks: TEXTS,
+  racks: listOf('strings', TEXT),
   replicationFactor: COUNT,
   ...START_OPTIONS,
-}
+})
 
 /** Short timeouts, so that the cluster notices quickly when a node fails. */
 const CLUSTER_DEFAULTS: Readonly<Record<string, string>> = {
@@ -47,8 +48,8 @@ const CLUSTER_DEFAULTS: Readonly<Record<string, string>> = {
 }
 
 /** Starts a cluster in this process. When the promise resolves, all nodes are in service. */
-export const startCluster: StartCluster = async (options = {}) => {
-  checkOptions(SOURCE, options, OPTIONS)
+export const startCluster: StartCluster = async (...given) => {
+  const [options = {}] = checkedArguments(SOURCE, { options: OPTIONS }, given)
   const { brokers: count = 3, host = LOOPBACK, storage = 'memory' } = options
   if (count < 1) throw new RangeError('a cluster needs at least 1 node')
   const defaults = defaultsOf(options, count)
@@ -75,20 +76,20 @@ export const startCluster: StartCluster = async (options = {}) => {
     const ofCluster = clusterSettings(plan, node)
     const settings = isSecured ? withListener(ofCluster, listener, address) : ofCluster
     const enabling = serviceSettings(services, () => servicePorts.pop() ?? 0, SOURCE)
-    const given = Object.entries(options.properties ?? {}).map(([key, value]) =>
+    const properties = Object.entries(options.properties ?? {}).map(([key, value]) =>
       settingOfNode(commandLineSetting(`${key}=${value}`, SOURCE), node.id),
     )
     return new RunningNode({
       id: node.id,
       bootstrapServers: address,
-      config: () => new BrokerConfig([...settings, ...enabling], defaults, given),
+      config: () => new BrokerConfig([...settings, ...enabling], defaults, properties),
       disk: storage === 'memory' ? new MemoryDisk() : new NodeDisk(),
       dataDir: storage === 'memory' ? MEMORY_DIRECTORY : directoryOf(storage.dir, node.id),
       logger: logger.child({ node: node.id }),
       instruments,
     })
   })
-  const cluster = new RunningCluster(plan.clusterId, nodes, instruments, listener.access)
+  const cluster = new RunningCluster(plan.clusterId, nodes, instruments, listener.access, options)
   try {
     await cluster.start(options.topics ?? [])
     await cluster.createGroups(options.groups ?? [])

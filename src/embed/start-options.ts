@@ -1,33 +1,51 @@
 import {
   COUNT,
+  COUNT_OR_DIGITS,
+  either,
   FLAG,
-  GROUPS,
-  LOGGER,
+  type Kind,
+  listOf,
   NUMBER,
   type OptionKinds,
-  PROPERTIES,
-  STORAGE,
+  objectOf,
+  oneOf,
+  required,
   TEXT,
-  TOPICS,
-  USERS,
 } from './checked-options.ts'
-import type { StartOptions } from './contract.ts'
+import type { GroupSpec, StartOptions } from './contract.ts'
 import { declaredSettings } from './gateway-options.ts'
 import { SERVICE_OPTIONS } from './service-options.ts'
 import { TEST_DEFAULTS } from './test-defaults.ts'
+import { PROPERTIES, TOPICS } from './topic-fields.ts'
+import { USERS } from './user-fields.ts'
+
+const OFFSET = objectOf({
+  topic: required(TEXT),
+  partition: required(COUNT_OR_DIGITS),
+  offset: required(either(NUMBER, COUNT_OR_DIGITS, COUNT.is)),
+})
+const GROUP = objectOf<GroupSpec>({
+  groupId: required(TEXT),
+  offsets: required(listOf('{ topic, partition, offset }', OFFSET)),
+})
+const LOGGER: Kind = {
+  is: 'a logger',
+  accepts: (value) => typeof Object(value).child === 'function',
+}
+const LOG_LEVEL = oneOf('trace', 'debug', 'info', 'warn', 'error', 'silent')
 
 /** The options of both a broker and a cluster. */
 export const START_OPTIONS: OptionKinds<StartOptions> = {
   host: TEXT,
   tls: FLAG,
   users: USERS,
-  storage: STORAGE,
+  storage: either(oneOf('memory'), objectOf({ dir: required(TEXT) }), "'memory' or { dir }"),
   ...SERVICE_OPTIONS,
   topics: TOPICS,
-  groups: GROUPS,
+  groups: listOf('{ groupId, offsets }', GROUP),
   anyReplicationFactor: FLAG,
   properties: PROPERTIES,
-  logger: LOGGER,
+  logger: either(LOGGER, LOG_LEVEL, 'a log level or a logger'),
   seed: NUMBER,
   recordedRequests: COUNT,
 }

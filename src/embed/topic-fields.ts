@@ -1,46 +1,78 @@
-import { warn } from '../env/node/warning.ts'
+import {
+  ANYTHING,
+  COUNT_OR_DIGITS,
+  either,
+  type Kind,
+  listOf,
+  OBJECT,
+  objectOf,
+  required,
+  TEXT,
+} from './checked-options.ts'
 import type { NewTopic, TopicSpec } from './contract.ts'
-import { warnOfOtherFields } from './other-fields.ts'
 
-const FIELDS = [
-  ...['name', 'partitions', 'configs'],
-  ...['topic', 'numPartitions', 'replicationFactor', 'configEntries'],
-]
-
-export function isNewTopic(value: unknown): value is NewTopic {
-  const { name, topic } = Object(value)
-  return [value, name, topic].some((each) => typeof each === 'string')
+const SIZE: Kind = {
+  is: "a whole number from 1 on, or -1 for the broker's default",
+  accepts: (value) => value === -1 || (COUNT_OR_DIGITS.accepts(value) && Number(value) > 0),
 }
 
-/** Returns the topic with its name in `name`, and warns of fields that mean nothing. */
-export function specOf(topic: NewTopic): TopicSpec {
-  if (typeof topic === 'string') return { name: topic }
-  // Not spread, since the fields may be getters of a class.
-  const {
+/** The keys of a topic or of a broker. A list stands for its items with commas between them. */
+export const PROPERTIES: Kind = {
+  ...OBJECT,
+  is: "an object with Kafka's keys",
+  items: required({
+    is: 'a string, a number, true or false',
+    accepts: (value) => Array.isArray(value) || (Object(value) !== value && value !== undefined),
+  }),
+}
+
+const FIELDS = {
+  name: TEXT,
+  partitions: SIZE,
+  configs: PROPERTIES,
+  topic: TEXT,
+  numPartitions: SIZE,
+  replicationFactor: SIZE,
+  configEntries: listOf(
+    '{ name, value }',
+    objectOf({ name: required(TEXT), value: required(ANYTHING) }),
+  ),
+  replicaAssignment: {
+    is: 'an empty list, since Ottla places the replicas',
+    accepts: (value: unknown) => Array.isArray(value) && value.length === 0,
+  },
+}
+
+export const TOPICS = listOf(
+  'names or { name, partitions, configs }',
+  either(TEXT, objectOf(FIELDS), 'a name or { name, partitions, configs }'),
+)
+
+/** A topic whose counts are -1 for the broker's default. */
+export interface CompleteTopic {
+  readonly name: string
+  readonly partitions: number
+  readonly replicationFactor: number
+  readonly configs: NonNullable<TopicSpec['configs']>
+}
+
+/** Merges the fields of kafkajs with ours. Throws `TypeError` if they contradict each other. */
+export function completeTopic(topic: NewTopic): CompleteTopic {
+  const given: Partial<TopicSpec & { topic: string }> =
+    typeof topic === 'string' ? { name: topic } : topic
+  const name = agreed('a topic', given, 'name', 'topic')
+  if (name === undefined) throw new TypeError('a topic needs a name')
+  const entries = (given.configEntries ?? []).map((entry) => [entry.name, entry.value])
+  return {
     name,
-    topic: other,
-    partitions,
-    configs,
-    numPartitions,
-    replicationFactor,
-    configEntries,
-  } = Object(topic)
-  const spec = {
-    name: name ?? other,
-    partitions,
-    configs,
-    numPartitions,
-    replicationFactor,
-    configEntries,
+    partitions: Number(agreed(`topic ${name}`, given, 'partitions', 'numPartitions') ?? -1),
+    replicationFactor: Number(given.replicationFactor ?? -1),
+    configs: { ...Object.fromEntries(entries), ...given.configs },
   }
-  warnOfOtherFields(`topic ${spec.name}`, topic, FIELDS)
-  return spec
 }
 
-/** Returns -1, which stands for the broker's default, unless the field has a count. */
-export function countIn(spec: TopicSpec, field: 'numPartitions' | 'replicationFactor'): number {
-  const count = Number(spec[field] ?? -1)
-  if (count === -1 || (Number.isInteger(count) && count > 0)) return count
-  warn(`topic ${spec.name}: ${field} is not a whole number from 1 on and has no effect`)
-  return -1
+function agreed<Given>(what: string, given: Given, ...fields: readonly (keyof Given)[]) {
+  const values = new Set(fields.flatMap((field) => given[field] ?? []).map(String))
+  if (values.size > 1) throw new TypeError(`${what} has both ${fields.join(' and ')}, which differ`)
+  return [...values][0]
 }

@@ -34,13 +34,14 @@ export async function poll<Value>(
   }
 }
 
-/** Like `poll`, but rejects with the complaint after the timeout. */
+/** Like `poll`, but rejects after the timeout, with the complaint and the `code` ETIMEDOUT. */
 export async function until<Value>(
   clock: Clock,
   timeoutMs: number = DEFAULT_TIMEOUT_MS,
   probe: Probe<Value>,
 ): Promise<Value> {
   const found = await poll(clock, timeoutMs, probe)
-  if (found instanceof NotYet) throw new Error(`after ${timeoutMs} ms: ${found.complaint()}`)
-  return found
+  if (!(found instanceof NotYet)) return found
+  const error = new Error(`after ${timeoutMs} ms: ${found.complaint()}`)
+  throw Object.defineProperty(error, 'code', { value: 'ETIMEDOUT' })
 }

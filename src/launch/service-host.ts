@@ -5,7 +5,13 @@ import { KafkaClient, type KafkaClientOptions } from '../client/kafka-client.ts'
 import { ConfigError } from '../config/config-error.ts'
 import { NetworkError } from '../env/env.ts'
 import { startWorker } from '../env/node/worker-process.ts'
-import type { LocalCall, Metric, RunningService, ServiceContext } from '../services/service.ts'
+import type {
+  LocalCall,
+  Metric,
+  Restoring,
+  RunningService,
+  ServiceContext,
+} from '../services/service.ts'
 import { type LocalNode, nodeClientOptions } from './node-client.ts'
 import type { registerSchema as RegisterSchema } from './register-schema.ts'
 import type { registryOfVariables as RegistryOfVariables } from './registry-variables.ts'
@@ -26,7 +32,9 @@ export interface RunningServices {
   /** Of the first service that has one. */
   readonly call?: LocalCall | undefined
   /** Must be called when the broker has been replaced by one with other data. */
-  restored(): void
+  restored(how: Restoring): void
+  /** Resolves when the resources in the configuration exist, or were refused. */
+  declared(): Promise<void>
   /** Idempotent. Must be complete before the broker stops. */
   close(): Promise<void>
 }
@@ -103,8 +111,11 @@ async function startAll(
     urls,
     call: running.find(({ call }) => call !== undefined)?.call,
     metrics: () => running.flatMap((service) => service.metrics?.() ?? []),
-    restored: () => {
-      for (const service of running) service.restored?.()
+    restored: (how) => {
+      for (const service of running) service.restored?.(how)
+    },
+    declared: async () => {
+      await Promise.all(running.map((service) => service.declaring?.()))
     },
     close: () => {
       closed ??= closeAll()
@@ -133,7 +144,8 @@ async function startOne(
       ...(service.url === undefined ? {} : { url: service.url }),
       call: service.call,
       metrics: () => service.metrics?.() ?? [],
-      restored: () => service.restored?.(),
+      restored: (how) => service.restored?.(how),
+      declaring: () => service.declaring?.(),
       close: () => service.close().finally(closeClients),
     }
   } catch (error) {

@@ -25,6 +25,7 @@ const NONE: RunningServices = {
   urls: {},
   metrics: () => [],
   restored: () => {},
+  declared: async () => {},
   close: async () => {},
 }
 

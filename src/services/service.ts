@@ -50,11 +50,18 @@ export type LocalCall = (
   json?: object,
 ) => Promise<{ readonly status: number; readonly json?: unknown }>
 
+export interface Restoring {
+  /** Whether the webhooks in the configuration are created again. Other declared resources are. */
+  readonly withWebhooks: boolean
+}
+
 export interface RunningService {
   /** Where the service is reached from this machine. */
   readonly url?: string
   /** Called when a test has replaced all data of the broker: what was read from it is void. */
-  restored?(): void
+  restored?(how: Restoring): void
+  /** While it creates the resources in its configuration, a promise of the end. It never rejects. */
+  declaring?(): Promise<void> | undefined
   /** Served with those of the node. */
   metrics?(): readonly Metric[]
   /** For the command that runs it without a broker: its HTTP API, without port and login. */

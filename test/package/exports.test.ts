@@ -14,6 +14,9 @@ const vitest = join(root, 'node_modules/vitest/vitest.mjs')
 /** Only the package implements these, so they may gain members. */
 const GROWING = ['EmbeddedBroker', 'EmbeddedCluster', 'StartBroker', 'StartCluster']
 
+/** For the types that cannot be named without arguments. */
+const TYPE_ARGUMENTS: Readonly<Record<string, string>> = { CheckedName: "<'Fetch', 'Fetch'>" }
+
 const USE = `
   const broker = await startBroker({ topics: ['a'] })
   await broker.close()
@@ -51,6 +54,9 @@ describe.each(INSTALLS)('the package, installed $how', { timeout: TIMEOUT_MS }, 
     // Fixtures are both given and taken, so a program has those of `test` with today's broker.
     const fixtures = readFileSync(project.path(release, 'vitest.d.mts'), 'utf8')
     write(join(release, 'vitest.d.mts'), fixtures.replace("'./contract.js'", "'ottla'"))
+    // Protected members would make a class differ from every other, even from its own copy.
+    const container = readFileSync(project.path(release, 'testcontainers.d.ts'), 'utf8')
+    write(join(release, 'testcontainers.d.ts'), container.replace(/^ *protected .*$/gm, ''))
     const { exports } = recorded<Surface>(release, 'surface')
     const lines = Object.entries(exports).flatMap(([name, values], index) => {
       const file = name.split('/')[1] ?? 'index'
@@ -58,16 +64,16 @@ describe.each(INSTALLS)('the package, installed $how', { timeout: TIMEOUT_MS }, 
       const declared = project.path(release, `${file === 'index' ? 'contract' : file}.d.${m}ts`)
       const types = [
         ...readFileSync(declared, 'utf8').matchAll(/^export (?:interface|type) (\w+)/gm),
-      ]
+      ].map(([, name = '']) => [name, name + (TYPE_ARGUMENTS[name] ?? '')] as const)
       return [
         `import * as now${index} from '${name}'`,
         `import * as then${index} from './${release}/${file}.${m}js'`,
         // Whatever took the value of the release takes today's.
         ...values.map((value) => `now${index}.${value} satisfies typeof then${index}.${value}`),
-        ...types.map(([, type]) => `export type ${type}${index} = now${index}.${type}`),
+        ...types.map(([name, type]) => `export type ${name}${index} = now${index}.${type}`),
         // Whatever a program has built to a type of the release still has that type.
         ...types
-          .filter(([, type = '']) => !GROWING.includes(type))
+          .filter(([name]) => !GROWING.includes(name))
           .map(([, type]) => `null! as then${index}.${type} satisfies now${index}.${type}`),
       ]
     })
@@ -237,6 +243,9 @@ describe.each(INSTALLS)('the package, installed $how', { timeout: TIMEOUT_MS }, 
        test('fails: here', async ({ broker }) => {
          await send(broker)
          await expect(broker).toReceiveRecord('orders', { value: { n: 2 } })
+       })
+       test('forgets to await', ({ broker }) => {
+         expect(broker).toReceiveRecord('orders', {}, { timeoutMs: 50 })
        })`,
     )
     const output = await project
@@ -244,13 +253,17 @@ describe.each(INSTALLS)('the package, installed $how', { timeout: TIMEOUT_MS }, 
         OTTLA_RECORDINGS: project.path('recordings'),
       })
       .catch(({ stdout, stderr }) => `${stdout}${stderr}`)
-    expect(output).toMatch(/1 failed.*1 passed/)
+    expect(output).toMatch(/2 failed.*1 passed/)
+    expect(output).toContain('toReceiveRecord fails, and the test has no await before it')
     // The default test timeout of Vitest and Jest is 5 s.
     expect(output).toContain('after 4000 ms: 0 of 1 records arrived in orders; its records:')
     expect(output).toContain('0@0  k: {"n":1,"at":2}')
     expect(output).toMatch(/value\.n +2 +1\n/)
-    const recordings = readdirSync(project.path('recordings'))
-    expect(recordings).toEqual([expect.stringMatching(/^fails-here-.*\.jsonl$/)])
+    const recordings = readdirSync(project.path('recordings')).sort()
+    expect(recordings).toEqual([
+      expect.stringMatching(/^fails-here-.*\.jsonl$/),
+      expect.stringMatching(/^forgets-to-await-/),
+    ])
     const text = readFileSync(project.path('recordings', recordings[0]!), 'utf8')
     expect(text).toContain('"api":"Produce"')
   })

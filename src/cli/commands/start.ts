@@ -141,7 +141,7 @@ export async function start(
       .filter(({ name }) => lenderOf(config, name) === undefined)
       .map(({ host, port }) => reachableHostPort(host, port))
     ports.started(broker, services)
-    admin?.serve({ broker, env, dataDirs })
+    admin?.serve({ broker, env, dataDirs, services, topics })
     readyFile.write(addresses)
     return { broker, config, addresses, serviceUrls: services.urls }
   }

@@ -4,8 +4,9 @@ import { ClusterView } from '../cluster-view.ts'
 import type { EmbeddedCluster, EmbeddedNode, NewTopic, WaitOptions } from '../contract.ts'
 import type { GatewayAccess } from '../gateway-call.ts'
 import type { Instruments } from '../instruments.ts'
-import { RunningKafka } from '../running-kafka.ts'
+import { type Declared, RunningKafka } from '../running-kafka.ts'
 import { addressesOf, envOf } from '../service-options.ts'
+import { CLUSTER, checkingCalls } from '../signatures.ts'
 import { moveTowards, servingLeader, successorOf } from './leaders.ts'
 import type { RunningNode } from './running-node.ts'
 
@@ -24,13 +25,20 @@ export class RunningCluster extends RunningKafka implements EmbeddedCluster {
     nodes: readonly RunningNode[],
     instruments: Instruments,
     access: GatewayAccess,
+    declared: Declared,
   ) {
-    super(new ClusterView('cluster', nodes, instruments.machineClock), instruments, access)
+    super(
+      new ClusterView('cluster', nodes, instruments.machineClock),
+      instruments,
+      declared,
+      access,
+    )
     this.clusterId = clusterId
     this.nodes = nodes
     this.brokers = nodes.map(({ bootstrapServers }) => bootstrapServers)
     this.bootstrapServers = this.brokers.join(',')
     for (const node of nodes) node.onStarted((broker) => this.#listenTo(broker))
+    checkingCalls(this, CLUSTER)
   }
 
   /** Topics come before services, which would create those that they declare with defaults. */
@@ -50,7 +58,7 @@ export class RunningCluster extends RunningKafka implements EmbeddedCluster {
 
   async leaderOf(topic: string, partition = 0, options: WaitOptions = {}): Promise<EmbeddedNode> {
     const { view } = this
-    const leader = () => servingLeader(view, { topic, partition })
+    const leader = () => servingLeader(view, { topic, partition: Number(partition) })
     return this.#node(await view.until(options.timeoutMs, leader))
   }
 
@@ -61,7 +69,7 @@ export class RunningCluster extends RunningKafka implements EmbeddedCluster {
     options: WaitOptions = {},
   ): Promise<EmbeddedNode> {
     const { view } = this
-    const place = { topic, partition }
+    const place = { topic, partition: Number(partition) }
     if (to === undefined) await this.leaderOf(topic, partition, options)
     const node = this.#node(typeof to === 'object' ? to.id : (to ?? successorOf(view, place)))
     if (node.state !== 'running') throw new Error(`node ${node.id} is ${node.state}`)
@@ -74,8 +82,8 @@ export class RunningCluster extends RunningKafka implements EmbeddedCluster {
     return node?.services?.urls.http
   }
 
-  protected override async emptied(): Promise<void> {
-    for (const { services } of this.nodes) services?.restored()
+  protected override hosts() {
+    return this.nodes
   }
 
   protected override async stopNodes(): Promise<void> {

@@ -15,6 +15,7 @@ import type { EmbeddedNode } from '../contract.ts'
 import type { Instruments } from '../instruments.ts'
 import { limitMemory } from '../memory-limit.ts'
 import { addressesOf } from '../service-options.ts'
+import { checkingCalls, NODE } from '../signatures.ts'
 
 const LIFECYCLE_POLL_MS = 4
 
@@ -47,6 +48,7 @@ export class RunningNode implements EmbeddedNode {
     this.bootstrapServers = parts.bootstrapServers
     this.#parts = parts
     this.#network = new ControllableNetwork(new NodeNetwork({ logger: parts.logger }))
+    checkingCalls(this, NODE)
   }
 
   get broker(): Broker | undefined {

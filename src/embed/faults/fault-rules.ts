@@ -2,9 +2,12 @@ import { type ApiName, ErrorCode } from '#protocol'
 import { didYouMean } from '../../base/nearest.ts'
 import type { BrokerContext } from '../../broker/api/request-context.ts'
 import type { MetadataView } from '../../broker/metadata/image.ts'
+import { warn } from '../../env/node/warning.ts'
 import type { ActiveFault, FaultAction, FaultRule, Faults, FiredFault } from '../contract.ts'
+import { ACTIVE_FAULT, checkingCalls, FAULTS } from '../signatures.ts'
 import { canRespondWithErrors } from './error-responses.ts'
 import { type NamedPartition, namedPartitions } from './named-partitions.ts'
+import { requireWellFormed } from './rule-fields.ts'
 import { SeededDraws } from './seeded-draws.ts'
 
 const LOG_LENGTH = 10_000
@@ -33,7 +36,10 @@ export class FaultRules implements Faults {
   #draws: SeededDraws
   #rules: Rule[] = []
   #added = 0
+  /** The number of resets and restores that wait for the services. */
+  #sparing = 0
   #log: FiredFault[] = []
+  #hasDroppedUntold = false
   /** Delayed requests. The argument tells whether the request should still be executed. */
   readonly #held = new Map<(goesOn: boolean) => void, BrokerContext>()
   readonly #stopping = new WeakSet<BrokerContext>()
@@ -43,9 +49,12 @@ export class FaultRules implements Faults {
     this.#apis = new Set(apis)
     this.#seed = seed
     this.#draws = new SeededDraws(seed)
+    checkingCalls(this, FAULTS)
   }
 
   get log(): readonly FiredFault[] {
+    if (this.#hasDroppedUntold) warn(`faults.log has only the last ${LOG_LENGTH} faults`)
+    this.#hasDroppedUntold = false
     return this.#log
   }
 
@@ -94,7 +103,7 @@ export class FaultRules implements Faults {
     }
     const added: Rule = { number: this.#added++, rule, apis, seen: 0, fired: 0 }
     this.#rules.push(added)
-    return {
+    const active = {
       get fired() {
         return added.fired
       },
@@ -102,11 +111,13 @@ export class FaultRules implements Faults {
         this.#rules = this.#rules.filter((each) => each !== added)
       },
     }
+    return checkingCalls(active, ACTIVE_FAULT)
   }
 
   clear(): void {
     this.#rules = []
     this.#log = []
+    this.#hasDroppedUntold = false
     this.#cleared.resolve()
     this.#cleared = deferred()
   }
@@ -118,9 +129,16 @@ export class FaultRules implements Faults {
     this.#draws = new SeededDraws(this.#seed)
   }
 
+  /** Until the work ends, no rule applies to Ottla's own services, or counts their requests. */
+  async sparingServices(work: () => Promise<unknown>): Promise<void> {
+    this.#sparing++
+    await work().finally(() => this.#sparing--)
+  }
+
   /** Returns the fault for a request, or undefined if no rule applies. */
   decide(inHand: RequestInHand, metadata: MetadataView): FaultAction | undefined {
     if (this.#rules.length === 0) return undefined
+    if (this.#sparing > 0 && inHand.clientId?.startsWith('ottla-')) return undefined
     let named: readonly NamedPartition[] | undefined
     for (const rule of this.#rules) {
       if (!matchesCaller(rule, inHand)) continue
@@ -151,41 +169,10 @@ export class FaultRules implements Faults {
     )
     const action = rule.rule.action
     this.#log.push({ rule: rule.number, action, api, apiVersion, clientId, partitions })
-    if (this.#log.length > LOG_LENGTH) this.#log.shift()
+    if (this.#log.length <= LOG_LENGTH) return
+    this.#log.shift()
+    this.#hasDroppedUntold = true
   }
-}
-
-const RULE_FIELDS: ReadonlySet<string> = new Set([
-  'api',
-  'apiVersion',
-  'clientId',
-  'topic',
-  'partition',
-  'nth',
-  'times',
-  'probability',
-  'action',
-] satisfies (keyof FaultRule)[])
-
-/**
- * Rules also arrive over HTTP, unchecked by a compiler, and a misspelt field would match
- * everything.
- */
-function requireWellFormed(rule: FaultRule): void {
-  const unknown = Object.keys(rule).find((field) => !RULE_FIELDS.has(field))
-  if (unknown !== undefined) throw new RangeError(`a fault rule has no field ${unknown}`)
-  if (isAction(rule.action)) return
-  throw new RangeError(
-    `${JSON.stringify(rule.action)} is not an action; use one of {"error": NAME}, {"delayMs": N}, {"drop": "before"}, {"drop": "after"}, {"hang": true}`,
-  )
-}
-
-function isAction(action: unknown): boolean {
-  const [[name, value] = [], ...more] = Object.entries(Object(action))
-  if (more.length > 0) return false
-  if (name === 'delayMs') return typeof value === 'number' && value >= 0
-  if (name === 'drop') return value === 'before' || value === 'after'
-  return name === 'error' || (name === 'hang' && value === true)
 }
 
 /** Throws `RangeError` if Kafka has no error of this name. */

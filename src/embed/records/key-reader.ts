@@ -2,28 +2,15 @@ import { ErrorCode, isRetriable, KafkaError } from '#protocol'
 import type { KeyQuery } from '../../broker/replica/partition.ts'
 import { noKeyIndexMessage } from '../../records/expected-offset.ts'
 import { partitionOfKey } from '../../records/key-partition.ts'
-import { COUNT, checkOptions, type OptionKinds } from '../checked-options.ts'
 import type { ClusterView } from '../cluster-view.ts'
-import type { GetOptions, HistoryOptions } from '../contract.ts'
+import type { HistoryOptions } from '../contract.ts'
 import { refusal } from '../refusal.ts'
 import { NotYet } from '../until.ts'
-import { TEXT_OR_OBJECT } from './new-records.ts'
 import type { RecordFields } from './record-reader.ts'
 
-const GET_OPTIONS: OptionKinds<GetOptions> = {
-  asOf: { ...COUNT, is: 'milliseconds since 1970' },
-  keySchema: TEXT_OR_OBJECT,
-}
-const HISTORY_OPTIONS: OptionKinds<HistoryOptions> = {
-  ...GET_OPTIONS,
-  fromOffset: COUNT,
-  limit: COUNT,
-}
 const ALL = Number.MAX_SAFE_INTEGER
 
-/** Throws `TypeError`. */
 export function queryOf(call: 'get' | 'history', options: HistoryOptions): Omit<KeyQuery, 'key'> {
-  checkOptions<GetOptions>(call, options, call === 'get' ? GET_OPTIONS : HISTORY_OPTIONS)
   const { asOf, fromOffset, limit = ALL } = options
   const shared = { asOfMs: asOf, maxBytes: ALL }
   if (call === 'get') return { maxRecords: 1, ...shared }

@@ -3,14 +3,19 @@ import { bigBuffers } from '../../base/big-buffers.ts'
 import { decompressionLimits } from '../../broker/api/decompression-limits.ts'
 import { readWhole, type WholeLog } from '../../broker/tiered/reading/whole-log.ts'
 import { AbortedRanges } from '../../records/aborted-ranges.ts'
-import { baseOffsetOf, lastOffsetOf, recordTimestampOf, sizeOf } from '../../records/batch.ts'
+import {
+  baseOffsetOf,
+  isControl,
+  lastOffsetOf,
+  recordTimestampOf,
+  sizeOf,
+} from '../../records/batch.ts'
 import { recordsOrDefect } from '../../records/decompress.ts'
 import type { ClusterView, Source } from '../cluster-view.ts'
 import type { ReadOptions, StoredRecord } from '../contract.ts'
 import { refusal } from '../refusal.ts'
 import { NotYet } from '../until.ts'
 
-const DEFAULT_LIMIT = 10_000
 const READ_BYTES = 4 * 1024 * 1024
 
 export type RecordFields = Omit<StoredRecord, 'text' | 'json'>
@@ -19,12 +24,21 @@ export interface ReadRecords<Record> {
   readonly records: Record[]
   /** The partitions that were left out, because their nodes are stopped. */
   readonly unavailable: readonly number[]
+  /** Whether records were left out because their transaction is open or aborted. */
+  readonly hidesTransactions: boolean
 }
 
-interface PartitionReadOptions {
-  readonly isolationLevel?: ReadOptions['isolationLevel']
-  readonly limit: number
-  readonly startOffset?: number
+export interface Reading {
+  readonly partition?: number | undefined
+  readonly limit?: number | undefined
+  /** The third level is 'read_committed' with the committed records behind open transactions. */
+  readonly isolationLevel?: ReadOptions['isolationLevel'] | 'past open transactions'
+}
+
+/** What has been read so far. */
+interface Found {
+  readonly records: RecordFields[]
+  hidesTransactions: boolean
 }
 
 /** Reads from the logs what a consumer would get, without a request that a fault could hit. */
@@ -36,20 +50,20 @@ export class RecordReader {
   }
 
   /** Throws `KafkaError` with UNKNOWN_TOPIC_OR_PARTITION if the topic does not exist. */
-  async read(name: string, options: ReadOptions): Promise<ReadRecords<RecordFields> | NotYet> {
-    const { limit = DEFAULT_LIMIT, partition } = options
+  async read(name: string, options: Reading): Promise<ReadRecords<RecordFields> | NotYet> {
+    const { partition } = options
     const topic = this.#view.topic(name)
-    const records: RecordFields[] = []
+    const found: Found = { records: [], hidesTransactions: false }
     const unavailable: number[] = []
-    for (const index of partition === undefined ? topic.partitions.keys() : [partition]) {
+    for (const index of partition === undefined ? topic.partitions.keys() : [Number(partition)]) {
       const source = this.#view.source(topic, index)
       if (source instanceof NotYet) return source
       if (source === undefined) unavailable.push(index)
-      else if (!(await this.#readPartition(source, { ...options, limit }, records))) {
+      else if (!(await this.#readPartition(source, 0, options, found))) {
         return new NotYet(`${name}-${index} has changed while it was read`)
       }
     }
-    return { records, unavailable }
+    return { unavailable, ...found }
   }
 
   /**
@@ -57,30 +71,40 @@ export class RecordReader {
    * offsets, but are not records.
    */
   async hasRecordFrom(source: Source, startOffset: number): Promise<boolean> {
-    const found: RecordFields[] = []
-    const options = { isolationLevel: 'read_committed', limit: 1, startOffset } as const
-    return !(await this.#readPartition(source, options, found)) || found.length > 0
+    const found: Found = { records: [], hidesTransactions: false }
+    const options = { isolationLevel: 'read_committed', limit: 1 } as const
+    const isRead = await this.#readPartition(source, startOffset, options, found)
+    return !isRead || found.records.length > 0
   }
 
   /** Resolves to false if the replica was closed or trimmed meanwhile. */
   async #readPartition(
     source: Source,
-    { isolationLevel, limit, startOffset = 0 }: PartitionReadOptions,
-    records: RecordFields[],
+    startOffset: number,
+    { isolationLevel = 'read_uncommitted', limit = Number.POSITIVE_INFINITY }: Reading,
+    found: Found,
   ): Promise<boolean> {
     const { replica, endOffset } = source
     const { log } = replica
-    const readCommitted = isolationLevel === 'read_committed'
-    const end = readCommitted ? log.lastStableOffset(endOffset) : endOffset
+    const { records } = found
+    const readCommitted = isolationLevel !== 'read_uncommitted'
+    const stableOffset = readCommitted ? log.lastStableOffset(endOffset) : endOffset
+    const end = isolationLevel === 'read_committed' ? stableOffset : endOffset
+    const open = stableOffset < end ? openTransactions(replica) : []
+    if (end < endOffset) found.hidesTransactions = true
     try {
       for (let offset = Math.max(startOffset, log.logStartOffset); offset < end; ) {
         if (records.length >= limit) break
-        const { bytes, skip } = await readBatches(replica, offset, end, readCommitted)
+        const { bytes, aborted } = await readBatches(replica, offset, end, readCommitted)
+        const skip = new AbortedRanges([...aborted, ...open])
         if (bytes.length === 0) break
         for (let at = 0; at < bytes.length && records.length < limit; at += sizeOf(bytes, at)) {
           const batchStart = offset
           offset = lastOffsetOf(bytes, at) + 1
-          if (skip.leavesOut(bytes, at)) continue
+          if (skip.leavesOut(bytes, at)) {
+            found.hidesTransactions ||= !isControl(bytes, at)
+            continue
+          }
           for (const record of this.#recordsOf(source, bytes, at)) {
             if (record.offset >= batchStart && records.length < limit) records.push(record)
           }
@@ -120,5 +144,12 @@ async function readBatches(replica: WholeLog, offset: number, end: number, readC
   const { chunks, aborted } = await readWhole(replica, wanted, readCommitted)
   const bytes = Buffer.concat(chunks)
   bigBuffers.releaseAll(chunks)
-  return { bytes, skip: new AbortedRanges(aborted) }
+  return { bytes, aborted }
+}
+
+function openTransactions(replica: Source['replica']) {
+  return replica
+    .producers()
+    .map(({ producerId, transactionStartOffset: firstOffset }) => ({ producerId, firstOffset }))
+    .filter(({ firstOffset }) => firstOffset >= 0)
 }

@@ -1,5 +1,6 @@
 import { schemaIdOf } from '../../services/registry/wire-format.ts'
 import type { StoredRecord } from '../contract.ts'
+import { checkingCalls, STORED_RECORD } from '../signatures.ts'
 import type { RecordFields } from './record-reader.ts'
 import type { RecordSchemas } from './record-schemas.ts'
 
@@ -29,8 +30,8 @@ export class DecodedRecord implements StoredRecord {
     return this.value === null ? null : this.value.toString('utf8')
   }
 
-  json(part?: 'key' | 'value'): unknown {
-    return JSON.parse(this.#jsonText(part === 'key' ? 'key' : 'value'))
+  json(part: 'key' | 'value' = 'value'): unknown {
+    return JSON.parse(this.#jsonText(part))
   }
 
   #jsonText(part: 'key' | 'value'): string {
@@ -45,3 +46,5 @@ export class DecodedRecord implements StoredRecord {
     throw new SyntaxError(`${place} is not JSON; it names schema ${id}, but ${reason}`)
   }
 }
+
+checkingCalls(DecodedRecord.prototype, STORED_RECORD)

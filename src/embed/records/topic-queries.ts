@@ -8,7 +8,6 @@ const MAX_ROWS = 1_000_000
 
 /** Resolves to the rows of the last statement, as objects. */
 export async function queryTopics(nodes: NodesInProcess, query: string): Promise<object[]> {
-  if (typeof query !== 'string') throw new TypeError('sql takes a query as a text')
   const client = await clientInProcess(nodes)
   const options = { schemasTopic: nodes.config.get('ottla.schema.registry.topic'), onNotice: warn }
   const objects: object[] = []

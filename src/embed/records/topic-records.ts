@@ -19,10 +19,13 @@ import { createTopics } from '../topics.ts'
 import { NotYet } from '../until.ts'
 import { queryOf, readKey, requireKeyIndex } from './key-reader.ts'
 import { bytesOf, encodedRecords, schemasIn } from './new-records.ts'
-import { type ReadRecords, type RecordFields, RecordReader } from './record-reader.ts'
+import { type Reading, type ReadRecords, type RecordFields, RecordReader } from './record-reader.ts'
 import { RecordWriter } from './record-writer.ts'
 import { DecodedRecord } from './stored-record.ts'
 import { TopicSchemas } from './topic-schemas.ts'
+
+const HIDDEN =
+  "it also has open or aborted transactions; isolationLevel: 'read_uncommitted' shows their records"
 
 /** What a test does with records: it stores them, looks at them, and waits for them. */
 export class TopicRecords {
@@ -61,9 +64,6 @@ export class TopicRecords {
   ): Promise<RecordPosition[]> {
     const view = this.#view
     view.requireOpen()
-    if (typeof topic !== 'string' || !Array.isArray(records)) {
-      throw new TypeError('produce takes the name of a topic and a list of records')
-    }
     if (isInternalTopic(topic)) {
       throw refusal(ErrorCode.INVALID_TOPIC_EXCEPTION, `only the broker writes to ${topic}`)
     }
@@ -96,9 +96,6 @@ export class TopicRecords {
   ): Promise<StoredRecord[]> {
     const view = this.#view
     view.requireOpen()
-    if (typeof topic !== 'string' || given === undefined || given === null) {
-      throw new TypeError(`${call} takes the name of a topic and a key`)
-    }
     const query = queryOf(call, options)
     const { keySchema } = options
     const [schema] = keySchema === undefined ? [] : schemasIn({ keySchema }, call)
@@ -111,33 +108,41 @@ export class TopicRecords {
 
   waitFor(topic: string, options: WaitForRecordsOptions): Promise<StoredRecord[]> {
     const { count = 1, where = () => true, timeoutMs } = options
-    const reading = { limit: Number.POSITIVE_INFINITY, ...options }
+    const { partition, limit, isolationLevel = 'past open transactions' } = options
+    const reading: Reading = { partition, limit, isolationLevel }
     const view = this.#view
     const lacking = (found: number, state: () => string) =>
       new NotYet(() => `${found} of ${count} records arrived in ${topic}; ${state()}`)
     return view.until<StoredRecord[]>(timeoutMs, async () => {
       if (view.isStopped) return lacking(0, () => 'all nodes are stopped')
       if (!view.image.topicsByName.has(topic)) {
-        return count > 0 ? lacking(0, () => 'there is no such topic') : []
+        return count > 0
+          ? lacking(0, () => `there is no such topic${view.nearestTopic(topic)}`)
+          : []
       }
       const read = await this.#read(topic, reading)
       if (read instanceof NotYet) return lacking(0, read.complaint)
-      const found = read.records.filter(where)
+      const found = read.records.filter((...given) =>
+        matches(Reflect.apply(where, undefined, given)),
+      )
       return found.length >= count ? found : lacking(found.length, () => this.#state(topic, read))
     })
   }
 
-  #state(topic: string, { records, unavailable }: ReadRecords<StoredRecord>): string {
+  #state(
+    topic: string,
+    { records, unavailable, hidesTransactions }: ReadRecords<StoredRecord>,
+  ): string {
     const missing = unavailable.length === 0 ? [] : [unavailableText(topic, unavailable)]
     const expiry = expiryText(this.#view, topic, this.#clock.leadMs) ?? []
-    return [tailText(records), missing, expiry].flat().join('\n')
+    return [tailText(records), hidesTransactions ? HIDDEN : [], missing, expiry].flat().join('\n')
   }
 
-  async #read(topic: string, options: ReadOptions): Promise<ReadRecords<StoredRecord> | NotYet> {
+  async #read(topic: string, options: Reading): Promise<ReadRecords<StoredRecord> | NotYet> {
     const read = await this.#reader.read(topic, options)
     if (read instanceof NotYet) return read
     const records = await this.#decoded(read.records)
-    return records instanceof NotYet ? records : { records, unavailable: read.unavailable }
+    return records instanceof NotYet ? records : { ...read, records }
   }
 
   async #decoded(records: readonly RecordFields[]): Promise<StoredRecord[] | NotYet> {
@@ -146,6 +151,12 @@ export class TopicRecords {
     if (schemas instanceof NotYet) return schemas
     return records.map((fields) => new DecodedRecord(fields, schemas))
   }
+}
+
+/** Takes the result of `where`. A promise would count as true, whatever it resolves to. */
+function matches(result: unknown): boolean {
+  if (typeof Object(result).then !== 'function') return Boolean(result)
+  throw new TypeError('waitForRecords: where must return true or false, not a Promise')
 }
 
 function hasSchema(bytes: Buffer | null): boolean {

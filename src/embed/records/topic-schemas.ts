@@ -7,8 +7,6 @@ import { NotYet } from '../until.ts'
 import type { RecordReader } from './record-reader.ts'
 import type { RecordSchemas } from './record-schemas.ts'
 
-const ALL = { isolationLevel: 'read_committed', limit: Number.POSITIVE_INFINITY } as const
-
 /** Reads and registers schemas in the topic of the registry, which need not run. */
 export class TopicSchemas {
   readonly #view: ClusterView
@@ -32,7 +30,7 @@ export class TopicSchemas {
     const endOffset = log.lastStableOffset(source.endOffset)
     const known = this.#read.get(log)
     if (known?.endOffset === endOffset) return known.schemas
-    const read = await this.#reader.read(topic.name, ALL)
+    const read = await this.#reader.read(topic.name, { isolationLevel: 'read_committed' })
     if (read instanceof NotYet) return read
     const schemas = await schemasIn(read.records)
     this.#read.set(log, { endOffset, schemas })

@@ -1,3 +1,4 @@
+import { classOf } from '../checked-options.ts'
 import { shortLine } from '../failure-text.ts'
 
 /** The equality of the test runner, which knows its `expect.any` and the like. */
@@ -90,7 +91,7 @@ interface AsymmetricMatcher {
   readonly sample?: unknown
 }
 
-function isMatcher(value: unknown): value is AsymmetricMatcher {
+export function isMatcher(value: unknown): value is AsymmetricMatcher {
   return typeof Object(value).asymmetricMatch === 'function'
 }
 
@@ -107,9 +108,8 @@ function containedSample(matcher: AsymmetricMatcher): Fields | undefined {
   return String(matcher) === 'ObjectContaining' && isFields(sample) ? sample : undefined
 }
 
-/** Not by the prototype: Jest runs tests in a realm of their own. */
 function isFields(value: unknown): value is Fields {
-  return Object.prototype.toString.call(value) === '[object Object]'
+  return classOf(value) === 'Object'
 }
 
 function own(fields: Fields, name: string): unknown {

@@ -1,9 +1,12 @@
-import type { EmbeddedKafka, StoredRecord, WaitOptions } from 'ottla'
+import type { EmbeddedKafka, StoredRecord, WaitForRecordsOptions, WaitOptions } from 'ottla'
+import { ANYTHING, objectOf, required, TEXT } from '../checked-options.ts'
 import { recordLine } from '../failure-text.ts'
-import { warnOfOtherFields } from '../other-fields.ts'
+import { CAUGHT_UP, checkedArguments, WAIT_FOR_RECORDS } from '../signatures.ts'
 import type { Equals } from './differences.ts'
+import { requireComparable } from './expected-fields.ts'
 import type { ExpectedRecord } from './expected-record.ts'
 import { compared, nearestText } from './record-comparison.ts'
+import { underWay } from './unawaited.ts'
 
 export type { ExpectedRecord }
 
@@ -13,10 +16,14 @@ export type { ExpectedRecord }
  */
 export interface BrokerMatchers {
   /**
-   * Passes if the topic contains such a record or receives one within `timeoutMs` (default: 4 s).
-   * The failure message shows the last records, and how the nearest one differs.
+   * Passes if the topic contains such a committed record, or receives one within `timeoutMs`
+   * (default: 4 s). The failure message shows the last records, and how the nearest one differs.
    */
-  toReceiveRecord(topic: string, expected?: ExpectedRecord, options?: WaitOptions): Promise<void>
+  toReceiveRecord(
+    topic: string,
+    expected?: ExpectedRecord,
+    options?: Omit<WaitForRecordsOptions, 'where'>,
+  ): Promise<void>
   /**
    * Passes if the group has committed the end of its topics, or does so within `timeoutMs`
    * (default: 4 s). The failure message shows what is missing.
@@ -35,7 +42,8 @@ declare global {
 
 /** The part of Vitest's and Jest's matcher context that is used here. */
 interface MatcherContext {
-  readonly isNot: boolean
+  /** Vitest leaves it undefined without `not`. */
+  readonly isNot: boolean | undefined
   equals(actual: unknown, expected: unknown): boolean
 }
 
@@ -49,9 +57,9 @@ interface Verdict {
  * message.
  */
 const TIMEOUT_MS = 4_000
-const ALL = { limit: Number.POSITIVE_INFINITY }
-const AT_ONCE = { count: 0, timeoutMs: 0 }
-const FIELDS = ['key', 'value', 'valueContaining', 'headers', 'partition']
+const NAME = required(TEXT)
+const RECEIVING = { topic: NAME, expected: ANYTHING, options: objectOf(WAIT_FOR_RECORDS) }
+const CATCHING_UP = { groupId: NAME, options: objectOf(CAUGHT_UP) }
 
 /** Each matcher takes what `BrokerMatchers` declares, after the broker. */
 type Implementations = {
@@ -63,52 +71,59 @@ type Implementations = {
 }
 
 const implementations: Implementations = {
-  async toReceiveRecord(
-    this: MatcherContext,
-    broker: EmbeddedKafka,
-    topic: string,
-    expected: ExpectedRecord = {},
-    options: WaitOptions = {},
-  ): Promise<Verdict> {
+  async toReceiveRecord(broker, ...given) {
     requireKafka('toReceiveRecord', broker)
-    warnOfOtherFields('toReceiveRecord', expected, FIELDS)
+    const [topic, expected = {}, options] = checkedArguments('toReceiveRecord', RECEIVING, given)
+    requireComparable(expected)
     const equals: Equals = (actual, wanted) => this.equals(actual, wanted)
     const where = (record: StoredRecord) =>
       compared(equals, record, expected).differences.length === 0
-    if (this.isNot) {
-      const found = (await broker.records(topic, ALL)).find(where)
-      const place = found === undefined ? '' : `${found.partition}@${found.offset}`
-      const line = found === undefined ? '' : recordLine(found)
-      const message = () => `${topic} has such a record at ${place}\n${line}`
-      return { pass: found !== undefined, message }
+    const { timeoutMs = this.isNot ? 0 : TIMEOUT_MS, count = 1, ...reading } = options ?? {}
+    const check = async (): Promise<Verdict> => {
+      const waiting = broker.waitForRecords(topic, { timeoutMs, count, where, ...reading })
+      const verdict = await verdictOf(waiting, this.isNot)
+      if (this.isNot) {
+        // Nothing is proved of a topic that does not exist, or cannot be read.
+        await broker.records(topic, { ...reading, limit: 0 })
+        const found = await broker.waitForRecords(topic, { count: 0, where, ...reading })
+        return {
+          pass: verdict.pass || found.length >= count,
+          message: () => foundText(topic, found),
+        }
+      }
+      if (verdict.pass) return verdict
+      // The failure says already why there is nothing to look at, if that is so.
+      const looking = broker.waitForRecords(topic, { count: 0, timeoutMs: 0, ...reading })
+      const [look] = await Promise.allSettled([looking])
+      const nearest = nearestText(equals, look.status === 'fulfilled' ? look.value : [], expected)
+      return { pass: false, message: () => `${verdict.message()}\n\n${nearest}` }
     }
-    const waiting = broker.waitForRecords(topic, { timeoutMs: TIMEOUT_MS, ...options, where })
-    const verdict = await verdictOf(waiting)
-    if (verdict.pass) return verdict
-    // The failure says already why there is nothing to look at, if that is so.
-    const [look] = await Promise.allSettled([broker.waitForRecords(topic, AT_ONCE)])
-    const nearest = nearestText(equals, look.status === 'fulfilled' ? look.value : [], expected)
-    return { pass: false, message: () => `${verdict.message()}\n\n${nearest}` }
+    return underWay(broker, 'toReceiveRecord', this.isNot, check())
   },
 
-  async toHaveCaughtUp(
-    this: MatcherContext,
-    broker: EmbeddedKafka,
-    groupId: string,
-    options: WaitOptions & { readonly topic?: string } = {},
-  ): Promise<Verdict> {
+  async toHaveCaughtUp(broker, ...given) {
     requireKafka('toHaveCaughtUp', broker)
-    const timeoutMs = this.isNot ? 0 : (options.timeoutMs ?? TIMEOUT_MS)
-    const verdict = await verdictOf(broker.caughtUp(groupId, { ...options, timeoutMs }))
-    return verdict.pass ? { pass: true, message: () => `group ${groupId} has caught up` } : verdict
+    const [groupId, options] = checkedArguments('toHaveCaughtUp', CATCHING_UP, given)
+    const { timeoutMs = this.isNot ? 0 : TIMEOUT_MS, topic } = options ?? {}
+    const check = async (): Promise<Verdict> => {
+      const verdict = await verdictOf(
+        broker.caughtUp(groupId, { ...options, timeoutMs }),
+        this.isNot,
+      )
+      if (verdict.pass) return { pass: true, message: () => `group ${groupId} has caught up` }
+      // No group can catch up with a topic that does not exist.
+      if (this.isNot && topic !== undefined) await broker.records(topic, { limit: 0 })
+      return verdict
+    }
+    return underWay(broker, 'toHaveCaughtUp', this.isNot, check())
   },
 }
 
 /**
- * For Jest: `expect.extend(matchers)`; `ottla/vitest` does that itself. With `not`, they check once
- * and do not wait. If you import `expect` from `@jest/globals`, declare the types too: `declare
- * module 'expect' { interface Matchers<R extends void | Promise<void>, T = unknown> extends
- * BrokerMatchers {} }`.
+ * For Jest: `expect.extend(matchers)`; `ottla/vitest` does that itself. With `not`, they look once,
+ * or for as long as `timeoutMs` says. If you import `expect` from `@jest/globals`, declare the types
+ * too: `declare module 'expect' { interface Matchers<R extends void | Promise<void>, T = unknown>
+ * extends BrokerMatchers {} }`.
  */
 export const matchers = implementations as Record<
   keyof BrokerMatchers,
@@ -123,12 +138,19 @@ function requireKafka(matcher: string, received: unknown): void {
   throw new TypeError(`${matcher} needs what startBroker or startCluster resolves to in expect()`)
 }
 
-async function verdictOf(waiting: Promise<unknown>): Promise<Verdict> {
+/** With `not`, only a timeout is a verdict. Any other error would let the test pass. */
+async function verdictOf(waiting: Promise<unknown>, isNot = false): Promise<Verdict> {
   try {
     await waiting
     return { pass: true, message: () => '' }
   } catch (error) {
+    if (isNot && Object(error).code !== 'ETIMEDOUT') throw error
     const reason = error instanceof Error ? error.message : String(error)
     return { pass: false, message: () => reason }
   }
+}
+
+function foundText(topic: string, [first]: readonly StoredRecord[]): string {
+  if (first === undefined) return `${topic} had such a record`
+  return `${topic} has such a record at ${first.partition}@${first.offset}\n${recordLine(first)}`
 }

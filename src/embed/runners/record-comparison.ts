@@ -1,10 +1,12 @@
 import type { StoredRecord } from 'ottla'
+import { classOf } from '../checked-options.ts'
 import { shortLine } from '../failure-text.ts'
 import { decodedOf, jsonOf, type Part } from '../records/decoded-part.ts'
 import {
   Comparison,
   type Difference,
   type Equals,
+  isMatcher,
   isTextMatcher,
   valueText,
 } from './differences.ts'
@@ -14,7 +16,8 @@ const SHOWN_DIFFERENCES = 12
 
 /** The record matches if the comparison has no differences. */
 export function compared(equals: Equals, record: StoredRecord, wanted: ExpectedRecord): Comparison {
-  const { key, value, valueContaining: piece, headers = {}, partition } = wanted
+  const { headers = {}, partition } = wanted
+  const [key, value, piece] = [wanted.key, wanted.value, wanted.valueContaining].map(withBuffer)
   const comparison = new Comparison(equals)
   if (partition !== undefined) comparison.compare('partition', record.partition, partition)
   if (key !== undefined) comparison.compare('key', partLike(record, 'key', key), key)
@@ -30,14 +33,36 @@ export function compared(equals: Equals, record: StoredRecord, wanted: ExpectedR
   } else if (piece !== undefined) {
     comparison.compare('value', partLike(record, 'value', piece), piece, 'everywhere')
   }
-  for (const [name, text] of Object.entries(headers)) {
-    const texts = record.headers.flatMap((each) =>
-      each.key === name ? [each.value?.toString()] : [],
-    )
-    const isFound = texts.some((each) => equals(each, text))
-    comparison.note(isFound, { path: `headers.${name}`, actual: texts.at(-1), expected: text })
-  }
+  compareHeaders(comparison, equals, record, headers)
   return comparison
+}
+
+function compareHeaders(
+  comparison: Comparison,
+  equals: Equals,
+  { headers }: StoredRecord,
+  wanted: object,
+): void {
+  if (isMatcher(wanted)) {
+    const texts = headers.map(({ key, value }) => [key, value?.toString() ?? null])
+    comparison.compare('headers', Object.fromEntries(texts), wanted)
+    return
+  }
+  for (const [name, given] of Object.entries(wanted)) {
+    const expected = withBuffer(given)
+    const values = headers
+      .filter(({ key }) => key === name)
+      .map(({ value }) => (Buffer.isBuffer(expected) ? value : (value?.toString() ?? null)))
+    const isFound = values.some((each) => equals(each, expected ?? null))
+    comparison.note(isFound, { path: `headers.${name}`, actual: values.at(-1), expected })
+  }
+}
+
+/** A `Uint8Array` does not equal the `Buffer` with the same bytes. */
+function withBuffer(data: unknown): unknown {
+  return ArrayBuffer.isView(data)
+    ? Buffer.from(data.buffer, data.byteOffset, data.byteLength)
+    : data
 }
 
 /** Shows what was expected beside the record that comes nearest to it. */
@@ -112,7 +137,7 @@ function textOf(decoded: unknown): string {
 }
 
 function isPattern(value: unknown): value is RegExp {
-  return Object.prototype.toString.call(value) === '[object RegExp]'
+  return classOf(value) === 'RegExp'
 }
 
 /** Unlike `test`, `search` does not depend on an earlier use of the pattern. */

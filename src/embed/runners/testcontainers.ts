@@ -18,11 +18,20 @@ import {
   connectionString,
   hostOf,
 } from '../../launch/variables.ts'
+import {
+  COUNT_OR_DIGITS,
+  checkOptions,
+  checkValue,
+  FLAG,
+  type OptionKinds,
+  required,
+  TEXT,
+} from '../checked-options.ts'
 import type { NewTopic, ServiceOptions, TopicSpec } from '../contract.ts'
-import { declaredSettings } from '../gateway-options.ts'
-import { warnOfOtherFields } from '../other-fields.ts'
+import { declaredSettings, KINESIS, PUBSUB } from '../gateway-options.ts'
 import { TEST_DEFAULTS } from '../test-defaults.ts'
-import { countIn, specOf } from '../topic-fields.ts'
+import { completeTopic, PROPERTIES, TOPICS } from '../topic-fields.ts'
+import { USERS } from '../user-fields.ts'
 
 /** Gateways are on their usual ports for other containers; `env` has those for this machine. */
 export interface OttlaContainerOptions
@@ -51,13 +60,17 @@ export interface OttlaContainerOptions
 const SCHEMES = { registry: 'http', kinesis: 'http', pubsub: 'http', mqtt: 'mqtt', eventhubs: 'sb' }
 type Name = keyof typeof SCHEMES
 const NAMES: readonly Name[] = ['registry', 'kinesis', 'pubsub', 'mqtt', 'eventhubs']
-const OPTIONS = [
-  'topics',
-  'users',
-  'properties',
-  'port',
-  ...NAMES.map((name) => serviceNamed(name).option),
-]
+const OPTIONS: OptionKinds<OttlaContainerOptions> = {
+  topics: TOPICS,
+  users: USERS,
+  properties: PROPERTIES,
+  port: COUNT_OR_DIGITS,
+  schemaRegistry: FLAG,
+  kinesis: KINESIS,
+  pubsub: PUBSUB,
+  mqtt: FLAG,
+  eventHubs: FLAG,
+}
 const PORT = 9092
 const ATTEMPTS = 5
 const PORT_TAKEN = /port is already allocated|address already in use/i
@@ -75,8 +88,9 @@ export class OttlaContainer extends GenericContainer {
   #lastWords = ''
 
   constructor(image: string, options: OttlaContainerOptions = {}) {
+    checkValue('OttlaContainer: image', image, required(TEXT))
+    checkOptions('OttlaContainer', options, OPTIONS)
     super(image)
-    warnOfOtherFields('OttlaContainer', options, OPTIONS)
     this.#port = options.port
     this.withCommand(argumentsOf(options))
     this.#options = options
@@ -245,11 +259,12 @@ function argumentsOf(options: OttlaContainerOptions): string[] {
 }
 
 function topicArgument(topic: NewTopic): string {
-  const spec = specOf(topic)
-  const { name, partitions = countIn(spec, 'numPartitions') } = spec
-  for (const field of ['configs', 'configEntries', 'replicationFactor'] as const) {
-    if (spec[field] === undefined || spec[field] === 1) continue
-    warn(`topic ${name}: ${field} has no effect in an OttlaContainer`)
+  const { name, partitions, replicationFactor, configs } = completeTopic(topic)
+  if (Object.keys(configs).length > 0) {
+    throw new TypeError(`topic ${name}: OttlaContainer takes no configs; create it with a client`)
+  }
+  if (replicationFactor > 1) {
+    warn(`topic ${name}: replicationFactor is 1, the number of brokers, not ${replicationFactor}`)
   }
   return partitions === -1 ? `--topic=${name}` : `--topic=${name}:${partitions}`
 }

@@ -10,6 +10,7 @@ import {
 import { test as base, expect, type TestAPI, type TestContext } from 'vitest'
 import { writeArtefact } from '../../env/node/artefact.ts'
 import { type BrokerMatchers, matchers } from './matchers.ts'
+import { finishMatchers } from './unawaited.ts'
 
 declare module 'vitest' {
   interface Matchers<T> extends BrokerMatchers {}
@@ -32,7 +33,7 @@ export const test: TestAPI<Fixtures> = base.extend<Fixtures>({
     const broker = await startBroker(brokerOptions)
     onTestFailed(() => keepRecording(broker, task))
     await use(broker)
-    await broker.close()
+    await finish(broker, task)
   },
 })
 
@@ -43,9 +44,18 @@ export const clusterTest: TestAPI<ClusterFixtures> = base.extend<ClusterFixtures
     const cluster = await startCluster(clusterOptions)
     onTestFailed(() => keepRecording(cluster, task))
     await use(cluster)
-    await cluster.close()
+    await finish(cluster, task)
   },
 })
+
+async function finish(kafka: EmbeddedKafka, task: TestContext['task']): Promise<void> {
+  try {
+    // A test that has timed out may still wait in a matcher.
+    if (task.result?.state !== 'fail') await finishMatchers(kafka)
+  } finally {
+    await kafka.close()
+  }
+}
 
 /**
  * Saves the requests and answers of a failed test to a file in the folder OTTLA_RECORDINGS, if that

@@ -4,7 +4,7 @@ import type { Handler } from '../../http/http-port.ts'
 import type { ListenerSecurity } from '../../http/listener-security.ts'
 import type { RequestBodies } from '../../http/request-bodies.ts'
 import type { Route } from '../../http/router.ts'
-import type { ServiceContext } from '../../services/service.ts'
+import type { RunningService, ServiceContext } from '../../services/service.ts'
 
 /** What the parts of the gateway share. */
 export interface Gateway {
@@ -17,10 +17,8 @@ export interface Gateway {
 }
 
 /** A group of routes, with what runs behind them. */
-export interface GatewayPart {
+export interface GatewayPart extends Pick<RunningService, 'restored' | 'declaring'> {
   readonly routes: readonly Route<Handler>[]
-  /** See `RunningService.restored`. */
-  restored?(): void
   /** Called after the port has closed. */
   close?(): Promise<void>
 }

@@ -50,9 +50,12 @@ export const start: StartService = async (context) => {
     })
   return {
     url,
-    restored: () => {
+    restored: (how) => {
       gateway.publisher.forget()
-      for (const part of parts) part.restored?.()
+      for (const part of parts) part.restored?.(how)
+    },
+    declaring: async () => {
+      for (const part of parts) await part.declaring?.()
     },
     close: () => close().finally(closeParts),
   }

@@ -73,6 +73,7 @@ export const start: StartService = async (context) => {
       declared.create()
       for (const part of parts) part.restored?.()
     },
+    declaring: () => declared.creating,
     metrics: () => [...counts.metrics(), ...parts.flatMap((part) => part.metrics?.() ?? [])],
     close: () => {
       for (const part of parts) part.close?.()

@@ -78,6 +78,7 @@ export const start: StartService = async (context) => {
         delivery.restored()
         declared.begin()
       },
+      declaring: () => declared.pending,
       close: () => {
         declared.stop()
         return close().finally(closeParts)

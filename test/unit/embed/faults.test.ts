@@ -208,8 +208,8 @@ describe('faults', () => {
   })
 
   it.each([
-    [{ api: 'Produce', action: { delay: 100 } }, '{"delay":100} is not an action'],
-    [{ api: 'Produce', action: { drop: 'later' } }, '{"drop":"later"} is not an action'],
+    [{ api: 'Produce', action: { delay: 100 } }, 'did you mean delayMs?'],
+    [{ api: 'Produce', action: { drop: 'later' } }, "drop must be one of 'before', 'after'"],
     [{ apis: 'Produce', action: { drop: 'before' } }, 'a fault rule has no field apis'],
   ])('an invalid rule that no compiler has checked is refused: %j', async (rule, message) => {
     const broker = await started()
@@ -276,6 +276,16 @@ describe('the flight recorder', () => {
     const [partition] = Object(fetches()[1]?.response).responses[0].partitions
     expect(partition).toMatchObject({ partitionIndex: 0, errorCode: 0, records: '0 bytes' })
     expect(partition).not.toHaveProperty('target')
+  })
+
+  it('warns a test that reads it when the default limit has dropped requests', async () => {
+    const warned = vi.spyOn(process, 'emitWarning').mockImplementation(() => {})
+    onTestFinished(() => warned.mockRestore())
+    const broker = await started()
+    const client = await ownClientOf(broker)
+    for (let count = 0; count <= 1_000; count++) await client.metadata([])
+    expect(broker.recorder.requests).toHaveLength(1_000)
+    expect(warned).toHaveBeenCalledWith(expect.stringContaining('recordedRequests'), 'OttlaWarning')
   })
 
   it('can be disabled', async () => {

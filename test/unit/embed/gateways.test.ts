@@ -34,9 +34,9 @@ it.each([startBroker, startCluster])('topics keep their partitions in %o', async
 
 it('says what the options of a gateway must be', async () => {
   await expect(startBroker({ kinesis: { streams: 'orders' } })).rejects.toThrow(
-    'kinesis must be true, false or { streams }',
+    'kinesis.streams must be a list',
   )
   await expect(startBroker({ pubsub: { subscriptions: ['billing'] } })).rejects.toThrow(
-    'pubsub must be',
+    'pubsub.subscriptions[0] must be { name, topic }',
   )
 })

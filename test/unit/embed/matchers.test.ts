@@ -1,6 +1,9 @@
+import { Kafka, logLevel } from 'kafkajs'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { type EmbeddedBroker, startBroker } from '../../../src/embed/index.ts'
 import { matchers } from '../../../src/embed/runners/matchers.ts'
+import { finishMatchers } from '../../../src/embed/runners/unawaited.ts'
+import { connected } from '../../connected.ts'
 
 expect.extend(matchers)
 
@@ -34,6 +37,8 @@ describe('toReceiveRecord', () => {
     },
     { valueContaining: 'Oslo', headers: { from: expect.stringMatching(/^sh/) } },
     { valueContaining: /"n":\d/g },
+    { key: new TextEncoder().encode('{"id":7}'), headers: { from: Buffer.from('shop') } },
+    { headers: expect.objectContaining({ from: 'shop' }), partition: expect.any(Number) },
     { valueContaining: Buffer.from('Oslo'), key: expect.stringMatching(/"id":\d/) },
   ])('finds %j', async (expected) => {
     await expect(broker).toReceiveRecord('orders', expected, AT_ONCE)
@@ -55,9 +60,49 @@ describe('toReceiveRecord', () => {
     expect(await failure('orders', expected)).toContain('The only record, 0@0, differs:')
   })
 
+  it.each([
+    [{ id: 7 }, 'belongs in { value }'],
+    [7, 'belongs in { value }'],
+    ['tea', 'belongs in { value }'],
+    [[{ value: ORDER }], 'belongs in { value }'],
+    [expect.objectContaining({ id: 8 }), 'is a matcher'],
+    [{ vaule: ORDER }, 'did you mean value?'],
+    [{ value: undefined }, 'has only undefined in value'],
+    [{ value: /Oslo/ }, 'use expect.stringMatching'],
+    [{ value: Promise.resolve(ORDER) }, 'await it first'],
+    [{ valueContaining: { at: new Date() } }, 'has a Date in valueContaining.at'],
+    [{ valueContaining: () => true }, 'waitForRecords with { where }'],
+    [{ headers: new Map([['from', 'bank']]) }, 'not a Map'],
+    [{ headers: { attempt: 1 } }, 'must be a string'],
+    [{ partition: '0' }, 'must be a whole number'],
+  ])('refuses %o, also with not', async (expected, reason) => {
+    await expect(expect(broker).toReceiveRecord('orders', expected)).rejects.toThrow(reason)
+    await expect(expect(broker).not.toReceiveRecord('orders', expected)).rejects.toThrow(reason)
+  })
+
+  it('with not, watches for as long as it is told', async () => {
+    await broker.createTopics(['late'])
+    await expect(broker).not.toReceiveRecord('late', {}, { timeoutMs: 1 })
+    const watching = expect(broker).not.toReceiveRecord('late', {}, { timeoutMs: 30_000, count: 2 })
+    const failing = expect(watching).rejects.toThrow('has such a record at 0@0')
+    await broker.produce('late', ['a'])
+    await expect(broker).not.toReceiveRecord('late', {}, { count: 2 })
+    await broker.produce('late', ['b'])
+    await failing
+  })
+
+  it('that the test has not awaited fails at its end', async () => {
+    const forgotten = expect(broker).toReceiveRecord('orders', { key: 'a' }, { timeoutMs: 1 })
+    const failing = expect(forgotten).rejects.toThrow()
+    await expect(finishMatchers(broker)).rejects.toThrow('the test has no await before it')
+    await failing
+    await finishMatchers(broker)
+  })
+
   it('shows how the nearest of 10,000 records differs, on one screen', async () => {
     const records = Array.from({ length: 10_000 }, (_, id) => ({ value: { ...ORDER, id } }))
     await broker.produce('many', [...records, 'not JSON \u001b[2J'])
+    expect(await broker.records('many')).toHaveLength(10_001)
     const valueContaining = { id: 4_321, customer: { name: 'bob' }, paid: true }
     const lines = (await failure('many', { valueContaining })).split('\n')
     expect(lines.slice(10)).toEqual([
@@ -98,4 +143,29 @@ describe('toReceiveRecord', () => {
     })
     expect(await failure('typed', { key: 'bob' })).toContain('0@0  "ann": {"sku":"tea","n":2}')
   })
+})
+
+describe('toHaveCaughtUp', () => {
+  it('covers a topic that the group reads, but has committed nothing of', async () => {
+    await broker.produce('quick', ['a'])
+    await broker.produce('slow', ['b'])
+    const kafka = new Kafka({ brokers: broker.brokers, logLevel: logLevel.NOTHING })
+    const consumer = await connected(kafka.consumer({ groupId: 'both', maxWaitTimeInMs: 10 }))
+    await consumer.subscribe({ topics: ['quick', 'slow'] })
+    await consumer.run({ autoCommit: false, eachMessage: async () => {} })
+    await consumer.commitOffsets([{ topic: 'quick', partition: 0, offset: '1' }])
+    await expect(broker.caughtUp('both', AT_ONCE)).rejects.toThrow('slow-0 at 0 of 1')
+    await consumer.commitOffsets([{ topic: 'slow', partition: 0, offset: '1' }])
+    await expect(broker).toHaveCaughtUp('both', AT_ONCE)
+  })
+})
+
+it('no matcher passes with not where it could not look', async () => {
+  const closed = await startBroker({ topics: ['orders'] })
+  await closed.close()
+  await expect(expect(closed).not.toHaveCaughtUp('g')).rejects.toThrow('the broker is closed')
+  await expect(expect(closed).not.toReceiveRecord('orders')).rejects.toThrow('the broker is closed')
+  const misspelt = 'there is no topic order; did you mean orders?'
+  await expect(expect(broker).not.toReceiveRecord('order')).rejects.toThrow(misspelt)
+  await expect(expect(broker).not.toHaveCaughtUp('g', { topic: 'order' })).rejects.toThrow(misspelt)
 })

@@ -1,8 +1,10 @@
 import { Kafka, logLevel } from 'kafkajs'
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
-import { type EmbeddedBroker, startBroker } from '../../../src/embed/index.ts'
+import { type EmbeddedBroker, startBroker, startCluster } from '../../../src/embed/index.ts'
 import { quietLogger } from '../../../src/env/quiet-logger.ts'
 import { connected } from '../../connected.ts'
+import { HOST } from '../../host.ts'
+import { startReceiver } from '../../receiver.ts'
 
 const DAY_MS = 86_400_000
 
@@ -39,6 +41,52 @@ describe('reset', () => {
     await send(broker)
     await broker.clock.advance('1h')
     expect(await broker.records('orders')).toHaveLength(1)
+  })
+})
+
+describe.each([startBroker, startCluster])('when reset of %o resolves', (start) => {
+  it('the streams and topics of the gateways are back, whatever faults there are', async () => {
+    const broker = await start({
+      host: HOST,
+      kinesis: { streams: [{ name: 'clicks', shards: 2 }] },
+      pubsub: { subscriptions: [{ name: 'billing', topic: 'orders' }] },
+    })
+    onTestFinished(() => broker.close())
+    const fault = broker.faults.add({ api: 'CreateTopics', action: { hang: true } })
+    for (let round = 0; round < 2; round++) {
+      await broker.reset()
+      expect(await broker.records('clicks', { partition: 1 })).toEqual([])
+      expect(await broker.records('orders')).toEqual([])
+      // Only a topic of Pub/Sub takes so much.
+      await broker.produce('orders', ['x'.repeat(2_000_000)])
+      const subscription = `${broker.pubsubUrl}/v1/projects/default/subscriptions/billing`
+      expect((await fetch(subscription)).status).toBe(200)
+    }
+    expect(fault.fired).toBe(0)
+  })
+
+  it('the topics, groups and webhooks of the start are back, if it is asked', async () => {
+    const receiver = await startReceiver()
+    onTestFinished(() => receiver.close())
+    const hook = receiver.hook()
+    const webhooks = JSON.stringify([{ name: 'billing', topic: 'orders', url: hook.url }])
+    const broker = await start({
+      host: HOST,
+      http: true,
+      kinesis: { streams: ['orders'] },
+      topics: [{ name: 'orders', partitions: 2 }],
+      groups: [{ groupId: 'audit', offsets: [{ topic: 'orders', partition: 1, offset: 1 }] }],
+      properties: { 'ottla.webhooks.subscriptions': webhooks },
+    })
+    onTestFinished(() => broker.close())
+    await broker.reset()
+    expect(await broker.subscriptions.list()).toEqual([])
+    await broker.waitForGroup('audit', 'Dead')
+
+    await broker.reset({ declared: true })
+    await broker.produce('orders', [{ value: 'after', partition: 1 }])
+    await broker.caughtUp('audit', { timeoutMs: 0 })
+    await expect.poll(() => hook.requests).toHaveLength(1)
   })
 })
 

@@ -42,20 +42,22 @@ describe("topics in kafkajs's form", () => {
     expect(warned).toEqual([])
   }, 25_000)
 
-  it('get warnings for too many replicas and for unknown fields', async () => {
+  it('get a warning for too many replicas', async () => {
     const warned = warnings()
-    const topics = [{ name: 'a', numPartitions: 2, replicationFactor: 3, partition: 5 }]
+    const topics = [{ name: 'a', numPartitions: 2, replicationFactor: 3, replicaAssignment: [] }]
     expect(await described(startBroker({ topics }))).toEqual({ replicas: [1, 1], policy: 'delete' })
-    expect(warned).toEqual([
-      expect.stringMatching(/^topic a: the field partition is unknown.*partitions/),
-      'topic a: replicationFactor is 1, the number of brokers, not 3',
-    ])
+    expect(warned).toEqual(['topic a: replicationFactor is 1, the number of brokers, not 3'])
   })
 
-  it('are created without entries that the broker refuses', async () => {
-    const warned = warnings()
-    const topics = [{ name: 'a', partitions: 2, configEntries: [{ name: 'no.such', value: '1' }] }]
-    expect((await described(startBroker({ topics }))).replicas).toEqual([1, 1])
-    expect(warned).toEqual([expect.stringMatching(/configEntries have no effect: .*no\.such/)])
+  it.each([
+    [
+      { name: 'a', configEntries: [{ name: 'no.such', value: '1' }] },
+      /cannot be created.*no\.such/,
+    ],
+    [{ name: 'a', partitions: 2, numPartitions: 3 }, 'has both partitions and numPartitions'],
+    [{ name: 'a', replicaAssignment: [{ partition: 0, replicas: [0] }] }, 'must be an empty list'],
+    [{ partitions: 2 }, 'a topic needs a name'],
+  ])('are refused if they cannot be created as they say: %j', async (topic, reason) => {
+    await expect(startBroker({ topics: [topic] })).rejects.toThrow(reason)
   })
 })

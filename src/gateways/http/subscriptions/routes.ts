@@ -44,8 +44,10 @@ export function subscriptionRoutes(gateway: Gateway): GatewayPart {
   const surroundings = surroundingsOf(gateway.context, gateway.publisher)
   const creations = declaredIn(surroundings)
   const webhooks = new Webhooks(surroundings)
-  let isPastStart = false
-  const declared = declare(surroundings, webhooks, creations, () => isPastStart)
+  /** Counts how often the data was replaced, which ends the creation of the declared ones. */
+  let round = 0
+  const declareIn = (own: number) => declare(surroundings, webhooks, creations, () => own !== round)
+  let declared = declareIn(round)
   const api = new SubscriptionsApi(surroundings, webhooks)
   const handler =
     (right: typeof MANAGE | typeof SEE, run: (call: Call) => Promise<HttpResponse>): Handler =>
@@ -70,12 +72,14 @@ export function subscriptionRoutes(gateway: Gateway): GatewayPart {
       ['POST', `${PATH}/:name/redrive`, handler(MANAGE, (call) => api.redrive(call))],
       ['POST', `${PATH}/:name/rotate`, handler(MANAGE, (call) => api.rotate(call))],
     ],
-    restored: () => {
-      isPastStart = true
+    restored: ({ withWebhooks }) => {
+      round++
       webhooks.restored()
+      if (withWebhooks) declared = declareIn(round)
     },
+    declaring: () => declared,
     close: () => {
-      isPastStart = true
+      round++
       return webhooks.close()
     },
   }

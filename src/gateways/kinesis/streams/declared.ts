@@ -13,12 +13,13 @@ const RETRY_PAUSE_MS = 500
 
 /** Creates the streams in the configuration, unless their topics exist. */
 export class DeclaredStreams {
+  /** Undefined once they exist, or were refused. It never rejects. */
+  creating: Promise<void> | undefined
   readonly #context: ServiceContext
   readonly #client: KafkaClient
   readonly #topics: Topics
   /** The number of shards, by name. */
   readonly #streams = new Map<string, number>()
-  #creating: Promise<void> | undefined
   #round = 0
 
   /** Throws `ConfigError`. */
@@ -46,14 +47,14 @@ export class DeclaredStreams {
   create(): void {
     const round = ++this.#round
     if (this.#streams.size === 0) return
-    this.#creating = this.#createAll(() => round === this.#round).then(() => {
-      if (round === this.#round) this.#creating = undefined
+    this.creating = this.#createAll(() => round === this.#round).then(() => {
+      if (round === this.#round) this.creating = undefined
     })
   }
 
   /** Resolves to false if they do not exist within the time. Returns undefined if they do. */
   created(limitMs: number): Promise<boolean> | undefined {
-    const created = this.#creating?.then(() => true)
+    const created = this.creating?.then(() => true)
     return created && within(this.#client.world.clock, limitMs, created, () => false)
   }
 

@@ -1,0 +1,36 @@
+// A test that forgets the `await` before a matcher ends before the matcher does, and passes.
+import { getOrMake } from '../../base/get-or-make.ts'
+
+interface Verdict {
+  readonly pass: boolean
+  message(): string
+}
+
+/** By broker. Each resolves to the message of its failure, or to undefined. */
+const running = new WeakMap<object, Set<Promise<string | undefined>>>()
+
+/** Notes that a matcher runs until it has its verdict, and returns that. */
+export function underWay(
+  broker: object,
+  matcher: string,
+  isNot: boolean | undefined,
+  verdict: Promise<Verdict>,
+): Promise<Verdict> {
+  const all = getOrMake(running, broker, () => new Set())
+  const lead = `${matcher} fails, and the test has no await before it: `
+  const failure = verdict
+    .then(
+      ({ pass, message }) => (pass === Boolean(isNot) ? lead + message() : undefined),
+      (error: unknown) => lead + String(error),
+    )
+    .finally(() => all.delete(failure))
+  all.add(failure)
+  return verdict
+}
+
+/** For the end of a test. Waits for the matchers that still run, and rejects if one fails. */
+export async function finishMatchers(broker: object): Promise<void> {
+  const failures = await Promise.all(running.get(broker) ?? [])
+  const first = failures.find((each) => each !== undefined)
+  if (first !== undefined) throw new Error(first)
+}
