@@ -7,9 +7,13 @@ import { clientJars, compatFolder, kafkaVersion } from '../runner/toolchains.ts'
 export function startJava(file: string, parameters: string[], onLine: (line: string) => void) {
   const jars = join(clientJars(kafkaVersion), '*')
   const source = join(compatFolder, 'cluster', file)
-  const child = spawn('java', ['-Xmx256m', '-cp', jars, source, ...parameters], {
-    stdio: ['pipe', 'pipe', 'inherit'],
-  })
+  const child = spawn(
+    'java',
+    ['-Xmx256m', '-XX:TieredStopAtLevel=1', '-cp', jars, source, ...parameters],
+    {
+      stdio: ['pipe', 'pipe', 'inherit'],
+    },
+  )
   createInterface({ input: child.stdout }).on('line', onLine)
   return child
 }

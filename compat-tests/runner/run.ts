@@ -55,7 +55,7 @@ async function fulfil(wish: string, server: Server | undefined): Promise<void> {
  * Limit for all suites together. Those that exceed it are stopped, so that the others are still
  * reported.
  */
-const allMs = 30 * 60_000
+const allMs = 60 * 60_000
 const started = performance.now()
 
 async function runSuite(suite: Suite, program: Program): Promise<SuiteResult> {

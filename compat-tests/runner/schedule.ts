@@ -1,7 +1,7 @@
 // Which suites a run includes, and which of them run at the same time.
 import type { Suite } from './suites.ts'
 
-type Scheduled = Pick<Suite, 'name' | 'what' | 'guards' | 'onDemand' | 'lane'>
+type Scheduled = Pick<Suite, 'name' | 'what' | 'guards' | 'onDemand' | 'lane' | 'limitMs'>
 
 function kindOf({ guards, onDemand }: Scheduled): 'default' | 'slow' | 'on demand' {
   if (onDemand === true) return 'on demand'
@@ -38,17 +38,31 @@ export function listing(suites: readonly Scheduled[]): string[] {
   ])
 }
 
-/** Runs the two lanes side by side, and then the suites without a lane, one after another. */
+/** What runs side by side. Each takes suites of its first lane, and then those of its second. */
+const RUNNERS: readonly (readonly Suite['lane'][])[] = [
+  ['busy', 'waiting'],
+  ['waiting', 'busy'],
+  ['waiting'],
+  ['waiting'],
+]
+
+/**
+ * Runs the suites with a lane side by side, those that may take longest first. Then it runs the
+ * others one after another.
+ */
 export async function inLanes<S extends Scheduled>(
   suites: readonly S[],
   mayOverlap: boolean,
   run: (suite: S) => Promise<void>,
 ): Promise<void> {
-  const runLane = async (lane: Suite['lane']) => {
-    for (const suite of suites) {
-      if ((mayOverlap ? suite.lane : undefined) === lane) await run(suite)
+  const left = new Set(mayOverlap ? suites.toSorted((a, b) => b.limitMs - a.limitMs) : suites)
+  const runLanes = async (lanes: readonly Suite['lane'][]) => {
+    for (const lane of lanes) {
+      for (const suite of left) {
+        if (suite.lane === lane && left.delete(suite)) await run(suite)
+      }
     }
   }
-  await Promise.all([runLane('busy'), runLane('waiting')])
-  await runLane(undefined)
+  if (mayOverlap) await Promise.all(RUNNERS.map(runLanes))
+  for (const suite of left) await run(suite)
 }

@@ -64,9 +64,9 @@ export interface Suite {
    */
   readonly onDemand?: boolean
   /**
-   * One suite that keeps the processors `busy` may run beside one that is mostly `waiting`. Only
-   * for suites with deadlines that hold on a loaded machine, and whose ports come from `freePort`.
-   * A suite without a lane runs alone.
+   * A suite that keeps the processors `busy` runs beside three that are mostly `waiting`. Only for
+   * suites with deadlines that hold on a loaded machine, and whose ports come from `freePort`. A
+   * suite without a lane runs alone.
    */
   readonly lane?: 'busy' | 'waiting'
   /** Lists an `onDemand` suite in the results tables, with its last result. */
@@ -80,7 +80,14 @@ export interface Suite {
 
 const minutes = (count: number) => count * 60_000
 const CODEC_CODE = 'src/records, compaction in src/broker/log, the optional packages'
+const VERSIONS_CODE = 'versions of requests in src/broker/api and protocol'
+/** The optimizing compiler of Java costs a short program more than it gains. */
+const SHORT_LIVED = ['-Xmx512m', '-XX:+UseSerialGC', '-XX:TieredStopAtLevel=1']
 const tsx = ['--import', 'tsx']
+
+function slow(guards: string, suite: Suite): Suite {
+  return { ...suite, guards }
+}
 
 function typescript(path: string, ...words: string[]): Program {
   return { command: process.execPath, parameters: [...tsx, join(compatFolder, path), ...words] }
@@ -217,7 +224,7 @@ function javaClient(version: string): Suite {
       const jars = join(clientJars(version), '*')
       return {
         command: 'java',
-        parameters: ['-Xmx512m', '-cp', `${javaChecks()}:${jars}`, 'Checks'],
+        parameters: [...SHORT_LIVED, '-cp', `${javaChecks()}:${jars}`, 'Checks'],
       }
     },
   }
@@ -279,6 +286,7 @@ export const suites: readonly Suite[] = [
   codecs('codecs-node24', 'real data in every codec, on Node 24', () => node24().node),
   {
     name: 'console',
+    guards: 'src/broker/api, src/cli/tools/kafka',
     what: 'Java console tools',
     limitMs: minutes(9),
     lane: 'busy',
@@ -327,8 +335,8 @@ export const suites: readonly Suite[] = [
     },
   },
   kinesisSdk('js', 'the AWS SDK for JavaScript'),
-  kinesisSdk('boto3', 'boto3', boto3),
-  kinesisSdk('java', 'the AWS SDK for Java', javaSdkClassPath),
+  slow('src/gateways/kinesis', kinesisSdk('boto3', 'boto3', boto3)),
+  slow('src/gateways/kinesis', kinesisSdk('java', 'the AWS SDK for Java', javaSdkClassPath)),
   {
     name: 'kcl',
     what: 'the Kinesis Client Library, with fan-out and polling, through a split and a merge',
@@ -347,10 +355,16 @@ export const suites: readonly Suite[] = [
     requireProgram('curl')
     return typescript('pubsub/node-checks.ts')
   }),
-  pubsub('pubsub-python', 'Python', () =>
-    typescript('pubsub/sdks.ts', pubsubPython(), join(compatFolder, 'pubsub/python_checks.py')),
+  slow(
+    'src/gateways/pubsub',
+    pubsub('pubsub-python', 'Python', () =>
+      typescript('pubsub/sdks.ts', pubsubPython(), join(compatFolder, 'pubsub/python_checks.py')),
+    ),
   ),
-  pubsub('pubsub-go', 'Go', () => typescript('pubsub/sdks.ts', pubsubGoChecks())),
+  slow(
+    'src/gateways/pubsub',
+    pubsub('pubsub-go', 'Go', () => typescript('pubsub/sdks.ts', pubsubGoChecks())),
+  ),
   {
     name: 'event-hubs',
     what: 'the guide to Event Hubs with the Java client and confluent-kafka',
@@ -367,6 +381,7 @@ export const suites: readonly Suite[] = [
   },
   {
     name: 'orders',
+    guards: 'examples/orders, src/embed',
     what: 'examples/orders with the packed package',
     limitMs: minutes(5),
     lane: 'busy',
@@ -389,6 +404,7 @@ export const suites: readonly Suite[] = [
   },
   {
     name: 'sensors',
+    guards: 'examples/sensors, src/gateways/mqtt',
     what: 'examples/sensors with the packed package',
     limitMs: minutes(5),
     lane: 'busy',
@@ -426,6 +442,7 @@ export const suites: readonly Suite[] = [
   },
   {
     name: 'ledger',
+    guards: 'examples/ledger, src/broker/log/keys',
     what: 'examples/ledger with the packed package',
     limitMs: minutes(5),
     lane: 'busy',
@@ -454,7 +471,10 @@ export const suites: readonly Suite[] = [
     ...eventStore('event-store-long', 'the same with more kills', 12),
     guards: 'src/broker/log/keys, producer state in src/broker/log',
   },
-  onPostgres('cdc', 'examples/cdc with the packed package', 'cdc/cdc.ts'),
+  slow(
+    'examples/cdc, src/services/connect',
+    onPostgres('cdc', 'examples/cdc with the packed package', 'cdc/cdc.ts'),
+  ),
   onPostgres(
     'postgres-source',
     'the source on PostgreSQL, interrupted everywhere, and its errors',
@@ -462,6 +482,7 @@ export const suites: readonly Suite[] = [
   ),
   {
     name: 'debezium',
+    guards: 'src/services/connect/postgres/source',
     what: "the source's records beside Debezium's, byte for byte, and a worker that is killed",
     limitMs: minutes(10),
     lane: 'busy',
@@ -476,10 +497,13 @@ export const suites: readonly Suite[] = [
     },
   },
   onPostgres('postgres-sink', 'the sink on PostgreSQL, batch by batch', 'postgres-sink/sink.ts'),
-  onPostgres(
-    'pgbench',
-    'a database copied under load, while workers, broker and connections are killed',
-    'postgres-sink/pgbench.ts',
+  slow(
+    'src/services/connect/{postgres,runtime}',
+    onPostgres(
+      'pgbench',
+      'a database copied under load, while workers, broker and connections are killed',
+      'postgres-sink/pgbench.ts',
+    ),
   ),
   {
     ...onPostgres(
@@ -492,7 +516,10 @@ export const suites: readonly Suite[] = [
     limitMs: minutes(40),
     guards: 'src/services/connect/{postgres,runtime}, src/services/jobs',
   },
-  flink('flink', "continuous queries beside Flink's, also while nodes are killed", minutes(15)),
+  slow(
+    'src/services/sql/{continuous,flink}',
+    flink('flink', "continuous queries beside Flink's, also while nodes are killed", minutes(15)),
+  ),
   {
     ...flink(
       'flink-seeds',
@@ -762,7 +789,11 @@ export const suites: readonly Suite[] = [
       requireProgram('java')
       const path = `${javaChecks()}:${join(clientJars('4.4.0'), '*')}`
       const environment = target() === 'ottla' ? { BROKER_IS_OTTLA: '1' } : {}
-      return { command: 'java', parameters: ['-Xmx512m', '-cp', path, 'ShareChecks'], environment }
+      return {
+        command: 'java',
+        parameters: [...SHORT_LIVED, '-cp', path, 'ShareChecks'],
+        environment,
+      }
     },
   },
   {
@@ -775,12 +806,12 @@ export const suites: readonly Suite[] = [
       requireProgram('java')
       const path = `${join(streamsJars(), '*')}:${join(kafkaJars(), '*')}`
       const source = join(compatFolder, 'java/StreamsChecks.java')
-      return { command: 'java', parameters: ['-Xmx512m', '-cp', path, source] }
+      return { command: 'java', parameters: [...SHORT_LIVED, '-cp', path, source] }
     },
   },
   javaClient('4.4.0'),
-  { ...javaClient('3.9.1'), guards: 'older versions of requests in src/broker/api and protocol' },
-  javaClient('3.0.2'),
+  slow(VERSIONS_CODE, javaClient('3.9.1')),
+  slow(VERSIONS_CODE, javaClient('3.0.2')),
   {
     name: 'platformatic',
     what: '@platformatic/kafka 2 on Node 24',
@@ -851,8 +882,8 @@ export const suites: readonly Suite[] = [
       return { command: program, parameters: [image] }
     },
   },
-  pythonClient('aiokafka', 'aiokafka'),
-  pythonClient('kafka-python', 'kafka-python'),
+  slow(VERSIONS_CODE, pythonClient('aiokafka', 'aiokafka')),
+  slow(VERSIONS_CODE, pythonClient('kafka-python', 'kafka-python')),
   pythonClient('confluent', 'confluent-kafka on the newest librdkafka'),
   {
     ...pythonClient('schema-registry', 'the serializers of confluent-kafka'),
@@ -864,6 +895,7 @@ export const suites: readonly Suite[] = [
   },
   {
     name: 'avro',
+    guards: 'Avro in src/services/registry/formats',
     what: "the Schema Registry's verdicts beside those of Avro for Java",
     limitMs: minutes(10),
     lane: 'busy',
@@ -877,6 +909,7 @@ export const suites: readonly Suite[] = [
   },
   {
     name: 'protoc',
+    guards: 'Protobuf in src/services/registry/formats',
     what: "the Schema Registry's descriptors beside those of protoc",
     limitMs: minutes(10),
     lane: 'busy',
@@ -888,12 +921,12 @@ export const suites: readonly Suite[] = [
     },
   },
   goClient('franz-go', 'franz-go'),
-  goClient('sarama', 'sarama'),
+  slow(VERSIONS_CODE, goClient('sarama', 'sarama')),
   {
     name: 'confluent-rust',
     what: "Confluent's client in Rust (minutes to build)",
     limitMs: minutes(5),
-    guards: 'versions of requests in src/broker/api and protocol',
+    guards: VERSIONS_CODE,
     ownBroker: false,
     onDemand: true,
     isListed: true,
