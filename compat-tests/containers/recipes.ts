@@ -44,6 +44,8 @@ export async function recipes(): Promise<void> {
       GITHUB_OUTPUT: join(folder, 'output'),
       RUNNER_TEMP: folder,
       PORT: '0',
+      // A setting of the job's application, which no broker accepts.
+      KAFKA_COMPRESSION_TYPE: 'none',
       OPTIONS: '--topic orders --set num.partitions=2',
     }
     await run('bash', ['-c', command], { environment })

@@ -1,7 +1,7 @@
 import { didYouMean } from '../base/nearest.ts'
 import { CONTROLLER_PORT_DISTANCE } from '../config/cluster-nodes.ts'
 import { verbsInTable } from './command-table.ts'
-import { serveOptions, serviceNames } from './options.ts'
+import { MAX_NODES, serveOptions, serviceNames } from './options.ts'
 import { type OptionTable, type ParsedOptions, parseOptions } from './parse-options.ts'
 import { UsageError } from './usage-error.ts'
 
@@ -38,7 +38,6 @@ const DEFAULT_DIRECTORY = './cluster-data'
 const DEFAULT_HOST = '127.0.0.1'
 const DEFAULT_BASE_PORT = 9092
 const DEFAULT_NODES = 3
-const MAX_NODES = 99
 const LAST_BASE_PORT = 65_535 - CONTROLLER_PORT_DISTANCE - MAX_NODES
 
 export const clusterOptions = {

@@ -41,9 +41,11 @@ export function loadConfig(
   ownCertificate?: OwnCertificate,
   /** Settings received from the cluster that this node joins, or left by a restore. */
   membership: readonly Setting[] = [],
+  /** Those that count as settings. A config provider may read any of `variables`. */
+  settingVariables: Variables = variables,
 ): LoadedConfig {
   const files = options.configFiles.map((path) => readConfigFile(path, readFile))
-  const environment = environmentSettings(variables, readFile)
+  const environment = environmentSettings(settingVariables, readFile)
   const written = [...files.flat(), ...environment.settings, ...commandLineSettings(options)]
   const layers: Setting[][] = [
     [...joiningSettings(options), ...membership, ...enablingSettings(options, variables)],

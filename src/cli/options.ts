@@ -83,6 +83,18 @@ export const serveOptions = {
   },
 } as const satisfies OptionTable
 
+/** Of a cluster on one machine. */
+export const MAX_NODES = 99
+
+/** What `ottla run` has besides the options of `ottla serve`. */
+export const runOptions = {
+  nodes: {
+    short: 'n',
+    argument: 'N',
+    doc: 'number of nodes; --port is that of the first (default: 1)',
+  },
+} as const satisfies OptionTable
+
 export type ServeOptionName = keyof typeof serveOptions
 
 export interface ServeOptions {

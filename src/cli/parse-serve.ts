@@ -3,12 +3,14 @@ import type { UserPassword } from '../config/users.ts'
 import {
   LOG_FORMATS,
   LOG_LEVELS,
+  MAX_NODES,
+  runOptions,
   type ServeOptionName,
   type ServeOptions,
   serveOptions,
   serviceNames,
 } from './options.ts'
-import { type OptionTable, parseOptions } from './parse-options.ts'
+import { type OptionTable, type ParsedOptions, parseOptions } from './parse-options.ts'
 import { UsageError } from './usage-error.ts'
 
 /** The program that `ottla run` starts with a broker. */
@@ -17,15 +19,33 @@ export interface Program {
   readonly args: readonly string[]
 }
 
+export interface RunCommand {
+  readonly options: ServeOptions
+  readonly nodeCount: number
+  readonly program: Program
+}
+
 const MAX_PORT = 65_535
+/** The options of `ottla run` that several nodes do not have. */
+const FOR_ONE_NODE: readonly ServeOptionName[] = [
+  'data-dir',
+  'tls',
+  'tls-certificate',
+  'user',
+  'join',
+  'admin-port',
+]
 
 export const serverStartOptions = {
   override: { argument: 'KEY=VALUE', doc: 'set a key, whatever FILE says; repeatable' },
 } as const satisfies OptionTable
 
 /** Parses the words after `ottla serve`. */
-export function parseServe(args: readonly string[], command = 'ottla serve'): ServeOptions {
-  const parsed = parseOptions(serveOptions, args, { command })
+export function parseServe(args: readonly string[]): ServeOptions {
+  return serveOptionsOf(parseOptions(serveOptions, args, { command: 'ottla serve' }))
+}
+
+function serveOptionsOf(parsed: ParsedOptions): ServeOptions {
   const [extra] = parsed.words
   if (extra !== undefined) throw new UsageError(`unexpected argument "${extra}"`)
   const one = (name: ServeOptionName): string | undefined => {
@@ -85,20 +105,25 @@ export function parseServerStart(args: readonly string[]): ServeOptions {
  * Parses `[OPTIONS] -- PROGRAM [ARGUMENTS]`, the words after `ottla run`. Everything after the
  * dashes belongs to the program.
  */
-export function parseRun(words: readonly string[]): { options: ServeOptions; program: Program } {
+export function parseRun(words: readonly string[]): RunCommand {
   const dashes = words.indexOf('--')
   const [file, ...args] = dashes === -1 ? [] : words.slice(dashes + 1)
   if (file === undefined || file === '') {
     throw new UsageError('expected ottla run [OPTIONS] -- PROGRAM; see ottla run --help')
   }
-  const own = parseServe(words.slice(0, dashes), 'ottla run')
+  const table = { ...serveOptions, ...runOptions }
+  const parsed = parseOptions(table, words.slice(0, dashes), { command: 'ottla run' })
+  const own = serveOptionsOf(parsed)
+  const nodeCount = parsed.numberBetween('nodes', 1, MAX_NODES) ?? 1
+  const single = FOR_ONE_NODE.find((name) => parsed.has(name))
+  if (nodeCount > 1 && single !== undefined) throw new UsageError(`--${single} needs --nodes 1`)
   const options: ServeOptions = {
     ...own,
     port: own.port ?? 0,
     memory: own.memory || own.dataDir === undefined,
     logLevel: own.logLevel ?? 'error',
   }
-  return { options, program: { file, args } }
+  return { options, nodeCount, program: { file, args } }
 }
 
 function nodeAddress(text: string): string {

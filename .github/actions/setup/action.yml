@@ -5,11 +5,11 @@ inputs:
     description: Port on 127.0.0.1; 0 for any free port
     default: '9092'
   options:
-    description: Additional options for "ottla serve", such as --topic orders:3 --set num.partitions=2
+    description: Additional options for "ottla run", such as --nodes 3 --topic orders:3 --set num.partitions=2
     default: ''
 outputs:
   brokers:
-    description: Address for clients; the following steps also have it in KAFKA_BROKERS
+    description: Address for clients; the following steps also have it in KAFKA_BROKERS, BOOTSTRAP_SERVERS and KAFKA_BOOTSTRAP_SERVERS
     value: ${{ steps.start.outputs.brokers }}
 runs:
   using: composite

@@ -6,9 +6,11 @@ cd "$(dirname "${BASH_SOURCE[0]}")/../../.."
 ready=$RUNNER_TEMP/ottla.ready
 log=$RUNNER_TEMP/ottla.log
 rm -f "$ready"
+# "run", unlike "serve", leaves aside the KAFKA_… variables that the job has for its application.
 # OPTIONS contains several options, which must be split.
 # shellcheck disable=SC2086
-nohup node dist/main.js serve --memory --port "$PORT" --ready-file "$ready" $OPTIONS >"$log" 2>&1 &
+nohup node dist/main.js run --memory --log-level info --port "$PORT" --ready-file "$ready" $OPTIONS \
+  -- tail -f /dev/null >"$log" 2>&1 &
 broker=$!
 echo "$broker" >"$RUNNER_TEMP/ottla.pid"
 until [ -s "$ready" ]; do
@@ -19,6 +21,9 @@ until [ -s "$ready" ]; do
   sleep 0.05
 done
 brokers=$(head -n 1 "$ready")
-echo "KAFKA_BROKERS=$brokers" >>"$GITHUB_ENV"
+grep '^ottla: ' "$log" || true
+for name in KAFKA_BROKERS BOOTSTRAP_SERVERS KAFKA_BOOTSTRAP_SERVERS ${OTTLA_BROKERS+OTTLA_BROKERS}; do
+  echo "$name=$brokers" >>"$GITHUB_ENV"
+done
 echo "brokers=$brokers" >>"$GITHUB_OUTPUT"
 echo "Ottla serves clients at $brokers; its log is $log"

@@ -22,24 +22,25 @@ import { earlyPorts } from './first-port.ts'
 /** What the command line, the environment and the files say. */
 export interface Configuration extends LoadedConfig {
   readonly options: ServeOptions
-  /** Loads the configuration again, with the settings of the cluster that this node joins. */
-  readonly withMembership: (membership: readonly Setting[]) => BrokerConfig
+  /** Loads the configuration again, with the settings of a cluster and the options of its node. */
+  readonly withMembership: (membership: readonly Setting[], ofNode?: ServeOptions) => BrokerConfig
 }
 
 /** Throws errors with one-line messages. */
 export async function configure(
   options: ServeOptions,
   variables: Variables,
+  settingVariables: Variables = variables,
 ): Promise<Configuration> {
   const certificate = options.tls ? await certificateFor(options) : undefined
-  const load = (lowest?: readonly Setting[]) =>
-    loadConfig(options, variables, readText, certificate, lowest)
+  const load = (lowest?: readonly Setting[], ofNode = options) =>
+    loadConfig(ofNode, variables, readText, certificate, lowest, settingVariables)
   const given = load()
   const restored = restoredSettings(given.config)
   return {
     ...(restored.length === 0 ? given : load(restored)),
     options,
-    withMembership: (membership) => load([...restored, ...membership]).config,
+    withMembership: (membership, ofNode) => load([...restored, ...membership], ofNode).config,
   }
 }
 

@@ -1,13 +1,15 @@
 import { constants } from 'node:os'
 import { isatty } from 'node:tty'
 import { getSystemErrorMap } from 'node:util'
+import { escapeControlsInLines } from '../../base/escape-controls.ts'
+import type { Variables } from '../../config/environment.ts'
 import { startProgram } from '../../env/node/child-process.ts'
 import { clientFacts } from '../../launch/client-facts.ts'
 import { brokerVariables } from '../../launch/variables.ts'
-import type { Program } from '../parse-serve.ts'
-import type { Configuration } from './configuration.ts'
+import type { Program, RunCommand } from '../parse-serve.ts'
 import { reportFailure } from './failure.ts'
-import { start } from './start.ts'
+import { startNodes } from './run-nodes.ts'
+import { withBrokerVariables } from './run-variables.ts'
 
 /** Added by shells to the number of the signal that ended a program. */
 const EXIT_BY_SIGNAL = 128
@@ -17,29 +19,61 @@ const EXIT_BY_SIGNAL = 128
  */
 const NOT_FOUND = 127
 const NOT_RUNNABLE = 126
+/** The names under which applications usually find a cluster or its registry. */
+const ADDRESS =
+  /(^|_)((KAFKA|OTTLA)_(BROKER(_LIST|_URL)?|URL|HOST|SERVER)|BOOTSTRAP_?SERVER|SCHEMA_REGISTRY_URL)S?$/
 
 /**
  * Runs a program with a broker. Signals are passed on to the program, and the broker stops when the
  * program ends.
  */
-export async function run(configuration: Configuration, program: Program): Promise<void> {
-  const started = await start(configuration)
-  const { broker, log, addresses, adminUrl, serviceUrls, stop, readyFile } = started
-  const servers = addresses[0] ?? ''
-  const env = {
-    ...process.env,
-    ...(adminUrl === undefined ? {} : { OTTLA_ADMIN_URL: adminUrl }),
-    ...brokerVariables(servers, serviceUrls, clientFacts(broker.context.config), process.env),
+export async function run({ options, nodeCount, program }: RunCommand): Promise<void> {
+  const note = (text: string) => {
+    if (options.logLevel !== 'silent')
+      process.stderr.write(`ottla: ${escapeControlsInLines(text)}\n`)
   }
-  const failure = broker.failed.then((error) => {
+  const variables = process.env
+  const nodes = await withBrokerVariables(
+    { options, nodeCount, variables, note },
+    (configuration) => startNodes(configuration, nodeCount),
+  )
+  const { broker, log, adminUrl, serviceUrls } = nodes.first
+  const servers = nodes.bootstrapServers
+  const given: Variables = {
+    ...(adminUrl === undefined ? {} : { OTTLA_ADMIN_URL: adminUrl }),
+    // Ottla's own commands prefer it to KAFKA_BROKERS.
+    ...(variables['OTTLA_BROKERS'] === undefined ? {} : { OTTLA_BROKERS: servers }),
+    ...brokerVariables(servers, serviceUrls, clientFacts(broker.context.config), variables),
+  }
+  addressNotes(variables, given, servers).forEach(note)
+  const failure = Promise.race(nodes.all.map((node) => node.broker.failed)).then((error) => {
     reportFailure(log.logger, error)
     return 1
   })
+  const env = { ...variables, ...given }
   const code = await Promise.race([runProgram(program, env, failure), failure])
-  await stop()
-  readyFile.remove()
-  await log.drain()
+  await nodes.stop()
+  await Promise.all(nodes.all.map((node) => node.log.drain()))
   process.exit(code)
+}
+
+/**
+ * Names the inherited addresses that are replaced, and those with which the program could reach a
+ * real cluster. Their values may contain passwords.
+ */
+function addressNotes(inherited: Variables, given: Variables, servers: string): string[] {
+  const names = Object.keys(inherited).filter((name) => ADDRESS.test(name) && inherited[name])
+  const replaced = names.filter((name) => given[name] === servers && inherited[name] !== servers)
+  const port = servers.replace(/^[^,]*(:\d+)(,.*)?$/, '$1')
+  const isOurs = (value = '') => value === servers || value === `localhost${port}`
+  const elsewhere = names.filter((name) => !(name in given) && !isOurs(inherited[name]))
+  const notes = [
+    [replaced, `the program gets ${servers} in place of your`],
+    [elsewhere, 'warning: the program may reach other servers through'],
+  ] as const
+  return notes.flatMap(([some, text]) =>
+    some.length === 0 ? [] : `${text} ${some.sort().join(', ')}`,
+  )
 }
 
 /**
@@ -48,7 +82,7 @@ export async function run(configuration: Configuration, program: Program): Promi
  */
 async function runProgram(
   { file, args }: Program,
-  env: Readonly<Record<string, string | undefined>>,
+  env: Variables,
   failure: Promise<unknown>,
 ): Promise<number> {
   try {

@@ -131,9 +131,7 @@ export async function start(
     const broker = await keptAlive(starting)
     running = broker
     ports.starting('creating its topics and starting its services')
-    await createMissingTopics(broker.context, topics, (name, { message }) => {
-      return new UsageError(`cannot create the topic ${name}: ${message}`)
-    })
+    await createMissingTopics(broker.context, topics, topicRefused)
     const connectionClock = instruments?.machineClock
     services = await startServices({ env, config, connectionClock, broker: () => broker })
     if (services.urls.pubsub !== undefined) await makeRoomForBuffers()
@@ -174,6 +172,10 @@ export async function start(
     }
   }
   return { broker, log, addresses, adminUrl, serviceUrls, stop, readyFile, announce }
+}
+
+export function topicRefused(name: string, { message }: Error): UsageError {
+  return new UsageError(`cannot create the topic ${name}: ${message}`)
 }
 
 /** Imports it only if it is enabled. */

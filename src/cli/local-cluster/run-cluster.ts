@@ -231,7 +231,7 @@ function givenSettings({ services, set, basePort }: ClusterOptions, nodeId: numb
 
 function withoutKafka(variables: ClusterWorld['variables']): ClusterWorld['variables'] {
   return Object.fromEntries(
-    Object.entries(variables).filter(([name]) => !/^(KAFKA|OTTLA)_/.test(name)),
+    Object.entries(variables).filter(([name]) => !/^(KAFKA_|OTTLA_|CLUSTER_ID$)/.test(name)),
   )
 }
 

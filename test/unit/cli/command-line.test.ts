@@ -51,6 +51,7 @@ function run(program: string, options: Partial<ServeOptions> = {}): object {
   return {
     name: 'run',
     options: { ...nothing, ...inBackground, ...options },
+    nodeCount: 1,
     program: { file, args },
   }
 }
@@ -208,6 +209,7 @@ describe('the command line of the broker program', () => {
     ['cluster --base-port 60000', '--base-port must be a number between 0 and 55436, not "60000"'],
     ['cluster --nods 3', 'unknown option --nods; did you mean --nodes?'],
     ['run', 'expected ottla run [OPTIONS] -- PROGRAM; see ottla run --help'],
+    ['run -n 3 --tls -- y', '--tls needs --nodes 1'],
     ['run npm test', 'expected ottla run [OPTIONS] -- PROGRAM; see ottla run --help'],
     ['run --', 'expected ottla run [OPTIONS] -- PROGRAM; see ottla run --help'],
     ['serve --memory --data-dir x', '--memory and --data-dir cannot be combined'],

@@ -1,9 +1,8 @@
 import { SERVICES, type Service } from '../../../launch/table.ts'
-import type { Row } from '../../help.ts'
-import { serveOptions } from '../../options.ts'
+import { optionRows, type Row } from '../../help.ts'
+import { runOptions, serveOptions } from '../../options.ts'
 import { parseRun } from '../../parse-serve.ts'
 import type { BrokerCommand } from '../broker-command.ts'
-import { configure } from '../configuration.ts'
 
 const SCHEMES: { readonly [Name in Service['name']]?: string } = {
   pubsub: '',
@@ -12,7 +11,7 @@ const SCHEMES: { readonly [Name in Service['name']]?: string } = {
 }
 
 export const command: BrokerCommand = {
-  options: { '': serveOptions },
+  options: { '': { ...serveOptions, ...runOptions } },
   runsProgram: true,
   help: [
     { heading: 'Usage', usage: ['ottla run [OPTIONS] -- PROGRAM [ARGUMENTS]'] },
@@ -21,7 +20,7 @@ export const command: BrokerCommand = {
     },
     {
       rows: [
-        ['KAFKA_BROKERS', 'HOST:PORT'],
+        ['KAFKA_BROKERS', 'HOST:PORT of each node, with commas between them'],
         ['BOOTSTRAP_SERVERS', 'the same'],
         ['KAFKA_BOOTSTRAP_SERVERS', 'the same'],
         ['OTTLA_ADMIN_URL', 'http://HOST:PORT; needs --admin-port'],
@@ -34,19 +33,28 @@ export const command: BrokerCommand = {
     {
       text: 'Unless the environment has its own, kinesis also sets a region and credentials for AWS, and pubsub a project.',
     },
-    { heading: 'Options', text: 'The options of ottla serve, before the two dashes.' },
+    {
+      heading: 'Variables of PROGRAM',
+      text: 'PROGRAM gets all other variables unchanged. The broker takes those that only a broker can mean, such as KAFKA_NUM_PARTITIONS. It leaves aside settings of clients, addresses, and whatever keeps it from starting, and names both groups on standard error. --set always reaches the broker.',
+    },
+    {
+      heading: 'Options',
+      text: 'The options of ottla serve, before the two dashes, and one more. Several nodes run in one process, and cannot have --data-dir, --tls, --user, --join or --admin-port.',
+    },
+    { rows: optionRows(runOptions) },
     {
       heading: 'Examples',
       rows: [
         ['ottla run -- npm test', ''],
         ['ottla run -t orders:3 -t payments -- pytest -q', 'with two topics'],
+        ['ottla run --nodes 3 -- mvn test', 'topics get three replicas'],
         ['ottla run --log-level info -- ./integration.sh', "with the broker's log"],
       ],
     },
   ],
   async run(args) {
-    const { options, program } = parseRun(args)
+    const parsed = parseRun(args)
     const { run } = await import('../run.ts')
-    return run(await configure(options, process.env), program)
+    return run(parsed)
   },
 }

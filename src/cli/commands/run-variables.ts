@@ -1,0 +1,138 @@
+// The broker of `ottla run` shares its environment with the program, whose own KAFKA_… variables
+// may be spelled like keys of the broker.
+import { getOrMake } from '../../base/get-or-make.ts'
+import { isLoopback } from '../../base/loopback.ts'
+import { ConfigError } from '../../config/config-error.ts'
+import { listenersOf } from '../../config/listeners.ts'
+import { unquote } from '../../config/settings.ts'
+import { splitList } from '../../config/value.ts'
+import { type BrokerVariable, brokerVariablesIn } from '../../config/variable-kinds.ts'
+import { sourceOf, type Variables } from '../../config/variable-reader.ts'
+import { explain } from '../failure.ts'
+import type { ServeOptions } from '../options.ts'
+import { type Configuration, configure } from './configuration.ts'
+
+export interface SharedEnvironment {
+  readonly options: ServeOptions
+  readonly nodeCount: number
+  readonly variables: Variables
+  /** Prints a line for the user. */
+  readonly note: (text: string) => void
+}
+
+const FOR_CLIENTS = 'a setting of clients'
+const FOR_ANOTHER = 'for another broker'
+
+/**
+ * Calls `start` with the variables that are meant for the broker, and notes which these are. If it
+ * fails, calls it again without those that may be the cause. The error of a start without any is
+ * thrown.
+ */
+export async function withBrokerVariables<T>(
+  shared: SharedEnvironment,
+  start: (configuration: Configuration) => Promise<T>,
+): Promise<T> {
+  const { options, variables, note } = shared
+  const all = brokerVariablesIn(variables)
+  const own = Object.entries(variables).filter(([name]) => name.startsWith('OTTLA_'))
+  const configured = (given: ServeOptions, some: readonly BrokerVariable[]) => {
+    const entries = [...own, ...some.map(({ name, value }) => [name, value])]
+    return configure(given, variables, Object.fromEntries(entries))
+  }
+  let taken = all
+  const leaveAside = (some: readonly BrokerVariable[], reason: string, tell = note) => {
+    taken = taken.filter((variable) => !some.includes(variable))
+    if (some.some(isSet)) tell(`the broker leaves aside ${namesOf(some)}: ${reason}`)
+  }
+  /** Whether the broker has a use for keys of TLS and SASL. --tls and --user bring their own. */
+  const takesLogins = async () => {
+    if (taken.some(({ kind }) => kind === 'access')) return true
+    const others = taken.filter(({ kind }) => kind !== 'login')
+    const { config } = await configured({ ...options, tls: false, users: [] }, others)
+    return listenersOf(config).some(({ securityProtocol }) => securityProtocol !== 'PLAINTEXT')
+  }
+
+  for (const [reason, some] of unsuitable(all, shared)) leaveAside(some, reason)
+  // A suspicion is only worth a note if the broker then starts.
+  const suspicions: string[] = []
+  for (;;) {
+    try {
+      const logins = taken.filter(({ kind }) => kind === 'login')
+      if (logins.length > 0 && !(await takesLogins())) leaveAside(logins, FOR_CLIENTS)
+      const started = await start(await configured(options, taken))
+      suspicions.forEach(note)
+      if (taken.some(isSet)) note(`the broker takes ${namesOf(taken)}`)
+      return started
+    } catch (error) {
+      const cause = explain(error)
+      if (taken.length === 0 || cause === undefined) throw error
+      const refusal = error instanceof ConfigError ? error : undefined
+      const culprit = taken.find(({ name }) => sourceOf(name) === refusal?.source)
+      if (refusal !== undefined && culprit !== undefined) {
+        leaveAside(withRelated([culprit], taken), `${refusal.key} ${refusal.reason}`)
+      } else {
+        const suspects = withRelated(suspectsOf(refusal, taken), taken)
+        leaveAside(suspects, `it failed with "${cause}"`, (text) => suspicions.push(text))
+      }
+    }
+  }
+}
+
+/** Returns the variables that the broker does not even try, by the reason. */
+function unsuitable(
+  all: readonly BrokerVariable[],
+  { options, nodeCount }: SharedEnvironment,
+): Map<string, BrokerVariable[]> {
+  const isCluster = nodeCount > 1
+  const keepsListeners =
+    !isCluster && all.every(({ key, value }) => key !== 'listeners' || isOnLoopback(value))
+  const reasonFor = ({ kind, key, value }: BrokerVariable) => {
+    if (kind === 'client' || (kind === 'login' && isCluster)) return FOR_CLIENTS
+    if (kind === 'place' || (kind === 'identity' && isCluster)) return FOR_ANOTHER
+    if (kind === 'access' && !keepsListeners) return FOR_ANOTHER
+    const isTooMany = key.endsWith('.replication.factor') && Number(unquote(value)) > nodeCount
+    return isTooMany && options.join.length === 0 ? 'more replicas than nodes' : undefined
+  }
+  const byReason = new Map<string, BrokerVariable[]>()
+  for (const variable of all) {
+    const reason = reasonFor(variable)
+    if (reason !== undefined) getOrMake(byReason, reason, () => []).push(variable)
+  }
+  return byReason
+}
+
+function isOnLoopback(listeners: string): boolean {
+  return splitList(unquote(listeners)).every((listener) =>
+    isLoopback(/:\/\/\[?(.*?)\]?:\d+$/.exec(listener)?.[1] ?? ''),
+  )
+}
+
+/** Returns the likeliest causes of a failure that names no variable. */
+function suspectsOf(refusal: ConfigError | undefined, taken: readonly BrokerVariable[]) {
+  const suspects = [
+    taken.filter(({ key }) => refusal?.reason.includes(key)),
+    taken.filter(isOfSecurity),
+    taken.filter(({ kind, key }) => kind === 'identity' || key === 'create.topics'),
+  ]
+  return suspects.find((some) => some.length > 0) ?? taken
+}
+
+/** Listeners and security count as a whole: an authorizer without its logins refuses everybody. */
+function withRelated(some: readonly BrokerVariable[], taken: readonly BrokerVariable[]) {
+  return taken.filter((one) => some.includes(one) || (isOfSecurity(one) && some.some(isOfSecurity)))
+}
+
+function isOfSecurity({ kind }: BrokerVariable): boolean {
+  return kind === 'access' || kind === 'login'
+}
+
+function isSet({ value }: BrokerVariable): boolean {
+  return value !== ''
+}
+
+function namesOf(variables: readonly BrokerVariable[]): string {
+  return variables
+    .filter(isSet)
+    .map(({ name }) => name)
+    .join(', ')
+}
