@@ -7,6 +7,7 @@ import { boto3, javaSdkClassPath, kclClassPath, moto } from '../kinesis/toolchai
 import { pyarrow } from '../lake/toolchain.ts'
 import { mosquitto, pahoPython } from '../mqtt/toolchain.ts'
 import { pubsubGoChecks, pubsubPython } from '../pubsub/toolchain.ts'
+import { examplePython, exampleRepository } from '../replace-kafka/toolchain.ts'
 import { debeziumJars } from '../servers/debezium.ts'
 import { ottlaMain } from '../servers/ottla.ts'
 import { postgresProgram } from '../servers/postgres.ts'
@@ -389,6 +390,18 @@ export const suites: readonly Suite[] = [
     prepare() {
       requireOttla()
       return typescript('orders/orders.ts')
+    },
+  },
+  {
+    name: 'replace-kafka',
+    what: 'suites in Node, Python and Java with the packed package, on one node and on three',
+    limitMs: minutes(8),
+    lane: 'busy',
+    ownBroker: true,
+    prepare() {
+      examplePython()
+      exampleRepository()
+      return typescript('replace-kafka/replace-kafka.ts')
     },
   },
   {

@@ -13,8 +13,8 @@ describe('examples/README.md', () => {
     const folders = readdirSync(join(root, 'examples')).filter((name) => name !== 'README.md')
     const isRun = (name: string) =>
       commands.some((step) => step.command.includes(`examples/${name}`))
-    // That one needs PostgreSQL. The suite of its name in compat-tests runs it.
-    expect(folders.filter((name) => !isRun(name))).toEqual(['cdc'])
+    // These need PostgreSQL, or Python and Java. The suites of their names in compat-tests run them.
+    expect(folders.filter((name) => !isRun(name))).toEqual(['cdc', 'replace-kafka'])
   })
 
   for (const { command, output } of commands) {

@@ -1,0 +1,19 @@
+on: push
+jobs:
+  test:
+    runs-on: ubuntu-latest
+    strategy:
+      matrix:
+        nodes: [1, 3]
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/setup-node@v4
+        with: { node-version: 24 }
+      - uses: actions/setup-python@v5
+        with: { python-version: '3.11' }
+      - uses: actions/setup-java@v4
+        with: { distribution: temurin, java-version: 17 }
+      - run: npm install ./ottla-0.1.0.tgz && pip install -r requirements.txt
+      - run: npx ottla run --nodes ${{ matrix.nodes }} -- npm test
+      - run: npx ottla run --nodes ${{ matrix.nodes }} -- pytest
+      - run: npx ottla run --nodes ${{ matrix.nodes }} -- mvn -B test

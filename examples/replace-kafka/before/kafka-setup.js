@@ -1,0 +1,7 @@
+import { KafkaContainer } from '@testcontainers/kafka'
+
+export default async function setup() {
+  const kafka = await new KafkaContainer('confluentinc/cp-kafka:8.0.0').start()
+  process.env.KAFKA_BROKERS = `${kafka.getHost()}:${kafka.getMappedPort(9093)}`
+  return () => kafka.stop()
+}
