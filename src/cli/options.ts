@@ -86,8 +86,8 @@ export const serveOptions = {
 /** Of a cluster on one machine. */
 export const MAX_NODES = 99
 
-/** What `ottla run` has besides the options of `ottla serve`. */
 export const runOptions = {
+  ...serveOptions,
   nodes: {
     short: 'n',
     argument: 'N',

@@ -111,8 +111,7 @@ export function parseRun(words: readonly string[]): RunCommand {
   if (file === undefined || file === '') {
     throw new UsageError('expected ottla run [OPTIONS] -- PROGRAM; see ottla run --help')
   }
-  const table = { ...serveOptions, ...runOptions }
-  const parsed = parseOptions(table, words.slice(0, dashes), { command: 'ottla run' })
+  const parsed = parseOptions(runOptions, words.slice(0, dashes), { command: 'ottla run' })
   const own = serveOptionsOf(parsed)
   const nodeCount = parsed.numberBetween('nodes', 1, MAX_NODES) ?? 1
   const single = FOR_ONE_NODE.find((name) => parsed.has(name))

@@ -90,8 +90,9 @@ function unsuitable(
     if (kind === 'client' || (kind === 'login' && isCluster)) return FOR_CLIENTS
     if (kind === 'place' || (kind === 'identity' && isCluster)) return FOR_ANOTHER
     if (kind === 'access' && !keepsListeners) return FOR_ANOTHER
-    const isTooMany = key.endsWith('.replication.factor') && Number(unquote(value)) > nodeCount
-    return isTooMany && options.join.length === 0 ? 'more replicas than nodes' : undefined
+    if (!key.endsWith('.replication.factor') || options.join.length > 0) return undefined
+    const replicas = Number(unquote(value))
+    return replicas < 1 || replicas > nodeCount ? 'not a possible number of replicas' : undefined
   }
   const byReason = new Map<string, BrokerVariable[]>()
   for (const variable of all) {

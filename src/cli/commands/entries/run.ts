@@ -1,6 +1,6 @@
 import { SERVICES, type Service } from '../../../launch/table.ts'
 import { optionRows, type Row } from '../../help.ts'
-import { runOptions, serveOptions } from '../../options.ts'
+import { runOptions } from '../../options.ts'
 import { parseRun } from '../../parse-serve.ts'
 import type { BrokerCommand } from '../broker-command.ts'
 
@@ -11,7 +11,7 @@ const SCHEMES: { readonly [Name in Service['name']]?: string } = {
 }
 
 export const command: BrokerCommand = {
-  options: { '': { ...serveOptions, ...runOptions } },
+  options: { '': runOptions },
   runsProgram: true,
   help: [
     { heading: 'Usage', usage: ['ottla run [OPTIONS] -- PROGRAM [ARGUMENTS]'] },
@@ -41,7 +41,7 @@ export const command: BrokerCommand = {
       heading: 'Options',
       text: 'The options of ottla serve, before the two dashes, and one more. Several nodes run in one process, and cannot have --data-dir, --tls, --user, --join or --admin-port.',
     },
-    { rows: optionRows(runOptions) },
+    { rows: optionRows({ nodes: runOptions.nodes }) },
     {
       heading: 'Examples',
       rows: [

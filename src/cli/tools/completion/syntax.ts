@@ -2,7 +2,7 @@ import { CLUSTER_ACTIONS, clusterOptions } from '../../cluster-options.ts'
 import { type CommandRow, isKafkaCommand } from '../../command-table.ts'
 import { helpOption } from '../../help.ts'
 import { kafkaDumpOptions, logsOptions } from '../../logs/options.ts'
-import { serveOptions } from '../../options.ts'
+import { runOptions, serveOptions } from '../../options.ts'
 import type { OptionTable } from '../../parse-options.ts'
 import { serverStartOptions } from '../../parse-serve.ts'
 import { listedCommands, optionsOf } from '../ottla/command.ts'
@@ -25,7 +25,7 @@ const each = (verbs: readonly string[], syntax: Syntax): Verbs =>
 /** The files of these commands would bring the whole broker into this program. */
 const OF_BROKER: Readonly<Record<string, Verbs>> = {
   serve: { '': { options: serveOptions, words: '' } },
-  run: { '': { options: serveOptions, words: 'FILE…' } },
+  run: { '': { options: runOptions, words: 'FILE…' } },
   cluster: each(['', 'status', ...CLUSTER_ACTIONS], { options: clusterOptions, words: '' }),
   logs: Object.fromEntries(
     Object.entries(logsOptions).map(([verb, options]) => [verb, { options, words: 'FILE…' }]),
