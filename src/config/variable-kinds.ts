@@ -26,7 +26,7 @@ export interface BrokerVariable {
 
 /**
  * The first match counts. Besides keys, these are the variables of the container images. librdkafka
- * has `message.max.bytes` too, but its variable is the usual way to let a broker take large records.
+ * has `message.max.bytes` too, but its variable is how brokers are set up for large records.
  */
 const KINDS: readonly (readonly [VariableKind, RegExp])[] = [
   ['place', /^((advertised\.)?(port|host\.name)|advertised\.listeners|process\.roles)$/],

@@ -13,7 +13,7 @@ describe('examples/README.md', () => {
     const folders = readdirSync(join(root, 'examples')).filter((name) => name !== 'README.md')
     const isRun = (name: string) =>
       commands.some((step) => step.command.includes(`examples/${name}`))
-    // These need PostgreSQL, or Python and Java. The suites of their names in compat-tests run them.
+    // These need PostgreSQL, or Python and Java. Suites of compat-tests run them.
     expect(folders.filter((name) => !isRun(name))).toEqual(['cdc', 'replace-kafka'])
   })
 
