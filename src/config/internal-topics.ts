@@ -1,3 +1,5 @@
+import { ownTopic } from './own-topics.ts'
+
 export const OFFSETS_TOPIC = '__consumer_offsets'
 export const TRANSACTIONS_TOPIC = '__transaction_state'
 export const SHARE_STATE_TOPIC = '__share_group_state'
@@ -14,10 +16,15 @@ const internalTopics: ReadonlySet<string> = new Set([
   SHARE_STATE_TOPIC,
 ])
 
-/**
- * Reports whether the broker keeps the topic for itself: clients see it as internal, and only
- * coordinators write to it.
- */
+/** Reports whether the broker keeps the topic for itself: only coordinators write to it. */
 export function isInternalTopic(name: string): boolean {
   return internalTopics.has(name)
+}
+
+/**
+ * Reports whether clients are told that the topic is internal, so that their clean-ups spare it.
+ * The topic with the schemas is not: Kafka lists it too, and MirrorMaker must find it.
+ */
+export function isListedAsInternal(name: string): boolean {
+  return isInternalTopic(name) || ownTopic(name) !== undefined
 }

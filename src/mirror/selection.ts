@@ -1,11 +1,11 @@
 import { type LinearPattern, linearPattern } from '../base/linear-pattern.ts'
 import type { MirrorImage } from '../broker/metadata/image.ts'
 import { isInternalTopic } from '../config/internal-topics.ts'
-import { SCHEMAS_TOPIC } from '../services/registry/schemas-topic.ts'
+import { ownTopic, SCHEMAS_TOPIC } from '../config/own-topics.ts'
 import { refusal } from './problems.ts'
 
-/** What belongs to the source itself. With a copy of its webhooks, each would be sent twice. */
-const OF_THE_CLUSTER = /^(__|_confluent|_ottla|_redpanda)/
+/** What belongs to the source itself. */
+const OF_THE_CLUSTER = /^(__|_confluent|_redpanda)/
 
 type Definition = Pick<MirrorImage, 'topics' | 'patterns' | 'excludedPatterns' | 'stoppedTopics'>
 
@@ -29,7 +29,9 @@ export class Selection {
     if (this.#named.has(topic)) return true
     if (this.#excluded.some((pattern) => pattern.matches(topic))) return false
     if (topic === SCHEMAS_TOPIC) return true
-    return !OF_THE_CLUSTER.test(topic) && this.#patterns.some((pattern) => pattern.matches(topic))
+    // With a copy of the source's webhooks, each would be sent twice.
+    if (ownTopic(topic) !== undefined || OF_THE_CLUSTER.test(topic)) return false
+    return this.#patterns.some((pattern) => pattern.matches(topic))
   }
 }
 

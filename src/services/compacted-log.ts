@@ -25,6 +25,8 @@ export interface CompactedLogOptions {
   /** Of a new topic, besides its cleanup policy. */
   readonly configs?: ReadonlyMap<string, string>
   readonly state: LogState
+  /** Called when a topic from which records were read turns out to be deleted. */
+  readonly onLoss?: () => void
 }
 
 /** What the records of the topic amount to. */
@@ -288,6 +290,7 @@ export class CompactedLog {
     if (exists) accepted(found)
     const topicId = exists ? found.topicId : undefined
     if (topicId !== this.#topicId) {
+      if (this.#nextOffset > 0) this.#options.onLoss?.()
       this.#topicId = topicId
       this.#startAgain()
     }

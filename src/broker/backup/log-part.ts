@@ -2,6 +2,7 @@ import { ErrorCode, KafkaError } from '#protocol'
 import type { BrokerConfig } from '../../config/broker-config.ts'
 import { OFFSETS_TOPIC, SHARE_STATE_TOPIC } from '../../config/internal-topics.ts'
 import { KIB } from '../../config/keys/row.ts'
+import { ownTopic, QUERY_STATE_PREFIX } from '../../config/own-topics.ts'
 import type { Clock } from '../../env/env.ts'
 import type { TimeBudget } from '../../env/time-budget.ts'
 import { AbortedRanges } from '../../records/aborted-ranges.ts'
@@ -15,8 +16,6 @@ import { LatestRecords } from './latest-records.ts'
 import type { Part } from './part.ts'
 
 const READ_BYTES = 256 * KIB
-/** Begins the names of the topics in which Ottla's services keep their definitions. */
-const OWN_PREFIX = '_ottla_'
 
 /** Reports whether the backup has the latest record of each key of this topic. */
 export function isInBackup(
@@ -24,9 +23,7 @@ export function isInBackup(
   config: BrokerConfig,
 ): boolean {
   if (name === OFFSETS_TOPIC || name === SHARE_STATE_TOPIC) return true
-  if (name !== config.get('ottla.schema.registry.topic') && !name.startsWith(OWN_PREFIX)) {
-    return false
-  }
+  if (ownTopic(name, config.get('ottla.schema.registry.topic')) === undefined) return false
   return config.topicConfig(configs)['cleanup.policy'].includes('compact')
 }
 
@@ -61,7 +58,7 @@ export class LogPart implements Part {
   constructor(key: string, partition: Partition, options: LogPartOptions) {
     this.key = key
     // Groups commit all the time, and queries store their state as often.
-    this.isUrgent = !partition.internal && !partition.topic.includes('_state_')
+    this.isUrgent = !partition.internal && !partition.topic.startsWith(QUERY_STATE_PREFIX)
     this.#partition = partition
     this.#leaderEpoch = partition.leaderEpoch
     this.#options = options

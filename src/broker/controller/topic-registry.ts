@@ -2,6 +2,7 @@ import { ErrorCode, KafkaError } from '#protocol'
 import { assert } from '../../base/assert.ts'
 import type { BrokerConfig } from '../../config/broker-config.ts'
 import { isInternalTopic } from '../../config/internal-topics.ts'
+import { ownTopic, QUERY_STATE_PREFIX, SCHEMAS_LOST } from '../../config/own-topics.ts'
 import { type Clock, type Logger, NetworkError } from '../../env/env.ts'
 import { within } from '../../env/pause.ts'
 import type { OwnTopic } from '../coordinator/internal-topics.ts'
@@ -108,12 +109,26 @@ export class TopicRegistry {
       decideDeleteTopics(image, topics, { deletionEnabled, charge }),
     )
     const deleted = results.filter(({ error }) => error === undefined)
-    for (const { name } of deleted) if (name !== null) this.deletedNames.add(name)
+    for (const { name } of deleted) {
+      if (name === null) continue
+      this.deletedNames.add(name)
+      this.#warnOfLostState(name)
+    }
     this.#log(
       'deleted',
       deleted.map(({ name, topicId }) => ({ topic: name, topicId })),
     )
     return results
+  }
+
+  #warnOfLostState(topic: string): void {
+    const own = ownTopic(topic)
+    if (topic === this.#config.get('ottla.schema.registry.topic')) {
+      this.#logger.warn({ topic }, SCHEMAS_LOST)
+    } else if (own !== undefined && !topic.startsWith(QUERY_STATE_PREFIX)) {
+      // A query deletes its own topic when it is removed.
+      this.#logger.warn({ topic }, `a topic with the state of ${own.owner} was deleted`)
+    }
   }
 
   /**

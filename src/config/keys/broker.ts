@@ -1,3 +1,4 @@
+import { SCHEMAS_TOPIC } from '../own-topics.ts'
 import { splitList } from '../value.ts'
 import { DAY_MS, GIB, HOUR_MS, type KeyRows, MIB } from './row.ts'
 
@@ -90,7 +91,7 @@ export const brokerOnlyKeys = {
   },
   'ottla.schema.registry.topic': {
     type: 'string',
-    default: '_schemas',
+    default: SCHEMAS_TOPIC,
     check: (name) => (/^[\w.-]{1,249}$/.test(name) ? undefined : 'is not the name of a topic'),
     doc: 'Topic in which the Schema Registry keeps its schemas, and in which the web console looks for them.',
   },

@@ -1,10 +1,12 @@
+import { ownTopic, SCHEMAS_TOPIC } from '../own-topics.ts'
 import { INT_MAX, type KeyRows, MIB } from './row.ts'
 
-const TOPIC = /^(?!\.\.?$|__|_ottla_|_schemas$)[\w.-]{1,249}$/
+const TOPIC = /^(?!\.\.?$|__)[\w.-]{1,249}$/
 const FILTER = /^(?!\$share\/)(?:(?:\+|[^/+#\0]*)\/)*(?:\+|#|[^/+#\0]*)$/
 
 function checkTopic(name: string): string | undefined {
-  return TOPIC.test(name) ? undefined : `"${name}" is not a name for a topic with messages`
+  const isAllowed = TOPIC.test(name) && ownTopic(name, SCHEMAS_TOPIC) === undefined
+  return isAllowed ? undefined : `"${name}" is not a name for a topic with messages`
 }
 
 /** Splits `FILTER=TOPIC`. A filter may contain `=`, a topic may not. */

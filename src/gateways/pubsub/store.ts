@@ -1,6 +1,7 @@
 import { loggable } from '../../base/loggable.ts'
 import type { KafkaClient } from '../../client/kafka-client.ts'
 import { MIB } from '../../config/keys/row.ts'
+import { OWN_TOPICS } from '../../config/own-topics.ts'
 import type { Logger } from '../../env/env.ts'
 import { CompactedLog, type Decision, type KeyAndValue } from '../../services/compacted-log.ts'
 import type {
@@ -12,7 +13,7 @@ import type {
   StoredTopic,
 } from './stored.ts'
 
-export const STATE_TOPIC = '_ottla_pubsub'
+export const STATE_TOPIC = OWN_TOPICS.pubsub.name
 /** How long a node may go on with what another has changed, when it publishes and delivers. */
 export const MAX_AGE_MS = 500
 

@@ -1,4 +1,5 @@
 import { getOrMake } from '../../base/get-or-make.ts'
+import { OWN_PREFIX, ownTopic } from '../../config/own-topics.ts'
 import { NODE, type Principal, printPrincipal } from '../principal.ts'
 import {
   type Acl,
@@ -71,29 +72,13 @@ export class Authorizer {
 /** Maximum number of cached decisions per connection. At the limit the cache is cleared. */
 const MAX_CACHED_DECISIONS = 4_096
 const OPERATION_CODES = 16
-/**
- * Their records say with whose rights a query or a connector runs, so whoever writes there can act
- * as anybody, or move another's offsets. The configs of connectors have passwords too.
- */
-const GUARDED_TOPICS: ReadonlyMap<string, readonly Operation[]> = new Map([
-  ['_ottla_devices', [Operation.READ, Operation.WRITE]],
-  ['_ottla_device_calls', [Operation.READ, Operation.WRITE]],
-  ['_ottla_mqtt', [Operation.READ, Operation.WRITE]],
-  ['_ottla_queries', [Operation.WRITE]],
-  ['_ottla_connectors', [Operation.READ, Operation.WRITE]],
-  ['_ottla_connect_offsets', [Operation.WRITE]],
-  ['_ottla_kinesis', [Operation.WRITE]],
-  ['_ottla_kinesis_subscriptions', [Operation.WRITE]],
-  ['_ottla_pubsub', [Operation.READ, Operation.WRITE]],
-])
-const OWN_PREFIX = '_ottla_'
 /** The ACLs of a subscription have its own name, so those for other groups must not reach these. */
 const GUARDED_GROUP_PREFIX = 'ottla-pubsub-'
 
 /** Returns how the name in an ACL must begin to allow this; empty if it is not guarded. */
 function guardOf(operation: Operation, resourceType: ResourceType, name: string): string {
   if (resourceType === ResourceType.TOPIC) {
-    return GUARDED_TOPICS.get(name)?.includes(operation) ? OWN_PREFIX : ''
+    return ownTopic(name)?.guarded?.some((each) => Operation[each] === operation) ? OWN_PREFIX : ''
   }
   const isChange = operation === Operation.READ || operation === Operation.DELETE
   const isOwn = resourceType === ResourceType.GROUP && name.startsWith(GUARDED_GROUP_PREFIX)

@@ -29,9 +29,14 @@ export interface BrokerData {
   readonly bytes?: number
 }
 
-export interface TopicData {
-  readonly name: string
+export interface TopicKind {
   readonly isInternal: boolean
+  /** Whose state the topic has, if it is that of a service. */
+  readonly owner?: string
+}
+
+export interface TopicData extends TopicKind {
+  readonly name: string
   readonly partitions: number
   readonly replicas: number
   readonly leaderless: number
@@ -62,10 +67,9 @@ export interface SqlData {
   readonly whyNot?: string
 }
 
-export interface TopicDetails {
+export interface TopicDetails extends TopicKind {
   readonly name: string
   readonly topicId: string
-  readonly isInternal: boolean
   readonly partitions: readonly PartitionData[]
   readonly settings: readonly SettingData[]
 }

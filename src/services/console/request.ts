@@ -1,5 +1,6 @@
 import { loggable } from '../../base/loggable.ts'
 import { isInternalTopic } from '../../config/internal-topics.ts'
+import { ownTopic } from '../../config/own-topics.ts'
 import type { HttpRequest, HttpResponse } from '../../env/env.ts'
 import { HttpError } from '../../http/http-error.ts'
 import type { EndUser, Quota } from '../../http/listener-security.ts'
@@ -8,7 +9,6 @@ import { Operation, ResourceType } from '../../security/acls/acl.ts'
 import { refusalFor } from '../refusals.ts'
 import type { RecordDecoder } from '../registry/record-decoder.ts'
 import type { SchemaEncoder } from '../registry/schema-encoder.ts'
-import { SECRET_TOPICS } from '../secret-topics.ts'
 import type { RequestedTasks } from '../sql/requested-tasks.ts'
 import type { Body } from './body.ts'
 import type { ExportSlots } from './export-slots.ts'
@@ -90,17 +90,21 @@ export function authorize(
   throw new HttpError(403, `you may not ${VERBS[operation]} the ${type.toLowerCase()} ${name}`)
 }
 
-export function refuseInternal(topic: string): void {
+export function refuseInternal({ encoder }: ConsoleRequest, topic: string): void {
   refuseSecret(topic)
   if (isInternalTopic(topic)) throw new HttpError(403, `only brokers change the topic ${topic}`)
+  const own = ownTopic(topic, encoder.schemasTopic)
+  if (own === undefined) return
+  const reason = `${topic} has the state of ${own.owner}, so the console does not change it`
+  throw new HttpError(403, `${reason}; the command ottla can`)
 }
 
 /** Without an authorizer, every visitor could read it. */
 function refuseSecret(topic: string): void {
-  const secrets = SECRET_TOPICS.get(topic)
-  if (secrets === undefined) return
-  const reason = `${topic} has the secrets of ${secrets.of}, so the console neither reads nor changes it`
-  throw new HttpError(403, `${reason}; use ${secrets.command}`)
+  const own = ownTopic(topic)
+  if (own?.secret === undefined) return
+  const reason = `${topic} has the secrets of ${own.owner}, so the console neither reads nor changes it`
+  throw new HttpError(403, `${reason}; use ${own.secret.tool}`)
 }
 
 export function quotaOf({ user, client }: Visitor): Quota | undefined {

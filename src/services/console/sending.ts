@@ -46,9 +46,9 @@ export async function resend(request: ActionRequest): Promise<Position> {
   return sendOne(request, topic, { key, value, headers, ...place })
 }
 
-export function authorizeWriting({ user }: ConsoleRequest, topic: string): void {
-  authorize(user, 'WRITE', 'TOPIC', topic)
-  refuseInternal(topic)
+export function authorizeWriting(request: ConsoleRequest, topic: string): void {
+  authorize(request.user, 'WRITE', 'TOPIC', topic)
+  refuseInternal(request, topic)
 }
 
 /** Throws `HttpError` while the visitor is over the quota, as a broker would not read then. */

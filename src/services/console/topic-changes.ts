@@ -42,7 +42,7 @@ export async function create(request: ActionRequest): Promise<void> {
   if (!user.may(Operation.CREATE, Resource.CLUSTER, CLUSTER_NAME)) {
     authorize(user, 'CREATE', 'TOPIC', name)
   }
-  refuseInternal(name)
+  refuseInternal(request, name)
   note({ partitionCount, replicationFactor, settings: Object.fromEntries(settings) })
   chargePartitions(request, partitionCount ?? 1)
   try {
@@ -65,7 +65,7 @@ export async function remove(request: ActionRequest): Promise<void> {
     user.may(Operation.DELETE, Resource.CLUSTER, CLUSTER_NAME) ||
     user.may(Operation.DELETE, Resource.TOPIC, name)
   if (!mayDelete) throw new HttpError(403, `you may not delete the topic ${name}`)
-  refuseInternal(name)
+  refuseInternal(request, name)
   chargePartitions(request, await partitionCountOf(request))
   await requireShownTopic(request)
   await deleteTopics(client, [name])
@@ -92,7 +92,7 @@ export async function addPartitions(request: ActionRequest): Promise<void> {
   const partitionCount = body.number('partitions', 1)
   authorize(user, 'ALTER', 'TOPIC', name)
   note({ partitionCount })
-  refuseInternal(name)
+  refuseInternal(request, name)
   chargePartitions(request, Math.max(0, partitionCount - (await partitionCountOf(request))))
   await requireShownTopic(request)
   await createPartitions(client, [{ name, partitionCount }])
@@ -134,7 +134,7 @@ export async function trim(request: ActionRequest): Promise<void> {
   const offsets = planned.map(([place]) => place)
   authorize(user, 'DELETE', 'TOPIC', name)
   note({ offsets })
-  refuseInternal(name)
+  refuseInternal(request, name)
   await requireShownTopic(request)
   await requirePlannedTopics(
     client,

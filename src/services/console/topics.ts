@@ -4,12 +4,12 @@ import type { KafkaClient } from '../../client/kafka-client.ts'
 import { bordersOf, type LedPartition } from '../../client/partition-sizes.ts'
 import { partitionKey, type TopicPartition } from '../../client/topic-partition.ts'
 import { describeTopics } from '../../client/topics.ts'
+import { ownTopic } from '../../config/own-topics.ts'
 import { HttpError } from '../../http/http-error.ts'
 import type { EndUser } from '../../http/listener-security.ts'
 import { Operation, ResourceType as Resource } from '../../security/acls/acl.ts'
 import { ifAllowed } from '../refusals.ts'
-import { SECRET_TOPICS } from '../secret-topics.ts'
-import type { TopicData, TopicDetails, TopicSize } from './data.ts'
+import type { TopicData, TopicDetails, TopicKind, TopicSize } from './data.ts'
 import { authorize, type ConsoleRequest, numberIn } from './request.ts'
 import { bytesOf } from './sizes.ts'
 
@@ -23,7 +23,8 @@ const MAX_COUNTED_PARTITIONS = 5_000
 const MAX_MEASURED_TOPICS = 200
 
 /** `records=false` in the query leaves out their numbers. */
-export async function topicsData({ client, user, query }: ConsoleRequest): Promise<TopicData[]> {
+export async function topicsData(request: ConsoleRequest): Promise<TopicData[]> {
+  const { client, user, query } = request
   const metadata = await client.withRetries(() => client.metadata(undefined))
   const topics = visibleTo(user, metadata.topics)
   const counts = await recordCounts(client, query.get('records') === 'false' ? [] : ledIn(topics))
@@ -33,7 +34,7 @@ export async function topicsData({ client, user, query }: ConsoleRequest): Promi
       const records = counts.get(name)
       return {
         name,
-        isInternal: topic.isInternal || SECRET_TOPICS.has(name),
+        ...kindOf(request, name, topic.isInternal),
         partitions: topic.partitions.length,
         replicas: topic.partitions[0]?.replicaNodes.length ?? 0,
         ...troublesOf(topic.partitions),
@@ -61,7 +62,8 @@ export async function topicSizes({ client, user, query }: ConsoleRequest): Promi
   return names.map((name) => ({ name, records: counts.get(name), bytes: sizes.get(name) }))
 }
 
-export async function topicDetails({ client, user, name }: ConsoleRequest): Promise<TopicDetails> {
+export async function topicDetails(request: ConsoleRequest): Promise<TopicDetails> {
+  const { client, user, name } = request
   authorize(user, 'DESCRIBE', 'TOPIC', name)
   const [topic] = await describeTopics(client, [name])
   const partitions = topic?.partitions ?? []
@@ -78,7 +80,7 @@ export async function topicDetails({ client, user, name }: ConsoleRequest): Prom
   return {
     name,
     topicId: topic?.topicId ?? '',
-    isInternal: topic?.isInternal === true || SECRET_TOPICS.has(name),
+    ...kindOf(request, name, topic?.isInternal === true),
     partitions: partitions.map(({ partition, leader, replicas, isr }) => {
       const key = partitionKey({ topic: name, partition })
       const bytes = sizes.get(key)
@@ -98,6 +100,11 @@ export async function topicDetails({ client, user, name }: ConsoleRequest): Prom
       documentation: documentation ?? '',
     })),
   }
+}
+
+function kindOf({ encoder }: ConsoleRequest, name: string, isInternal: boolean): TopicKind {
+  const own = ownTopic(name, encoder.schemasTopic)
+  return own === undefined ? { isInternal } : { isInternal: true, owner: own.owner }
 }
 
 /** Returns the partitions that have a leader: all, or `only` that with this number. */

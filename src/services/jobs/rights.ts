@@ -1,6 +1,7 @@
 import { ErrorCode } from '#protocol'
 import type { KafkaClient } from '../../client/kafka-client.ts'
 import { isInternalTopic } from '../../config/internal-topics.ts'
+import { ownTopic } from '../../config/own-topics.ts'
 import type { EndUser } from '../../http/listener-security.ts'
 import { CLUSTER_NAME, Operation, ResourceType } from '../../security/acls/acl.ts'
 import { printPrincipal } from '../../security/principal.ts'
@@ -15,8 +16,6 @@ export interface Resources {
   readonly commits?: readonly string[]
 }
 
-/** Services keep their state there, secrets among it. */
-const SERVICES_PREFIX = '_ottla_'
 const FEW_TOPICS = 100
 
 /** The rights of the user for whom a worker acts. Its connections have those of the node. */
@@ -83,7 +82,7 @@ export class Rights {
 
   /** The answer is the same whether the topic exists or not. */
   #refusal(operation: 'READ' | 'WRITE', topic: string): string | undefined {
-    if (topic.startsWith(SERVICES_PREFIX)) return `the topic ${topic} is only for Ottla's services`
+    if (ownTopic(topic) !== undefined) return `the topic ${topic} is only for Ottla's services`
     if (operation === 'WRITE' && isInternalTopic(topic)) return `only brokers write to ${topic}`
     if (this.user.may(Operation[operation], ResourceType.TOPIC, topic)) return undefined
     const verb = operation === 'READ' ? 'read' : 'write to'

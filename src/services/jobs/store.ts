@@ -2,6 +2,7 @@ import { loggable } from '../../base/loggable.ts'
 import type { KafkaClient } from '../../client/kafka-client.ts'
 import type { Publisher } from '../../client/publisher.ts'
 import { MIB } from '../../config/keys/row.ts'
+import { OWN_PREFIX } from '../../config/own-topics.ts'
 import type { Logger } from '../../env/env.ts'
 import { CompactedLog, type KeyAndValue } from '../compacted-log.ts'
 import { type Job, readJob, readStatus, type Status, UnreadableRecord, written } from './job.ts'
@@ -21,7 +22,7 @@ const REPLICATION_FACTOR = 3
 const CONFIGS = new Map([['segment.bytes', String(4 * MIB)]])
 
 export function topicOf({ plural }: JobNames): string {
-  return `_ottla_${plural}`
+  return OWN_PREFIX + plural
 }
 
 /** The jobs of one kind and their statuses, in a compacted topic. */

@@ -1,9 +1,9 @@
 import { errorText } from '../../base/error-text.ts'
 import type { KafkaClient } from '../../client/kafka-client.ts'
+import { SCHEMAS_TOPIC } from '../../config/own-topics.ts'
 import { InvalidSchema, type ParsedSchema } from './formats/format.ts'
 import { parseSchema } from './parse-schema.ts'
 import { SchemaCache, UnknownSchema } from './schema-cache.ts'
-import { SCHEMAS_TOPIC } from './schemas-topic.ts'
 import { withSchemaId } from './wire-format.ts'
 
 /** The message tells a user why there is no schema, or why a value does not fit it. */

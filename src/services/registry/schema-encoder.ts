@@ -1,4 +1,5 @@
 import type { KafkaClient } from '../../client/kafka-client.ts'
+import { SCHEMAS_TOPIC } from '../../config/own-topics.ts'
 import type { StartWorker } from '../../env/env.ts'
 import { startWorker } from '../../env/node/worker-process.ts'
 import { type ConversionOptions, MAX_RECORDS, RecordBatches } from './record-batches.ts'
@@ -9,7 +10,6 @@ import type { ValueToEncode } from './schema-jobs.ts'
 import { sourceOf } from './schema-source.ts'
 import { refusal } from './schema-work.ts'
 import { SchemaWorkers } from './schema-workers.ts'
-import { SCHEMAS_TOPIC } from './schemas-topic.ts'
 import { withSchemaId } from './wire-format.ts'
 
 /** Of one call. The defaults of a schema can make much of little. */

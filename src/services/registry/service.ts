@@ -1,4 +1,5 @@
 import { version } from '../../base/version.ts'
+import { SCHEMAS_LOST } from '../../config/own-topics.ts'
 import { openHttpPort } from '../../http/http-port.ts'
 import { allowedBy } from '../../http/origin-guard.ts'
 import type { StartService } from '../service.ts'
@@ -16,7 +17,9 @@ export const start: StartService = async (context) => {
   const topic = config.get('ottla.schema.registry.topic')
   const replicationFactor =
     config.get('ottla.schema.registry.topic.replication.factor') ?? undefined
-  const log = new SchemaLog({ client, topic, replicationFactor, state: stored })
+  // The broker that deletes the topic warns too, but it may be on another machine, or be Kafka.
+  const onLoss = () => env.logger.warn({ topic }, SCHEMAS_LOST)
+  const log = new SchemaLog({ client, topic, replicationFactor, state: stored, onLoss })
   const { clock } = client.world
   const workers = new SchemaWorkers(clock, context.startWorker)
   const registry = new Registry({

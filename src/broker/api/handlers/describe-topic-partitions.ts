@@ -5,6 +5,7 @@ import {
   KafkaError,
   ZERO_UUID,
 } from '#protocol'
+import { isListedAsInternal } from '../../../config/internal-topics.ts'
 import type { ClusterImage, TopicImage } from '../../metadata/image.ts'
 import { TOPIC_OPERATIONS } from '../authorized-operations.ts'
 import type { Handler, RequestContext } from '../request-context.ts'
@@ -101,7 +102,7 @@ function topicDraft(
     errorCode: ErrorCode.NONE,
     name: topic.name,
     topicId: topic.topicId,
-    isInternal: topic.internal,
+    isInternal: isListedAsInternal(topic.name),
     partitions: topic.partitions.slice(first, end).map((partition, index) => ({
       eligibleLeaderReplicas: partition.elr,
       lastKnownElr: partition.lastKnownElr,

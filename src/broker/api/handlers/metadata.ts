@@ -6,6 +6,7 @@ import {
   ZERO_UUID,
 } from '#protocol'
 import { getOrMake } from '../../../base/get-or-make.ts'
+import { isListedAsInternal } from '../../../config/internal-topics.ts'
 import { within } from '../../../env/pause.ts'
 import { MAX_CHANGES_PER_REQUEST } from '../../controller/limits.ts'
 import type { ClusterImage, TopicImage } from '../../metadata/image.ts'
@@ -183,7 +184,7 @@ function topicDraft(context: RequestContext, topic: TopicImage, operations: numb
     errorCode: ErrorCode.NONE,
     name: topic.name,
     topicId: topic.topicId,
-    isInternal: topic.internal,
+    isInternal: isListedAsInternal(topic.name),
     partitions: topic.partitions.map((partition, index) => {
       const state = partitionState(context, image, partition, index)
       const isUnknown = state.errorCode === LISTENER_NOT_FOUND && !knowsListenerErrors(context)

@@ -1,3 +1,4 @@
+import { OWN_PREFIX } from '../../../config/own-topics.ts'
 import type { ParsedOptions } from '../../parse-options.ts'
 import { UsageError } from '../../usage-error.ts'
 
@@ -6,14 +7,27 @@ import { UsageError } from '../../usage-error.ts'
  * whole name.
  */
 export function topicFilter(text: string): (name: string) => boolean {
-  const alternatives = text.trim().replaceAll(' ', '').replaceAll(',', '|')
-  const bare = alternatives.replace(/^["']+|["']+$/g, '')
   try {
-    const pattern = new RegExp(`^(?:${bare})$`)
+    const pattern = new RegExp(`^(?:${expressionOf(text)})$`)
     return (name) => pattern.test(name)
   } catch {
     throw new UsageError(`${text} is an invalid regex.`)
   }
+}
+
+/**
+ * Reports whether `--topic` is aimed at this topic of a service: it has the name in full, or is one
+ * expression that begins as only such names do.
+ */
+export function isAimedAt(text: string, name: string): boolean {
+  const alternatives = expressionOf(text).split('|')
+  const [first = '', second] = alternatives
+  return alternatives.includes(name) || (second === undefined && first.startsWith(OWN_PREFIX))
+}
+
+function expressionOf(text: string): string {
+  const alternatives = text.trim().replaceAll(' ', '').replaceAll(',', '|')
+  return alternatives.replace(/^["']+|["']+$/g, '')
 }
 
 /**

@@ -18,8 +18,11 @@ import {
   type TopicDescription,
   type TopicListing,
 } from '../../../client/topics.ts'
+import { ownTopic } from '../../../config/own-topics.ts'
 import type { OptionTable, ParsedOptions } from '../../parse-options.ts'
 import { UsageError } from '../../usage-error.ts'
+import type { ToolContext } from '../context.ts'
+import { registrySettings } from '../schemas/registry-settings.ts'
 import { ToolFailure } from '../tool-failure.ts'
 import {
   type Action,
@@ -29,7 +32,7 @@ import {
   type KafkaTool,
   refuseTogether,
 } from './kafka-tool.ts'
-import { topicFilter } from './topic-filter.ts'
+import { isAimedAt, topicFilter } from './topic-filter.ts'
 
 const topicOptions = {
   ...connectionOptions,
@@ -49,7 +52,7 @@ const topicOptions = {
   config: { argument: 'KEY=VALUE', doc: 'configuration of the new topic; repeatable' },
   'if-not-exists': { doc: 'do not fail if the topic exists' },
   'if-exists': { doc: 'do not fail if the topic does not exist' },
-  'exclude-internal': { doc: 'omit internal topics' },
+  'exclude-internal': { doc: 'omit internal topics, and those of services' },
   'under-replicated-partitions': { doc: 'describe only under-replicated partitions' },
   'unavailable-partitions': { doc: 'describe only partitions without a leader' },
   'under-min-isr-partitions': {
@@ -85,7 +88,7 @@ export const command: KafkaTool = {
 
 const actionOf: Readonly<Record<(typeof ACTIONS)[number], Action>> = {
   async list(client, options, context) {
-    const names = (await chosen(client, options)).map(({ name }) => name)
+    const names = (await chosen(client, options, context)).map(({ name }) => name)
     context.print(names.join('\n'))
   },
 
@@ -107,20 +110,22 @@ const actionOf: Readonly<Record<(typeof ACTIONS)[number], Action>> = {
     }
   },
 
-  async alter(client, options) {
+  async alter(client, options, context) {
     const partitionCount = options.number('partitions', 1) ?? 1
     const { assignment } = assignmentOf(options)
-    const topics = (await chosen(client, options)).map(({ name, partitionCount: existing }) => ({
-      name,
-      partitionCount,
-      // The option lists the replicas of all partitions, but the request only those of new ones.
-      ...(assignment === undefined ? {} : { assignment: assignment.slice(existing) }),
-    }))
+    const topics = (await chosen(client, options, context)).map(
+      ({ name, partitionCount: existing }) => ({
+        name,
+        partitionCount,
+        // The option lists the replicas of all partitions, but the request only those of new ones.
+        ...(assignment === undefined ? {} : { assignment: assignment.slice(existing) }),
+      }),
+    )
     if (topics.length > 0) await createPartitions(client, topics)
   },
 
-  async delete(client, options) {
-    const topics = await chosen(client, options)
+  async delete(client, options, context) {
+    const topics = await chosen(client, options, context)
     await deleteTopics(
       client,
       topics.map(({ name }) => name),
@@ -128,7 +133,7 @@ const actionOf: Readonly<Record<(typeof ACTIONS)[number], Action>> = {
   },
 
   async describe(client, options, context) {
-    const names = (await chosen(client, options)).map(({ name }) => name)
+    const names = (await chosen(client, options, context)).map(({ name }) => name)
     const limit = options.number('partition-size-limit-per-response', 1)
     const topics = await describeTopics(client, names, limit)
     const resources = names.map((name) => ({ type: ResourceType.topic, name }))
@@ -165,9 +170,13 @@ const COLLISION_WARNING =
   'To avoid issues it is best to use either, but not both.'
 
 /** Returns the topics selected by the options. Throws if a requested topic does not exist. */
-async function chosen(client: KafkaClient, options: ParsedOptions): Promise<TopicListing[]> {
+async function chosen(
+  client: KafkaClient,
+  options: ParsedOptions,
+  context: ToolContext,
+): Promise<TopicListing[]> {
   const all = (await listTopics(client)).filter(
-    ({ isInternal }) => !(isInternal && options.has('exclude-internal')),
+    ({ name, isInternal }) => !(isInternal && !ownTopic(name) && options.has('exclude-internal')),
   )
   const topicId = options.one('topic-id')
   const name = options.one('topic')
@@ -181,7 +190,28 @@ async function chosen(client: KafkaClient, options: ParsedOptions): Promise<Topi
     const reason = `${requested} does not exist as expected`
     throw new ToolFailure(reason, 'java.lang.IllegalArgumentException')
   }
-  return found
+  return topicId === undefined ? withoutServices(client, found, options, context) : found
+}
+
+/** Scripts for Kafka do not know the topics of services, so their patterns must not change them. */
+async function withoutServices(
+  client: KafkaClient,
+  topics: TopicListing[],
+  options: ParsedOptions,
+  context: ToolContext,
+): Promise<TopicListing[]> {
+  const isChange = options.has('delete') || options.has('alter')
+  if (!isChange && !options.has('exclude-internal')) return topics
+  const { topic: schemasTopic } = await registrySettings(client)
+  const isSpared = ({ name }: TopicListing) =>
+    ownTopic(name, schemasTopic) !== undefined && !isAimedAt(options.one('topic') ?? '', name)
+  const spared = topics.filter(isSpared).map(({ name }) => name)
+  if (spared.length > 0 && !options.has('exclude-internal')) {
+    context.complain(
+      `Left out, since services keep their state there: ${spared.join(', ')}. To include one, name it in full.`,
+    )
+  }
+  return topics.filter((topic) => !isSpared(topic))
 }
 
 function assignmentOf(options: ParsedOptions): { assignment?: number[][] } {

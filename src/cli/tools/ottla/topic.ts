@@ -20,9 +20,11 @@ import {
   listTopics,
   type TopicDescription,
 } from '../../../client/topics.ts'
+import { ownTopic } from '../../../config/own-topics.ts'
 import type { ParsedOptions } from '../../parse-options.ts'
 import { UsageError } from '../../usage-error.ts'
 import { TIME_FORMS, timeOf, withMilliseconds } from '../moments.ts'
+import { registrySettings } from '../schemas/registry-settings.ts'
 import { ToolFailure } from '../tool-failure.ts'
 import { type Noun, pairsOf } from './command.ts'
 import { all, done, facts, type Output, sections, table } from './output.ts'
@@ -42,12 +44,14 @@ export const command: Noun = {
       words: '[PATTERN]',
       wordCount: [0, 1],
       summary: 'list topics, or those whose names contain PATTERN',
-      options: { internal: { short: 'i', doc: 'include internal topics' } },
+      options: { internal: { short: 'i', doc: 'include internal topics, and those of services' } },
       async run(client, options) {
         const [pattern = ''] = options.words
+        const { topic: schemasTopic } = await registrySettings(client)
         const topics = (await listTopics(client)).filter(
           ({ name, isInternal }) =>
-            name.includes(pattern) && (options.has('internal') || !isInternal),
+            name.includes(pattern) &&
+            (options.has('internal') || !(isInternal || ownTopic(name, schemasTopic))),
         )
         return table(
           ['name', 'partitions', 'replicas'],

@@ -1,5 +1,3 @@
-import { ErrorCode } from '#protocol'
-import { ResourceType } from '../../../client/configs.ts'
 import { listGroups } from '../../../client/groups.ts'
 import type { KafkaClient } from '../../../client/kafka-client.ts'
 import { startWorker } from '../../../env/node/worker-process.ts'
@@ -8,15 +6,12 @@ import { Registry } from '../../../services/registry/registry.ts'
 import { routes } from '../../../services/registry/routes.ts'
 import { SchemaLog } from '../../../services/registry/schema-log.ts'
 import { SchemaWorkers } from '../../../services/registry/schema-workers.ts'
-import { SCHEMAS_TOPIC } from '../../../services/registry/schemas-topic.ts'
 import { StoredSchemas } from '../../../services/registry/stored-schemas.ts'
 import { DEFAULT_CONTEXT, qualified } from '../../../services/registry/subjects.ts'
 import { ToolFailure } from '../tool-failure.ts'
 import type { RegistryConnection } from './registry-call.ts'
+import { registrySettings } from './registry-settings.ts'
 
-const TOPIC_KEY = 'ottla.schema.registry.topic'
-const FACTOR_KEY = 'ottla.schema.registry.topic.replication.factor'
-const LEVEL_KEY = 'ottla.schema.registry.compatibility.level'
 /** Of the group in which Confluent's registries and Karapace elect the one that writes. */
 const ELECTION_PROTOCOL = 'sr'
 
@@ -26,9 +21,7 @@ export async function overBrokers(
   isWriting: boolean,
 ): Promise<RegistryConnection> {
   if (isWriting) await requireNoOtherWriter(client)
-  const settings = await registrySettings(client)
-  const topic = settings.get(TOPIC_KEY) ?? SCHEMAS_TOPIC
-  const replicationFactor = Number(settings.get(FACTOR_KEY)) || undefined
+  const { topic, replicationFactor, level } = await registrySettings(client)
   const stored = new StoredSchemas()
   const { clock } = client.world
   const workers = new SchemaWorkers(clock, startWorker)
@@ -37,7 +30,7 @@ export async function overBrokers(
     workers,
     stored,
     log: new SchemaLog({ client, topic, replicationFactor, state: stored }),
-    defaultLevel: COMPATIBILITY_LEVELS.find((it) => it === settings.get(LEVEL_KEY)) ?? 'BACKWARD',
+    defaultLevel: COMPATIBILITY_LEVELS.find((it) => it === level) ?? 'BACKWARD',
     isModeMutable: false,
   })
   const clusterId = async () => (await client.metadata([])).clusterId ?? ''
@@ -64,20 +57,4 @@ async function requireNoOtherWriter(client: KafkaClient): Promise<void> {
   throw new ToolFailure(
     `a registry that must be the only writer uses this cluster (group ${other.groupId}): give its address with --registry`,
   )
-}
-
-/** None from Apache Kafka, or for a user who may not see the configuration of brokers. */
-async function registrySettings(client: KafkaClient): Promise<ReadonlyMap<string, string | null>> {
-  const { results } = await client.withRetries(async () => {
-    const { id } = await client.nodeAt((await client.anyBroker()).endpoint)
-    const nodeId = id >= 0 ? id : ((await client.nodes())[0]?.id ?? id)
-    const configurationKeys = [TOPIC_KEY, FACTOR_KEY, LEVEL_KEY]
-    return client.sendToBroker(nodeId, 'DescribeConfigs', {
-      resources: [
-        { resourceType: ResourceType.broker, resourceName: `${nodeId}`, configurationKeys },
-      ],
-    })
-  })
-  const configs = results.flatMap((each) => (each.errorCode === ErrorCode.NONE ? each.configs : []))
-  return new Map(configs.map(({ name, value }) => [name, value]))
 }

@@ -9,6 +9,7 @@ import {
   type TopicDescription,
   type TopicListing,
 } from '../../../client/topics.ts'
+import { ownTopic } from '../../../config/own-topics.ts'
 import { CodedError } from '../errors.ts'
 import { authorize, type Call, may, numberIn } from './call.ts'
 
@@ -17,9 +18,13 @@ const UNKNOWN: ReadonlySet<number> = new Set([
   ErrorCode.INVALID_TOPIC_EXCEPTION,
 ])
 
+/** Without internal topics and those of services, since clean-ups delete what is listed. */
 export async function visibleTopics({ gateway, user }: Call): Promise<TopicListing[]> {
-  const topics = await listTopics(gateway.client)
-  return topics.filter(({ name }) => may(user, 'DESCRIBE', 'TOPIC', name))
+  const schemasTopic = gateway.context.config.get('ottla.schema.registry.topic')
+  return (await listTopics(gateway.client)).filter(
+    ({ name, isInternal }) =>
+      !isInternal && !ownTopic(name, schemasTopic) && may(user, 'DESCRIBE', 'TOPIC', name),
+  )
 }
 
 /** By default the one in the path. Rejects with `HttpError`. */

@@ -1,6 +1,6 @@
+import { ownTopic } from '../../../config/own-topics.ts'
 import type { EndUser, ListenerSecurity } from '../../../http/listener-security.ts'
 import { CLUSTER_NAME, Operation, ResourceType } from '../../../security/acls/acl.ts'
-import { SECRET_TOPICS } from '../../../services/secret-topics.ts'
 import { CodedError } from '../errors.ts'
 
 /**
@@ -42,7 +42,7 @@ export function hidingSubscriptions(security: ListenerSecurity): ListenerSecurit
     principal: user.principal,
     quota: (clientId) => user.quota(clientId),
     may: (operation, type, name) =>
-      !(type === ResourceType.TOPIC && SECRET_TOPICS.has(name)) && user.may(operation, type, name),
+      !(type === ResourceType.TOPIC && ownTopic(name)?.secret) && user.may(operation, type, name),
   })
   return {
     host: security.host,

@@ -1,9 +1,10 @@
 import type { KafkaClient } from '../../../client/kafka-client.ts'
+import { OWN_TOPICS } from '../../../config/own-topics.ts'
 import type { Env, Timer } from '../../../env/env.ts'
 import { CompactedLog, type KeyAndValue } from '../../../services/compacted-log.ts'
 import { REPLICATION_FACTOR } from '../streams/state-log.ts'
 
-export const CLAIMS_TOPIC = '_ottla_kinesis_subscriptions'
+export const CLAIMS_TOPIC = OWN_TOPICS.kinesisClaims.name
 /** After this time, another call takes a subscription over. */
 export const EXCLUSIVE_MS = 5_000
 /** Longer than a subscription lasts. */

@@ -1,9 +1,10 @@
 import type { KafkaClient } from '../../../client/kafka-client.ts'
 import type { Publisher } from '../../../client/publisher.ts'
+import { OWN_TOPICS } from '../../../config/own-topics.ts'
 import { CompactedLog, type Decision, type KeyAndValue } from '../../../services/compacted-log.ts'
 import type { StoredStream } from './stream.ts'
 
-export const STATE_TOPIC = '_ottla_kinesis'
+export const STATE_TOPIC = OWN_TOPICS.kinesis.name
 
 /** A node that puts records. A resharding waits for it. */
 export interface StoredWriter {

@@ -5,7 +5,7 @@ import type { KafkaClient } from '../../../client/kafka-client.ts'
 import { createTopic, deleteTopics, listTopics, type TopicListing } from '../../../client/topics.ts'
 import type { BrokerConfig } from '../../../config/broker-config.ts'
 import { CLUSTER_METADATA_TOPIC, isInternalTopic } from '../../../config/internal-topics.ts'
-import { SECRET_TOPICS } from '../../../services/secret-topics.ts'
+import { ownTopic } from '../../../config/own-topics.ts'
 
 /** What a stream takes from its topic. */
 export interface Topic {
@@ -49,11 +49,9 @@ export class Topics {
   /** Reports whether the topic is the cluster's own, and so not a stream. */
   isReserved(name: string): boolean {
     return (
-      name.startsWith('_ottla_') ||
-      name === this.#registryTopic ||
+      ownTopic(name, this.#registryTopic) !== undefined ||
       name === CLUSTER_METADATA_TOPIC ||
-      isInternalTopic(name) ||
-      SECRET_TOPICS.has(name)
+      isInternalTopic(name)
     )
   }
 

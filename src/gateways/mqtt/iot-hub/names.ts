@@ -1,4 +1,6 @@
+import { OWN_TOPICS } from '../../../config/own-topics.ts'
+
 /** Devices with their keys, their twins and sessions, and the certificate authority. */
-export const DEVICES_TOPIC = '_ottla_devices'
+export const DEVICES_TOPIC = OWN_TOPICS.devices.name
 /** Direct methods on their way between nodes. */
-export const CALLS_TOPIC = '_ottla_device_calls'
+export const CALLS_TOPIC = OWN_TOPICS.deviceCalls.name

@@ -1,5 +1,7 @@
+import { OWN_TOPICS } from '../../../config/own-topics.ts'
+
 /** Has the sessions, wills, shared subscriptions and retained messages. */
-export const STATE_TOPIC = '_ottla_mqtt'
+export const STATE_TOPIC = OWN_TOPICS.mqtt.name
 
 /** The first letter of a key, before `/`. */
 export const Kind = {

@@ -1,4 +1,6 @@
 /** What connectors are called in the cluster. docs/reference/connector-format.md has the details. */
+
+import { OWN_TOPICS } from '../../../config/own-topics.ts'
 import type { JobNames } from '../../jobs/store.ts'
 
 export const CONNECTORS = {
@@ -11,8 +13,8 @@ export const CONNECTORS = {
 } as const satisfies JobNames
 
 /** It has the configs, and so their passwords. */
-export const CONNECTORS_TOPIC = '_ottla_connectors'
-export const OFFSETS_TOPIC = '_ottla_connect_offsets'
+export const CONNECTORS_TOPIC = OWN_TOPICS.connectors.name
+export const OFFSETS_TOPIC = OWN_TOPICS.connectOffsets.name
 
 /** As in Kafka Connect, so that a sink can move between the two. */
 export function groupOf(connector: string): string {

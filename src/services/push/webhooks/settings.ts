@@ -1,6 +1,7 @@
 import type { Start } from '../../../client/starting-points.ts'
 import { CLUSTER_METADATA_TOPIC, isInternalTopic } from '../../../config/internal-topics.ts'
 import { DAY_MS, HOUR_MS, MINUTE_MS } from '../../../config/keys/row.ts'
+import { OWN_TOPICS } from '../../../config/own-topics.ts'
 import { parseDate } from '../../../env/node/date-at.ts'
 import { FilterError, parseFilter } from '../filter.ts'
 import { refuseHttpUrl } from '../http-url.ts'
@@ -21,7 +22,7 @@ import { isSecret, SECRET_FORM } from './signature.ts'
 import { invalid } from './subscription-error.ts'
 
 /** It has the secrets of all subscriptions. */
-export const SUBSCRIPTIONS_TOPIC = '_ottla_subscriptions'
+export const SUBSCRIPTIONS_TOPIC = OWN_TOPICS.webhooks.name
 
 /** What can be changed in a subscription, and is shown. */
 export interface Settings {

@@ -1,5 +1,6 @@
 import type { KafkaClient } from '../../../client/kafka-client.ts'
 import type { TopicPartition } from '../../../client/topic-partition.ts'
+import { QUERY_STATE_PREFIX } from '../../../config/own-topics.ts'
 import type { SchemaFinder } from '../topics/schema-finder.ts'
 
 export interface CheckedScript {
@@ -95,5 +96,5 @@ export function isQueryName(name: string): boolean {
 
 /** What a query uses in the cluster, besides the topics of its script. */
 export function resourcesOf(name: string): { stateTopic: string; transactionalId: string } {
-  return { stateTopic: `_ottla_query_state_${name}`, transactionalId: `ottla-query-${name}` }
+  return { stateTopic: QUERY_STATE_PREFIX + name, transactionalId: `ottla-query-${name}` }
 }

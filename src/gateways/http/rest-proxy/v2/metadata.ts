@@ -9,11 +9,7 @@ const ROUTES: readonly (readonly [string, (call: Call) => Promise<unknown>])[] =
     '/brokers',
     async ({ gateway }) => ({ brokers: (await gateway.client.nodes()).map(({ id }) => id) }),
   ],
-  [
-    '/topics',
-    async (call) =>
-      (await visibleTopics(call)).filter((each) => !each.isInternal).map(({ name }) => name),
-  ],
+  ['/topics', async (call) => (await visibleTopics(call)).map(({ name }) => name)],
   ['/topics/:topic', topicData],
   [
     '/topics/:topic/partitions',

@@ -31,7 +31,7 @@ const DEFAULT = -1
 
 export const topicRoutes: readonly ClusterRoute[] = [
   reading('/topics', async (call) => {
-    const topics = (await visibleTopics(call)).filter(({ isInternal }) => !isInternal)
+    const topics = await visibleTopics(call)
     return list(
       call,
       'KafkaTopic',

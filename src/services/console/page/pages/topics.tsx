@@ -76,7 +76,9 @@ function TopicTable({
             head: 'Topic',
             cell: (topic) => (
               <>
-                <a href={placeOf('topics', topic.name)}>{topic.name}</a> <Trouble topic={topic} />
+                <a href={placeOf('topics', topic.name)}>{topic.name}</a>{' '}
+                {topic.owner && <span class="tag">state of {topic.owner}</span>}{' '}
+                <Trouble topic={topic} />
               </>
             ),
           },

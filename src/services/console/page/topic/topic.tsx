@@ -48,6 +48,7 @@ export function Topic({ name, tab, query }: TopicProps) {
   return (
     <ShownTopicId.Provider value={topic?.topicId}>
       <Heading title={name}>
+        {topic?.owner && <span class="tag">state of {topic.owner}</span>}
         {topic?.isInternal === false && (
           <a class="button" href={sqlPlaceOf(name)}>
             Query with SQL

@@ -1,2 +1,0 @@
-/** Where registries keep their schemas, unless they are configured otherwise. */
-export const SCHEMAS_TOPIC = '_schemas'
