@@ -69,6 +69,11 @@ describe('conventions', () => {
     expect(offences(sourcesBelow('src'), banned, codeOnly)).toEqual([])
   })
 
+  it('one table names the topics of services', () => {
+    const others = sourcesBelow('src').filter(({ path }) => path !== 'src/config/own-topics.ts')
+    expect(offences(others, /(?<!_)_ottla_/, withoutComments)).toEqual([])
+  })
+
   it('every module has a README and a specific name', () => {
     const broker = readdirSync(join(root, 'src'), { withFileTypes: true }).filter((entry) =>
       entry.isDirectory(),
