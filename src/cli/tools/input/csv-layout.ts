@@ -15,6 +15,8 @@ export interface CsvLayout extends CsvDialect {
   readonly headerLine: number
   /** The first text above the header that the user has not asked to skip. */
   readonly title: string | undefined
+  /** The line below the header, if there is a weak sign that the header is a title above it. */
+  readonly otherHeaderLine?: number | undefined
 }
 
 /** The header is looked for in this many lines. */
@@ -25,6 +27,7 @@ const DELIMITERS = [',', ';', '\t', '|']
 const SEP_LINE = /^"?sep=([^\r\n])"?[,;\t ]*$/i
 /** A number, a date or a time. */
 const NUMERIC = /^[-+]?\d[\d.,:/ TZ+-]*$/
+const YEAR = /\b(19|20)\d\d\b/
 
 interface Reading {
   readonly delimiter: string
@@ -35,6 +38,7 @@ interface Reading {
   readonly fitsAll: boolean
   /** Why the header may be another line. */
   readonly doubt: string | undefined
+  readonly otherHeaderLine: number | undefined
 }
 
 /**
@@ -135,18 +139,22 @@ function readingOf(
     score: isSplit ? fitting.length : 0,
     fitsAll: isSplit && fitting.length > 1 && fitting.length === rows.length - at,
     doubt: isHeaderFirst ? undefined : doubtAbout(rows, at, followsBlank),
+    otherHeaderLine:
+      !isHeaderFirst && isSplit && mayBeTitle(rows, at) ? rows[at + 1]?.line : undefined,
   }
 }
 
 /**
  * A header below other text is wider than all of it. That text has one field a line or ends with a
  * blank line, or the header has numbers below it: anything else may be a header that lacks a name.
+ * Only a title such as `Orders, March` may be as wide as a header that has numbers below it.
  */
 function headerIndex(rows: readonly CsvRow[], followsBlank: (row: CsvRow) => boolean): number {
-  let found = 0
+  const table = rows.findIndex((row) => widthOf(row) > 1 && !isProse(row))
+  let found = table > 0 && headsNumbers(rows, table) ? table : 0
   let widest = 0
   for (const [at, row] of rows.entries()) {
-    const isWider = at > 0 && widthOf(row) > widest
+    const isWider = at > found && widthOf(row) > widest
     // The search goes on: details such as `Author,Ann` may stand between title and header.
     if (
       isWider &&
@@ -190,9 +198,11 @@ function doubtAbout(
     isNames(first) &&
     second !== undefined &&
     !followsBlank(second)
-  const later = isUnderTitle
-    ? first
-    : below.find((row, index) => followsBlank(row) && headsNumbers(rows, at + 1 + index))
+  const isDated = isProse(header) && YEAR.test(header.cells.join()) && mayBeTitle(rows, at)
+  const later =
+    isUnderTitle || isDated
+      ? first
+      : below.find((row, index) => followsBlank(row) && headsNumbers(rows, at + 1 + index))
   const other = isList ? rows[0] : later
   if (other === undefined) return undefined
   const [upper, lower] = isList ? [other, header] : [header, other]
@@ -200,6 +210,22 @@ function doubtAbout(
     `the header may be line ${upper.line} or line ${lower.line}; ` +
     `choose with ${confirm(upper)} or ${confirm(lower)}`
   )
+}
+
+/**
+ * Reports whether the next row has names, and either numbers below it, or unlike this row no spaces
+ * after its delimiters. A first record may have either too, so neither decides alone.
+ */
+function mayBeTitle(rows: readonly CsvRow[], at: number): boolean {
+  const [row, next] = rows.slice(at)
+  if (row === undefined || next === undefined || !isNames(next)) return false
+  return headsNumbers(rows, at + 1) || (isProse(row) && !rows.slice(at + 1).some(isProse))
+}
+
+/** Reports whether a row has delimiters, each with a space after it. */
+function isProse(row: CsvRow): boolean {
+  const later = row.cells.slice(1, widthOf(row))
+  return later.length > 0 && later.every((cell) => cell.startsWith(' '))
 }
 
 /** Reports whether a row has names, and a column has numbers below it and none above. */

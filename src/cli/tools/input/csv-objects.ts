@@ -35,9 +35,14 @@ export async function* csvObjects(
     return breaks > SAMPLE_LINES + (options.skipLines ?? 0) || length > MAX_SAMPLE_LENGTH
   })
   const layout = await csvLayout(head.join('').split(/\r\n?|\n/), options)
-  const { headerLine, title } = layout
+  const { headerLine, title, otherHeaderLine } = layout
   if (title !== undefined) {
     options.note(`the header is line ${headerLine}; skipped what is above it: ${shown(title)}`)
+  }
+  if (otherHeaderLine !== undefined) {
+    options.note(
+      `line ${headerLine} is taken for the header; if it is a title, use --skip-lines ${otherHeaderLine - 1}`,
+    )
   }
   const table = new Table(options)
   for await (const rows of csvRows(afterLines(chunks, headerLine - 1), layout, headerLine)) {

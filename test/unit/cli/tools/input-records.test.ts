@@ -110,6 +110,8 @@ describe('tables', () => {
     ['quotes around all', '"id";"name "\n"1";"a, b"\n"007";"c"\n'],
     ['a title', 'Orders of May\nid,name\n1,"a, b"\n007,c\n'],
     ['a title with a comma', 'Orders, May\n\nid;name\n1;a, b\n007;c\n'],
+    ['a title as wide as the header', 'Orders, March 2026\nid,name\n1,"a, b"\n007,c\n'],
+    ['wider titles', 'Acme, Inc.\nOrders, March, final\nby Ann\nid,name\n1,"a, b"\n007,c\n'],
     ['a title from a spreadsheet', 'Orders;;\n;;\nid;name;\n1;a, b;\n007;c;\n'],
     ['two files in one', 'id,name\n1,"a, b"\n\ufeffid,name\n007,c\n'],
   ])('with %s give the records of a clean one', async (_, text) => {
@@ -149,6 +151,20 @@ describe('tables', () => {
     expect((await read('t.csv', text)).values).toEqual([value])
   })
 
+  it.each([
+    ['name, city\nAnn,Rome\n', '{"name":"Ann","city":"Rome"}', true],
+    ['name,age\nAnn,none\nBob,5\n', '{"name":"Ann","age":"none"}', true],
+    ['name, city\nAnn, Rome\n', '{"name":"Ann","city":"Rome"}', false],
+    ['name, sales 2026\nAnn,5\n', '{"name":"Ann","sales 2026":"5"}', false],
+  ])(
+    'keep a first line that may be the header, and tell of doubt: %j',
+    async (text, first, isTold) => {
+      const { values, notes } = await read('t.csv', text)
+      const note = 'line 1 is taken for the header; if it is a title, use --skip-lines 1'
+      expect([values[0], notes]).toEqual([first, isTold ? [note] : []])
+    },
+  )
+
   it('keep text as it is', async () => {
     const { values } = await read('t.csv', '__proto__,2nd,c\n5" disk, x ,"Big" Joe\n')
     expect(values).toEqual(['{"__proto__":"5\\" disk","2nd":" x ","c":"\\"Big\\" Joe"}'])
@@ -169,6 +185,12 @@ describe('tables', () => {
       'column 2, which has no name',
       '--skip-lines 1',
       '{"x":"1","y":"2","z":"3"}',
+    ],
+    [
+      'Staff, May 2026\na,b\nx,y\n',
+      'may be line 1 or line 2',
+      '--skip-lines 1',
+      '{"a":"x","b":"y"}',
     ],
     ['People\n\nname\nAnn\n', 'may be line 1 or line 3', '--skip-lines 2', '{"name":"Ann"}'],
     ['{"a":1}\n', 'looks like JSON', '--format json', '{"a":1}'],
