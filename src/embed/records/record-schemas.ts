@@ -12,8 +12,6 @@ import { qualified } from '../../services/registry/subjects.ts'
 import { DATA_START, withSchemaId } from '../../services/registry/wire-format.ts'
 import type { RecordFields } from './record-reader.ts'
 
-const FIRST_MESSAGE = Buffer.of(0)
-
 /** The schemas in the topic of a registry, at one moment. */
 export class RecordSchemas {
   readonly #stored = new StoredSchemas()
@@ -29,7 +27,7 @@ export class RecordSchemas {
   toJson(id: number, bytes: Buffer, subject: string): string | { problem: string } | undefined {
     const schema = this.#stored.firstWithId(id, this.#stored.contextWithId(id, subject))
     try {
-      return schema && this.#decode(schema, bytes.subarray(DATA_START))
+      return schema && this.#parse(schema).toJson(bytes.subarray(DATA_START))
     } catch (error) {
       return { problem: errorText(error) }
     }
@@ -66,17 +64,6 @@ export class RecordSchemas {
       const data = parsed.fromJson?.(jsonText(value, encoding), messageName)
       if (data === undefined) throw new Error('schemas of this type cannot encode')
       return withSchemaId(schema.id, data)
-    }
-  }
-
-  #decode(schema: StoredSchema, data: Buffer): string {
-    const parsed = this.#parse(schema)
-    try {
-      return parsed.toJson(data)
-    } catch (error) {
-      if (schema.schemaType !== 'PROTOBUF' || data[0] === 0) throw error
-      // @kafkajs/confluent-schema-registry leaves out the index of the first message.
-      return parsed.toJson(Buffer.concat([FIRST_MESSAGE, data]))
     }
   }
 

@@ -1,33 +1,62 @@
 import { BinaryReader, BinaryWriter } from '@bufbuild/protobuf/wire'
 import { packedIndexes } from '../../../records/schema-ids.ts'
 import type { RecordType } from './format.ts'
+import { DoesNotFit } from './misfit.ts'
 import type { CompiledFile } from './proto-compiler.ts'
-import {
-  type Container,
-  MAX_DEPTH,
-  type Message,
-  messagesIn,
-  type ProtoFile,
-  quoted,
-} from './proto-file.ts'
+import { type Container, type Message, messagesIn, type ProtoFile, quoted } from './proto-file.ts'
+import { protobufMisfit } from './protobuf-validation.ts'
 
 // In Confluent's wire format, a record begins with its message indexes: the number of its message
 // in the file, of the one inside that, and so on. An empty list is short for the first message.
+// @kafkajs/confluent-schema-registry writes no indexes, and by default the first message.
 
-/** Returns the message of a record, and the bytes behind its indexes. Throws an `Error`. */
+/** A byte below it would be the tag of a field 0, so no message begins with it. */
+const LOWEST_TAG = 8
+const NO_MESSAGE = 'its message indexes name no message of the schema'
+
+/**
+ * Returns the message of a record, and its bytes. A record without indexes counts as the first
+ * message only if that has all of its fields, since it may be another one. Throws `DoesNotFit`.
+ */
 export function readIndexes(compiled: CompiledFile, data: Uint8Array): [Message, Uint8Array] {
   const file = indexedFile(compiled)
-  const reader = new BinaryReader(data)
-  const length = reader.sint32()
-  if (length < 0 || length > MAX_DEPTH) throw new RangeError(`there cannot be ${length} indexes`)
-  const indexes = length === 0 ? [0] : Array.from({ length }, () => reader.sint32())
-  let message: Message | undefined
-  for (const index of indexes) {
-    message = counted(message ?? file, file)[index]
-    if (message === undefined) break
+  const indexed = behindIndexes(file, data)
+  const [first] = counted(file, file)
+  if (first === undefined || (data[0] ?? LOWEST_TAG) < LOWEST_TAG) {
+    if (indexed === undefined) throw new DoesNotFit(NO_MESSAGE)
+    return indexed
   }
-  if (message === undefined) throw new RangeError(`the file has no message ${indexes}`)
-  return [message, data.subarray(reader.pos)]
+  // The first byte is a tag, or it counts four indexes or more.
+  const { symbols } = compiled
+  const misfit = protobufMisfit(first, data, symbols, { steps: 0 }, 'refuse')
+  if (misfit !== undefined) {
+    if (indexed !== undefined) return indexed
+    throw new DoesNotFit(
+      `${NO_MESSAGE}, and without them it is no ${first.fullName}: ${misfit.withoutData}`,
+    )
+  }
+  if (indexed === undefined || protobufMisfit(...indexed, symbols, { steps: 0 }))
+    return [first, data]
+  throw new DoesNotFit(
+    `it may be ${indexed[0].fullName} with message indexes, or ${first.fullName} without them`,
+  )
+}
+
+/** Returns undefined unless the data begins with the indexes of a message of the file. */
+function behindIndexes(file: ProtoFile, data: Uint8Array): [Message, Uint8Array] | undefined {
+  const reader = new BinaryReader(data)
+  try {
+    const length = reader.sint32()
+    let message = length === 0 ? counted(file, file)[0] : undefined
+    for (let depth = 0; depth < length; depth++) {
+      message = counted(message ?? file, file)[reader.sint32()]
+      if (message === undefined) break
+    }
+    return message && [message, data.subarray(reader.pos)]
+  } catch {
+    // The reader has several kinds of errors for bytes that are no numbers.
+    return undefined
+  }
 }
 
 /**

@@ -4,17 +4,20 @@ import { type Field, MAX_DEPTH, MAX_FIELD_NUMBER, type Message } from './proto-f
 import type { Symbols } from './proto-symbols.ts'
 import { enumValueOf, fits, hasType, membersOf, wireTypeOf } from './proto-wire.ts'
 
+type UnknownFields = 'pass' | 'refuse'
+
 /**
- * Checks a message in the binary format. Fields that the schema does not have pass, since programs
- * hand on those of newer versions. A known field that a reader would skip does not.
+ * Checks a message in the binary format. By default, fields that the schema does not have pass, since
+ * programs hand on those of newer versions. A known field that a reader would skip does not.
  */
 export function protobufMisfit(
   type: Message,
   bytes: Uint8Array,
   symbols: Symbols,
   effort: Effort,
+  unknownFields: UnknownFields = 'pass',
 ): Misfit | undefined {
-  const check = new ProtobufCheck(bytes, symbols, effort)
+  const check = new ProtobufCheck(bytes, symbols, effort, unknownFields)
   try {
     check.message(type, bytes.length, 0)
     return undefined
@@ -29,14 +32,16 @@ class ProtobufCheck {
   readonly #bytes: Uint8Array
   readonly #symbols: Symbols
   readonly #effort: Effort
+  readonly #unknownFields: UnknownFields
   #at = 0
   /** The low 32 bits of the last varint. */
   #low = 0
 
-  constructor(bytes: Uint8Array, symbols: Symbols, effort: Effort) {
+  constructor(bytes: Uint8Array, symbols: Symbols, effort: Effort, unknownFields: UnknownFields) {
     this.#bytes = bytes
     this.#symbols = symbols
     this.#effort = effort
+    this.#unknownFields = unknownFields
   }
 
   /** Reads up to `end`, or to the end tag of this group. An unknown group has no type. */
@@ -60,6 +65,9 @@ class ProtobufCheck {
       }
       const field =
         members?.byNumber.get(number) ?? (type && this.#symbols.extensionOf(type, number))
+      if (field === undefined && type !== undefined && this.#unknownFields === 'refuse') {
+        throw new DoesNotFit(`there is a field that ${type.name} does not have`)
+      }
       if (field === undefined || !hasType(field)) this.#skipValue(wireType, number, end, depth)
       else {
         this.path.push(field.name)

@@ -1,5 +1,5 @@
 import type { JsonForm, ParsedSchema, RecordType, SchemaFormat } from './format.ts'
-import { type Effort, type Misfit, misfitAt } from './misfit.ts'
+import { DoesNotFit, type Effort, type Misfit, misfitAt } from './misfit.ts'
 import { type CompiledFile, compile, withoutByteOrderMark } from './proto-compiler.ts'
 import { descriptorOf } from './proto-descriptor-writer.ts'
 import type { Message } from './proto-file.ts'
@@ -67,8 +67,7 @@ class ProtobufSchema implements ParsedSchema {
 
   misfitOf(data: Buffer, effort: Effort): Misfit | undefined {
     const found = this.#messageOf(data)
-    if (found === undefined)
-      return misfitAt([], 'its message indexes name no message of the schema')
+    if (found instanceof DoesNotFit) return misfitAt([], found.message)
     return protobufMisfit(...found, this.#compiled.symbols, effort)
   }
 
@@ -77,15 +76,16 @@ class ProtobufSchema implements ParsedSchema {
   }
 
   recordNameOf(data: Buffer): string | undefined {
-    return this.#messageOf(data)?.[0].fullName
+    const found = this.#messageOf(data)
+    return found instanceof DoesNotFit ? undefined : found[0].fullName
   }
 
-  #messageOf(data: Buffer): [Message, Uint8Array] | undefined {
+  #messageOf(data: Buffer): [Message, Uint8Array] | DoesNotFit {
     try {
       return readIndexes(this.#compiled, data)
-    } catch {
-      // The reader has several kinds of errors for bytes that are no numbers.
-      return undefined
+    } catch (error) {
+      if (error instanceof DoesNotFit) return error
+      throw error
     }
   }
 }

@@ -93,7 +93,9 @@ describe('Protobuf', () => {
     ['00 7801 7b 0801 7c', undefined],
     ['00 1d 01000000', undefined],
     ['0202 0a0161', undefined],
-    ['', 'its message indexes name no message of the schema'],
+    ['', undefined],
+    ['0807', undefined],
+    ['02', 'its message indexes name no message of the schema'],
     ['0204', 'its message indexes name no message of the schema'],
     ['00 0a0161', 'field id: it is not written as the type int64'],
     ['00 08', 'field id: the data ends too early'],
@@ -124,6 +126,55 @@ describe('Protobuf', () => {
       'shop.Refund',
     ])
     expect(three.recordNameOf(hex('040000'))).toBe('shop.Order.Item')
+  })
+})
+
+describe('Protobuf without message indexes', () => {
+  const shop = parsed(
+    'PROTOBUF',
+    `syntax = "proto3"; package shop;
+     message Order { int32 id = 1; string item = 2;
+       message E { message F { message G { int32 n = 1; } } } }
+     message Refund { string reason = 1; bool full = 3; }`,
+  )
+
+  // These bytes and the next two are those of @kafkajs/confluent-schema-registry 3.9.0.
+  it.each([
+    ['08071203746561', { id: 7, item: 'tea' }],
+    ['1203746561', { item: 'tea' }],
+    ['', {}],
+  ])('%j is the first message', (data, value) => {
+    expect(JSON.parse(shop.toJson(hex(data)))).toEqual(value)
+    expect(misfitOf(shop, hex(data))).toBeUndefined()
+    expect(shop.recordNameOf(hex(data))).toBe('shop.Order')
+  })
+
+  it.each([
+    ['0a0178', 'it is no shop.Order: field id: it is not written as the type int32'],
+    ['1801', 'it is no shop.Order: there is a field that Order does not have'],
+  ])('%s, a Refund, is not taken for the first message', (data, cause) => {
+    expect(() => shop.toJson(hex(data))).toThrow(cause)
+    expect(misfitOf(shop, hex(data))?.message).toContain(cause)
+  })
+
+  it('is told from four indexes, which begin with the same byte as the field 1', () => {
+    const deep = shop.fromJson!('{"n":5}', 'Order.E.F.G')
+    expect([deep[0], shop.toJson(deep)]).toEqual([8, '{"n":5}'])
+  })
+
+  it('is refused if both readings fit, and only then', () => {
+    const both = parsed(
+      'PROTOBUF',
+      `syntax = "proto3"; message M { bytes b = 1; int32 c = 2; } message N {}
+       message O { message P { message Q { message R { message S { string s = 2; } } } } }`,
+    )
+    // Either five indexes, or the field b with four bytes.
+    const start = '0a 04 00000000'
+    expect(() => both.toJson(hex(start))).toThrow(
+      'it may be O.P.Q.R.S with message indexes, or M without them',
+    )
+    expect(both.toJson(hex(`${start} 1007`))).toBe('{"b":"AAAAAA==","c":7}')
+    expect(both.toJson(hex(`${start} 120161`))).toBe('{"s":"a"}')
   })
 })
 
