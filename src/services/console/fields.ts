@@ -1,12 +1,10 @@
 import type { ReceivedRecord } from '../../client/received-records.ts'
+import { DATA_START, schemaIdOf } from '../registry/wire-format.ts'
 import type { FieldData, RecordData } from './data.ts'
 import { originOf } from './dead-letters.ts'
 
 /** Longer fields are cut, so that a page of large records stays small. */
 const MAX_TEXT_BYTES = 64 * 1024
-/** Confluent's wire format: a zero byte, the id of the schema, the data. */
-const MAGIC = 0
-const SCHEMA_ID_END = 5
 /** Replaces invalid bytes when UTF-8 is decoded. */
 const REPLACEMENT = '\ufffd'
 
@@ -33,7 +31,7 @@ export async function recordData(record: ReceivedRecord, toJson: ToJson): Promis
 }
 
 export function mayHaveSchema(bytes: Buffer): boolean {
-  return bytes.length > SCHEMA_ID_END && bytes[0] === MAGIC
+  return schemaIdOf(bytes) !== undefined
 }
 
 async function fieldData(bytes: Buffer | null, toJson: ToJson): Promise<FieldData | null> {
@@ -41,9 +39,10 @@ async function fieldData(bytes: Buffer | null, toJson: ToJson): Promise<FieldDat
   const isTyped = mayHaveSchema(bytes)
   const json = isTyped ? await toJson(bytes) : undefined
   const number = json === undefined ? numberIn(bytes) : undefined
-  const hasSchema = isTyped && number === undefined
+  const hasSchema =
+    json !== undefined || (isTyped && number === undefined && bytes.length > DATA_START)
   const content =
-    json === undefined ? bytes.subarray(hasSchema ? SCHEMA_ID_END : 0) : Buffer.from(json)
+    json === undefined ? bytes.subarray(hasSchema ? DATA_START : 0) : Buffer.from(json)
   return {
     ...(textOf(content) ?? { text: number ?? dotted(content), isBinary: true }),
     ...(hasSchema ? { schemaId: bytes.readUInt32BE(1) } : {}),

@@ -293,11 +293,13 @@ describe('the console', () => {
       await register('b', { schema: proto, schemaType: 'PROTOBUF' }),
       Buffer.from([4, 2, 0, 8, 42]),
     ]
-    await produce('typed', [Buffer.concat(inAvro), Buffer.concat(inProtobuf)])
+    // Without message indexes, an empty message is nothing but the id.
+    await produce('typed', [Buffer.concat(inAvro), Buffer.concat(inProtobuf), inProtobuf[0]!])
     const { records: given } = await records('typed', { from: 'oldest' })
     expect(given.map(({ value }) => [value?.schemaId, value?.text])).toEqual([
       [1, '{"name":"Anna"}'],
       [2, '{"n":"42"}'],
+      [2, '{}'],
     ])
   })
 
