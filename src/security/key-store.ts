@@ -92,18 +92,14 @@ export function isExpired({ certificateChain }: TlsIdentity, nowMs: number): boo
 
 /**
  * Returns all certificates of a trust store, including those of its private keys, as Java does.
- * Throws `StoreError`. `known` is an earlier result, which is not checked again: a hundred
- * certificates take tenths of a second.
+ * Throws `StoreError`.
  */
-export function trustedOf({ identities, certificates }: StoreContent, known?: string): string {
+export function trustedOf({ identities, certificates }: StoreContent): string {
   const all = [...certificates, ...identities.flatMap((identity) => identity.certificates)]
   if (all.length === 0) throw new StoreError('has no certificate')
-  const trusted = all.join('')
   // OpenSSL would ignore it and all that follow, and then refuse their clients.
-  if (trusted !== known && !all.every(isReadable)) {
-    throw new StoreError('has a certificate that cannot be read')
-  }
-  return trusted
+  if (!all.every(isReadable)) throw new StoreError('has a certificate that cannot be read')
+  return all.join('')
 }
 
 function isReadable(certificate: string): boolean {

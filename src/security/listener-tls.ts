@@ -1,9 +1,10 @@
+import { isDeepStrictEqual } from 'node:util'
 import { errorText } from '../base/error-text.ts'
 import type { BrokerConfig, BrokerKey } from '../config/broker-config.ts'
 import { ConfigError } from '../config/config-error.ts'
 import { lenderOf } from '../config/listeners.ts'
 import type { TlsClientSettings, TlsIdentity, TlsProtocol, TlsServerSettings } from '../env/env.ts'
-import { identityOf, readPem, readStore, trustedOf } from './key-store.ts'
+import { identityOf, readPem, readStore, type StorePasswords, trustedOf } from './key-store.ts'
 import type { StoreContent } from './store-content.ts'
 import { StoreError } from './store-error.ts'
 
@@ -14,13 +15,16 @@ export type ReadFile = (path: string) => Buffer
 
 const PROTOCOLS: readonly TlsProtocol[] = ['TLSv1.2', 'TLSv1.3']
 
-/** Converts the `ssl.…` keys of one listener to settings for the network. */
+/**
+ * Converts the `ssl.…` keys of one listener to settings for the network. Each call reads the files,
+ * but opens a store only if its content or its passwords have changed: that takes up to a second.
+ */
 export class ListenerTls {
   readonly #config: BrokerConfig
   readonly #readFile: ReadFile
   readonly #listener: string
-  /** The certificates that were trusted last. */
-  #known: string | undefined
+  readonly #keyStore = new LastOpened(identityOf)
+  readonly #trustStore = new LastOpened(trustedOf)
 
   constructor(config: BrokerConfig, readFile: ReadFile, listener: string) {
     this.#config = config
@@ -70,51 +74,46 @@ export class ListenerTls {
     const key = this.#get('ssl.keystore.key')
     const chain = this.#get('ssl.keystore.certificate.chain')
     if (key !== null || chain !== null) {
-      return this.#using('ssl.keystore.key', '', async () => {
-        const content = readPem(`${key ?? ''}\n${chain ?? ''}`, this.#get('ssl.key.password'))
-        return identityOf(content)
-      })
+      return this.#using('ssl.keystore.key', '', () =>
+        this.#keyStore.of(readPem, `${key ?? ''}\n${chain ?? ''}`, this.#get('ssl.key.password')),
+      )
     }
     if (location === null) {
       throw this.#refusal('ssl.keystore.location', '', 'is required for TLS')
     }
-    return this.#using('ssl.keystore.location', location, async () =>
-      identityOf(await this.#store(location, 'ssl.keystore.password')),
+    return this.#using('ssl.keystore.location', location, () =>
+      this.#keyStore.of(readStore, this.#read(location), this.#passwords('ssl.keystore.password')),
     )
   }
 
   async #trusted(): Promise<string | undefined> {
-    this.#known = await this.#readTrusted()
-    return this.#known
-  }
-
-  async #readTrusted(): Promise<string | undefined> {
     const inline = this.#get('ssl.truststore.certificates')
     if (inline !== null) {
-      return this.#using('ssl.truststore.certificates', '', async () =>
-        trustedOf(readPem(inline, null), this.#known),
+      return this.#using('ssl.truststore.certificates', '', () =>
+        this.#trustStore.of(readPem, inline, null),
       )
     }
     const location = this.#get('ssl.truststore.location')
     if (location === null) return undefined
-    return this.#using('ssl.truststore.location', location, async () =>
-      trustedOf(await this.#store(location, 'ssl.truststore.password'), this.#known),
+    return this.#using('ssl.truststore.location', location, () =>
+      this.#trustStore.of(
+        readStore,
+        this.#read(location),
+        this.#passwords('ssl.truststore.password'),
+      ),
     )
   }
 
-  async #store(
-    location: string,
-    passwordKey: 'ssl.keystore.password' | 'ssl.truststore.password',
-  ): Promise<StoreContent> {
-    let bytes: Buffer
+  #read(location: string): Buffer {
     try {
-      bytes = this.#readFile(location)
+      return this.#readFile(location)
     } catch (error) {
-      const why = errorText(error)
-      throw new StoreError(`cannot be read: ${why}`)
+      throw new StoreError(`cannot be read: ${errorText(error)}`)
     }
-    const passwords = { store: this.#get(passwordKey), key: this.#get('ssl.key.password') }
-    return readStore(bytes, passwords)
+  }
+
+  #passwords(key: 'ssl.keystore.password' | 'ssl.truststore.password'): StorePasswords {
+    return { store: this.#get(key), key: this.#get('ssl.key.password') }
   }
 
   /**
@@ -144,5 +143,26 @@ export class ListenerTls {
 
   #refusal(key: BrokerKey, value: string, reason: string): ConfigError {
     return new ConfigError(key, value, reason, `listener ${this.#listener}`)
+  }
+}
+
+/** Remembers what the last store gave, be it a value or a refusal. */
+class LastOpened<Value> {
+  readonly #take: (content: StoreContent) => Value
+  #last: { readonly input: unknown; readonly outcome: Promise<Value> } | undefined
+
+  constructor(take: (content: StoreContent) => Value) {
+    this.#take = take
+  }
+
+  of<Input extends unknown[]>(
+    read: (...input: Input) => StoreContent | Promise<StoreContent>,
+    ...input: Input
+  ): Promise<Value> {
+    if (this.#last === undefined || !isDeepStrictEqual(this.#last.input, input)) {
+      const open = async () => this.#take(await read(...input))
+      this.#last = { input, outcome: open() }
+    }
+    return this.#last.outcome
   }
 }

@@ -28,6 +28,7 @@ export class NodeLogin {
   /** Undefined if the listener has no SASL. */
   readonly authenticate: ((send: SaslRequests) => Promise<number>) | undefined
   readonly #options: NodeLoginOptions
+  readonly #tls: ListenerTls
   #credentials: SaslCredentials | undefined
   #settings: TlsClientSettings | undefined
   #readAtMs = 0
@@ -35,6 +36,7 @@ export class NodeLogin {
   /** Throws `ConfigError` if SASL is required and no credentials are configured. */
   constructor(options: NodeLoginOptions) {
     this.#options = options
+    this.#tls = new ListenerTls(options.config, options.readFile, options.listener.name)
     if (!usesSasl(options.listener.securityProtocol)) return
     this.#credentials = credentialsOf(options)
     this.authenticate = (send) => authenticate(this.#currentCredentials(), send, options.random)
@@ -70,12 +72,12 @@ export class NodeLogin {
    * is being written, the previous settings stay in effect.
    */
   async #currentSettings(): Promise<TlsClientSettings> {
-    const { config, clock, readFile, listener } = this.#options
+    const { config, clock } = this.#options
     const nowMs = clock.monotonicMs()
     const isOld = nowMs - this.#readAtMs > config.get('ottla.ssl.reload.interval.ms')
     if (this.#settings !== undefined && !isOld) return this.#settings
     try {
-      this.#settings = await new ListenerTls(config, readFile, listener.name).clientSettings()
+      this.#settings = await this.#tls.clientSettings()
       this.#readAtMs = nowMs
     } catch (error) {
       if (this.#settings === undefined || !(error instanceof ConfigError)) throw error

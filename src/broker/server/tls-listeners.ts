@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from 'node:util'
 import type { BrokerConfig } from '../../config/broker-config.ts'
 import { ConfigError } from '../../config/config-error.ts'
 import {
@@ -22,6 +23,8 @@ interface TlsListener {
   readonly tls: ListenerTls
   readonly listener: Listener
   settings: TlsServerSettings
+  /** The last settings that the listener did not take, which are not tried again. */
+  refused?: { readonly settings: TlsServerSettings; readonly error: TlsError }
 }
 
 /**
@@ -101,19 +104,30 @@ export class TlsListeners {
     for (const each of [...this.#listeners]) {
       try {
         const settings = await each.tls.settings()
-        if (JSON.stringify(settings) === JSON.stringify(each.settings)) continue
-        const isNew = settings.identity.certificateChain !== each.settings.identity.certificateChain
-        if (isNew && isExpired(settings.identity, this.#options.clock.now())) {
-          throw new TlsError('EXPIRED', 'the certificate has expired')
-        }
-        each.listener.renewTls(settings)
-        each.settings = settings
+        if (isDeepStrictEqual(settings, each.settings)) continue
+        this.#renew(each, settings)
         this.#options.logger.info({ listener: each.name }, 'TLS stores reloaded')
       } catch (error) {
         if (!isInvalid(error)) throw error
         const fields = { listener: each.name, problem: error.message }
         this.#options.logger.warn(fields, 'new TLS stores are invalid; the old ones stay in use')
       }
+    }
+  }
+
+  /** Throws `TlsError`. */
+  #renew(each: TlsListener, settings: TlsServerSettings): void {
+    if (each.refused && isDeepStrictEqual(settings, each.refused.settings)) throw each.refused.error
+    const isNew = settings.identity.certificateChain !== each.settings.identity.certificateChain
+    if (isNew && isExpired(settings.identity, this.#options.clock.now())) {
+      throw new TlsError('EXPIRED', 'the certificate has expired')
+    }
+    try {
+      each.listener.renewTls(settings)
+      each.settings = settings
+    } catch (error) {
+      if (error instanceof TlsError) each.refused = { settings, error }
+      throw error
     }
   }
 }

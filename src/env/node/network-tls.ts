@@ -3,6 +3,8 @@ import type net from 'node:net'
 import timers from 'node:timers'
 import tls from 'node:tls'
 import type { Chunk } from '#protocol'
+import { getOrMake } from '../../base/get-or-make.ts'
+import { keepNewest } from '../../base/keep-newest.ts'
 import {
   type Socket,
   type SocketAddresses,
@@ -23,6 +25,10 @@ const HANDSHAKES_PER_TURN = 4
 const NO_HANDSHAKE = 'the client left during the handshake, or its certificate is not trusted'
 /** OpenSSL's errors for SHA-1 signatures and keys below 2048 bits, which old test set-ups use. */
 const TOO_WEAK = /md too weak|key too small|ee key too small/
+
+const MAX_CLIENT_CONTEXTS = 16
+/** A hundred trusted certificates take tenths of a second to parse, so connections share that. */
+const clientContexts = new Map<string, tls.SecureContext>()
 
 /** Optional certificates must be valid too, if they are presented; see `#secured`. */
 const certificateRules = ({ clientAuth }: TlsServerSettings) => ({
@@ -153,7 +159,7 @@ export function secured(
   return new Promise((resolve, reject) => {
     const secure = withReadableErrors(() =>
       tls.connect({
-        ...contextOptions(settings),
+        secureContext: clientContext(settings),
         socket,
         ...(serverName === undefined || isAddress(serverName) ? {} : { servername: serverName }),
         checkServerIdentity: (_, certificate) =>
@@ -294,6 +300,15 @@ class TlsSocket implements Socket {
     if (!this.#dropped && !isProbe) this.#error ??= new TlsError('NO_HANDSHAKE', NO_HANDSHAKE)
     this.#receiver?.closed(this.#error)
   }
+}
+
+function clientContext(settings: TlsSettings): tls.SecureContext {
+  const { identity, trusted, protocols, cipherSuites } = settings
+  const key = JSON.stringify([identity, trusted, protocols, cipherSuites])
+  const make = () => tls.createSecureContext(contextOptions(settings))
+  const context = getOrMake(clientContexts, key, make)
+  keepNewest(clientContexts, MAX_CLIENT_CONTEXTS)
+  return context
 }
 
 function contextOptions(settings: TlsSettings): tls.SecureContextOptions {

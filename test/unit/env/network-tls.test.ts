@@ -3,7 +3,7 @@ import { once } from 'node:events'
 import net from 'node:net'
 import { Duplex } from 'node:stream'
 import tls from 'node:tls'
-import { afterEach, describe, expect, test } from 'vitest'
+import { afterEach, describe, expect, test, vi } from 'vitest'
 import {
   type Listener,
   type Socket,
@@ -379,6 +379,17 @@ describe('outgoing TLS connections', () => {
     socket.start(echo)
     socket.write([Buffer.from('hel'), Buffer.from('lo')])
     expect(await answered).toBe('hello')
+  })
+
+  test('do not parse the same certificates again', async () => {
+    const { listener } = await echoServer()
+    const connect = async () =>
+      (await network.connect('127.0.0.1', listener.port, { ...trust })).destroy()
+    await connect()
+    const parse = vi.spyOn(tls, 'createSecureContext')
+    cleanUp.push(() => parse.mockRestore())
+    await connect()
+    expect(parse).not.toHaveBeenCalled()
   })
 
   test('are refused for other hosts and untrusted certificates', async () => {

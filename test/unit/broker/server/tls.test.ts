@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import tls from 'node:tls'
 import { Kafka, logLevel } from 'kafkajs'
-import { afterEach, beforeEach, expect, test } from 'vitest'
+import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import { ErrorCode } from '#protocol'
 import { BrokerConfig } from '../../../../src/config/broker-config.ts'
 import type { Disk, Logger } from '../../../../src/env/env.ts'
@@ -208,6 +208,16 @@ test('a changed key store is reloaded without a restart; an unusable one is logg
     })
     socket.on('error', reject)
   })
+})
+
+test('settings that OpenSSL refuses are reported at each reload, but tried only once', async () => {
+  const keys = { ...inline, listeners: 'SSL://127.0.0.1:0', 'ottla.ssl.reload.interval.ms': '100' }
+  const { context } = await start(keys)
+  const parse = vi.spyOn(tls, 'createSecureContext')
+  cleanUp.push(() => parse.mockRestore())
+  context.config.setDynamic('broker', new Map([['ssl.cipher.suites', 'NONE_SUCH']]))
+  await until(() => log.filter(({ message }) => message.includes('are invalid')).length > 1)
+  expect(parse).toHaveBeenCalledOnce()
 })
 
 test('a client that is one too many is not told that the listener lacks TLS', async () => {
