@@ -4,6 +4,7 @@ import { inChunks } from '../base/in-chunks.ts'
 import { ANY_ACL, listAcls } from '../client/acls.ts'
 import { BrokerError } from '../client/broker-error.ts'
 import type { KafkaClient } from '../client/kafka-client.ts'
+import { TimeBudget } from '../env/time-budget.ts'
 import { type Acl, aclKey, PatternType, ResourceType, WILDCARD } from '../security/acls/acl.ts'
 import type { Cluster } from './cluster.ts'
 import { lacksPermission, refusal } from './problems.ts'
@@ -37,15 +38,21 @@ export async function syncAcls(
   const atSource = await sourceAcls(source)
   if (atSource === undefined) return { aclCount: 0, clusterAclCount: 0, problems }
   const isWanted = aclFilter(topics)
-  const wanted = new Map(atSource.filter(isWanted).map((acl) => [aclKey(acl), acl]))
+  const budget = new TimeBudget(cluster.host.clock)
+  const wanted = new Map<string, Acl>()
+  for (const acl of atSource) {
+    if (isWanted(acl)) wanted.set(aclKey(acl), acl)
+    if (budget.isOver()) await budget.pause()
+  }
   const aclCount = wanted.size
   const stale: string[] = []
   for (const acl of cluster.image.acls.values()) {
+    if (budget.isOver()) await budget.pause()
     if (wanted.delete(aclKey(acl))) continue
     if (isWanted(acl) && acl.id === idOf(name, acl)) stale.push(acl.id)
   }
-  const missing = [...wanted.values()].map((acl) => ({ id: idOf(name, acl), ...acl }))
-  for (const added of inChunks(missing, ACLS_PER_CHANGE)) {
+  for (const missing of inChunks([...wanted.values()], ACLS_PER_CHANGE)) {
+    const added = missing.map((acl) => ({ id: idOf(name, acl), ...acl }))
     problems.push(...(await cluster.alter(name, { type: 'acls', added, removedIds: [] })))
   }
   for (const removedIds of inChunks(stale, ACLS_PER_CHANGE)) {

@@ -11,6 +11,7 @@ import { type GroupListing, listGroups } from '../client/groups.ts'
 import type { KafkaClient } from '../client/kafka-client.ts'
 import { listOffsets, OffsetTime } from '../client/offsets.ts'
 import { partitionKey, type TopicPartition } from '../client/topic-partition.ts'
+import { TimeBudget } from '../env/time-budget.ts'
 import type { Cluster } from './cluster.ts'
 import { lacksPermission, problemOf, someOf } from './problems.ts'
 
@@ -59,12 +60,12 @@ export class OffsetSync {
     const nowMs = this.#cluster.host.clock.monotonicMs()
     const reviews = isLast || nowMs - this.#reviewedMs > REVIEW_MS
     if (reviews) this.#reviewedMs = nowMs
-    const failures = new Failures()
+    const failures = new Failures(new TimeBudget(this.#cluster.host.clock))
     const listed = await listGroups(this.#source)
     const shareGroupIds = listed.filter(isShareGroup).map(({ groupId }) => groupId)
     const atSource = await this.#read(listed, isLast, failures)
     if (atSource.length === 0) return { groups: [], shareGroupIds, problems: failures.problems }
-    const clamp = await this.#clamping(atSource.flatMap(({ offsets }) => offsets))
+    const clamp = await this.#clamping(atSource)
     const here = new Map((await listGroups(this.#cluster.client)).map((one) => [one.groupId, one]))
     const before = this.#synced
     this.#synced = new Map()
@@ -112,8 +113,14 @@ export class OffsetSync {
   }
 
   /** An offset beyond the copy would make a consumer reset its position after a failover. */
-  async #clamping(partitions: readonly TopicPartition[]) {
-    const distinct = [...new Map(partitions.map((one) => [partitionKey(one), one])).values()]
+  async #clamping(groups: readonly SourceGroup[]) {
+    const budget = new TimeBudget(this.#cluster.host.clock)
+    const partitions = new Map<string, TopicPartition>()
+    for (const { offsets } of groups) {
+      for (const one of offsets) partitions.set(partitionKey(one), one)
+      if (budget.isOver(true)) await budget.pause()
+    }
+    const distinct = [...partitions.values()]
     const offsetsAt = async (time: number) => {
       const offsets = new Map<string, number>()
       for (const some of inChunks(distinct, PARTITIONS_PER_REQUEST)) {
@@ -188,6 +195,11 @@ function isActive(group: GroupListing | undefined): boolean {
 /** Works on groups, each of which can fail separately. */
 class Failures {
   readonly #failed: { readonly groupId: string; readonly reason: string }[] = []
+  readonly #budget: TimeBudget
+
+  constructor(budget: TimeBudget) {
+    this.#budget = budget
+  }
 
   async each<Group extends { readonly listing: GroupListing }, Result>(
     groups: readonly Group[],
@@ -205,7 +217,11 @@ class Failures {
         this.#failed.push({ groupId: group.listing.groupId, reason })
       }
     }
-    for (const some of inChunks(groups, GROUPS_AT_ONCE)) await Promise.all(some.map(attempt))
+    for (const some of inChunks(groups, GROUPS_AT_ONCE)) {
+      await Promise.all(some.map(attempt))
+      // Groups whose offsets are unchanged wait for no request.
+      if (this.#budget.isOver(true)) await this.#budget.pause()
+    }
     return results
   }
 
