@@ -4,6 +4,7 @@ import {
 } from '#protocol'
 import { accepted, BrokerError } from './broker-error.ts'
 import { assignedPartitions } from './group-member.ts'
+import { consumes } from './groups.ts'
 import type { KafkaClient, Node } from './kafka-client.ts'
 import type { TopicPartition } from './topic-partition.ts'
 
@@ -85,7 +86,8 @@ async function describeConsumerGroup(
       instanceId: member.groupInstanceId,
       clientId: member.clientId,
       host: member.clientHost,
-      assignment: assignedPartitions(member.memberAssignment),
+      // Other groups, such as those of Kafka Connect, have assignments in formats of their own.
+      assignment: consumes(group) ? assignedPartitions(member.memberAssignment) : [],
       epoch: undefined,
       target: undefined,
     })),

@@ -254,15 +254,14 @@ function subscribedTopics(metadata: Buffer): readonly string[] {
   return readConsumerProtocolSubscription(metadata, 2, metadata.length, 0).topics
 }
 
-/** Decodes the assignment of a member of a classic group. */
+/** Decodes the assignment of a member of a classic group. All versions have the same fields. */
 export function assignedPartitions(assignment: Buffer): TopicPartition[] {
   if (assignment.length === 0) return []
-  const version = Math.min(assignment.readInt16BE(0), MESSAGE_VERSION)
   return readConsumerProtocolAssignment(
     assignment,
     2,
     assignment.length,
-    version,
+    0,
   ).assignedPartitions.flatMap(({ topic, partitions }) =>
     partitions.map((partition) => ({ topic, partition })),
   )

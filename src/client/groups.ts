@@ -42,7 +42,7 @@ export async function listGroups(
  * Reports whether a group is a consumer group. Others, such as those of Kafka Connect, use the same
  * coordinators.
  */
-export function consumes({ protocolType }: GroupListing): boolean {
+export function consumes({ protocolType }: Pick<GroupListing, 'protocolType'>): boolean {
   return protocolType === 'consumer' || protocolType === ''
 }
 

@@ -1,5 +1,5 @@
 import type { Member } from './classic/classic-group-member.ts'
-import { readSubscription } from './consumer/embedded-protocol.ts'
+import { readSubscribedTopics } from './consumer/embedded-protocol.ts'
 
 export type TopicSet = Pick<ReadonlySet<string>, 'has'>
 
@@ -16,9 +16,9 @@ export function subscribedTopics(group: {
 }): ReadonlySet<string> | undefined {
   const topics = new Set<string>()
   for (const member of group.members.values()) {
-    const subscription = readSubscription(member.subscriptionFor(group.protocolName))
-    if (subscription === undefined) return undefined
-    for (const topic of subscription.topics) topics.add(topic)
+    const own = readSubscribedTopics(member.subscriptionFor(group.protocolName))
+    if (own === undefined) return undefined
+    for (const topic of own) topics.add(topic)
   }
   return topics
 }

@@ -21,6 +21,14 @@ export function readSubscription(metadata: Buffer): ConsumerProtocolSubscription
   return read(readConsumerProtocolSubscription, metadata)
 }
 
+/**
+ * Reads only the fields of version 0, as Kafka does when it needs no more than the topics.
+ * @platformatic/kafka and kafkajs before 2.2.2 announce version 1 but write no other fields.
+ */
+export function readSubscribedTopics(metadata: Buffer): readonly string[] | undefined {
+  return read(readConsumerProtocolSubscription, metadata, 0)?.topics
+}
+
 export function readAssignment(assignment: Buffer): ConsumerProtocolAssignment | undefined {
   return read(readConsumerProtocolAssignment, assignment)
 }
@@ -63,10 +71,11 @@ function versionOf(bytes: Buffer): number {
 function read<Message>(
   reader: (bytes: Buffer, start: number, end: number, version: number) => Message,
   bytes: Buffer,
+  version?: number,
 ): Message | undefined {
   if (bytes.length < 2) return undefined
   try {
-    return reader(bytes, 2, bytes.length, versionOf(bytes))
+    return reader(bytes, 2, bytes.length, version ?? versionOf(bytes))
   } catch (error) {
     if (error instanceof ProtocolError) return undefined
     throw error

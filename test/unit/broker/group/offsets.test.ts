@@ -369,6 +369,22 @@ describe('OffsetDelete', () => {
     expect(await world.offsets()).toEqual({ 't-0': 1 })
   })
 
+  it.each([1, 3, 9])(
+    'finds the topics of a subscription v%i with the fields of v0',
+    async (version) => {
+      const world = await groupWorld()
+      await world.commit({ 't-0': 1, 'other-0': 2 })
+      const protocols = subscription('t')
+      protocols[0]!.metadata.writeInt16BE(version)
+      await world.stable({ protocols })
+      const codes = await world.groups.deleteOffsets(GROUP, [
+        at(0),
+        { topic: 'other', partition: 0 },
+      ])
+      expect(codes).toEqual([ErrorCode.GROUP_SUBSCRIBED_TO_TOPIC, ErrorCode.NONE])
+    },
+  )
+
   it('treats all topics as subscribed if the subscription of a consumer cannot be parsed', async () => {
     const world = await groupWorld()
     await world.commit({ 't-0': 1 })

@@ -5,6 +5,7 @@ import { Kafka, logLevel } from 'kafkajs'
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
 import { COMMANDS, isKafkaCommand } from '../../../../src/cli/command-table.ts'
 import { loadNoun } from '../../../../src/cli/tools/run-tool.ts'
+import { BrokerClient } from '../../../broker-client.ts'
 import { connected } from '../../../connected.ts'
 import { HostileClient } from '../../../hostile/hostile-client.ts'
 import { startTestBroker, type TestBroker } from '../../../start-broker.ts'
@@ -396,4 +397,25 @@ describe('errors', () => {
     expect(await told('topic --help')).toContain('ottla topic create TOPIC…')
     expect(await told('help topic create')).toContain('--replication-factor N')
   })
+})
+
+it('describes a group whose assignments are not those of consumers', async () => {
+  const member = await BrokerClient.connect(broker.port)
+  onTestFinished(() => member.close())
+  const groupId = 'connect-workers'
+  const protocols = [{ name: 'sessioned', metadata: Buffer.alloc(0) }]
+  const join = {
+    groupId,
+    memberId: '',
+    sessionTimeoutMs: 30_000,
+    protocolType: 'connect',
+    protocols,
+  }
+  await expect
+    .poll(() => member.send('FindCoordinator', 0, { key: groupId }))
+    .toMatchObject({ errorCode: 0 })
+  const { memberId, generationId } = await member.send('JoinGroup', 0, join)
+  const assignments = [{ memberId, assignment: Buffer.from('not partitions') }]
+  await member.send('SyncGroup', 0, { groupId, memberId, generationId, assignments })
+  expect(await told(`group describe ${groupId}`)).toContain('Stable')
 })
