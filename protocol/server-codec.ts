@@ -1,4 +1,5 @@
 import type { ApiName, Requests, ResponseDrafts } from './generated/api-keys.ts'
+import type { KafkaError } from './kafka-error.ts'
 import type { Writer } from './writer.ts'
 
 /**
@@ -16,4 +17,6 @@ export interface ServerCodec<Name extends ApiName = ApiName> {
    */
   readRequest(bytes: Buffer, start: number, end: number, version: number): Requests[Name]
   writeResponse(writer: Writer, response: ResponseDrafts[Name], version: number): void
+  /** Refuses a whole request, with the error at the top or else for each of its items. */
+  errorResponse(request: Requests[Name], error: KafkaError): ResponseDrafts[Name]
 }

@@ -1,5 +1,6 @@
 import type { Api, DefinitionFile, ErrorDefinition } from './definitions.ts'
 import { kebab } from './definitions.ts'
+import { errorResponseCode } from './error-responses.ts'
 import { Output } from './output.ts'
 import { emitReader } from './readers.ts'
 import { emitTypes } from './types.ts'
@@ -124,6 +125,7 @@ export function apiKeysFile(apis: readonly Api[]): string {
 export function serverCodecsFile(apis: readonly Api[]): string {
   const out = new Output()
   out.line(warning)
+  out.line("import { ZERO_UUID } from '../reading.ts'")
   out.line("import type { ServerCodec } from '../server-codec.ts'")
   for (const { name } of apis) {
     out.line(
@@ -136,7 +138,8 @@ export function serverCodecsFile(apis: readonly Api[]): string {
   out.line('  number,')
   out.line('  ServerCodec')
   out.line('>([')
-  for (const { name, apiKey, flexibleSince } of apis) {
+  for (const api of apis) {
+    const { name, apiKey, flexibleSince } = api
     out.line('  [')
     out.line(`    ${apiKey},`)
     out.line('    {')
@@ -145,7 +148,8 @@ export function serverCodecsFile(apis: readonly Api[]): string {
     out.line(`      flexibleSince: ${flexibleSince},`)
     out.line(`      readRequest: read${name}Request,`)
     out.line(`      writeResponse: write${name}Response,`)
-    out.line('    },')
+    out.line(`      errorResponse: ${errorResponseCode(api)},`)
+    out.line(`    } satisfies ServerCodec<'${name}'>,`)
     out.line('  ],')
   }
   out.line('])')

@@ -1,5 +1,6 @@
 import {
   type ApiName,
+  type KafkaError,
   type Requests,
   type ResponseDrafts,
   type ServerCodec,
@@ -35,6 +36,7 @@ export interface ApiEntry {
     request: Requests[ApiName],
   ): HandlerResult<ApiName> | Promise<HandlerResult<ApiName>>
   writeResponse(writer: Writer, response: ResponseDrafts[ApiName], version: number): void
+  errorResponse(request: Requests[ApiName], error: KafkaError): ResponseDrafts[ApiName]
 }
 
 /** Returns the entries indexed by API key; undefined for keys that this broker does not serve. */
@@ -81,5 +83,6 @@ function entryOf(codec: ServerCodec, apis: ApiTable, oldClients: boolean): ApiEn
     readRequest: (bytes, start, end, version) => codec.readRequest(bytes, start, end, version),
     handle: row.handle,
     writeResponse: (writer, response, version) => codec.writeResponse(writer, response, version),
+    errorResponse: (request, error) => codec.errorResponse(request, error),
   }
 }

@@ -1,4 +1,4 @@
-import { ApiKey, ErrorCode, ProtocolError, type ResponseDrafts } from '#protocol'
+import { ApiKey, ErrorCode, KafkaError, ProtocolError, type ResponseDrafts } from '#protocol'
 import { BrokenInvariant } from '../../base/assert.ts'
 import { bigBuffers } from '../../base/big-buffers.ts'
 import { loggable } from '../../base/loggable.ts'
@@ -341,6 +341,10 @@ export class Connection implements SocketReceiver {
       this.#refuse(entry)
       return true
     }
+    if (this.#sasl?.interrupts(entry.apiKey)) {
+      this.#endExchange(entry)
+      return true
+    }
     const admission = entry.admit?.(host.context)
     if (admission !== undefined) {
       this.#waitFor(admission, entry, header.apiVersion)
@@ -368,6 +372,21 @@ export class Connection implements SocketReceiver {
     if (this.#sawRequest || this.client.identify()) return false
     this.#closeBehindResponses('no principal for the certificate', {})
     return true
+  }
+
+  /** Answers a request in the middle of a SASL exchange with an error, and closes behind that. */
+  #endExchange(entry: ApiEntry): void {
+    const { apiVersion, correlationId } = this.#host.header
+    const { bytes, start, end } = this.#decoder
+    const problem = `unexpected ${entry.name} request during SASL authentication`
+    try {
+      const error = new KafkaError(ErrorCode.ILLEGAL_SASL_STATE, problem)
+      const response = this.#dispatcher.refuse(entry, bytes, start, end, error)
+      this.#deliver(encodeResponse(entry, apiVersion, correlationId, response))
+    } catch (error) {
+      this.#requestFailed(entry, apiVersion, error)
+    }
+    this.#closeBehindResponses('request before authentication', { problem })
   }
 
   #takeRawToken(sasl: SaslAuthenticator): boolean {

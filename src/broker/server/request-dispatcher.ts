@@ -1,9 +1,14 @@
-import { ApiKey, type ApiName, type Requests } from '#protocol'
+import { ApiKey, type ApiName, type KafkaError, type Requests } from '#protocol'
 import type { Clock, Timer } from '../../env/env.ts'
 import type { FrameMemory } from '../../wire/frame-memory.ts'
 import type { HeaderReader } from '../../wire/header-reader.ts'
 import { isOfService } from '../api/authorization/authorization.ts'
-import type { BrokerContext, HandlerResult, RequestContext } from '../api/request-context.ts'
+import {
+  type BrokerContext,
+  type HandlerResult,
+  NO_RESPONSE,
+  type RequestContext,
+} from '../api/request-context.ts'
 import type { ClientQuotas } from '../quota/client-quotas.ts'
 import type { Usage } from '../quota/usage.ts'
 import type { ApiEntry } from './api-entries.ts'
@@ -119,6 +124,24 @@ export class RequestDispatcher {
       this.#throttle(usage.throttleMs)
     }
     return response
+  }
+
+  /**
+   * Returns an error response for the frame whose fixed header was read last, without a handler.
+   * Throws `ProtocolError` if it is malformed.
+   */
+  refuse(
+    entry: ApiEntry,
+    bytes: Buffer,
+    start: number,
+    end: number,
+    error: KafkaError,
+  ): GivenResponse {
+    const { apiVersion } = this.readHeader(entry, bytes, start, end)
+    const request = entry.readRequest(bytes, this.#host.header.bodyStart, end, apiVersion)
+    return 'acks' in request && request.acks === 0
+      ? NO_RESPONSE
+      : entry.errorResponse(request, error)
   }
 
   #handleLong(

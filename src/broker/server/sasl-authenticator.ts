@@ -38,11 +38,17 @@ export class SaslAuthenticator {
     return this.#session.expectsRawToken
   }
 
-  /** Returns why the client may not use this API now, or undefined if it may. */
+  /** True if the client owes a token, and so gets ILLEGAL_SASL_STATE for a request of this API. */
+  interrupts(apiKey: number): boolean {
+    return this.#session.expectsToken && apiKey !== ApiKey.SaslAuthenticate
+  }
+
+  /** Returns why the connection closes without a response to this API now, if it does. */
   refusalOf(apiKey: number): CloseReason | undefined {
     const session = this.#session
-    if (session.isOpen || authenticates(apiKey)) return undefined
-    return session.isExpired ? 'session expired' : 'request before authentication'
+    if (session.isOpen || session.expectsToken || apiKey === ApiKey.SaslHandshake) return undefined
+    if (session.isExpired) return 'session expired'
+    return apiKey === ApiKey.ApiVersions ? undefined : 'request before authentication'
   }
 
   /**
@@ -64,12 +70,4 @@ export class SaslAuthenticator {
       (error: unknown) => failed(error instanceof Error ? error.message : String(error)),
     )
   }
-}
-
-function authenticates(apiKey: number): boolean {
-  return (
-    apiKey === ApiKey.ApiVersions ||
-    apiKey === ApiKey.SaslHandshake ||
-    apiKey === ApiKey.SaslAuthenticate
-  )
 }

@@ -119,12 +119,12 @@ export class SaslSession {
   /**
    * Processes a token from the client. `lifetimeMs` is the session lifetime after a successful
    * authentication; 0 means unlimited. Rejects with `KafkaError` after the delay for failures; then
-   * the connection must close.
+   * the connection must close, unless the session is still open.
    */
   async authenticate(token: Buffer): Promise<{ token: Buffer; lifetimeMs: number }> {
     const exchange = this.#exchange
     if (this.#state !== 'mechanism chosen' || exchange === undefined) {
-      this.#state = 'failed'
+      if (this.#state !== 'authenticated') this.#state = 'failed'
       throw this.#outOfOrder()
     }
     try {

@@ -2,7 +2,7 @@ import { ErrorCode, KafkaError } from '#protocol'
 import type { Handler } from '../request-context.ts'
 
 // SaslAuthenticate v0–2
-// Carries one token of the chosen SASL mechanism. After a failure the connection closes.
+// Carries one token of the chosen SASL mechanism. After a failed login the connection closes.
 // v1: session lifetime (KIP-368). v2: flexible.
 export const saslAuthenticate: Handler<'SaslAuthenticate'> = async (context, request) => {
   const { sasl } = context.caller
@@ -21,7 +21,7 @@ export const saslAuthenticate: Handler<'SaslAuthenticate'> = async (context, req
     }
   } catch (error) {
     if (!(error instanceof KafkaError)) throw error
-    context.caller.closeBehindResponse(error.message)
+    if (!sasl.isOpen) context.caller.closeBehindResponse(error.message)
     return { errorCode: error.code, errorMessage: error.message, authBytes: Buffer.alloc(0) }
   }
 }

@@ -1,10 +1,13 @@
+import { readFileSync } from 'node:fs'
 import { Kafka, logLevel, type SASLOptions } from 'kafkajs'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import { type AlterUserScramCredentialsRequestDraft, ErrorCode } from '#protocol'
+import { apis } from '../../../../src/broker/api/table.ts'
 import type { Disk } from '../../../../src/env/env.ts'
 import { MemoryDisk } from '../../../../src/env/memory/memory-disk.ts'
 import { saltedPassword } from '../../../../src/security/sasl/scram.ts'
 import { BrokerClient } from '../../../broker-client.ts'
+import { apiNames } from '../../../golden/every-codec.ts'
 import { RawClient, requestFrame, responseIn } from '../../../raw-client.ts'
 import { startTestBroker, type TestBroker } from '../../../start-broker.ts'
 import { tool } from '../../cli/tools/tool-run.ts'
@@ -113,11 +116,57 @@ describe('invalid sequences', () => {
     expect(log.map(({ fields }) => fields['reason'])).toContain('request before authentication')
   })
 
-  test('a token before a handshake fails, and the connection closes', async () => {
+  test('so does a token before a handshake', async () => {
     const client = await rawClient(await start())
     client.send(token(PLAIN_TOKEN))
     await client.closing()
-    expect(tokenResponse(client.frames[0]!).errorCode).toBe(ErrorCode.ILLEGAL_SASL_STATE)
+    expect(client.frames).toEqual([])
+  })
+
+  test('a token after the login gets ILLEGAL_SASL_STATE, and the session goes on', async () => {
+    const client = await rawClient(await start())
+    const login = token(PLAIN_TOKEN)
+    client.send(Buffer.concat([handshake(1, 'PLAIN'), login, login, metadata]))
+    await client.responses(4)
+    expect(tokenResponse(client.frames[2]!).errorCode).toBe(ErrorCode.ILLEGAL_SASL_STATE)
+    expect(responseIn('Metadata', 9, client.frames[3]!).brokers).toHaveLength(1)
+  })
+
+  test('any other request after the handshake gets ILLEGAL_SASL_STATE, and the connection closes', async () => {
+    const broker = await start({ 'ottla.client.telemetry.enable': 'true' })
+    const withoutError = new Set<string>()
+    for (const name of apiNames.filter((each) => !/^(Ottla|SaslAuthenticate)/.test(each))) {
+      const file = new URL(`../../../golden/wire/${name}.json`, import.meta.url)
+      const samples: { version: number; request: string }[] = JSON.parse(readFileSync(file, 'utf8'))
+      for (const { version, request } of new Map(samples.map((s) => [s.version, s])).values()) {
+        if (version < apis[name]!.versions[0]) continue
+        const client = await rawClient(broker)
+        const frame = Buffer.from(`00000000${request}`, 'hex')
+        frame.writeInt32BE(frame.length - 4)
+        client.send(Buffer.concat([handshake(1, 'PLAIN'), frame, token(PLAIN_TOKEN)]))
+        await client.closing()
+        expect(client.frames, `${name} v${version}`).toHaveLength(2)
+        const response = JSON.stringify(responseIn(name, version, client.frames[1]!))
+        if (!response.includes(`rrorCode":${ErrorCode.ILLEGAL_SASL_STATE}`)) withoutError.add(name)
+      }
+    }
+    // Their older versions have errors only for items, and a request for all items names none.
+    expect([...withoutError].sort()).toEqual(['DescribeLogDirs', 'Metadata'])
+  })
+
+  test('that error is given for each partition, and not at all with acks=0', async () => {
+    const broker = await start()
+    const answersTo = async (acks: number) => {
+      const client = await rawClient(broker)
+      const topicData = [{ name: 'orders', partitionData: [{ index: 3, records: null }] }]
+      const produce = requestFrame('Produce', 9, 2, { acks, timeoutMs: 1, topicData })
+      client.send(Buffer.concat([handshake(1, 'PLAIN'), produce]))
+      await client.closing()
+      return client.frames.slice(1).flatMap((frame) => responseIn('Produce', 9, frame).responses)
+    }
+    const partitionResponses = [{ index: 3, errorCode: ErrorCode.ILLEGAL_SASL_STATE }]
+    expect(await answersTo(1)).toMatchObject([{ name: 'orders', partitionResponses }])
+    expect(await answersTo(0)).toEqual([])
   })
 
   test('an unknown mechanism returns the list of enabled ones, and the connection closes', async () => {
@@ -195,7 +244,7 @@ describe('reauthentication (KIP-368)', () => {
       sessionLifetimeMs: 1,
     })
     await new Promise((resolve) => setTimeout(resolve, 5))
-    client.send(metadata)
+    client.send(requestFrame('ApiVersions', 0, 3, {}))
     await client.closing()
     expect(log.map(({ fields }) => fields['reason'])).toContain('session expired')
   })
@@ -218,7 +267,7 @@ describe('reauthentication (KIP-368)', () => {
     const client = await authenticated(await start())
     client.send(Buffer.concat([handshake(1, 'PLAIN'), metadata]))
     await client.closing()
-    expect(client.frames).toHaveLength(3)
+    expect(responseIn('Metadata', 9, client.frames[3]!).brokers).toEqual([])
   })
 })
 

@@ -289,9 +289,10 @@ describe('the exchange (RFC 7628)', () => {
 
     const other = await handshaken(await startWithFile())
     await authenticate(other, response('abc'))
-    other.send(requestFrame('Metadata', 9, 3, { topics: [] }))
+    other.send(requestFrame('Metadata', 9, 3, { topics: [{ name: 'orders' }] }))
     await other.closing()
-    expect(other.frames).toHaveLength(2)
+    const topics = [{ errorCode: ErrorCode.ILLEGAL_SASL_STATE }]
+    expect(responseIn('Metadata', 9, other.frames[2]!)).toMatchObject({ brokers: [], topics })
   })
 
   test('ApiVersions after a refusal fails, and closes the connection', async () => {
