@@ -94,6 +94,11 @@ export function magicOf(bytes: Buffer, position: number): number {
   return bytes[position + MAGIC_BYTE]!
 }
 
+/** Reports whether a client's records begin with a whole header, whose fields may then be read. */
+export function hasHeader(records: Buffer): boolean {
+  return records.length >= HEADER_BYTES && magicOf(records, 0) === MAGIC
+}
+
 export function attributesOf(bytes: Buffer, position: number): number {
   return int16At(bytes, position + ATTRIBUTES)
 }

@@ -1,10 +1,11 @@
-import { ErrorCode } from '#protocol'
+import { ErrorCode, Phrase, phrased } from '#protocol'
 import {
   attributesOf,
   baseOffsetOf,
   baseSequenceOf,
   codecOf,
   HEADER_BYTES,
+  hasHeader,
   hasValidCrc,
   isControl,
   isLogAppendTime,
@@ -20,6 +21,7 @@ import {
   sizeOf,
 } from './batch.ts'
 import { expectedOffsetAt } from './expected-offset-header.ts'
+import { MAGIC_AT } from './message-cursor.ts'
 import { MIN_RECORD_BYTES, type RecordCursor } from './record-cursor.ts'
 
 /** A defect of a batch, as reported to clients. */
@@ -59,12 +61,16 @@ const wrongCrc = defect(ErrorCode.CORRUPT_MESSAGE, 'the checksum of the batch is
  */
 export function damageOf(batch: Buffer): BatchDefect | undefined {
   if (batch.length === 0) return noBatch
-  if (batch.length < HEADER_BYTES) return tooShort
-  if (magicOf(batch, 0) !== MAGIC) return wrongMagic
+  if (!hasHeader(batch)) return magicDefectOf(batch) ?? tooShort
   const size = sizeOf(batch, 0)
   if (size < HEADER_BYTES || size > batch.length) return wrongLength
   if (size < batch.length) return secondBatch
   return hasValidCrc(batch, 0) ? undefined : wrongCrc
+}
+
+/** For message sets of magic 0 and 1, above all, which may be shorter than a batch header. */
+export function magicDefectOf(records: Buffer): BatchDefect | undefined {
+  return records.length > MAGIC_AT && magicOf(records, 0) !== MAGIC ? wrongMagic : undefined
 }
 
 const baseOffsetNotZero = defect(ErrorCode.INVALID_RECORD, 'the base offset must be 0')
@@ -169,7 +175,10 @@ export function walkRecords(
   }
   if (cursor.defect !== undefined) lastWalk.defect = recordDefect(cursor, cursor.defect)
   else if (keyless !== undefined)
-    lastWalk.defect = recordsDefect(keyless, 'a record of a compacted topic must have a key')
+    lastWalk.defect = recordsDefect(
+      keyless,
+      phrased(Phrase.keyless, 'a record of a compacted topic must have a key'),
+    )
   lastWalk.maxTimestampDelta = maxTimestampDelta
   lastWalk.minTimestampDelta = minTimestampDelta
   return lastWalk

@@ -1,4 +1,4 @@
-import { ErrorCode, KafkaError } from '#protocol'
+import { ErrorCode, KafkaError, Phrase, phrased } from '#protocol'
 
 /** Returns the error fields that most admin responses have for each item. */
 export function errorFields(error: KafkaError | undefined): {
@@ -51,4 +51,16 @@ export function transactionErrorCode(
   return isFenced && apiVersion < fencedSince ? ErrorCode.INVALID_PRODUCER_EPOCH : error.code
 }
 
-export const NO_AUTHORIZER = 'this broker has no authorizer; authorizer.class.name sets one'
+/** Puts `client-id` before `user`, as Kafka does. Tests of @platformatic/kafka rely on that. */
+export function inKafkaOrder<Part extends { readonly entityType: string }>(
+  entity: readonly Part[],
+): Part[] {
+  return entity.toSorted(
+    (one, other) => Number(one.entityType === 'user') - Number(other.entityType === 'user'),
+  )
+}
+
+export const NO_AUTHORIZER = phrased(
+  Phrase.noAuthorizer,
+  'this broker has no authorizer; authorizer.class.name sets one',
+)

@@ -1,4 +1,4 @@
-import { ErrorCode, KafkaError, type MetadataRecord } from '#protocol'
+import { ErrorCode, KafkaError, type MetadataRecord, Phrase, phrased } from '#protocol'
 import { type Alteration, alterConfigs } from '../../config/alter.ts'
 import { type BrokerConfig, isKnownKey, validateDynamic } from '../../config/broker-config.ts'
 import { validateClientMetrics } from '../../config/client-metrics.ts'
@@ -158,7 +158,10 @@ function alter(
     const isRefusedMetric =
       kind === 'client metrics' && (isOutOfBounds || !clientMetricsKeyRows.has(name))
     if (kind === 'broker' || isRefusedMetric) {
-      throw new KafkaError(ErrorCode.INVALID_REQUEST, `${name} ${reason}`)
+      const isStatic = brokerKeyRows.has(name) && brokerKeyRows.get(name)?.dynamic === undefined
+      const own = `${name} ${reason}`
+      const message = kind === 'broker' && isStatic ? phrased(Phrase.notDynamic, own) : own
+      throw new KafkaError(ErrorCode.INVALID_REQUEST, message)
     }
     throw invalidConfig(name, reason)
   }
@@ -167,7 +170,7 @@ function alter(
     const refusal =
       validateTopicConfigs(set, config.topicConfig(unchanged)) ??
       validateTiering(config, config.topicConfig(altered.configs), config.topicConfig(before))
-    if (refusal !== undefined) throw invalidConfig(refusal.key, refusal.reason)
+    if (refusal !== undefined) throw invalidTopicConfig(refusal.key, refusal.reason)
   } else if (kind === 'group') {
     const changed = alterations.map(({ name }) => name)
     const session = tooShortSession(config.groupConfig(altered.configs), changed)
@@ -250,6 +253,12 @@ function checkForeign(configs: ReadonlyMap<string, string>): void {
 
 function invalidConfig(key: string, reason: string): KafkaError {
   return new KafkaError(ErrorCode.INVALID_CONFIG, `${key} ${reason}`)
+}
+
+export function invalidTopicConfig(key: string, reason: string): KafkaError {
+  if (topicKeyRows.has(key)) return invalidConfig(key, reason)
+  const message = phrased(Phrase.unknownTopicConfig(key), `${key} ${reason}`)
+  return new KafkaError(ErrorCode.INVALID_CONFIG, message)
 }
 
 function differences(

@@ -1,4 +1,4 @@
-import { ErrorCode, KafkaError, type MetadataRecord } from '#protocol'
+import { ErrorCode, KafkaError, type MetadataRecord, Phrase, phrased } from '#protocol'
 import { groupBy } from '../../base/group-by.ts'
 import {
   credentialFrom,
@@ -67,7 +67,10 @@ function changesOf(
     throw new KafkaError(ErrorCode.UNSUPPORTED_SASL_MECHANISM, 'there is no such SCRAM mechanism')
   }
   if (deletions.some(({ mechanism }) => !image.scramCredentials.has(scramKey(mechanism, name)))) {
-    throw new KafkaError(ErrorCode.RESOURCE_NOT_FOUND, 'there is no such credential')
+    throw new KafkaError(
+      ErrorCode.RESOURCE_NOT_FOUND,
+      phrased(Phrase.unknownCredential, 'there is no such credential'),
+    )
   }
   if (new Set(changes.map(({ mechanism }) => mechanism)).size < changes.length) {
     throw new KafkaError(ErrorCode.DUPLICATE_RESOURCE, 'a credential appears twice in the request')

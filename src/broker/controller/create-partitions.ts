@@ -1,4 +1,4 @@
-import { ErrorCode, KafkaError, type MetadataRecord } from '#protocol'
+import { ErrorCode, KafkaError, type MetadataRecord, Phrase, phrased } from '#protocol'
 import type { BrokerConfig } from '../../config/broker-config.ts'
 import type { Random } from '../../env/env.ts'
 import type { TopicImage } from '../metadata/image.ts'
@@ -98,10 +98,9 @@ function assignmentsOf(
   const before = topic.partitions.length
   const replicationFactor = replicationFactorOf(topic)
   if (partitionCount <= before) {
-    throw new KafkaError(
-      ErrorCode.INVALID_PARTITIONS,
-      `the topic already has ${before} partitions, and the new number must be higher`,
-    )
+    const phrase = partitionCount === before ? Phrase.samePartitions : Phrase.fewerPartitions
+    const advice = `the topic already has ${before} partitions, and the new number must be higher`
+    throw new KafkaError(ErrorCode.INVALID_PARTITIONS, phrased(phrase(partitionCount), advice))
   }
   const added = partitionCount - before
   if (added > MAX_CHANGES_PER_REQUEST) {
@@ -127,7 +126,10 @@ function assignmentsOf(
 function existingTopic(image: MetadataImage, name: string): TopicImage {
   const topic = image.topicsByName.get(name)
   if (topic === undefined) {
-    throw new KafkaError(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, 'there is no such topic')
+    throw new KafkaError(
+      ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
+      phrased(Phrase.unknownTopic, 'there is no such topic'),
+    )
   }
   if (topic.internal) {
     // The number of partitions determines to which of them a group or transaction belongs.

@@ -1,4 +1,11 @@
-import { ErrorCode, KafkaError, type MetadataRecord, randomUuid, ZERO_UUID } from '#protocol'
+import {
+  ErrorCode,
+  KafkaError,
+  type MetadataRecord,
+  Phrase,
+  randomUuid,
+  ZERO_UUID,
+} from '#protocol'
 import type { BrokerConfig } from '../../config/broker-config.ts'
 import { CLUSTER_METADATA_TOPIC, isInternalTopic } from '../../config/internal-topics.ts'
 import { validateTiering } from '../../config/tiering.ts'
@@ -11,6 +18,7 @@ import {
   mayCollide,
 } from '../metadata/metadata-image.ts'
 import { refuseTopicName } from '../metadata/topic-name.ts'
+import { invalidTopicConfig } from './alter-configs.ts'
 import {
   type ChargePartitions,
   type Decision,
@@ -129,9 +137,7 @@ function configsOf(topic: NewTopic, config: BrokerConfig): ReadonlyMap<string, s
   const refusal =
     validateTopicConfigs(configs, config.topicConfig()) ??
     validateTiering(config, config.topicConfig(configs))
-  if (refusal !== undefined) {
-    throw new KafkaError(ErrorCode.INVALID_CONFIG, `${refusal.key} ${refusal.reason}`)
-  }
+  if (refusal !== undefined) throw invalidTopicConfig(refusal.key, refusal.reason)
   return configs
 }
 
@@ -220,8 +226,7 @@ function checkName(image: MetadataImage, request: RequestedTopics, name: string)
   const refusal = refuseTopicName(name)
   if (refusal !== undefined) throw new KafkaError(ErrorCode.INVALID_TOPIC_EXCEPTION, refusal)
   if (image.topicsByName.has(name)) {
-    // Kafka's wording: scripts look for it in the output of `kafka-topics.sh`.
-    throw new KafkaError(ErrorCode.TOPIC_ALREADY_EXISTS, `Topic '${name}' already exists.`)
+    throw new KafkaError(ErrorCode.TOPIC_ALREADY_EXISTS, Phrase.topicExists(name))
   }
   if (!mayCollide(name)) return
   const other = image.collidingNames.get(collisionKey(name)) ?? request.nameCollidingWith(name)

@@ -1,4 +1,4 @@
-import { ErrorCode, KafkaError, type MetadataRecord, ZERO_UUID } from '#protocol'
+import { ErrorCode, KafkaError, type MetadataRecord, Phrase, phrased, ZERO_UUID } from '#protocol'
 import type { TopicImage } from '../metadata/image.ts'
 import type { MetadataImage } from '../metadata/metadata-image.ts'
 import { type ChargePartitions, type Decision, outcomeOf, repeatedIn } from './decision.ts'
@@ -62,7 +62,10 @@ function find(image: MetadataImage, { name, topicId }: TopicToDelete): TopicImag
   }
   const topic = image.topicsByName.get(name)
   if (topic === undefined) {
-    throw new KafkaError(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, 'there is no such topic')
+    throw new KafkaError(
+      ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
+      phrased(Phrase.unknownTopic, 'there is no such topic'),
+    )
   }
   return topic
 }
@@ -75,7 +78,7 @@ function refuse(
   if (!deletionEnabled) {
     return new KafkaError(
       ErrorCode.TOPIC_DELETION_DISABLED,
-      'topics cannot be deleted here (delete.topic.enable)',
+      phrased(Phrase.deletionDisabled, 'topics cannot be deleted here (delete.topic.enable)'),
     )
   }
   if (isDuplicate) {

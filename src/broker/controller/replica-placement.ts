@@ -1,4 +1,4 @@
-import { ErrorCode, KafkaError } from '#protocol'
+import { ErrorCode, KafkaError, Phrase, phrased } from '#protocol'
 import { groupBy } from '../../base/group-by.ts'
 import type { BrokerImage } from '../metadata/image.ts'
 import type { MetadataImage } from '../metadata/metadata-image.ts'
@@ -39,7 +39,10 @@ export function placeReplicas(
     const reason =
       living.length === 0
         ? 'no broker that may get replicas is in service'
-        : `the replication factor is ${replicationFactor}, but the number of brokers that are not cordoned is ${openCount}${advice}`
+        : phrased(
+            Phrase.tooFewBrokers(replicationFactor, openCount),
+            `the replication factor is ${replicationFactor}, but the number of brokers that are not cordoned is ${openCount}${advice}`,
+          )
     throw new KafkaError(ErrorCode.INVALID_REPLICATION_FACTOR, reason)
   }
   const counts = new Map<number, number>()

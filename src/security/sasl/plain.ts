@@ -1,7 +1,6 @@
 import { createHash, timingSafeEqual } from 'node:crypto'
+import { Phrase } from '#protocol'
 import { type SaslExchange, SaslFailure, type SaslStep } from './exchange.ts'
-
-const WRONG = 'Authentication failed: Invalid username or password'
 
 /**
  * The server side of PLAIN (RFC 4616): one token, `authzid NUL user NUL password`. `passwordOf`
@@ -23,7 +22,7 @@ export class PlainExchange implements SaslExchange {
     const known = this.#passwordOf(user)
     // Unknown users are compared too, so that the response time does not reveal which users exist.
     const isRight = isSame(password, known ?? `${password}.`)
-    if (!isRight || known === undefined) throw new SaslFailure(WRONG)
+    if (!isRight || known === undefined) throw new SaslFailure(Phrase.wrongPassword)
     if (authorizationId !== '' && authorizationId !== user) {
       throw new SaslFailure(
         'Authentication failed: Client requested an authorization id that is different from username',

@@ -2,7 +2,7 @@ import type { Outcome } from '../../controller/decision.ts'
 import { quotaKey } from '../../metadata/image.ts'
 import { areTooMany, inChunks } from '../in-chunks.ts'
 import type { Handler } from '../request-context.ts'
-import { errorFields } from '../responses.ts'
+import { errorFields, inKafkaOrder } from '../responses.ts'
 
 // AlterClientQuotas v0–1
 // Sets and removes quotas of users, client ids and IP addresses (KIP-546). Each entry is applied
@@ -28,7 +28,7 @@ export const alterClientQuotas: Handler<'AlterClientQuotas'> = async (context, r
   return {
     throttleTimeMs: 0,
     entries: entries.map(({ entity }, index) => ({
-      entity,
+      entity: inKafkaOrder(entity),
       ...errorFields(outcomes[index]?.error),
     })),
   }

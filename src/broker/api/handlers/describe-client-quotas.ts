@@ -5,7 +5,7 @@ import {
   type QuotaEntityPart,
 } from '#protocol'
 import type { Handler } from '../request-context.ts'
-import { errorFields } from '../responses.ts'
+import { errorFields, inKafkaOrder } from '../responses.ts'
 
 type Component = DescribeClientQuotasRequest['components'][number]
 
@@ -30,7 +30,9 @@ export const describeClientQuotas: Handler<'DescribeClientQuotas'> = (context, r
     throttleTimeMs: 0,
     ...errorFields(undefined),
     entries: found.map(({ entity, limits }) => ({
-      entity: entity.map(({ type, name }) => ({ entityType: type, entityName: name })),
+      entity: inKafkaOrder(
+        entity.map(({ type, name }) => ({ entityType: type, entityName: name })),
+      ),
       values: [...limits].map(([key, value]) => ({ key, value })),
     })),
   }

@@ -3,6 +3,8 @@ import {
   type DescribeConfigsResponseDraft,
   ErrorCode,
   KafkaError,
+  Phrase,
+  phrased,
 } from '#protocol'
 import { ConfigSource } from '../../../config/broker-config.ts'
 import {
@@ -94,7 +96,10 @@ function entriesOf(
     case ConfigResourceType.TOPIC: {
       const topic = metadata.current.topicsByName.get(resourceName)
       if (topic === undefined) {
-        throw new KafkaError(unknownTopicError(resourceName), 'there is no such topic')
+        throw new KafkaError(
+          unknownTopicError(resourceName),
+          phrased(Phrase.unknownTopic, 'there is no such topic'),
+        )
       }
       return describeTopic(config, topic.configs)
     }

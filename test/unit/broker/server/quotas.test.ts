@@ -143,3 +143,12 @@ test('a quota or an entity that a request names twice is refused, and others are
   expect(described.entries?.map(({ entity }) => entity[0]?.entityName)).toEqual(['cat'])
   admin.close()
 })
+
+test('responses have the client id of an entity before its user', async () => {
+  const entity = ['user', 'client-id'].map((entityType) => ({ entityType, entityName: 'a' }))
+  const entries = [{ entity, ops: [{ key: 'producer_byte_rate', value: 1_000, remove: false }] }]
+  const altered = await client.send('AlterClientQuotas', 1, { entries, validateOnly: false })
+  const described = await client.send('DescribeClientQuotas', 1, { components: [], strict: false })
+  expect(altered.entries[0]?.entity).toEqual(entity.toReversed())
+  expect(described.entries?.[0]?.entity).toEqual(entity.toReversed())
+})
