@@ -1,6 +1,6 @@
 import { ErrorCode } from '#protocol'
 import type { Clock } from '../../env/env.ts'
-import { HEADER_BYTES } from '../../records/batch.ts'
+import { hasHeader } from '../../records/batch.ts'
 import type { PartitionAppend } from './append-request.ts'
 import type { Partition } from './partition.ts'
 import { RejectedBatches } from './rejected-batches.ts'
@@ -39,7 +39,7 @@ export class RetryOrder {
    */
   overtakes(topic: string, partition: Partition, batch: Buffer): boolean {
     const rejected = this.#ofNewProducers
-    if (rejected.isEmpty || batch.length < HEADER_BYTES || partition.knowsProducerOf(batch)) {
+    if (rejected.isEmpty || !hasHeader(batch) || partition.knowsProducerOf(batch)) {
       return false
     }
     // The new leader may have the earlier batch by now. The client has to be sent there, too.
@@ -58,7 +58,7 @@ export class RetryOrder {
     append: PartitionAppend,
     batch: Buffer,
   ): void {
-    if (batch.length < HEADER_BYTES) return
+    if (!hasHeader(batch)) return
     const { errorCode, index } = append
     if (RETRIED_ERRORS.has(errorCode)) {
       const isKnown = partition?.knowsProducerOf(batch) ?? false

@@ -1,5 +1,5 @@
 import type { ErrorCode, ProduceRequest, Requests, ResponseDrafts } from '#protocol'
-import { HEADER_BYTES, isTransactional } from '../../../records/batch.ts'
+import { hasHeader, isTransactional } from '../../../records/batch.ts'
 import { Operation } from '../../../security/acls/acl.ts'
 import type { Access } from '../../../security/acls/authorizer.ts'
 import { ACKS_NONE } from '../../replica/partition.ts'
@@ -57,8 +57,7 @@ export const produceAuthorization: Authorization<'Produce'> = (
 function hasTransactionalBatch({ topicData }: ProduceRequest): boolean {
   return topicData.some(({ partitionData }) =>
     partitionData.some(
-      ({ records }) =>
-        records !== null && records.length >= HEADER_BYTES && isTransactional(records, 0),
+      ({ records }) => records !== null && hasHeader(records) && isTransactional(records, 0),
     ),
   )
 }

@@ -8,6 +8,7 @@ import { othersTurn } from '../../../env/pause.ts'
 import { codecOf, HEADER_BYTES } from '../../../records/batch.ts'
 import { codecWork } from '../../../records/decompress.ts'
 import { batchOfMessages } from '../../../records/message-set.ts'
+import { magicDefectOf } from '../../../records/validate.ts'
 import { AppendRequest, PartitionAppend } from '../../replica/append-request.ts'
 import {
   type Admission,
@@ -308,6 +309,7 @@ function appendBatch(
   const nameOrId = byId ? topic.topicId : topic.name
   work.turn.batchesLeft--
   const partition = replicas.find(nameOrId, byId, index)
+  const wrongMagic = hasBatches && records !== null ? magicDefectOf(records) : undefined
   let append: PartitionAppend | Pending
   if (!isValidAcks(request.acks)) {
     append = appends.refuse(index, ErrorCode.INVALID_REQUIRED_ACKS)
@@ -317,6 +319,9 @@ function appendBatch(
     append = appends.refuse(index, ErrorCode.INVALID_TOPIC_EXCEPTION)
   } else if (records === null) {
     append = appends.refuse(index, ErrorCode.INVALID_RECORD, 'there is no batch')
+  } else if (wrongMagic !== undefined) {
+    // The branches below read the header of a batch, where a message has other fields.
+    append = appends.refuse(index, wrongMagic.errorCode, wrongMagic.message)
   } else if (finished instanceof CheckedBatch) {
     append = appendIfAllowed(context, nameOrId, work, finished)
   } else if (!hasBatches) {

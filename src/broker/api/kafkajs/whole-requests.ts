@@ -1,7 +1,7 @@
 import { ErrorCode, type ProduceRequest } from '#protocol'
 import { TimeBudget } from '../../../env/time-budget.ts'
 import {
-  HEADER_BYTES,
+  hasHeader,
   NO_PRODUCER_ID,
   producerEpochOf,
   producerIdOf,
@@ -44,7 +44,7 @@ export function isCheckedAsWhole(
   if (topicData.length === 1 && topicData[0]?.partitionData.length === 1) return false
   // Other clients with these versions, such as Sarama, have the epoch -1 unless they are idempotent.
   const first = topicData[0]?.partitionData[0]?.records
-  if (first && first.length >= HEADER_BYTES && producerEpochOf(first, 0) < 0) return false
+  if (first && hasHeader(first) && producerEpochOf(first, 0) < 0) return false
   return topicData.some(({ name, partitionData }) =>
     partitionData.some(({ index }) => {
       const partition = broker.replicas.find(name, false, index)
@@ -109,7 +109,7 @@ async function begin(
 ): Promise<CheckedBatch | undefined> {
   const { index, records } = part.data
   const partition = replicas.find(part.topic.name, false, index)
-  if (records === null || records.length < HEADER_BYTES) return undefined
+  if (records === null || !hasHeader(records)) return undefined
   while (partition !== undefined && hasProducerChecks(partition.config)) {
     const finished = part.check instanceof Check ? part.check : undefined
     part.check = undefined

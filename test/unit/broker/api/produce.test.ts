@@ -58,7 +58,33 @@ function altered(batch: Buffer, alter: (batch: Buffer) => void): Buffer {
 
 const failed = { baseOffset: -1, logAppendTimeMs: -1, logStartOffset: -1 }
 
+/** A message of magic 0 or 1. `bits` are where a batch has its attributes. */
+function messageOf(magic: number, codec: number, sizeBytes: number, bits: number): Buffer {
+  const bytes = Buffer.alloc(sizeBytes)
+  bytes.writeInt32BE(sizeBytes - 12, 8)
+  bytes.set([magic, codec], 16)
+  bytes.writeInt16BE(bits, 21)
+  return bytes
+}
+
 describe('Produce', () => {
+  it.each(versions(3, 13))('v%i refuses message sets with INVALID_RECORD', async (version) => {
+    const world = await World.with({ a: 1 })
+    const topicId = world.idOf('a')
+    const [transactional, zstd] = [0x10, 4]
+    for (const records of [
+      messageOf(0, 0, 26, 0),
+      messageOf(0, 1, 200, 0),
+      messageOf(1, 0, 34, 0),
+      messageOf(1, 0, 200, transactional),
+      messageOf(1, 1, 200, zstd),
+      messageOf(1, 0, 2_000_000, 0),
+    ]) {
+      const { errorCode } = await sendOne(world, { topicId, records }, {}, version)
+      expect(errorCode).toBe(ErrorCode.INVALID_RECORD)
+    }
+  })
+
   it.each(versions(3, 13))(
     'v%i appends a batch, and returns its base offset and the log start offset',
     async (version) => {
