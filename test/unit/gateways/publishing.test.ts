@@ -165,7 +165,8 @@ describe('bad input', () => {
       JSON_TYPE,
       '?key-field=id',
     )
-    const message = 'a record of a compacted topic must have a key'
+    const message =
+      'Compacted topic cannot accept message without key (a record of a compacted topic must have a key)'
     expect([answer.status, answer.json]).toEqual([
       422,
       {
