@@ -1,5 +1,5 @@
 import { ErrorCode, errorName } from '#protocol'
-import { readSubscription } from '../broker/group/consumer/embedded-protocol.ts'
+import { readSubscribedTopics } from '../broker/group/consumer/embedded-protocol.ts'
 import type { GroupCoordinator } from '../broker/group/group-coordinator.ts'
 import { unlessRefused } from '../broker/group/unless-refused.ts'
 import { OFFSETS_TOPIC } from '../config/internal-topics.ts'
@@ -95,7 +95,7 @@ async function topicsOfMembers(
 ): Promise<string[]> {
   const classic = await unlessRefused(groups.describe(groupId))
   if (classic !== undefined) {
-    return classic.members.flatMap(({ metadata }) => readSubscription(metadata)?.topics ?? [])
+    return classic.members.flatMap(({ metadata }) => readSubscribedTopics(metadata) ?? [])
   }
   const group = await unlessRefused(groups.describeConsumer(groupId))
   return (group?.members ?? []).flatMap(({ subscribedTopicNames, target }) => [

@@ -44,6 +44,8 @@ export function brokerVariables(
     KAFKA_BOOTSTRAP_SERVERS: bootstrapServers,
     ...addressVariables(urls),
   }
+  // Ottla's own commands prefer it to KAFKA_BROKERS.
+  if (inherited['OTTLA_BROKERS'] !== undefined) variables['OTTLA_BROKERS'] = bootstrapServers
   const unlessSet = (names: readonly string[], fallback: string) => {
     const value = names.map((name) => inherited[name]).find(Boolean) ?? fallback
     for (const name of names) if (!inherited[name]) variables[name] = value

@@ -41,8 +41,6 @@ export async function run({ options, nodeCount, program }: RunCommand): Promise<
   const servers = nodes.bootstrapServers
   const given: Variables = {
     ...(adminUrl === undefined ? {} : { OTTLA_ADMIN_URL: adminUrl }),
-    // Ottla's own commands prefer it to KAFKA_BROKERS.
-    ...(variables['OTTLA_BROKERS'] === undefined ? {} : { OTTLA_BROKERS: servers }),
     ...brokerVariables(servers, serviceUrls, clientFacts(broker.context.config), variables),
   }
   addressNotes(variables, given, servers).forEach(note)
