@@ -1,5 +1,5 @@
 import { hostPort, isAllInterfaces } from '../base/host-port.ts'
-import { type BrokerConfig, keyOfListenerKey } from './broker-config.ts'
+import { type BrokerConfig, ConfigSource, keyOfListenerKey } from './broker-config.ts'
 import { ConfigError } from './config-error.ts'
 import { EVENT_HUBS, eventHubsLender } from './event-hubs.ts'
 import { splitList } from './value.ts'
@@ -253,10 +253,26 @@ export function printEndpoint({ name, host, port }: NamedEndpoint): string {
   return `${name}://${hostPort(host, port)}`
 }
 
+/** Returns the address that a listener advertises at the moment, after dynamic changes. */
+export function advertisedNow(config: BrokerConfig, listener: string): Endpoint | undefined {
+  return splitList(config.get('advertised.listeners') ?? '')
+    .map(parseEndpoint)
+    .find((one) => one?.name === listener && !isAllInterfaces(one.host))
+}
+
+/** Returns why `advertised.listeners` cannot be changed to this value, or undefined. */
+export function advertisedProblem(config: BrokerConfig, value: string): string | undefined {
+  const names = listenersOf(config).map(({ name }) => name)
+  const wrong = splitList(value).find((one) => !names.includes(parseEndpoint(one)?.name ?? ''))
+  return wrong && `has ${wrong}, which is not NAME://HOST:PORT with one of ${names.join(', ')}`
+}
+
+/** Leaves out a dynamic value: it is stored, and may name a listener that is gone. */
 function advertisedEndpoints(config: BrokerConfig): NamedEndpoint[] {
-  const text = config.get('advertised.listeners')?.trim() ?? ''
-  if (text === '' || text.toLowerCase() === 'auto') return []
-  return endpoints(config, 'advertised.listeners')
+  const key = 'advertised.listeners'
+  const given = config.layersOf(key).find(({ source }) => source === ConfigSource.static)
+  const text = given?.text.trim() ?? ''
+  return text.toLowerCase() === 'auto' ? [] : endpoints(config, key, text)
 }
 
 function defaultListener(config: BrokerConfig): NamedEndpoint {
@@ -269,8 +285,11 @@ function fromAdvertised(advertised: readonly NamedEndpoint[]): NamedEndpoint[] |
     : advertised.map(({ name, port }) => ({ name, host: '', port }))
 }
 
-function endpoints(config: BrokerConfig, key: ListenerKey): NamedEndpoint[] {
-  const text = config.get(key) ?? ''
+function endpoints(
+  config: BrokerConfig,
+  key: ListenerKey,
+  text = config.get(key) ?? '',
+): NamedEndpoint[] {
   return splitList(text).map((element) => {
     const parsed = parseEndpoint(element)
     if (parsed !== undefined) return parsed

@@ -9,6 +9,8 @@ import {
   groupKeyRows,
   topicKeyRows,
 } from '../../config/keys.ts'
+import { advertisedProblem } from '../../config/listeners.ts'
+import { isAlone } from '../../config/node-roles.ts'
 import { validateTiering } from '../../config/tiering.ts'
 import { validateTopicConfigs } from '../../config/topic-config.ts'
 import { ConfigResourceType, type MetadataImage } from '../metadata/metadata-image.ts'
@@ -220,6 +222,11 @@ function refusalOf(
       if (!isKnownKey(name)) return undefined
       if (STORE_KEY.test(name))
         return `can only be changed for a listener, as listener.name.NAME.${name}`
+      if (name === 'advertised.listeners' && resource.name !== '') {
+        // The nodes of a cluster learn each other's addresses only from their registrations.
+        if (!isAlone(config)) return 'cannot be changed while the node runs: it needs a restart'
+        return advertisedProblem(config, value)
+      }
       return validateDynamic(resource.name === '' ? 'cluster' : 'broker', name, value)
   }
 }

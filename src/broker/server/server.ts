@@ -1,5 +1,5 @@
 import { assert, type BrokenInvariant } from '../../base/assert.ts'
-import { acceptsUnknownHosts, usesSasl, usesTls } from '../../config/listeners.ts'
+import { acceptsUnknownHosts, advertisedNow, usesSasl, usesTls } from '../../config/listeners.ts'
 import {
   type Clock,
   isUnknownName,
@@ -402,12 +402,13 @@ export class Server implements ConnectionHost {
   }
 
   #addressFor(ends: SocketAddresses, listener: ListenerOptions): Address {
+    const advertised = advertisedNow(this.#options.config, listener.name) ?? listener.advertised
     // Reading the routing table takes as long as answering several requests, and these clients do
     // not need it.
-    const isKnown = listener.advertised !== undefined || ends.remoteAddress === ends.localAddress
+    const isKnown = advertised !== undefined || ends.remoteAddress === ends.localAddress
     const remoteIs = isKnown ? undefined : this.#options.whereaboutsOf?.(ends.remoteAddress)
     const address = advertisedAddress(
-      listener,
+      advertised === undefined ? listener : { ...listener, advertised },
       this.#running.get(listener)?.port ?? ends.localPort,
       ends,
       remoteIs,

@@ -67,6 +67,6 @@ function isOfOtherBroker(record: MetadataRecord, nodeId: number): record is Conf
   return (
     record.type === 'ConfigRecord' &&
     record.resourceType === ConfigResourceType.BROKER &&
-    !['', String(nodeId)].includes(record.resourceName)
+    (!['', String(nodeId)].includes(record.resourceName) || record.key === 'advertised.listeners')
   )
 }

@@ -16,7 +16,8 @@ export const networkKeys = {
   'advertised.listeners': {
     type: 'string',
     default: null,
-    doc: 'The addresses to which clients are told to connect, in the form of listeners. Unset or `auto`: the address that the client has used.',
+    dynamic: 'broker',
+    doc: 'The addresses to which clients are told to connect, in the form of listeners. Unset or `auto`: the address that the client has used. Only a single broker without a controller listener accepts a dynamic value, which applies to new connections.',
   },
   'ottla.published.listeners': {
     type: 'string',

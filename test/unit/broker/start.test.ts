@@ -176,6 +176,38 @@ it('clients cannot cordon a log directory that the broker does not have, as in K
   expect(await set('cordoned.log.dirs', '*')).toBe(ErrorCode.NONE)
 })
 
+it.each([
+  ['PLAINTEXT://outside:1234', {}, 'outside:1234'],
+  ['OTHER://outside:1234', {}, 'has OTHER://outside:1234, which is not'],
+  ['outside:1234', {}, 'has outside:1234, which is not'],
+  [
+    'PLAINTEXT://outside:1234',
+    { listeners: `PLAINTEXT://${HOST}:0,CONTROLLER://${HOST}:0` },
+    'restart',
+  ],
+])('a change of advertised.listeners to %s with %j gives: %s', async (value, settings, result) => {
+  const disk = new MemoryDisk()
+  const broker = await start(disk, settings)
+  const connected = async ({ listeners }: Broker) => {
+    const client = await BrokerClient.connect(listeners[0]?.port ?? 0, HOST)
+    onTestFinished(() => client.close())
+    return client
+  }
+  const advertisedBy = async (running: Broker) => {
+    const { brokers } = await (await connected(running)).send('Metadata', 1, { topics: [] })
+    return brokers.map(({ host, port }) => `${host}:${port}`).join()
+  }
+  const configs = [{ name: 'advertised.listeners', configOperation: AlterOperation.set, value }]
+  const resources = [{ resourceType: ConfigResourceType.BROKER, resourceName: '1', configs }]
+  const request = { resources, validateOnly: false }
+  const { responses } = await (await connected(broker)).send('IncrementalAlterConfigs', 1, request)
+  expect(responses[0]?.errorMessage ?? (await advertisedBy(broker))).toContain(result)
+  // A stored value for a listener that is gone does not get in the way.
+  await broker.stop()
+  const renamed = await start(disk, { listeners: `RENAMED://${HOST}:0` })
+  expect(await advertisedBy(renamed)).toContain(HOST)
+})
+
 it('a single broker refuses to start without its metadata if other directories have partitions', async () => {
   const port = await freePort()
   const listeners = `PLAINTEXT://${HOST}:0,CONTROLLER://${HOST}:${port}`
