@@ -137,8 +137,16 @@ export const READY_LINES = {
     '[BrokerLifecycleManager id=%] The broker has been unfenced. Transitioning from RECOVERY to RUNNING. (kafka.server.BrokerLifecycleManager)',
     '[KafkaRaftServer nodeId=%] Kafka Server started (kafka.server.KafkaRaftServer)',
     '[KafkaServer id=%] started (kafka.server.KafkaServer)',
+    // The module for Rust waits for this line of the ZooKeeper that it starts beside the broker.
+    'Creating new log file: not needed (org.apache.zookeeper.server.persistence.FileTxnLog)',
   ],
   redpanda: ['Started Kafka API server', 'Successfully started Redpanda!'],
 } as const
+/**
+ * The module for Rust starts a change of `advertised.listeners`, and then waits for this line
+ * instead of its end. So it is printed when the change applies, or clients would get the old port.
+ */
+export const ADVERTISED_LINE =
+  'advertised.listeners has changed. Checking need to trigger auto leader balancing (kafka.controller.KafkaController)'
 export type LogLevel = (typeof LOG_LEVELS)[number]
 export type LogFormat = (typeof LOG_FORMATS)[number]

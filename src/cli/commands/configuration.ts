@@ -24,6 +24,10 @@ export interface Configuration extends LoadedConfig {
   readonly options: ServeOptions
   /** Loads the configuration again, with the settings of a cluster and the options of its node. */
   readonly withMembership: (membership: readonly Setting[], ofNode?: ServeOptions) => BrokerConfig
+  /** Loads it again, with values that take precedence over all others. */
+  readonly withValues: (values: Readonly<Record<string, string>>) => BrokerConfig
+  /** The variables, if the container image has started this node and it has no quorum. */
+  readonly ofImage: Variables | undefined
 }
 
 /** Throws errors with one-line messages. */
@@ -41,7 +45,18 @@ export async function configure(
     ...(restored.length === 0 ? given : load(restored)),
     options,
     withMembership: (membership, ofNode) => load([...restored, ...membership], ofNode).config,
+    withValues: (values) => {
+      const set = [...options.set, ...Object.entries(values).map((pair) => pair.join('='))]
+      return load(restored, { ...options, set }).config
+    },
+    ofImage: variables['OTTLA_IN_IMAGE'] && isAlone(given.config) ? variables : undefined,
   }
+}
+
+/** Reports whether the node has Redpanda's seeds or RPC addresses, which give it a quorum. */
+export function hasSeeds({ ofImage }: Pick<Configuration, 'ofImage'>): boolean {
+  const names = ['SEEDS', 'RPC_ADDRESS', 'ADVERTISE_RPC_ADDRESS']
+  return names.some((name) => ofImage?.[`REDPANDA_${name}`])
 }
 
 /** Returns what `ottla restore` has left in the data directory. */
@@ -59,8 +74,9 @@ function restoredSettings(given: BrokerConfig): readonly Setting[] {
 export async function openEarly({
   options,
   config,
+  ofImage,
 }: Configuration): Promise<EarlyPorts | undefined> {
-  if (options.join.length > 0 || !isAlone(config)) return undefined
+  if (options.join.length > 0 || !isAlone(config) || hasSeeds({ ofImage })) return undefined
   const configured = listenersOf(config).filter(({ lender }) => lender === undefined)
   await Promise.all(configured.map(({ host, port }) => earlyPorts.open(host, port)))
   return earlyPorts

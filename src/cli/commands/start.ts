@@ -37,12 +37,13 @@ import type { RunningServices } from '../../launch/service-host.ts'
 import { requireSecuredGateways, startServices } from '../../launch/services.ts'
 import { type ServiceUrls, urlsBy } from '../../launch/table.ts'
 import { banner } from '../banner.ts'
-import { READY_LINES, type ServeOptions } from '../options.ts'
+import { ADVERTISED_LINE, READY_LINES, type ServeOptions } from '../options.ts'
 import { StartProgress } from '../start-progress.ts'
 import { styleFor, wantsColour } from '../style.ts'
 import { UsageError } from '../usage-error.ts'
 import type { Configuration } from './configuration.ts'
 import { openLogs } from './failure.ts'
+import { configInImage } from './in-image.ts'
 import { ReadyFile } from './ready-file.ts'
 
 const STDOUT = 1
@@ -75,9 +76,10 @@ export interface StartOptions {
  * nothing is left running.
  */
 export async function start(
-  { options, config: given, logLevel, topics, unused, withMembership }: Configuration,
+  configuration: Configuration,
   { logTo = STDOUT, earlyPorts, wrapNetwork = (network) => network, onWaiting }: StartOptions = {},
 ): Promise<Started> {
+  const { options, config: given, logLevel, topics, unused, withMembership } = configuration
   const isTerminal = isatty(logTo)
   const format = options.logFormat ?? (isTerminal ? 'pretty' : 'json')
   const hasColour = wantsColour(isTerminal, process.env)
@@ -109,6 +111,9 @@ export async function start(
     if (options.join.length > 0) {
       ports.starting(`looking for the cluster at ${options.join.join(', ')}`)
       config = withMembership(await keptAlive(membershipFor(options, given, env, dataDirs)))
+    } else if (configuration.ofImage !== undefined) {
+      ports.starting('looking for other nodes')
+      config = await keptAlive(configInImage(configuration, env, dataDirs))
     }
     reportNotices(config, unused, log.logger)
     ports.starting('opening its logs')
@@ -161,6 +166,11 @@ export async function start(
   const announce = () => {
     for (const line of options.readyLines === undefined ? [] : READY_LINES[options.readyLines]) {
       log.print(`${line.replace('%', String(config.get('node.id')))}\n`)
+    }
+    if (options.readyLines === 'kafka') {
+      config.onChange((changed) => {
+        if (changed.has('advertised.listeners')) log.print(`${ADVERTISED_LINE}\n`)
+      })
     }
     if (format === 'json') {
       const urls = urlsBy(({ option }) => option, serviceUrls)

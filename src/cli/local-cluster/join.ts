@@ -66,6 +66,16 @@ export async function settingsToJoin(options: JoinOptions): Promise<Setting[]> {
   return Object.entries(settings).map(([key, value]) => ({ key, value, source: '--join' }))
 }
 
+/** Returns the id of the cluster that answers at the addresses at this moment, if any does. */
+export async function clusterIdAt(options: JoinOptions): Promise<string | undefined> {
+  try {
+    return (await findCluster(options)).clusterId
+  } catch (error) {
+    if (error instanceof UsageError) return undefined
+    throw error
+  }
+}
+
 /** Worth a retry, since the cluster may still be starting. */
 class NoResponse extends UsageError {}
 
@@ -95,7 +105,8 @@ async function findCluster(options: JoinOptions): Promise<FoundCluster> {
     request: { quorumState: {} },
   })
   const { clusterId, voters } = response.quorumState ?? {}
-  const controllers = (voters ?? []).flatMap(({ endpoint }): Endpoint[] =>
+  if (!voters?.length) throw new NoResponse('cannot join the cluster: the node is still joining it')
+  const controllers = voters.flatMap(({ endpoint }): Endpoint[] =>
     endpoint?.port ? [{ host: endpoint.host ?? '', port: endpoint.port }] : [],
   )
   if (controllers.length === 0) {

@@ -8,19 +8,28 @@ import { describe, expect, it, onTestFinished } from 'vitest'
  * Runs a script of the image with its absolute paths in a new folder. The programs that it starts
  * print their arguments and the variables of the broker.
  */
-function run(script: string, args: readonly string[], variables: Record<string, string> = {}) {
+function run(
+  script: string,
+  args: readonly string[],
+  variables: Record<string, string> = {},
+  yaml = '',
+) {
   const root = mkdtempSync(join(tmpdir(), 'ottla-image-'))
   onTestFinished(() => rmSync(root, { recursive: true }))
-  for (const folder of ['var/lib/kafka', 'etc/kafka/docker']) {
+  for (const folder of ['var/lib/kafka', 'etc/kafka/docker', 'etc/redpanda']) {
     mkdirSync(join(root, folder), { recursive: true })
   }
   const write = (name: string, text: string) =>
     writeFileSync(join(root, name), text, { mode: 0o755 })
   for (const name of ['ottla', 'kafka-storage', 'etc/kafka/docker/launch']) {
-    write(name, '#!/bin/bash\necho "$(basename "$0") $*"\nenv | grep -E "^KAFKA_|_COMMAND="\n')
+    write(
+      name,
+      '#!/bin/bash\necho "$(basename "$0") $*"\nenv | grep -E "^KAFKA_|^REDPANDA_|_COMMAND="\n',
+    )
   }
   write('redpanda-ports', '#!/bin/bash\necho "redpanda-ports $*" >&2\n')
   write('etc/kafka/kafka.properties', '# defaults')
+  write('etc/redpanda/redpanda.yaml', yaml)
   const textOf = (path: string) =>
     readFileSync(new URL(`../../../deploy/docker/${path}`, import.meta.url), 'utf8')
   for (const name of ['rpk-admin', 'rpk-connection']) write(name, textOf(`bin/${name}`))
@@ -85,12 +94,12 @@ it.each([
 })
 
 describe('rpk redpanda start', () => {
-  const start = (flags: string, variables = {}) =>
-    run('bin/rpk', ['redpanda', 'start', ...flags.split(' ')], variables)
+  const start = (flags: string, variables = {}, yaml = '') =>
+    run('bin/rpk', ['redpanda', 'start', ...flags.split(' ')], variables, yaml)
 
   it('obeys addresses and properties, and names the rest', () => {
     const { lines, stdout, stderr } = start(
-      '--smp 1 --overprovisioned --kafka-addr in://:1 --kafka-addr=out://:2 --seeds a:1 --config c --set redpanda.default_topic_partitions=3 --set=redpanda.other=x',
+      '--smp 1 --overprovisioned --kafka-addr in://:1 --kafka-addr=out://:2 --config c --set redpanda.default_topic_partitions=3 --set=redpanda.other=x',
       { REDPANDA_ADVERTISE_KAFKA_ADDRESS: 'in://a:1', RP_BOOTSTRAP_USER: 'a:b' },
     )
     expect(lines).toContain('KAFKA_LISTENERS=in://:1,out://:2')
@@ -98,8 +107,63 @@ describe('rpk redpanda start', () => {
     expect(lines).toContain('rpk: these are not needed: --smp --overprovisioned')
     expect(stdout).toContain('--set ottla.http.port=8082 --set num.partitions=3\n')
     expect(stderr).not.toContain('redpanda-ports')
-    expect(stderr).toContain('--seeds has no effect')
     expect(stderr).toContain('no effect: RP_BOOTSTRAP_USER --config redpanda.other\n')
+  })
+
+  const block = `redpanda:
+  node_id: 2
+  seed_servers: # all of them
+    - host:
+        address: "a"
+        port: 1
+      node_id: 0
+    # - host:
+    #     address: gone
+    -
+      host:
+        port: 2
+        address: b
+  rpc_server:
+    address: 0.0.0.0
+    port: 3
+  advertised_rpc_api:
+    address: c
+    port: 4
+`
+  const flow = `redpanda:
+    node_id: 2
+    seed_servers: [{host: {address: a, port: 1}}, {host: {address: b, port: 2}}]
+    rpc_server: {address: 0.0.0.0, port: 3}
+    advertised_rpc_api: { address: 'c', port: 4 }`
+  const json = '[{"host":{"address":"a","port":1}},{"host":{"address":"b","port":2}}]'
+  const rpc = '--node-id 2 --rpc-addr 0.0.0.0:3 --advertise-rpc-addr=c:4'
+  it.each([
+    ['flags', `${rpc} --seeds a:1 -s b:2`, flow.replaceAll(/[abc2]\b/g, 'x')],
+    ['--set', `${rpc} --set redpanda.seed_servers=${json}`, ''],
+    ['redpanda.yaml', '--smp 1', block],
+    ['a redpanda.yaml from Windows', '--smp 1', `\ufeff${block.replaceAll('\n', '\r\n')}`],
+    ['a redpanda.yaml in flow style', '--smp 1', flow],
+  ])('passes on the seeds and the RPC addresses in %s', (_, flags, yaml) => {
+    const { stdout, stderr } = start(flags, {}, yaml)
+    expect(
+      stdout
+        .replaceAll('default://', '')
+        .match(/^REDPANDA_.*/gm)
+        ?.sort(),
+    ).toEqual([
+      'REDPANDA_ADVERTISE_RPC_ADDRESS=c:4',
+      'REDPANDA_NODE_ID=2',
+      'REDPANDA_RPC_ADDRESS=0.0.0.0:3',
+      'REDPANDA_SEEDS=a:1,b:2',
+    ])
+    expect(stderr).toBe('')
+  })
+
+  it('stops at seeds that it cannot read', () => {
+    expect(start('--set redpanda.seed_servers[0].host.address=a')).toMatchObject({
+      status: 1,
+      stderr: expect.stringContaining('name them with --seeds'),
+    })
   })
 
   it('opens the HTTP gateway at the addresses of the REST proxy', () => {
