@@ -4,6 +4,7 @@ import { codecs } from './codecs.ts'
 import { contracts } from './contracts.ts'
 import { ottlaContainer } from './ottla-container.ts'
 import { recipes } from './recipes.ts'
+import { severalNodes } from './several-nodes.ts'
 import { sql } from './sql.ts'
 
 print({ client: 'container image', version: '' })
@@ -11,4 +12,5 @@ await codecs()
 await contracts()
 await ottlaContainer()
 await recipes()
+await severalNodes()
 await sql()

@@ -66,7 +66,7 @@ echo > /etc/confluent/docker/ensure
     says: '[KafkaServer id=1] started',
   },
   {
-    module: 'Rust',
+    module: 'Rust, for apache/kafka,',
     shell: ['bash', '-c'],
     script: '/opt/kafka/testcontainers_start.sh',
     variables: kraft,
@@ -117,6 +117,34 @@ async function startAs(starter: Starter): Promise<void> {
   })
 }
 
+/** The suite `containers-rust` has the module itself. */
+async function startAsRustDefault(): Promise<void> {
+  const variables = [
+    'KAFKA_BROKER_ID=1',
+    'KAFKA_ZOOKEEPER_CONNECT=localhost:2181',
+    'KAFKA_LISTENERS=PLAINTEXT://0.0.0.0:9093,BROKER://0.0.0.0:9092',
+    'KAFKA_ADVERTISED_LISTENERS=PLAINTEXT://localhost:9093,BROKER://localhost:9092',
+    'KAFKA_INTER_BROKER_LISTENER_NAME=BROKER',
+  ].flatMap((variable) => ['--env', variable])
+  const script = `echo clientPort=2181 > zookeeper.properties
+zookeeper-server-start zookeeper.properties &
+cd /etc/confluent/docker && . ./bash-config && ./configure && ./launch`
+  const parameters = ['--publish', '9093', ...variables, image, '/bin/bash', '-c', script]
+  await withContainer(parameters, async (container) => {
+    const changed = 'Checking need to trigger auto leader balancing'
+    const address = await container.address(9093)
+    await container.says('Creating new log file')
+    equal((await docker('logs', container.id)).includes(changed), false)
+    await container.execute(
+      ...['kafka-configs', '--alter', '--bootstrap-server', '0.0.0.0:9092'],
+      ...['--entity-type', 'brokers', '--entity-name', '1', '--add-config'],
+      `advertised.listeners=[PLAINTEXT://${address},BROKER://localhost:9092]`,
+    )
+    await container.says(changed)
+    await writeAndRead(address)
+  })
+}
+
 /**
  * Data directories of other images, so that the volumes of existing compose files contain the data.
  */
@@ -135,6 +163,8 @@ export async function contracts(): Promise<void> {
       startAs(starter),
     )
   }
+
+  await check('network', 'starts as the default module for Rust starts it', startAsRustDefault)
 
   for (const place of VOLUMES) {
     await check('restart', `keeps its data in a volume at ${place}`, async () => {

@@ -27,6 +27,15 @@ export async function withContainer<T>(
   }
 }
 
+/** Runs several containers for one check. They start one right after the other. */
+export function withContainers<T>(
+  [first, ...rest]: readonly (readonly string[])[],
+  use: (containers: readonly Container[]) => Promise<T>,
+): Promise<T> {
+  if (first === undefined) return use([])
+  return withContainer(first, (one) => withContainers(rest, (others) => use([one, ...others])))
+}
+
 export class Container {
   readonly id: string
 
@@ -50,7 +59,7 @@ export class Container {
 }
 
 /** Retries for long enough that a cluster can detect a dead node, which takes ten seconds. */
-function clientOf(broker: string): Kafka {
+export function clientOf(broker: string): Kafka {
   const retry = { initialRetryTime: 100, maxRetryTime: 1_000, retries: 60 }
   return new Kafka({ brokers: [broker], logLevel: logLevel.NOTHING, retry })
 }
@@ -73,8 +82,7 @@ export async function read(broker: string, topic: string): Promise<void> {
   const arrival = new Promise<void>((resolve) => {
     consumer.run({ eachMessage: async () => resolve() })
   })
-  await within(`a record of ${topic}`, arrival)
-  await consumer.disconnect()
+  await within(`a record of ${topic}`, arrival).finally(() => consumer.disconnect())
 }
 
 /** Writes a record through a REST Proxy, and reads it with an instance at its `base_uri`. */

@@ -39,6 +39,7 @@ import {
   shell,
   streamsJars,
   ToolchainMissing,
+  zooKeeperJars,
 } from './toolchains.ts'
 
 export interface Program {
@@ -847,7 +848,8 @@ export const suites: readonly Suite[] = [
     ownBroker: true,
     prepare() {
       containerImage()
-      return typescript('containers/containers.ts')
+      const environment = { ZOOKEEPER_JARS: zooKeeperJars() }
+      return { ...typescript('containers/containers.ts'), environment }
     },
   },
   {
@@ -893,6 +895,18 @@ export const suites: readonly Suite[] = [
       containerImage()
       const program = goProgram('containers', 'containers/go')
       return { command: program, parameters: [image] }
+    },
+  },
+  {
+    name: 'containers-rust',
+    what: 'the image under Testcontainers for Rust (minutes to build)',
+    limitMs: minutes(5),
+    guards: 'deploy/docker, the lines of --ready-lines, dynamic advertised.listeners',
+    ownBroker: true,
+    onDemand: true,
+    prepare() {
+      containerImage()
+      return typescript('containers/rust-modules.ts', rustProgram('containers/rust', 'containers'))
     },
   },
   slow(VERSIONS_CODE, pythonClient('aiokafka', 'aiokafka')),

@@ -260,10 +260,16 @@ export function goProgram(name: string, source = join('go', name)): string {
   return program
 }
 
-/** Builds the program in `rust/`; compiling its client takes a minute or more. */
-export function rustProgram(): string {
+/** Jars of the server of Apache ZooKeeper. */
+export function zooKeeperJars(): string {
+  requireProgram('java')
+  return installOnce('zookeeper-3.8.4', (folder) => copyJars('zookeeper-pom.xml', folder))
+}
+
+/** Builds the program in a folder; compiling its crates takes a minute or more. */
+export function rustProgram(source = 'rust', name = 'checks'): string {
   requireProgram('cargo')
-  const folder = join(compatFolder, 'rust')
+  const folder = join(compatFolder, source)
   const built = join(toolsFolder, 'rust')
   try {
     download('cargo', ['fetch', '--quiet'], folder)
@@ -275,7 +281,7 @@ export function rustProgram(): string {
     stdio: ['ignore', 'ignore', 'pipe'],
     timeout: 3 * BUILD_MS,
   })
-  return join(built, 'debug/checks')
+  return join(built, 'debug', name)
 }
 
 /**
