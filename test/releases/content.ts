@@ -154,8 +154,10 @@ export async function contentOf(deployment: Deployment) {
       .sort()
   const offsets = { billing: await offsetsOf('billing'), ledger: await offsetsOf('ledger') }
   await admin.disconnect()
+  const topics: { name: string }[] = JSON.parse(await ottla('topic list --internal -o json'))
   return {
-    topics: await json('topic list'),
+    // `_schemas` is listed only with the internal topics of the broker.
+    topics: topics.filter(({ name }) => !name.startsWith('__')),
     configs: [await json('config get -t orders'), await json('config get -t prices')],
     clusterConfig: await json('config get log.cleaner.delete.retention.ms'),
     orders: (await records('orders')).map((line): unknown => JSON.parse(line)),

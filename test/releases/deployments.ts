@@ -34,6 +34,8 @@ export const SETTINGS = {
   'share.coordinator.state.topic.num.partitions': '1',
   'metadata.log.max.record.bytes.between.snapshots': '2000',
   'log.cleaner.backoff.ms': '100',
+  // So that a batch that cannot be read gets into the data.
+  'ottla.compression.validation.enable': 'false',
   // The data is read years after it was written.
   'log.retention.ms': '-1',
   'offsets.retention.minutes': '2147483647',

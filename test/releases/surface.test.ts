@@ -43,7 +43,15 @@ it.each<readonly [string, RegExp]>([
 describe.each(RELEASES)('of release %s there is still', (release) => {
   const { commands, keys, routes } = recorded<Surface>(release, 'surface')
 
-  it.each(Object.entries(commands))('the command %s with its options', async (command, options) => {
+  // A command that another release has with the same options is tried once.
+  const later = RELEASES.slice(RELEASES.indexOf(release) + 1).map(
+    (each) => recorded<Surface>(each, 'surface').commands,
+  )
+  const own = Object.entries(commands).filter(
+    ([command, options]) => !later.some((each) => each[command] === options),
+  )
+
+  it.each(own)('the command %s with its options', async (command, options) => {
     expect(await complaintAbout(built, command, options)).toBeUndefined()
   })
 
