@@ -227,8 +227,8 @@ export class TopicRegistry {
   }
 
   /**
-   * Creates topics that a coordinator needs, with their own partition
-   * counts and configs. Resolves to the reasons of failures, by topic name.
+   * Creates topics that a node needs, with their own partition counts and configs, wherever the
+   * active controller is. Resolves to the reasons of failures, by topic name.
    */
   async createOwnTopics(topics: readonly OwnTopic[]): Promise<ReadonlyMap<string, string>> {
     const remote = this.#activeElsewhere
@@ -241,7 +241,7 @@ export class TopicRegistry {
       if (error === undefined || error.code === ErrorCode.TOPIC_ALREADY_EXISTS) continue
       this.#logger.warn(
         { topic: name, reason: error.message },
-        'a topic for a streams group or dead letters was not created',
+        'a topic that a node has asked for was not created',
       )
       failures.set(name, error.message)
     }

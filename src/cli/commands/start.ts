@@ -13,7 +13,6 @@ import { lenderOf, strayListenerKeys } from '../../config/listeners.ts'
 import type { UnusedVariables } from '../../config/variable-names.ts'
 import type { AdminPort } from '../../embed/admin-port.ts'
 import { limitMemory } from '../../embed/memory-limit.ts'
-import { createMissingTopics } from '../../embed/topics.ts'
 import type { Clock, Env, Logger, Network, StartThread } from '../../env/env.ts'
 import { MemoryDisk } from '../../env/memory/memory-disk.ts'
 import { NodeClock } from '../../env/node/clock.ts'
@@ -40,11 +39,11 @@ import { banner } from '../banner.ts'
 import { ADVERTISED_LINE, READY_LINES, type ServeOptions } from '../options.ts'
 import { StartProgress } from '../start-progress.ts'
 import { styleFor, wantsColour } from '../style.ts'
-import { UsageError } from '../usage-error.ts'
 import type { Configuration } from './configuration.ts'
 import { openLogs } from './failure.ts'
 import { configInImage } from './in-image.ts'
 import { ReadyFile } from './ready-file.ts'
+import { createStartTopics } from './start-topics.ts'
 
 const STDOUT = 1
 
@@ -136,7 +135,7 @@ export async function start(
     const broker = await keptAlive(starting)
     running = broker
     ports.starting('creating its topics and starting its services')
-    await createMissingTopics(broker.context, topics, topicRefused)
+    await createStartTopics(broker.context, topics)
     const connectionClock = instruments?.machineClock
     services = await startServices({ env, config, connectionClock, broker: () => broker })
     if (services.urls.pubsub !== undefined) await makeRoomForBuffers()
@@ -182,10 +181,6 @@ export async function start(
     }
   }
   return { broker, log, addresses, adminUrl, serviceUrls, stop, readyFile, announce }
-}
-
-export function topicRefused(name: string, { message }: Error): UsageError {
-  return new UsageError(`cannot create the topic ${name}: ${message}`)
 }
 
 /** Imports it only if it is enabled. */

@@ -57,6 +57,17 @@ describe("Redpanda's seeds", { timeout: 60_000 }, () => {
     expect(await seenThrough(startNumber(0))).toMatchObject({ clusterId })
   })
 
+  it('give the topics of the start to the cluster, whichever node is the controller', async () => {
+    const topics = { KAFKA_CREATE_TOPICS: 'orders:2:1', KAFKA_DEFAULT_REPLICATION_FACTOR: '2' }
+    start({ ...node(0, [0]), ...topics, KAFKA_CREATE_TOPICS: '' })
+    const joining = start({ ...node(1, [0]), ...topics })
+    const [address = ''] = (await joining.ready()).addresses
+    const client = await BrokerClient.connect(Number(address.split(':')[1]), HOST)
+    onTestFinished(() => client.close())
+    const [orders] = (await client.send('Metadata', 2, { topics: null })).topics
+    expect(orders?.partitions.map(({ replicaNodes }) => replicaNodes.length)).toEqual([2, 2])
+  })
+
   it('leave the volumes of single brokers as they are, and let new nodes join those', async () => {
     const [ofSeed, ofOther] = [volume(), volume()]
     const [before, otherBefore] = await Promise.all(
