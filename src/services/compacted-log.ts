@@ -2,6 +2,7 @@ import { ErrorCode } from '#protocol'
 import { accepted, BrokerError, errorOfLeader } from '../client/broker-error.ts'
 import { alterConfigs, describeConfigs, ResourceType } from '../client/configs.ts'
 import type { KafkaClient } from '../client/kafka-client.ts'
+import { OffsetTime } from '../client/offsets.ts'
 import { recordsFrom } from '../client/received-records.ts'
 import type { Position } from '../client/topic-partition.ts'
 import { createTopic } from '../client/topics.ts'
@@ -72,6 +73,8 @@ export class CompactedLog {
   readonly #options: CompactedLogOptions
   #nextOffset = 0
   #topicId: string | undefined
+  /** The last leader epoch whose leader was seen to know the end of the log. */
+  #settledEpoch: number | undefined
   #writer: TransactionalProducer | undefined
   #catchingUp: Promise<void> | undefined
   /** The next reader's turn: it must see all records that were stored before it asked. */
@@ -295,13 +298,32 @@ export class CompactedLog {
       this.#startAgain()
     }
     if (!exists) return undefined
-    const leader = found.partitions[0]?.leaderId ?? -1
-    if (leader < 0) throw new BrokerError(ErrorCode.LEADER_NOT_AVAILABLE, `${topic} has no leader`)
-    return leader
+    const { leaderId = -1, leaderEpoch, replicaNodes = [] } = found.partitions[0] ?? {}
+    if (leaderId < 0)
+      throw new BrokerError(ErrorCode.LEADER_NOT_AVAILABLE, `${topic} has no leader`)
+    if (replicaNodes.length > 1 && leaderEpoch !== this.#settledEpoch) {
+      await this.#requireKnownEnd(leaderId)
+      this.#settledEpoch = leaderEpoch
+    }
+    return leaderId
+  }
+
+  /**
+   * Until its followers have fetched, a new leader answers Fetch with an end that may lie before
+   * committed records. Only ListOffsets refuses meanwhile (KIP-207).
+   */
+  async #requireKnownEnd(leaderId: number): Promise<void> {
+    const { client, topic } = this.#options
+    const partitions = [{ partitionIndex: 0, timestamp: OffsetTime.latest }]
+    const request = { replicaId: -1, topics: [{ name: topic, partitions }] }
+    const { topics } = await client.sendToBroker(leaderId, 'ListOffsets', request)
+    const errorCode = topics[0]?.partitions[0]?.errorCode ?? ErrorCode.NOT_LEADER_OR_FOLLOWER
+    if (errorCode !== ErrorCode.NONE) throw errorOfLeader(errorCode)
   }
 
   #startAgain(): void {
     this.#nextOffset = 0
+    this.#settledEpoch = undefined
     this.#writer = undefined
     this.#options.state.clear()
   }

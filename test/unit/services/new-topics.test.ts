@@ -40,3 +40,26 @@ it('the state of a gateway gets all replicas while a node is away', async () => 
   const [topic] = (await client.metadata(['_ottla_pubsub'])).topics
   expect(topic?.partitions[0]?.replicaNodes).toHaveLength(3)
 })
+
+it('a compacted log is not read from a new leader that does not know its end yet', async () => {
+  const cluster = await startCluster({ host: HOST, topics: ['state'] })
+  onTestFinished(() => cluster.close())
+  const client = await clusterClient(cluster.bootstrapServers)
+  onTestFinished(() => client.close())
+  const keys: string[] = []
+  const state = { apply: ({ key }: { key: string }) => keys.push(key), clear: () => {} }
+  const log = new CompactedLog({ client, topic: 'state', transactionalId: 'state', state })
+  await log.catchUp()
+  await cluster.moveLeader('state')
+  // Such a leader answers Fetch with an old end, and only ListOffsets with an error (KIP-207).
+  const isNew = cluster.faults.add({
+    api: 'ListOffsets',
+    action: { error: 'OFFSET_NOT_AVAILABLE' },
+  })
+  const reading = log.catchUp()
+  await Promise.race([reading, expect.poll(() => isNew.fired).toBeGreaterThan(0)])
+  await cluster.produce('state', [{ key: 'late', value: '' }])
+  isNew.remove()
+  await reading
+  expect(keys).toEqual(['late'])
+})
