@@ -208,6 +208,10 @@ describe('the library', () => {
       'did you mean read_committed?',
     )
     expect(() => broker.on('topicCreate', () => {})).toThrow('did you mean topicCreated?')
+    const subscriptions = [{ name: 'billing', topic: 'orders', ackDeadlineSecond: 20 }]
+    await expect(startBroker({ pubsub: { subscriptions } })).rejects.toThrow(
+      'did you mean ackDeadlineSeconds?',
+    )
     await expect(broker.records('order')).rejects.toThrow('did you mean orders?')
     const waiting = broker.waitForRecords('order', { timeoutMs: 0 })
     await expect(waiting).rejects.toThrow('did you mean orders?')

@@ -1,4 +1,5 @@
 import { getOrMake } from '../../../base/get-or-make.ts'
+import { didYouMean } from '../../../base/nearest.ts'
 import type { Field, Fields, MessageName, MessageType } from '../messages/types.ts'
 import { invalid, type StatusError } from '../status.ts'
 import { readBase64, readDuration, readFieldMask, readTimestamp, snakeCase } from './json-forms.ts'
@@ -34,7 +35,9 @@ export function readMessage(type: MessageType, json: Fields, place = ''): Fields
     const field = fieldNamed(type, key)
     if (field === undefined) {
       const at = place === '' ? '' : ` at '${place}'`
-      throw invalidPayload(`Unknown name ${shown(key)}${at}: Cannot find field.`)
+      const names = type.fields.map(({ name }) => name)
+      const end = didYouMean(key.slice(0, MAX_SHOWN), names, '.')
+      throw invalidPayload(`Unknown name ${shown(key)}${at}: Cannot find field${end}`)
     }
     const value = json[key]
     if (value === null) continue
