@@ -865,6 +865,7 @@ export const suites: readonly Suite[] = [
   },
   {
     name: 'containers-java',
+    guards: 'Dockerfile, deploy/docker',
     what: 'the image under Testcontainers for Java',
     limitMs: minutes(10),
     ownBroker: true,
@@ -877,6 +878,7 @@ export const suites: readonly Suite[] = [
   },
   {
     name: 'containers-python',
+    guards: 'Dockerfile, deploy/docker',
     what: 'the image under Testcontainers for Python',
     limitMs: minutes(5),
     ownBroker: true,
@@ -888,6 +890,7 @@ export const suites: readonly Suite[] = [
   },
   {
     name: 'containers-go',
+    guards: 'Dockerfile, deploy/docker',
     what: 'the image under Testcontainers for Go',
     limitMs: minutes(5),
     ownBroker: true,
