@@ -14,7 +14,14 @@ import { canReplayFrom, type ProducersAt, replayProducers } from './producer-rep
 import { decodeProducers, encodeProducers } from './producer-snapshot.ts'
 import { ProducerState } from './producer-state.ts'
 import type { RecoveredLog } from './recovered-log.ts'
-import { agreeBelow, type RemoteHistory, type RemotePart } from './remote-part.ts'
+import {
+  agreeBelow,
+  MISSING_REMOTE_PART,
+  REMOTE_PART,
+  type RemoteHistory,
+  type RemotePart,
+  UNKNOWN_REMOTE_PART,
+} from './remote-part.ts'
 import { localRetentionOf, segmentsToDelete } from './retention.ts'
 import type { Segment } from './segment.ts'
 import type { SegmentList } from './segment-list.ts'
@@ -75,7 +82,7 @@ export interface Replacement {
 export class LogTrimmer {
   /** The local log start. */
   startOffset: number
-  /** As the folder has it. It is stored before the local start leaves the total one behind. */
+  /** As the folder has it. In a tiered log, it is stored before the local start moves. */
   remotePart: RemotePart | undefined
   /** Target offset of the truncation in progress, or infinity. */
   cutOffset = Number.POSITIVE_INFINITY
@@ -127,12 +134,45 @@ export class LogTrimmer {
     return this.#turns.run(async () => {
       if (offset <= this.totalStartOffset) return
       if (offset > this.#parts.writer.endOffset) throw new KafkaError(ErrorCode.OFFSET_OUT_OF_RANGE)
-      if (this.remotePart !== undefined) {
-        const isInBucket = offset < this.startOffset
-        await this.#noteRemote(isInBucket ? { ...this.remotePart, startOffset: offset } : undefined)
-      }
+      if (this.remotePart !== undefined && offset < this.startOffset) {
+        await this.#noteRemote({ ...this.remotePart, startOffset: offset })
+      } else await this.#noteDeletedBelow(offset)
       await this.#moveLocalStart(offset)
     })
+  }
+
+  /** Returns the record that a tiered log has nothing below `offset`, not even in the bucket. */
+  #nothingBelow(offset: number): RemotePart | undefined {
+    const isNeeded = offset > 0 && this.#log.config['remote.storage.enable']
+    return isNeeded ? { ...UNKNOWN_REMOTE_PART, startOffset: offset } : undefined
+  }
+
+  async #noteDeletedBelow(offset: number): Promise<void> {
+    const part = this.#nothingBelow(offset)
+    if (part === undefined && this.remotePart === undefined) return
+    try {
+      await this.#noteRemote(part)
+    } catch (error) {
+      if (!isPassing(error)) throw error
+      // Retention must free a full disk. Without the file, the next start asks the bucket.
+      await this.#noteRemote(undefined)
+    }
+  }
+
+  /** The local start of a tiered log does not say that the records below it were deleted. */
+  doubtStart(): void {
+    if (this.remotePart !== undefined || this.#nothingBelow(this.startOffset) === undefined) return
+    this.remotePart = MISSING_REMOTE_PART
+    const fields = { directory: this.#log.directory, file: REMOTE_PART }
+    const { logger } = this.#parts.context.env
+    logger.warn(fields, 'a file is missing: the log start is taken from the bucket')
+  }
+
+  /** Ends the doubt. Nothing is stored, since nobody has decided to delete anything. */
+  trustStart(): void {
+    if (this.remotePart !== MISSING_REMOTE_PART) return
+    this.remotePart = undefined
+    this.#log.progressed()
   }
 
   async #moveLocalStart(offset: number): Promise<void> {
@@ -165,9 +205,10 @@ export class LogTrimmer {
   adoptRemotePart(part: RemotePart | undefined): Promise<void> {
     const { files, epochs } = this.#parts
     return this.#turns.run(async () => {
-      if (part === this.remotePart) return
+      const next = part ?? this.#nothingBelow(this.startOffset)
+      if (next === this.remotePart) return
       await files.prepareFolder()
-      await this.#noteRemote(part)
+      await this.#noteRemote(next)
       epochs.prepend(part?.epochs ?? [], this.startOffset)
       epochs.truncateFromStart(this.totalStartOffset)
     })
@@ -226,7 +267,7 @@ export class LogTrimmer {
     return this.#deleteOldest(
       () => this.#surplus(nowMs, this.#totalRetention(nowMs)),
       (start) => this.#moveStart(start),
-      () => this.remotePart === undefined,
+      (start) => this.remotePart === undefined || this.remotePart.startOffset >= start,
     )
   }
 
@@ -465,7 +506,8 @@ export class LogTrimmer {
     await this.#prepareCut(this.cutOffset)
     const removed = segments.popFrom(0)
     // A crash may leave the log empty at its local start, where transactions may be open.
-    const isTiered = this.remotePart !== undefined || history !== undefined
+    const part = history?.part ?? this.#nothingBelow(offset)
+    const isTiered = this.remotePart !== undefined || part !== undefined
     const kept = isTiered ? (removed.at(-1)?.baseOffset ?? this.startOffset) : -1
     await this.#insist(() => files.retire(removed, 0, kept))
     await this.#insist(() => files.removeSnapshots((snapshot) => snapshot !== kept))
@@ -480,10 +522,11 @@ export class LogTrimmer {
     await this.#insist(() => home.persistRestart(this.#log, offset))
     if (isTiered) {
       // Not earlier: a crash would have moved the log start up to the local one.
-      if (history === undefined) await this.#insist(() => files.storeRemotePart(undefined))
+      if (history === undefined) await this.#insist(() => files.storeRemotePart(part))
       const isOutdated = (snapshot: number) => history === undefined || snapshot !== offset
       await this.#insist(() => files.removeSnapshots(isOutdated))
     }
+    this.remotePart = part
     this.#emptied(offset, history)
     await writer.attempt(() => files.persistSmallFiles())
   }
@@ -492,7 +535,6 @@ export class LogTrimmer {
     const { epochs, damaged, producers, writer, reader } = this.#parts
     this.startOffset = offset
     writer.restarted(offset)
-    this.remotePart = history?.part
     epochs.truncateFromEnd(0)
     if (history !== undefined) epochs.prepend(history.part.epochs, offset)
     damaged.clip(offset, offset)

@@ -267,6 +267,7 @@ export class Log {
   /** Sets the owner of the partition. Until then, retention and compaction leave the log alone. */
   attach(owner: LogOwner): void {
     this.#owner = owner
+    this.doubtStart()
     this.reviewKeyIndex()
   }
 
@@ -791,6 +792,16 @@ export class Log {
   /** Undefined while the disk has the whole log. */
   get remotePart(): RemotePart | undefined {
     return this.logStartOffset < this.localLogStartOffset ? this.#trimmer.remotePart : undefined
+  }
+
+  /** If the log is tiered and has no record of its start, it starts at 0 until it learns better. */
+  doubtStart(): void {
+    this.#trimmer.doubtStart()
+  }
+
+  /** Undoes `doubtStart`, because the bucket has no records of this log. */
+  trustStart(): void {
+    this.#trimmer.trustStart()
   }
 
   adoptRemotePart(part: RemotePart | undefined): Promise<void> {

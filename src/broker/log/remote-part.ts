@@ -2,8 +2,8 @@ import { formatCheckpoint, parsePairs } from './checkpoint-files.ts'
 import type { EpochStart } from './leader-epochs.ts'
 
 /**
- * In the folder of a log that begins in the bucket. The first entry has the log start offset and
- * `newestMs`; each further one a leader epoch and its start offset.
+ * In the folder of a tiered log that does not begin at offset 0 on the disk. The first entry has the
+ * log start offset and `newestMs`; each further one a leader epoch and its start offset.
  */
 export const REMOTE_PART = 'remote-part-checkpoint'
 
@@ -22,6 +22,9 @@ export const UNKNOWN_REMOTE_PART: RemotePart = {
   newestMs: Number.MAX_SAFE_INTEGER,
   epochs: [],
 }
+
+/** Stands in for a missing file. Unlike a damaged one, it does not show that the bucket was used. */
+export const MISSING_REMOTE_PART: RemotePart = { ...UNKNOWN_REMOTE_PART }
 
 export function formatRemotePart({ startOffset, newestMs, epochs }: RemotePart): Buffer {
   const timeMs = Math.min(Math.max(0, Math.ceil(newestMs)), Number.MAX_SAFE_INTEGER)

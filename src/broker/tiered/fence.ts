@@ -1,6 +1,7 @@
 import type { Clock, Logger } from '../../env/env.ts'
 import { dateAt } from '../../env/node/date-at.ts'
 import { type ObjectStore, ObjectStoreError } from '../../env/object-store.ts'
+import { MISSING_REMOTE_PART } from '../log/remote-part.ts'
 import type { MetadataView } from '../metadata/image.ts'
 import { listTopicIds } from './object-keys.ts'
 import {
@@ -83,7 +84,9 @@ export class Fence {
    */
   async #requireNoOther(store: ObjectStore): Promise<void> {
     const { metadata, replicas } = this.#options
-    const tiered = [...replicas.partitions()].find(({ log }) => log.remotePart !== undefined)
+    const tiered = [...replicas.partitions()].find(
+      ({ log }) => log.remotePart !== undefined && log.remotePart !== MISSING_REMOTE_PART,
+    )
     if (tiered === undefined) return
     if ((await listTopicIds(store, metadata.current.clusterId)).length > 0) return
     const { topic, index, log } = tiered

@@ -108,9 +108,14 @@ export class RemoteLeader {
     this.#requireCurrent()
     const found = await readManifest(remote.store, remote.place)
     remote.adopt(found)
-    if (found === undefined && !remote.partition.config['remote.storage.enable']) return undefined
+    const { log, config } = remote.partition
+    if (found === undefined && !config['remote.storage.enable']) {
+      log.trustStart()
+      return undefined
+    }
     await this.#writer.requireWritable()
     this.#requireCurrent()
+    if (found === undefined || found.manifest.entries.length === 0) log.trustStart()
     if (found === undefined) {
       remote.requireWhole()
       this.#uploaded = []

@@ -97,6 +97,8 @@ export class RemoteLogManager {
   /** Must be called once the metadata has caught up: an old image must not delete anything. */
   start(): void {
     if (!this.isTiering || this.#state !== 'new') return
+    // A log may have been opened with metadata from before its topic became tiered.
+    for (const { remote } of this.tasks()) remote.partition.log.doubtStart()
     this.#state = 'running'
     this.bucket.metadata.subscribe((_image, delta) => this.#follow(delta))
     this.#tick()

@@ -53,10 +53,8 @@ export async function planRestoredPartition(
     // Even if it is empty, its name gives the log its end.
     [fileName(endOffset, '.log'), Buffer.concat(markers)],
   ])
-  if (snapshot !== undefined) {
-    files.set(fileName(endOffset, '.snapshot'), snapshot)
-    files.set(REMOTE_PART, formatRemotePart(part))
-  }
+  if (snapshot !== undefined) files.set(fileName(endOffset, '.snapshot'), snapshot)
+  if (endOffset > 0) files.set(REMOTE_PART, formatRemotePart(part))
   const epochs = [...part.epochs, { epoch: leaderEpoch, startOffset: endOffset }]
   // An earlier restore may have ended here too, and lost its markers.
   const kept = manifest.aborts.filter(({ lastOffset }) => lastOffset < endOffset)
