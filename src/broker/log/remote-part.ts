@@ -1,3 +1,4 @@
+import { crc32c } from '../../records/crc32c.ts'
 import { formatCheckpoint, parsePairs } from './checkpoint-files.ts'
 import type { EpochStart } from './leader-epochs.ts'
 
@@ -26,10 +27,15 @@ export const UNKNOWN_REMOTE_PART: RemotePart = {
 /** Stands in for a missing file. Unlike a damaged one, it does not show that the bucket was used. */
 export const MISSING_REMOTE_PART: RemotePart = { ...UNKNOWN_REMOTE_PART }
 
+/** An entry with this offset has a checksum. Taken for an epoch, it has no meaning. */
+const CHECKSUM_OFFSET = Number.MAX_SAFE_INTEGER
+
 export function formatRemotePart({ startOffset, newestMs, epochs }: RemotePart): Buffer {
   const timeMs = Math.min(Math.max(0, Math.ceil(newestMs)), Number.MAX_SAFE_INTEGER)
   const lines = epochs.map((start) => `${start.epoch} ${start.startOffset}`)
-  return formatCheckpoint([`${startOffset} ${timeMs}`, ...lines])
+  const entries = [`${startOffset} ${timeMs}`, ...lines]
+  const text = Buffer.from(entries.join('\n'))
+  return formatCheckpoint([...entries, `${crc32c(text, 0, text.length)} ${CHECKSUM_OFFSET}`])
 }
 
 /** Returns undefined if there is no file, and `UNKNOWN_REMOTE_PART` if it is damaged. */
@@ -37,8 +43,11 @@ export function parseRemotePart(content: Buffer | undefined): RemotePart | undef
   if (content === undefined) return undefined
   const [first, ...others] = parsePairs(content) ?? []
   if (first === undefined) return UNKNOWN_REMOTE_PART
+  const hasChecksum = others.at(-1)?.[1] === CHECKSUM_OFFSET
+  if (hasChecksum) others.pop()
   const epochs = others.map(([epoch, startOffset]) => ({ epoch, startOffset }))
-  return { startOffset: first[0], newestMs: first[1], epochs }
+  const part = { startOffset: first[0], newestMs: first[1], epochs }
+  return !hasChecksum || formatRemotePart(part).equals(content) ? part : UNKNOWN_REMOTE_PART
 }
 
 /** All that a log needs to continue where a segment in the bucket ends. */

@@ -1,6 +1,11 @@
 import { readFileSync } from 'node:fs'
 import { describe, expect, it } from 'vitest'
-import { formatRemotePart, parseRemotePart } from '../../../../src/broker/log/remote-part.ts'
+import {
+  agreeBelow,
+  formatRemotePart,
+  parseRemotePart,
+  UNKNOWN_REMOTE_PART,
+} from '../../../../src/broker/log/remote-part.ts'
 import { divergenceOf } from '../../../../src/broker/tiered/divergence.ts'
 import { expiredUpTo, fold, splitAt } from '../../../../src/broker/tiered/entry-tree.ts'
 import {
@@ -127,6 +132,15 @@ describe('a manifest', () => {
 it('reads the sample of the remote part of a folder', () => {
   expect(parseRemotePart(sample('remote-part-0.bin'))).toEqual(part)
   expect(parseRemotePart(formatRemotePart(part))).toEqual(part)
+})
+
+it('takes no flipped bit in the remote part of a folder for a start or an epoch', () => {
+  const content = formatRemotePart(part)
+  for (let bit = 0; bit < 8 * content.length; bit++) {
+    const flipped = content.map((byte, at) => (at === bit >> 3 ? byte ^ (1 << (bit & 7)) : byte))
+    const read = parseRemotePart(Buffer.from(flipped))!
+    expect(read === UNKNOWN_REMOTE_PART || agreeBelow(read, part, 2 ** 40), `bit ${bit}`).toBe(true)
+  }
 })
 
 describe('divergenceOf', () => {

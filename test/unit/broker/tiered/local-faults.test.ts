@@ -14,6 +14,8 @@ const FAULTS: Readonly<Record<string, Fault>> = {
   empty: () => Buffer.alloc(0),
   cut: (content) => content.subarray(0, content.length >> 1),
   older: (content, older) => older ?? content,
+  // In `remote-part-checkpoint`, the log start becomes 9.
+  flipped: (content) => Buffer.from(content.map((byte, at) => (at === 4 ? byte ^ 8 : byte))),
 }
 
 /** Stops a node, changes a file, whose name is relative to the partition's folder, and starts it. */
