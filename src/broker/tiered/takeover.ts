@@ -20,7 +20,7 @@ export async function takeOver(
   knownEnd: number,
   upload: (content: SegmentContent) => Promise<Entry>,
 ): Promise<readonly Entry[] | undefined> {
-  const { log, topic, index: partition, leaderEpoch } = remote.partition
+  const { log, topic, index: partition } = remote.partition
   const { store, pages, clock } = writer.bucket
   const divergence = divergenceOf(manifest, log)
   const isRelated = Math.min(divergence, knownEnd) > manifest.logStartOffset
@@ -44,18 +44,13 @@ export async function takeOver(
   if (isRelated && goodEnd >= Math.max(manifest.endOffset, localStart)) return manifest.entries
 
   const fields = { topic, partition, tieredEnd: manifest.endOffset }
-  // Without an election, nobody has agreed to lose records.
-  const wasElected = manifest.topic.replicationFactor > 1 && manifest.leaderEpoch < leaderEpoch
-  const isLoss = isRelated ? !wasElected && goodEnd < manifest.endOffset : true
-  if (isLoss && manifest.entries.length > 0) {
+  // Neither an election nor a disk decides that records are deleted.
+  if ((!isRelated || goodEnd < manifest.endOffset) && manifest.entries.length > 0) {
     const key = `${strayManifestPrefix(manifest)}${manifest.leaderEpoch}-${manifest.sequence}`
     await store.write(key, encodeManifest(manifest))
     const message =
-      'the leader lacks records that the bucket has, as after the loss of its disk: their manifest is set aside, and they stay until it is deleted'
+      'the leader lacks records that the bucket has, as after the loss of its disk or an unclean election: their manifest is set aside, and they stay until it is deleted'
     writer.logger.error({ ...fields, offset: goodEnd, key }, message)
-  } else if (isRelated && goodEnd < manifest.endOffset) {
-    const message = 'records that the leader does not have are removed from the bucket'
-    writer.logger.error({ ...fields, offset: goodEnd }, message)
   }
   const read = (page: Entry) => pages.entriesOf(manifest, page)
   const { before, after } = await splitAt(isRelated ? manifest.entries : [], goodEnd, read)

@@ -132,15 +132,17 @@ describe('a new leader', () => {
     return cluster
   }
 
-  it('after an unclean election replaces what it lacks, and the old one follows', async () => {
+  it('after an unclean election sets aside what it lacks, and the old one follows', async () => {
     const cluster = await behind()
+    const segments = cluster.objects('.log')
     await cluster.write(8, 'c')
     await cluster.untilLocalStart(11)
     await cluster.restart(1)
     await cluster.until(() => cluster.isInSync('t'), 'the old leader follows')
     await cluster.pass(12 * INTERVAL_MS)
     for (const id of [1, 2]) expect(await cluster.letters(id)).toBe('aaaacccccccc')
-    expect(cluster.objects('.log')).toHaveLength(cluster.manifest!.entries.length)
+    expect(cluster.objects()).toEqual(expect.arrayContaining(segments))
+    expect(cluster.logged('set aside')).toHaveLength(1)
   })
 
   it('keeps the start of a segment that it has only in the bucket', async () => {
