@@ -14,7 +14,7 @@ export function withPresumedLeaders(context: RequestContext): RequestContext {
   const { broker } = context
   const { current } = broker.metadata
   const guess = getOrMake(guesses, current, () => without(broker.brokerId, current))
-  const metadata = { current: guess, subscribe: () => undefined }
+  const metadata = { current: guess, subscribe: () => undefined, sawDeletion: () => false }
   return { ...context, broker: { ...broker, metadata } }
 }
 

@@ -157,6 +157,11 @@ export interface ImageDelta {
 export interface MetadataView {
   readonly current: ClusterImage
   subscribe(listener: (image: ClusterImage, delta: ImageDelta) => void): void
+  /**
+   * True if this process has read the deletion of the topic, also in the replay at its start. The
+   * image alone proves none: the metadata log may be an older copy.
+   */
+  sawDeletion(topicId: string): boolean
 }
 
 export function scramKey(mechanism: number, name: string): string {

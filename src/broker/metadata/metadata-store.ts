@@ -1,9 +1,13 @@
 import type { MetadataRecord } from '#protocol'
 import { assert } from '../../base/assert.ts'
+import { keepNewest } from '../../base/keep-newest.ts'
 import type { ClusterImage, ImageDelta, MetadataView } from './image.ts'
 import { imageRecords } from './image-records.ts'
 import { MetadataDelta } from './metadata-delta.ts'
 import { emptyImage, type MetadataImage } from './metadata-image.ts'
+
+/** The oldest are forgotten. */
+const MAX_DELETED_IDS = 100_000
 
 /**
  * Holds the latest committed image of the cluster and tells listeners what has changed. Only the
@@ -22,6 +26,7 @@ export class MetadataStore implements MetadataView {
    */
   #replayed: { readonly delta: MetadataDelta; endOffset: number } | undefined
   readonly #listeners: ((image: ClusterImage, delta: ImageDelta) => void)[] = []
+  readonly #deletedIds = new Set<string>()
 
   constructor(clusterId: string) {
     this.#image = emptyImage(clusterId)
@@ -38,6 +43,15 @@ export class MetadataStore implements MetadataView {
 
   subscribe(listener: (image: ClusterImage, delta: ImageDelta) => void): void {
     this.#listeners.push(listener)
+  }
+
+  sawDeletion(topicId: string): boolean {
+    return this.#deletedIds.has(topicId)
+  }
+
+  #noteDeletion(topicId: string): void {
+    this.#deletedIds.add(topicId)
+    keepNewest(this.#deletedIds, MAX_DELETED_IDS)
   }
 
   /** Starts calling the listeners. They first see everything that exists as created. */
@@ -57,6 +71,9 @@ export class MetadataStore implements MetadataView {
    * once.
    */
   committed(records: readonly MetadataRecord[], baseOffset: number): void {
+    for (const record of records) {
+      if (record.type === 'RemoveTopicRecord') this.#noteDeletion(record.topicId)
+    }
     if (this.#announced) {
       this.#publish(applied(this.current, records, baseOffset))
       return
@@ -76,6 +93,7 @@ export class MetadataStore implements MetadataView {
     const deleted = [...before.topicsById.values()].filter(
       (topic) => !image.topicsById.has(topic.topicId),
     )
+    for (const { topicId } of deleted) this.#noteDeletion(topicId)
     this.#publish({
       image: { ...image, controllerId: before.controllerId },
       delta: {

@@ -7,6 +7,7 @@ import {
   manifestKey,
   type PartitionPlace,
   partitionPrefix,
+  topicPrefix,
 } from './object-keys.ts'
 import { generationOf, UnreadableObject } from './owner.ts'
 
@@ -17,16 +18,12 @@ export async function unknownTopicIds({ bucket }: BucketWriter): Promise<string[
 }
 
 /**
- * Deletes the objects of a topic that the metadata does not have. Unless this node `sawDeletion`,
- * a manifest must prove it: by a writer that knew the topic with no later metadata than this
- * node's. Several nodes may do this at once.
+ * Deletes the objects of a topic that the metadata does not have, if this node saw its deletion, or
+ * a manifest says that another one did. Several nodes may do this at once.
  */
-export async function deleteTopic(
-  writer: BucketWriter,
-  topicId: string,
-  sawDeletion: boolean,
-): Promise<void> {
+export async function deleteTopic(writer: BucketWriter, topicId: string): Promise<void> {
   const { store, metadata } = writer.bucket
+  let keptTopic: string | undefined
   for (const place of await listPartitions(store, metadata.current.clusterId, topicId)) {
     let stored: StoredManifest | undefined
     try {
@@ -37,9 +34,16 @@ export async function deleteTopic(
     const { offset, topicsById } = metadata.current
     const written = stored?.manifest.metadataOffset
     const isOwn = written === undefined || generationOf(written) === generationOf(offset)
-    const isDeleted = sawDeletion || (written !== undefined && written <= offset)
-    if (isOwn && isDeleted && !topicsById.has(topicId)) await deletePartition(writer, place, stored)
+    if (!isOwn || topicsById.has(topicId)) continue
+    if (metadata.sawDeletion(topicId) || stored?.manifest.isDeleted) {
+      await deletePartition(writer, place, stored)
+    } else if (written !== undefined && written <= offset) keptTopic = stored?.manifest.topic.name
   }
+  if (keptTopic === undefined) return
+  writer.logger.warn(
+    { topic: keptTopic, prefix: topicPrefix(metadata.current.clusterId, topicId) },
+    'the bucket has an unknown topic whose deletion is not on record: its objects stay',
+  )
 }
 
 /** The manifest is emptied first, which fences its leader, and deleted last: it is the proof. */

@@ -150,16 +150,14 @@ export class RemoteLogManager {
     const nowMs = this.bucket.clock.monotonicMs()
     try {
       if (nowMs >= this.#searchAtMs) {
-        for (const id of await unknownTopicIds(writer)) {
-          await deleteTopic(writer, id, this.#deleted.has(id))
-        }
+        for (const id of await unknownTopicIds(writer)) await deleteTopic(writer, id)
         // An upload may have ended after the first deletion. This was the second.
         for (const [id, isDone] of this.#deleted) if (isDone) this.#deleted.delete(id)
         this.#searchAtMs = nowMs + SEARCH_MS
       }
       for (const [id, isDone] of this.#deleted) {
         if (isDone) continue
-        await deleteTopic(writer, id, true)
+        await deleteTopic(writer, id)
         this.#deleted.set(id, true)
         this.#searchAtMs = Math.min(this.#searchAtMs, nowMs + 2 * this.#intervalMs)
       }

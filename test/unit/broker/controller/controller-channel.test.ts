@@ -501,7 +501,11 @@ it('a topic is created on demand although its broker becomes the controller in t
   const channel: ControllerChannel = new ControllerChannel({
     clock,
     brokerId: 1,
-    metadata: { current: new MetadataStore('cluster').current, subscribe: () => undefined },
+    metadata: {
+      current: new MetadataStore('cluster').current,
+      subscribe: () => undefined,
+      sawDeletion: () => false,
+    },
     controller: () => node.controller,
     leaderEndpoint: () => undefined,
     peers: { to: () => expect.unreachable() },

@@ -263,13 +263,19 @@ describe('deletion across both tiers', () => {
     await cluster.until(() => cluster.objects().length === 0, 'the deletion', INTERVAL_MS)
   })
 
-  it('a topic that is newer than the metadata of a node stays', async () => {
+  it.each([
+    ['stays if it is newer than the metadata', { metadataOffset: 1_000 }, true, 0],
+    ['stays if an older copy of the metadata has grown past it', {}, true, 1],
+    ['goes if another node has begun to delete it', { isDeleted: true }, false, 0],
+  ])('an unknown topic %s', async (_, fields, stays, warnings) => {
     const cluster = await tiered()
-    const newer = { ...cluster.manifest!, topicId: 'N'.repeat(22), metadataOffset: 1_000 }
-    cluster.bucket.set(manifestKey(newer), encodeManifest(newer))
+    const other = { ...cluster.manifest!, topicId: 'N'.repeat(22), ...fields }
+    cluster.bucket.set(manifestKey(other), encodeManifest(other))
     await cluster.restart(1)
     await cluster.settle()
-    expect(cluster.bucket.get(manifestKey(newer))?.body).toEqual(encodeManifest(newer))
+    const expected = stays ? encodeManifest(other) : undefined
+    expect(cluster.bucket.get(manifestKey(other))?.body).toEqual(expected)
+    expect(cluster.logged('deletion is not on record')).toHaveLength(warnings)
   })
 
   it('orphans of earlier leaders go, those of later ones and foreign objects stay', async () => {
