@@ -1,6 +1,7 @@
 import { ErrorCode, type FetchResponse } from '#protocol'
 import { pause } from '../env/pause.ts'
 import { accepted, BrokerError, errorOfLeader } from './broker-error.ts'
+import { fetchToEnd } from './cleaned-tails.ts'
 import type { KafkaClient } from './kafka-client.ts'
 import { connectToLeader, Leaders } from './leaders.ts'
 import { type IsolationLevel, listOffsets, OffsetTime } from './offsets.ts'
@@ -49,7 +50,7 @@ export class Fetcher {
 
   async #fetch(leader: number, positions: readonly Position[], take: Take): Promise<Position[]> {
     const partitionMaxBytes = this.#partitionMaxBytes
-    const reply = await (await connectToLeader(this.#client, leader)).request('Fetch', {
+    const reply = await fetchToEnd(await connectToLeader(this.#client, leader), {
       maxWaitMs: 0,
       minBytes: 1,
       maxBytes: partitionMaxBytes * positions.length,

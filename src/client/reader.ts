@@ -1,6 +1,7 @@
 import { ErrorCode, type FetchResponse } from '#protocol'
 import { pause, within } from '../env/pause.ts'
 import { accepted, errorOfLeader } from './broker-error.ts'
+import { fetchToEnd } from './cleaned-tails.ts'
 import { isRetriable, type KafkaClient } from './kafka-client.ts'
 import { connectToLeader, Leaders } from './leaders.ts'
 import { type IsolationLevel, listOffsets, OffsetTime } from './offsets.ts'
@@ -204,7 +205,7 @@ export class Reader {
       })),
     }))
     const connection = await connectToLeader(this.#client, leader)
-    const reply = await connection.request('Fetch', {
+    const reply = await fetchToEnd(connection, {
       maxWaitMs: this.#options.maxWaitMs ?? MAX_WAIT_MS,
       minBytes: 1,
       maxBytes,

@@ -63,6 +63,33 @@ export function buildBatch(batch: BatchToBuild): Buffer {
   return bytes
 }
 
+/** The most offsets that one batch can span. */
+const MAX_BATCH_OFFSETS = 2 ** 31 - 1
+
+/** Builds a batch without records that ends before `endOffset`, as compaction leaves them. */
+export function buildEmptyBatch(offset: number, endOffset: number, leaderEpoch = -1): Buffer {
+  const baseOffset = Math.max(offset, endOffset - MAX_BATCH_OFFSETS)
+  const bytes = Buffer.allocUnsafe(HEADER_BYTES)
+  writeHeader(bytes, {
+    sizeBytes: HEADER_BYTES,
+    codec: 0,
+    logAppendTime: false,
+    transactional: false,
+    control: false,
+    baseOffset,
+    leaderEpoch,
+    lastOffsetDelta: endOffset - 1 - baseOffset,
+    baseTimestampMs: NO_TIMESTAMP,
+    maxTimestampMs: NO_TIMESTAMP,
+    producerId: NO_PRODUCER_ID,
+    producerEpoch: -1,
+    baseSequence: -1,
+    recordCount: 0,
+  })
+  stampCrc(bytes)
+  return bytes
+}
+
 /** Returns the size of the record as written by `putRecord`. */
 export function recordBytes(
   record: RecordToBuild,

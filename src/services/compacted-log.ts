@@ -1,5 +1,6 @@
 import { ErrorCode } from '#protocol'
 import { accepted, BrokerError, errorOfLeader } from '../client/broker-error.ts'
+import { fetchToEnd } from '../client/cleaned-tails.ts'
 import { alterConfigs, describeConfigs, ResourceType } from '../client/configs.ts'
 import type { KafkaClient } from '../client/kafka-client.ts'
 import { OffsetTime } from '../client/offsets.ts'
@@ -264,7 +265,7 @@ export class CompactedLog {
       fetchOffset: this.#nextOffset,
       partitionMaxBytes: PARTITION_MAX_BYTES,
     }
-    const { errorCode, responses } = await client.sendToBroker(leader, 'Fetch', {
+    const { errorCode, responses } = await fetchToEnd(await client.broker(leader), {
       maxWaitMs: 0,
       minBytes: 0,
       maxBytes: PARTITION_MAX_BYTES,

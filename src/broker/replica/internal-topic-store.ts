@@ -118,12 +118,14 @@ export class InternalTopicStore implements PartitionStore {
       requireEpoch(partition, leaderEpoch)
       // The coordinator must not answer with records that another leader could still truncate.
       if (offset >= log.logEndOffset) return partition.whenCommitted(log.logEndOffset)
+      const { writtenOffset } = log
       const slice = await log.read(offset, READ_BYTES, log.logEndOffset, true)
-      if (slice.sizeBytes === 0) {
+      if (slice.sizeBytes === 0 && offset >= writtenOffset) {
         throw new KafkaError(ErrorCode.KAFKA_STORAGE_ERROR, `nothing to read at offset ${offset}`)
       }
       for (const chunk of slice.chunks) await reader.read(chunk, offset)
-      offset = slice.nextOffset
+      // An imported log may end with offsets that compaction has left without a batch.
+      offset = slice.sizeBytes === 0 ? writtenOffset : slice.nextOffset
     }
   }
 }

@@ -98,7 +98,7 @@ export class Acquirer {
         position = this.#takeFrom(chunk, slice.aborted, records, picker, builder, position)
       }
       const mayReadOn = hold(builder.sizeBytes - bytesBefore)
-      if (slice.sizeBytes === 0 || acquisition.isOver) break
+      if (slice.nextOffset === next || acquisition.isOver) break
       if (position < slice.nextOffset) records.skip(position, slice.nextOffset - 1)
       position = slice.nextOffset
       if (!mayReadOn && builder.sizeBytes > 0) break
@@ -167,7 +167,10 @@ export class Acquirer {
       wanted,
       readsCommitted,
     )
-    return { aborted: new AbortedRanges(aborted), chunks, sizeBytes, nextOffset }
+    // An imported log may end with offsets that compaction has left without a batch.
+    const isCleaned = sizeBytes === 0 && !isRemote(source.log, position)
+    const reached = isCleaned ? wanted.upperOffset : nextOffset
+    return { aborted: new AbortedRanges(aborted), chunks, sizeBytes, nextOffset: reached }
   }
 
   /**

@@ -13,6 +13,7 @@ import { TransactionalProducer } from '../../../src/client/transactional-produce
 import type { Logger } from '../../../src/env/env.ts'
 import { MemoryDisk } from '../../../src/env/memory/memory-disk.ts'
 import { quietLogger } from '../../../src/env/quiet-logger.ts'
+import { sizeOf } from '../../../src/records/batch.ts'
 import { type BatchToBuild, buildBatch } from '../../../src/records/build.ts'
 import { clusterClient } from '../../cluster-client.ts'
 import { startTestBroker, type TestBroker } from '../../start-broker.ts'
@@ -180,6 +181,7 @@ export class Side {
 
 export interface OneBroker extends Side {
   readonly broker: () => TestBroker
+  readonly disk: MemoryDisk
   close(): Promise<void>
   /** Starts it again after `close`, with the same port and data. */
   start(): Promise<void>
@@ -197,11 +199,29 @@ export async function oneBroker(
   onTestFinished(() => broker.close())
   return Object.assign(await Side.at(address, login), {
     broker: () => broker,
+    disk,
     close: () => broker.close(),
     start: async () => {
       broker = await start()
     },
   })
+}
+
+/**
+ * Restarts the broker without the last batch of a partition that ends at `endOffset`, as Kafka's
+ * cleaner leaves it without KAFKA-17076.
+ */
+export async function cleanTail(side: OneBroker, topic: string, endOffset: number): Promise<void> {
+  await side.close()
+  const path = (offset: number, suffix: string) =>
+    `/data/${topic}-0/${String(offset).padStart(20, '0')}${suffix}`
+  const bytes = side.disk.readWhole(path(0, '.log'))!
+  let last = 0
+  while (last + sizeOf(bytes, last) < bytes.length) last += sizeOf(bytes, last)
+  await side.disk.replaceWhole(path(0, '.log'), bytes.subarray(0, last))
+  for (const suffix of ['.index', '.timeindex']) await side.disk.remove(path(0, suffix))
+  await side.disk.replaceWhole(path(endOffset, '.log'), Buffer.alloc(0))
+  await side.start()
 }
 
 /** Waits until the copy of a partition has the range and the bytes of the source. */

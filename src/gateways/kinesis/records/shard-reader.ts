@@ -1,5 +1,6 @@
 import { ErrorCode } from '#protocol'
 import { accepted, BrokerError, errorOfLeader } from '../../../client/broker-error.ts'
+import { fetchToEnd } from '../../../client/cleaned-tails.ts'
 import { fetchedBatches, recordsOfBatch } from '../../../client/fetched-batches.ts'
 import type { FetchedPartition } from '../../../client/fetcher.ts'
 import { connectToLeader } from '../../../client/leaders.ts'
@@ -164,7 +165,7 @@ class Reading {
       const { partition } = shard
       const leader = await connectToLeader(client, stream.topic.leaders[partition] ?? -1)
       const partitions = [{ partition, fetchOffset: this.offset, partitionMaxBytes: maxBytes }]
-      const reply = await leader.request('Fetch', {
+      const reply = await fetchToEnd(leader, {
         maxWaitMs: 0,
         minBytes: 1,
         maxBytes,

@@ -1,6 +1,7 @@
 import { ErrorCode } from '#protocol'
 import { groupBy } from '../../../base/group-by.ts'
 import { accepted, BrokerError, errorOfLeader } from '../../../client/broker-error.ts'
+import { fetchToEnd } from '../../../client/cleaned-tails.ts'
 import type { FetchedPartition } from '../../../client/fetcher.ts'
 import type { KafkaClient } from '../../../client/kafka-client.ts'
 import { connectToLeader } from '../../../client/leaders.ts'
@@ -179,8 +180,8 @@ export async function fetchFrom(
   }))
   const maxBytes = MAX_FETCH_BYTES
   const request = { maxWaitMs, minBytes: 1, maxBytes, isolationLevel: 1, topics }
-  const reply = await connection.request(
-    'Fetch',
+  const reply = await fetchToEnd(
+    connection,
     { forgottenTopicsData: [], ...request },
     maxWaitMs + SILENCE_MS,
   )

@@ -1,6 +1,7 @@
 import { ErrorCode } from '#protocol'
 import { getOrMake } from '../../../base/get-or-make.ts'
 import { accepted, errorOfLeader } from '../../../client/broker-error.ts'
+import { fetchToEnd } from '../../../client/cleaned-tails.ts'
 import { fetchedBatches } from '../../../client/fetched-batches.ts'
 import type { KafkaClient } from '../../../client/kafka-client.ts'
 import { connectToLeader, Leaders } from '../../../client/leaders.ts'
@@ -38,7 +39,6 @@ export async function readEntries(client: KafkaClient, connector: string): Promi
   const [start, end] = [await offsetAt(client, 'earliest'), await offsetAt(client, 'latest')]
   for (let offset = start; offset < end; ) {
     const fetched = await client.withRetries(() => fetchFrom(client, offset))
-    const before = offset
     for (const part of fetchedBatches(fetched)) {
       const [batch] = part.records ?? []
       if (batch === undefined) continue
@@ -52,8 +52,6 @@ export async function readEntries(client: KafkaClient, connector: string): Promi
       } else if (!isTransactional(batch, 0)) for (const record of records) entries.apply(record)
       else if (records.length > 0) getOrMake(open, producer, () => []).push(records)
     }
-    // Compaction has left nothing up to the end.
-    if (offset === before && fetched.highWatermark >= end) break
   }
   return entries
 }
@@ -68,7 +66,7 @@ async function fetchFrom(client: KafkaClient, fetchOffset: number) {
   const leaders = await Leaders.of(client, [OFFSETS_TOPIC])
   const leader = await connectToLeader(client, leaders.of(PARTITION))
   const partitions = [{ partition: 0, fetchOffset, partitionMaxBytes: MAX_BYTES }]
-  const response = await leader.request('Fetch', {
+  const response = await fetchToEnd(leader, {
     maxWaitMs: 100,
     minBytes: 1,
     maxBytes: MAX_BYTES,

@@ -24,7 +24,7 @@ export interface ScanOptions {
 const MAX_BYTES = 8 * 1024 * 1024
 const PART_BYTES = 2 * 1024 * 1024
 const TURN_MS = 200
-/** A broker that has lost the end of a partition answers without an error and without records. */
+/** A broker that waits for its bucket may answer without an error and without records. */
 const STALLED_MS = 60_000
 
 export function sizeOf(ranges: readonly Range[]): number {

@@ -1,6 +1,7 @@
 import { ErrorCode, type FetchResponse } from '#protocol'
 import { groupBy } from '../../../../base/group-by.ts'
 import { accepted, errorOfLeader } from '../../../../client/broker-error.ts'
+import { fetchToEnd } from '../../../../client/cleaned-tails.ts'
 import { isRetriable, type KafkaClient } from '../../../../client/kafka-client.ts'
 import { connectToLeader } from '../../../../client/leaders.ts'
 import { byTopic, partitionKey, type TopicPartition } from '../../../../client/topic-partition.ts'
@@ -140,7 +141,7 @@ async function fetchFrom(
     forgottenTopicsData: [],
   }
   try {
-    const reply = await (await connectToLeader(client, leader)).request('Fetch', request)
+    const reply = await fetchToEnd(await connectToLeader(client, leader), request)
     accepted(reply)
     return reply.responses.flatMap(({ topic, partitions }) =>
       partitions.flatMap((data) => {

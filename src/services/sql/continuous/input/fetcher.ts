@@ -1,5 +1,6 @@
 import { ErrorCode } from '#protocol'
 import { accepted, errorOfLeader } from '../../../../client/broker-error.ts'
+import { fetchToEnd } from '../../../../client/cleaned-tails.ts'
 import type { KafkaClient } from '../../../../client/kafka-client.ts'
 import { connectToLeader, Leaders } from '../../../../client/leaders.ts'
 import { listOffsets, OffsetTime } from '../../../../client/offsets.ts'
@@ -162,7 +163,7 @@ export class Fetcher {
     const asked = new Map(inTurn.map((feed) => [partitionKey(feed), feed]))
     const connection = await connectToLeader(this.#client, leader)
     const sentMs = clock.monotonicMs()
-    const response = await connection.request('Fetch', {
+    const response = await fetchToEnd(connection, {
       maxWaitMs: asked.size < feeds.length ? Math.min(maxWaitMs, PAUSE_MS) : maxWaitMs,
       minBytes: 1,
       maxBytes: this.#options.maxBytes,
