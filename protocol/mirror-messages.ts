@@ -32,6 +32,14 @@ export interface MirrorStop {
   readonly isForced: boolean
   /** `sourceEnd` of an earlier response. A planned stop happens only if it is still the same. */
   readonly expectedSourceEnd: number | null
+  /** A planned stop happens only if `pace` has no longer pause. Default: any. */
+  readonly maxPauseMs?: number | undefined
+}
+
+/** The longest recent pause of a producer of the source that may write again. */
+export interface ProducerPace {
+  readonly topic: string
+  readonly pauseMs: number
 }
 
 export interface StopProgress {
@@ -45,6 +53,8 @@ export interface StopProgress {
   readonly undecided: readonly string[]
   /** Groups whose members at the source may still commit other offsets. */
   readonly readingGroups: readonly string[]
+  /** Known only when nothing else is awaited. */
+  readonly pace?: ProducerPace | undefined
   /** Records that have reached the source while a planned stop took effect. */
   readonly lateRecords: number
   readonly warnings: readonly string[]

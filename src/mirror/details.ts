@@ -38,11 +38,12 @@ export function newMirrorIn(details: Buffer): NewMirror {
 
 export function stopIn(details: Buffer): MirrorStop {
   const fields = fieldsIn(details)
-  const expected = fields.get('expectedSourceEnd')
+  const [expected, maxPauseMs] = [fields.get('expectedSourceEnd'), fields.get('maxPauseMs')]
   return {
     topics: textsOf(fields.get('topics'), 'topics', MAX_TOPICS, MAX_TOPIC_LENGTH),
     isForced: fields.get('isForced') === true,
     expectedSourceEnd: typeof expected === 'number' ? expected : null,
+    maxPauseMs: typeof maxPauseMs === 'number' ? maxPauseMs : undefined,
   }
 }
 

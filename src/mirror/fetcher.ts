@@ -7,6 +7,7 @@ import {
 } from '#protocol'
 import type { Obstacle } from '../broker/mirror/copy.ts'
 import type { BrokerConnection } from '../client/broker-connection.ts'
+import { hasBatches } from '../client/cleaned-tails.ts'
 import type { KafkaClient, Node } from '../client/kafka-client.ts'
 import { pause, within } from '../env/pause.ts'
 import { TimeBudget } from '../env/time-budget.ts'
@@ -17,6 +18,7 @@ import {
   type Told,
 } from './fetch-session.ts'
 import { lacksPermission, problemOf } from './problems.ts'
+import { emptyBatchesFor } from './tails.ts'
 import type { TrackedCopy } from './tracked-copy.ts'
 
 /** What a fetcher leaves to others. The copy is paused until they set its `resumeMs`. */
@@ -36,6 +38,7 @@ const MAX_WAIT_MS = 500
 const BRIEF_WAIT_MS = 50
 const RETRY_MS = 500
 const REVIEW_MS = 400
+const TAILS_MS = 1_000
 
 /** The errors after which another broker may be the leader, or the topic be another. */
 const MOVED: ReadonlySet<number> = new Set([
@@ -64,6 +67,7 @@ export class Fetcher {
   readonly #owner: FetcherOwner
   #session: FetchSession | undefined
   #reviewedMs = Number.NEGATIVE_INFINITY
+  #tailsMs = Number.NEGATIVE_INFINITY
 
   constructor(source: KafkaClient, node: Node, owner: FetcherOwner) {
     this.node = node
@@ -129,12 +133,28 @@ export class Fetcher {
         if (told === undefined || told.tracked.isDropped) continue
         if (!(await this.#accept(told, fetched))) session.spoil(told)
         hasAdvanced ||= told.tracked.copy.fetchOffset > told.fetchOffset
-        if (budget.isOver(hasRecords(fetched))) await budget.pause()
+        if (budget.isOver(hasBatches(fetched))) await budget.pause()
       }
     }
     // A response that is throttled leaves out partitions that have changed.
-    if (response.throttleTimeMs === 0) this.#reviewQuiet(session)
+    if (response.throttleTimeMs > 0) return hasAdvanced
+    this.#reviewQuiet(session)
+    await this.#fillTails(connection, session)
     return hasAdvanced
+  }
+
+  async #fillTails(connection: BrokerConnection, session: FetchSession): Promise<void> {
+    const nowMs = this.#client.world.clock.monotonicMs()
+    if (nowMs - this.#tailsMs < TAILS_MS) return
+    this.#tailsMs = nowMs
+    for await (const [{ tracked, fetchOffset }, batch] of emptyBatchesFor(
+      connection,
+      session.all,
+    )) {
+      const fetched = { records: [batch], highWatermark: tracked.sourceEnd }
+      const obstacle = await tracked.copy.append(fetchOffset, fetched)
+      if (obstacle !== undefined) this.#obstructed(tracked, obstacle)
+    }
   }
 
   /** What a response does not name is as it was. */
@@ -173,7 +193,7 @@ export class Fetcher {
       return false
     }
     tracked.succeeded()
-    if (hasRecords(fetched) && this.copies.delete(tracked)) this.copies.add(tracked)
+    if (hasBatches(fetched) && this.copies.delete(tracked)) this.copies.add(tracked)
     return true
   }
 
@@ -207,10 +227,6 @@ function versionFor(connection: BrokerConnection, due: readonly TrackedCopy[]): 
   const hasIds = due.every(({ sourceTopicId }) => sourceTopicId !== ZERO_UUID)
   if (hasIds && (offered?.maxVersion ?? 0) >= FIRST_VERSION_WITH_IDS) return FIRST_VERSION_WITH_IDS
   return connection.versionOf('Fetch') ?? FIRST_VERSION_WITH_EPOCHS
-}
-
-function hasRecords({ records }: FetchResponsePartitionData): boolean {
-  return records?.some(({ length }) => length > 0) ?? false
 }
 
 export function truncated({ partition, copy }: TrackedCopy, offset: number): string {

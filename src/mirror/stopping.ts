@@ -1,12 +1,14 @@
-import type { MirrorProblem, MirrorStop, StopProgress } from '#protocol'
+import { ErrorCode, type MirrorProblem, type MirrorStop, type StopProgress } from '#protocol'
 import { inChunks } from '../base/in-chunks.ts'
+import { BrokerError } from '../client/broker-error.ts'
 import type { KafkaClient } from '../client/kafka-client.ts'
 import { type IsolationLevel, listOffsets, OffsetTime } from '../client/offsets.ts'
-import { partitionKey } from '../client/topic-partition.ts'
+import { partitionKey, type TopicPartition } from '../client/topic-partition.ts'
 import type { Cluster, MirroredTopic } from './cluster.ts'
 import { type Coordinator, leftAlone } from './coordinator.ts'
 import { gapTexts } from './gaps.ts'
 import type { SyncedGroup } from './offset-sync.ts'
+import { slowestPace } from './pace.ts'
 import { GONE_FROM_SOURCE, problemOf, refusal, someOf, whileDoing } from './problems.ts'
 import { readingGroups } from './reading-groups.ts'
 import { failureText } from './topic-plan.ts'
@@ -59,7 +61,7 @@ export async function stopAtOnce(
 /**
  * Makes one attempt at a planned stop. It succeeds if the copies are complete, no transaction is
  * open at the source, no group has more to read there, and nothing has been written there since the
- * attempt that the client names.
+ * attempt that the client names, which must be long ago for the pace of the producers.
  */
 export async function stopAsPlanned(
   cluster: Cluster,
@@ -70,6 +72,8 @@ export async function stopAsPlanned(
   const compare = () => compareEnds(cluster, coordinator, name, request)
   const first = await compare()
   if (!first.isComplete) return first.progress
+  const pace = await whileDoing('not stopped: this cluster', paceOf(cluster, first))
+  if ((pace?.pauseMs ?? 0) > (request.maxPauseMs ?? Infinity)) return { ...first.progress, pace }
   return coordinator.inTurn(async () => {
     const round = await coordinator.round(true)
     requireNoProblem(name, round.problems, request)
@@ -90,8 +94,21 @@ export async function stopAsPlanned(
       ...round.omissions,
     ]
     if (request.topics.length === 0) await cluster.alter(name, { type: 'end' })
-    return { ...progress, hasStopped: true, lateRecords: late.lateRecords, warnings }
+    return { ...progress, hasStopped: true, pace, lateRecords: late.lateRecords, warnings }
   })
+}
+
+function paceOf(cluster: Cluster, { topics, ends }: Awaited<ReturnType<typeof compareEnds>>) {
+  const positions = partitionsOf(topics).map((one) => ({
+    offset: ends.get(partitionKey(one)) ?? 0,
+    ...one,
+  }))
+  return slowestPace(cluster.client, positions)
+}
+
+/** The client tries again for a while: the source may be replacing one of its brokers. */
+function sourceTrouble(message: string): BrokerError {
+  return new BrokerError(ErrorCode.BROKER_NOT_AVAILABLE, `not stopped: ${message}; ${FORCE_ADVICE}`)
 }
 
 /** One topic that cannot be copied is no reason to give up the records of the others. */
@@ -105,7 +122,7 @@ function requireNoProblem(
   )
   if (found === undefined) return
   const { topic, message } = found
-  if (topic === null) throw refusal(`not stopped: ${message}; ${FORCE_ADVICE}`)
+  if (topic === null) throw sourceTrouble(message)
   const advice = `; delete it here, or keep it with: ottla mirror stop ${name} ${topic} --force`
   throw refusal(`not stopped: ${topic}: ${message}${message === GONE_FROM_SOURCE ? advice : ''}`)
 }
@@ -126,7 +143,7 @@ async function compareEnds(
   const [ends, stable] = await asking.catch((error: unknown) => {
     const ofTopics = coordinator.status.problems.filter(({ topic }) => topic !== null)
     requireNoProblem(name, ofTopics, request)
-    throw refusal(`not stopped: the source: ${problemOf(error)}; ${FORCE_ADVICE}`)
+    throw sourceTrouble(`the source: ${problemOf(error)}`)
   })
   const here = await whileDoing('not stopped: this cluster', endsOf(cluster.client, topics))
   const all = [...ends]
@@ -150,9 +167,7 @@ async function endsOf(
   topics: readonly MirroredTopic[],
   isolation?: IsolationLevel,
 ): Promise<Map<string, number>> {
-  const questions = topics.flatMap(({ name: topic, partitions }) =>
-    partitions.map((_, partition) => ({ topic, partition, time: OffsetTime.latest })),
-  )
+  const questions = partitionsOf(topics).map((one) => ({ time: OffsetTime.latest, ...one }))
   const ends = new Map<string, number>()
   for (const some of inChunks(questions, PARTITIONS_PER_REQUEST)) {
     for (const end of await listOffsets(client, some, isolation)) {
@@ -160,6 +175,12 @@ async function endsOf(
     }
   }
   return ends
+}
+
+function partitionsOf(topics: readonly MirroredTopic[]): TopicPartition[] {
+  return topics.flatMap(({ name: topic, partitions }) =>
+    partitions.map((_, partition) => ({ topic, partition })),
+  )
 }
 
 function sumOf(numbers: Iterable<number>): number {

@@ -51,6 +51,11 @@ export class TrackedCopy {
     return this.copy.endOffset > 0 || this.#latest !== undefined
   }
 
+  /** As last seen; 0 before. */
+  get sourceEnd(): number {
+    return this.#latest?.endOffset ?? 0
+  }
+
   sightedAgain(): void {
     if (this.#latest !== undefined) this.sighted(this.sourceStart, this.#latest.endOffset)
   }

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest'
 import { ErrorCode } from '#protocol'
 import { commitOffsets } from '../../../src/client/committed-offsets.ts'
 import { describeTopics } from '../../../src/client/topics.ts'
-import { eventually, oneBroker, type Side, untilSame } from './side.ts'
+import { cleanTail, eventually, oneBroker, type Side, untilSame } from './side.ts'
 
 const epochOf = async ({ client }: Side) =>
   (await describeTopics(client, ['orders']))[0]!.partitions[0]!.leaderEpoch
@@ -72,6 +72,97 @@ describe('a planned stop', () => {
       warnings: [expect.stringMatching(/still have members at the source.*app/)],
     })
     expect(await copy.committed('app', 'orders')).toBe(2)
+  })
+})
+
+describe('a planned stop and the end of the source', () => {
+  it('ends if the last offsets have no batch, also those of a later leader epoch', async () => {
+    const [source, copy] = await Promise.all([oneBroker(), oneBroker()])
+    await source.create('prices', 1, { 'cleanup.policy': 'compact' })
+    await source.write('prices', ['a=1', 'b=2'], { timestampMs: 1 })
+    await source.close()
+    await source.start()
+    await source.write('prices', ['c=3'], { timestampMs: 1 })
+    await source.commit('app', 'prices', 3)
+    await cleanTail(source, 'prices', 3)
+    await copy.must(`mirror create m -s ${source.address}`)
+    await eventually(() => copy.range('prices')).toEqual([0, 3])
+    await copy.close()
+    await copy.start()
+    await eventually(() => copy.mirror()).toMatchObject({ state: 'copying', lagRecords: 0 })
+
+    await eventually(async () => (await copy.tryToStop()).hasStopped).toBe(true)
+    expect(await copy.committed('app', 'prices')).toBe(3)
+    await copy.write('prices', ['d=4'])
+    expect((await copy.read('prices')).values).toEqual(['0:1', '1:2', '4:4'])
+  })
+
+  /** Resolves to a mirror of writes that were so many seconds ago, by producer id. */
+  async function mirrorOf(...writes: (readonly [agoSeconds: number, producerId: number])[]) {
+    const [source, copy] = await Promise.all([oneBroker(), oneBroker()])
+    await source.create('payments')
+    const nowMs = Date.now()
+    for (const [index, [agoSeconds, producerId]] of writes.entries()) {
+      const baseSequence = writes.slice(0, index).filter(([, id]) => id === producerId).length
+      const producer = { producerId, producerEpoch: 0, baseSequence }
+      await source.write('payments', ['a'], {
+        timestampMs: nowMs - agoSeconds * 1_000,
+        ...producer,
+      })
+    }
+    await copy.must(`mirror create m -s ${source.address}`)
+    await untilSame(source, copy, 'payments')
+    return copy
+  }
+
+  const fast = Array.from({ length: 40 }, (_, index) => [40 - index, 1] as const)
+
+  it.each([
+    ['a slow producer beside a fast one', [[35, 2], ...fast, [5, 2]], 30_000],
+    [
+      'a job with a new id in each run',
+      [
+        [130, 1],
+        [70, 2],
+        [10, 3],
+      ],
+      60_000,
+    ],
+    [
+      'only producers that have not ended',
+      [
+        [300, 2],
+        [290, 2],
+        [280, 1],
+        [279, 1],
+      ],
+      undefined,
+    ],
+    [
+      'only the last ten minutes',
+      [
+        [700, 1],
+        [3, 1],
+        [1, 1],
+      ],
+      2_000,
+    ],
+  ] as const)('sees %s', async (_, writes, pauseMs) => {
+    const copy = await mirrorOf(...writes)
+    expect((await copy.tryToStop()).pace?.pauseMs).toBe(pauseMs)
+  })
+
+  it('waits for twice the pause of a producer, and warns if it is told to wait less', async () => {
+    const copy = await mirrorOf([40, 1], [20, 1], [0, 1])
+    const waited = await copy.ottla('mirror stop m --timeout 4')
+    expect(waited.code).toBe(1)
+    expect(waited.stderr).toMatch(
+      /quiet for \d s of 40 s; a producer of payments pauses for up to 20 s \(timeout in \d s\)/,
+    )
+    expect((await copy.mirror()).state).toBe('copying')
+    expect(await copy.must('mirror stop m --quiet-time 1')).toMatch(
+      /writes now\nwarning: a producer of payments pauses for up to 20 s, and the source was quiet/,
+    )
   })
 })
 

@@ -1,26 +1,29 @@
-import type { MirrorDescription, StopProgress } from '#protocol'
-import { escapeControls } from '../../../base/escape-controls.ts'
+import { ErrorCode, type MirrorDescription, type ProducerPace, type StopProgress } from '#protocol'
+import { BrokerError } from '../../../client/broker-error.ts'
 import type { KafkaClient } from '../../../client/kafka-client.ts'
-import { pause } from '../../../env/pause.ts'
 import type { ToolContext } from '../context.ts'
 import type { Output } from '../ottla/output.ts'
-import { ToolFailure } from '../tool-failure.ts'
 import { ask } from './ask.ts'
 import { counted, lagText } from './views.ts'
+import { seconds, Waiting } from './waiting.ts'
 
 export interface StopPlan {
   readonly name: string
   readonly topics: readonly string[]
   readonly isForced: boolean
-  readonly timeoutMs: number
+  /** Default: `PATIENCE_MS` and the quiet time, from when the lag has last shrunk. */
+  readonly timeoutMs: number | undefined
+  /** For so long, nothing may have been written to the source. Default: by its pace. */
+  readonly quietMs: number | undefined
 }
 
-/** For so long, nothing may have been written to the source. */
-const QUIET_MS = 2_000
-const POLL_MS = 250
-/** Between the lines in a log. */
-const LINE_MS = 5_000
-const CLEAR_LINE = '\r\x1b[K'
+/** The quiet time is so many times the longest pause of a producer, within these bounds. */
+const QUIET_PAUSES = 2
+const MIN_QUIET_MS = 2_000
+const MAX_QUIET_MS = 120_000
+const PATIENCE_MS = 600_000
+/** Kafka takes 9 s by default to notice that a broker has died. */
+const ELECTION_MS = 30_000
 
 /** Resolves when the topics accept writes. */
 export async function stopMirror(
@@ -29,11 +32,12 @@ export async function stopMirror(
   plan: StopPlan,
 ): Promise<Output> {
   const { name, topics: wanted, isForced } = plan
-  const waiting = new Waiting(context, plan.timeoutMs)
+  const waiting = new Waiting(context, plan.timeoutMs ?? PATIENCE_MS + (plan.quietMs ?? 0))
   const describe = async () => (await ask(client, 'describe', name, null))[0]
   try {
     const before = isForced ? await describe() : undefined
     const { topics, warnings, lateRecords } = await untilStopped(client, plan, waiting, describe)
+    if (plan.timeoutMs === undefined) waiting.extend()
     for (;;) {
       const described = await describe()
       const left = described?.topics.filter(
@@ -53,31 +57,68 @@ export async function stopMirror(
 
 async function untilStopped(
   client: KafkaClient,
-  { name, topics, isForced }: StopPlan,
+  { name, topics, isForced, timeoutMs, quietMs: chosenMs }: StopPlan,
   waiting: Waiting,
   describe: () => Promise<MirrorDescription | undefined>,
 ): Promise<StopProgress> {
   const { clock } = client.world
   let last: StopProgress | undefined
+  let pace: ProducerPace | undefined
   let changedMs = clock.monotonicMs()
+  let leastLag = Infinity
   let isWritten = false
   for (;;) {
-    const isQuiet = clock.monotonicMs() - changedMs >= QUIET_MS
-    const expectedSourceEnd = isQuiet ? (last?.sourceEnd ?? null) : null
-    const progress = await ask(client, 'stop', name, { topics, isForced, expectedSourceEnd })
-    if (progress.hasStopped) return progress
+    const quietMs = clock.monotonicMs() - changedMs
+    const leftMs = (chosenMs ?? quietTimeFor(pace)) - quietMs
+    const expectedSourceEnd = leftMs <= 0 ? (last?.sourceEnd ?? null) : null
+    const heedsPace = chosenMs === undefined && quietMs < MAX_QUIET_MS
+    const maxPauseMs = heedsPace ? quietMs / QUIET_PAUSES : undefined
+    const request = { topics, isForced, expectedSourceEnd, maxPauseMs }
+    const progress = await despiteElections(client, waiting, () =>
+      ask(client, 'stop', name, request),
+    )
+    if (progress.hasStopped) {
+      return { ...progress, warnings: [...paceWarnings(progress, quietMs), ...progress.warnings] }
+    }
+    pace = progress.pace ?? pace
     if (progress.sourceEnd !== last?.sourceEnd) {
       isWritten = last !== undefined
       changedMs = clock.monotonicMs()
-    } else if (isQuiet) isWritten = false
-    const isStuck = progress.lagRecords !== 0 && progress.lagRecords === last?.lagRecords
+    } else if (quietMs >= MIN_QUIET_MS) isWritten = false
+    const lag = progress.lagRecords ?? 0
+    if (lag < leastLag && timeoutMs === undefined) waiting.extend()
+    leastLag = Math.min(leastLag, lag)
+    const isStuck = lag !== 0 && lag === last?.lagRecords
     last = progress
     const problem = isStuck ? problemText(await describe()) : ''
-    await waiting.goOn(progressText(progress, isWritten) + problem, 'not stopped:')
+    const quiet = quietText(pace, clock.monotonicMs() - changedMs, chosenMs ?? quietTimeFor(pace))
+    await waiting.goOn(progressText(progress, isWritten, quiet) + problem, 'not stopped:')
   }
 }
 
-function progressText(progress: StopProgress, isWritten: boolean): string {
+function quietTimeFor(pace: ProducerPace | undefined): number {
+  return Math.min(Math.max(MIN_QUIET_MS, QUIET_PAUSES * (pace?.pauseMs ?? 0)), MAX_QUIET_MS)
+}
+
+/** A source that has lost a broker does not answer for all partitions until others lead them. */
+async function despiteElections(
+  { world: { clock } }: KafkaClient,
+  waiting: Waiting,
+  attempt: () => Promise<StopProgress>,
+): Promise<StopProgress> {
+  const untilMs = clock.monotonicMs() + ELECTION_MS
+  for (;;) {
+    try {
+      return await attempt()
+    } catch (error) {
+      const isAway = error instanceof BrokerError && error.code === ErrorCode.BROKER_NOT_AVAILABLE
+      if (!isAway || clock.monotonicMs() > untilMs) throw error
+      await waiting.goOn(error.message.replace('not stopped: ', ''), 'not stopped:')
+    }
+  }
+}
+
+function progressText(progress: StopProgress, isWritten: boolean, quiet: string): string {
   const {
     lagRecords,
     undecided,
@@ -87,7 +128,22 @@ function progressText(progress: StopProgress, isWritten: boolean): string {
   if (isWritten) return `${lag}; producers still write at the source`
   if (undecided.length > 0) return `${lag}; a transaction is open at the source in ${undecided[0]}`
   if (group !== undefined) return `${lag}; stop the consumers at the source of the group ${group}`
-  return lagRecords === 0 ? `${lag}; making sure that nobody writes at the source` : lag
+  return lagRecords === 0 ? quiet : lag
+}
+
+function quietText(pace: ProducerPace | undefined, quietMs: number, neededMs: number): string {
+  const quiet = `quiet for ${seconds(Math.min(quietMs, neededMs))} s of ${seconds(neededMs)} s`
+  return `${quiet}; ${pace ? paceText(pace) : 'making sure that nobody writes at the source'}`
+}
+
+function paceText({ topic, pauseMs }: ProducerPace): string {
+  return `a producer of ${topic} pauses for up to ${seconds(pauseMs)} s`
+}
+
+function paceWarnings({ pace }: StopProgress, quietMs: number): string[] {
+  if (pace === undefined || QUIET_PAUSES * pace.pauseMs <= quietMs) return []
+  const quiet = `the source was quiet for only ${seconds(quietMs)} s`
+  return [`${paceText(pace)}, and ${quiet}; make sure that it no longer writes there`]
 }
 
 function problemText(described: MirrorDescription | undefined): string {
@@ -117,38 +173,5 @@ function outputOf(plan: StopPlan, topics: readonly string[], warnings: readonly 
       [sentence, ...warnings.map((warning) => `warning: ${warning}`)]
         .map((line) => `${shown(line)}\n`)
         .join(''),
-  }
-}
-
-/** Shows on standard error what is awaited: one line on a terminal, else a line at times. */
-class Waiting {
-  readonly #context: ToolContext
-  readonly #untilMs: number
-  #printed = { kind: '', atMs: Number.NEGATIVE_INFINITY }
-  #isShown = false
-
-  constructor(context: ToolContext, timeoutMs: number) {
-    this.#context = context
-    this.#untilMs = context.world.clock.monotonicMs() + timeoutMs
-  }
-
-  /** Pauses. Throws if the time is over, with `outcome` before the text. */
-  async goOn(text: string, outcome: string): Promise<void> {
-    const { terminal, world, complain } = this.#context
-    const nowMs = world.clock.monotonicMs()
-    if (nowMs > this.#untilMs) throw new ToolFailure(`the time is over; ${outcome} ${text}`)
-    const kind = text.replace(/\d+/g, '')
-    if (terminal.isWatched) {
-      this.#isShown = true
-      terminal.complain(CLEAR_LINE + escapeControls(text).slice(0, (terminal.width || 80) - 1))
-    } else if (kind !== this.#printed.kind || nowMs - this.#printed.atMs >= LINE_MS) {
-      this.#printed = { kind, atMs: nowMs }
-      complain(text)
-    }
-    await pause(world.clock, POLL_MS)
-  }
-
-  clear(): void {
-    if (this.#isShown) this.#context.terminal.complain(CLEAR_LINE)
   }
 }

@@ -86,15 +86,27 @@ export const command: Noun = {
       options: {
         topic: { ...topicOption, doc: 'the same as TOPIC; repeatable (default: the whole mirror)' },
         force: { doc: 'stop at once, without the source; what has not been copied is lost' },
-        timeout: { argument: 'SECONDS', doc: 'give up after this time (default: never)' },
+        'quiet-time': {
+          argument: 'SECONDS',
+          doc: "how long the source must get no record (default: 2 to 120, by its producers' pace)",
+        },
+        timeout: {
+          argument: 'SECONDS',
+          doc: 'give up after this time (default: 10 minutes after the lag has last shrunk)',
+        },
       },
       run(client, options, context) {
         const [name = '', ...words] = options.words
+        const msOf = (option: 'timeout' | 'quiet-time') => {
+          const seconds = options.number(option, 1)
+          return seconds === undefined ? undefined : seconds * 1_000
+        }
         return stopMirror(client, context, {
           name,
           topics: topicsIn([...words, ...options.all('topic')]),
           isForced: options.has('force'),
-          timeoutMs: (options.number('timeout', 1) ?? Infinity) * 1_000,
+          timeoutMs: msOf('timeout'),
+          quietMs: msOf('quiet-time'),
         })
       },
     },

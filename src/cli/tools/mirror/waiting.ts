@@ -1,0 +1,55 @@
+import { escapeControls } from '../../../base/escape-controls.ts'
+import { pause } from '../../../env/pause.ts'
+import type { ToolContext } from '../context.ts'
+import { ToolFailure } from '../tool-failure.ts'
+
+const POLL_MS = 250
+/** Between the lines in a log. */
+const LINE_MS = 5_000
+const CLEAR_LINE = '\r\x1b[K'
+
+export function seconds(ms: number): number {
+  return Math.round(ms / 1_000)
+}
+
+/** Shows on standard error what is awaited: one line on a terminal, else a line at times. */
+export class Waiting {
+  readonly #context: ToolContext
+  readonly #timeoutMs: number
+  #untilMs = 0
+  #printed = { kind: '', atMs: Number.NEGATIVE_INFINITY }
+  #isShown = false
+
+  constructor(context: ToolContext, timeoutMs: number) {
+    this.#context = context
+    this.#timeoutMs = timeoutMs
+    this.extend()
+  }
+
+  /** Starts the time anew. */
+  extend(): void {
+    this.#untilMs = this.#context.world.clock.monotonicMs() + this.#timeoutMs
+  }
+
+  /** Pauses. Throws if the time is over, with `outcome` before the text. */
+  async goOn(text: string, outcome: string): Promise<void> {
+    const { terminal, world, complain } = this.#context
+    const nowMs = world.clock.monotonicMs()
+    if (nowMs > this.#untilMs) throw new ToolFailure(`the time is over; ${outcome} ${text}`)
+    const kind = text.replace(/\d+/g, '')
+    const limit = ` (timeout in ${seconds(this.#untilMs - nowMs)} s)`
+    if (terminal.isWatched) {
+      this.#isShown = true
+      const room = Math.max(0, (terminal.width || 80) - 1 - limit.length)
+      terminal.complain(CLEAR_LINE + escapeControls(text).slice(0, room) + limit)
+    } else if (kind !== this.#printed.kind || nowMs - this.#printed.atMs >= LINE_MS) {
+      this.#printed = { kind, atMs: nowMs }
+      complain(text + limit)
+    }
+    await pause(world.clock, POLL_MS)
+  }
+
+  clear(): void {
+    if (this.#isShown) this.#context.terminal.complain(CLEAR_LINE)
+  }
+}
