@@ -98,7 +98,7 @@ function tiering(folder: string): Settings {
 }
 
 /** Stands for a name in the DNS, by which clients find their cluster. */
-async function startName(firstTarget: number) {
+export async function startName(firstTarget: number) {
   let target = firstTarget
   const port = await freePort()
   const server = createServer((client) => {

@@ -1,47 +1,18 @@
 // A Java application moves under load from Apache Kafka, with SASL over TLS, to Ottla.
 import assert from 'node:assert/strict'
-import { readdirSync, readFileSync } from 'node:fs'
-import { join } from 'node:path'
-import { Kafka, logLevel } from 'kafkajs'
+import { readFileSync } from 'node:fs'
 import { check, print } from '../runner/check.ts'
-import { Command, run } from '../runner/command.ts'
-import { clientJars, compatFolder, kafkaVersion, kcat } from '../runner/toolchains.ts'
-import { ottlaMain } from '../servers/ottla.ts'
+import { Command } from '../runner/command.ts'
+import { kafkaVersion, kcat } from '../runner/toolchains.ts'
 import type { Server } from '../servers/server.ts'
 import { until } from '../servers/until.ts'
+import { attempt, clientOf, must, recordsIn, segmentsOf, startShop } from './clients.ts'
 import { startClusters } from './clusters.ts'
 
 print({ client: 'a mirror of Apache Kafka', version: kafkaVersion })
 const { kafka, ottla, moveName, propertiesOf } = await startClusters()
 
-const wordsFor = ({ address }: Server, line: string) => [
-  ...[ottlaMain, ...line.split(' '), '-b', address],
-  ...['-X', 'default.api.timeout.ms=60000'],
-]
-const must = async (server: Server, line: string) =>
-  (await run(process.execPath, wordsFor(server, line))).stdout.toString()
-const attempt = (server: Server, line: string) =>
-  new Command(process.execPath, wordsFor(server, line)).finish()
 const described = async () => JSON.parse(await must(ottla, 'mirror describe old -o json'))
-const clientOf = ({ address }: Server) =>
-  new Kafka({ brokers: [address], logLevel: logLevel.NOTHING, retry: { retries: 20 } })
-
-/** As librdkafka reads it, with read_committed. */
-async function recordsIn({ address }: Server, topic: string): Promise<string[]> {
-  const format = ['-f', '%p %o %k %S\\n']
-  const { stdout, stderr } = await run(kcat(), ['-C', '-b', address, '-t', topic, '-eq', ...format])
-  assert.equal(stderr, '')
-  return stdout.toString().split('\n').filter(Boolean).sort()
-}
-
-function segmentsOf({ dataDirectory = '' }: Server, partition: string): string[] {
-  const folder = join(dataDirectory, partition)
-  return readdirSync(folder)
-    .filter((name) => name.endsWith('.log'))
-    .sort()
-    .map((name) => join(folder, name))
-}
-
 const bytesOf = (server: Server, partition: string) =>
   Buffer.concat(segmentsOf(server, partition).map((path) => readFileSync(path)))
 
@@ -76,25 +47,8 @@ async function fillKafka(): Promise<void> {
   await Promise.all([shop, mirror, cluster].map((words) => must(kafka, `acl create ${words}`)))
 }
 
-function startShop() {
-  const cheap = ['-Xmx256m', '-XX:+UseSerialGC', '-XX:TieredStopAtLevel=1']
-  const program = [join(compatFolder, 'mirror/Shop.java'), propertiesOf('shop')]
-  const classpath = ['-cp', join(clientJars(kafkaVersion), '*')]
-  const shop = new Command('java', [...cheap, ...classpath, ...program], { keepsInput: true })
-  let count = 0
-  return async (step: string) => {
-    const line = `${step} ${++count}`
-    shop.child.stdin?.write(`${line}\n`)
-    const isDone = () => {
-      assert.equal(shop.child.exitCode, null, shop.complaints)
-      return shop.printed.includes(`${line} done`)
-    }
-    await until(step, isDone, 150_000)
-  }
-}
-
 try {
-  const shop = startShop()
+  const shop = startShop(propertiesOf('shop'))
   await fillKafka()
   await shop('start')
 

@@ -677,6 +677,21 @@ export const suites: readonly Suite[] = [
     },
   },
   {
+    name: 'mirror-cluster',
+    what: 'the cut-over from three brokers of Apache Kafka, while one of them is killed',
+    limitMs: minutes(10),
+    guards: 'src/mirror, src/cli/tools/mirror, src/client/cleaned-tails.ts',
+    ownBroker: true,
+    prepare() {
+      requireOttla()
+      requireProgram('java')
+      kcat()
+      kafkaJars()
+      clientJars(kafkaVersion)
+      return typescript('mirror/cut-over.ts')
+    },
+  },
+  {
     name: 'tiered',
     what: "tiered storage in SeaweedFS: Kafka's answers, and leaders that die during uploads",
     limitMs: minutes(8),
