@@ -66,6 +66,7 @@ export function makeBrokerContext(
     quorum,
     ...coordinators,
     backlogs,
+    misplacedKeys: checks.misplacedKeys,
     mirrors:
       options.startMirroring &&
       new Mirrors(options.startMirroring, { env, config, clock: connectionClock, logs, ...node }),
@@ -80,6 +81,7 @@ export function makeBrokerContext(
       leaseManager,
       backlogs,
       positions,
+      checks.misplacedKeys,
       ...(channel === undefined
         ? []
         : [new ForwardedRequests(servedApis(options), quotas, () => broker)]),

@@ -4,10 +4,11 @@ import type { makeNode } from './node.ts'
 import type { BrokerOptions } from './options.ts'
 import { BrokerPeers } from './peer/broker-peers.ts'
 import { BackPressure } from './replica/back-pressure.ts'
+import { MisplacedKeys } from './replica/misplaced-keys.ts'
 import { ProducerChecks } from './replica/producer-checks.ts'
 import { SchemaChecks } from './replica/schema-checks.ts'
 
-/** Creates what refuses producers for their schemas, and holds them for consumers. */
+/** Creates what refuses producers for their schemas or keys, and holds them for consumers. */
 export function makeProducerChecks(
   { env, config, connectionClock: clock = env.clock, startSchemaValidator: start }: BrokerOptions,
   { brokerId, metadata, replicas, brokerAt }: ReturnType<typeof makeNode>,
@@ -17,6 +18,7 @@ export function makeProducerChecks(
   const coordinators = new BrokerPeers(brokerAt)
   const peer = (id: number) => coordinators.to(id)
   const positions = new GroupPositions({ clock, brokerId, metadata, groups, peer })
+  const leaders = new BrokerPeers(brokerAt)
   const checks = new ProducerChecks(
     new BackPressure({ clock, logger, findPosition: (...place) => positions.find(...place) }),
     new SchemaChecks({
@@ -27,6 +29,14 @@ export function makeProducerChecks(
       start,
       incarnationId: () => metadata.current.brokers.get(brokerId)?.incarnationId,
       find: (topic, index) => replicas.find(topic, false, index),
+    }),
+    new MisplacedKeys({
+      clock,
+      config,
+      brokerId,
+      metadata,
+      find: (topicId, index) => replicas.find(topicId, true, index),
+      peer: (id) => leaders.to(id),
     }),
   )
   return { checks, positions }

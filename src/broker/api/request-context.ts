@@ -21,6 +21,7 @@ import type { Usage } from '../quota/usage.ts'
 import type { Backlogs } from '../replica/backlogs.ts'
 import type { CheckPool } from '../replica/batch-checks.ts'
 import type { FetchSessions } from '../replica/fetch-sessions.ts'
+import type { MisplacedKeys } from '../replica/misplaced-keys.ts'
 import type { OtherBroker, PartitionLeaders } from '../replica/partition-leaders.ts'
 import type { ReplicaManager } from '../replica/replica-manager.ts'
 import type { LeaseManager } from '../share/lease-manager.ts'
@@ -54,6 +55,7 @@ export interface BrokerContext {
   /** Progress of share groups. */
   readonly shareCoordinator: ShareCoordinator
   readonly partitionLeaders: PartitionLeaders
+  readonly misplacedKeys: MisplacedKeys
   /** How far consumers are behind. */
   readonly backlogs: Backlogs
   /** Undefined if the owner of the broker has given no `startMirroring`. */

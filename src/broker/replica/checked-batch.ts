@@ -40,6 +40,8 @@ export class CheckedBatch {
   wasHeld = false
   /** True once back-pressure has let it through. */
   isLetThrough = false
+  /** True once other partitions are searched for its keys. */
+  hasSoughtKeys = false
   verdict: SchemaVerdict | undefined
   /** Kept, so that it is counted and logged once. */
   refusal: AppendResult | undefined

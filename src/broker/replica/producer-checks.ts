@@ -7,6 +7,7 @@ import { type AppendResult, refused } from '../log/append-result.ts'
 import type { AppendRequest, PartitionAppend } from './append-request.ts'
 import type { BackPressure } from './back-pressure.ts'
 import { CheckedBatch, type Sender } from './checked-batch.ts'
+import type { MisplacedKeys } from './misplaced-keys.ts'
 import type { Partition } from './partition.ts'
 import { limitsBacklog } from './partition-backlog.ts'
 import type { SchemaChecks } from './schema-checks.ts'
@@ -19,10 +20,12 @@ export function hasProducerChecks(config: TopicConfig): boolean {
 export class ProducerChecks {
   readonly backPressure: BackPressure
   readonly schemas: SchemaChecks
+  readonly misplacedKeys: MisplacedKeys
 
-  constructor(backPressure: BackPressure, schemas: SchemaChecks) {
+  constructor(backPressure: BackPressure, schemas: SchemaChecks, misplacedKeys: MisplacedKeys) {
     this.backPressure = backPressure
     this.schemas = schemas
+    this.misplacedKeys = misplacedKeys
   }
 
   /** Returns undefined if the topic asks for nothing. */
@@ -52,7 +55,7 @@ export class ProducerChecks {
     const held = this.backPressure.refusalOf(checked)
     if (checked.isWaiting) return undefined
     checked.refusal = held ?? this.schemas.refusalOf(checked)
-    if (checked.refusal === undefined && !checked.isWaiting) lookUpKeys(checked)
+    if (checked.refusal === undefined && !checked.isWaiting) lookUpKeys(checked, this.misplacedKeys)
     return checked.refusal
   }
 
@@ -60,16 +63,19 @@ export class ProducerChecks {
   stop(): void {
     this.backPressure.stop()
     this.schemas.stop()
+    this.misplacedKeys.stop()
   }
 }
 
 /** Reads what the key index will need for the append, and waits if that takes long. */
-function lookUpKeys(checked: CheckedBatch): void {
+function lookUpKeys(checked: CheckedBatch, misplacedKeys: MisplacedKeys): void {
   const { log } = checked.partition
   if (log.keyIndex === undefined) return
   checked.admitted ??= admit(checked.batch, log.currentRules())
   if (!Buffer.isBuffer(checked.admitted)) return
-  const work = log.keyIndex.batches.lookAhead(checked.admitted)
+  const work =
+    misplacedKeys.check(checked, checked.admitted) ??
+    log.keyIndex.batches.lookAhead(checked.admitted)
   if (work !== undefined) checked.waitFor(work)
 }
 

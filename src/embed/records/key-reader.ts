@@ -30,7 +30,10 @@ export async function readKey(
   const leader = view.leader(topic, partition)
   if (leader instanceof NotYet) return leader
   const records: RecordFields[] = []
+  const node = view.running.find(({ brokerId }) => brokerId === leader.leaderId)
+  if (node === undefined) return new NotYet(`the leader of ${name}-${partition} does not run`)
   try {
+    await node.misplacedKeys.requireNoneOf(leader, key)
     for (let { fromOffset } = query; records.length < query.maxRecords; ) {
       const maxRecords = query.maxRecords - records.length
       const page = await leader.readKey({ ...query, maxRecords, fromOffset })

@@ -33,6 +33,7 @@ async function read(
 ): Promise<OttlaReadKeyResponseDraft> {
   const { topic, key, oldestFirst } = request
   const partition = leaderOfKey(broker, topic, key)
+  await broker.misplacedKeys.requireNoneOf(partition, key)
   const bound = (value: number) => (value < 0 ? undefined : value)
   const maxBytes = Math.min(request.maxBytes, MAX_PAGE_BYTES, usage?.maxFetchedBytes ?? Infinity)
   const page = await partition.readKey({

@@ -1,5 +1,7 @@
 import { ErrorCode } from '#protocol'
 import { recordCountOf } from '../../../records/batch.ts'
+import { expectedOffsetAt } from '../../../records/expected-offset-header.ts'
+import { partitionOfKey } from '../../../records/key-partition.ts'
 import { type AppendResult, refused } from '../append-result.ts'
 import type { LogContext } from '../log-context.ts'
 import { admittedRecords, findingsOf, noteFindings } from '../plain-records.ts'
@@ -52,7 +54,12 @@ export class ClientBatches {
   check(batch: Buffer, isTrial = false): AppendResult | undefined {
     const { keyIndexes, env } = this.#host.context
     const ready = this.#host.ready()
-    const { expected, errors } = this.#read(batch)
+    const { expected, errors, misplaced } = this.#read(batch)
+    const { topic } = this.#host.log
+    // librdkafka does not show the message of a refusal.
+    if (misplaced !== undefined && keyIndexes.isFirstWarning(`partitioner ${topic}`)) {
+      env.logger.warn({ topic }, `a producer is refused: ${misplaced}`)
+    }
     if (errors.length > 0) return refusalOf(batch, errors)
     if (ready === undefined) return expected === undefined ? undefined : notReady
     if (ready.upkeep.backlog > 1) return isBehind
@@ -74,6 +81,20 @@ export class ClientBatches {
       this.#host.failed(error)
       return notReady
     }
+  }
+
+  /** Returns this partition's keys that have an expected offset, by the index of their record. */
+  conditionalKeysOf(batch: Buffer): Map<number, Buffer> {
+    const keys = new Map<number, Buffer>()
+    const { context, log, source } = this.#host
+    const records = admittedRecords(batch, context.decompressionLimits)
+    while (records.next()) {
+      const { index, bytes, keyStart, keyEnd } = records
+      if (keyStart < 0 || expectedOffsetAt(records) === undefined) continue
+      const wanted = partitionOfKey(bytes, keyStart, keyEnd, source.partitionCount())
+      if (wanted === log.partition) keys.set(index, Buffer.from(bytes.subarray(keyStart, keyEnd)))
+    }
+    return keys
   }
 
   /** Reports whether the batch is known to have other records than the one at `baseOffset`. */

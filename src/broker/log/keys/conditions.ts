@@ -42,6 +42,8 @@ export interface Demands {
   /** The expected offsets, by the index of their record. Undefined if no record has one. */
   expected: (number | undefined)[] | undefined
   readonly errors: RecordError[]
+  /** The message of an error for a key of another partition. */
+  misplaced?: string
 }
 
 export interface Placement {
@@ -67,8 +69,10 @@ export function demandsOf(
     const wanted =
       partitionCount === 1 ? partition : partitionOfKey(bytes, keyStart, keyEnd, partitionCount)
     const expected = records.headerCount === 0 ? undefined : expectedOffsetAt(records)
-    if (wanted !== partition) errors.push({ batchIndex, message: misplaced(partition, wanted) })
-    else if (expected === 'malformed') errors.push({ batchIndex, message: MALFORMED })
+    if (wanted !== partition) {
+      demands.misplaced = misplaced(partition, wanted)
+      errors.push({ batchIndex, message: demands.misplaced })
+    } else if (expected === 'malformed') errors.push({ batchIndex, message: MALFORMED })
     else if (expected === 'repeated') errors.push({ batchIndex, message: REPEATED })
     else if (expected !== undefined) {
       demands.expected ??= []
@@ -118,6 +122,10 @@ export function compare(comparison: Comparison): Outcome {
       const stored = own === undefined ? tables.lastRecordOf(hash, lookedUp, batchIndex) : undefined
       const current = own ?? stored?.offset ?? NO_RECORD
       const isHeld = stored?.writerId !== undefined && stored.writerId !== producerId
+      const doubt = wanted !== undefined && stored?.offset === NO_RECORD ? tables.doubt : undefined
+      if (doubt !== undefined) {
+        return { errors: [{ batchIndex, message: doubt }], conflictCount: 0, newKeyCount: 0 }
+      }
       if (wanted !== undefined && (isHeld || wanted !== current)) {
         const cause = own === undefined ? '' : SAME_BATCH
         const message = isHeld ? inTransactionMessage() : conflictMessage(wanted, current) + cause

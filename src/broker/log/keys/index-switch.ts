@@ -43,7 +43,7 @@ export class IndexSwitch {
       this.index = undefined
       this.#hasFiles = false
       this.#removal = this.#remove(index?.stop() ?? this.#removal)
-    }
+    } else if (index?.isOutdated) index.review()
   }
 
   async #remove(stopped: Promise<void> | undefined): Promise<void> {

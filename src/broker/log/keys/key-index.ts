@@ -1,7 +1,7 @@
 import { ErrorCode, KafkaError } from '#protocol'
 import { DiskError, type Timer } from '../../../env/env.ts'
 import { within } from '../../../env/pause.ts'
-import { baseOffsetOf } from '../../../records/batch.ts'
+import { baseOffsetOf, lastOffsetOf } from '../../../records/batch.ts'
 import { isPassing, RETRY_MS } from '../disk-errors.ts'
 import type { LogContext } from '../log-context.ts'
 import { CatchUp, OutdatedRuns } from './catch-up.ts'
@@ -20,8 +20,9 @@ import { Upkeep } from './upkeep.ts'
 const WORTH_STORING_BYTES = 256 * 1024
 const WARN_EVERY_MS = 60_000
 const MISPLACED =
-  'records lie in another partition than that of their key: reads by key and conditional appends ' +
-  "do not see them; copy them to a new topic with Java's default partitioner"
+  'records lie in another partition than that of their key: reads and conditional appends of ' +
+  "these keys are refused; copy the records to a new topic with Java's default partitioner " +
+  '(librdkafka: partitioner=murmur2_random)'
 
 /** Ends the background work of an index that was given up. */
 class GivenUp extends Error {
@@ -79,6 +80,12 @@ export class KeyIndex {
     return this.#ready !== undefined
   }
 
+  /** True if a mirror has added partitions, so that most keys belong in another one. */
+  get isOutdated(): boolean {
+    const flaws = this.#generation?.parts?.tables.flaws
+    return flaws !== undefined && flaws.partitionCount !== this.source.partitionCount()
+  }
+
   get conflictCount(): number {
     return this.batches.conflictCount
   }
@@ -117,17 +124,21 @@ export class KeyIndex {
   }
 
   #add({ tables, upkeep }: IndexParts, bytes: Buffer, at: number, isChecked: boolean): void {
-    if (!isChecked) this.#readStored(tables.hasher, bytes, at)
+    if (!isChecked) this.#readStored(tables, bytes, at)
     tables.add(bytes, at, this.#context.keyIndexes.batch)
     upkeep.added()
   }
 
-  #readStored(hasher: KeyHasher, bytes: Buffer, at: number): void {
+  #readStored(tables: Tables, bytes: Buffer, at: number): void {
     const { keyIndexes, decompressionLimits: limits, env } = this.#context
     const { topic, partition } = this.#log
-    const partitionCount = this.source.partitionCount()
+    const { hasher } = tables
+    const { partitionCount } = tables.flaws
     const reader = { entries: keyIndexes.batch, hasher, limits, partition, partitionCount }
     const { defect, isMisplaced } = readStoredBatch(reader, bytes, at)
+    const lastOffset = lastOffsetOf(bytes, at)
+    if (isMisplaced) tables.flaws = { ...tables.flaws, misplacedOffset: lastOffset }
+    if (defect !== undefined) tables.flaws = { ...tables.flaws, unreadableOffset: lastOffset }
     if (defect !== undefined && this.#mayWarn()) {
       const fields = { offset: baseOffsetOf(bytes, at), reason: defect, ...this.#fields }
       env.logger.warn(fields, 'a batch cannot be read; the key index lacks its records')
@@ -169,7 +180,8 @@ export class KeyIndex {
     const parts = this.#generation?.parts
     if (this.#isClosed) return
     // The bucket has turned out to have more of the log.
-    if (parts !== undefined && log.logStartOffset < parts.tables.from) this.#giveUp()
+    const hasMore = parts !== undefined && log.logStartOffset < parts.tables.from
+    if (hasMore || this.isOutdated) this.#giveUp()
     if (this.#generation === undefined) {
       if (log.isOpen) void this.#start()
       return
@@ -303,7 +315,7 @@ export class KeyIndex {
   #assemble(generation: Generation, runs: Run[]): IndexParts {
     const { keyIndexes, env } = this.#context
     const hasher = new KeyHasher(runs[0]?.summary.secret ?? env.random.bytes(SECRET_BYTES))
-    const tables = new Tables(this.#log, keyIndexes, hasher, runs)
+    const tables = new Tables(this.#log, keyIndexes, hasher, runs, this.source.partitionCount())
     const build = { tables, ...this.#placeOf(generation) }
     const upkeep = new Upkeep(build, (error, pauseMs) => this.#failed(generation, error, pauseMs))
     generation.parts = { tables, upkeep, limit: new KeyLimit(this.#log, tables) }

@@ -28,6 +28,12 @@ export async function loadRuns(place: Place, validTo: number): Promise<Run[]> {
     if (!(error instanceof DamagedRun)) throw error
     logger.warn({ reason: error.message }, 'a file of the key index is unusable; it is rebuilt')
   }
+  const partitionCount = place.source.partitionCount()
+  if (runs.some(({ summary }) => summary.end.flaws.partitionCount !== partitionCount)) {
+    const fields = { topic: log.topic, partition: log.partition, partitionCount }
+    logger.info(fields, 'the key index is built again, to check the partition of each key')
+    runs.length = 0
+  }
   while (runs.length > 0 && !(await endsAsLog(place, runs.at(-1)!))) runs.pop()
   place.mustGoOn()
   await removeRuns(disk, log.directory, runs)

@@ -64,6 +64,8 @@ class KeyRead {
     } = this.#query
     const latest = index.lookUp((tables) => this.#latest(tables))
     const expectedOffset = latest.isTombstone ? -1 : latest.offset
+    const doubt = expectedOffset === -1 ? index.lookUp((tables) => tables.doubt) : undefined
+    if (doubt !== undefined) throw new KafkaError(ErrorCode.POLICY_VIOLATION, doubt)
     this.#to = Math.min(beforeOffset, latest.offset + 1)
     const records: KeyRecord[] = []
     const isCompacted = log.config['cleanup.policy'].includes('compact')

@@ -10,7 +10,7 @@ export const PAGE_ENTRIES = 128
 export const PAGE_BYTES = PAGE_ENTRIES * ENTRY_BYTES
 
 const MAGIC = 'OKIX'
-const VERSION = 1
+const VERSION = 2
 const TRAILER_BYTES = 16
 const NUMBER_COUNT = 12
 
@@ -25,12 +25,23 @@ export class DamagedRun extends Error {
   }
 }
 
+/** What keeps the index from finding all records, in the whole log up to some offset. */
+export interface Flaws {
+  /** Of the topic, when the places of the keys were checked. */
+  readonly partitionCount: number
+  /** The last offset of the last batch with a key of another partition, or -1. */
+  readonly misplacedOffset: number
+  /** The last offset of the last batch that cannot be read, or -1. */
+  readonly unreadableOffset: number
+}
+
 /** What is needed to go on after the last batch of a table, and to recognize that batch. */
 export interface TableEnd {
   readonly leaderEpoch: number
   readonly batchCrc: number
   /** Pairs of first offset and producer id of the transactions that are open there. */
   readonly open: readonly number[]
+  readonly flaws: Flaws
 }
 
 /** All of a run but its entries and its sample. It stays in memory. */
@@ -87,6 +98,7 @@ export function encodeSummary(summary: Summary): Buffer {
     ...[summary.from, summary.to, summary.count, summary.keyCount, summary.minTimestampMs],
     ...[summary.sampleBytes, summary.sampleCrc, end.leaderEpoch, end.batchCrc],
     ...[end.open.length, aborted.length, filter.length],
+    ...[end.flaws.partitionCount, end.flaws.misplacedOffset, end.flaws.unreadableOffset],
     ...end.open,
     ...aborted,
   ])
@@ -108,8 +120,8 @@ export async function readSummary(file: DiskFile): Promise<Summary> {
   if (trailerAt >= 0) await file.read(trailer, trailerAt)
   if (trailer.toString('latin1', 12) !== MAGIC) throw damaged('its end is missing')
   const version = trailer.readUInt32LE(8)
-  if (version !== VERSION) {
-    throw damaged(`it has version ${version}, and this release reads version ${VERSION}`)
+  if (version < 1 || version > VERSION) {
+    throw damaged(`it has version ${version}, and this release reads 1 to ${VERSION}`)
   }
   const sizeBytes = trailer.readUInt32LE(0)
   if (sizeBytes > trailerAt || sizeBytes < NUMBER_COUNT * 8) throw damaged('its size is wrong')
@@ -118,14 +130,14 @@ export async function readSummary(file: DiskFile): Promise<Summary> {
   if (checksumOf(Buffer.from(memory)) !== trailer.readInt32LE(4)) {
     throw damaged('the checksum of its summary is wrong')
   }
-  const summary = decodeSummary(memory)
+  const summary = decodeSummary(memory, version)
   if (summary.count * ENTRY_BYTES + summary.sampleBytes + sizeBytes !== trailerAt) {
     throw damaged('its size is wrong')
   }
   return summary
 }
 
-function decodeSummary(memory: ArrayBuffer): Summary {
+function decodeSummary(memory: ArrayBuffer, version: number): Summary {
   let at = 0
   const skip = (sizeBytes: number) => {
     at += sizeBytes
@@ -136,7 +148,11 @@ function decodeSummary(memory: ArrayBuffer): Summary {
   const [from = 0, to = 0, count = 0, keyCount = 0, minTimestampMs = 0] = numbers(5)
   const [sampleBytes = 0, sampleCrc = 0, leaderEpoch = 0, batchCrc = 0] = numbers(4)
   const [openCount = 0, abortedCount = 0, filterWords = 0] = numbers(3)
-  const end = { leaderEpoch, batchCrc, open: numbers(openCount) }
+  // Version 1 says nothing of the places of keys, so it serves only a topic with one partition.
+  const [partitionCount = 1, misplacedOffset = -1, unreadableOffset = -1] =
+    version === 1 ? [] : numbers(3)
+  const flaws = { partitionCount, misplacedOffset, unreadableOffset }
+  const end = { leaderEpoch, batchCrc, open: numbers(openCount), flaws }
   const aborted = numbers(abortedCount)
   const secret = Buffer.from(new Uint8Array(memory, skip(SECRET_BYTES), SECRET_BYTES))
   const pages = words(2 * Math.ceil(count / PAGE_ENTRIES))

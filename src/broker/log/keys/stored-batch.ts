@@ -19,15 +19,15 @@ export interface StoredBatchReader extends Placement {
 }
 
 /** Why reading by key will not find all records of a batch. */
-export interface Flaws {
+export interface BatchFlaws {
   /** Why some of them cannot be read. */
   readonly defect: string | undefined
-  /** Whether its first key belongs in another partition. */
+  /** Whether one of its keys belongs in another partition. */
   readonly isMisplaced: boolean
 }
 
 /** Fills `entries` from a batch that this replica has not checked as a client's. */
-export function readStoredBatch(reader: StoredBatchReader, bytes: Buffer, at: number): Flaws {
+export function readStoredBatch(reader: StoredBatchReader, bytes: Buffer, at: number): BatchFlaws {
   const { entries, hasher, limits, partition, partitionCount } = reader
   entries.begin(bytes, at, baseOffsetOf(bytes, at))
   let isMisplaced = false
@@ -40,7 +40,7 @@ export function readStoredBatch(reader: StoredBatchReader, bytes: Buffer, at: nu
   for (let before = -1; records.next(); ) {
     const { keyStart, keyEnd, offsetDelta } = records
     if (keyStart < 0 || offsetDelta <= before || offsetDelta > lastDelta) continue
-    if (before === -1) {
+    if (partitionCount > 1 && !isMisplaced) {
       isMisplaced = partitionOfKey(records.bytes, keyStart, keyEnd, partitionCount) !== partition
     }
     entries.add(records, hasher, records.headerCount > 0 && expectedOffsetAt(records) !== undefined)

@@ -27,7 +27,7 @@ import { countKeys, type KeySample, KeySampler } from './key-sample.ts'
 import type { LookedUp } from './look-ahead.ts'
 import { Memtable } from './memtable.ts'
 import type { Run } from './run.ts'
-import type { TableEnd } from './run-format.ts'
+import type { Flaws, TableEnd } from './run-format.ts'
 import type { SharedByIndexes } from './shared.ts'
 import { Transactions } from './transactions.ts'
 
@@ -64,6 +64,7 @@ export class Tables {
   addedCount = 0
   /** Times that compaction has replaced segments. */
   compactionCount = 0
+  flaws: Flaws
   readonly #log: IndexedLog
   readonly #shared: SharedByIndexes
   /** Oldest first. */
@@ -72,7 +73,13 @@ export class Tables {
   #leaderEpoch = -1
   #batchCrc = 0
 
-  constructor(log: IndexedLog, shared: SharedByIndexes, hasher: KeyHasher, runs: Run[]) {
+  constructor(
+    log: IndexedLog,
+    shared: SharedByIndexes,
+    hasher: KeyHasher,
+    runs: Run[],
+    partitionCount: number,
+  ) {
     this.#log = log
     this.#shared = shared
     this.id = shared.nextTablesId++
@@ -81,6 +88,8 @@ export class Tables {
     this.from = runs[0]?.from ?? log.logStartOffset
     this.active = new Memtable(runs.at(-1)?.to ?? this.from)
     this.transactions = new Transactions(runs.at(-1)?.summary.end.open ?? [])
+    const none = { partitionCount, misplacedOffset: -1, unreadableOffset: -1 }
+    this.flaws = runs.at(-1)?.summary.end.flaws ?? none
     this.#changed()
   }
 
@@ -91,6 +100,19 @@ export class Tables {
   /** The end of the runs. */
   get storedTo(): number {
     return (this.frozen[0]?.table ?? this.active).from
+  }
+
+  /** True while the log may have records whose keys belong in other partitions. */
+  get hasMisplaced(): boolean {
+    return this.flaws.misplacedOffset >= this.#log.logStartOffset
+  }
+
+  /** Why a key without an entry may have a record all the same. Undefined if it has none. */
+  get doubt(): string | undefined {
+    const { topic, partition, logStartOffset } = this.#log
+    const { unreadableOffset } = this.flaws
+    if (unreadableOffset < logStartOffset) return undefined
+    return `the key may have a record in the batch at offset ${unreadableOffset} of ${topic}-${partition}, which cannot be read; trim the partition past it, or copy the records to a new topic`
   }
 
   get memoryBytes(): number {
@@ -147,7 +169,12 @@ export class Tables {
     const table = this.active
     if (table.to === table.from) return
     const open = this.transactions.openPairs()
-    const end = { leaderEpoch: this.#leaderEpoch, batchCrc: this.#batchCrc, open }
+    const end = {
+      leaderEpoch: this.#leaderEpoch,
+      batchCrc: this.#batchCrc,
+      open,
+      flaws: this.flaws,
+    }
     this.frozen.push({ table, end })
     this.active = new Memtable(table.to)
     this.#changed()
@@ -200,6 +227,11 @@ export class Tables {
       if (!table.walk(walk, visit)) return false
     }
     return true
+  }
+
+  /** Reports whether the key has any record that is not aborted, be it a tombstone. */
+  has(key: Buffer): boolean {
+    return this.#lastRecordIn(this.hasher.hashOf(key), 0, this.to) !== undefined
   }
 
   nothingLookedUp(): LookedUp {

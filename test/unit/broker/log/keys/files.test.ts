@@ -88,10 +88,10 @@ describe('the files of a key index', () => {
     Indexed.run(SMALL, async (t) => {
       await t.fill(50, 50)
       await t.stop()
-      t.disk.flipBit(t.files[0]!, t.disk.sizeOf(t.files[0]!) - 8, 1)
+      t.disk.flipBit(t.files[0]!, t.disk.sizeOf(t.files[0]!) - 8, 0)
       await t.start()
       expect(await t.offsets('k0')).toEqual([0])
-      expect(t.linesWith('it has version 3, and this release reads version 1')).toHaveLength(1)
+      expect(t.linesWith('it has version 3, and this release reads 1 to 2')).toHaveLength(1)
     }))
 
   it('shrink with compaction and retention, and go when the index is switched off', () =>
