@@ -119,6 +119,7 @@ class Recovery {
     const logStartOffset = Math.max(hints.logStartOffset, first.baseOffset)
     // If all segments are below the log start, the log is empty and ends there.
     const logEndOffset = Math.max(this.#endOffset, logStartOffset)
+    this.#reportMissingStart(first.baseOffset)
     await this.#completeEpochs(logStartOffset, logEndOffset)
     this.#damaged.clip(logStartOffset, logEndOffset)
     if (!clean) this.#report()
@@ -153,6 +154,18 @@ class Recovery {
     const { context, directory } = this.#options
     const fields = { directory, file: REMOTE_PART }
     context.env.logger.error(fields, 'a file is damaged: the log start is taken from the bucket')
+  }
+
+  /** After a clean shutdown, the stored leader epochs begin where the log did. */
+  #reportMissingStart(toOffset: number): void {
+    const { context, directory, hints } = this.#options
+    if (!hints.clean || this.#remotePart !== undefined || !this.#epochsAreWhole) return
+    const formerStart = this.#epochs.entries[0]?.startOffset ?? toOffset
+    const fromOffset = Math.max(formerStart, hints.logStartOffset)
+    if (fromOffset >= toOffset || toOffset <= (hints.cleanedOffset ?? 0)) return
+    const message =
+      'a log lacks its first segment: its records are lost, unless the bucket has them'
+    context.env.logger.error({ directory, fromOffset, toOffset }, message)
   }
 
   #report(): void {

@@ -4,7 +4,7 @@ import { type OffsetsByFolder, parseOffsets, parsePairs } from '../checkpoint-fi
 import { DAMAGED_OFFSETS, DamagedOffsets } from '../damaged-offsets.ts'
 import { fileName, LEADER_EPOCH_CHECKPOINT, offsetOfName } from '../file-names.ts'
 import { LeaderEpochs } from '../leader-epochs.ts'
-import { CLEANED, LOG_STARTS, RECOVERY_POINTS } from '../log-directory.ts'
+import { CLEAN_SHUTDOWN, CLEANED, LOG_STARTS, RECOVERY_POINTS } from '../log-directory.ts'
 import { OWN_CHECKPOINT } from '../own-checkpoints.ts'
 import { decodeProducers } from '../producer-snapshot.ts'
 import { parseRemotePart, REMOTE_PART, UNKNOWN_REMOTE_PART } from '../remote-part.ts'
@@ -53,6 +53,8 @@ export async function reportPartition(
     segments.push(await reportSegment(question))
   }
   const check = new PartitionCheck(segments, known, logged)
+  const formerStart = formerStartOf(disk, path)
+  if (formerStart !== undefined) check.checkStart(formerStart)
   const findings = [
     ...check.findings(),
     ...checkSmallFiles(disk, path),
@@ -93,6 +95,17 @@ function knownBefore(disk: Disk, path: string): Known {
   }
 }
 
+/**
+ * Returns the log start at the last stop, which the leader epochs show if that was clean. Undefined
+ * also if the folder says what the bucket has.
+ */
+function formerStartOf(disk: Disk, path: string): number | undefined {
+  if (disk.readWhole(`${dirname(path)}/${CLEAN_SHUTDOWN}`) === undefined) return undefined
+  if (disk.readWhole(`${path}/${REMOTE_PART}`) !== undefined) return undefined
+  const epochs = LeaderEpochs.parse(disk.readWhole(`${path}/${LEADER_EPOCH_CHECKPOINT}`))
+  return epochs?.entries[0]?.startOffset
+}
+
 class PartitionCheck {
   readonly logStartOffset: number
   readonly logEndOffset: number
@@ -126,6 +139,19 @@ class PartitionCheck {
     if (this.#segments.length === 0) this.#checkMissing()
     this.#checkReplay()
     return this.#findings
+  }
+
+  checkStart(formerStart: number): void {
+    const { logStartOffset: localStart, cleanedOffset } = this.#known
+    if (formerStart < localStart) {
+      const text = `the file is missing; if the topic is tiered, the broker looks for ${offsetsText(formerStart, localStart)} in the bucket, which is not checked`
+      this.#findings.push({ kind: 'note', file: REMOTE_PART, text })
+    }
+    const [from, to] = [Math.max(formerStart, localStart), this.logStartOffset]
+    if (from >= to || to <= cleanedOffset) return
+    this.lostOffsets += to - from
+    const text = `${offsetsText(from, to)} are lost, unless the bucket has them: the log lacks its first segment`
+    this.#findings.push({ kind: 'lost', file: fileName(from, '.log'), text })
   }
 
   #lost(file: string, fromOffset: number, toOffset: number, why: string): void {
@@ -244,7 +270,7 @@ class PartitionCheck {
   }
 }
 
-/** The file must stay even if it is damaged: without it, the log would start on this disk. */
+/** A damaged file is left to the broker, which takes its content from the bucket. */
 function checkRemotePart(disk: Disk, path: string, localStartOffset: number): Finding[] {
   const part = parseRemotePart(disk.readWhole(`${path}/${REMOTE_PART}`))
   if (part === undefined || part.startOffset >= localStartOffset) return []

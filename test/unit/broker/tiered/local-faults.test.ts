@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import { fileName, LEADER_EPOCH_CHECKPOINT } from '../../../../src/broker/log/file-names.ts'
+import { reportPartition } from '../../../../src/broker/log/inspection/partition-report.ts'
 import { LOG_STARTS, RECOVERY_POINTS } from '../../../../src/broker/log/log-directory.ts'
 import { PARTITION_METADATA } from '../../../../src/broker/log/partition-metadata.ts'
 import { REMOTE_PART } from '../../../../src/broker/log/remote-part.ts'
@@ -119,4 +120,40 @@ it('a log that became tiered after a deletion keeps its start', async () => {
   await cluster.restart(1)
   await cluster.untilLocalStart(9)
   expect([cluster.offsets(), await cluster.letters()]).toEqual([[4, 9, 10], 'aaaaaa'])
+})
+
+describe('`logs verify`', () => {
+  async function reportWithout(cluster: TieredCluster, name: string) {
+    const { disk } = cluster.node(1)
+    const { directory } = cluster.replica().log
+    await cluster.finish(cluster.node(1).stop(), 'a stop')
+    await cluster.finish(disk.remove(`${directory}/${name}`), 'the loss')
+    return cluster.finish(reportPartition(disk, directory, true), 'a report')
+  }
+
+  it('names the missing record of the log start', async () => {
+    const { cluster } = await filled([1])
+    expect(await reportWithout(cluster, REMOTE_PART)).toMatchObject({
+      lostOffsets: 0,
+      findings: [{ kind: 'note', file: REMOTE_PART, text: expect.stringContaining('1 to 8') }],
+    })
+  })
+
+  it.each([
+    ['true', 10],
+    ['false', 7],
+  ])('and the start name a missing first segment (tiered: %s)', async (isTiered, served) => {
+    const configs = { 'remote.storage.enable': isTiered, 'local.retention.bytes': '-2' }
+    const cluster = await TieredCluster.with([1], configs)
+    await cluster.write(10)
+    await cluster.settle()
+    expect(await reportWithout(cluster, fileName(0, '.log'))).toMatchObject({
+      lostOffsets: 3,
+      findings: [{ kind: 'lost', text: expect.stringContaining('offsets 0 to 2') }],
+    })
+    await cluster.restart(1)
+    await cluster.settle()
+    expect(cluster.logged('lacks its first segment')).toHaveLength(1)
+    expect(await cluster.letters()).toHaveLength(served)
+  })
 })
