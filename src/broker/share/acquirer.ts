@@ -47,6 +47,10 @@ export class Acquirer {
     this.#window = new Window(options.waitingRecords, options.config)
   }
 
+  get isOrderedByKey(): boolean {
+    return this.#isOrderedByKey
+  }
+
   /** From now on, it reads committed records only. Once any request asks for order, all get it. */
   lease(isOrderedByKey: boolean): void {
     this.#isLeased = true

@@ -124,13 +124,22 @@ export class SharePartition {
     const { lockedUntilMs, memberId } = acquisition
     if (taken.acquired.length > 0) this.expireAt(lockedUntilMs, isLease(memberId))
     this.#afterChange(records)
-    if (taken.acquired.length > 0 && this.storesDeadlines) {
-      await this.#writer.stored().catch(() => {
+    if (taken.acquired.length > 0) {
+      await this.#storedForDelivery()?.catch(() => {
         bigBuffers.releaseAll(taken.records)
         throw this.#failure
       })
     }
     return taken
+  }
+
+  /** Returns the write that acquired records wait for before they are sent, if there is one. */
+  #storedForDelivery(): Promise<void> | undefined {
+    if (this.storesDeadlines) return this.#writer.stored()
+    // Otherwise the next leader could deliver a record after a later one of its key. Pub/Sub
+    // allows that, since the later one then comes again too.
+    const keepsOrder = this.#acquirer.isOrderedByKey && this.#subscription === undefined
+    return keepsOrder ? this.#writer.storedSoFar() : undefined
   }
 
   /**

@@ -20,6 +20,8 @@ export class StateWriter {
   readonly #failed: (error: unknown) => void
   /** Callers whose changes are not part of the current write. */
   #waiting: Waiter[] = []
+  /** Callers of the current write. */
+  #current: Waiter[] = []
   #isWriting = false
   #isDirty = false
   #idle: (() => void)[] = []
@@ -35,6 +37,13 @@ export class StateWriter {
       this.#waiting.push({ resolve, reject })
       this.changed()
     })
+  }
+
+  /** Resolves when the changes so far are stored. It causes no write. */
+  storedSoFar(): Promise<void> {
+    if (this.#isDirty) return this.stored()
+    if (!this.#isWriting) return Promise.resolve()
+    return new Promise((resolve, reject) => this.#current.push({ resolve, reject }))
   }
 
   /** Called after a change that no caller waits for. */
@@ -55,14 +64,14 @@ export class StateWriter {
     await Promise.resolve()
     while (this.#isDirty) {
       this.#isDirty = false
-      const waiting = this.#waiting
+      this.#current = this.#waiting
       this.#waiting = []
       try {
         await this.#write()
-        for (const { resolve } of waiting) resolve()
+        for (const { resolve } of this.#current) resolve()
       } catch (error) {
         this.#isDirty = false
-        for (const { reject } of [...waiting, ...this.#waiting]) reject(error)
+        for (const { reject } of [...this.#current, ...this.#waiting]) reject(error)
         this.#waiting = []
         this.#failed(error)
       }

@@ -248,3 +248,25 @@ it('checks its state after a pause at the same time as others do', async () => {
   expect(await taken).toEqual([])
   expect(reads, 'each state is read once').toBe(3)
 })
+
+it('leases the next record of a key only when the end of the last one is stored', async () => {
+  const records = [0, 1].map(() => ({ key: Buffer.from('ann'), value: null }))
+  const writes: (() => void)[] = []
+  const { partition, clock, take } = partitionWith({
+    highWatermark: () => 7,
+    batch: buildBatch({ records, baseOffset: 5, timestampMs: 0 }),
+    write: () => new Promise((resolve) => writes.push(resolve)),
+  })
+  partition.lease({ startAt: undefined, isOrderedByKey: true })
+  expect((await take(1, 1)).acquired).toMatchObject([{ firstOffset: 5, lastOffset: 5 }])
+  void partition.settleLeases([{ offset: 5, deliveryCount: 2, leaseEpoch: 1, type: 'accept' }])
+  await clock.settle()
+  const acquired: unknown[] = []
+  void take(2, 1).then((taken) => acquired.push(...taken.acquired))
+  await clock.settle()
+  expect(acquired).toEqual([])
+  writes.shift()()
+  await clock.settle()
+  expect(acquired).toMatchObject([{ firstOffset: 6, lastOffset: 6 }])
+  expect(writes).toEqual([])
+})
