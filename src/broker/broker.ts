@@ -2,7 +2,13 @@ import { assert } from '../base/assert.ts'
 import { CLUSTER_METADATA_FOLDER } from '../config/internal-topics.ts'
 import type { ListenerConfig } from '../config/listeners.ts'
 import { isAlone, servedListeners } from '../config/node-roles.ts'
-import { type Listener, NetworkError, type Socket, type TlsServerSettings } from '../env/env.ts'
+import {
+  DiskError,
+  type Listener,
+  NetworkError,
+  type Socket,
+  type TlsServerSettings,
+} from '../env/env.ts'
 import type { SaslMechanisms } from '../security/sasl/session.ts'
 import type { ApiTable } from './api/api-row.ts'
 import type { BrokerContext } from './api/request-context.ts'
@@ -15,6 +21,7 @@ import { NoDirectoryLeft } from './log/no-directory-left.ts'
 import { makeBackup } from './make-backup.ts'
 import { makeNode, type OpenListeners, registration } from './node.ts'
 import type { BrokerOptions } from './options.ts'
+import { MetadataLogError } from './quorum/metadata-log-error.ts'
 import { isOnlyVoter, newClusterIdOf } from './quorum/quorum-config.ts'
 import { readQuorumState } from './quorum/quorum-state.ts'
 import type { Usage } from './quota/usage.ts'
@@ -194,7 +201,7 @@ async function openLogs(options: BrokerOptions, fail: (error: Error) => void): P
     directories: options.dataDirs,
     nodeId: config.get('node.id'),
     clusterId,
-    newClusterId: newClusterId ?? newClusterIdOf(config),
+    newClusterId: clusterIdOfMetadata(options) ?? newClusterId ?? newClusterIdOf(config),
     startCleaner: options.startCleaner,
     foreignFolders: [CLUSTER_METADATA_FOLDER],
     isAlone: isOnlyVoter(config),
@@ -218,6 +225,20 @@ async function openLogs(options: BrokerOptions, fail: (error: Error) => void): P
     env.logger.warn(ids, 'CLUSTER_ID is ignored: the data directory belongs to another cluster')
   }
   return logs
+}
+
+/** For a directory that has lost its meta.properties. */
+function clusterIdOfMetadata({ env, dataDirs }: BrokerOptions): string | undefined {
+  for (const directory of dataDirs) {
+    try {
+      const state = readQuorumState(env.disk, `${directory}/${CLUSTER_METADATA_FOLDER}`)
+      if (state !== undefined) return state.clusterId
+    } catch (error) {
+      // `LogManager.open` reports it.
+      if (!(error instanceof DiskError || error instanceof MetadataLogError)) throw error
+    }
+  }
+  return undefined
 }
 
 function makeServer(

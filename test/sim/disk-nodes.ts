@@ -72,6 +72,15 @@ export class Inode {
     return copy
   }
 
+  /** Replaces the content, also on the device. */
+  overwrite(content: Buffer): void {
+    this.failSync()
+    this.#durable = new ChunkedBytes()
+    this.#durable.write(content, 0)
+    this.cached = this.#durable
+    this.#isShared = true
+  }
+
   flipBit(at: number, bit: number): void {
     this.#unshare()
     for (const image of [this.cached, this.#durable]) {

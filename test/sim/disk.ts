@@ -8,6 +8,7 @@ import {
   type DiskFile,
   type Random,
 } from '../../src/env/env.ts'
+import { FILE_FAULTS, type FileFault } from '../file-faults.ts'
 import { CrashFates, Directory, Inode, type LostWrite, type Node } from './disk-nodes.ts'
 import { SeededRandom } from './seeded-random.ts'
 
@@ -62,7 +63,7 @@ export class MachineIsGone extends DiskError {
  *   the others. Of the unsynced
  * creations, renames and removals in a directory, a prefix survives. Open files and locks are lost.
  * - `killProcess`: open files and locks are lost; written data remains, since the kernel survives.
- * - `inject`, `capacityBytes`, `flipBit`: device errors.
+ * - `inject`, `capacityBytes`, `flipBit`, `damage`: device errors.
  * - `haltAfter`: halts the machine during the n-th modifying operation, for crash-point
  *   enumeration. The operation was issued,
  * but its caller never gets a result.
@@ -144,6 +145,13 @@ export class SimulatedDisk implements Disk {
 
   flipBit(file: string, at: number, bit: number): void {
     this.#inode(file, 'flipBit').flipBit(at, bit)
+  }
+
+  /** Must be called while no process runs. See `FILE_FAULTS`. */
+  damage(file: string, fault: FileFault, where: number, older?: Buffer): void {
+    const content = FILE_FAULTS[fault](this.readWhole(file)!, where, older)
+    if (content === undefined) this.#parentOf(file, 'damage').lose(path.basename(file))
+    else this.#inode(file, 'damage').overwrite(content)
   }
 
   /** True from the halt by `haltAfter` until the next process. */

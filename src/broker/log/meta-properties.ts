@@ -1,10 +1,13 @@
 import { randomUuid } from '#protocol'
+import { CLUSTER_METADATA_FOLDER } from '../../config/internal-topics.ts'
 import type { Disk } from '../../env/env.ts'
 import { formatProperties, parseProperties } from './checkpoint-files.ts'
 import type { LogEnv } from './log-context.ts'
+import { OWN_CHECKPOINT } from './own-checkpoints.ts'
 
 const META_PROPERTIES = 'meta.properties'
 const VERSION = '1'
+const SOURCE = ` (see its ${META_PROPERTIES})`
 
 /** Identifies the owner of a log directory (KIP-631, KIP-858). */
 export interface MetaProperties {
@@ -25,18 +28,24 @@ export class ForeignDirectory extends Error {
   }
 }
 
-/** Returns undefined for an unused directory. Throws `ForeignDirectory` if the file is damaged. */
+/**
+ * Returns undefined for an unused directory, and if the file is damaged beside a metadata log of
+ * Ottla's, which has the cluster id. Throws `ForeignDirectory` for other files that it cannot read.
+ */
 export function readMetaProperties(disk: Disk, directory: string): MetaProperties | undefined {
   const content = disk.readWhole(`${directory}/${META_PROPERTIES}`)
   if (content === undefined) return undefined
   const properties = parseProperties(content)
   const clusterId = clusterIdOf(properties)
-  const nodeId = properties.get('node.id')
-  const directoryId = properties.get('directory.id')
-  const isKnown = properties.get('version') === VERSION
-  if (!isKnown || clusterId === undefined || nodeId === undefined || directoryId === undefined) {
+  const nodeId = properties.get('node.id') ?? ''
+  const directoryId = properties.get('directory.id') ?? ''
+  const isWhole =
+    properties.get('version') === VERSION && /^\d+$/.test(nodeId) && /^[\w-]{22}$/.test(directoryId)
+  if (!isWhole || clusterId === undefined) {
+    const ofOttla = `${directory}/${CLUSTER_METADATA_FOLDER}/${OWN_CHECKPOINT}`
+    if (disk.readWhole(ofOttla) !== undefined) return undefined
     const reason =
-      'has a meta.properties that Ottla cannot read, as from an Apache Kafka before 3.7, which ottla import copies'
+      'has a meta.properties that Ottla cannot read. If it is damaged, delete it. If it is from an Apache Kafka before 3.7, use ottla import'
     throw new ForeignDirectory(directory, reason)
   }
   return { clusterId, nodeId: Number(nodeId), directoryId }
@@ -78,10 +87,16 @@ export async function claimDirectory(
     return directoryId
   }
   if (meta.clusterId !== clusterId) {
-    throw new ForeignDirectory(path, `belongs to cluster ${meta.clusterId}, not to ${clusterId}`)
+    throw new ForeignDirectory(
+      path,
+      `belongs to cluster ${meta.clusterId}, not to ${clusterId}${SOURCE}`,
+    )
   }
   if (meta.nodeId !== nodeId) {
-    throw new ForeignDirectory(path, `belongs to node ${meta.nodeId}, this is node ${nodeId}`)
+    throw new ForeignDirectory(
+      path,
+      `belongs to node ${meta.nodeId}, this is node ${nodeId}${SOURCE}`,
+    )
   }
   return meta.directoryId
 }

@@ -2,8 +2,9 @@ import { join } from 'node:path'
 import type { Disk } from '../../env/env.ts'
 import { crcOf } from '../../records/batch.ts'
 
-const FILE = 'log-origin'
-const FORM = /^[0-9a-f]{8}$/
+export const LOG_ORIGIN = 'log-origin'
+/** The origin stands twice, so that damage shows. Formats before 7 have it once. */
+const FORM = /^([0-9a-f]{8})( \1)?$/
 
 /**
  * Tells a metadata log from one that was begun anew under the same cluster id, by controllers whose
@@ -21,7 +22,7 @@ export class LogOrigin {
 
   constructor(disk: Disk, directory: string) {
     this.#disk = disk
-    this.#path = join(directory, FILE)
+    this.#path = join(directory, LOG_ORIGIN)
   }
 
   /**
@@ -34,10 +35,9 @@ export class LogOrigin {
 
   /** Ignores a damaged file: the leader tells the origin again. */
   read(): void {
-    const text = this.#disk.readWhole(this.#path)?.toString()
-    if (text === undefined || !FORM.test(text)) return
-    this.#committed = text
-    this.#storing = Promise.resolve()
+    const [, id, repeated] = FORM.exec(this.#disk.readWhole(this.#path)?.toString() ?? '') ?? []
+    this.#committed = id
+    if (repeated !== undefined) this.#storing = Promise.resolve()
   }
 
   /** Called with the batch at offset 0, or without one if a snapshot replaces the log. */
@@ -60,7 +60,8 @@ export class LogOrigin {
   async commit(id = this.id): Promise<void> {
     if (id === undefined) return
     this.#committed ??= id
-    this.#storing ??= this.#disk.replaceWhole(this.#path, Buffer.from(this.#committed))
+    const text = `${this.#committed} ${this.#committed}`
+    this.#storing ??= this.#disk.replaceWhole(this.#path, Buffer.from(text))
     try {
       await this.#storing
     } catch (error) {

@@ -5,3 +5,6 @@
 export class MetadataLogError extends Error {
   override readonly name = 'MetadataLogError'
 }
+
+/** The files are at fault, so the copy of another node would help. */
+export class DamagedMetadataLog extends MetadataLogError {}

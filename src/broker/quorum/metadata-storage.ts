@@ -2,15 +2,18 @@ import { join } from 'node:path'
 import { KafkaError } from '#protocol'
 import type { BrokerConfig } from '../../config/broker-config.ts'
 import { CLUSTER_METADATA_FOLDER, CLUSTER_METADATA_TOPIC } from '../../config/internal-topics.ts'
+import type { Timer } from '../../env/env.ts'
+import { leaderEpochOf } from '../../records/batch.ts'
 import type { AppendResult } from '../log/append-result.ts'
+import { strayFolderName } from '../log/file-names.ts'
 import { type AppendOrigin, Log, type LogSlice } from '../log/log.ts'
 import { type LogEnv, makeContext } from '../log/log-context.ts'
 import { OwnCheckpoints } from '../log/own-checkpoints.ts'
 import { resetLog } from '../log/reset-log.ts'
-import { LogOrigin } from './log-origin.ts'
+import { LOG_ORIGIN, LogOrigin } from './log-origin.ts'
 import { LogShape, type SnapshotId } from './log-shape.ts'
-import { MetadataLogError } from './metadata-log-error.ts'
-import { readQuorumState, writeQuorumState } from './quorum-state.ts'
+import { DamagedMetadataLog, MetadataLogError } from './metadata-log-error.ts'
+import { QUORUM_STATE, readQuorumState, writeQuorumState } from './quorum-state.ts'
 import type { DurableVote } from './raft-actions.ts'
 import { type MetadataBatch, metadataBatches } from './record-batches.ts'
 import { type SnapshotContent, SnapshotFiles } from './snapshot-files.ts'
@@ -22,6 +25,12 @@ const METADATA_TOPIC_ID = Buffer.from('00000000000000000000000000000001', 'hex')
   'base64url',
 )
 const READ_BYTES = 1 << 20
+/**
+ * After so long, the checkpoint vouches for what was synced. Until then, a start would take damage
+ * there for an incomplete write.
+ */
+const CHECKPOINT_AFTER_MS = 100
+const NO_VOTE: DurableVote = { epoch: 0, leaderId: -1, voted: undefined }
 
 export interface MetadataStorageOptions {
   readonly env: LogEnv
@@ -37,8 +46,13 @@ export interface MetadataStorageOptions {
 
 /** The metadata found on disk at the start. */
 export interface StoredMetadata {
+  readonly durable: DurableVote | undefined
+  /** See `QuorumState`. */
+  readonly ownDirectoryId: string | undefined
   readonly snapshot: ({ id: SnapshotId } & SnapshotContent) | undefined
   readonly shape: LogShape
+  /** Those behind the snapshot. */
+  readonly batches: readonly MetadataBatch[]
 }
 
 /** The metadata on disk: votes, log and snapshots. */
@@ -50,6 +64,11 @@ export class MetadataStorage {
   #log: Log | undefined
   /** What `close` would resolve to if the log is not open. */
   #isClean: boolean
+  #durable: DurableVote | undefined
+  #timer: Timer | undefined
+  #checkpoint: Promise<void> | undefined
+  #checkpointedOffset = 0
+  #ownDirectoryId: string | undefined
 
   constructor(options: MetadataStorageOptions) {
     const { disk, clock, logger } = options.env
@@ -69,6 +88,52 @@ export class MetadataStorage {
     return this.#log !== undefined
   }
 
+  /** Opens the log, and reads what a start needs. Throws `MetadataLogError`. */
+  async read(nodeId: number, isAlone: boolean): Promise<StoredMetadata> {
+    const durable = await this.prepare()
+    this.#durable = durable
+    const { snapshot, shape } = await this.open(
+      durable !== undefined && durable.leaderId !== nodeId,
+    )
+    const batches: MetadataBatch[] = []
+    for await (const batch of this.#batches(snapshot?.id.endOffset ?? 0)) {
+      // No checksum covers it, and with a wrong one an outdated log could win an election.
+      if (!isAlone && leaderEpochOf(batch.bytes, 0) !== shape.epochAt(batch.baseOffset)) {
+        throw this.#damaged(`offset ${batch.baseOffset} has another epoch than its checkpoint`)
+      }
+      batches.push(batch)
+    }
+    return { durable, ownDirectoryId: this.#ownDirectoryId, snapshot, shape, batches }
+  }
+
+  /**
+   * Moves the log and the snapshots to a new folder, and returns its path. The new id is stored
+   * first, so that no crash leaves the former voter with less than it has acknowledged.
+   */
+  async setAside(ownDirectoryId: string): Promise<string> {
+    const { env, directory } = this.#options
+    const log = this.#log
+    this.#log = undefined
+    await this.#endCheckpoints()
+    await log?.abandon()
+    this.#ownDirectoryId = ownDirectoryId
+    await this.persist(this.#durable ?? NO_VOTE)
+    const unique = Buffer.from(ownDirectoryId, 'base64url').toString('hex')
+    const folder = join(directory, strayFolderName(CLUSTER_METADATA_FOLDER, unique))
+    env.disk.makeDirectory(folder)
+    for (const { name } of env.disk.list(this.#path)) {
+      if (name === QUORUM_STATE || name === LOG_ORIGIN) continue
+      env.disk.rename(join(this.#path, name), join(folder, name))
+    }
+    for (const path of [directory, folder, this.#path]) await env.disk.syncDirectory(path)
+    this.origin.beginsWith(undefined)
+    return folder
+  }
+
+  #damaged(reason: string): DamagedMetadataLog {
+    return new DamagedMetadataLog(`${this.#path} is damaged: ${reason}`)
+  }
+
   /**
    * Creates the directory and returns the persisted vote, if any. Throws `MetadataLogError` if it
    * belongs to another cluster.
@@ -84,9 +149,10 @@ export class MetadataStorage {
     }
     if (state.clusterId !== clusterId) {
       throw new MetadataLogError(
-        `${this.#path} belongs to the cluster ${state.clusterId}, this node to ${clusterId}`,
+        `${this.#path} belongs to the cluster ${state.clusterId}, this node to ${clusterId} (see its meta.properties)`,
       )
     }
+    this.#ownDirectoryId = state.ownDirectoryId
     const { leaderEpoch: epoch, leaderId, votedId: id, votedDirectoryId: directoryId } = state
     return { epoch, leaderId, voted: id === -1 ? undefined : { id, directoryId } }
   }
@@ -100,6 +166,7 @@ export class MetadataStorage {
       leaderEpoch: epoch,
       votedId: voted?.id ?? -1,
       votedDirectoryId: voted?.directoryId ?? '',
+      ownDirectoryId: this.#ownDirectoryId,
     })
   }
 
@@ -108,26 +175,26 @@ export class MetadataStorage {
    * the log may not continue where the snapshot ends. If `isReplaceable` is true, other nodes have
    * all of it, and it is then restarted. Throws `MetadataLogError` if the log is damaged.
    */
-  async open(isReplaceable: boolean): Promise<StoredMetadata> {
+  async open(isReplaceable: boolean): Promise<Pick<StoredMetadata, 'snapshot' | 'shape'>> {
     let log = await this.#openLog()
     this.origin.read()
     const snapshot = this.snapshots.readNewest()
     if (snapshot !== undefined && isReplaceable && !continues(log, snapshot.id)) {
       log = await this.#reopenAt(log, snapshot.id)
     }
+    this.#log = log
     const start = snapshot?.id.endOffset ?? 0
     if (log.logStartOffset > start || log.logEndOffset < start) {
-      throw new MetadataLogError(
-        `${this.#path} is damaged: records from offset ${start} on are needed, ` +
+      throw this.#damaged(
+        `records from offset ${start} on are needed, ` +
           `those from ${log.logStartOffset} to ${log.logEndOffset} are there`,
       )
     }
-    this.#log = log
     return { snapshot, shape: this.#shapeOf(log, snapshot?.id) }
   }
 
   /** Yields the batches from `start` on, in order and without gaps. */
-  async *batches(start: number): AsyncGenerator<MetadataBatch> {
+  async *#batches(start: number): AsyncGenerator<MetadataBatch> {
     const { log } = this
     let offset = start
     while (offset < log.logEndOffset) {
@@ -136,9 +203,7 @@ export class MetadataStorage {
         // A read starts with a whole batch, which the snapshot may cover already.
         if (batch.endOffset <= start) continue
         if (batch.baseOffset !== offset) {
-          throw new MetadataLogError(
-            `${this.#path} is damaged: offset ${batch.baseOffset} follows where ${offset} should`,
-          )
+          throw this.#damaged(`offset ${batch.baseOffset} follows where ${offset} should`)
         }
         if (offset === 0) this.origin.beginsWith(batch.bytes)
         offset = batch.endOffset
@@ -182,11 +247,13 @@ export class MetadataStorage {
   /** Resolves to true if the next start need not check the log. */
   async close(): Promise<boolean> {
     await this.origin.idle()
+    await this.#endCheckpoints()
     await this.#log?.close()
     return this.#log?.isClean ?? this.#isClean
   }
 
   async #reopenAt(log: Log, { endOffset }: SnapshotId): Promise<Log> {
+    await this.#endCheckpoints()
     await log.abandon()
     await resetLog(this.#options.env, this.#path, endOffset)
     return this.#openLog()
@@ -210,8 +277,30 @@ export class MetadataStorage {
       topicId: METADATA_TOPIC_ID,
       config: () => config.topicConfig(overrides),
       flushPolicy: () => 'sync',
-      onProgress,
+      onProgress: () => {
+        this.#scheduleCheckpoint()
+        onProgress()
+      },
     })
+  }
+
+  #scheduleCheckpoint(): void {
+    const log = this.#log
+    if (!log?.isOpen || log.recoveryPoint === this.#checkpointedOffset) return
+    this.#timer ??= this.#options.env.clock.after(CHECKPOINT_AFTER_MS, () => {
+      this.#checkpointedOffset = log.recoveryPoint
+      this.#checkpoint = log.noteRecoveryPoint().then(() => {
+        this.#timer = undefined
+        this.#scheduleCheckpoint()
+      })
+    })
+  }
+
+  /** Must be called before the log is closed or replaced. */
+  async #endCheckpoints(): Promise<void> {
+    await this.#checkpoint
+    this.#timer?.cancel()
+    this.#timer = undefined
   }
 
   #shapeOf(log: Log, newest: SnapshotId | undefined): LogShape {
@@ -227,9 +316,7 @@ export class MetadataStorage {
     while (offset < log.logEndOffset) {
       const epoch = log.epochAt(offset)
       const { endOffset } = log.endOffsetForEpoch(epoch)
-      if (endOffset <= offset) {
-        throw new MetadataLogError(`${this.#path} is damaged: offset ${offset} has no epoch`)
-      }
+      if (endOffset <= offset) throw this.#damaged(`offset ${offset} has no epoch`)
       shape.appended(epoch, endOffset - offset)
       offset = endOffset
     }
@@ -246,7 +333,7 @@ export class MetadataStorage {
       if (!(error instanceof KafkaError)) throw error
       reason = error.message
     }
-    throw new MetadataLogError(`${this.#path} is damaged at offset ${offset}: ${reason}`)
+    throw new DamagedMetadataLog(`${this.#path} is damaged at offset ${offset}: ${reason}`)
   }
 }
 

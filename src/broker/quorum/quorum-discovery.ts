@@ -29,8 +29,20 @@ export class QuorumDiscovery {
 
   /** Returns the replica that answers at this address; undefined if none of this cluster does. */
   async nodeAt(endpoint: NodeEndpoint): Promise<ReplicaKey | undefined> {
+    const state = await this.#stateIfAny(endpoint)
+    return state && keyFromWire(state.replica)
+  }
+
+  /** Reports whether the node at this address says that it leads. */
+  async leadsAt(endpoint: NodeEndpoint): Promise<boolean> {
+    const { replica, leader } = (await this.#stateIfAny(endpoint)) ?? {}
+    // A former leader still names itself, but without an address.
+    return Boolean(leader?.endpoint) && (leader?.leaderId ?? 0) === (replica?.nodeId ?? 0)
+  }
+
+  async #stateIfAny(endpoint: NodeEndpoint): Promise<QuorumResponse | undefined> {
     try {
-      return keyFromWire((await this.stateAt(endpoint)).replica)
+      return await this.stateAt(endpoint)
     } catch (error) {
       if (isNoResponse(error)) return undefined
       throw error

@@ -1,5 +1,6 @@
 import { join } from 'node:path'
 import type { Disk } from '../../env/env.ts'
+import { crc32c } from '../../records/crc32c.ts'
 import { MetadataLogError } from './metadata-log-error.ts'
 
 /**
@@ -12,23 +13,29 @@ export interface QuorumState {
   readonly leaderEpoch: number
   readonly votedId: number
   readonly votedDirectoryId: string
+  /** Replaces the id of the log directory in the quorum, once a damaged log has been set aside. */
+  readonly ownDirectoryId?: string | undefined
 }
 
-const FILE = 'quorum-state'
+export const QUORUM_STATE = 'quorum-state'
 const DATA_VERSION = 1
 const UNFINISHED = Buffer.from('{}')
 
+/**
+ * Returns undefined if the file is missing or damaged. The log has the epoch too, and a vote counts
+ * only while its election lasts. Throws `MetadataLogError` if the file is not one of Ottla's.
+ */
 export function readQuorumState(disk: Disk, directory: string): QuorumState | undefined {
-  const path = join(directory, FILE)
-  const bytes = disk.readWhole(path)
-  if (bytes === undefined) return undefined
-  let content: unknown
+  const text = disk.readWhole(join(directory, QUORUM_STATE))?.toString() ?? ''
+  let content: Record<string, unknown>
   try {
-    content = JSON.parse(bytes.toString())
-  } catch (error) {
-    throw new MetadataLogError(`${path} is damaged: it is not JSON`, { cause: error })
+    content = { ...JSON.parse(text) }
+  } catch {
+    return undefined
   }
-  if (isQuorumState(content)) return content
+  const { checksum, ...fields } = content
+  if (checksum !== undefined && checksum !== checksumOf(fields)) return undefined
+  if (isQuorumState(fields)) return fields
   // Ottla replaces the file as a whole, so it never lacks fields. Kafka's does: it has no cluster
   // id, or no directory id.
   throw new MetadataLogError(
@@ -41,11 +48,11 @@ export function readQuorumState(disk: Disk, directory: string): QuorumState | un
  * it.
  */
 export async function noteUnfinished(disk: Disk, directory: string): Promise<void> {
-  await disk.replaceWhole(join(directory, FILE), UNFINISHED)
+  await disk.replaceWhole(join(directory, QUORUM_STATE), UNFINISHED)
 }
 
 export function isNotedUnfinished(disk: Disk, directory: string): boolean {
-  return disk.readWhole(join(directory, FILE))?.equals(UNFINISHED) ?? false
+  return disk.readWhole(join(directory, QUORUM_STATE))?.equals(UNFINISHED) ?? false
 }
 
 export async function writeQuorumState(
@@ -53,12 +60,17 @@ export async function writeQuorumState(
   directory: string,
   state: QuorumState,
 ): Promise<void> {
-  const content = JSON.stringify({ ...state, data_version: DATA_VERSION })
-  await disk.replaceWhole(join(directory, FILE), Buffer.from(content))
+  const fields = { ...state, data_version: DATA_VERSION }
+  const content = JSON.stringify({ ...fields, checksum: checksumOf(fields) })
+  await disk.replaceWhole(join(directory, QUORUM_STATE), Buffer.from(content))
 }
 
-function isQuorumState(content: unknown): content is QuorumState {
-  if (typeof content !== 'object' || content === null) return false
+function checksumOf(fields: object): number {
+  const bytes = Buffer.from(JSON.stringify(fields))
+  return crc32c(bytes, 0, bytes.length)
+}
+
+function isQuorumState(content: object): content is QuorumState {
   const fields = new Map<string, unknown>(Object.entries(content))
   return (
     fields.get('data_version') === DATA_VERSION &&

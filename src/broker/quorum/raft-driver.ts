@@ -24,6 +24,7 @@ import {
   notController,
 } from './metadata-log.ts'
 import { MetadataLogError } from './metadata-log-error.ts'
+import { recoverMetadata } from './metadata-recovery.ts'
 import { MetadataStorage } from './metadata-storage.ts'
 import { ParkedFetches } from './parked-fetches.ts'
 import { PendingBatches } from './pending-batches.ts'
@@ -188,25 +189,32 @@ export class RaftDriver implements MetadataLog {
     assert(this.#listener === undefined, 'a journal is started once')
     this.#listener = listener
     const { env, nodeId, directoryId, config } = this.#options
-    const { endpoint, voters: first, bootstrap } = this.#options.place()
-    const durable = await this.#storage.prepare()
-    const wasFollower = durable !== undefined && durable.leaderId !== nodeId
-    const { snapshot, shape } = await this.#storage.open(wasFollower)
-    const voters = new VoterHistory(first)
+    const place = this.#options.place()
+    const { endpoint, bootstrap } = place
+    const { durable, ownDirectoryId, snapshot, shape, batches } = await recoverMetadata({
+      ...{ env, place, storage: this.#storage, discovery: this.#discovery },
+      self: { id: nodeId, directoryId },
+      isStopped: () => this.#stopped,
+    })
+    const voters = new VoterHistory(place.voters)
     const start = snapshot?.id.endOffset ?? 0
     if (snapshot !== undefined) {
       if (snapshot.voters !== undefined) voters.add(start - 1, snapshot.voters)
       listener.load(snapshot.records, start)
     }
-    for await (const batch of this.#storage.batches(start)) {
+    for (const batch of batches) {
       for (const record of batch.control) {
         const set = votersOf(record)
         if (set !== undefined) voters.add(record.offset, set)
       }
       this.#pending.add({ sizeBytes: batch.bytes.length, ...batch })
     }
+    const self = { id: nodeId, directoryId: ownDirectoryId ?? directoryId }
+    // Nobody could give the only voter its vote back, if its meta.properties has another id.
+    const isAlone = place.voters.isOnly(self) && voters.latest.size === 1
+    if (isAlone) self.directoryId = voters.latest.byId(nodeId)?.directoryId ?? directoryId
     this.#raft = new Raft({
-      self: { id: nodeId, directoryId },
+      self,
       endpoint,
       times: () => ({
         electionTimeoutMs: config.get('controller.quorum.election.timeout.ms'),
@@ -520,7 +528,13 @@ export class RaftDriver implements MetadataLog {
       else this.#respond(token, responseToWire(head, Buffer.concat(slice?.chunks ?? [])))
     } catch (error) {
       if (!(error instanceof KafkaError)) throw error
-      this.#respond(token, responseToWire(raft.emptyFetch(ErrorCode.KAFKA_STORAGE_ERROR)))
+      // A snapshot may have what is damaged in the log.
+      const { snapshot } = raft.log
+      const hasBetter = snapshot !== undefined && snapshot.endOffset > offset
+      const response = hasBetter
+        ? { ...head, snapshot }
+        : raft.emptyFetch(ErrorCode.KAFKA_STORAGE_ERROR)
+      this.#respond(token, responseToWire(response))
     }
   }
 

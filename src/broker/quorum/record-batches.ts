@@ -21,7 +21,7 @@ import {
 import { buildBatch } from '../../records/build.ts'
 import { RecordCursor } from '../../records/record-cursor.ts'
 import type { ControlRecord } from './control-records.ts'
-import { MetadataLogError } from './metadata-log-error.ts'
+import { DamagedMetadataLog, MetadataLogError } from './metadata-log-error.ts'
 
 /**
  * Builds one atomic batch of the metadata log: a Kafka record batch in which each value is a framed
@@ -60,7 +60,7 @@ export function* metadataBatches(bytes: Buffer, where: string): Generator<Metada
       codecOf(bytes, position) !== 0 ||
       !hasValidCrc(bytes, position)
     ) {
-      throw new MetadataLogError(`${where} is damaged: no valid batch at byte ${position}`)
+      throw new DamagedMetadataLog(`${where} is damaged: no valid batch at byte ${position}`)
     }
     yield batchOf(bytes.subarray(position, position + sizeBytes), where)
     position += sizeBytes

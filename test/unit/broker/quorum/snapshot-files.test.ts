@@ -7,6 +7,7 @@ import { metadataBatch, metadataBatches } from '../../../../src/broker/quorum/re
 import { SnapshotFiles } from '../../../../src/broker/quorum/snapshot-files.ts'
 import { MemoryDisk } from '../../../../src/env/memory/memory-disk.ts'
 import { quietLogger } from '../../../../src/env/quiet-logger.ts'
+import { FILE_FAULTS } from '../../../file-faults.ts'
 import { ManualClock } from '../../manual-clock.ts'
 
 const directory = '/data/__cluster_metadata-0'
@@ -140,11 +141,14 @@ describe('quorum-state', () => {
     }
   })
 
-  it('makes the start fail if it is damaged', async () => {
+  it('has no flipped bit that passes for another state', async () => {
     const { disk } = files()
-    for (const damage of ['', '{', '[]', 'null', '{"clusterId":"c"}']) {
-      await disk.replaceWhole(pathOf('quorum-state'), Buffer.from(damage))
-      expect(() => readQuorumState(disk, directory)).toThrow(MetadataLogError)
+    await writeQuorumState(disk, directory, state)
+    const whole = disk.readWhole(pathOf('quorum-state'))!
+    for (let bit = 0; bit < 8 * whole.length; bit++) {
+      const flipped = FILE_FAULTS.flipped(whole, (bit + 0.5) / (8 * whole.length))
+      await disk.replaceWhole(pathOf('quorum-state'), flipped)
+      expect(readQuorumState(disk, directory) ?? state).toMatchObject(state)
     }
   })
 })
