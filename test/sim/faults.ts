@@ -1,5 +1,5 @@
 import type { SimBroker } from './broker.ts'
-import type { SimulatedDisk } from './disk.ts'
+import { FileDamage } from './file-damage.ts'
 import type { SimInternet } from './network.ts'
 import { NORMAL_PACE } from './paced-disk.ts'
 import type { Recorder } from './recorder.ts'
@@ -7,7 +7,6 @@ import type { SeededRandom } from './seeded-random.ts'
 import type { World } from './world.ts'
 
 const HOUR_MS = 3_600_000
-const DERIVED = /\.(index|timeindex|snapshot|keyindex)$|leader-epoch-checkpoint$/
 
 export type FaultName =
   | 'process crash'
@@ -120,10 +119,13 @@ export class Faults {
         await this.#world.sleep(durationMs)
         // The broker has taken the directory offline; only a new process uses it again.
         return this.#crash('process', random.between(10, 300))
-      case 'derived files damaged':
+      case 'derived files damaged': {
+        const damage = new FileDamage(this.#broker.disk, random)
+        await this.#world.sleep(random.between(10, 1_000))
         return this.#crash(random.pick(['process', 'power'] as const), durationMs, () =>
-          damageDerivedFiles(this.#broker.disk, random),
+          damage.strikeDerived(),
         )
+      }
     }
   }
 
@@ -136,17 +138,5 @@ export class Faults {
     meanwhile()
     await this.#world.sleep(downMs)
     this.#broker.start()
-  }
-}
-
-/** Damages files that can be rebuilt from the batches. */
-export function damageDerivedFiles(disk: SimulatedDisk, random: SeededRandom): void {
-  for (const file of disk.files()) {
-    if (!DERIVED.test(file) || random.oneIn(2)) continue
-    const size = disk.sizeOf(file)
-    if (size === 0) continue
-    const at = random.below(size)
-    // Kafka's checkpoints have no checksum: only one that cannot be parsed is known to be damaged.
-    disk.flipBit(file, file.endsWith('checkpoint') ? 0 : at, random.below(8))
   }
 }

@@ -33,6 +33,8 @@ const { values } = parseArgs({
     upkeep: { type: 'boolean', default: false },
     /** With `--cluster`, the only faults are crashes in quick succession, mostly power cuts. */
     crashes: { type: 'boolean', default: false },
+    /** With `--cluster`, the only fault is damage to any one file, again and again. */
+    damage: { type: 'boolean', default: false },
     /** Tiers the topics in all seeds, not only in every fourth. */
     tiered: { type: 'boolean', default: false },
     /** Duration of work and faults per seed, in virtual milliseconds. */
@@ -57,7 +59,7 @@ const casts = { groups, records, counters, transactions }
 const cast =
   Object.entries(casts).find(([name]) => Reflect.get(values, name))?.[1] ??
   (values.cluster ? transactions : everyday)
-const { upkeep, crashes } = values
+const { upkeep, crashes, damage } = values
 const first = Number(values.seed ?? values.from)
 const count = values.seed === undefined ? Number(values.seeds) : 1
 const startedMs = performance.now()
@@ -70,7 +72,7 @@ for (let seed = first; seed < first + count; seed++) {
   const durationMs = values.duration === undefined ? {} : { durationMs: Number(values.duration) }
   const tiered = values.tiered ? { tiered: true } : {}
   const result = values.cluster
-    ? await simulateCluster({ seed, cast, upkeep, crashes, ...tiered, ...durationMs })
+    ? await simulateCluster({ seed, cast, upkeep, crashes, damage, ...tiered, ...durationMs })
     : await simulate({ seed, cast, ...tiered, ...durationMs })
   events += result.events
   virtualMs += result.virtualMs

@@ -6,7 +6,7 @@ import { logStartNeverBack } from './checks/log-start-never-back.ts'
 import { topicsAreRegisters } from './checks/topic-lifetime.ts'
 import { keyOf, type Partition } from './client.ts'
 import { LOG_DIRECTORIES, SimCluster } from './cluster.ts'
-import { damageDerivedFiles } from './faults.ts'
+import { FileDamage } from './file-damage.ts'
 import { History } from './history.ts'
 import { SimInternet } from './network.ts'
 import { NORMAL_PACE } from './paced-disk.ts'
@@ -25,7 +25,7 @@ const SETTLE_MS = 5_000
 /** Brokers that a fault affects. With `nobody`, connections are reset instead. */
 const VICTIMS = ['coordinator', 'leader', 'controller', 'two', 'all', 'nobody'] as const
 /**
- * A crash of the process or the machine, also one that damages derived files; a network partition
+ * A crash of the process or the machine, also one that damages derived files, or any one file; a network partition
  * (incoming traffic, outgoing traffic, or both); a full, slow or failing disk, or an empty one in
  * its place; a step of the wall clock, or a process that is suspended (SIGSTOP). Partitions only
  * block traffic between brokers.
@@ -34,6 +34,7 @@ const BLOWS = [
   'process',
   'power',
   'damage',
+  'any file',
   'sync fails',
   'write fails',
   'replaced',
@@ -62,6 +63,7 @@ const CRASHES = [
   'power twice',
   'power twice',
 ] as const
+type Blow = (typeof BLOWS | typeof CRASHES)[number]
 /** The default, which no run fills, and two limits at which the files take turns all the time. */
 const WAL_LIMITS: readonly Settings[] = [
   {},
@@ -121,12 +123,14 @@ export async function simulateCluster(options: {
   readonly upkeep?: boolean
   /** Only crashes, most of them power cuts, in quick succession. */
   readonly crashes?: boolean
+  /** Only damage to one file after the other. */
+  readonly damage?: boolean
   /** Whether all topics are tiered. Default: for every fourth seed. */
   readonly tiered?: boolean
 }): Promise<SimulationResult> {
-  const { seed, cast = transactions, upkeep = false, crashes = false } = options
+  const { seed, cast = transactions, upkeep = false, crashes = false, damage = false } = options
   const { tiered = isTieredSeed(seed) } = options
-  const simulation = new ClusterSimulation(seed, cast, { upkeep, crashes, tiered })
+  const simulation = new ClusterSimulation(seed, cast, { upkeep, crashes, damage, tiered })
   const { durationMs = DURATION_MS } = options
   return simulation.world.failingOnRejections(() => simulation.run(durationMs))
 }
@@ -141,18 +145,27 @@ class ClusterSimulation {
   readonly #faults: string[] = []
   readonly #settings: Settings
   readonly #hasUpkeep: boolean
-  readonly #onlyCrashes: boolean
+  readonly #blows: readonly Blow[]
+  /** True if faults are short, and follow each other quickly. */
+  readonly #isQuick: boolean
+  readonly #damage = new Map<SimBroker, FileDamage>()
   readonly #tiering: Tiering | undefined
   #isHealing = false
 
   constructor(
     seed: number,
     cast: Cast,
-    { upkeep, crashes, tiered }: Record<'upkeep' | 'crashes' | 'tiered', boolean>,
+    {
+      upkeep,
+      crashes,
+      damage,
+      tiered,
+    }: Record<'upkeep' | 'crashes' | 'damage' | 'tiered', boolean>,
   ) {
     this.#cast = cast
     this.#hasUpkeep = upkeep
-    this.#onlyCrashes = crashes
+    this.#blows = damage ? ['any file'] : crashes ? CRASHES : BLOWS
+    this.#isQuick = crashes || damage
     const world = new World(seed)
     this.world = world
     const tiering = tiered ? new Tiering(world) : undefined
@@ -180,6 +193,7 @@ class ClusterSimulation {
     })
     const recorder = new Recorder(world, this.#history)
     for (const broker of cluster.brokers) {
+      this.#damage.set(broker, new FileDamage(broker.disk, world.random.fork()))
       broker.onEnd = (kind) =>
         recorder.add('world', world.nowMs, 'ok', { action: 'crash', kind, flushPolicy: 'sync' })
     }
@@ -291,10 +305,11 @@ class ClusterSimulation {
     const { world } = this
     const random = world.random.fork()
     while (!this.#isHealing) {
-      await world.sleep(random.between(300, this.#onlyCrashes ? 1_200 : 5_000))
+      for (const damage of this.#damage.values()) if (random.oneIn(2)) damage.remember()
+      await world.sleep(random.between(300, this.#isQuick ? 1_200 : 5_000))
       if (this.#isHealing) return
       const whom = random.pick(VICTIMS)
-      const blow = random.pick(this.#onlyCrashes ? CRASHES : BLOWS)
+      const blow = random.pick(this.#blows)
       this.#faults.push(`${world.nowMs.toFixed(1)} ms: ${whom}, ${blow}`)
       world.note(whom)
       const victims = this.#victims(whom)
@@ -303,11 +318,13 @@ class ClusterSimulation {
         await world.sleep(random.between(100, 3_000))
         this.#internet.traits = { maxDelayMs: 2, resetOneIn: 0 }
       } else if (blow === 'process' || blow === 'power') {
-        await this.#crash(victims, blow, random.between(10, this.#onlyCrashes ? 500 : 7_000))
+        await this.#crash(victims, blow, random.between(10, this.#isQuick ? 500 : 7_000))
       } else if (blow === 'damage') {
-        await this.#crash(victims, random.pick(['process', 'power'] as const), 500, ({ disk }) =>
-          damageDerivedFiles(disk, random),
+        await this.#crash(victims, random.pick(['process', 'power'] as const), 500, (broker) =>
+          this.#damage.get(broker)!.strikeDerived(),
         )
+      } else if (blow === 'any file') {
+        if (this.#cluster.isWhole) await this.#damageAnyFile(random.pick(victims))
       } else if (blow === 'sync fails' || blow === 'write fails') {
         await this.#failDisks(victims, blow === 'sync fails' ? 'sync' : 'write')
       } else if (blow === 'replaced') {
@@ -347,6 +364,20 @@ class ClusterSimulation {
     }
   }
 
+  /** The next fault waits until the node has healed: until then, the others have the only copies. */
+  async #damageAnyFile(victim: SimBroker): Promise<void> {
+    const { world } = this
+    const end = world.random.pick(['stop', 'process', 'power'] as const)
+    if (end === 'stop') await victim.stop()
+    else victim.crash(end)
+    const what = this.#damage.get(victim)!.strikeAny()
+    this.#faults.push(`${world.nowMs.toFixed(1)} ms: ${victim.name}, ${end}, ${what}`)
+    await world.sleep(world.random.between(10, 500))
+    victim.start()
+    do await world.sleep(500)
+    while (!this.#cluster.isWhole)
+  }
+
   /**
    * One operation fails in one directory of each disk. Only a new process uses that directory
    * again.
@@ -356,7 +387,7 @@ class ClusterSimulation {
     const path = random.pick(FAILING)
     const code = random.pick(['EIO', 'ENOSPC'])
     const healed = victims.map(({ disk }) => disk.inject({ operation, path, code, times: 1 }))
-    await this.world.sleep(random.between(10, this.#onlyCrashes ? 500 : 10_000))
+    await this.world.sleep(random.between(10, this.#isQuick ? 500 : 10_000))
     for (const heal of healed) heal()
     await this.#crash(victims, random.pick(['process', 'power'] as const), 500)
   }

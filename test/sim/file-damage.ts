@@ -1,0 +1,60 @@
+import { groupBy } from '../../src/base/group-by.ts'
+import { FILE_FAULTS, type FileFault } from '../file-faults.ts'
+import type { SimulatedDisk } from './disk.ts'
+import type { SeededRandom } from './seeded-random.ts'
+
+const FAULTS = Object.keys(FILE_FAULTS) as FileFault[]
+const DERIVED = /\.(index|timeindex|snapshot|keyindex)$|leader-epoch-checkpoint$/
+/** No start reads these. */
+const UNUSED = /\.(tmp|deleted)$|-(stray|delete)\//
+
+/** Damages the files of one machine while no process runs on it. */
+export class FileDamage {
+  readonly #disk: SimulatedDisk
+  readonly #random: SeededRandom
+  #older: SimulatedDisk
+
+  constructor(disk: SimulatedDisk, random: SeededRandom) {
+    this.#disk = disk
+    this.#random = random
+    this.#older = disk.copy(0)
+  }
+
+  /** Keeps the files as they are, for the fault `older`. */
+  remember(): void {
+    this.#older = this.#disk.copy(0)
+  }
+
+  /** Damages about half of the files that can be rebuilt from the batches. */
+  strikeDerived(): void {
+    for (const file of this.#disk.files()) {
+      if (DERIVED.test(file) && this.#random.oneIn(2)) this.#strike(file, this.#random.pick(FAULTS))
+    }
+  }
+
+  /** Damages one file, and returns which and how. Each kind of file has the same chance. */
+  strikeAny(): string {
+    const random = this.#random
+    const files = this.#disk.files().filter((file) => !UNUSED.test(file))
+    // Segments count twice.
+    const kinds = [
+      ...groupBy(files, kindOf).values(),
+      files.filter((file) => file.endsWith('.log')),
+    ]
+    const file = random.pick(random.pick(kinds))
+    // With another id in it, a node rightly refuses to start.
+    const fault = file.endsWith('meta.properties') ? 'missing' : random.pick(FAULTS)
+    this.#strike(file, fault)
+    return `${file} ${fault}`
+  }
+
+  #strike(file: string, fault: FileFault): void {
+    const where = this.#random.below(1_000_000) / 1_000_000
+    this.#disk.damage(file, fault, where, this.#older.readWhole(file))
+  }
+}
+
+function kindOf(file: string): string {
+  const name = file.slice(file.lastIndexOf('/') + 1).replace(/\d+/g, '')
+  return file.includes('__cluster_metadata') ? `metadata ${name}` : name
+}
