@@ -10,6 +10,7 @@ import { UsageError } from '../../usage-error.ts'
 import { withMilliseconds } from '../moments.ts'
 import { type Noun, pairsOf } from './command.ts'
 import { done, table } from './output.ts'
+import { hintAtPartitioner } from './partitioner-hint.ts'
 
 const resourceOptions = {
   topic: { short: 't', argument: 'TOPIC', doc: 'a topic' },
@@ -58,10 +59,11 @@ export const command: Noun = {
       wordCount: [1, Infinity],
       summary: 'change configuration, without a restart',
       options: resourceOptions,
-      async run(client, options) {
+      async run(client, options, context) {
         const pairs = [...withMilliseconds(pairsOf(options.words))]
         const changes = pairs.map(([name, value]) => ({ name, operation: 'set' as const, value }))
         await alterConfigs(client, resourceOf(options), changes)
+        hintAtPartitioner(context, new Map(pairs))
         return done(`set ${pairs.map(([name]) => name).join(', ')}`)
       },
     },

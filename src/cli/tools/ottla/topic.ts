@@ -28,6 +28,7 @@ import { registrySettings } from '../schemas/registry-settings.ts'
 import { ToolFailure } from '../tool-failure.ts'
 import { type Noun, pairsOf } from './command.ts'
 import { all, done, facts, type Output, sections, table } from './output.ts'
+import { hintAtPartitioner } from './partitioner-hint.ts'
 import { analyze } from './topic-analyze.ts'
 import { backlogSection } from './topic-backlogs.ts'
 
@@ -79,7 +80,7 @@ export const command: Noun = {
         config: { short: 'c', argument: 'KEY=VALUE', doc: 'configuration; repeatable' },
         'if-not-exists': { doc: 'do not fail if the topic exists' },
       },
-      async run(client, options) {
+      async run(client, options, context) {
         const configs = withMilliseconds(pairsOf(options.all('config')))
         const partitionCount = options.number('partitions', 1)
         const replicationFactor = options.number('replication-factor', 1)
@@ -94,6 +95,7 @@ export const command: Noun = {
             if (!exists || !options.has('if-not-exists')) throw about(name, error)
           }
         }
+        if (created.length > 0 && partitionCount !== 1) hintAtPartitioner(context, configs)
         return done(created.length === 0 ? 'nothing to create' : `created ${created.join(', ')}`, {
           created,
         })

@@ -42,6 +42,15 @@ it('refuses a misplaced key on every way, and only that key, until its records a
   expect(await side.must('get t ann')).toBe('unconditional\n')
 })
 
+it('names the setting for librdkafka when a topic gets its index', async () => {
+  const side = await oneBroker()
+  const hints = []
+  for (const line of ['topic create t -p 3 -c ottla.key.index=true', OFF, ON]) {
+    hints.push((await side.ottla(line)).stderr.includes('partitioner=murmur2_random'))
+  }
+  expect(hints).toEqual([true, false, true])
+})
+
 it('notices what was written while the index was off, also after a restart', async () => {
   const side = await oneBroker()
   await side.create('t', 3, { 'ottla.key.index': 'true' })
