@@ -157,7 +157,7 @@ describe('a planned stop and the end of the source', () => {
     const waited = await copy.ottla('mirror stop m --timeout 4')
     expect(waited.code).toBe(1)
     expect(waited.stderr).toMatch(
-      /quiet for \d s of 40 s; a producer of payments pauses for up to 20 s \(timeout in \d s\)/,
+      /quiet for \d s of 40 s; a producer of payments pauses for up to 20 s/,
     )
     expect((await copy.mirror()).state).toBe('copying')
     expect(await copy.must('mirror stop m --quiet-time 1')).toMatch(

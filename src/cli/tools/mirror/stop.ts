@@ -11,8 +11,7 @@ export interface StopPlan {
   readonly name: string
   readonly topics: readonly string[]
   readonly isForced: boolean
-  /** Default: `PATIENCE_MS` and the quiet time, from when the lag has last shrunk. */
-  readonly timeoutMs: number | undefined
+  readonly timeoutMs: number
   /** For so long, nothing may have been written to the source. Default: by its pace. */
   readonly quietMs: number | undefined
 }
@@ -21,7 +20,6 @@ export interface StopPlan {
 const QUIET_PAUSES = 2
 const MIN_QUIET_MS = 2_000
 const MAX_QUIET_MS = 120_000
-const PATIENCE_MS = 600_000
 /** Kafka takes 9 s by default to notice that a broker has died. */
 const ELECTION_MS = 30_000
 
@@ -32,12 +30,11 @@ export async function stopMirror(
   plan: StopPlan,
 ): Promise<Output> {
   const { name, topics: wanted, isForced } = plan
-  const waiting = new Waiting(context, plan.timeoutMs ?? PATIENCE_MS + (plan.quietMs ?? 0))
+  const waiting = new Waiting(context, plan.timeoutMs)
   const describe = async () => (await ask(client, 'describe', name, null))[0]
   try {
     const before = isForced ? await describe() : undefined
     const { topics, warnings, lateRecords } = await untilStopped(client, plan, waiting, describe)
-    if (plan.timeoutMs === undefined) waiting.extend()
     for (;;) {
       const described = await describe()
       const left = described?.topics.filter(
@@ -57,7 +54,7 @@ export async function stopMirror(
 
 async function untilStopped(
   client: KafkaClient,
-  { name, topics, isForced, timeoutMs, quietMs: chosenMs }: StopPlan,
+  { name, topics, isForced, quietMs: chosenMs }: StopPlan,
   waiting: Waiting,
   describe: () => Promise<MirrorDescription | undefined>,
 ): Promise<StopProgress> {
@@ -65,7 +62,6 @@ async function untilStopped(
   let last: StopProgress | undefined
   let pace: ProducerPace | undefined
   let changedMs = clock.monotonicMs()
-  let leastLag = Infinity
   let isWritten = false
   for (;;) {
     const quietMs = clock.monotonicMs() - changedMs
@@ -85,10 +81,7 @@ async function untilStopped(
       isWritten = last !== undefined
       changedMs = clock.monotonicMs()
     } else if (quietMs >= MIN_QUIET_MS) isWritten = false
-    const lag = progress.lagRecords ?? 0
-    if (lag < leastLag && timeoutMs === undefined) waiting.extend()
-    leastLag = Math.min(leastLag, lag)
-    const isStuck = lag !== 0 && lag === last?.lagRecords
+    const isStuck = progress.lagRecords !== 0 && progress.lagRecords === last?.lagRecords
     last = progress
     const problem = isStuck ? problemText(await describe()) : ''
     const quiet = quietText(pace, clock.monotonicMs() - changedMs, chosenMs ?? quietTimeFor(pace))

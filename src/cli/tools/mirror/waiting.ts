@@ -15,20 +15,13 @@ export function seconds(ms: number): number {
 /** Shows on standard error what is awaited: one line on a terminal, else a line at times. */
 export class Waiting {
   readonly #context: ToolContext
-  readonly #timeoutMs: number
-  #untilMs = 0
+  readonly #untilMs: number
   #printed = { kind: '', atMs: Number.NEGATIVE_INFINITY }
   #isShown = false
 
   constructor(context: ToolContext, timeoutMs: number) {
     this.#context = context
-    this.#timeoutMs = timeoutMs
-    this.extend()
-  }
-
-  /** Starts the time anew. */
-  extend(): void {
-    this.#untilMs = this.#context.world.clock.monotonicMs() + this.#timeoutMs
+    this.#untilMs = context.world.clock.monotonicMs() + timeoutMs
   }
 
   /** Pauses. Throws if the time is over, with `outcome` before the text. */
@@ -37,14 +30,12 @@ export class Waiting {
     const nowMs = world.clock.monotonicMs()
     if (nowMs > this.#untilMs) throw new ToolFailure(`the time is over; ${outcome} ${text}`)
     const kind = text.replace(/\d+/g, '')
-    const limit = ` (timeout in ${seconds(this.#untilMs - nowMs)} s)`
     if (terminal.isWatched) {
       this.#isShown = true
-      const room = Math.max(0, (terminal.width || 80) - 1 - limit.length)
-      terminal.complain(CLEAR_LINE + escapeControls(text).slice(0, room) + limit)
+      terminal.complain(CLEAR_LINE + escapeControls(text).slice(0, (terminal.width || 80) - 1))
     } else if (kind !== this.#printed.kind || nowMs - this.#printed.atMs >= LINE_MS) {
       this.#printed = { kind, atMs: nowMs }
-      complain(text + limit)
+      complain(text)
     }
     await pause(world.clock, POLL_MS)
   }

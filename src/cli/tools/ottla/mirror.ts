@@ -90,10 +90,7 @@ export const command: Noun = {
           argument: 'SECONDS',
           doc: "how long the source must get no record (default: 2 to 120, by its producers' pace)",
         },
-        timeout: {
-          argument: 'SECONDS',
-          doc: 'give up after this time (default: 10 minutes after the lag has last shrunk)',
-        },
+        timeout: { argument: 'SECONDS', doc: 'give up after this time (default: never)' },
       },
       run(client, options, context) {
         const [name = '', ...words] = options.words
@@ -105,7 +102,7 @@ export const command: Noun = {
           name,
           topics: topicsIn([...words, ...options.all('topic')]),
           isForced: options.has('force'),
-          timeoutMs: msOf('timeout'),
+          timeoutMs: msOf('timeout') ?? Infinity,
           quietMs: msOf('quiet-time'),
         })
       },
