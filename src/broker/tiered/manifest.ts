@@ -72,6 +72,13 @@ export interface StoredManifest {
   readonly etag: string
 }
 
+/** What a write replaces. */
+export interface ReplacedManifest {
+  /** Undefined if it is damaged. */
+  readonly manifest: Manifest | undefined
+  readonly etag: string
+}
+
 const VERSION = 1
 const MAX_HEADER_BYTES = 64
 
@@ -130,9 +137,9 @@ export async function readManifest(
 export async function writeManifest(
   store: ObjectStore,
   next: Omit<Manifest, 'sequence'>,
-  previous: StoredManifest | undefined,
+  previous: ReplacedManifest | undefined,
 ): Promise<StoredManifest> {
-  const manifest = { ...next, sequence: (previous?.manifest.sequence ?? 0) + 1 }
+  const manifest = { ...next, sequence: (previous?.manifest?.sequence ?? 0) + 1 }
   const body = encodeManifest(manifest)
   const condition = previous ? { ifMatch: previous.etag } : ({ ifAbsent: true } as const)
   try {

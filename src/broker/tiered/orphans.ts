@@ -1,4 +1,3 @@
-import { DAY_MS } from '../../config/keys/row.ts'
 import { pagesOf } from '../../env/object-store.ts'
 import type { BucketWriter } from './bucket-writer.ts'
 import type { Entry, Manifest } from './manifest.ts'
@@ -10,6 +9,9 @@ import {
   partitionPrefix,
   strayManifestPrefix,
 } from './object-keys.ts'
+import { UnreadableObject } from './owner.ts'
+import { checkSegment, orDamage } from './segment-check.ts'
+import { readWholeIndex } from './segment-index.ts'
 
 /** Deletes the objects of entries that the manifest no longer lists, page by page. */
 export async function deleteEntries(
@@ -23,46 +25,74 @@ export async function deleteEntries(
       keys.push(objectKey(place, entry, '.log'), objectKey(place, entry, '.index'))
       continue
     }
-    await deleteEntries(writer, place, await writer.bucket.pages.entriesOf(place, entry))
+    const listed = await orDamage(writer.bucket.pages.entriesOf(place, entry))
+    // Else the next sweep finds them.
+    if (!(listed instanceof UnreadableObject)) await deleteEntries(writer, place, listed)
     keys.push(objectKey(place, entry, '.page'))
   }
   await writer.delete(keys)
 }
 
 /**
- * Deletes the objects that `manifest` does not list and that no later one can: those of earlier
- * leaders, and the caller's own that are old. The caller has just written the manifest, so no
- * earlier write can still succeed, and uploads nothing meanwhile.
+ * Deletes the objects that `manifest` does not list, if nobody can need them; all if tiering
+ * `isOff`. Those of later leaders stay. The caller has just written the manifest, so no earlier
+ * write can still succeed, and uploads nothing meanwhile.
  */
-export async function sweepOrphans(writer: BucketWriter, manifest: Manifest): Promise<void> {
-  const { store, clock } = writer.bucket
+export async function sweepOrphans(
+  writer: BucketWriter,
+  manifest: Manifest,
+  isOff: boolean,
+): Promise<void> {
   const keptUpToEpoch = await lastStrayEpoch(writer, manifest)
-  for await (const { objects } of pagesOf(store, partitionPrefix(manifest))) {
+  for await (const { objects } of pagesOf(writer.bucket.store, partitionPrefix(manifest))) {
     const orphans: string[] = []
-    for (const { key, modifiedMs } of objects) {
+    for (const { key } of objects) {
       const name = parseObjectKey(manifest, key)
       if (name === undefined) continue
-      const { leaderEpoch, baseOffset } = name
-      if (leaderEpoch > manifest.leaderEpoch || leaderEpoch <= keptUpToEpoch) continue
-      const isOver =
-        leaderEpoch < manifest.leaderEpoch ||
-        baseOffset < manifest.endOffset ||
-        clock.now() - modifiedMs > DAY_MS
-      if (isOver && !(await isListed(writer, manifest, name))) orphans.push(key)
+      if (name.leaderEpoch > manifest.leaderEpoch || name.leaderEpoch <= keptUpToEpoch) continue
+      if (await isListed(writer, manifest, name)) continue
+      if (isOff || key.endsWith('.page') || (await isNeedless(writer, manifest, name))) {
+        orphans.push(key)
+      }
     }
     await writer.delete(orphans)
   }
 }
 
-/** The objects of a manifest that was set aside stay until the operator deletes it. */
+/**
+ * That a manifest does not list a segment is no decision to delete it: the manifest may be an older
+ * version. Each of its offsets must be below the log start, or in a listed segment that is intact.
+ */
+async function isNeedless(
+  { bucket: { store, pages } }: BucketWriter,
+  manifest: Manifest,
+  name: ObjectName,
+): Promise<boolean> {
+  const read = await orDamage(readWholeIndex(store, manifest, name))
+  // Without an index it is an upload that was cut short, or the half of a deletion.
+  const endOffset = read instanceof UnreadableObject ? name.baseOffset + 1 : read.index.endOffset
+  if (endOffset <= manifest.logStartOffset) return true
+  if (endOffset > manifest.endOffset) return false
+  const overlaps = (entry: Entry) =>
+    entry.endOffset > name.baseOffset && entry.baseOffset < endOffset
+  for await (const segment of pages.segments(manifest, manifest.entries, overlaps)) {
+    const checked = await orDamage(checkSegment(store, manifest, segment))
+    if (checked instanceof UnreadableObject) return false
+  }
+  return true
+}
+
 async function lastStrayEpoch({ bucket }: BucketWriter, place: PartitionPlace): Promise<number> {
-  const prefix = strayManifestPrefix(place)
   let last = -1
-  for await (const { objects } of pagesOf(bucket.store, prefix)) {
-    for (const { key } of objects)
-      last = Math.max(last, Number.parseInt(key.slice(prefix.length), 10) || 0)
+  for await (const { objects } of pagesOf(bucket.store, strayManifestPrefix(place))) {
+    for (const { key } of objects) last = Math.max(last, strayEpochOf(place, key))
   }
   return last
+}
+
+/** The objects up to the epoch of a manifest that was set aside stay until that is deleted. */
+export function strayEpochOf(place: PartitionPlace, key: string): number {
+  return Number.parseInt(key.slice(strayManifestPrefix(place).length), 10) || 0
 }
 
 async function isListed(

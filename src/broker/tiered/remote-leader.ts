@@ -1,21 +1,26 @@
 import { ErrorCode, KafkaError } from '#protocol'
 import { DAY_MS, HOUR_MS } from '../../config/keys/row.ts'
 import { ObjectStoreError } from '../../env/object-store.ts'
+import { MISSING_REMOTE_PART } from '../log/remote-part.ts'
 import type { SealedRange } from '../log/sealed-range.ts'
 import type { BucketWriter } from './bucket-writer.ts'
 import { expiredUpTo, fold, isExpired, splitAt } from './entry-tree.ts'
 import {
+  decodeManifest,
   type Entry,
   encodePage,
   type Manifest,
-  readManifest,
+  type ReplacedManifest,
   type StoredManifest,
   type TopicDescription,
   writeManifest,
 } from './manifest.ts'
 import { manifestKey, newObjectId, objectKey } from './object-keys.ts'
 import { deleteEntries, sweepOrphans } from './orphans.ts'
+import { generationOf, UnreadableObject } from './owner.ts'
+import { inOrderOnce } from './reading/whole-slice.ts'
 import type { RemoteLog } from './remote-log.ts'
+import { Repair } from './repair.ts'
 import { batchesOf, type SegmentContent, uploadSegment } from './segment-upload.ts'
 import { takeOver } from './takeover.ts'
 import { bytesOf, isCopying, isDueToUpload } from './upload-schedule.ts'
@@ -40,6 +45,7 @@ export class RemoteLeader {
   readonly #writer: BucketWriter
   readonly #remote: RemoteLog
   readonly #intervalMs: () => number
+  readonly #repair: Repair
   /**
    * No manifest can describe this log beyond it. Epochs do not always show that: a single node
    * keeps its epoch through a clean stop, even if its disk is replaced by an older copy.
@@ -60,6 +66,10 @@ export class RemoteLeader {
     this.#writer = writer
     this.#remote = remote
     this.#intervalMs = intervalMs
+    this.#repair = new Repair(writer, remote, {
+      knownEnd: () => this.#knownEnd,
+      upload: (content) => this.#upload(content),
+    })
     this.#knownEnd = remote.partition.leaderEpochStartOffset
     this.#sweepAtMs = this.#soonMs
     this.#idleSinceMs = this.#nowMs
@@ -85,8 +95,20 @@ export class RemoteLeader {
 
   /** Does what is due. Resolves to true if there may be more to upload. */
   async round(): Promise<boolean> {
+    try {
+      return await this.#round()
+    } catch (error) {
+      const remote = this.#remote
+      const { logStartOffset } = remote.partition.log
+      if (error instanceof UnreadableObject) remote.suspectOffset ??= logStartOffset
+      throw error
+    }
+  }
+
+  async #round(): Promise<boolean> {
     const { chores, bucket } = this.#writer
-    if (this.#stored?.etag !== this.#remote.stored?.etag) this.#stored = undefined
+    const { stored, suspectOffset } = this.#remote
+    if (this.#stored?.etag !== stored?.etag || suspectOffset !== undefined) this.#stored = undefined
     const claimed = this.#stored ?? (await chores.run(() => this.#claim()))
     if (claimed === undefined) return false
     let hasMore = false
@@ -106,8 +128,7 @@ export class RemoteLeader {
   async #claim(): Promise<StoredManifest | undefined> {
     const remote = this.#remote
     this.#requireCurrent()
-    const found = await readManifest(remote.store, remote.place)
-    remote.adopt(found)
+    const { found, defect } = await this.#read()
     const { log, config } = remote.partition
     if (found === undefined && !config['remote.storage.enable']) {
       log.trustStart()
@@ -115,22 +136,41 @@ export class RemoteLeader {
     }
     await this.#writer.requireWritable()
     this.#requireCurrent()
-    if (found === undefined || found.manifest.entries.length === 0) log.trustStart()
-    if (found === undefined) {
-      remote.requireWhole()
+    const manifest = found?.manifest
+    const repair = this.#repair
+    const isInDoubt = log.remotePart === MISSING_REMOTE_PART && !manifest?.entries.length
+    if (isInDoubt && !(await repair.hasOlderSegments())) log.trustStart()
+    const generation = generationOf(remote.bucket.metadata.current.offset)
+    if (generationOf(manifest?.metadataOffset ?? 0) < generation) await repair.recallAborts()
+    if (manifest === undefined) {
       this.#uploaded = []
-      return this.#write([], remote.partition.log.logStartOffset, undefined)
+      return this.#replace(found, await repair.rebuild(defect), -1)
     }
-    const { manifest } = found
     if (manifest.leaderEpoch > this.leaderEpoch || manifest.isDeleted || remote.isTakenOver) {
       const reason = `${manifestKey(manifest)} was written in leader epoch ${manifest.leaderEpoch}, and this broker leads in ${this.leaderEpoch}`
       throw new ObjectStoreError('condition', reason)
     }
     const upload = (content: SegmentContent) => this.#upload(content)
-    const entries = await takeOver(this.#writer, remote, manifest, this.#knownEnd, upload)
+    const entries = await takeOver(this.#writer, remote, manifest, this.#knownEnd, repair, upload)
     if (entries === undefined) return undefined
     const isCut = entries !== manifest.entries && manifest.entries.length > 0
-    return this.#replace(found, entries, isCut ? -1 : manifest.completeMs)
+    const mended = remote.suspectOffset === undefined ? entries : await repair.mend(entries)
+    remote.suspectOffset = undefined
+    return this.#replace(found, mended, isCut ? -1 : manifest.completeMs)
+  }
+
+  /** `defect` says why there is no manifest, if that is so. */
+  async #read(): Promise<{ found: ReplacedManifest | undefined; defect: string }> {
+    const { store, place } = this.#remote
+    const object = await store.read(manifestKey(place))
+    try {
+      const found = object && { manifest: decodeManifest(place, object.body), etag: object.etag }
+      this.#remote.adopt(found)
+      return { found, defect: `${manifestKey(place)} is missing` }
+    } catch (error) {
+      if (!(error instanceof UnreadableObject) || error.isLater) throw error
+      return { found: object && { manifest: undefined, etag: object.etag }, defect: error.message }
+    }
   }
 
   async #uploadSome({ endOffset }: Manifest): Promise<boolean> {
@@ -182,6 +222,7 @@ export class RemoteLeader {
     const { random, totals } = this.#writer
     const id = newObjectId(this.leaderEpoch, random)
     totals.copies++
+    this.#knownEnd = Math.max(this.#knownEnd, content.endOffset)
     const segment = await uploadSegment(store, place, id, content, async (sizeBytes) => {
       await this.#writer.pace(sizeBytes)
       this.#requireCurrent()
@@ -199,8 +240,8 @@ export class RemoteLeader {
     const entries = [...manifest.entries, ...added]
     this.#requireCurrent()
     await this.#expire(isAdjacent ? entries : added)
-    const { log, config } = partition
-    const isOff = !config['remote.storage.enable'] && log.remotePart === undefined
+    const { log } = partition
+    const isOff = this.#isOff
     const isAllThere = (entries.at(-1)?.endOffset ?? 0) >= log.logEndOffset
     const isComplete = !isOff && (isAllThere || log.logStartOffset === log.logEndOffset)
     const isUnchanged =
@@ -212,6 +253,13 @@ export class RemoteLeader {
     if (added.length > 0) this.#idleSinceMs = this.#nowMs
     const uploadedMs = Math.max(manifest.completeMs, this.#uploaded.at(-1)?.completeMs ?? -1)
     await this.#replace(stored, entries, isComplete ? this.#nowMs : uploadedMs, isOff)
+  }
+
+  /** True if the operator has given up what the bucket has, and the log start has passed it. */
+  get #isOff(): boolean {
+    const { log, config } = this.#remote.partition
+    const isGivenUp = !config['remote.storage.enable'] && config['remote.log.delete.on.disable']
+    return isGivenUp && log.remotePart === undefined
   }
 
   /** An idle partition says that it is still complete: at intervals that double, up to an hour. */
@@ -255,7 +303,7 @@ export class RemoteLeader {
 
   /** Writes a manifest with the entries from the log start on, and deletes the others. */
   async #replace(
-    previous: StoredManifest,
+    previous: ReplacedManifest | undefined,
     entries: readonly Entry[],
     completeMs: number,
     dropsAll = false,
@@ -284,14 +332,14 @@ export class RemoteLeader {
   async #write(
     entries: readonly Entry[],
     logStartOffset: number,
-    previous: StoredManifest | undefined,
-    completeMs = -1,
+    previous: ReplacedManifest | undefined,
+    completeMs: number,
   ): Promise<StoredManifest> {
     const { store, place, partition, bucket } = this.#remote
     this.#requireCurrent()
     const { log } = partition
     const endOffset = entries.at(-1)?.endOffset ?? logStartOffset
-    const aborts = previous?.manifest.aborts ?? []
+    const aborts = inOrderOnce([...(previous?.manifest?.aborts ?? []), ...this.#repair.aborts])
     const next = {
       ...place,
       leaderEpoch: this.leaderEpoch,
@@ -306,6 +354,7 @@ export class RemoteLeader {
     this.#stored = undefined
     this.#stored = await writeManifest(store, next, previous)
     this.#remote.adopt(this.#stored)
+    this.#repair.written()
     return this.#stored
   }
 
@@ -327,8 +376,8 @@ export class RemoteLeader {
     if (stored === undefined || this.#uploaded.length > 0) return
     this.#sweepAtMs = this.#soonMs
     const { entries, completeMs } = stored.manifest
-    const { manifest } = await this.#replace(stored, entries, completeMs)
-    await sweepOrphans(this.#writer, manifest)
+    const { manifest } = await this.#replace(stored, await this.#repair.mend(entries), completeMs)
+    await sweepOrphans(this.#writer, manifest, this.#isOff)
     this.#sweepAtMs = this.#writer.bucket.clock.monotonicMs() + DAY_MS
   }
 

@@ -14,11 +14,22 @@ import { manifestKey, type PartitionPlace } from './object-keys.ts'
 import { generationOf, UnreadableObject } from './owner.ts'
 import { RemoteReader } from './reading/remote-reader.ts'
 import type { Bucket, RemoteSegments, TieredPartition } from './remote-segments.ts'
+import { checkSegment } from './segment-check.ts'
 import { readProducerSnapshot } from './segment-index.ts'
 
 /** Reports whether the bucket, and not this program, is at fault. The message is for operators. */
 export function isBucketError(error: unknown): error is ObjectStoreError | UnreadableObject {
   return error instanceof ObjectStoreError || error instanceof UnreadableObject
+}
+
+/** The offsets [from, to) of a partition are neither in the bucket nor on this disk. */
+export class LackingOffsets extends ObjectStoreError {
+  constructor({ store, partition }: RemoteSegments, from: number, to: number, why: string) {
+    super(
+      'settings',
+      `${store.url} lacks the offsets ${from} to ${to - 1} of ${partition.topic}-${partition.index}, which are not on this disk: ${why}. Is it the right bucket?`,
+    )
+  }
 }
 
 /**
@@ -30,6 +41,8 @@ export class RemoteLog implements RemoteSegments {
   readonly place: PartitionPlace
   readonly partition: TieredPartition
   readonly bucket: Bucket
+  /** An offset whose page or segment could not be read. A leader repairs that in its next round. */
+  suspectOffset: number | undefined
   /** Null if the bucket has none; undefined before the first answer. */
   #stored: StoredManifest | null | undefined
   #reading: Promise<void> | undefined
@@ -143,7 +156,11 @@ export class RemoteLog implements RemoteSegments {
         if (offset >= this.partition.log.localLogStartOffset) return
       } catch (error) {
         // Retention may have replaced the page.
-        if (hasRefreshed || !(error instanceof UnreadableObject)) throw error
+        if (!(error instanceof UnreadableObject)) throw error
+        if (hasRefreshed) {
+          this.suspectOffset = offset
+          throw error
+        }
         hasRefreshed = true
         await this.refresh()
       }
@@ -168,10 +185,7 @@ export class RemoteLog implements RemoteSegments {
     const key = manifestKey(this.place)
     const why = this.#stored ? `${key} does not list them` : `${key} is missing`
     const from = Math.max(this.endOffset ?? 0, log.logStartOffset)
-    return new ObjectStoreError(
-      'settings',
-      `${this.store.url} lacks the offsets ${from} to ${log.localLogStartOffset - 1} of ${topic}-${index}, which are not on this disk: ${why}. Is it the right bucket?`,
-    )
+    return new LackingOffsets(this, from, log.localLogStartOffset, why)
   }
 
   /**
@@ -192,18 +206,19 @@ export class RemoteLog implements RemoteSegments {
         const reason = `${this.store.url} lacks what the leader has uploaded. Is it the same bucket?`
         throw new ObjectStoreError('settings', reason)
       }
+      // The follower is about to delete its log, which may be the last good copy.
+      const { log } = this.partition
+      const from = Math.max(log.localLogStartOffset, manifest.logStartOffset)
+      const isLocal = ({ baseOffset, endOffset }: Entry) =>
+        Math.max(baseOffset, from) < Math.min(endOffset, log.logEndOffset)
+      for await (const each of this.bucket.pages.segments(this.place, manifest.entries, isLocal)) {
+        await checkSegment(this.store, this.place, each)
+      }
       const producers = await readProducerSnapshot(this.store, this.place, last)
       return { offset: last.endOffset, history: { part: remotePartOf(manifest), producers } }
     } catch (error) {
       if (!isBucketError(error)) throw error
       throw new KafkaError(ErrorCode.KAFKA_STORAGE_ERROR, error.message)
     }
-  }
-
-  /** Throws if records are neither in the bucket nor on the disk, by the loaded manifest. */
-  requireWhole(): void {
-    const { endOffset } = this
-    if (endOffset === undefined || endOffset >= this.partition.log.localLogStartOffset) return
-    throw this.#lack(endOffset)
   }
 }

@@ -4,7 +4,7 @@ import { int64At, putInt64 } from '../../records/batch.ts'
 import { crc32c } from '../../records/crc32c.ts'
 import { decodeProducers } from '../log/producer-snapshot.ts'
 import type { RemoteSegment, RestoreAbort } from './manifest.ts'
-import { objectKey, type PartitionPlace } from './object-keys.ts'
+import { type ObjectName, objectKey, type PartitionPlace } from './object-keys.ts'
 import { UnreadableObject } from './owner.ts'
 
 /** Whole batches: the unit in which a segment is verified and searched. */
@@ -26,6 +26,10 @@ export interface SegmentIndex {
   /** All that have records in the segment, also if their markers are in a later one. */
   readonly aborted: readonly AbortedRange[]
 }
+
+/** An index with what it says about its segment. */
+type StoredIndex = SegmentIndex &
+  Pick<RemoteSegment, 'baseOffset' | 'endOffset' | 'sizeBytes' | 'indexBytes'>
 
 /** A block ends with the batch that brings it to this size, or earlier. */
 export const BLOCK_BYTES = 256 * 1024
@@ -77,16 +81,29 @@ export function decodeSegmentIndex(
   bytes: Buffer,
   segment: RemoteSegment,
 ): SegmentIndex {
+  const { blocks, aborted } = requireOwn(key, parseIndex(key, bytes), segment)
+  return { blocks, aborted }
+}
+
+/** Compares as much as the caller knows of the segment. */
+function requireOwn(key: string, index: StoredIndex, known: Partial<RemoteSegment>): StoredIndex {
+  const fields = ['baseOffset', 'endOffset', 'sizeBytes', 'indexBytes'] as const
+  if (fields.every((field) => (known[field] ?? index[field]) === index[field])) return index
+  throw new UnreadableObject(key, 'it belongs to another segment')
+}
+
+function parseIndex(key: string, bytes: Buffer): StoredIndex {
   if (bytes.length < HEADER_BYTES || bytes.toString('latin1', 0, 4) !== MAGIC) {
     throw new UnreadableObject(key, 'it is no index')
   }
   const version = bytes.readUInt16BE(4)
   if (version > VERSION) throw new UnreadableObject(key, { version })
   const blockCount = bytes.readUInt32BE(26)
+  const indexBytes = lengthOf(blockCount, bytes.readUInt32BE(30))
   const isWhole =
     version === VERSION &&
-    bytes.length === lengthOf(blockCount, bytes.readUInt32BE(30)) &&
-    bytes.readUInt32BE(6) === crc32c(bytes, CHECKSUMMED, bytes.length)
+    bytes.length >= indexBytes &&
+    bytes.readUInt32BE(6) === crc32c(bytes, CHECKSUMMED, indexBytes)
   if (!isWhole) throw new UnreadableObject(key, 'its checksum is wrong')
   const blocks: Block[] = []
   let at = HEADER_BYTES
@@ -98,17 +115,13 @@ export function decodeSegmentIndex(
     blocks.push({ position, sizeBytes, endOffset, maxTimestampMs, checksum })
     position += sizeBytes
   }
-  const isOwn =
-    int64At(bytes, 10) === segment.baseOffset &&
-    int64At(bytes, 18) === segment.endOffset &&
-    position === segment.sizeBytes
-  if (!isOwn) throw new UnreadableObject(key, 'it belongs to another segment')
   const aborted: AbortedRange[] = []
-  for (; at < bytes.length; at += ABORTED_ROW_BYTES) {
+  for (; at < indexBytes; at += ABORTED_ROW_BYTES) {
     const [firstOffset, lastOffset] = [int64At(bytes, at + 8), int64At(bytes, at + 16)]
     aborted.push({ producerId: int64At(bytes, at), firstOffset, lastOffset })
   }
-  return { blocks, aborted }
+  const [baseOffset, endOffset] = [int64At(bytes, 10), int64At(bytes, 18)]
+  return { blocks, aborted, baseOffset, endOffset, sizeBytes: position, indexBytes }
 }
 
 /** Rejects with `ObjectStoreError` or `UnreadableObject`. */
@@ -132,11 +145,20 @@ export async function readProducerSnapshot(
   place: PartitionPlace,
   segment: RemoteSegment,
 ): Promise<Buffer> {
-  const key = objectKey(place, segment, '.index')
+  return (await readWholeIndex(store, place, segment)).snapshot
+}
+
+/** Like `readProducerSnapshot`, with the index. Given an entry, it also compares the two. */
+export async function readWholeIndex(
+  store: ObjectStore,
+  place: PartitionPlace,
+  name: ObjectName | RemoteSegment,
+): Promise<{ readonly index: StoredIndex; readonly snapshot: Buffer }> {
+  const key = objectKey(place, name, '.index')
   const stored = await store.read(key)
   if (stored === undefined) throw new UnreadableObject(key, 'it is missing')
-  decodeSegmentIndex(key, stored.body.subarray(0, segment.indexBytes), segment)
-  const snapshot = stored.body.subarray(segment.indexBytes)
-  if (decodeProducers(snapshot) !== undefined) return snapshot
+  const index = requireOwn(key, parseIndex(key, stored.body), name)
+  const snapshot = stored.body.subarray(index.indexBytes)
+  if (decodeProducers(snapshot) !== undefined) return { index, snapshot }
   throw new UnreadableObject(key, 'the checksum of its producer snapshot is wrong')
 }

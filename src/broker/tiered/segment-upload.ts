@@ -19,7 +19,10 @@ export interface SegmentContent extends Omit<SealedRange, 'aborted'> {
 }
 
 /** Yields the batches of a range, verified as for any reader. */
-export async function* batchesOf(log: Log, range: SealedRange): AsyncGenerator<Buffer> {
+export async function* batchesOf(
+  log: Log,
+  range: Pick<SealedRange, 'baseOffset' | 'endOffset'>,
+): AsyncGenerator<Buffer> {
   for (let offset = range.baseOffset; offset < range.endOffset; ) {
     const { chunks, nextOffset } = await log.read(offset, STEP_BYTES, range.endOffset, true)
     if (chunks.length === 0) return
@@ -27,6 +30,36 @@ export async function* batchesOf(log: Log, range: SealedRange): AsyncGenerator<B
     bigBuffers.releaseAll(chunks)
     offset = nextOffset
   }
+}
+
+/** Describes any stable offsets of a log: another replica may have cut its segments elsewhere. */
+export async function localContent(
+  log: Log,
+  baseOffset: number,
+  endOffset: number,
+  appendedMs: number,
+): Promise<SegmentContent> {
+  const range = { baseOffset, endOffset }
+  let sizeBytes = 0
+  for await (const chunk of batchesOf(log, range)) sizeBytes += chunk.length
+  const aborted = await abortsIn(log, baseOffset, endOffset)
+  const producers = await log.producersAt(endOffset)
+  return { sizeBytes, appendedMs, aborted, producers, batches: batchesOf(log, range), ...range }
+}
+
+/** Returns the aborted transactions that reach into [from, to). It may close the active segment. */
+export async function abortsIn(log: Log, from: number, to: number): Promise<AbortedRange[]> {
+  if (from < to && log.segmentsFrom(to - 1).length === 1) await log.seal()
+  const found = new Map<number, AbortedRange>()
+  for (let offset = from; offset < to; ) {
+    const range = await log.sealedRange(offset)
+    if (range === undefined) throw new KafkaError(ErrorCode.OFFSET_OUT_OF_RANGE)
+    for (const { producerId, firstOffset, lastOffset } of range.aborted) {
+      if (firstOffset < to) found.set(firstOffset, { producerId, firstOffset, lastOffset })
+    }
+    offset = range.endOffset
+  }
+  return [...found.values()]
 }
 
 /**

@@ -3,21 +3,24 @@ import { divergenceOf, epochAt } from './divergence.ts'
 import { splitAt } from './entry-tree.ts'
 import { type Entry, encodeManifest, type Manifest, remotePartOf } from './manifest.ts'
 import { strayManifestPrefix } from './object-keys.ts'
-import type { RemoteLog } from './remote-log.ts'
+import { LackingOffsets, type RemoteLog } from './remote-log.ts'
+import type { Repair } from './repair.ts'
 import { prefixOf } from './segment-prefix.ts'
 import type { SegmentContent } from './segment-upload.ts'
 
 /**
  * Brings a new leader and the manifest that it has found into line, and returns the entries that
- * stay. They are fewer only after an unclean election or the loss of a disk. Resolves to undefined
- * while the high watermark is too low to tell. Rejects if the bucket lacks records. The manifest's
- * writer cannot have known the records of this log from `knownEnd` on.
+ * stay. They are fewer only after an unclean election or the loss of a disk, and more if the
+ * manifest is an older version. Resolves to undefined while the high watermark is too low to tell.
+ * Rejects if the bucket lacks records. The manifest's writer cannot have known the records of this
+ * log from `knownEnd` on.
  */
 export async function takeOver(
   writer: BucketWriter,
   remote: RemoteLog,
   manifest: Manifest,
   knownEnd: number,
+  repair: Repair,
   upload: (content: SegmentContent) => Promise<Entry>,
 ): Promise<readonly Entry[] | undefined> {
   const { log, topic, index: partition } = remote.partition
@@ -37,26 +40,31 @@ export async function takeOver(
   // Only a later leader may have replaced what this one has deleted. Else it is an old bucket.
   const isReplaced =
     divergence < localStart && epochAt(manifest, divergence) > log.epochAt(divergence)
-  if (!isReplaced) remote.requireWhole()
-  if (log.remotePart !== undefined && log.epochAt(logStartOffset) === -1) {
+  const lacksStart = log.remotePart !== undefined && log.epochAt(logStartOffset) === -1
+  if (lacksStart && (isReplaced || goodEnd >= localStart)) {
     await log.adoptRemotePart({ ...remotePartOf(manifest), startOffset: logStartOffset })
   }
   if (isRelated && goodEnd >= Math.max(manifest.endOffset, localStart)) return manifest.entries
 
-  const fields = { topic, partition, tieredEnd: manifest.endOffset }
-  // Neither an election nor a disk decides that records are deleted.
-  if ((!isRelated || goodEnd < manifest.endOffset) && manifest.entries.length > 0) {
-    const key = `${strayManifestPrefix(manifest)}${manifest.leaderEpoch}-${manifest.sequence}`
-    await store.write(key, encodeManifest(manifest))
-    const message =
-      'the leader lacks records that the bucket has, as after the loss of its disk or an unclean election: their manifest is set aside, and they stay until it is deleted'
-    writer.logger.error({ ...fields, offset: goodEnd, key }, message)
-  }
   const read = (page: Entry) => pages.entriesOf(manifest, page)
   const { before, after } = await splitAt(isRelated ? manifest.entries : [], goodEnd, read)
   const cut = await pages.first(manifest, after, () => true)
   const baseOffset = cut?.baseOffset ?? goodEnd
   const kept = before.at(-1)?.endOffset === baseOffset ? before : []
+  const unlisted =
+    goodEnd < localStart
+      ? await repair.unlisted(Math.max(baseOffset, logStartOffset)).catch((error: unknown) => {
+          if (isReplaced && error instanceof LackingOffsets) return undefined
+          throw error
+        })
+      : undefined
+  // Neither an election nor a disk decides that records are deleted.
+  if ((!isRelated || goodEnd < manifest.endOffset) && manifest.entries.length > 0) {
+    const key = `${strayManifestPrefix(manifest)}${manifest.leaderEpoch}-${manifest.sequence}`
+    await store.write(key, encodeManifest(manifest))
+    repair.reportSetAside({ tieredEnd: manifest.endOffset, offset: goodEnd, key })
+  }
+  if (unlisted !== undefined) return [...kept, ...unlisted]
   if (baseOffset >= localStart || logStartOffset === localStart) return kept
   if (goodEnd < localStart) {
     const lost = { topic, partition, fromOffset: goodEnd, toOffset: localStart }

@@ -12,7 +12,9 @@ export function bucketIsAway(): KafkaError {
 }
 
 /** Orders transactions by first offset, as kafkajs (2.2) needs them, and drops repetitions. */
-export function inOrderOnce(aborted: readonly AbortedTransaction[]): AbortedTransaction[] {
+export function inOrderOnce<Aborted extends AbortedTransaction>(
+  aborted: readonly Aborted[],
+): Aborted[] {
   return aborted
     .toSorted((a, b) => a.firstOffset - b.firstOffset)
     .filter(({ firstOffset }, at, all) => firstOffset !== all[at - 1]?.firstOffset)

@@ -215,7 +215,8 @@ test.each([
       expect(read).toEqual({ values: [0, 1, 2], errorCode: ErrorCode.CORRUPT_MESSAGE })
       await world.sleep(6_000)
     }
-    expect(errorsLogged(machine)).toEqual([expect.stringContaining(key)])
+    const ofReaders = errorsLogged(machine).filter((line) => line.includes('consumers stop'))
+    expect(ofReaders).toEqual([expect.stringContaining(key)])
     expect(await consume(client, { offset: 6, ...OLD }, 14)).toEqual({ values: upTo(14, 6) })
     bucket.set(key, body)
     await world.sleep(10_000)

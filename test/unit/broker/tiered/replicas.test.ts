@@ -145,6 +145,25 @@ describe('a new leader', () => {
     expect(cluster.logged('set aside')).toHaveLength(1)
   })
 
+  it('uploads a missing segment again, although its own are cut elsewhere', async () => {
+    const cluster = await TieredCluster.with([1, 2], { 'local.retention.bytes': '-2' })
+    await cluster.write(1)
+    await cluster.finish(cluster.replica(2).log.seal(), 'a roll')
+    beginTransaction(cluster)
+    await cluster.write(4, 'b')
+    abort(cluster)
+    await cluster.write(3, 'c')
+    await cluster.settle()
+    const letters = await cluster.letters()
+    cluster.bucket.remove(cluster.objects('.log')[0]!)
+    await cluster.elect(2, [1, 2])
+    await cluster.pass(12 * INTERVAL_MS)
+    expect(cluster.logged('a damaged object is replaced')).toHaveLength(1)
+    cluster.alter({ 'local.retention.bytes': '1' })
+    await cluster.until(() => cluster.offsets()[1]! > 3, 'local retention')
+    expect([await cluster.letters(), await abortedAt(cluster, 1)]).toEqual([letters, [1]])
+  })
+
   it('keeps the start of a segment that it has only in the bucket', async () => {
     const cluster = await TieredCluster.with([1, 2])
     await cluster.write(1)
@@ -163,15 +182,31 @@ describe('a new leader', () => {
     expect(cluster.manifest?.entries.map(({ endOffset }) => endOffset)).toEqual([1, 4])
   })
 
-  it('says which records two unclean elections have lost, and serves the others', async () => {
+  /** The second election brings back node 1. */
+  async function electedTwice(keepsObjects: boolean): Promise<TieredCluster> {
     const cluster = await behind()
     await cluster.write(3, 'c')
     await cluster.untilLocalStart(5)
+    if (!keepsObjects) {
+      cluster.bucket.remove(cluster.objects().find((key) => key.includes('/stray-'))!)
+      await cluster.write(3, 'c')
+      await cluster.pass(12 * INTERVAL_MS)
+    }
     cluster.node(2).crash('power')
     await cluster.restart(1)
     await cluster.elect(1)
     await cluster.write(3, 'd')
     await cluster.untilLocalStart(12)
+    return cluster
+  }
+
+  it('finds its records again after two unclean elections', async () => {
+    const cluster = await electedTwice(true)
+    expect(await cluster.letters()).toBe('aaaabbbbbbddd')
+  })
+
+  it('says which records two unclean elections have lost, and serves the others', async () => {
+    const cluster = await electedTwice(false)
     expect(await cluster.letters()).toBe('aaaabddd')
     expect(cluster.logged('records are lost')).toEqual([
       expect.stringContaining('"fromOffset":4,"toOffset":9'),

@@ -278,12 +278,12 @@ describe('deletion across both tiers', () => {
     expect(cluster.logged('deletion is not on record')).toHaveLength(warnings)
   })
 
-  it('orphans of earlier leaders go, those of later ones and foreign objects stay', async () => {
+  it('orphans go, but not those of later leaders or beyond the manifest, nor foreign objects', async () => {
     const cluster = await tiered()
     const own = cluster.objects()
-    const keyOf = (epoch: number) =>
-      `cluster/${cluster.place.topicId}/0/${'0'.repeat(19)}9-${epoch}-${'f'.repeat(16)}.log`
-    const kept = [keyOf(99), `cluster/${cluster.place.topicId}/0/notes.txt`]
+    const keyOf = (epoch: number, offset = 6) =>
+      `cluster/${cluster.place.topicId}/0/${'0'.repeat(19)}${offset}-${epoch}-${'f'.repeat(16)}.log`
+    const kept = [keyOf(99), keyOf(0, 9), `cluster/${cluster.place.topicId}/0/notes.txt`]
     for (const key of [keyOf(0), ...kept]) cluster.bucket.set(key, Buffer.from('x'))
     await cluster.restart(1)
     await cluster.pass(12 * INTERVAL_MS)
@@ -334,22 +334,6 @@ describe('a start', () => {
     await cluster.finish(cluster.node(1).deleteRecords('t', 9), 'DeleteRecords')
     await cluster.untilLocalStart(12)
     expect(await cluster.letters()).toBe('abbb')
-  })
-
-  it('with an outdated or damaged manifest replaces nothing', async () => {
-    const cluster = await tiered()
-    const key = manifestKey(cluster.place)
-    const outdated = cluster.bucket.get(key)!.body
-    await cluster.write(3)
-    await cluster.untilLocalStart(12)
-    cluster.bucket.set(key, outdated)
-    await cluster.restart(1)
-    await cluster.settle()
-    expect(cluster.logged('lacks the offsets 9 to 11')).toHaveLength(1)
-    cluster.bucket.damage(key)
-    await cluster.pass(12 * INTERVAL_MS)
-    expect(cluster.logged('manifest is damaged')).toHaveLength(1)
-    expect([cluster.offsets(), cluster.objects('.log').length]).toEqual([[0, 12, 13], 4])
   })
 
   it('without a bucket keeps the log start and all records, and says what is missing', async () => {

@@ -1,0 +1,224 @@
+import { ErrorCode, KafkaError } from '#protocol'
+import { keepNewest } from '../../base/keep-newest.ts'
+import { pushAll } from '../../base/push-all.ts'
+import { ObjectStoreError } from '../../env/object-store.ts'
+import { crcOf } from '../../records/batch.ts'
+import type { Log } from '../log/log.ts'
+import type { BucketWriter } from './bucket-writer.ts'
+import type { Entry, RestoreAbort } from './manifest.ts'
+import { manifestKey, strayManifestPrefix } from './object-keys.ts'
+import { generationOf, UnreadableObject } from './owner.ts'
+import { Pages } from './pages.ts'
+import { LackingOffsets, type RemoteLog } from './remote-log.ts'
+import { checkSegment, type LastBatch, orDamage } from './segment-check.ts'
+import { type FoundSegment, restoreAbortsIn, SegmentListing } from './segment-listing.ts'
+import { abortsIn, localContent, type SegmentContent } from './segment-upload.ts'
+
+const MAX_REPORTED = 100
+
+/** The leader for which the repair works. */
+export interface RepairHost {
+  /** No segment in the bucket has records of this log beyond it. */
+  readonly knownEnd: () => number
+  readonly upload: (content: SegmentContent) => Promise<Entry>
+}
+
+/**
+ * Gives a leader the entries for a manifest in place of what is missing or damaged: from the
+ * segments in the bucket, which describe themselves, and from its own log. It deletes nothing.
+ */
+export class Repair {
+  /** Those that were found on the way. The next manifest must list them. */
+  aborts: RestoreAbort[] = []
+  readonly #writer: BucketWriter
+  readonly #remote: RemoteLog
+  readonly #host: RepairHost
+  readonly #checked = new Map<string, FoundSegment>()
+  readonly #reported = new Set<string>()
+
+  constructor(writer: BucketWriter, remote: RemoteLog, host: RepairHost) {
+    this.#writer = writer
+    this.#remote = remote
+    this.#host = host
+  }
+
+  /** Must be called when a manifest has been written. */
+  written(): void {
+    this.aborts = []
+    this.#checked.clear()
+  }
+
+  /** Reports whether the bucket has a segment that begins below the local log start. */
+  async hasOlderSegments(): Promise<boolean> {
+    const first = await this.#listing().next()
+    return first !== undefined && first.baseOffset < this.#remote.partition.log.localLogStartOffset
+  }
+
+  /**
+   * Returns the entries of a manifest that is missing or damaged, as `why` says. Rejects if records
+   * are neither in the bucket nor on the disk.
+   */
+  async rebuild(why: string): Promise<readonly Entry[]> {
+    const { store, place, partition } = this.#remote
+    const { logStartOffset } = partition.log
+    const listing = this.#listing()
+    const entries = await this.#reach(listing, logStartOffset, why)
+    const offset = entries.at(-1)?.endOffset ?? logStartOffset
+    const lastEpoch = await listing.lastEpochFrom(offset)
+    if (lastEpoch > partition.leaderEpoch) {
+      throw new ObjectStoreError('condition', `${why}, and a later leader has uploaded segments`)
+    }
+    if (lastEpoch >= 0) {
+      const key = `${strayManifestPrefix(place)}${lastEpoch}`
+      await store.write(key, Buffer.from('missing\n'))
+      this.reportSetAside({ offset, key })
+    }
+    return entries
+  }
+
+  /** Returns the segments from `offset` on, where a manifest ends. Rejects like `rebuild`. */
+  unlisted(offset: number): Promise<readonly Entry[]> {
+    const why = `${manifestKey(this.#remote.place)} does not list them`
+    return this.#reach(this.#listing(), offset, why)
+  }
+
+  async #reach(listing: SegmentListing, from: number, why: string): Promise<readonly Entry[]> {
+    const entries = await this.#find(listing, from, this.#host.knownEnd())
+    const offset = entries.at(-1)?.endOffset ?? from
+    const { localLogStartOffset } = this.#remote.partition.log
+    if (offset < localLogStartOffset) {
+      const to = Math.min(localLogStartOffset, (await listing.next())?.baseOffset ?? Infinity)
+      throw new LackingOffsets(this.#remote, offset, to, why)
+    }
+    const fields = { reason: why, fromOffset: from, toOffset: offset }
+    if (entries.length > 0) this.#log('warn', fields, 'a manifest is rebuilt from the segments')
+    return entries
+  }
+
+  /** Notes the transactions that a restore has aborted where the local log begins. */
+  async recallAborts(): Promise<void> {
+    const { log } = this.#remote.partition
+    const offset = log.localLogStartOffset
+    if (offset === 0) return
+    const aborted = await abortsIn(log, offset, Math.min(offset + 1, log.logEndOffset))
+    pushAll(
+      this.aborts,
+      aborted.filter(({ firstOffset }) => firstOffset < offset),
+    )
+  }
+
+  get #isRestored(): boolean {
+    return generationOf(this.#remote.bucket.metadata.current.offset) > 0
+  }
+
+  /**
+   * Reads all pages, and compares the segments with a listing. Returns the entries with a
+   * replacement for each one that is damaged, or logs that there is none.
+   */
+  mend(entries: readonly Entry[]): Promise<readonly Entry[]> {
+    // The pages in the cache say nothing about those in the bucket.
+    return this.#mend(entries, this.#listing(), new Pages(this.#remote.store))
+  }
+
+  async #mend(
+    entries: readonly Entry[],
+    listing: SegmentListing,
+    pages: Pages,
+  ): Promise<readonly Entry[]> {
+    const mended: Entry[] = []
+    for (const entry of entries) {
+      const isDeleted = entry.endOffset <= this.#remote.partition.log.logStartOffset
+      const replacement = isDeleted ? undefined : await this.#mendEntry(entry, listing, pages)
+      pushAll(mended, replacement ?? [entry])
+    }
+    return mended.every((entry, at) => entry === entries[at]) ? entries : mended
+  }
+
+  /** Resolves to undefined if the entry stays. */
+  async #mendEntry(entry: Entry, listing: SegmentListing, pages: Pages) {
+    const { store, place, suspectOffset = -1 } = this.#remote
+    if (entry.level > 0) {
+      const listed = await orDamage(pages.entriesOf(place, entry))
+      if (listed instanceof UnreadableObject) return this.#replace(entry, listed, listing)
+      const mended = await this.#mend(listed, listing, pages)
+      return mended === listed ? undefined : mended
+    }
+    const listed = (await listing.at(entry.baseOffset)).find(({ id }) => id === entry.id)
+    const fits =
+      listed?.logObjectBytes === entry.sizeBytes && listed.indexObjectBytes > entry.indexBytes
+    const isSuspect = entry.baseOffset <= suspectOffset && suspectOffset < entry.endOffset
+    if (fits && !isSuspect) return undefined
+    try {
+      await checkSegment(store, place, entry)
+      return undefined
+    } catch (error) {
+      if (!(error instanceof UnreadableObject)) throw error
+      return error.isLater ? undefined : this.#replace(entry, error, listing)
+    }
+  }
+
+  async #replace(
+    entry: Entry,
+    { message: reason }: UnreadableObject,
+    listing: SegmentListing,
+  ): Promise<readonly Entry[] | undefined> {
+    const fromOffset = Math.max(entry.baseOffset, this.#remote.partition.log.logStartOffset)
+    const toOffset = entry.endOffset
+    const found = await this.#find(listing, fromOffset, toOffset)
+    const isFound = found.at(-1)?.endOffset === toOffset
+    const entries = isFound ? found : await this.#uploadAgain(entry, fromOffset)
+    const fields = { reason, fromOffset, toOffset }
+    if (entries !== undefined) this.#log('warn', fields, 'a damaged object is replaced')
+    else if (!this.#reported.has(reason)) {
+      keepNewest(this.#reported.add(reason), MAX_REPORTED)
+      this.#log('error', fields, 'an object is damaged, and this disk lacks its records')
+    }
+    return entries
+  }
+
+  async #uploadAgain(entry: Entry, fromOffset: number): Promise<Entry[] | undefined> {
+    const { log } = this.#remote.partition
+    if (entry.level > 0 || fromOffset < log.localLogStartOffset) return undefined
+    try {
+      const content = await localContent(log, fromOffset, entry.endOffset, entry.newestMs)
+      // `ottla logs repair` may have given up records that the object still has.
+      if (fromOffset === entry.baseOffset && content.sizeBytes < entry.sizeBytes) return undefined
+      return [await this.#host.upload(content)]
+    } catch (error) {
+      if (error instanceof KafkaError && error.code === ErrorCode.CORRUPT_MESSAGE) return undefined
+      throw error
+    }
+  }
+
+  async #find(listing: SegmentListing, from: number, to: number): Promise<Entry[]> {
+    const { log } = this.#remote.partition
+    const accepts = ({ lastBatch }: FoundSegment) =>
+      lastBatch === undefined || mayHave(log, lastBatch)
+    const found = await listing.find({ from, to, logStartOffset: log.logStartOffset, accepts })
+    if (this.#isRestored) pushAll(this.aborts, restoreAbortsIn(found))
+    return found.map(({ segment }) => segment)
+  }
+
+  #listing(): SegmentListing {
+    return new SegmentListing(this.#remote.store, this.#remote.place, undefined, this.#checked)
+  }
+
+  reportSetAside(fields: object): void {
+    const message =
+      'the leader lacks records that the bucket has, as after the loss of its disk or an unclean election: their manifest is set aside, and they stay until it is deleted'
+    this.#log('error', fields, message)
+  }
+
+  #log(level: 'warn' | 'error', fields: object, message: string): void {
+    const { topic, index: partition } = this.#remote.partition
+    this.#writer.logger[level]({ topic, partition, ...fields }, message)
+  }
+}
+
+/** A single node keeps its epoch on an older disk, so a local batch is compared too. */
+async function mayHave(log: Log, { offset, epoch, crc }: LastBatch): Promise<boolean> {
+  if (log.epochAt(offset) !== epoch && log.epochAt(offset) !== -1) return false
+  if (offset < log.localLogStartOffset) return true
+  const [batch] = (await log.read(offset, 1, log.logEndOffset, true)).chunks
+  return batch !== undefined && crcOf(batch, 0) === crc
+}

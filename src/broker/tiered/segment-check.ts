@@ -1,0 +1,62 @@
+import type { ObjectStore } from '../../env/object-store.ts'
+import { baseOffsetOf, crcOf, leaderEpochOf, sizeOf } from '../../records/batch.ts'
+import { crc32c } from '../../records/crc32c.ts'
+import type { RemoteSegment } from './manifest.ts'
+import { type ObjectName, objectKey, type PartitionPlace } from './object-keys.ts'
+import { UnreadableObject } from './owner.ts'
+import { type AbortedRange, readWholeIndex } from './segment-index.ts'
+
+/** Logs that have the same leader epoch at an offset have the same records up to there. */
+export interface LastBatch {
+  readonly offset: number
+  readonly epoch: number
+  readonly crc: number
+}
+
+/** What the two objects of a segment say about themselves. */
+export interface CheckedSegment extends Omit<RemoteSegment, 'newestMs'> {
+  readonly aborted: readonly AbortedRange[]
+  readonly lastBatch: LastBatch | undefined
+}
+
+/**
+ * Verifies the index of a segment, its size and its last block, in two requests. Rejects with
+ * `ObjectStoreError` or `UnreadableObject`.
+ */
+export async function checkSegment(
+  store: ObjectStore,
+  place: PartitionPlace,
+  name: ObjectName,
+): Promise<CheckedSegment> {
+  const { blocks, aborted, ...bounds } = (await readWholeIndex(store, place, name)).index
+  const { position = 0, sizeBytes = 0, checksum } = blocks.at(-1) ?? {}
+  const key = objectKey(place, name, '.log')
+  const bytes = await store.readRange(key, position, sizeBytes + 1)
+  if (bytes === undefined) throw new UnreadableObject(key, 'it is missing')
+  if (bytes.length !== sizeBytes) {
+    throw new UnreadableObject(key, `it does not have ${bounds.sizeBytes} bytes`)
+  }
+  if (sizeBytes > 0 && crc32c(bytes, 0, sizeBytes) !== checksum) {
+    throw new UnreadableObject(key, `the checksum at position ${position} is wrong`)
+  }
+  let lastBatch: LastBatch | undefined
+  for (let at = 0; at < sizeBytes; at += sizeOf(bytes, at)) {
+    lastBatch = {
+      offset: baseOffsetOf(bytes, at),
+      epoch: leaderEpochOf(bytes, at),
+      crc: crcOf(bytes, at),
+    }
+  }
+  const maxTimestampMs = blocks.reduce((most, it) => Math.max(most, it.maxTimestampMs), -1)
+  return { id: name.id, level: 0, segmentCount: 1, maxTimestampMs, aborted, lastBatch, ...bounds }
+}
+
+/** Resolves to the error if an object is missing or damaged. One of a later release is neither. */
+export async function orDamage<Value>(read: Promise<Value>): Promise<Value | UnreadableObject> {
+  try {
+    return await read
+  } catch (error) {
+    if (error instanceof UnreadableObject && !error.isLater) return error
+    throw error
+  }
+}
