@@ -8,6 +8,19 @@ export interface Damaged {
   readonly consequence: string
 }
 
+/** Resolves to the error if an object is damaged. One of a later release is never left out. */
+export async function unlessDamaged<Value>(
+  read: () => Promise<Value>,
+): Promise<Value | UnreadableObject> {
+  try {
+    return await read()
+  } catch (error) {
+    if (!(error instanceof UnreadableObject)) throw error
+    if (error.isLater) throw new RestoreError(error.message)
+    return error
+  }
+}
+
 /** Collects the objects that cannot be used, so that all are known before anything changes. */
 export class Damage {
   readonly found: Damaged[] = []
@@ -16,16 +29,12 @@ export class Damage {
     this.found.push({ reason, consequence })
   }
 
-  /** Resolves to undefined if an object is damaged. One of a later release is never left out. */
+  /** Resolves to undefined if an object is damaged. */
   async unless<Value>(consequence: string, read: () => Promise<Value>): Promise<Value | undefined> {
-    try {
-      return await read()
-    } catch (error) {
-      if (!(error instanceof UnreadableObject)) throw error
-      if (error.isLater) throw new RestoreError(error.message)
-      this.add(error.message, consequence)
-      return undefined
-    }
+    const value = await unlessDamaged(read)
+    if (!(value instanceof UnreadableObject)) return value
+    this.add(value.message, consequence)
+    return undefined
   }
 
   /** In an order that does not depend on which answer came first. */

@@ -8,7 +8,7 @@ import { MetadataLogError } from '../../broker/quorum/metadata-log-error.ts'
 import { metadataBatches } from '../../broker/quorum/record-batches.ts'
 import { type ObjectStore, pagesOf } from '../../env/object-store.ts'
 import { TimeBudget } from '../../env/time-budget.ts'
-import type { Damage } from './damage.ts'
+import { Damage } from './damage.ts'
 import { RestoreError } from './restore-error.ts'
 import { AT_ONCE, type RestoreOptions } from './restore-options.ts'
 
@@ -46,18 +46,26 @@ export function partitionKey(topicId: string, partition: number): string {
 const WITHOUT_METADATA =
   'users, ACLs, quotas, and the topics that have nothing else in the bucket are lacking'
 
+const WITHOUT_BROKER =
+  "it is unknown how far that broker's partitions had come, and maybe its default retention"
+
 /** Reads the backup of the last generation that has one. */
 export async function readBackup(
-  { store, env, onProgress }: RestoreOptions,
+  options: RestoreOptions,
   clusterId: string,
   damage: Damage,
 ): Promise<Backup> {
+  const { store, env, onProgress } = options
   const listed = await keysBelow(store, backupsFolder(clusterId))
   const generations = generationsIn(listed)
-  // A restore writes the metadata last.
-  const isWhole = (each: number) => listed.includes(new BackupKeys(clusterId, each).metadata)
-  const keys = new BackupKeys(clusterId, generations.findLast(isWhole) ?? generations[0] ?? 0)
-  if (!generations.some(isWhole)) damage.add(`${keys.metadata} is missing`, WITHOUT_METADATA)
+  const all = generations.map((each) => new BackupKeys(clusterId, each))
+  let keys = all[0] ?? new BackupKeys(clusterId, 0)
+  for (const each of all) if (await wasInUse(options, each, listed)) keys = each
+  if (!listed.includes(keys.metadata)) damage.add(`${keys.metadata} is missing`, WITHOUT_METADATA)
+  // With the built-in retention in place of the old one, the new cluster could delete records.
+  if (!listed.some((key) => key.startsWith(keys.brokers))) {
+    damage.add(`${keys.brokers}ID is missing for every broker`, WITHOUT_BROKER)
+  }
   const own = listed.filter((key) => consequenceOf(keys, key) !== undefined)
   const contents = new Map<string, StoredContent>()
   let done = 0
@@ -86,6 +94,21 @@ export async function readBackup(
   }
 }
 
+/** A restore writes the metadata last. The object of a broker has an epoch once that has run. */
+async function wasInUse(
+  { store, env }: RestoreOptions,
+  keys: BackupKeys,
+  listed: readonly string[],
+): Promise<boolean> {
+  if (listed.includes(keys.metadata)) return true
+  for (const key of listed.filter((each) => each.startsWith(keys.brokers))) {
+    const object = await store.read(key)
+    const decode = async () => object && decodeContent(key, object.body, new TimeBudget(env.clock))
+    if (((await new Damage().unless('', decode))?.epoch ?? 0) > 0) return true
+  }
+  return false
+}
+
 async function keysBelow(store: ObjectStore, prefix: string): Promise<string[]> {
   const keys: string[] = []
   for await (const { objects } of pagesOf(store, prefix)) {
@@ -107,7 +130,7 @@ function consequenceOf(keys: BackupKeys, key: string): string | undefined {
     return 'the group offsets, schemas or definitions in it are lacking'
   }
   if (!key.startsWith(keys.brokers) || !/\/\d+$/.test(key)) return undefined
-  return "it is unknown how far that broker's partitions had come, and maybe its default retention"
+  return WITHOUT_BROKER
 }
 
 function imageOf(clusterId: string, key: string, content?: StoredContent): MetadataImage {

@@ -1,3 +1,4 @@
+import { pushAll } from '../../base/push-all.ts'
 import { sideBySide } from '../../base/side-by-side.ts'
 import {
   decodeManifest,
@@ -15,12 +16,16 @@ import {
   partitionPrefix,
   strayManifestPrefix,
 } from '../../broker/tiered/object-keys.ts'
+import { strayEpochOf } from '../../broker/tiered/orphans.ts'
+import { UnreadableObject } from '../../broker/tiered/owner.ts'
 import { Pages } from '../../broker/tiered/pages.ts'
 import { readProducerSnapshot } from '../../broker/tiered/segment-index.ts'
-import { type ObjectStore, pagesOf } from '../../env/object-store.ts'
-import { Damage } from './damage.ts'
+import { SegmentListing } from '../../broker/tiered/segment-listing.ts'
+import { type ListedObject, type ObjectStore, pagesOf } from '../../env/object-store.ts'
+import { Damage, unlessDamaged } from './damage.ts'
 import { partitionKey } from './read-backup.ts'
 import { AT_ONCE, type RestoreOptions } from './restore-options.ts'
+import { manifestFrom, withUnlisted } from './unlisted-segments.ts'
 
 /** Offsets from `from` up to, but without, `to`. */
 export interface Gap {
@@ -31,7 +36,7 @@ export interface Gap {
 export interface FoundPartition extends PartitionPlace {
   /** Undefined if the bucket has no manifest. */
   readonly etag: string | undefined
-  /** Without damaged segments at its end. Undefined if it is missing or damaged. */
+  /** With the segments that continue it, and without damaged ones at its end. */
   readonly manifest: Manifest | undefined
   /** Offsets that the manifest lists, and whose objects cannot be used. */
   readonly gaps: readonly Gap[]
@@ -77,34 +82,46 @@ async function examine(store: ObjectStore, place: PartitionPlace): Promise<Found
   const damage = new Damage()
   const key = manifestKey(place)
   const stored = await store.read(key)
-  const sizes = await sizesIn(store, place)
+  const objects: ListedObject[] = []
+  for await (const page of pagesOf(store, partitionPrefix(place))) pushAll(objects, page.objects)
+  const sizes = new Map(objects.map((each) => [each.key, each.sizeBytes]))
   const names = [...sizes.keys()].flatMap((each) => parseObjectKey(place, each) ?? [])
-  const lost = `the partition begins empty, and its objects stay in ${partitionPrefix(place)}`
-  // Only the first segment can be there before its manifest.
-  if (stored === undefined && new Set(names.map(({ baseOffset }) => baseOffset)).size > 1) {
-    damage.add(`${key} is missing`, lost)
-  }
-  const read = await damage.unless(lost, async () => stored && decodeManifest(place, stored.body))
-  const lastEpoch = names.reduce(
-    (last, { leaderEpoch }) => Math.max(last, leaderEpoch),
-    read?.leaderEpoch ?? 0,
-  )
-  const check = read?.isDeleted === false ? new ObjectCheck(store, read, sizes, damage) : undefined
-  for (const entry of read?.entries ?? []) await check?.entry(entry)
-  const manifest = (await check?.withoutDamagedEnd()) ?? read
-  const gaps = check?.gaps.filter(({ from }) => from < (manifest?.endOffset ?? 0)) ?? []
-  const isReplaced = read === undefined ? damage.found.length > 0 : manifest !== read
-  const setAside = isReplaced ? (stored?.body ?? Buffer.from('missing\n')) : undefined
   const strays = [...sizes.keys()].filter((each) => each.startsWith(strayManifestPrefix(place)))
-  return { etag: stored?.etag, manifest, gaps, lastEpoch, setAside, strays, damage, ...place }
-}
-
-async function sizesIn(store: ObjectStore, place: PartitionPlace): Promise<Map<string, number>> {
-  const sizes = new Map<string, number>()
-  for await (const { objects } of pagesOf(store, partitionPrefix(place))) {
-    for (const { key, sizeBytes } of objects) sizes.set(key, sizeBytes)
+  const decoded = await unlessDamaged(async () => stored && decodeManifest(place, stored.body))
+  const read = decoded instanceof UnreadableObject ? undefined : decoded
+  const listing = new SegmentListing(store, place, objects)
+  const listed = read ?? manifestFrom(place, (await listing.next())?.baseOffset ?? 0)
+  // The segments of other writers are those of another history, or of a leader that was replaced.
+  const firstEpoch = Math.max(
+    listed.leaderEpoch,
+    ...strays.map((it) => strayEpochOf(place, it) + 1),
+  )
+  const continued = () => withUnlisted(listed, listing, firstEpoch)
+  const whole = (listed.isDeleted ? undefined : await damage.unless('', continued)) ?? listed
+  const isLeftOut = !whole.isDeleted && (await listing.lastEpochFrom(whole.endOffset)) >= firstEpoch
+  const stay = `its objects stay in ${partitionPrefix(place)}`
+  const isEmpty = read === undefined && whole === listed
+  const isMissing = stored === undefined && (!isEmpty || names.some((it) => it.baseOffset > 0))
+  if (isMissing || decoded instanceof UnreadableObject) {
+    damage.add(
+      decoded instanceof UnreadableObject ? decoded.message : `${key} is missing`,
+      isEmpty
+        ? `the partition begins empty, and ${stay}`
+        : `the partition gets the offsets ${whole.logStartOffset} to ${whole.endOffset - 1} from its segments, also any that DeleteRecords had removed`,
+    )
   }
-  return sizes
+  if (isLeftOut) {
+    const reason = `${key} lacks segments that do not continue it`
+    damage.add(reason, `the partition ends before offset ${whole.endOffset}, and ${stay}`)
+  }
+  const lastEpoch = names.reduce((last, it) => Math.max(last, it.leaderEpoch), listed.leaderEpoch)
+  const check = whole.isDeleted ? undefined : new ObjectCheck(store, whole, sizes, damage)
+  for (const entry of whole.entries) await check?.entry(entry)
+  const manifest = isEmpty ? undefined : ((await check?.withoutDamagedEnd()) ?? whole)
+  const gaps = check?.gaps.filter(({ from }) => from < (manifest?.endOffset ?? 0)) ?? []
+  const isReplaced = isLeftOut || (isEmpty ? damage.found.length > 0 : manifest !== whole)
+  const setAside = isReplaced ? (stored?.body ?? Buffer.from('missing\n')) : undefined
+  return { etag: stored?.etag, manifest, gaps, lastEpoch, setAside, strays, damage, ...place }
 }
 
 /** Compares a manifest with the objects that are there. */

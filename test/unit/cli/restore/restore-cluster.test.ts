@@ -97,7 +97,7 @@ describe('a restored cluster', () => {
     expect(topics[0]?.partitions).toMatchObject([{ errorCode: ErrorCode.NONE, endOffset: 3 }])
   })
 
-  it('aborts a transaction whose end was not uploaded', async () => {
+  it('aborts a transaction whose end was not uploaded, also if the manifest is lost', async () => {
     const site = new Site()
     const old = await site.start()
     await old.ask(`topic create events ${TIERED}`)
@@ -113,10 +113,22 @@ describe('a restored cluster', () => {
     await old.tiered('events', 3)
     await old.broker.stop()
 
-    const { node, outcome } = await site.restored()
+    const { node, outcome, disk } = await site.restored()
     expect(outcome.partitions.find(({ topic }) => topic === 'events')?.abortedFrom).toEqual([1])
-    await node.write('events', 'c')
-    expect(await node.read('events')).toEqual(['a', 'b', 'c'])
+    expect(await node.read('events')).toEqual(['a', 'b'])
+    await node.broker.stop()
+
+    // The marker is on the disk alone, and then in the bucket alone.
+    const [manifest = ''] = site.keys(/manifest$/)
+    site.bucket.remove(manifest)
+    const next = await site.start({ disk })
+    await next.write('events', 'c', 'd')
+    await next.tiered('events', 5)
+    expect(await next.read('events')).toEqual(['a', 'b', 'c', 'd'])
+    await next.broker.stop()
+    site.bucket.remove(manifest)
+    const last = await site.restored({ skipsDamaged: true })
+    expect((await last.node.read('events')).slice(0, 3)).toEqual(['a', 'b', 'c'])
   })
 
   it('has the topics that are newer than the backup, not those that they replaced', async () => {
@@ -235,8 +247,8 @@ describe('a restore', () => {
     ['owner', /owner$/, 'damage', ['a', 'b', 'c'], undefined],
     ['metadata', /metadata$/, 'damage', ['a', 'b', 'c'], 'users, ACLs, quotas'],
     ['metadata', /metadata$/, 'remove', ['a', 'b', 'c'], 'users, ACLs, quotas'],
-    ['manifest', /manifest$/, 'damage', [], 'the partition begins empty'],
-    ['manifest', /manifest$/, 'remove', [], 'the partition begins empty'],
+    ['manifest', /manifest$/, 'damage', ['a', 'b', 'c'], 'offsets 0 to 2 from its segments'],
+    ['manifest', /manifest$/, 'remove', ['a', 'b', 'c'], 'offsets 0 to 2 from its segments'],
     ['last segment', /0002-.*\.log$/, 'remove', ['a', 'b'], 'offsets 2 to 2 of events-0'],
     ['last index', /0002-.*\.index$/, 'damage', ['a', 'b'], 'offsets 2 to 2 of events-0'],
   ] as const)('goes on without the %s only if told (%s, %s)', async (_, name, harm, left, told) => {
@@ -258,10 +270,26 @@ describe('a restore', () => {
 
   it('names the records that an earlier one has skipped', async () => {
     const site = await lost()
-    site.bucket.damage(site.keys(/manifest$/)[0]!)
+    site.bucket.damage(site.keys(/0002-.*\.index$/)[0]!)
     await site.restore(new MemoryDisk(), { skipsDamaged: true })
     const { lacking } = await site.restore(new MemoryDisk())
     expect(lacking[0]).toMatch(/^events: the records of .*stray-manifest-0, which was set aside/)
+  })
+
+  it('sets aside the segments that it cannot reach without a manifest', async () => {
+    const site = await lost()
+    for (const key of site.keys(/manifest$|0001-.*\.log$/)) site.bucket.remove(key)
+    const { partitions, lacking } = await site.restore(new MemoryDisk(), { skipsDamaged: true })
+    expect(partitions).toMatchObject([{ endOffset: 1 }])
+    expect(lacking.join()).toContain('the partition ends before offset 1, and its objects stay')
+    expect(site.keys(/stray-manifest/)).toHaveLength(1)
+  })
+
+  it('does not take the backup of an earlier generation for a missing one', async () => {
+    const site = await lost()
+    await (await site.restored()).node.broker.stop()
+    site.bucket.remove(`${CLUSTER_ID}/backup/1/metadata`)
+    await expect(site.restore(new MemoryDisk())).rejects.toThrow('backup/1/metadata is missing')
   })
 
   it('keeps the segments after one that is missing, and names the gap', async () => {
@@ -282,8 +310,9 @@ describe('a restore', () => {
     await old.broker.stop()
     // As if it was killed before its first list of partitions.
     site.bucket.remove(`${CLUSTER_ID}/backup/0/brokers/1`)
-    expect((await site.restore(new MemoryDisk())).lacking).toEqual([
+    expect((await site.restore(new MemoryDisk(), { skipsDamaged: true })).lacking).toEqual([
       'events: all that had not been uploaded; how much that was is unknown',
+      expect.stringMatching(/brokers\/ID is missing .* its default retention$/),
     ])
   })
 
