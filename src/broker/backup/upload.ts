@@ -1,4 +1,4 @@
-import { MINUTE_MS } from '../../config/keys/row.ts'
+import { HOUR_MS, MINUTE_MS } from '../../config/keys/row.ts'
 import type { Clock } from '../../env/env.ts'
 import { type ObjectStore, ObjectStoreError } from '../../env/object-store.ts'
 import { TimeBudget } from '../../env/time-budget.ts'
@@ -11,6 +11,8 @@ import type { Part } from './part.ts'
  * seconds. If it is still in charge after this long, the cluster itself has gone back in time.
  */
 const YIELD_MS = 5 * MINUTE_MS
+/** An object is read again after this long, and written again if it is missing, damaged or old. */
+const CHECK_MS = HOUR_MS
 /** The pause after a change of an urgent part. It doubles for as long as changes keep coming. */
 const FIRST_PAUSE_MS = 1_000
 
@@ -28,7 +30,10 @@ export class Upload<Of extends Part = Part> {
   readonly #clock: Clock
   #stored: Stored | undefined
   #uploadedVersion: number | undefined
+  #readMs = 0
   #yieldsSinceMs: number | undefined
+  /** The tag of the object that was found to be newer than this broker's own content. */
+  #newerEtag: string | undefined
   #pauseMs = 0
   #notBeforeMs = 0
 
@@ -39,7 +44,11 @@ export class Upload<Of extends Part = Part> {
 
   get isBehind(): boolean {
     const version = this.part.version()
-    return version !== undefined && version !== this.#uploadedVersion
+    return version !== undefined && (version !== this.#uploadedVersion || this.#isDueToCheck)
+  }
+
+  get #isDueToCheck(): boolean {
+    return this.#clock.monotonicMs() - this.#readMs >= CHECK_MS
   }
 
   /** Reports whether a change should be uploaded now, without waiting for the interval. */
@@ -60,12 +69,16 @@ export class Upload<Of extends Part = Part> {
     this.#pauseMs = Math.min(intervalMs, Math.max(FIRST_PAUSE_MS, 2 * this.#pauseMs))
     const budget = new TimeBudget(this.#clock)
     const content = await sealed(await this.part.content(budget), nowMs, budget)
-    const stored = this.#stored ?? (await this.#read(store))
+    const stored = (this.#isDueToCheck ? undefined : this.#stored) ?? (await this.#read(store))
     // If the write fails, it may still have taken effect.
     this.#stored = undefined
+    this.#uploadedVersion = undefined
     const isSame =
       stored.content !== undefined && identityOf(stored.content) === identityOf(content)
-    if (!isSame) this.#yieldTo(stored.content, content)
+    if (!isSame) {
+      this.#yieldTo(stored, content)
+      if (stored.etag === this.#newerEtag) await this.#setAside(store, stored)
+    }
     const bytes = isSame ? undefined : await encodeContent(content, budget)
     if (bytes === undefined) this.#stored = stored
     else {
@@ -76,12 +89,14 @@ export class Upload<Of extends Part = Part> {
     }
     this.#uploadedVersion = version
     this.#yieldsSinceMs = undefined
+    this.#newerEtag = undefined
     return bytes?.length ?? 0
   }
 
   async #read(store: ObjectStore): Promise<Stored> {
     const { key } = this.part
     const object = await store.read(key)
+    this.#readMs = this.#clock.monotonicMs()
     if (object === undefined) return { etag: undefined, content: undefined }
     const { body, etag } = object
     try {
@@ -93,13 +108,27 @@ export class Upload<Of extends Part = Part> {
     }
   }
 
-  #yieldTo(stored: Stored['content'], own: Content): void {
+  #yieldTo({ etag, content: stored }: Stored, own: Content): void {
     if (stored === undefined || (stored.epoch - own.epoch || stored.offset - own.offset) <= 0)
       return
     const nowMs = this.#clock.monotonicMs()
+    this.#newerEtag = etag
     this.#yieldsSinceMs ??= nowMs
     if (nowMs - this.#yieldsSinceMs >= YIELD_MS) return
-    throw new ObjectStoreError('condition', `${this.part.key} is newer than what this broker has`)
+    throw new ObjectStoreError(
+      'condition',
+      `${this.part.key} is newer than what this broker has. If it is replaced, it stays as ${this.#strayKeyOf(stored)}`,
+    )
+  }
+
+  /** An older disk is no decision to give up the backup, even once it has grown past it. */
+  async #setAside(store: ObjectStore, { content }: Stored): Promise<void> {
+    const object = content && (await store.read(this.part.key))
+    if (content && object) await store.write(this.#strayKeyOf(content), object.body)
+  }
+
+  #strayKeyOf({ epoch, offset }: Pick<Content, 'epoch' | 'offset'>): string {
+    return `${this.part.key}-stray-${epoch}-${offset}`
   }
 }
 

@@ -194,4 +194,23 @@ it('a former leader leaves a later version, unless it stays in charge', async ()
   await clock.advance(5 * MINUTE_MS)
   await former()
   expect(bucket.get('k')?.body.includes('epoch 1')).toBe(true)
+  expect(bucket.get('k-stray-2-7')?.body.includes('epoch 2')).toBe(true)
+})
+
+it('an older copy that grows past the backup sets it aside', async () => {
+  const { bucket } = new Site()
+  let offset = 5
+  const content = async () => {
+    const records = [{ key: null, value: Buffer.from(`at ${offset}`) }]
+    return { epoch: 0, offset, batches: [buildBatch({ records, timestampMs: 0 })] }
+  }
+  const part = { key: 'k', isUrgent: true, version: () => offset, content }
+  const run = (upload: Upload) => upload.run(bucket.connect(), 0, MINUTE_MS)
+  await run(new Upload(part, new SettlingClock()))
+  const copy = new Upload(part, new SettlingClock())
+  offset = 4
+  await expect(run(copy)).rejects.toThrow('it stays as k-stray-0-5')
+  for (offset of [6, 7]) await run(copy)
+  expect(bucket.keys()).toEqual(['k', 'k-stray-0-5'])
+  expect(bucket.get('k-stray-0-5')?.body.includes('at 5')).toBe(true)
 })
