@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import { ErrorCode } from '#protocol'
+import { objectKey } from '../../../../src/broker/tiered/object-keys.ts'
 import { readWhole } from '../../../../src/broker/tiered/reading/whole-log.ts'
 import { buildBatch } from '../../../../src/records/build.ts'
 import { buildMarker } from '../../../../src/records/transaction-marker.ts'
@@ -48,6 +49,24 @@ describe('followers of a tiered partition', () => {
     await cluster.untilLocalStart(9, 1, 2)
     await cluster.finish(cluster.node(1).deleteRecords('t', 4), 'DeleteRecords')
     expect([cluster.offsets(2), await cluster.letters(2)]).toEqual([[4, 9, 10], 'aaaaaa'])
+  })
+
+  it('keep their log while it has the last copy of a segment, although they are far behind', async () => {
+    const cluster = await TieredCluster.with([1, 2], { 'local.retention.bytes': '-2' })
+    await cluster.write(4)
+    cluster.node(2).crash('process')
+    await cluster.elect(1)
+    cluster.alter({ 'local.retention.bytes': '1' })
+    await cluster.write(6)
+    await cluster.untilLocalStart(9)
+    const key = objectKey(cluster.place, cluster.manifest!.entries[0]!, '.log')
+    cluster.bucket.remove(key)
+    cluster.alter({ 'local.retention.bytes': '-2' })
+    await cluster.restart(2)
+    await cluster.until(() => cluster.logged(key, 2).length > 0, 'it says why it waits')
+    expect(cluster.offsets(2)).toEqual([0, 0, 4])
+    await cluster.finish(cluster.node(1).deleteRecords('t', 3), 'DeleteRecords')
+    await cluster.until(() => cluster.isInSync('t'), 'it is back')
   })
 
   it('a new one copies only the local part, with epochs, producers and open transactions', async () => {
