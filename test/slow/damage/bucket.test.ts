@@ -150,7 +150,10 @@ async function checkRestore(world: World, { objects }: SceneNode, key: string, f
   if (fault === 'missing' && key.includes('/logs/')) {
     const topic = nameOf(key).split('/')[3]
     expect(outcome.lacking).toContainEqual(expect.stringMatching(`^${topic}: at least`))
-  } else if (fault !== 'older' && !isUnread && !(fault === 'missing' && key.endsWith('owner'))) {
+  } else if (!nameOf(key).includes('/')) {
+    // It says who may write, and has nothing that a restore needs.
+    expect(outcome.partitions).toEqual(intact.outcome.partitions)
+  } else if (fault !== 'older' && !isUnread) {
     expect(isNamed, 'the dry run names the object').toBe(true)
   }
   await node.restore(false)
