@@ -4,6 +4,7 @@ import type { ListenerConfig } from '../config/listeners.ts'
 import { isAlone, servedListeners } from '../config/node-roles.ts'
 import {
   DiskError,
+  type Clock,
   type Listener,
   NetworkError,
   type Socket,
@@ -15,6 +16,7 @@ import type { BrokerContext } from './api/request-context.ts'
 import { controllerApis } from './api/table.ts'
 import type { ClusterBackup } from './backup/cluster-backup.ts'
 import { makeBrokerContext } from './broker-context.ts'
+import { leaveBucket } from './leave-bucket.ts'
 import { requireUsableListeners, saslOf } from './listener-security.ts'
 import { LogManager } from './log/log-manager.ts'
 import { NoDirectoryLeft } from './log/no-directory-left.ts'
@@ -142,9 +144,9 @@ export class Broker {
   }
 
   /**
-   * Hands leadership over to other brokers, answers the requests in flight, writes everything to
-   * disk and marks the shutdown as clean. With `alone`, the other brokers are not notified and must
-   * detect the stop themselves. Idempotent.
+   * Hands leadership over to other brokers, answers the requests in flight, completes the bucket,
+   * writes everything to disk and marks the shutdown as clean. With `alone`, no segments are
+   * uploaded, and the other brokers must detect the stop themselves. Idempotent.
    */
   stop(how: 'in order' | 'alone' = 'in order'): Promise<void> {
     this.#stopped ??= stopParts(this.#parts, how)
@@ -153,6 +155,8 @@ export class Broker {
 }
 
 interface Parts extends ReturnType<typeof makeBrokerContext> {
+  /** Runs in real time. */
+  readonly connectionClock: Clock
   readonly logs: LogManager
   readonly open: OpenListeners
   readonly backup: ClusterBackup | undefined
@@ -171,12 +175,13 @@ async function build(options: BrokerOptions, fail: (error: Error) => void): Prom
   try {
     const open: OpenListeners = { ofController: [], ofClients: [] }
     const parts = makeBrokerContext(options, makeNode(options, logs, open, fail), logs)
-    await openRemoteStorage(options, parts)
+    await openRemoteStorage(options, parts, logs.directories[0]?.path ?? '')
     const { ofController, ofClients } = servedListeners(options.config)
     const serverOf = (apis: ApiTable, listeners: readonly ListenerConfig[]) =>
       listeners.length === 0 ? undefined : makeServer(options, parts, { apis, listeners }, fail)
     return {
       ...parts,
+      connectionClock: options.connectionClock ?? options.env.clock,
       logs,
       open,
       backup: makeBackup(options, parts),
@@ -278,7 +283,8 @@ async function enterService(
   const listeners = await parts.server?.start()
   options.onStep?.('waiting for the controller to unfence it')
   await parts.lifecycle?.enterService()
-  if (parts.server !== undefined) parts.context.mirrors?.start(parts.server)
+  const isRehearsal = options.config.get('ottla.rehearsal')
+  if (parts.server !== undefined && !isRehearsal) parts.context.mirrors?.start(parts.server)
   return listeners ?? parts.open.ofController
 }
 
@@ -324,10 +330,9 @@ async function stopParts(
 ): Promise<void> {
   const { server, controllerServer, groups, transactions, replicas, controller, peers } = parts
   const { logs, metadata, context, lifecycle, autoJoin } = parts
+  const startMs = parts.connectionClock.monotonicMs()
   autoJoin?.stop()
   context.mirrors?.stop()
-  // While this broker still leads its partitions.
-  if (parts.backup !== undefined) await parts.backup.stop()
   const handsOver = how === 'in order' && context.config.get('controlled.shutdown.enable')
   const leftInOrder = handsOver ? await lifecycle?.shutDown(STOP_DEADLINE_MS) : undefined
   lifecycle?.stop()
@@ -342,6 +347,10 @@ async function stopParts(
     context.shareCoordinator.stop()
     replicas.leaveFollowers()
   })
+  if (replicas.remoteLogs !== undefined) {
+    const stop = { startMs, isInOrder: how === 'in order', hasHandedOver: leftInOrder === true }
+    await leaveBucket(replicas.remoteLogs, parts, stop)
+  }
   replicas.stop()
   context.checkPool?.stop()
   const isMetadataClean = await controller.stop()

@@ -1,16 +1,14 @@
-import { hasRole } from '../config/node-roles.ts'
 import { ClusterBackup } from './backup/cluster-backup.ts'
 import type { makeNode } from './node.ts'
 import type { BrokerOptions } from './options.ts'
-import { storeSettingsOf } from './tiered/store-settings.ts'
 
-/** Returns undefined without a bucket, and on a node that is only a controller. */
+/** Returns undefined without a bucket, in a rehearsal, and on a node that is only a controller. */
 export function makeBackup(
-  { env, config, openObjectStore, clusterClock, connectionClock }: BrokerOptions,
-  { brokerId, metadata, metadataLog, replicas, lifecycle }: ReturnType<typeof makeNode>,
+  { env, config, clusterClock, connectionClock }: BrokerOptions,
+  { brokerId, metadata, replicas, lifecycle }: ReturnType<typeof makeNode>,
 ): ClusterBackup | undefined {
-  const settings = storeSettingsOf(config)
-  if (!settings || !openObjectStore || !hasRole(config, 'broker')) return undefined
+  const { remoteLogs } = replicas
+  if (remoteLogs === undefined || remoteLogs.isRehearsal) return undefined
   return new ClusterBackup({
     clock: clusterClock ?? connectionClock ?? env.clock,
     wallClock: env.clock,
@@ -20,7 +18,6 @@ export function makeBackup(
     metadata,
     replicas,
     isInTouch: () => lifecycle?.isInTouch ?? true,
-    origin: () => metadataLog.origin,
-    openStore: () => openObjectStore(settings),
+    writer: remoteLogs.writer,
   })
 }

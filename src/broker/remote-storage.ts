@@ -16,9 +16,11 @@ export const loadTiering = once(() => import('./tiered/remote-log-manager.ts'))
 export async function openRemoteStorage(
   { env, config, openObjectStore, connectionClock }: BrokerOptions,
   { metadata, metadataLog, replicas }: ReturnType<typeof makeNode>,
+  /** The first log directory. */
+  directory: string,
 ): Promise<void> {
   if (!hasRole(config, 'broker')) return
-  const { clock, random } = env
+  const { clock, random, disk } = env
   const logger = env.logger.child({ room: 'tiered' })
   const key = 'ottla.remote.storage.url'
   const settings = storeSettingsOf(config)
@@ -35,7 +37,7 @@ export async function openRemoteStorage(
     const store = await openObjectStore(settings)
     const origin = () => metadataLog.origin
     const options = { store, clock, random, logger, config, metadata, replicas, origin }
-    replicas.remoteLogs = new RemoteLogManager({ ...options, connectionClock })
+    replicas.remoteLogs = new RemoteLogManager({ ...options, disk, directory, connectionClock })
   } catch (error) {
     throw error instanceof ObjectStoreError ? refusal(`cannot be used: ${error.message}`) : error
   }

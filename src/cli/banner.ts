@@ -20,6 +20,9 @@ const FLUSH_POLICIES = {
   os: 'os: acknowledged records may not be on disk yet',
 } as const
 
+export const REHEARSAL =
+  'the bucket is only read; no mirrors, connectors, webhooks or push subscriptions run'
+
 /** Returns the summary that is printed when a broker is ready. */
 export function banner(style: Style, config: BrokerConfig, facts: BannerFacts): string {
   const inMemory = config.get('ottla.storage') === 'memory'
@@ -27,6 +30,7 @@ export function banner(style: Style, config: BrokerConfig, facts: BannerFacts): 
     ['clients', facts.addresses.map((address) => style.accent(address)).join('  ')],
     ['data', inMemory ? 'in memory, lost when the broker stops' : facts.dataDirs.join('  ')],
     ...(inMemory ? [] : [['flush', FLUSH_POLICIES[config.get('ottla.flush.policy')]]]),
+    ...(config.get('ottla.rehearsal') ? [['rehearsal', REHEARSAL]] : []),
     ...(facts.admin === undefined ? [] : [['admin', style.accent(facts.admin)]]),
     ...(facts.metrics === undefined ? [] : [['metrics', style.accent(facts.metrics)]]),
     ...serviceRows(style, config, facts.services ?? {}),

@@ -60,6 +60,7 @@ export const clusterOptions = {
   rack: { argument: 'A,B,C', doc: 'racks, assigned to the nodes in turn' },
   set: { argument: 'KEY=VALUE', doc: 'set any broker key on all nodes; repeatable' },
   with: serveOptions.with,
+  rehearse: serveOptions.rehearse,
   output: { short: 'o', argument: 'FORMAT', doc: 'with status: table or json (default: table)' },
 } as const satisfies OptionTable
 
@@ -95,7 +96,7 @@ function optionsOf(parsed: ParsedOptions, dataDir: string): ClusterOptions {
     racks: (parsed.one('rack') ?? '').split(',').filter((rack) => rack !== ''),
     memory: parsed.has('memory'),
     inProcess: parsed.has('in-process'),
-    set: parsed.all('set'),
+    set: [...parsed.all('set'), ...(parsed.has('rehearse') ? ['ottla.rehearsal=true'] : [])],
     services: serviceNames(parsed.all('with')),
   }
 }

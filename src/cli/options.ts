@@ -61,6 +61,9 @@ export const serveOptions = {
   write: {
     doc: 'with --with console: let the console change the cluster',
   },
+  rehearse: {
+    doc: 'try a copy of the disks while the original runs: only read the bucket, and run no mirrors, connectors, webhooks or push subscriptions',
+  },
   'log-level': {
     argument: 'LEVEL',
     doc: 'trace, debug, info, warn, error or silent (default: info)',

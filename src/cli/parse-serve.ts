@@ -64,7 +64,11 @@ function serveOptionsOf(parsed: ParsedOptions): ServeOptions {
     join: parsed.all('join').map(nodeAddress),
     voter: parsed.has('voter'),
     configFiles: parsed.all('config'),
-    set: [...(parsed.has('write') ? ['ottla.console.write=true'] : []), ...parsed.all('set')],
+    set: [
+      ...(parsed.has('write') ? ['ottla.console.write=true'] : []),
+      ...parsed.all('set'),
+      ...(parsed.has('rehearse') ? ['ottla.rehearsal=true'] : []),
+    ],
     overrides: [],
     topics: parsed.all('topic').map(topicOf),
     services: serviceNames(parsed.all('with')),

@@ -72,6 +72,11 @@ export interface Disk {
    * running process has locked it; locks of killed processes do not count.
    */
   lockDirectory(path: string): Promise<DirectoryLock>
+  /**
+   * Returns a text that no copy of the directory has, on any machine. It stays the same until the
+   * machine restarts. Missing where that cannot be known.
+   */
+  identityOf?(path: string): string
 }
 
 export interface DirectoryEntry {

@@ -69,6 +69,8 @@ export class MachineIsGone extends DiskError {
  * but its caller never gets a result.
  */
 export class SimulatedDisk implements Disk {
+  static #count = 0
+  readonly #id = SimulatedDisk.#count++
   /** Number of modifying operations so far. */
   operations = 0
   capacityBytes = Number.MAX_SAFE_INTEGER
@@ -282,6 +284,10 @@ export class SimulatedDisk implements Disk {
   space(): { freeBytes: number; totalBytes: number } {
     const freeBytes = Math.max(0, this.capacityBytes - this.usedBytes())
     return { freeBytes, totalBytes: this.capacityBytes }
+  }
+
+  identityOf(directory: string): string {
+    return `${this.#id}:${directory}`
   }
 
   async lockDirectory(directory: string): Promise<DirectoryLock> {

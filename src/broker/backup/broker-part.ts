@@ -4,6 +4,7 @@ import { type BrokerKey, brokerKeyRows } from '../../config/keys.ts'
 import { formatValue } from '../../config/value.ts'
 import type { TimeBudget } from '../../env/time-budget.ts'
 import type { MetadataView } from '../metadata/image.ts'
+import type { Partition } from '../replica/partition.ts'
 import type { ReplicaManager } from '../replica/replica-manager.ts'
 import { keyedRecords, packed } from './batches.ts'
 import type { Content, Pairs } from './format.ts'
@@ -26,7 +27,11 @@ const KEEPING = /^(offsets\.retention\.minutes|ottla\.schema\.registry\.topic|re
  * How far the partitions that this broker leads have come, from which a restore tells what it
  * lacks. Also the settings without which a restored cluster would delete what this one keeps.
  */
-export function brokerPart(key: string, sources: BrokerSources): Part {
+export function brokerPart(
+  key: string,
+  sources: BrokerSources,
+  isLed: (partition: Partition) => boolean,
+): Part {
   const { brokerId, config, metadata, replicas } = sources
   const settings = keepingSettings(config.withoutDynamic())
   let looks = 0
@@ -37,8 +42,8 @@ export function brokerPart(key: string, sources: BrokerSources): Part {
     async content(budget) {
       const ends: Ends = new Map()
       for (const partition of [...replicas.partitions()]) {
-        const { isLeader, topicId, index, highWatermark } = partition
-        if (isLeader) getOrMake(ends, topicId, () => []).push([index, highWatermark])
+        const { topicId, index, highWatermark } = partition
+        if (isLed(partition)) getOrMake(ends, topicId, () => []).push([index, highWatermark])
         if (budget.isOver()) await budget.pause()
       }
       const epoch = metadata.current.brokers.get(brokerId)?.brokerEpoch ?? 0

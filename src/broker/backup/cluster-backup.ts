@@ -1,29 +1,24 @@
 import { ErrorCode, KafkaError } from '#protocol'
+import { errorText } from '../../base/error-text.ts'
 import { sideBySide } from '../../base/side-by-side.ts'
 import type { Logger, Timer } from '../../env/env.ts'
 import { type ObjectStore, ObjectStoreError, pagesOf } from '../../env/object-store.ts'
 import { within } from '../../env/pause.ts'
-import { TimeBudget } from '../../env/time-budget.ts'
 import { CodecError } from '../../records/codecs/codec.ts'
-import { Fence } from '../tiered/fence.ts'
-import { requireConditions } from '../tiered/probe.ts'
+import type { BucketWriter } from '../tiered/bucket-writer.ts'
 import { Duties, type DutyOptions } from './duties.ts'
-import { decodeContent, TooLarge } from './format.ts'
+import { TooLarge } from './format.ts'
 import type { Upload } from './upload.ts'
 
 export interface ClusterBackupOptions extends DutyOptions {
   readonly logger: Logger
-  readonly openStore: () => Promise<ObjectStore>
-  /** Of the metadata log. */
-  readonly origin: () => string | undefined
+  readonly writer: BucketWriter
 }
 
 /** How often urgent parts are looked at. */
 const LOOK_MS = 1_000
 const RETRY_MS = 10_000
 const UPLOADS_AT_ONCE = 8
-/** How long the last backup may delay a stop. */
-const STOP_MS = 3_000
 /** The same failure is logged again after this long. */
 const REMIND_MS = 600_000
 
@@ -38,9 +33,7 @@ export class ClusterBackup {
   failures = 0
   uploadedBytes = 0
   readonly #options: ClusterBackupOptions
-  readonly #fence: Fence
   #duties: Duties | undefined
-  #store: ObjectStore | undefined
   #timer: Timer | undefined
   #running: Promise<void> = Promise.resolve()
   /** When the last round began that left nothing out. */
@@ -51,13 +44,12 @@ export class ClusterBackup {
   #reported: { readonly reason: string; readonly atMs: number } | undefined
   /** Whether the bucket may have logs of topics that no longer exist. */
   #mayHaveStrays = true
-  #isProbed = false
+  #lastFailure: string | undefined
   #isStopping = false
   #isClosed = false
 
   constructor(options: ClusterBackupOptions) {
     this.#options = options
-    this.#fence = new Fence({ ...options, clock: options.wallClock })
     this.#completeMs = options.clock.monotonicMs()
   }
 
@@ -67,7 +59,7 @@ export class ClusterBackup {
   }
 
   get isFenced(): boolean {
-    return this.#fence.isFenced
+    return this.#options.writer.fence.isFenced
   }
 
   /** Must be called when the broker is in service. */
@@ -79,19 +71,32 @@ export class ClusterBackup {
     this.#look(this.#duties)
   }
 
-  /** Uploads what has changed, if that is quick. */
-  async stop(): Promise<void> {
+  /** Uploads what has changed, and warns if that fails or takes longer than `limitMs`. */
+  async stop(limitMs: number): Promise<void> {
     const { clock, logger } = this.#options
     const duties = this.#duties
     this.#isStopping = true
     this.#timer?.cancel()
     if (duties !== undefined) {
-      const last = this.#running.then(() => this.#round(duties, true))
-      const late = () => logger.warn({ waitedMs: STOP_MS }, 'stopping without a last backup')
-      await within(clock, STOP_MS, last, late)
+      const last = async () => {
+        await this.#running
+        duties.isStopping = true
+        this.#lastFailure = undefined
+        await this.#round(duties, true)
+        // Nodes that stop together may write the same object.
+        if (this.#lastFailure !== undefined) {
+          this.#lastFailure = undefined
+          await this.#round(duties, true)
+        }
+        return this.#lastFailure
+      }
+      const reason = await within(clock, limitMs, last(), () => 'the time for it has run out')
+      const behindSeconds = Math.round(this.ageMs / 1_000)
+      if (reason !== undefined) {
+        logger.warn({ reason, behindSeconds }, 'stopping without a last backup')
+      }
     }
     this.#isClosed = true
-    this.#store?.close()
   }
 
   get #intervalMs(): number {
@@ -112,7 +117,8 @@ export class ClusterBackup {
   /** Uploads all that has changed, or only what is urgent. Never rejects. */
   async #round(duties: Duties, isComplete: boolean): Promise<void> {
     if (this.#isClosed || (this.#isWaiting && !isComplete)) return
-    const { clock } = this.#options
+    const { clock, writer } = this.#options
+    const { store } = writer.bucket
     const startMs = clock.monotonicMs()
     try {
       const due = duties
@@ -120,31 +126,18 @@ export class ClusterBackup {
         .filter((each) => (isComplete ? each.isBehind : each.isPressing()))
       if (!isComplete && due.length === 0) return
       if (isComplete) this.#nextCompleteMs = startMs + this.#intervalMs
-      const store = await this.#ownStore()
+      await writer.requireWritable()
       const failures = this.failures
       await sideBySide(due, UPLOADS_AT_ONCE, (upload) => this.#upload(store, upload))
       this.#isWaiting = false
       if (!isComplete || this.failures > failures) return
       this.#completed(startMs)
-      if (duties.hasMetadata && this.#mayHaveStrays) await this.#deleteStrays(store, duties)
+      if (duties.hasMetadata && this.#mayHaveStrays) await this.#deleteStrays(duties)
     } catch (error) {
       this.#isWaiting = true
       this.#nextCompleteMs = clock.monotonicMs() + Math.min(RETRY_MS, this.#intervalMs)
       this.#failed(error)
     }
-  }
-
-  async #ownStore(): Promise<ObjectStore> {
-    this.#store ??= await this.#options.openStore()
-    if (this.#isClosed) this.#store.close()
-    await this.#fence.require(this.#store)
-    if (!this.#isProbed) {
-      const { metadata, brokerId, wallClock } = this.#options
-      const key = `${metadata.current.clusterId}/probe-backup-${brokerId}`
-      await requireConditions(this.#store, key, String(wallClock.now()))
-      this.#isProbed = true
-    }
-    return this.#store
   }
 
   /** Rejects only if the bucket fails: a part that cannot be uploaded must not keep others out. */
@@ -163,21 +156,15 @@ export class ClusterBackup {
     }
   }
 
-  /** Deletes the copies of deleted topics, which may have secrets. */
-  async #deleteStrays(store: ObjectStore, { keys }: Duties): Promise<void> {
-    const { metadata, clock } = this.#options
+  /** Deletes the copies of topics whose deletion is on record, since they may have secrets. */
+  async #deleteStrays({ keys }: Duties): Promise<void> {
+    const { metadata, writer } = this.#options
     this.#mayHaveStrays = false
     try {
-      for await (const { objects } of pagesOf(store, keys.logs)) {
-        for (const { key } of objects) {
-          const { offset, topicsById } = metadata.current
-          const topicId = keys.partitionOf(key)?.topicId
-          const object = topicId && !topicsById.has(topicId) ? await store.read(key) : undefined
-          if (object === undefined) continue
-          // Another broker may know a new topic before this one does.
-          const { topic } = await decodeContent(key, object.body, new TimeBudget(clock))
-          if ((topic?.metadataOffset ?? 0) <= offset) await store.delete([key])
-        }
+      for await (const { objects } of pagesOf(writer.bucket.store, keys.logs)) {
+        const isDeleted = (key: string) =>
+          metadata.sawDeletion(keys.partitionOf(key)?.topicId ?? '')
+        await writer.delete(objects.map(({ key }) => key).filter(isDeleted))
       }
     } catch (error) {
       if (error instanceof ObjectStoreError) this.#mayHaveStrays = true
@@ -195,6 +182,8 @@ export class ClusterBackup {
   #failed(error: unknown, key?: string): void {
     if (this.#isClosed) return
     this.failures++
+    this.#lastFailure = errorText(error)
+    if (this.#isStopping) return
     const { clock, logger } = this.#options
     const isExpected = [ObjectStoreError, KafkaError, TooLarge, CodecError].some(
       (kind) => error instanceof kind,
@@ -203,8 +192,8 @@ export class ClusterBackup {
     const atMs = clock.monotonicMs()
     if (this.#reported?.reason === reason && atMs - this.#reported.atMs < REMIND_MS) return
     this.#reported = { reason, atMs }
-    // The fence has said why.
-    if (this.isFenced) return
+    // The fence or the lease has said why.
+    if (this.isFenced || this.#options.writer.lease.isOut) return
     const cause = isExpected && error instanceof Error ? { reason: error.message } : { err: error }
     const fields = { key, behindSeconds: Math.round(this.ageMs / 1_000), ...cause }
     const mayPass = reason === 'unavailable' || reason === 'condition'

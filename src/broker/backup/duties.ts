@@ -4,7 +4,9 @@ import type { Clock } from '../../env/env.ts'
 import { SerialQueue } from '../log/serial-queue.ts'
 import type { ClusterImage, TopicImage } from '../metadata/image.ts'
 import type { MetadataStore } from '../metadata/metadata-store.ts'
+import type { Partition } from '../replica/partition.ts'
 import type { ReplicaManager } from '../replica/replica-manager.ts'
+import { lastLedEpoch } from '../tiered/last-leader.ts'
 import { generationOf } from '../tiered/owner.ts'
 import { brokerPart } from './broker-part.ts'
 import { BackupKeys } from './keys.ts'
@@ -34,6 +36,8 @@ const MAX_KEPT_BYTES = 128 * MIB
  */
 export class Duties {
   readonly keys: BackupKeys
+  /** From then on, it also has the parts that it has given up and no other broker has got. */
+  isStopping = false
   readonly #options: DutyOptions
   readonly #ofBroker: Upload
   readonly #turns = new SerialQueue()
@@ -46,7 +50,11 @@ export class Duties {
     const { clusterId, offset } = options.metadata.current
     this.#options = options
     this.keys = new BackupKeys(clusterId, generationOf(offset))
-    const part = brokerPart(this.keys.broker(options.brokerId), options)
+    const part = brokerPart(
+      this.keys.broker(options.brokerId),
+      options,
+      (partition) => this.#epochOf(partition) !== undefined,
+    )
     this.#ofBroker = new Upload(part, options.clock)
   }
 
@@ -66,8 +74,19 @@ export class Duties {
 
   #isFirstBroker(): boolean {
     const { brokerId, metadata, isInTouch } = this.#options
-    const inService = [...metadata.current.brokers.values()].filter(({ fenced }) => !fenced)
-    return isInTouch() && Math.min(...inService.map((broker) => broker.brokerId)) === brokerId
+    const inService = [...metadata.current.brokers.values()].filter(
+      ({ fenced, inControlledShutdown }) => !fenced && !(this.isStopping && inControlledShutdown),
+    )
+    const firstId = Math.min(...inService.map((broker) => broker.brokerId))
+    if (this.isStopping) return firstId === brokerId || inService.length === 0
+    return isInTouch() && firstId === brokerId
+  }
+
+  /** Returns the leader epoch for which this broker answers, if any. */
+  #epochOf(partition: Partition): number | undefined {
+    const { metadata, brokerId } = this.#options
+    if (this.isStopping) return lastLedEpoch(partition, metadata.current, brokerId)
+    return partition.isLeader ? partition.leaderEpoch : undefined
   }
 
   #followLeadership(): void {
@@ -76,19 +95,25 @@ export class Duties {
       this.#image = metadata.current
       this.#topics = [...this.#image.topicsById.values()].filter((each) => isInBackup(each, config))
     }
-    const shared = { metadata, clock: wallClock, turns: this.#turns }
+    const shared = {
+      metadata,
+      clock: wallClock,
+      turns: this.#turns,
+      isStopping: () => this.isStopping,
+    }
     let keptBytes = 0
     const before = this.#ofLogs
     this.#ofLogs = new Map()
     for (const { topicId, partitions } of this.#topics) {
       for (const index of partitions.keys()) {
         const partition = replicas.find(topicId, true, index)
-        if (partition?.isLeader !== true) continue
+        const epoch = partition && this.#epochOf(partition)
+        if (partition === undefined || epoch === undefined) continue
         const key = this.keys.log(topicId, index)
         const known = before.get(key)
-        const upload = known?.part.isOf(partition)
+        const upload = known?.part.isOf(partition, epoch)
           ? known
-          : new Upload(new LogPart(key, partition, shared), clock)
+          : new Upload(new LogPart(key, partition, epoch, shared), clock)
         this.#ofLogs.set(key, upload)
         if (keptBytes + upload.part.keptBytes > MAX_KEPT_BYTES) upload.part.forget()
         keptBytes += upload.part.keptBytes

@@ -1,7 +1,6 @@
-/** Has one folder for each generation, so that a fenced cluster cannot reach that of the next. */
-export function backupsFolder(clusterId: string): string {
-  return `${clusterId}/backup/`
-}
+import { backupsFolder } from '../tiered/owner.ts'
+
+export { backupsFolder }
 
 /** The keys of the backup of one generation of a cluster. */
 export class BackupKeys {

@@ -32,6 +32,8 @@ export interface LogPartOptions {
   readonly clock: Clock
   /** Shared by all, so that the records of only one partition are in memory one by one. */
   readonly turns: SerialQueue
+  /** If true, the broker takes no more records, and may have given up its role. */
+  readonly isStopping: () => boolean
 }
 
 /** What has been read of a log. */
@@ -55,25 +57,27 @@ export class LogPart implements Part {
   readonly #options: LogPartOptions
   #reading: Reading | undefined
 
-  constructor(key: string, partition: Partition, options: LogPartOptions) {
+  constructor(key: string, partition: Partition, leaderEpoch: number, options: LogPartOptions) {
     this.key = key
     // Groups commit all the time, and queries store their state as often.
     this.isUrgent = !partition.internal && !partition.topic.startsWith(QUERY_STATE_PREFIX)
     this.#partition = partition
-    this.#leaderEpoch = partition.leaderEpoch
+    this.#leaderEpoch = leaderEpoch
     this.#options = options
   }
 
-  isOf(partition: Partition): boolean {
-    return partition === this.#partition && partition.leaderEpoch === this.#leaderEpoch
+  isOf(partition: Partition, leaderEpoch: number): boolean {
+    return partition === this.#partition && leaderEpoch === this.#leaderEpoch
   }
 
   version(): number | undefined {
     const partition = this.#partition
-    if (partition.refusal(this.#leaderEpoch) !== ErrorCode.NONE) return undefined
     const { highWatermark, lastStableOffset, log } = partition
-    // A new leader does not know yet how much the last one has committed and uploaded.
-    if (highWatermark < log.endOffsetForEpoch(this.#leaderEpoch - 1).endOffset) return undefined
+    if (!this.#options.isStopping()) {
+      if (partition.refusal(this.#leaderEpoch) !== ErrorCode.NONE) return undefined
+      // A new leader does not know yet how much the last one has committed and uploaded.
+      if (highWatermark < log.endOffsetForEpoch(this.#leaderEpoch - 1).endOffset) return undefined
+    }
     return lastStableOffset === 0 ? undefined : lastStableOffset + log.logStartOffset
   }
 
@@ -128,7 +132,7 @@ export class LogPart implements Part {
 
   async #read(from: number, to: number, latest: LatestRecords, budget: TimeBudget): Promise<void> {
     for (let offset = from; offset < to; ) {
-      this.#partition.requireLeader(this.#leaderEpoch)
+      this.#requireLeader()
       const { log } = this.#partition
       const { chunks, nextOffset } = await log.read(offset, READ_BYTES, to, true)
       // Compaction has removed the rest.
@@ -141,6 +145,10 @@ export class LogPart implements Part {
       }
       offset = nextOffset
     }
-    this.#partition.requireLeader(this.#leaderEpoch)
+    this.#requireLeader()
+  }
+
+  #requireLeader(): void {
+    if (!this.#options.isStopping()) this.#partition.requireLeader(this.#leaderEpoch)
   }
 }

@@ -39,6 +39,11 @@ export function tieredFamilies({ replicas: { remoteLogs } }: BrokerContext): rea
       byTopic(({ lag }) => lag?.segments ?? 0),
     ),
     gauge(
+      'ottla_remote_copy_lag_bytes',
+      'Bytes that the bucket lacks, also of the active segment.',
+      byTopic(({ lag }) => lag?.allBytes ?? 0),
+    ),
+    gauge(
       'ottla_remote_copy_lag_seconds',
       'Age of the oldest record that the bucket lacks.',
       byTopic(({ lag }) => (lag?.ms ?? 0) / 1_000, Math.max),
@@ -47,6 +52,12 @@ export function tieredFamilies({ replicas: { remoteLogs } }: BrokerContext): rea
     gauge(`${KAFKA}_remotelogmetadatacount`, 'Segments in the bucket.', stored('segmentCount')),
     gauge('ottla_remote_failing_partitions', 'Replicas whose last work on the bucket failed.', [
       { value: tasks.filter(({ failure }) => failure !== undefined).length },
+    ]),
+    gauge('ottla_remote_lease', 'Whether this broker may change the bucket, as its state.', [
+      {
+        value: 1,
+        labels: { state: remoteLogs.isRehearsal ? 'rehearsal' : remoteLogs.writer.lease.state },
+      },
     ]),
     total('remotecopyrequests', 'Uploads of segments that were begun.', copies),
     total('remotecopybytes', 'Bytes of segments that were uploaded.', copiedBytes),

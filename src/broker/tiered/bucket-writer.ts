@@ -6,11 +6,19 @@ import type { Logger, Random } from '../../env/env.ts'
 import { endOfTurn } from '../../env/pause.ts'
 import { Throttler } from '../log/throttler.ts'
 import type { Fence } from './fence.ts'
+import type { Lease } from './lease.ts'
 import { requireConditions } from './probe.ts'
 import type { Bucket } from './remote-segments.ts'
 
 /** Partitions that read or write manifests, or delete objects, at the same time. */
 const MAX_CHORES = 16
+/** At a stop, uploads have the machine to themselves, and most segments are small. */
+const COPIES_AT_STOP = 16
+/**
+ * At a stop, an answer of the fence serves this long, which saves two of five requests. A restore
+ * that begins meanwhile finds the manifests changed, and reads them again.
+ */
+const OWNED_AT_STOP_MS = 250
 const KEYS_PER_DELETE = 1_000
 
 export interface BucketWriterOptions {
@@ -19,6 +27,7 @@ export interface BucketWriterOptions {
   readonly logger: Logger
   readonly random: Random
   readonly fence: Fence
+  readonly lease: Lease
 }
 
 /** What all changes of the bucket have in common: permission, limits and counts. */
@@ -31,19 +40,27 @@ export class BucketWriter {
   /** For everything else, so that it does not wait for uploads. */
   readonly chores = new Slots(() => MAX_CHORES)
   readonly totals = { copies: 0, copiedBytes: 0, copyErrors: 0, deletes: 0, deleteErrors: 0 }
+  readonly fence: Fence
+  readonly lease: Lease
+  /** From then on, all that is stable is due. */
+  isStopping = false
   readonly #config: BrokerConfig
-  readonly #fence: Fence
   readonly #throttler: Throttler
+  #ownedMs = Number.NEGATIVE_INFINITY
   /** In progress, or passed. */
   #probe: Promise<void> | undefined
 
-  constructor({ bucket, config, logger, random, fence }: BucketWriterOptions) {
+  constructor({ bucket, config, logger, random, fence, lease }: BucketWriterOptions) {
     this.bucket = bucket
     this.logger = logger
     this.random = random
     this.#config = config
-    this.#fence = fence
-    this.copies = new Slots(() => config.get('remote.log.manager.copier.thread.pool.size'))
+    this.fence = fence
+    this.lease = lease
+    this.copies = new Slots(() => {
+      const count = config.get('remote.log.manager.copier.thread.pool.size')
+      return this.isStopping ? Math.max(count, COPIES_AT_STOP) : count
+    })
     this.#throttler = new Throttler(bucket.clock, () => this.#bytesPerSecond)
   }
 
@@ -56,8 +73,14 @@ export class BucketWriter {
    * the bucket has it. Rejects with `ObjectStoreError`.
    */
   async requireWritable(): Promise<void> {
-    const { store, metadata } = this.bucket
-    await this.#fence.require(store)
+    const { store, metadata, clock } = this.bucket
+    const askedMs = clock.monotonicMs()
+    if (askedMs - this.#ownedMs > OWNED_AT_STOP_MS) {
+      const { isStopping } = this
+      await this.fence.require()
+      if (isStopping) this.#ownedMs = Math.max(this.#ownedMs, askedMs)
+    }
+    await this.lease.require()
     const key = `${metadata.current.clusterId}/probe-${this.#config.get('node.id')}`
     const unique = () => this.random.bytes(8).toString('hex')
     this.#probe ??= requireConditions(store, key, unique()).catch((error: unknown) => {

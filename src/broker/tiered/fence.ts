@@ -1,10 +1,12 @@
 import type { Clock, Logger } from '../../env/env.ts'
 import { dateAt } from '../../env/node/date-at.ts'
-import { type ObjectStore, ObjectStoreError } from '../../env/object-store.ts'
+import { type ObjectStore, ObjectStoreError, pagesOf } from '../../env/object-store.ts'
 import { MISSING_REMOTE_PART } from '../log/remote-part.ts'
 import type { MetadataView } from '../metadata/image.ts'
+import { decodeLease, leaseKey } from './lease-format.ts'
 import { listTopicIds } from './object-keys.ts'
 import {
+  backupsFolder,
   decodeOwner,
   encodeOwner,
   generationOf,
@@ -15,6 +17,7 @@ import {
 import type { TieredPartition } from './remote-segments.ts'
 
 export interface FenceOptions {
+  readonly store: ObjectStore
   readonly clock: Clock
   readonly logger: Logger
   readonly metadata: MetadataView
@@ -23,6 +26,9 @@ export interface FenceOptions {
   readonly origin: () => string | undefined
 }
 
+const ADVICE =
+  'If its disks are lost, use ottla restore; for a new cluster, use another prefix or cluster id'
+
 /**
  * Keeps a cluster from changing a bucket that belongs to another one with its id: to the cluster
  * that was restored from it, or to the one whose disks this one has lost.
@@ -30,6 +36,10 @@ export interface FenceOptions {
 export class Fence {
   readonly #options: FenceOptions
   #reason: string | undefined
+  /** The tag of an owner that names this cluster, and that the rest of the bucket agrees with. */
+  #confirmed: string | undefined
+  /** So that partitions which begin together share the search for other owners. */
+  #confirming: Promise<string | undefined> | undefined
 
   constructor(options: FenceOptions) {
     this.#options = options
@@ -45,45 +55,86 @@ export class Fence {
    * before each change. Rejects with `ObjectStoreError`, whose failure is `settings` if the cluster
    * is fenced.
    */
-  async require(store: ObjectStore): Promise<void> {
-    const reason = this.#objection(await this.#owner(store))
+  async require(): Promise<void> {
+    const { store, logger, metadata } = this.#options
+    const key = ownerKey(metadata.current.clusterId)
+    if (this.#confirmed !== undefined && (await store.read(key))?.etag === this.#confirmed) return
+    this.#confirmed = undefined
+    this.#confirming ??= this.#objection(key).finally(() => {
+      this.#confirming = undefined
+    })
+    const reason = await this.#confirming
     if (reason !== undefined && reason !== this.#reason) {
       const message = 'this cluster is fenced: it uploads and deletes nothing in the bucket'
-      this.#options.logger.error({ url: store.url, reason }, message)
+      logger.error({ url: store.url, reason }, message)
     }
     this.#reason = reason
     if (reason === undefined) return
     throw new ObjectStoreError('settings', `this cluster is fenced: ${reason}`)
   }
 
-  async #owner(store: ObjectStore): Promise<Owner> {
-    const { clock, metadata, origin } = this.#options
+  /** The owner may be missing, damaged or outdated, so the backups and the lease have a say. */
+  async #objection(key: string, isAgain = false): Promise<string | undefined> {
+    const { store, clock, logger, metadata, origin } = this.#options
     const { clusterId, offset } = metadata.current
-    const key = ownerKey(clusterId)
-    try {
-      const stored = await store.read(key)
-      if (stored !== undefined) return decodeOwner(key, stored.body)
-      await this.#requireNoOther(store)
-      const generation = generationOf(offset)
-      const own = { generation, origin: origin() ?? null, sinceMs: clock.now() }
-      await store.write(key, encodeOwner(own), { ifAbsent: true })
-      return own
-    } catch (error) {
-      if (error instanceof UnreadableObject) throw new ObjectStoreError('settings', error.message)
-      if (!(error instanceof ObjectStoreError) || error.failure !== 'condition') throw error
-      // Another node was faster.
-      const stored = await store.read(key)
-      if (stored !== undefined) return this.#owner(store)
-      throw new ObjectStoreError('unavailable', `${key} could not be created`, { cause: error })
+    const generation = generationOf(offset)
+    const stored = await store.read(key)
+    const owner = stored && soundOwner(key, stored.body)
+    if (owner !== undefined && owner.generation >= generation) {
+      const since = dateAt(owner.sinceMs).toISOString()
+      if (owner.generation > generation) {
+        return `ottla restore gave the bucket to another cluster at ${since}`
+      }
+      if (!this.#isOwn(owner.origin)) {
+        return `since ${since} the bucket belongs to another cluster with the id ${clusterId}. ${ADVICE}`
+      }
     }
+    const last = await lastGenerationIn(store, clusterId)
+    if (last !== undefined && last > generation) {
+      return `ottla restore gave the bucket to another cluster, whose backup is in ${backupsFolder(clusterId)}${last}`
+    }
+    if (owner?.generation === generation) {
+      this.#confirmed = stored?.etag
+      return undefined
+    }
+    if ((last ?? owner?.generation ?? generation) < generation) {
+      return 'the bucket has no trace of the restore that made this cluster, which was a rehearsal or used another bucket. Use ottla restore again'
+    }
+    const lease = await store.read(leaseKey(clusterId, generation))
+    if (!this.#isOwn((lease && decodeLease(lease.body))?.origin ?? null)) {
+      return `the lease of the bucket belongs to another cluster with the id ${clusterId}. ${ADVICE}`
+    }
+    await this.#requireNoOther()
+    const own = encodeOwner({ generation, origin: origin() ?? null, sinceMs: clock.now() })
+    try {
+      const condition = stored ? { ifMatch: stored.etag } : { ifAbsent: true as const }
+      this.#confirmed = await store.write(key, own, condition)
+    } catch (error) {
+      if (isAgain || !(error instanceof ObjectStoreError) || error.failure !== 'condition') {
+        throw error
+      }
+      // Another node was faster.
+      return this.#objection(key, true)
+    }
+    if (stored !== undefined || last !== undefined) {
+      const message =
+        'the owner of the bucket was missing, damaged or outdated, and is written anew'
+      logger.warn({ url: store.url, key }, message)
+    }
+    return undefined
+  }
+
+  /** A metadata log without an origin fits any. */
+  #isOwn(origin: string | null): boolean {
+    return origin === null || (this.#options.origin() ?? origin) === origin
   }
 
   /**
    * An empty bucket is the wrong one for a node that has left records to a bucket. Other partitions
    * must not begin to do so here, or no bucket would have all.
    */
-  async #requireNoOther(store: ObjectStore): Promise<void> {
-    const { metadata, replicas } = this.#options
+  async #requireNoOther(): Promise<void> {
+    const { store, metadata, replicas } = this.#options
     const tiered = [...replicas.partitions()].find(
       ({ log }) => log.remotePart !== undefined && log.remotePart !== MISSING_REMOTE_PART,
     )
@@ -95,16 +146,28 @@ export class Fence {
       `${store.url} has nothing of this cluster, so it lacks the offsets ${log.logStartOffset} to ${log.localLogStartOffset - 1} of ${topic}-${index}, which are not on this disk. Is it the right bucket?`,
     )
   }
+}
 
-  #objection(owner: Owner): string | undefined {
-    const { clusterId, offset } = this.#options.metadata.current
-    const origin = this.#options.origin() ?? owner.origin
-    if (owner.generation === generationOf(offset) && (owner.origin ?? origin) === origin) {
-      return undefined
-    }
-    const since = dateAt(owner.sinceMs).toISOString()
-    return owner.generation > generationOf(offset)
-      ? `ottla restore gave the bucket to another cluster at ${since}`
-      : `since ${since} the bucket belongs to another cluster with the id ${clusterId}. If its disks are lost, use ottla restore; for a new cluster, use another prefix or cluster id`
+/** Returns undefined if it is damaged. Throws `ObjectStoreError` if it is of a later release. */
+function soundOwner(key: string, bytes: Buffer): Owner | undefined {
+  try {
+    return decodeOwner(key, bytes)
+  } catch (error) {
+    if (!(error instanceof UnreadableObject)) throw error
+    if (!error.isLater) return undefined
+    throw new ObjectStoreError('settings', `${error.message}, or delete it if it is damaged`)
   }
+}
+
+/** Every restore writes a backup for the generation that it begins. */
+async function lastGenerationIn(store: ObjectStore, clusterId: string) {
+  const prefix = backupsFolder(clusterId)
+  let last: number | undefined
+  for await (const { folders } of pagesOf(store, prefix, true)) {
+    for (const folder of folders) {
+      const name = folder.slice(prefix.length, -1)
+      if (/^\d{1,5}$/.test(name)) last = Math.max(last ?? 0, Number(name))
+    }
+  }
+  return last
 }

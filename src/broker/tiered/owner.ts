@@ -47,6 +47,11 @@ export function ownerKey(clusterId: string): string {
   return `${clusterId}/owner`
 }
 
+/** Has one folder for each generation, so that a fenced cluster cannot reach that of the next. */
+export function backupsFolder(clusterId: string): string {
+  return `${clusterId}/backup/`
+}
+
 export function encodeOwner(owner: Owner): Buffer {
   const { generation, origin, sinceMs } = owner
   const fields = { version: VERSION, generation, origin, sinceMs, checksum: checksumOf(owner) }

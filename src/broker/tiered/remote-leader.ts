@@ -2,7 +2,6 @@ import { ErrorCode, KafkaError } from '#protocol'
 import { DAY_MS, HOUR_MS } from '../../config/keys/row.ts'
 import { ObjectStoreError } from '../../env/object-store.ts'
 import { MISSING_REMOTE_PART } from '../log/remote-part.ts'
-import type { SealedRange } from '../log/sealed-range.ts'
 import type { BucketWriter } from './bucket-writer.ts'
 import { expiredUpTo, fold, isExpired, splitAt } from './entry-tree.ts'
 import {
@@ -22,6 +21,8 @@ import { inOrderOnce } from './reading/whole-slice.ts'
 import type { RemoteLog } from './remote-log.ts'
 import { Repair } from './repair.ts'
 import { batchesOf, type SegmentContent, uploadSegment } from './segment-upload.ts'
+import { sharedEndOf } from './shared-end.ts'
+import { type StableRange, stableRange } from './stable-range.ts'
 import { takeOver } from './takeover.ts'
 import { bytesOf, isCopying, isDueToUpload } from './upload-schedule.ts'
 
@@ -55,6 +56,7 @@ export class RemoteLeader {
   #stored: StoredManifest | undefined
   /** Segments that the manifest does not list yet. They survive a write that fails. */
   #uploaded: Uploaded[] = []
+  #hasWritten = false
   #sweepAtMs: number
   /** Since when this leader has had nothing to upload. */
   #idleSinceMs: number
@@ -151,6 +153,8 @@ export class RemoteLeader {
       throw new ObjectStoreError('condition', reason)
     }
     const upload = (content: SegmentContent) => this.#upload(content)
+    // From the second write on, the manifest is this leader's own.
+    if (!this.#hasWritten) this.#knownEnd = await sharedEndOf(remote, manifest, this.#knownEnd)
     const entries = await takeOver(this.#writer, remote, manifest, this.#knownEnd, repair, upload)
     if (entries === undefined) return undefined
     const isCut = entries !== manifest.entries && manifest.entries.length > 0
@@ -183,9 +187,10 @@ export class RemoteLeader {
     const firstOffset = this.#uploaded.at(-1)?.segment.endOffset ?? startOffset
     do {
       const offset = this.#uploaded.at(-1)?.segment.endOffset ?? startOffset
-      if (!isCopying(partition.config) || !isDueToUpload(partition.log, offset, this.#nowMs)) {
-        return false
-      }
+      const isDue = this.#writer.isStopping
+        ? offset < partition.log.stableOffset
+        : isDueToUpload(partition.log, offset, this.#nowMs)
+      if (!isCopying(partition.config) || !isDue) return false
       if (this.#uploaded.length >= SEGMENTS_PER_WRITE) break
       if (!(await copies.run(() => this.#copy(offset, offset === firstOffset)))) return false
     } while (bucket.clock.monotonicMs() < untilMs)
@@ -200,7 +205,7 @@ export class RemoteLeader {
     const { log } = partition
     const isGone = () => offset < log.localLogStartOffset || log !== partition.log
     try {
-      const range = isGone() ? undefined : await log.sealedRange(offset)
+      const range = isGone() ? undefined : await stableRange(log, offset)
       if (range === undefined) return false
       const segment = await this.#upload({ batches: batchesOf(log, range), ...range })
       this.#uploaded.push({ segment, completeMs: this.#completeMsOf(range, segment) })
@@ -212,7 +217,11 @@ export class RemoteLeader {
   }
 
   /** As a follower, this replica may have got records long after they were acknowledged. */
-  #completeMsOf({ endOffset, appendedMs }: SealedRange, { newestMs }: Entry): number {
+  #completeMsOf({ endOffset, appendedMs }: StableRange, { newestMs }: Entry): number {
+    const { log } = this.#remote.partition
+    // The rest of its segment was left out.
+    const isCut = log.segmentsFrom(endOffset)[0]?.baseOffset !== endOffset
+    if (isCut && endOffset < log.logEndOffset) return -1
     const isOwn = endOffset > this.#remote.partition.leaderEpochStartOffset
     return Math.floor(isOwn ? appendedMs : Math.min(appendedMs, newestMs))
   }
@@ -353,6 +362,7 @@ export class RemoteLeader {
     this.#knownEnd = Math.max(this.#knownEnd, endOffset)
     this.#stored = undefined
     this.#stored = await writeManifest(store, next, previous)
+    this.#hasWritten = true
     this.#remote.adopt(this.#stored)
     this.#repair.written()
     return this.#stored

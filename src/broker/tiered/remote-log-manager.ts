@@ -1,14 +1,19 @@
+import { getOrMake } from '../../base/get-or-make.ts'
 import type { BrokerConfig } from '../../config/broker-config.ts'
 import { HOUR_MS } from '../../config/keys/row.ts'
 import { isTiering } from '../../config/tiering.ts'
-import type { Clock, Random, Timer } from '../../env/env.ts'
-import type { ObjectStore } from '../../env/object-store.ts'
+import type { Clock, Disk, Random, Timer } from '../../env/env.ts'
+import { ObjectStoreError } from '../../env/object-store.ts'
 import { TimeBudget } from '../../env/time-budget.ts'
 import type { ImageDelta } from '../metadata/image.ts'
 import { BucketWriter } from './bucket-writer.ts'
+import { completeBucket } from './completion.ts'
 import { deleteTopic, unknownTopicIds } from './deleted-topics.ts'
 import { Fence, type FenceOptions } from './fence.ts'
+import { asLeader, lastLedEpoch } from './last-leader.ts'
+import { Lease } from './lease.ts'
 import { Pages } from './pages.ts'
+import { readOnly } from './read-only-store.ts'
 import { RemoteReads } from './reading/remote-reads.ts'
 import { isBucketError, RemoteLog } from './remote-log.ts'
 import type { Bucket, TieredPartition } from './remote-segments.ts'
@@ -20,8 +25,10 @@ const MIN_INTERVAL_MS = 10
 const SEARCH_MS = HOUR_MS
 
 export interface RemoteLogManagerOptions extends FenceOptions {
-  readonly store: ObjectStore
-  /** Measures how long uploads take, if a test can move `clock`. */
+  readonly disk: Disk
+  /** The first log directory. */
+  readonly directory: string
+  /** For the lease and for how long uploads take, if a test can move `clock`. */
   readonly connectionClock?: Clock | undefined
   readonly random: Random
   readonly config: BrokerConfig
@@ -36,6 +43,9 @@ export class RemoteLogManager {
   readonly reads: RemoteReads
   /** If false, the bucket is only read. */
   readonly isTiering: boolean
+  /** If true, nothing is done in the background that needs more than reading. */
+  readonly isRehearsal: boolean
+  readonly writer: BucketWriter
   readonly #config: BrokerConfig
   readonly #host: TaskHost
   readonly #report: UploadReport
@@ -50,10 +60,21 @@ export class RemoteLogManager {
   #state: 'new' | 'running' | 'stopped' = 'new'
 
   constructor(options: RemoteLogManagerOptions) {
-    const { store, clock, random, logger, config, metadata, connectionClock = clock } = options
+    const { clock, random, logger, config, metadata, connectionClock = clock } = options
+    this.isRehearsal = config.get('ottla.rehearsal')
+    const store = this.isRehearsal ? readOnly(options.store) : options.store
     this.reads = new RemoteReads({ clock, config, logger })
     const bucket = { store, clock, metadata, pages: new Pages(store), reads: this.reads }
-    const writer = new BucketWriter({ bucket, config, logger, random, fence: new Fence(options) })
+    const fence = new Fence({ ...options, store })
+    const lease = new Lease({
+      ...options,
+      store,
+      clock: connectionClock,
+      requireOwner: () => fence.require(),
+      onHeld: () => this.#runSoon(this.tasks()),
+    })
+    const writer = new BucketWriter({ bucket, config, logger, random, fence, lease })
+    this.writer = writer
     this.bucket = bucket
     this.isTiering = isTiering(config)
     this.#config = config
@@ -64,6 +85,8 @@ export class RemoteLogManager {
       intervalMs: () => this.#intervalMs,
       onFailure: ({ remote: { partition } }, error) => {
         if (partition.isLeader) writer.totals.copyErrors++
+        // A stop names all that is left, with the reasons.
+        if (writer.isStopping) return
         this.#report.failed(error, { topic: partition.topic, partition: partition.index })
       },
     }
@@ -74,7 +97,7 @@ export class RemoteLogManager {
   }
 
   get totals(): Readonly<BucketWriter['totals']> {
-    return this.#host.writer.totals
+    return this.writer.totals
   }
 
   *tasks(): Generator<TieringTask> {
@@ -96,7 +119,10 @@ export class RemoteLogManager {
 
   /** Must be called once the metadata has caught up: an old image must not delete anything. */
   start(): void {
-    if (!this.isTiering || this.#state !== 'new') return
+    if (this.#state !== 'new') return
+    // The backup needs it too.
+    if (!this.isRehearsal) this.writer.lease.start()
+    if (!this.isTiering) return
     // A log may have been opened with metadata from before its topic became tiered.
     for (const { remote } of this.tasks()) remote.partition.log.doubtStart()
     this.#state = 'running'
@@ -104,9 +130,51 @@ export class RemoteLogManager {
     this.#tick()
   }
 
+  /**
+   * Ends the periodic work, and uploads the rest of the partitions that no other broker leads. For
+   * a broker that takes no more records.
+   */
+  async complete(limitMs: number): Promise<void> {
+    if (this.#state !== 'running' || this.isRehearsal) return
+    this.#state = 'stopped'
+    this.#timer?.cancel()
+    const { writer, connectionClock: clock } = this.#host
+    writer.isStopping = true
+    const standIns = new Map<TieringTask, TieringTask>()
+    const uploaderOf = (task: TieringTask) => {
+      const { partition } = task.remote
+      const ledEpoch = () =>
+        lastLedEpoch(partition, this.bucket.metadata.current, this.#config.get('node.id'))
+      const epoch = ledEpoch()
+      if (epoch === undefined) return []
+      if (partition.isLeader) return task
+      return getOrMake(standIns, task, () => {
+        const remote = new RemoteLog(
+          this.bucket,
+          asLeader(partition, epoch, () => ledEpoch() === epoch),
+        )
+        if (task.remote.endOffset !== undefined) remote.adopt(task.remote.stored)
+        return new TieringTask(this.#host, remote)
+      })
+    }
+    const tasks = () => [...this.tasks()].flatMap(uploaderOf)
+    await completeBucket({ clock, logger: writer.logger, tasks, limitMs })
+  }
+
+  /** Must follow the last change of the bucket. Never rejects. */
+  async leave(): Promise<void> {
+    try {
+      await this.writer.lease.leave()
+    } catch (error) {
+      // The lease runs out by itself.
+      if (!(error instanceof ObjectStoreError)) throw error
+    }
+  }
+
   stop(): void {
     this.#state = 'stopped'
     this.#timer?.cancel()
+    this.writer.lease.stop()
     this.reads.close()
     this.bucket.store.close()
   }
@@ -137,16 +205,16 @@ export class RemoteLogManager {
     clock.endOfTick(async () => {
       const budget = new TimeBudget(clock)
       for (const task of tasks) {
-        void task.run()
+        void (this.isRehearsal ? task.followStart() : task.run())
         if (budget.isOver()) await budget.pause()
       }
     })
   }
 
   async #deleteTopics(): Promise<void> {
-    if (this.#isDeleting || this.#state !== 'running') return
+    if (this.#isDeleting || this.#state !== 'running' || this.isRehearsal) return
     this.#isDeleting = true
-    const { writer } = this.#host
+    const { writer } = this
     const nowMs = this.bucket.clock.monotonicMs()
     try {
       if (nowMs >= this.#searchAtMs) {

@@ -13,6 +13,12 @@ export interface TaskHost {
   readonly onFailure: (task: TieringTask, error: Error) => void
 }
 
+interface Run {
+  readonly leader: RemoteLeader | undefined
+  isWantedAgain: boolean
+  ended?: Promise<void>
+}
+
 /** The background work for one replica of a tiered topic. */
 export class TieringTask {
   readonly remote: RemoteLog
@@ -23,7 +29,7 @@ export class TieringTask {
   readonly #host: TaskHost
   #leader: RemoteLeader | undefined
   /** The role in which the latest run began. A new role does not wait for a run that hangs. */
-  #running: { readonly leader: RemoteLeader | undefined; isWantedAgain: boolean } | undefined
+  #running: Run | undefined
   #isTending = false
 
   constructor(host: TaskHost, remote: RemoteLog) {
@@ -38,8 +44,51 @@ export class TieringTask {
     return lagOf(partition.log, this.#uploadedUpTo, bucket.clock.now())
   }
 
+  /** The offsets that the bucket may lack, if this replica is the one that uploads. */
+  get lacking(): { readonly from: number; readonly last: number } | undefined {
+    const { isLeader, config, log } = this.remote.partition
+    const from = this.#uploadedUpTo
+    if (!isLeader || !isCopying(config) || from >= log.logEndOffset) return undefined
+    return { from, last: log.logEndOffset - 1 }
+  }
+
+  /** True if a stop has nothing to do. A manifest that was only read may be that of another log. */
+  get isComplete(): boolean {
+    const { config, log } = this.remote.partition
+    if (!isCopying(config) || log.localLogStartOffset === log.logEndOffset) return true
+    return this.#leader?.hasClaimed === true && this.#uploadedUpTo >= log.stableOffset
+  }
+
   get #uploadedUpTo(): number {
-    return Math.max(this.remote.endOffset ?? 0, this.remote.partition.log.localLogStartOffset)
+    // What the bucket has at these offsets may be the records of the original.
+    const tieredEnd = this.#host.writer.lease.isOut ? 0 : (this.remote.endOffset ?? 0)
+    return Math.max(tieredEnd, this.remote.partition.log.localLogStartOffset)
+  }
+
+  /** Like `run`, but also waits for a run that has begun before. */
+  async complete(): Promise<void> {
+    await this.run()
+    await this.#running?.ended
+  }
+
+  /**
+   * For a rehearsal, instead of `run`: gives up the records that the original has deleted from the
+   * bucket, as a leader does that takes over. Never rejects.
+   */
+  async followStart(): Promise<void> {
+    const { remote } = this
+    const { log, closed } = remote.partition
+    if (closed || log.remotePart === undefined || this.#isTending) return
+    this.#isTending = true
+    this.failure = await this.#attempt(async () => {
+      await this.#host.writer.chores.run(() => remote.load())
+      if (remote.stored === undefined) return
+      const { entries, logStartOffset } = remote.stored.manifest
+      if (entries.length === 0) log.trustStart()
+      await log.advanceLogStart(Math.min(logStartOffset, log.localLogStartOffset))
+    })
+    this.#isTending = false
+    if (this.failure !== undefined) this.#host.onFailure(this, this.failure)
   }
 
   /** Starts what is due. Never rejects; resolves when that has ended, or at once if it runs. */
@@ -57,8 +106,14 @@ export class TieringTask {
       this.#running.isWantedAgain = true
       return
     }
-    const running = { leader, isWantedAgain: true }
+    const running: Run = { leader, isWantedAgain: true }
     this.#running = running
+    running.ended = this.#rounds(running)
+    await running.ended
+  }
+
+  async #rounds(running: Run): Promise<void> {
+    const { leader } = running
     let failure: Error | undefined
     while (running.isWantedAgain && this.#running === running && failure === undefined) {
       running.isWantedAgain = false
@@ -111,6 +166,7 @@ export class TieringTask {
     const isWanted = () =>
       partition.config['remote.storage.enable'] &&
       partition.log.isOpen &&
+      !writer.isStopping &&
       (!partition.isLeader || this.#leader?.hasClaimed === true)
     if (!isWanted() || !(await partition.log.exceedsLocalRetention(bucket.clock.now()))) return
     // A leader knows when there is nothing new in the bucket.

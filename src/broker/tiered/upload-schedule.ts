@@ -9,6 +9,8 @@ export interface UploadLag {
   /** Of sealed segments, as in Kafka. */
   readonly bytes: number
   readonly segments: number
+  /** With the active segment. */
+  readonly allBytes: number
   /** Age of the oldest record, also in the active segment. */
   readonly ms: number
 }
@@ -49,7 +51,7 @@ export function lagOf(log: Log, tieredEnd: number, nowMs: number): UploadLag {
   const segments = tieredEnd < log.logEndOffset ? log.segmentsFrom(tieredEnd) : []
   const sealed = segments.slice(0, -1)
   const ms = Math.max(0, nowMs - (segments[0]?.oldestMs ?? nowMs))
-  return { bytes: bytesOf(sealed), segments: sealed.length, ms }
+  return { bytes: bytesOf(sealed), segments: sealed.length, allBytes: bytesOf(segments), ms }
 }
 
 export function bytesOf(parts: readonly Pick<Segment, 'sizeBytes'>[]): number {

@@ -35,7 +35,7 @@ import { startSchemaValidator } from '../../launch/schema-validation.ts'
 import type { RunningServices } from '../../launch/service-host.ts'
 import { requireSecuredGateways, startServices } from '../../launch/services.ts'
 import { type ServiceUrls, urlsBy } from '../../launch/table.ts'
-import { banner } from '../banner.ts'
+import { banner, REHEARSAL } from '../banner.ts'
 import { ADVERTISED_LINE, READY_LINES, type ServeOptions } from '../options.ts'
 import { StartProgress } from '../start-progress.ts'
 import { styleFor, wantsColour } from '../style.ts'
@@ -266,6 +266,7 @@ function reportNotices(config: BrokerConfig, unused: UnusedVariables, logger: Lo
   if (unused.moot.length > 0) {
     logger.info({ variables: unused.moot }, 'variables for Java and for scripts are not needed')
   }
+  if (config.get('ottla.rehearsal')) logger.warn({}, `this is a rehearsal: ${REHEARSAL}`)
   const { notices } = config
   const unknown = [
     ...notices.unknown.map(({ key, source }) => `${key} (${source})`),

@@ -10,7 +10,7 @@ export type ToNode = { readonly type: 'isolate' } | { readonly type: 'heal' }
  */
 export type FromNode =
   | { readonly type: 'waiting'; readonly obstacles: readonly Obstacle[] }
-  | { readonly type: 'ready' }
+  | { readonly type: 'ready'; readonly isRehearsal?: boolean }
   | { readonly type: 'view'; readonly view: NodeView }
 
 /** The cluster as one node sees it. */

@@ -27,7 +27,8 @@ export class Supervised {
     this.#options = options
     // First, so that the supervisor knows the services of all nodes when the last is ready.
     this.#tellView()
-    options.tell({ type: 'ready' })
+    const isRehearsal = options.broker.context.config.get('ottla.rehearsal')
+    options.tell({ type: 'ready', ...(isRehearsal && { isRehearsal }) })
   }
 
   hear(message: unknown): void {

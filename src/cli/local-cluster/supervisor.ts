@@ -220,7 +220,8 @@ export class ClusterSupervisor {
     if (message.type === 'view') node.view = message.view
     else if (message.type === 'waiting') this.#waits(node, message.obstacles)
     else if (node.state === 'starting') {
-      this.#becomes(node, 'running', 'ready')
+      const what = message.isRehearsal ? 'ready for a rehearsal: it only reads the bucket' : 'ready'
+      this.#becomes(node, 'running', what)
       node.isStarted()
       if (this.#nodes.every(({ state }) => state === 'running')) this.#isReady()
     }

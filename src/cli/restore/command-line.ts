@@ -18,6 +18,9 @@ import { directoryOf } from './write-nodes.ts'
 export const restoreOptions = {
   'data-dir': { argument: 'DIR', doc: 'the new directory, missing or empty (default: ./data)' },
   'dry-run': { doc: 'only say what would be restored; changes and fences nothing' },
+  rehearse: {
+    doc: 'make a directory to try out: neither this command nor its nodes change the bucket, and nothing is fenced',
+  },
   'cluster-id': { argument: 'ID', doc: 'which cluster, if URL has several' },
   'skip-damaged': { doc: 'restore the rest if objects are damaged or missing' },
   nodes: { short: 'n', argument: 'N', doc: 'make N nodes, for ottla cluster --data-dir DIR' },
@@ -61,6 +64,7 @@ export function configOf(options: ParsedOptions, terminal: Terminal): BrokerConf
   }
   const set = [
     ...options.all('set'),
+    ...(options.has('rehearse') ? ['ottla.rehearsal=true'] : []),
     ...Object.entries(own).flatMap(([key, value]) =>
       value === undefined ? [] : `${STORE}${key}=${value}`,
     ),

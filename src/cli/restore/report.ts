@@ -5,6 +5,7 @@ import { counted, type Outcome } from './outcome.ts'
 /** What the command line adds to the outcome. */
 export interface Circumstances {
   readonly isDryRun: boolean
+  readonly isRehearsal: boolean
   /** As it was typed. */
   readonly to: string
   /** Commands that start the nodes. */
@@ -18,7 +19,7 @@ const BEYOND =
   'What came after COMPLETE UNTIL may be lost. LACKING counts it up to the last backup.'
 
 export function report(outcome: Outcome, circumstances: Circumstances): Output {
-  const { isDryRun, to, start } = circumstances
+  const { isDryRun, isRehearsal, to, start } = circumstances
   const rows = outcome.partitions
     .filter(({ source, topic }) => source !== 'none' && !isInternalTopic(topic))
     .map(({ topic, partition, startOffset, endOffset, completeUntil, lackingOffsets }) => {
@@ -36,7 +37,7 @@ export function report(outcome: Outcome, circumstances: Circumstances): Output {
     ...(isDryRun ? ['This was a dry run: nothing has changed.'] : nextSteps(circumstances)),
   ]
   return {
-    json: { dryRun: isDryRun, dataDir: to, ...outcome, start },
+    json: { dryRun: isDryRun, rehearsal: isRehearsal, dataDir: to, ...outcome, start },
     text: (style) => {
       const lines = (texts: readonly string[]) => `${texts.map(style.shown).join('\n')}\n`
       return (
@@ -94,9 +95,11 @@ function some(names: readonly string[]): string {
   return all.slice(0, MAX_NAMED).join(', ') + rest
 }
 
-function nextSteps({ start, advice }: Circumstances): string[] {
+function nextSteps({ isRehearsal, start, advice }: Circumstances): string[] {
   return [
-    'The old cluster is fenced: if it still runs, it changes nothing in the bucket. Stop it.',
+    isRehearsal
+      ? 'This is a rehearsal: nothing is fenced, and its nodes only read the bucket.'
+      : 'The old cluster is fenced: if it still runs, it changes nothing in the bucket. Stop it.',
     ...advice,
     ...(start.length === 1
       ? [`Start it with: ${start[0]}`]

@@ -1,3 +1,4 @@
+import { readOnly } from '../../broker/tiered/read-only-store.ts'
 import { DiskError } from '../../env/env.ts'
 import { ObjectStoreError } from '../../env/object-store.ts'
 import { fillDirectory, isFree } from '../new-directory.ts'
@@ -10,6 +11,7 @@ import type { RestoreOptions } from './restore-options.ts'
 import {
   claimBucket,
   type NewOwner,
+  nextOwner,
   readOwner,
   replaceManifests,
   requireOwner,
@@ -25,7 +27,8 @@ const MAX_ATTEMPTS = 5
  * If it fails or is killed, it can be repeated. Rejects with `RestoreError`, `ObjectStoreError`,
  * `DiskError` or `DirectoryInUse`.
  */
-export async function restoreCluster(options: RestoreOptions): Promise<Outcome> {
+export async function restoreCluster(given: RestoreOptions): Promise<Outcome> {
+  const options = given.isRehearsal ? { ...given, store: readOnly(given.store) } : given
   const { env, store, to, isDryRun, skipsDamaged } = options
   const notEmpty = new RestoreError(`${to} is not empty. Choose another --data-dir`)
   if (!isDryRun && !isFree(env.disk, to)) throw notEmpty
@@ -36,7 +39,12 @@ export async function restoreCluster(options: RestoreOptions): Promise<Outcome> 
   if (!skipsDamaged) trial.damage.requireNone()
   if (isDryRun) return outcomeOf(trial)
   const outcome = await fillDirectory(env.disk, to, async () => {
-    const owner = await claimBucket(options, trial, former)
+    const owner = nextOwner(options, trial, former)
+    if (options.isRehearsal) {
+      await writeNodes(options, trial, owner, recordsOf(options, trial, owner))
+      return outcomeOf(trial)
+    }
+    await claimBucket(options, clusterId, former, owner)
     return continueAs(owner, options, clusterId).catch((error: unknown) => {
       if (!(error instanceof ObjectStoreError || error instanceof DiskError)) throw error
       throw new RestoreError(
@@ -53,14 +61,18 @@ async function continueAs(
   options: RestoreOptions,
   clusterId: string,
 ): Promise<Outcome> {
-  const { brokerIds, controllerIds } = options.layout
   const plan = await takeManifests(owner, options, clusterId)
-  const isAlone = brokerIds.length + controllerIds.length === 1
-  const records = [...restoredRecords(plan, owner.generation, brokerIds, isAlone)]
+  const records = recordsOf(options, plan, owner)
   await writeBackup(options, plan, owner, records)
   await writeNodes(options, plan, owner, records)
   await requireOwner(options.store, clusterId, owner)
   return outcomeOf(plan)
+}
+
+function recordsOf({ layout }: RestoreOptions, plan: Plan, { generation }: NewOwner) {
+  const { brokerIds, controllerIds } = layout
+  const isAlone = brokerIds.length + controllerIds.length === 1
+  return [...restoredRecords(plan, generation, brokerIds, isAlone)]
 }
 
 /** Reads the bucket again, since the old cluster may have uploaded more until it was fenced. */

@@ -13,6 +13,8 @@ export interface RestoreOptions {
   /** Say where the bucket is, for the new nodes. They have no secret. */
   readonly storeSettings: Pairs
   readonly isDryRun: boolean
+  /** If true, the directories are written, but the bucket is only read, by their nodes too. */
+  readonly isRehearsal: boolean
   readonly skipsDamaged: boolean
   readonly onProgress: (step: string, done: number, total: number) => void
 }

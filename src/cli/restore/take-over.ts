@@ -45,15 +45,19 @@ export async function readOwner(
   return { etag: stored?.etag, generation: owner?.generation ?? 0 }
 }
 
+export function nextOwner({ env }: RestoreOptions, plan: Plan, former: FormerOwner): NewOwner {
+  const generation = Math.max(former.generation, plan.lastGeneration) + 1
+  return { generation, origin: newOrigin(env.random), sinceMs: env.clock.now() }
+}
+
 /** From here on, the old cluster begins no change of the bucket. */
 export async function claimBucket(
   { store, env }: RestoreOptions,
-  { clusterId, lastGeneration }: Plan,
-  { etag, generation: former }: FormerOwner,
-): Promise<NewOwner> {
+  clusterId: string,
+  { etag }: FormerOwner,
+  owner: NewOwner,
+): Promise<void> {
   await requireConditions(store, `${clusterId}/probe-restore`, randomUuid(env.random))
-  const generation = Math.max(former, lastGeneration) + 1
-  const owner = { generation, origin: newOrigin(env.random), sinceMs: env.clock.now() }
   const condition = etag === undefined ? { ifAbsent: true as const } : { ifMatch: etag }
   try {
     await store.write(ownerKey(clusterId), encodeOwner(owner), condition)
@@ -62,7 +66,6 @@ export async function claimBucket(
     // Only the answer may have been lost.
     await requireOwner(store, clusterId, owner)
   }
-  return owner
 }
 
 export async function requireOwner(

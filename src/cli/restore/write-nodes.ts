@@ -35,7 +35,8 @@ export async function writeNodes(
     incarnationId: randomUuid(random),
     path: directoryOf(to, layout, nodeId),
   }))
-  const settings = formatRestoredSettings([...storeSettings, ...plan.backup.settings])
+  const rehearsal = options.isRehearsal ? [['ottla.rehearsal', 'true'] as const] : []
+  const settings = formatRestoredSettings([...rehearsal, ...storeSettings, ...plan.backup.settings])
   for (const { path } of nodes) {
     await beginDirectory(disk, path)
     await disk.replaceWhole(`${path}/${RESTORED_SETTINGS}`, settings)

@@ -10,4 +10,24 @@ export const backupKeys = {
     dynamic: 'cluster',
     doc: 'How often the offsets of groups are copied to ottla.remote.storage.url, if they have changed. Topics, configs, users, ACLs and schemas are copied soon after a change, and at least as often.',
   },
+  'ottla.remote.lease.ms': {
+    type: 'long',
+    default: 30_000,
+    min: 1_000,
+    max: DAY_MS,
+    doc: 'For how long a cluster must have been silent in the bucket before a copy of its disks may change it. Brokers renew their lease four times as often.',
+  },
+  'ottla.remote.stop.timeout.ms': {
+    type: 'long',
+    default: 20_000,
+    min: 0,
+    max: DAY_MS,
+    dynamic: 'cluster',
+    doc: 'Until how long after the beginning of a clean stop a broker uploads what the bucket lacks. Keep it 10 s below the time after which the process is killed.',
+  },
+  'ottla.rehearsal': {
+    type: 'boolean',
+    default: false,
+    doc: 'For trying a copy or a restore while the original runs: the bucket is only read, and mirrors, connectors, webhooks and push subscriptions do not run.',
+  },
 } as const satisfies KeyRows

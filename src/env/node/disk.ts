@@ -1,4 +1,5 @@
 import fs from 'node:fs'
+import os from 'node:os'
 import path from 'node:path'
 import { type DirectoryEntry, type DirectoryLock, type Disk, DiskError } from '../env.ts'
 import { lockDirectory } from './directory-lock.ts'
@@ -113,6 +114,22 @@ export class NodeDisk implements Disk {
   lockDirectory(directory: string): Promise<DirectoryLock> {
     return lockDirectory(directory)
   }
+
+  identityOf(directory: string): string {
+    try {
+      const { dev, ino } = fs.statSync(directory, { bigint: true })
+      return `${bootId()}:${dev}:${ino}`
+    } catch (error) {
+      throw diskError(error, directory, 'stat')
+    }
+  }
+}
+
+/** Systems other than Linux have only the minute in which the machine started. */
+function bootId(): string {
+  const file = '/proc/sys/kernel/random/boot_id'
+  if (fs.existsSync(file)) return fs.readFileSync(file, 'utf8').trim()
+  return `${os.hostname()}@${Math.round((Date.now() / 1_000 - os.uptime()) / 60)}`
 }
 
 /**

@@ -80,7 +80,7 @@ it('a restore names the mirrors that it lacks, and their topics take writes', as
   const old = await site.start()
   await old.ask(`mirror create west -s ${source.address}`)
   await expect.poll(() => old.tiered('events', 1).then(() => true), OFTEN).toBe(true)
-  await old.broker.stop()
+  await old.broker.stop('alone')
 
   const { node, outcome } = await site.restored()
   expect(outcome.lacking).toContainEqual(expect.stringContaining('the mirror west: '))

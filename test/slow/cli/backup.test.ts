@@ -1,4 +1,4 @@
-import { mkdtempSync, rmSync } from 'node:fs'
+import { mkdtempSync, readdirSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { describe, expect, it, onTestFinished } from 'vitest'
@@ -31,12 +31,13 @@ const QUICK_UPLOADS = '--set=remote.log.manager.task.interval.ms=100'
 /** A reader of the page, in an empty directory, with the node or cluster that was started last. */
 class Reader {
   readonly #directory = mkdtempSync(join(tmpdir(), 'ottla-backup-'))
+  readonly #servers: OttlaProcess[] = []
   #server: OttlaProcess | undefined
   #brokers = ''
 
   constructor() {
     onTestFinished(async () => {
-      await this.stop('SIGKILL')
+      while (this.#servers.length > 0) await this.stop('SIGKILL')
       rmSync(this.#directory, { recursive: true, force: true })
     })
   }
@@ -49,20 +50,30 @@ class Reader {
       [...line.split(' '), ...ports, ...FEW_PARTITIONS, QUICK_UPLOADS],
       this.#directory,
     )
+    this.#servers.push(server)
     this.#server = server
     this.#brokers = isCluster
       ? (await server.prints(/127\.0\.0\.1:\d+(,127\.0\.0\.1:\d+){2}/))[0]
       : (await server.ready()).addresses.join()
   }
 
-  async stop(signal: NodeJS.Signals = 'SIGTERM'): Promise<void> {
-    this.#server?.process.kill(signal)
-    await this.#server?.end()
+  /** Stops the latest that runs, and resolves to its log. */
+  async stop(signal: NodeJS.Signals = 'SIGTERM'): Promise<string> {
+    const server = this.#servers.pop()
+    server?.process.kill(signal)
+    return (await server?.end())?.stdout ?? ''
+  }
+
+  /** The names of the objects in the bucket, but for those that a running node rewrites. */
+  objects(): string[] {
+    const names = readdirSync(join(this.#directory, 'bucket'), { recursive: true }).map(String)
+    return names.filter((name) => /\.(log|index)$|stray|backup.\d+$|lease-\d+$/.test(name)).sort()
   }
 
   /** Runs the commands of a section, or some of them. Rejects if one fails. */
   async follow(heading: string, from = 0, to = Infinity): Promise<void> {
-    for (const line of sections.get(heading)!.slice(from, to)) {
+    for (const written of sections.get(heading)!.slice(from, to)) {
+      const line = written.replace(/ (--port |-b localhost:)9192/, '')
       if (/^ottla (serve|cluster) /.test(line)) {
         await this.start(line.slice('ottla '.length))
         continue
@@ -130,7 +141,8 @@ describe('docs/operating/backup.md', () => {
   it('has no commands but those that are run here', () => {
     expect([...sections.keys()]).toEqual([
       ...['In a bucket', 'Restoring from the bucket', 'Restoring several nodes'],
-      ...['A stopped node', 'A running node', 'Restoring a node', 'A cluster', 'Single topics'],
+      ...['A stopped node', 'A running node', 'Restoring a node', 'A cluster'],
+      ...['Rehearsing', 'Single topics'],
     ])
   })
 
@@ -142,16 +154,42 @@ describe('docs/operating/backup.md', () => {
     const read = () => reader.ask('consume events --from start --exit')
     for (const value of ['a', 'b', 'c']) await produce(value)
     await reader.tiered('events', 2)
-    await reader.stop()
+    await reader.stop('SIGKILL')
     await reader.follow('Restoring from the bucket')
     expect(await read()).toBe('a\nb\n')
 
     for (const value of ['d', 'e']) await produce(value)
-    await reader.tiered('events', 3)
     await reader.stop()
     await reader.follow('Restoring several nodes')
     await produce('f')
-    expect(await read()).toBe('a\nb\nd\nf\n')
+    expect(await read()).toBe('a\nb\nd\ne\nf\n')
+  })
+
+  it('rehearses from a disk and from the bucket, beside a node that was killed before', async () => {
+    const reader = new Reader()
+    const read = () => reader.ask('consume orders --from start --exit')
+    await reader.follow('In a bucket', 0, 1)
+    await reader.ask('topic create orders -c remote.storage.enable=true -c local.retention.ms=1')
+    await reader.ask('produce orders -v a')
+    await reader.tiered('orders', 1)
+    await reader.follow('A running node')
+    await reader.stop('SIGKILL')
+    await reader.follow('In a bucket', 0, 1)
+    await reader.ask('produce orders -v b')
+    await reader.tiered('orders', 2)
+    const before = reader.objects()
+
+    await reader.follow('Rehearsing', 0, 3)
+    expect(await read()).toBe('a\n')
+    await reader.ask('topic delete orders')
+    expect(await reader.stop()).toContain('this is a rehearsal')
+    await reader.follow('Rehearsing', 3)
+    await reader.ask('produce orders -v x')
+    expect(await read()).toBe('a\nb\nx\n')
+    expect(await reader.stop()).toContain('this is a rehearsal')
+    expect(reader.objects()).toEqual(before)
+    // It has neither waited for its own lease nor been fenced.
+    expect(await reader.stop()).not.toMatch(/"level":"(warn|error)".*(lease|fenced|upload)/)
   })
 
   it('restores a stopped node, and single topics of that into an empty one', async () => {

@@ -24,7 +24,7 @@ it('a query that had read further skips none of the records that get those offse
   const stateOf = () => old.broker.context.replicas.partitions()
   const isStable = () => [...stateOf()].every((it) => it.lastStableOffset === it.log.logEndOffset)
   await expect.poll(isStable, OFTEN).toBe(true)
-  await old.broker.stop()
+  await old.broker.stop('alone')
 
   const { node, outcome } = await site.restored()
   expect(outcome.movedQueries).toEqual(['test'])

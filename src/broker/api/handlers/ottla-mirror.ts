@@ -19,6 +19,9 @@ export const ottlaMirror: Handler<'OttlaMirror'> = async (context, request) => {
     if (mirrors === undefined) {
       throw new KafkaError(ErrorCode.UNSUPPORTED_VERSION, 'this broker cannot run mirrors')
     }
+    if (context.broker.config.get('ottla.rehearsal')) {
+      throw new KafkaError(ErrorCode.POLICY_VIOLATION, 'a rehearsal runs no mirrors')
+    }
     const mirroring = await mirrors.load()
     if (mirroring !== undefined) return await mirroring.handle(request)
     throw new KafkaError(ErrorCode.COORDINATOR_NOT_AVAILABLE, 'the broker is starting or stopping')

@@ -33,6 +33,7 @@ const MADE_FOR_PEOPLE = [RestoreError, ObjectStoreError, UnreadableObject]
 export const command: Noun = {
   examples: [
     ['ottla restore s3://backups/prod --dry-run', 'what would be restored, and what is lacking'],
+    ['ottla restore s3://backups/prod --data-dir trial --rehearse', 'while the cluster runs'],
     ['ottla restore s3://backups/prod --data-dir /var/lib/ottla', ''],
     ['ottla restore file:/mnt/backups --data-dir cluster-data --nodes 3', ''],
   ],
@@ -63,6 +64,7 @@ async function restore(options: ParsedOptions, context: ToolContext): Promise<Ou
   const layout = layoutOf(options, config)
   const [to = ''] = config.get('log.dirs')
   const isDryRun = options.has('dry-run')
+  const isRehearsal = config.get('ottla.rehearsal')
   const settings = storeSettingsOf(config)
   assert(settings !== undefined, 'the URL is set')
   const store = await openObjectStore(settings)
@@ -75,11 +77,12 @@ async function restore(options: ParsedOptions, context: ToolContext): Promise<Ou
       layout,
       storeSettings: rememberedOf(config, terminal),
       isDryRun,
+      isRehearsal,
       skipsDamaged: options.has('skip-damaged'),
       onProgress: progressIn(context),
     })
     const start = startCommands(options, to, layout)
-    return report(outcome, { isDryRun, to, start, advice: adviceOn(outcome, config) })
+    return report(outcome, { isDryRun, isRehearsal, to, start, advice: adviceOn(outcome, config) })
   } finally {
     store.close()
   }

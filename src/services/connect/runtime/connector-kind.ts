@@ -50,8 +50,10 @@ export class ConnectorKind implements JobKind {
     return `Connector ${name} not found`
   }
 
-  whyUnable(): undefined {
-    return undefined
+  whyUnable(): string | undefined {
+    return this.#context.config.get('ottla.rehearsal')
+      ? 'a rehearsal runs no connectors'
+      : undefined
   }
 
   /** As in Kafka Connect, the offsets stay for a later connector of the same name. */

@@ -39,8 +39,8 @@ export class Dispatcher {
 
   /** Acts on the subscriptions as the store has them now. */
   reconcile(): void {
-    const { store, client } = this.#surroundings
-    if (this.#isClosed) return
+    const { store, client, config } = this.#surroundings
+    if (this.#isClosed || config.get('ottla.rehearsal')) return
     const { all } = store
     const isIdle =
       store.isLoaded && all.length + store.leftGroups.size + this.#deliveries.size === 0

@@ -18,7 +18,9 @@ async function setUp(site = new Site()) {
   const node = await site.start({ clusterClock: clock })
   await clock.settle()
   const written: string[] = []
-  site.bucket.onChange = ({ key }) => written.push(key.slice(FOLDER.length).split('/')[0]!)
+  site.bucket.onChange = ({ key }) => {
+    if (key.startsWith(FOLDER)) written.push(key.slice(FOLDER.length).split('/')[0]!)
+  }
   /** Returns the kinds of objects that change meanwhile. */
   const after = async (ms: number) => {
     written.length = 0
@@ -41,7 +43,12 @@ function metricsOf({ broker }: SiteNode): Record<string, number | undefined> {
 
 it('uploads metadata soon, groups at the interval, and nothing that has not changed', async () => {
   const { site, node, after } = await setUp()
-  expect(site.keys(/./)).toEqual([`${FOLDER}brokers/1`, `${FOLDER}metadata`, `${CLUSTER_ID}/owner`])
+  expect(site.keys(/./)).toEqual([
+    `${FOLDER}brokers/1`,
+    `${FOLDER}metadata`,
+    `${CLUSTER_ID}/lease-0`,
+    `${CLUSTER_ID}/owner`,
+  ])
   await node.ask('topic create orders')
   await node.ask('group seek billing -t orders --to 0')
   expect(await after(2_000)).toEqual(['metadata'])
@@ -133,18 +140,11 @@ it.each(['lose answer', 'repeat'] as const)('goes on after the fault "%s"', asyn
   expect(site.bucket.get(`${FOLDER}metadata`)?.body.includes('second')).toBe(true)
 })
 
-it('a stop uploads the rest, but waits only a few seconds for a bucket that hangs', async () => {
-  const first = await setUp()
-  await first.node.ask('topic create orders')
-  await first.node.broker.stop()
-  expect(first.site.bucket.get(`${FOLDER}metadata`)?.body.includes('orders')).toBe(true)
-
-  const { site, node, after } = await setUp()
-  site.bucket.outage = 'hang'
-  const stopped = node.broker.stop()
-  await after(3_000)
-  await stopped
-  expect(node.log.map(({ message }) => message)).toContain('stopping without a last backup')
+it('a stop uploads the rest', async () => {
+  const { site, node } = await setUp()
+  await node.ask('topic create orders')
+  await node.broker.stop()
+  expect(site.bucket.get(`${FOLDER}metadata`)?.body.includes('orders')).toBe(true)
 })
 
 it('a cluster that begins anew under the same id leaves the backup alone', async () => {

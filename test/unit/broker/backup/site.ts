@@ -10,6 +10,7 @@ import { MemoryDisk } from '../../../../src/env/memory/memory-disk.ts'
 import { NodeClock } from '../../../../src/env/node/clock.ts'
 import { NodeNetwork } from '../../../../src/env/node/network.ts'
 import { NodeRandom } from '../../../../src/env/node/random.ts'
+import type { ObjectStore } from '../../../../src/env/object-store.ts'
 import { quietLogger } from '../../../../src/env/quiet-logger.ts'
 import { startMirroring } from '../../../../src/launch/mirroring.ts'
 import { clusterClient } from '../../../cluster-client.ts'
@@ -43,12 +44,25 @@ export class SiteNode {
   readonly log: readonly LogLine[]
   readonly client: KafkaClient
   readonly address: string
+  /** The keys that it has tried to write or delete. */
+  readonly changes: readonly string[]
 
-  constructor(broker: Broker, log: readonly LogLine[], client: KafkaClient, address: string) {
+  constructor(
+    broker: Broker,
+    log: readonly LogLine[],
+    client: KafkaClient,
+    address: string,
+    changes: readonly string[],
+  ) {
+    this.changes = changes
     this.broker = broker
     this.log = log
     this.client = client
     this.address = address
+  }
+
+  said(level: string): string[] {
+    return this.log.filter((line) => line.level === level).map(({ message }) => message)
   }
 
   /** Runs `ottla LINE`, which must succeed. */
@@ -94,6 +108,7 @@ export class Site {
       clusterClock,
     } = options
     const log: LogLine[] = []
+    const changes: string[] = []
     const network = new NodeNetwork({ logger: quietLogger })
     const logger = recordingLogger(log, ['info', 'warn', 'error'])
     const broker = await Broker.start({
@@ -107,7 +122,7 @@ export class Site {
       },
       clusterClock,
       lifecyclePollMs: 20,
-      openObjectStore: this.bucket.open,
+      openObjectStore: async () => this.connect(changes),
       startMirroring,
       dataDirs: [directory, ...others],
       config: BrokerConfig.of({
@@ -132,7 +147,20 @@ export class Site {
       this.bucket.release()
       await broker.stop('alone')
     })
-    return new SiteNode(broker, log, client, address)
+    return new SiteNode(broker, log, client, address, changes)
+  }
+
+  /** Returns a store that adds to `changes` the keys that it is asked to write or delete. */
+  connect(changes: string[]): ObjectStore {
+    const store = this.bucket.connect()
+    for (const name of ['write', 'upload', 'delete'] as const) {
+      const call = store[name].bind(store) as (...given: unknown[]) => never
+      store[name] = (keys: string | readonly string[], ...rest: unknown[]) => {
+        changes.push(...[keys].flat())
+        return call(keys, ...rest)
+      }
+    }
+    return store
   }
 
   /** Restores a single node into `/data` of the disk. */
@@ -145,6 +173,7 @@ export class Site {
       layout: { brokerIds: [1], controllerIds: [], isCluster: false },
       storeSettings: [],
       isDryRun: false,
+      isRehearsal: false,
       skipsDamaged: false,
       onProgress: () => undefined,
       ...options,

@@ -203,8 +203,10 @@ export class ReplicaNode {
     })
     const store = this.#cluster.bucket?.connect(clock)
     const origin = () => 'origin'
+    const [directory = ''] = DIRECTORIES
     replicas.remoteLogs =
-      store && new RemoteLogManager({ ...env, store, config, metadata, replicas, origin })
+      store &&
+      new RemoteLogManager({ ...env, store, config, metadata, replicas, origin, directory })
     replicas.start()
     const sessions = new FetchSessions(config, clock, random)
     controller.register(this.id, { unclean })

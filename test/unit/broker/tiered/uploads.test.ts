@@ -38,12 +38,15 @@ describe('uploads', () => {
     expect(await cluster.letters()).toBe('a'.repeat(10))
   })
 
-  it('ask nothing of the bucket while there is nothing to do', async () => {
+  it('only renew the lease while there is nothing to do', async () => {
     const cluster = await tiered()
     await cluster.pass(15 * INTERVAL_MS)
     const { length } = cluster.bucket.calls
-    await cluster.pass(10 * INTERVAL_MS)
-    expect(cluster.bucket.calls.slice(length)).toEqual([])
+    await cluster.pass(7.5 * INTERVAL_MS)
+    const calls = cluster.bucket.calls
+      .slice(length)
+      .map(({ operation, key }) => `${operation} ${key}`)
+    expect(calls).toEqual(['read cluster/owner', 'read cluster/lease-0', 'write cluster/lease-0'])
   })
 
   it('read no page to find that nothing has expired: the cache cannot hold one of each', async () => {

@@ -18,7 +18,7 @@ async function withEvents(site = new Site()) {
 
 async function lost() {
   const { site, old } = await withEvents()
-  await old.broker.stop()
+  await old.broker.stop('alone')
   return site
 }
 
@@ -44,7 +44,7 @@ describe('a restored cluster', () => {
     })
     const before = await seenIn(old)
     const producerId = await old.broker.context.controller.allocateProducerId()
-    await old.broker.stop()
+    await old.broker.stop('alone')
 
     const { node, outcome } = await site.restored()
     expect(await seenIn(node)).toEqual(before)
@@ -70,7 +70,7 @@ describe('a restored cluster', () => {
     await old.ask('group seek behind -t events --to 1')
     await old.ask('group seek ahead -t events --to 4')
     await moveShareGroup(old.client, 'workers', [{ topic: 'events', partition: 0, offset: 4 }])
-    await old.broker.stop()
+    await old.broker.stop('alone')
 
     const { node, outcome } = await site.restored()
     const moved = { topic: 'events', partition: 0, from: 4, to: 3 }
@@ -79,7 +79,7 @@ describe('a restored cluster', () => {
     site.bucket.faultOf = ({ key }) => (key.includes('/backup/') ? 'fail' : undefined)
     await node.write('events', 'e', 'f', 'g')
     await node.tiered('events', 5)
-    await node.broker.stop()
+    await node.broker.stop('alone')
     site.bucket.faultOf = () => undefined
 
     const again = (await site.restored()).node
@@ -111,7 +111,7 @@ describe('a restored cluster', () => {
     await expect.poll(() => Date.now(), OFTEN).toBeGreaterThan(lastMs + 1)
     await producer.commit()
     await old.tiered('events', 3)
-    await old.broker.stop()
+    await old.broker.stop('alone')
 
     const { node, outcome, disk } = await site.restored()
     expect(outcome.partitions.find(({ topic }) => topic === 'events')?.abortedFrom).toEqual([1])
@@ -134,14 +134,14 @@ describe('a restored cluster', () => {
   it('has the topics that are newer than the backup, not those that they replaced', async () => {
     const { site, old: first } = await withEvents()
     await first.ask('topic create again')
-    await first.broker.stop()
+    await first.broker.stop('alone')
     const { node: old } = await site.restored()
     site.bucket.faultOf = ({ key }) => (key.includes('/backup/') ? 'fail' : undefined)
     await old.ask('topic delete again')
     await old.ask(`topic create again -p 2 -c retention.ms=-1 ${TIERED}`)
     await old.write('again', 'x', 'y')
     await old.tiered('again', 1)
-    await old.broker.stop()
+    await old.broker.stop('alone')
     site.bucket.faultOf = () => undefined
 
     const { node, outcome } = await site.restored()
@@ -164,7 +164,7 @@ describe('the old cluster', () => {
     const isFenced = () => old.log.some(({ message }) => message.includes('cluster is fenced'))
     await expect.poll(isFenced, OFTEN).toBe(true)
     await old.ask('topic delete events')
-    await old.broker.stop()
+    await old.broker.stop('alone')
     expect(site.content()).toEqual(before)
     expect(await (await site.start({ disk })).read('events')).toEqual(['a', 'b', 'c'])
   })
@@ -307,7 +307,7 @@ describe('a restore', () => {
     await old.ask(`topic create events ${TIERED}`)
     await old.write('events', 'a', 'b')
     await old.tiered('events', 1)
-    await old.broker.stop()
+    await old.broker.stop('alone')
     // As if it was killed before its first list of partitions.
     site.bucket.remove(`${CLUSTER_ID}/backup/0/brokers/1`)
     expect((await site.restore(new MemoryDisk(), { skipsDamaged: true })).lacking).toEqual([
@@ -319,7 +319,7 @@ describe('a restore', () => {
   it('warns of records past their retention, and they can be kept as it says', async () => {
     const { site, old } = await withEvents()
     const settings = { 'remote.log.storage.system.enable': 'false' }
-    await old.broker.stop()
+    await old.broker.stop('alone')
     const first = new MemoryDisk()
     await site.restore(first)
     const reading = await site.start({ disk: first, settings })

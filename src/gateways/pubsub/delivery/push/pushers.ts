@@ -46,7 +46,7 @@ export class Pushers {
 
   /** Acts on the subscriptions as the store has them now. */
   reconcile(): void {
-    if (this.#isClosed) return
+    if (this.#isClosed || this.#surroundings.context.config.get('ottla.rehearsal')) return
     const all = this.#surroundings.store.subscriptions.all().filter(isPushed)
     if (all.length === 0) this.#leave()
     else if (!this.#isAlone) this.#roster ??= this.#join()

@@ -1,0 +1,80 @@
+import { groupBy } from '../../base/group-by.ts'
+import { inChunks } from '../../base/in-chunks.ts'
+import { sideBySide } from '../../base/side-by-side.ts'
+import type { Clock, Logger, Timer } from '../../env/env.ts'
+import { pause, within } from '../../env/pause.ts'
+import type { TieringTask } from './tiering-task.ts'
+
+/** Partitions that are worked on at the same time. */
+const AT_ONCE = 64
+/** The store repeats requests by itself, so more would only delay a stop without a bucket. */
+const ATTEMPTS = 3
+const RETRY_MS = 100
+const PROGRESS_MS = 2_000
+const NAMES_PER_LINE = 100
+
+export interface CompletionOptions {
+  readonly clock: Clock
+  readonly logger: Logger
+  /** Returns those of the partitions that no other broker uploads. */
+  readonly tasks: () => readonly TieringTask[]
+  readonly limitMs: number
+}
+
+/** Uploads what the bucket lacks when the broker stops, and names what is left. */
+export async function completeBucket(options: CompletionOptions): Promise<void> {
+  const { clock, logger, tasks, limitMs } = options
+  const behind = () => tasks().filter(({ lacking }) => lacking !== undefined)
+  const figures = (some = behind()) => ({
+    partitions: some.length,
+    bytes: some.reduce((sum, { lag }) => sum + (lag?.allBytes ?? 0), 0),
+  })
+  const first = figures()
+  const startMs = clock.monotonicMs()
+  let timer: Timer | undefined
+  const tell = () => {
+    const leftSeconds = Math.round((startMs + limitMs - clock.monotonicMs()) / 1_000)
+    logger.info({ ...figures(), leftSeconds }, 'uploading what the bucket lacks')
+    timer = clock.after(PROGRESS_MS, tell)
+  }
+  if (first.partitions > 0) tell()
+  let isLate = false
+  const work = async () => {
+    for (let attempt = 0; attempt < ATTEMPTS && !isLate; attempt++) {
+      const due = tasks().filter(({ isComplete }) => !isComplete)
+      if (due.length === 0) return
+      if (attempt > 0) await pause(clock, RETRY_MS)
+      await sideBySide(due, AT_ONCE, async (task) => (isLate ? undefined : task.complete()))
+    }
+  }
+  await within(clock, limitMs, work(), () => {
+    isLate = true
+  })
+  timer?.cancel()
+  const left = behind()
+  if (left.length === 0 && first.partitions > 0) {
+    const tookMs = Math.round(clock.monotonicMs() - startMs)
+    logger.info({ ...first, tookMs }, 'the bucket has all records of the tiered partitions')
+  }
+  for (const [reason, some] of groupBy(left, (task) => reasonOf(task, isLate))) {
+    for (const named of inChunks(some, NAMES_PER_LINE)) {
+      logger.warn(
+        { reason, ...figures(named), offsets: named.map(describe) },
+        'stopping with records that were not uploaded: keep this disk',
+      )
+    }
+  }
+}
+
+function reasonOf({ failure, lacking, remote }: TieringTask, isLate: boolean): string {
+  const { stableOffset, highWatermark } = remote.partition.log
+  if (lacking !== undefined && lacking.from >= stableOffset) {
+    return stableOffset < highWatermark ? 'a transaction is open' : 'they are not committed yet'
+  }
+  if (failure !== undefined) return failure.message
+  return isLate ? 'ottla.remote.stop.timeout.ms has run out' : 'the leader has not taken over yet'
+}
+
+function describe({ lacking, remote: { partition } }: TieringTask): string {
+  return `${partition.topic}-${partition.index}: ${lacking?.from} to ${lacking?.last}`
+}

@@ -1,0 +1,17 @@
+import { type ObjectStore, ObjectStoreError } from '../../env/object-store.ts'
+
+/** The store of a rehearsal. No change gets through, whoever asks for it. */
+export function readOnly(store: ObjectStore): ObjectStore {
+  const refuse = () =>
+    Promise.reject(new ObjectStoreError('settings', `a rehearsal changes nothing in ${store.url}`))
+  return {
+    url: store.url,
+    read: (key) => store.read(key),
+    readRange: (...range) => store.readRange(...range),
+    list: (prefix, options) => store.list(prefix, options),
+    write: refuse,
+    upload: refuse,
+    delete: refuse,
+    close: () => store.close(),
+  }
+}

@@ -1,0 +1,36 @@
+import type { Log } from '../log/log.ts'
+import { batchesOf, type SegmentContent } from './segment-upload.ts'
+
+export type StableRange = Omit<SegmentContent, 'batches'>
+
+/**
+ * Describes a segment from `baseOffset` up to its end or to the last stable offset. So a stop can
+ * upload the active one as it is, and the records before an open transaction. Resolves to undefined
+ * if there is nothing.
+ */
+export async function stableRange(log: Log, baseOffset: number): Promise<StableRange | undefined> {
+  const endOffset = log.stableOffset
+  const [segment, next] = log.segmentsFrom(baseOffset)
+  if (segment === undefined) return undefined
+  if (next !== undefined && next.baseOffset <= endOffset) return log.sealedRange(baseOffset)
+  const isWhole = segment.baseOffset === baseOffset && endOffset === log.logEndOffset
+  let sizeBytes = isWhole ? segment.sizeBytes : 0
+  // A power failure must not take from the log what the bucket has.
+  await log.flush()
+  if (!isWhole) {
+    for await (const { length } of batchesOf(log, { baseOffset, endOffset })) sizeBytes += length
+  }
+  if (sizeBytes === 0) return undefined
+  const aborted = await abortedIn(log, baseOffset, endOffset)
+  if (aborted === undefined) return undefined
+  const producers = await log.producersAt(endOffset)
+  return { baseOffset, endOffset, sizeBytes, appendedMs: segment.appendedMs, aborted, producers }
+}
+
+/** Only a sealed segment tells where its aborted transactions end. */
+async function abortedIn(log: Log, baseOffset: number, endOffset: number) {
+  if ((await log.abortedTransactions(baseOffset, endOffset)).length === 0) return []
+  if (log.segmentsFrom(baseOffset).length === 1) await log.seal()
+  const whole = await log.sealedRange(baseOffset)
+  return whole?.aborted.filter(({ firstOffset }) => firstOffset < endOffset)
+}
