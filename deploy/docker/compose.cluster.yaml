@@ -2,6 +2,7 @@
 # localhost:9092,localhost:9093,localhost:9094. For other services: kafka-1:19092,kafka-2:19092,kafka-3:19092.
 x-node: &node
   image: ${OTTLA_IMAGE:-ottla:8.0.0}
+  stop_grace_period: 30s
 x-environment: &environment
   CLUSTER_ID: 4L6g3nShT-eMCtK--X86sw
   KAFKA_PROCESS_ROLES: broker,controller

@@ -2,6 +2,7 @@
 services:
   kafka:
     image: ${OTTLA_IMAGE:-ottla:8.0.0}
+    stop_grace_period: 30s
     ports:
       - '9092:9092'
     environment:

@@ -118,7 +118,8 @@ securityContext:
   capabilities:
     drop: [ALL]
 
-# For handing over leadership, and writing everything to disk.
+# For handing over leadership, completing the bucket (ottla.remote.stop.timeout.ms, 20 s by
+# default), and writing everything to disk.
 terminationGracePeriodSeconds: 120
 # With services, a node goes on for this long, until no new HTTP connections are sent to it.
 shutdownDelaySeconds: 5

@@ -97,7 +97,7 @@ groups:
         annotations:
           summary: The bucket of {{ $labels.job }} is behind, so disks fill up. The log says why.
 
-      # It also rises while the cluster is fenced.
+      # It also rises while the cluster is fenced or locked out.
       - alert: OttlaBackupBehind
         expr: max by (job) (ottla_backup_age_seconds{job="ottla"}) > 900
         for: 5m
