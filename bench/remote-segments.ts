@@ -1,8 +1,9 @@
 /**
- * npx tsx bench/remote-segments.ts [--few 1000 --many 10000 --rounds 5]
+ * npx tsx bench/remote-segments.ts [--few 1000 --many 10000 --rounds 5] [--against MAIN.js]
  * Measures a broker whose bucket (`file:`) has few segments against one with many: the time from
  * its start until it serves clients and until it has sent the oldest record, and its memory after
- * reads from all over the log. Exits with 1 if many cost a fifth more.
+ * reads from all over the log. Exits with 1 if many cost a fifth more. With --against, the first
+ * side is that build, with as many segments as this one.
  */
 import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { parseArgs } from 'node:util'
@@ -33,6 +34,7 @@ const { values: options } = parseArgs({
     few: { type: 'string', default: '1000' },
     many: { type: 'string', default: '10000' },
     rounds: { type: 'string', default: '5' },
+    against: { type: 'string' },
   },
 })
 const name = 'history'
@@ -40,8 +42,12 @@ const batch = recordBatch(1, 100)
 const READS = 100
 const MAX_RATIO = 1.2
 
+/** The folders of the other build. */
+const mains = new Map<string, string | undefined>()
+
 function start(folder: string) {
-  return startOttla({ folder, settings: { 'ottla.remote.storage.url': `file:${folder}/bucket` } })
+  const settings = { 'ottla.remote.storage.url': `file:${folder}/bucket` }
+  return startOttla({ folder, settings, main: mains.get(folder) })
 }
 
 /** Returns the empty manifest of the new topic. */
@@ -71,8 +77,9 @@ async function createTopic(folder: string): Promise<Manifest> {
  * Returns a folder whose bucket has segments of one record. The broker's code makes the objects,
  * but not a broker, whose syncs would take minutes.
  */
-async function fill(count: number): Promise<string> {
+async function fill(count: number, main?: string): Promise<string> {
   const folder = temporaryFolder('remote-segments')
+  mains.set(folder, main)
   const empty = await createTopic(folder)
   const random = new SeededRandom(1)
   const bucket = new SimulatedBucket(new NodeClock(), random)
@@ -129,8 +136,8 @@ async function measure(folder: string, count: number) {
   return { startMs, oldestRecordMs, residentMB }
 }
 
-const [few, many] = [Number(options.few), Number(options.many)]
-const [ofFew, ofMany] = [await fill(few), await fill(many)]
+const [few, many] = [Number(options.against ? options.many : options.few), Number(options.many)]
+const [ofFew, ofMany] = [await fill(few, options.against), await fill(many)]
 const rounds = []
 for (let round = 0; round < Number(options.rounds); round++) {
   const early = round % 2 === 0 ? undefined : await measure(ofMany, many)
@@ -140,8 +147,8 @@ for (const figure of ['startMs', 'oldestRecordMs', 'residentMB'] as const) {
   const ratio = median(rounds.map((round) => round.many[figure] / round.few[figure]))
   printLine({
     figure,
-    few: median(rounds.map((round) => round.few[figure])),
-    many: median(rounds.map((round) => round.many[figure])),
+    [options.against ? 'other' : 'few']: median(rounds.map((round) => round.few[figure])),
+    [options.against ? 'this' : 'many']: median(rounds.map((round) => round.many[figure])),
     ratio,
   })
   if (ratio > MAX_RATIO) process.exitCode = 1

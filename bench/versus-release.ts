@@ -1,4 +1,4 @@
-// npx tsx bench/versus-release.ts CHECKOUT [ROUNDS]
+// npx tsx bench/versus-release.ts CHECKOUT|MAIN.js [ROUNDS]
 //
 // Compares this build with that in another checkout: start, idle memory, and the broker's processor
 // time per request. Both take turns, in alternating order. Exits with 1 if a ratio is above 1.1.
@@ -14,7 +14,10 @@ const MAX_RATIO = 1.1
 const [, , checkout, roundsText = '5'] = process.argv
 if (checkout === undefined) throw new Error('expected the folder of a built checkout')
 const rounds = Number(roundsText)
-const mains = [undefined, resolve(checkout, 'dist/main.js')] as const
+const mains = [
+  undefined,
+  resolve(checkout, checkout.endsWith('.js') ? '' : 'dist/main.js'),
+] as const
 
 type Figures = Readonly<Record<string, number>>
 
