@@ -77,11 +77,14 @@ export const noDeduplication: Breakage = { producersForgetThemselves: true }
 /** The coordinator sometimes returns an outdated committed offset. */
 export const staleReads: Breakage = { readersAreStale: true }
 
-/** The bucket acknowledges segments without storing them. */
+/** The bucket loses each segment right after a broker has checked it. */
 export const lostUploads = {
   tamper: (bucket: SimulatedBucket) => {
-    const set = bucket.set.bind(bucket)
-    bucket.set = (key, ...rest) => (key.endsWith('.log') ? 'lost' : set(key, ...rest))
+    const serve = bucket.serve.bind(bucket)
+    bucket.serve = (call, ...rest) =>
+      serve(call, ...rest).finally(() => {
+        if (call.operation === 'readRange' && call.key.endsWith('.log')) bucket.remove(call.key)
+      })
   },
 } satisfies Breakage
 

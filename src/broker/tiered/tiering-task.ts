@@ -1,6 +1,7 @@
 import { ErrorCode, KafkaError } from '#protocol'
 import type { Clock } from '../../env/env.ts'
 import type { BucketWriter } from './bucket-writer.ts'
+import { checkedEndOf } from './local-copies.ts'
 import { RemoteLeader } from './remote-leader.ts'
 import { isBucketError, type RemoteLog } from './remote-log.ts'
 import { isCopying, isDueToSeal, isDueToUpload, lagOf, type UploadLag } from './upload-schedule.ts'
@@ -171,12 +172,15 @@ export class TieringTask {
     if (!isWanted() || !(await partition.log.exceedsLocalRetention(bucket.clock.now()))) return
     // A leader knows when there is nothing new in the bucket.
     if (partition.isLeader && this.#uploadedUpTo <= partition.log.localLogStartOffset) return
-    await writer.chores.run(async () => {
+    const checkedEnd = await writer.chores.run(async () => {
       await writer.requireWritable()
-      await remote.refresh()
+      return checkedEndOf(remote)
     })
     if (!isWanted() || remote.isTakenOver) return
-    await partition.log.applyLocalRetention(bucket.clock.now(), remote.endOffset ?? 0)
+    await partition.log.applyLocalRetention(
+      bucket.clock.now(),
+      Math.min(checkedEnd, remote.endOffset ?? 0),
+    )
   }
 
   /** Resolves to the error of `work`, unless that only means that the role has changed. */

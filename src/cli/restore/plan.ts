@@ -102,8 +102,8 @@ export async function planRestore(options: RestoreOptions, clusterId: string): P
   let { lastGeneration } = backup
   for (const { topicId, manifest, damage: own } of found.values()) {
     lastGeneration = Math.max(lastGeneration, generationOf(manifest?.metadataOffset ?? 0))
-    // Without a manifest, nothing says that its topic was deleted.
-    if (restored.has(topicId) || manifest !== undefined) continue
+    // Without a stored manifest, nothing says that its topic was deleted.
+    if (restored.has(topicId) || (manifest?.sequence ?? 0) > 0) continue
     for (const { reason } of own.found) damage.add(reason, 'its topic is unknown, and left out')
   }
   const readers = await copyLogs(topics, backup, nowMs, new TimeBudget(options.env.clock))

@@ -47,8 +47,6 @@ const faults = (Object.keys(FILE_FAULTS) as FileFault[]).flatMap((fault) =>
   PLACES[fault].map((where) => ({ fault, where })),
 )
 const cases = [...kinds.keys()].sort().flatMap((kind, row) => {
-  // Local retention does not look at the objects that take the place of its segments.
-  if (kind.startsWith('uploaded/0/*')) return []
   const all = ['stopped', 'running'].flatMap((state) =>
     faults.map((fault) => ({ kind, state, ...fault })),
   )

@@ -112,9 +112,11 @@ function segmentKeys({ bucket }: TieredBroker, suffix = '.log'): string[] {
   return bucket.keys().filter((key) => key.endsWith(suffix))
 }
 
+/** Leaves out the check before a local copy is deleted, which is the first read of a segment. */
 function rangesRead({ bucket }: TieredBroker): number {
   const reads = bucket.calls.filter(({ operation }) => operation === 'readRange')
-  return reads.filter(({ key }) => key.endsWith('.log')).length
+  const keys = reads.map(({ key }) => key).filter((key) => key.endsWith('.log'))
+  return keys.length - new Set(keys).size
 }
 
 function errorsLogged({ broker }: TieredBroker): string[] {

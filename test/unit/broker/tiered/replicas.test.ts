@@ -51,6 +51,23 @@ describe('followers of a tiered partition', () => {
     expect([cluster.offsets(2), await cluster.letters(2)]).toEqual([[4, 9, 10], 'aaaaaa'])
   })
 
+  it('keep the last copy of a segment, and upload it again once they lead', async () => {
+    const cluster = await TieredCluster.with([1, 2], { 'local.retention.bytes': '-2' })
+    await cluster.write(7)
+    await cluster.settle()
+    cluster.node(2).crash('process')
+    cluster.alter({ 'local.retention.bytes': '1' })
+    await cluster.untilLocalStart(6)
+    const [key = ''] = cluster.objects('.log')
+    cluster.bucket.remove(key)
+    await cluster.restart(2)
+    await cluster.settle()
+    expect([cluster.offsets(2)[1], cluster.logged(key, 2).length]).toEqual([0, 1])
+    await cluster.elect(2, [1, 2])
+    await cluster.untilLocalStart(6)
+    expect(await cluster.letters(1)).toBe('aaaaaaa')
+  })
+
   it('keep their log while it has the last copy of a segment, although they are far behind', async () => {
     const cluster = await TieredCluster.with([1, 2], { 'local.retention.bytes': '-2' })
     await cluster.write(4)

@@ -285,6 +285,13 @@ describe('a restore', () => {
     expect(site.keys(/stray-manifest/)).toHaveLength(1)
   })
 
+  it('names a lost manifest whose topic nothing describes', async () => {
+    const site = await lost()
+    for (const key of site.keys(/manifest$|metadata$/)) site.bucket.remove(key)
+    const { lacking } = await site.restore(new MemoryDisk(), { skipsDamaged: true })
+    expect(lacking.join()).toContain('manifest is missing; its topic is unknown')
+  })
+
   it('does not take the backup of an earlier generation for a missing one', async () => {
     const site = await lost()
     await (await site.restored()).node.broker.stop()

@@ -1,0 +1,47 @@
+import { localRetentionOf, segmentsToDelete } from '../log/retention.ts'
+import type { Entry } from './manifest.ts'
+import { UnreadableObject } from './owner.ts'
+import { withSecondTry } from './reading/blocks.ts'
+import type { RemoteLog } from './remote-log.ts'
+import { checkSegment } from './segment-check.ts'
+
+/** The uploads of the partition wait meanwhile. The rest is checked in the next round. */
+const MS_PER_CHECK = 10_000
+
+/**
+ * Reads the manifest, and checks the objects of the segments that exceed local retention. Returns
+ * the offset below which the disk can do without its copies. Rejects with `ObjectStoreError` or
+ * `UnreadableObject`.
+ */
+export async function checkedEndOf(remote: RemoteLog): Promise<number> {
+  const { store, place, partition, bucket } = remote
+  const untilMs = bucket.clock.monotonicMs() + MS_PER_CHECK
+  let offset = partition.log.localLogStartOffset
+  try {
+    await remote.refresh()
+    return await withSecondTry(remote, async () => {
+      const endOffset = surplusEndOf(remote)
+      const entries = remote.stored?.manifest.entries ?? []
+      const isDue = (entry: Entry) => entry.endOffset > offset && entry.baseOffset < endOffset
+      for await (const segment of bucket.pages.segments(place, entries, isDue)) {
+        await checkSegment(store, place, segment)
+        offset = segment.endOffset
+        if (bucket.clock.monotonicMs() >= untilMs) break
+      }
+      return Math.min(offset, endOffset)
+    })
+  } catch (error) {
+    if (error instanceof UnreadableObject) remote.suspectOffset = offset
+    throw error
+  }
+}
+
+/** Returns the end of the segments that local retention deletes, by the loaded manifest. */
+function surplusEndOf({ partition: { log }, bucket, endOffset = 0 }: RemoteLog): number {
+  const { localLogStartOffset: logStartOffset, logEndOffset } = log
+  const segments = log.segmentsFrom(logStartOffset)
+  const config = localRetentionOf(log.config)
+  const bounds = { logStartOffset, upperOffset: endOffset, logEndOffset }
+  const count = segmentsToDelete({ segments, config, nowMs: bucket.clock.now(), ...bounds })
+  return segments[count]?.baseOffset ?? logEndOffset
+}
