@@ -1,5 +1,6 @@
 // The topics in which Ottla's services keep their state. Unlike the internal topics of the broker,
 // they are written by clients, and whoever names one can delete it.
+import { HOUR_MS, MIB, MINUTE_MS } from './keys/row.ts'
 
 /** Begins the names of all of them, except that of the schemas. */
 export const OWN_PREFIX = '_ottla_'
@@ -8,6 +9,8 @@ export const QUERY_STATE_PREFIX = `${OWN_PREFIX}query_state_`
 /** Where registries keep their schemas, unless they are configured otherwise. */
 export const SCHEMAS_TOPIC = '_schemas'
 
+type Configs = Readonly<Record<string, string | number | boolean>>
+
 export interface OwnTopic {
   /** Completes "the state of". */
   readonly owner: string
@@ -15,57 +18,111 @@ export interface OwnTopic {
   readonly guarded?: readonly ('READ' | 'WRITE')[]
   /** No HTTP port reads or changes a topic with secrets. `tool` is what to use instead. */
   readonly secret?: { readonly tool: string }
+  /** Its settings, unless they are the cluster's. It is compacted unless they say otherwise. */
+  readonly configs?: Configs
 }
 
 /**
  * Records of queries and connectors say with whose rights they run, so whoever writes there can act
- * as anybody, or move another's offsets.
+ * as anybody, or move another's offsets. Segments are small, because only full ones are compacted,
+ * and a start reads all that is not.
  */
 export const OWN_TOPICS = {
   webhooks: {
     name: '_ottla_subscriptions',
     owner: 'webhooks',
+    configs: { 'segment.bytes': 8 * MIB },
     secret: { tool: 'ottla subscription' },
   },
-  queries: { name: '_ottla_queries', owner: 'continuous queries', guarded: ['WRITE'] },
+  queries: {
+    name: '_ottla_queries',
+    owner: 'continuous queries',
+    configs: { 'segment.bytes': 4 * MIB },
+    guarded: ['WRITE'],
+  },
   connectors: {
     name: '_ottla_connectors',
     owner: 'connectors',
+    configs: { 'segment.bytes': 4 * MIB },
     guarded: ['READ', 'WRITE'],
     secret: { tool: 'ottla connector' },
   },
-  connectOffsets: { name: '_ottla_connect_offsets', owner: 'connectors', guarded: ['WRITE'] },
-  kinesis: { name: '_ottla_kinesis', owner: 'Kinesis streams', guarded: ['WRITE'] },
+  connectOffsets: {
+    name: '_ottla_connect_offsets',
+    owner: 'connectors',
+    configs: { 'segment.bytes': 4 * MIB, 'delete.retention.ms': 10 * MINUTE_MS },
+    guarded: ['WRITE'],
+  },
+  kinesis: {
+    name: '_ottla_kinesis',
+    owner: 'Kinesis streams',
+    configs: {
+      // A stream with all its shards is one record.
+      'max.message.bytes': 16 * MIB,
+      'segment.bytes': 32 * MIB,
+    },
+    guarded: ['WRITE'],
+  },
   kinesisClaims: {
     name: '_ottla_kinesis_subscriptions',
     owner: 'Kinesis consumers',
+    configs: { 'segment.bytes': 4 * MIB },
     guarded: ['WRITE'],
   },
   pubsub: {
     name: '_ottla_pubsub',
     owner: 'Pub/Sub subscriptions',
+    configs: { 'segment.bytes': 16 * MIB, 'max.message.bytes': 8 * MIB },
     guarded: ['READ', 'WRITE'],
     secret: { tool: 'a client of Pub/Sub' },
   },
   mqtt: {
     name: '_ottla_mqtt',
     owner: 'MQTT sessions',
+    configs: {
+      'ottla.key.index': true,
+      'segment.bytes': 16 * MIB,
+      // Each connection leaves a tombstone.
+      'delete.retention.ms': HOUR_MS,
+      // Twice the largest message of MQTT.
+      'max.message.bytes': 16 * MIB,
+      // A retained message keeps its time.
+      'message.timestamp.type': 'CreateTime',
+      'message.timestamp.before.max.ms': Number.MAX_SAFE_INTEGER,
+    },
     guarded: ['READ', 'WRITE'],
     secret: { tool: 'a client of MQTT' },
   },
   devices: {
     name: '_ottla_devices',
     owner: 'devices',
+    configs: { 'ottla.key.index': true, 'segment.bytes': 16 * MIB, 'max.message.bytes': 4 * MIB },
     guarded: ['READ', 'WRITE'],
     secret: { tool: 'ottla device' },
   },
   deviceCalls: {
     name: '_ottla_device_calls',
     owner: 'devices',
+    configs: {
+      'cleanup.policy': 'delete',
+      'retention.ms': 10 * MINUTE_MS,
+      'segment.ms': 10 * MINUTE_MS,
+      'segment.bytes': 16 * MIB,
+    },
     guarded: ['READ', 'WRITE'],
     secret: { tool: 'ottla device' },
   },
 } as const satisfies Record<string, OwnTopic & { readonly name: string }>
+
+const QUERY_STATE: OwnTopic = {
+  owner: 'a continuous query',
+  configs: {
+    'segment.bytes': 64 * MIB,
+    'segment.ms': HOUR_MS,
+    'delete.retention.ms': HOUR_MS,
+    'max.message.bytes': 32 * MIB,
+  },
+}
 
 const byName = new Map<string, OwnTopic>(Object.values(OWN_TOPICS).map((row) => [row.name, row]))
 
@@ -76,8 +133,19 @@ const byName = new Map<string, OwnTopic>(Object.values(OWN_TOPICS).map((row) => 
 export function ownTopic(name: string, schemasTopic?: string): OwnTopic | undefined {
   if (name === schemasTopic) return { owner: 'the Schema Registry' }
   if (!name.startsWith(OWN_PREFIX)) return undefined
-  const owner = name.startsWith(QUERY_STATE_PREFIX) ? 'a continuous query' : 'a service'
-  return byName.get(name) ?? { owner }
+  if (name.startsWith(QUERY_STATE_PREFIX)) return QUERY_STATE
+  return byName.get(name) ?? { owner: 'a service' }
+}
+
+/** False for a name that only begins like ours: a later release may have other plans with it. */
+export function hasStateConfigs(name: string): boolean {
+  return ownTopic(name)?.configs !== undefined
+}
+
+/** Returns the settings of a topic with state. One with schemas may have any name. */
+export function stateConfigs(name: string): ReadonlyMap<string, string> {
+  const configs = { 'cleanup.policy': 'compact', ...ownTopic(name)?.configs }
+  return new Map(Object.entries(configs).map(([key, value]) => [key, String(value)]))
 }
 
 /** For the log. */

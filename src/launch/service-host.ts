@@ -12,6 +12,7 @@ import type {
   RunningService,
   ServiceContext,
 } from '../services/service.ts'
+import { StateReview } from '../services/state/review.ts'
 import { type LocalNode, nodeClientOptions } from './node-client.ts'
 import type { registerSchema as RegisterSchema } from './register-schema.ts'
 import type { registryOfVariables as RegistryOfVariables } from './registry-variables.ts'
@@ -45,13 +46,14 @@ type Surroundings = Omit<ServiceContext, 'client' | 'startWorker'> & {
 }
 
 /** Rejects with `ConfigError`. */
-export function startBesideBroker(
+export async function startBesideBroker(
   names: readonly Service['name'][],
   node: LocalNode &
     Required<Pick<ServiceContext, 'security' | 'userOf' | 'whyNotReady' | 'topicVersion'>>,
 ): Promise<RunningServices> {
   const { env, config, security, userOf, whyNotReady, topicVersion } = node
-  return startAll(names, async (service) => {
+  const review = new StateReview(new KafkaClient(await nodeClientOptions(node)), config, env.logger)
+  const running = await startAll(names, async (service) => {
     const clients = await nodeClientOptions(node, service)
     const surroundings = { env, config, security, userOf, whyNotReady, topicVersion, clients }
     return startOne(service, surroundings).catch((error: unknown) => {
@@ -61,6 +63,12 @@ export function startBesideBroker(
       throw new ConfigError(key, String(config.get(key)), reason, config.sourceOf(key))
     })
   })
+  review.start()
+  const close = () => {
+    review.close()
+    return running.close()
+  }
+  return { ...running, close }
 }
 
 /**

@@ -99,7 +99,7 @@ export const brokerOnlyKeys = {
     type: 'int',
     default: null,
     min: 1,
-    doc: 'Replication factor with which the Schema Registry creates its topic; lower if there are fewer brokers. Unset: default.replication.factor.',
+    doc: 'Replication factor with which the Schema Registry creates its topic; lower if there are fewer brokers. Unset: three, or default.replication.factor if that is more.',
   },
   'ottla.schema.registry.compatibility.level': {
     type: 'string',

@@ -1,9 +1,12 @@
 import { loggable } from '../../base/loggable.ts'
 import type { KafkaClient } from '../../client/kafka-client.ts'
-import { MIB } from '../../config/keys/row.ts'
 import { OWN_TOPICS } from '../../config/own-topics.ts'
 import type { Logger } from '../../env/env.ts'
-import { CompactedLog, type Decision, type KeyAndValue } from '../../services/compacted-log.ts'
+import {
+  CompactedLog,
+  type Decision,
+  type KeyAndValue,
+} from '../../services/state/compacted-log.ts'
 import type {
   DeletedTopic,
   StoredRevision,
@@ -18,10 +21,6 @@ export const STATE_TOPIC = OWN_TOPICS.pubsub.name
 export const MAX_AGE_MS = 500
 
 const VERSION = 1
-const CONFIGS = new Map([
-  ['segment.bytes', String(16 * MIB)],
-  ['max.message.bytes', String(8 * MIB)],
-])
 
 export type Watcher<Value> = (
   name: string,
@@ -130,9 +129,6 @@ export class Store {
       client,
       topic: STATE_TOPIC,
       transactionalId: 'ottla-pubsub',
-      replicationFactor: 3,
-      waitsForBrokers: true,
-      configs: CONFIGS,
       state: { apply: (record) => this.#apply(record), clear: () => this.#clear() },
     })
   }

@@ -1,10 +1,9 @@
 import { loggable } from '../../base/loggable.ts'
 import type { KafkaClient } from '../../client/kafka-client.ts'
 import type { Publisher } from '../../client/publisher.ts'
-import { MIB } from '../../config/keys/row.ts'
 import { OWN_PREFIX } from '../../config/own-topics.ts'
 import type { Logger } from '../../env/env.ts'
-import { CompactedLog, type KeyAndValue } from '../compacted-log.ts'
+import { CompactedLog, type KeyAndValue } from '../state/compacted-log.ts'
 import { type Job, readJob, readStatus, type Status, UnreadableRecord, written } from './job.ts'
 
 /** The names of a kind of job, in the cluster and in messages. */
@@ -16,10 +15,6 @@ export interface JobNames {
   /** What users may call one, and how to say that. Default: as a topic, with 100 characters. */
   readonly names?: { readonly pattern: RegExp; readonly rule: string }
 }
-
-const REPLICATION_FACTOR = 3
-/** Statuses are rewritten often, and only full segments are compacted. */
-const CONFIGS = new Map([['segment.bytes', String(4 * MIB)]])
 
 export function topicOf({ plural }: JobNames): string {
   return OWN_PREFIX + plural
@@ -43,8 +38,6 @@ export class JobStore {
       client,
       topic: this.#topic,
       transactionalId: `ottla-${names.plural}`,
-      replicationFactor: REPLICATION_FACTOR,
-      configs: CONFIGS,
       state: { apply: (record) => this.#apply(record), clear: () => this.#clear() },
     })
   }

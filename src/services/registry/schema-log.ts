@@ -1,6 +1,6 @@
-import { CompactedLog, type CompactedLogOptions } from '../compacted-log.ts'
+import { CompactedLog, type CompactedLogOptions } from '../state/compacted-log.ts'
 
-export type { Decision, KeyAndValue, LogState as SchemaState } from '../compacted-log.ts'
+export type { Decision, KeyAndValue, LogState as SchemaState } from '../state/compacted-log.ts'
 
 /** The compacted topic that stores the schemas, `_schemas` by default. */
 export class SchemaLog extends CompactedLog {

@@ -1,8 +1,10 @@
+import { errorText } from '../../base/error-text.ts'
 import { version } from '../../base/version.ts'
 import { SCHEMAS_LOST } from '../../config/own-topics.ts'
 import { openHttpPort } from '../../http/http-port.ts'
 import { allowedBy } from '../../http/origin-guard.ts'
 import type { StartService } from '../service.ts'
+import { correctAndTell } from '../state/review.ts'
 import { registryApi } from './http-api.ts'
 import { Registry } from './registry.ts'
 import { SchemaLog } from './schema-log.ts'
@@ -19,7 +21,12 @@ export const start: StartService = async (context) => {
     config.get('ottla.schema.registry.topic.replication.factor') ?? undefined
   // The broker that deletes the topic warns too, but it may be on another machine, or be Kafka.
   const onLoss = () => env.logger.warn({ topic }, SCHEMAS_LOST)
-  const log = new SchemaLog({ client, topic, replicationFactor, state: stored, onLoss })
+  // Schemas may be loaded into the topic while the registry only reads.
+  const onOpen = () =>
+    correctAndTell(client, topic, env.logger).catch((error: unknown) => {
+      env.logger.warn({ topic, reason: errorText(error) }, 'retention may delete the schemas')
+    })
+  const log = new SchemaLog({ client, topic, replicationFactor, state: stored, onLoss, onOpen })
   const { clock } = client.world
   const workers = new SchemaWorkers(clock, context.startWorker)
   const registry = new Registry({

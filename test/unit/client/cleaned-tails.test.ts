@@ -3,10 +3,10 @@ import { cleanedTails } from '../../../src/client/cleaned-tails.ts'
 import { alterConfigs, ResourceType } from '../../../src/client/configs.ts'
 import { ShareConsumer } from '../../../src/client/share-consumer.ts'
 import { shareOffsets } from '../../../src/client/share-offsets.ts'
-import { CompactedLog } from '../../../src/services/compacted-log.ts'
 import { scan } from '../../../src/services/console/record-scan.ts'
 import { Feed } from '../../../src/services/sql/continuous/input/feed.ts'
 import { untilEnd } from '../../../src/services/sql/continuous/input/fetcher.ts'
+import { CompactedLog } from '../../../src/services/state/compacted-log.ts'
 import { cleanTail, eventually, oneBroker } from '../mirror/side.ts'
 
 const PRICES = { topic: 'prices', partition: 0 }

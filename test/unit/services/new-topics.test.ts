@@ -2,7 +2,7 @@ import { expect, it, onTestFinished } from 'vitest'
 import type { KafkaClient } from '../../../src/client/kafka-client.ts'
 import { startBroker, startCluster } from '../../../src/embed/index.ts'
 import { ensureTopic } from '../../../src/gateways/mqtt/iot-hub/state/topics.ts'
-import { CompactedLog } from '../../../src/services/compacted-log.ts'
+import { CompactedLog } from '../../../src/services/state/compacted-log.ts'
 import { clusterClient } from '../../cluster-client.ts'
 import { HOST } from '../../host.ts'
 
@@ -12,7 +12,7 @@ const USERS = {
     const log = new CompactedLog({ client, topic: 'state', transactionalId: 'state', state })
     return log.change(() => ({ records: [{ key: 'a', value: '1' }], result: undefined }))
   },
-  'IoT Hub': (client: KafkaClient) => ensureTopic(client, { name: 'state', isOwn: true }),
+  'IoT Hub': (client: KafkaClient) => ensureTopic(client, { name: 'state' }),
 }
 
 it.each(Object.entries(USERS))('%s waits for a topic of another node', async (_, use) => {

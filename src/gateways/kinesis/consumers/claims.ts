@@ -1,8 +1,7 @@
 import type { KafkaClient } from '../../../client/kafka-client.ts'
 import { OWN_TOPICS } from '../../../config/own-topics.ts'
 import type { Env, Timer } from '../../../env/env.ts'
-import { CompactedLog, type KeyAndValue } from '../../../services/compacted-log.ts'
-import { REPLICATION_FACTOR } from '../streams/state-log.ts'
+import { CompactedLog, type KeyAndValue } from '../../../services/state/compacted-log.ts'
 
 export const CLAIMS_TOPIC = OWN_TOPICS.kinesisClaims.name
 /** After this time, another call takes a subscription over. */
@@ -46,9 +45,6 @@ export class Claims {
       client,
       topic: CLAIMS_TOPIC,
       transactionalId: CLAIMS_TOPIC,
-      replicationFactor: REPLICATION_FACTOR,
-      waitsForBrokers: true,
-      configs: new Map([['segment.bytes', String(4 * 1024 * 1024)]]),
       state: { apply: (record) => this.#apply(record), clear: () => this.#latest.clear() },
     })
   }

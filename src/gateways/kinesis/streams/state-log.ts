@@ -1,7 +1,11 @@
 import type { KafkaClient } from '../../../client/kafka-client.ts'
 import type { Publisher } from '../../../client/publisher.ts'
 import { OWN_TOPICS } from '../../../config/own-topics.ts'
-import { CompactedLog, type Decision, type KeyAndValue } from '../../../services/compacted-log.ts'
+import {
+  CompactedLog,
+  type Decision,
+  type KeyAndValue,
+} from '../../../services/state/compacted-log.ts'
 import type { StoredStream } from './stream.ts'
 
 export const STATE_TOPIC = OWN_TOPICS.kinesis.name
@@ -15,12 +19,6 @@ export interface StoredWriter {
 }
 
 const VERSION = 1
-export const REPLICATION_FACTOR = 3
-const CONFIGS = new Map([
-  // A stream with all its shards is one record.
-  ['max.message.bytes', String(16 * 1024 * 1024)],
-  ['segment.bytes', String(32 * 1024 * 1024)],
-])
 
 /** What the gateways of all nodes have stored. */
 export class StateLog {
@@ -39,9 +37,6 @@ export class StateLog {
       client: this.#client,
       topic: STATE_TOPIC,
       transactionalId: 'ottla-kinesis',
-      replicationFactor: REPLICATION_FACTOR,
-      waitsForBrokers: true,
-      configs: CONFIGS,
       state: { apply: (record) => this.#apply(record), clear: () => this.#clear() },
     })
   }

@@ -78,9 +78,13 @@ export class Partitions {
     } finally {
       creator.close()
     }
-    await client.withRetries(async () => {
+    await this.untilKnown(topic.name)
+  }
+
+  untilKnown(topic: string): Promise<void> {
+    return this.#client.withRetries(async () => {
       await this.refresh()
-      if (this.of(topic.name).length === 0) throw new BrokerError(ErrorCode.LEADER_NOT_AVAILABLE)
+      if (this.of(topic).length === 0) throw new BrokerError(ErrorCode.LEADER_NOT_AVAILABLE)
     })
   }
 

@@ -1,7 +1,6 @@
 import { ErrorCode } from '#protocol'
 import { errorText } from '../../../base/error-text.ts'
 import { BrokerError } from '../../../client/broker-error.ts'
-import { describeConfigs, ResourceType } from '../../../client/configs.ts'
 import { isRetriable, type KafkaClient } from '../../../client/kafka-client.ts'
 import { Publisher, type RecordToPublish, UnknownOutcome } from '../../../client/publisher.ts'
 import type { ReceivedRecord } from '../../../client/received-records.ts'
@@ -10,25 +9,12 @@ import { deleteTopics } from '../../../client/topics.ts'
 import { type Env, NetworkError } from '../../../env/env.ts'
 import { pause } from '../../../env/pause.ts'
 import { expectedOffsetHeader, NO_RECORD } from '../../../records/expected-offset.ts'
-import { stateReplicas } from '../../../services/state-replicas.ts'
+import { ensureStateTopic } from '../../../services/state/topics.ts'
 import { Follower } from '../routing/follower.ts'
 import { freshly } from '../routing/freshly.ts'
 import { type Partition, Partitions } from '../routing/partitions.ts'
-import { MAX_MESSAGE_BYTES } from '../routing/writer.ts'
 import { type Kind, STATE_TOPIC } from './topic.ts'
 
-const REPLICATION_FACTOR = 3
-const CONFIGS: ReadonlyMap<string, string> = new Map([
-  ['cleanup.policy', 'compact'],
-  ['ottla.key.index', 'true'],
-  ['segment.bytes', `${16 * 1024 * 1024}`],
-  // Each connection leaves a tombstone, and a node reads them all when it starts.
-  ['delete.retention.ms', `${3_600_000}`],
-  ['max.message.bytes', `${2 * MAX_MESSAGE_BYTES}`],
-  // A retained message keeps its time.
-  ['message.timestamp.type', 'CreateTime'],
-  ['message.timestamp.before.max.ms', `${Number.MAX_SAFE_INTEGER}`],
-])
 const PAUSE_MS = 250
 
 /** The last record of a key. */
@@ -103,16 +89,11 @@ export class StateLog {
 
   /** Creates the topic if need be, and follows it. */
   async open(): Promise<void> {
-    const client = this.#client
     if (this.#followed !== undefined) return
-    const replicationFactor = await client.withRetries(() =>
-      stateReplicas(client, REPLICATION_FACTOR),
-    )
-    const topic = { name: STATE_TOPIC, partitionCount: 1, replicationFactor, configs: CONFIGS }
-    await this.#partitions.create(topic)
-    if (!(await this.#hasIndex())) {
+    await this.#ensureTopic()
+    if (this.#partitions.all.length > 1) {
       await this.#deleteIfEmpty()
-      await this.#partitions.create(topic)
+      await this.#ensureTopic()
     }
     if (this.#isClosed) throw closed()
     this.#followed = this.#partitions.all[0]
@@ -169,17 +150,16 @@ export class StateLog {
     for (const { resolve } of this.#waiting.splice(0)) resolve()
   }
 
-  async #hasIndex(): Promise<boolean> {
-    const resource = { type: ResourceType.topic, name: STATE_TOPIC }
-    const [entries = []] = await describeConfigs(this.#client, [resource])
-    return entries.some(({ name, value }) => name === 'ottla.key.index' && value === 'true')
+  async #ensureTopic(): Promise<void> {
+    await ensureStateTopic(this.#client, STATE_TOPIC)
+    await this.#partitions.untilKnown(STATE_TOPIC)
   }
 
-  /** Whoever reads the topic before the first client has come may create it, without its settings. */
+  /** Whoever reads the topic before the first client has come may create it, with more partitions. */
   async #deleteIfEmpty(): Promise<void> {
     const [stored] = await this.#partitions.ends()
     if (stored?.offsets.some((offset) => offset > 0)) {
-      throw new Error(`${STATE_TOPIC} needs ottla.key.index=true, and has records without it`)
+      throw new Error(`${STATE_TOPIC} must have one partition, and has records in more`)
     }
     await deleteTopics(this.#client, [STATE_TOPIC])
     await this.#client.withRetries(async () => {

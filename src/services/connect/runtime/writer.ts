@@ -1,19 +1,17 @@
 import { ErrorCode } from '#protocol'
 import { BrokerError } from '../../../client/broker-error.ts'
 import type { OffsetToCommit } from '../../../client/committed-offsets.ts'
-import { alterConfigs, ResourceType } from '../../../client/configs.ts'
 import type { KafkaClient } from '../../../client/kafka-client.ts'
 import type { ProducerOptions, RecordToSend } from '../../../client/producer.ts'
-import { createAndAwait, topicExists } from '../../../client/topic-existence.ts'
 import {
   TransactionalProducer,
   type TransactionalProducerOptions,
 } from '../../../client/transactional-producer.ts'
 import { MIB, MINUTE_MS } from '../../../config/keys/row.ts'
+import { ensureStateTopic } from '../../state/topics.ts'
 import type { Entries, Entry } from './entries.ts'
 import { groupOf, OFFSETS_TOPIC, transactionalIdOf } from './names.ts'
 import { readEntries } from './read-entries.ts'
-import { possibleReplicas, topicConfig } from './topics.ts'
 
 /** What a transaction stores besides the records of a source. */
 export interface Commit {
@@ -25,16 +23,9 @@ export interface Commit {
 /** Resolves when there is room for the records. */
 export type Send = (records: readonly RecordToSend[]) => Promise<void>
 
-const REPLICATION_FACTOR = 3
 const TIMEOUT_MS = 2 * MINUTE_MS
 const MIN_TIMEOUT_MS = 1_000
 const BUFFER_BYTES = 4 * MIB
-/** Each commit leaves a record and a marker, and each start reads what compaction has left. */
-const CONFIGS = new Map([
-  ['cleanup.policy', 'compact'],
-  ['segment.bytes', String(4 * MIB)],
-  ['delete.retention.ms', String(10 * MINUTE_MS)],
-])
 
 /** Writes the transactions of one connector, one at a time. After a failure it writes no more. */
 export class Writer {
@@ -63,7 +54,10 @@ export class Writer {
       bufferBytes: BUFFER_BYTES,
       codec,
     }
-    const [producer] = await Promise.all([fencing(client, options), ensureTopic(client)])
+    const [producer] = await Promise.all([
+      fencing(client, options),
+      ensureStateTopic(client, OFFSETS_TOPIC),
+    ])
     return new Writer(connector, producer, await readEntries(client, connector))
   }
 
@@ -112,16 +106,4 @@ async function fencing(
     if (!isTooLong || transactionTimeoutMs < MIN_TIMEOUT_MS) throw error
     return fencing(client, { ...options, transactionTimeoutMs })
   }
-}
-
-async function ensureTopic(client: KafkaClient): Promise<void> {
-  const name = OFFSETS_TOPIC
-  if (!(await topicExists(client, name))) {
-    const replicationFactor = await possibleReplicas(client, REPLICATION_FACTOR)
-    return createAndAwait(client, { name, partitionCount: 1, replicationFactor, configs: CONFIGS })
-  }
-  // A consumer may have created it, and the offsets would then be deleted after a week.
-  if (!(await topicConfig(client, name, 'cleanup.policy'))?.includes('delete')) return
-  const changes = [...CONFIGS].map(([name, value]) => ({ name, operation: 'set' as const, value }))
-  await alterConfigs(client, { type: ResourceType.topic, name }, changes)
 }

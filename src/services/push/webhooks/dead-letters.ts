@@ -7,7 +7,6 @@ import { createTopic } from '../../../client/topics.ts'
 import { MIB } from '../../../config/keys/row.ts'
 import type { Message } from './attempt.ts'
 import { hasCode, isUnknownTopic } from './cluster-answers.ts'
-import { REPLICATION_FACTOR } from './store.ts'
 import { groupOf, type Subscription, type TopicOffsets } from './subscription.ts'
 import type { Surroundings } from './surroundings.ts'
 
@@ -22,6 +21,7 @@ export interface DeadLetter extends Message {
 export const MAX_RECORD_BYTES = 16 * MIB
 
 /** As in the dead letters of share groups (KIP-1191). */
+const REPLICATION_FACTOR = 3
 const HEADER = '__dlq.errors.'
 const OWN_HEADERS = ['topic', 'partition', 'offset', 'group', 'delivery.count', 'message']
   .concat('timestamp', 'omitted')

@@ -1,9 +1,8 @@
 import { getOrMake } from '../../../base/get-or-make.ts'
 import { loggable } from '../../../base/loggable.ts'
 import type { KafkaClient } from '../../../client/kafka-client.ts'
-import { MIB } from '../../../config/keys/row.ts'
 import type { Logger } from '../../../env/env.ts'
-import { CompactedLog, type KeyAndValue } from '../../compacted-log.ts'
+import { CompactedLog, type KeyAndValue } from '../../state/compacted-log.ts'
 import { SUBSCRIPTIONS_TOPIC } from './settings.ts'
 import {
   GROUP_PREFIX,
@@ -17,13 +16,10 @@ import { SubscriptionError } from './subscription-error.ts'
 export type Update = (subscription: Subscription) => Subscription
 
 /** Of the topics that webhooks create, as far as there are brokers. */
-export const REPLICATION_FACTOR = 3
 
 const TRANSACTIONAL_ID = 'ottla-webhooks'
 const SUBSCRIPTION_KEY = 'subscription/'
 const GROUP_KEY = 'group/'
-/** Failures rewrite a subscription often, and only full segments are compacted. */
-const CONFIGS = new Map([['segment.bytes', String(8 * MIB)]])
 
 /** The subscriptions of the cluster, in a compacted topic. */
 export class Store {
@@ -43,8 +39,6 @@ export class Store {
       client,
       topic: SUBSCRIPTIONS_TOPIC,
       transactionalId: TRANSACTIONAL_ID,
-      replicationFactor: REPLICATION_FACTOR,
-      configs: CONFIGS,
       state: { apply: (record) => this.#apply(record), clear: () => this.#clear() },
     })
   }

@@ -1,6 +1,5 @@
 import type { KafkaClient } from '../../../../client/kafka-client.ts'
 import type { Publisher } from '../../../../client/publisher.ts'
-import { MIB, MINUTE_MS } from '../../../../config/keys/row.ts'
 import type { Logger } from '../../../../env/env.ts'
 import { within } from '../../../../env/pause.ts'
 import type { ErrorName } from '../hub-error.ts'
@@ -33,11 +32,6 @@ interface Probe {
   readonly answered: () => void
 }
 
-const CONFIGS = new Map([
-  ['retention.ms', String(10 * MINUTE_MS)],
-  ['segment.ms', String(10 * MINUTE_MS)],
-  ['segment.bytes', String(16 * MIB)],
-])
 /** A node that is silent for this long counts as dead, and its devices as not connected. */
 const PING_TIMEOUT_MS = 2_000
 /** For how long the outcome of a ping is used. */
@@ -64,7 +58,7 @@ export class Nodes {
     this.#own = holder
     const failed = (err: unknown) => logger.debug({ err }, 'IoT Hub cannot answer a ping')
     this.#follower = new Follower(client, logger, {
-      topic: { name: CALLS_TOPIC, configs: CONFIGS, isOwn: true },
+      topic: { name: CALLS_TOPIC },
       skipsOld: true,
       apply: (records) => {
         for (const { key, value } of records) {

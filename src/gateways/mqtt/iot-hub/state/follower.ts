@@ -4,8 +4,10 @@ import type { KafkaClient } from '../../../../client/kafka-client.ts'
 import { listOffsets, OffsetTime } from '../../../../client/offsets.ts'
 import { Reader } from '../../../../client/reader.ts'
 import { describeUnreadable, type ReceivedRecord } from '../../../../client/received-records.ts'
+import { hasStateConfigs } from '../../../../config/own-topics.ts'
 import type { Logger, Timer } from '../../../../env/env.ts'
 import { within } from '../../../../env/pause.ts'
+import { correctAndTell } from '../../../../services/state/review.ts'
 import { ensureTopic, type WantedTopic } from './topics.ts'
 
 export interface Followed {
@@ -111,6 +113,7 @@ export class Follower {
     const { topicId, partitionCount } = await ensureTopic(this.#client, topic)
     if (topicId !== this.#topicId) {
       this.#stopReading()
+      if (hasStateConfigs(topic.name)) await correctAndTell(this.#client, topic.name, this.#logger)
       await this.#followed.begin?.()
       this.#offsets = skipsOld && this.#topicId === '' ? await this.#endOffsets(partitionCount) : []
       this.#topicId = topicId

@@ -3,7 +3,6 @@ import { KeyReader } from '../../../../client/keys.ts'
 import type { Publisher } from '../../../../client/publisher.ts'
 import type { ReceivedRecord } from '../../../../client/received-records.ts'
 import { ConflictError } from '../../../../client/refused-records.ts'
-import { MIB } from '../../../../config/keys/row.ts'
 import type { Logger } from '../../../../env/env.ts'
 import { pause } from '../../../../env/pause.ts'
 import { expectedOffsetHeader } from '../../../../records/expected-offset.ts'
@@ -18,7 +17,6 @@ import {
   type StoredValues,
   type Twin,
 } from './stored.ts'
-import { ensureConfigs } from './topics.ts'
 
 /** Is told of changes by any node, in the order of the log. */
 export interface StoreListener {
@@ -32,16 +30,6 @@ type Kind = keyof StoredValues
 /** Returns the next value, null to delete it, or undefined to leave it. */
 type Decide<Value> = (current: Value | undefined) => Value | null | undefined
 
-const NEEDED_CONFIGS = new Map([
-  ['cleanup.policy', 'compact'],
-  ['ottla.key.index', 'true'],
-])
-/** Twins are rewritten often, and only full segments are compacted. */
-const CONFIGS = new Map([
-  ...NEEDED_CONFIGS,
-  ['segment.bytes', String(16 * MIB)],
-  ['max.message.bytes', String(4 * MIB)],
-])
 const MAX_ATTEMPTS = 50
 
 /**
@@ -67,11 +55,8 @@ export class Store {
     this.#listener = listener
     this.#keys = new KeyReader(client)
     this.#follower = new Follower(client, logger, {
-      topic: { name: DEVICES_TOPIC, configs: CONFIGS, isOwn: true },
-      begin: () => {
-        this.#clear()
-        return ensureConfigs(client, DEVICES_TOPIC, NEEDED_CONFIGS)
-      },
+      topic: { name: DEVICES_TOPIC },
+      begin: () => this.#clear(),
       apply: (records) => {
         for (const record of records) this.#apply(record)
       },

@@ -2,23 +2,14 @@ import type { KafkaClient } from '../../../../client/kafka-client.ts'
 import { listOffsets, OffsetTime } from '../../../../client/offsets.ts'
 import type { RecordToSend } from '../../../../client/producer.ts'
 import type { ReceivedRecord } from '../../../../client/received-records.ts'
+import { ensureStateTopic } from '../../../state/topics.ts'
 import { QueryError, resourcesOf } from '../contract.ts'
 import { Batch } from '../input/batch.ts'
 import { Feed } from '../input/feed.ts'
 import { untilEnd } from '../input/fetcher.ts'
-import { ensureTopic } from '../output/writer.ts'
 import { CHECKPOINT_KEY, type Checkpoint, decodeCheckpoint } from './checkpoint.ts'
 
 const MIB = 1024 * 1024
-const REPLICATION_FACTOR = 3
-/** Only sealed segments are compacted, and a start reads all that is not. */
-const CONFIGS = new Map([
-  ['cleanup.policy', 'compact'],
-  ['segment.bytes', String(64 * MIB)],
-  ['segment.ms', String(3_600_000)],
-  ['delete.retention.ms', String(3_600_000)],
-  ['max.message.bytes', String(32 * MIB)],
-])
 
 /** The compacted topic with the checkpoint of a query, and with the rows that it stores. */
 export class StateTopic {
@@ -35,14 +26,7 @@ export class StateTopic {
   /** Creates the topic if it is missing. Earlier runs must be fenced. */
   async readCheckpoint(): Promise<Checkpoint | undefined> {
     const [client, topic] = [this.#client, this.#topic]
-    const { length } = await client.withRetries(() => client.nodes())
-    const replicationFactor = Math.min(REPLICATION_FACTOR, length)
-    await ensureTopic(client, {
-      name: topic,
-      partitionCount: 1,
-      replicationFactor,
-      configs: CONFIGS,
-    })
+    await ensureStateTopic(client, topic)
     // The high watermark, since the markers of the last transaction may still be on their way.
     const [end] = await listOffsets(client, [{ topic, partition: 0, time: OffsetTime.latest }])
     let latest: Buffer | null = null

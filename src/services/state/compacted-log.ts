@@ -1,34 +1,30 @@
 import { ErrorCode } from '#protocol'
-import { accepted, BrokerError, errorOfLeader } from '../client/broker-error.ts'
-import { fetchToEnd } from '../client/cleaned-tails.ts'
-import { alterConfigs, describeConfigs, ResourceType } from '../client/configs.ts'
-import type { KafkaClient } from '../client/kafka-client.ts'
-import { OffsetTime } from '../client/offsets.ts'
-import { recordsFrom } from '../client/received-records.ts'
-import type { Position } from '../client/topic-partition.ts'
-import { createTopic } from '../client/topics.ts'
+import { accepted, BrokerError, errorOfLeader } from '../../client/broker-error.ts'
+import { fetchToEnd } from '../../client/cleaned-tails.ts'
+import type { KafkaClient } from '../../client/kafka-client.ts'
+import { OffsetTime } from '../../client/offsets.ts'
+import { recordsFrom } from '../../client/received-records.ts'
+import type { Position } from '../../client/topic-partition.ts'
 import {
   TransactionAbortableError,
   TransactionalProducer,
-} from '../client/transactional-producer.ts'
-import { pause } from '../env/pause.ts'
-import { TimeBudget } from '../env/time-budget.ts'
-import { stateReplicas } from './state-replicas.ts'
+} from '../../client/transactional-producer.ts'
+import { pause } from '../../env/pause.ts'
+import { TimeBudget } from '../../env/time-budget.ts'
+import { ensureStateTopic } from './topics.ts'
 
 export interface CompactedLogOptions {
   readonly client: KafkaClient
   readonly topic: string
   /** The same for all who write to the topic. */
   readonly transactionalId: string
-  /** Of a new topic, as far as there are brokers. Default: that of the cluster. */
+  /** See `ensureStateTopic`. */
   readonly replicationFactor?: number | undefined
-  /** Whether it then also gets no fewer replicas than other topics, or else is not created yet. */
-  readonly waitsForBrokers?: boolean
-  /** Of a new topic, besides its cleanup policy. */
-  readonly configs?: ReadonlyMap<string, string>
   readonly state: LogState
   /** Called when a topic from which records were read turns out to be deleted. */
   readonly onLoss?: () => void
+  /** Called when a topic is seen for the first time, or another one of its name. */
+  readonly onOpen?: () => void
 }
 
 /** What the records of the topic amount to. */
@@ -126,7 +122,8 @@ export class CompactedLog {
     let decision = await decide()
     if (decision.records.length === 0) return decision.result
     if (this.#writer === undefined) {
-      await this.#createTopic()
+      const { client, topic, replicationFactor } = this.#options
+      await ensureStateTopic(client, topic, replicationFactor)
       await this.catchUp()
       this.#writer = await this.#takeOver()
       await this.catchUp()
@@ -162,41 +159,6 @@ export class CompactedLog {
       }
       throw new BrokerError(ErrorCode.CONCURRENT_TRANSACTIONS)
     })
-  }
-
-  async #createTopic(): Promise<void> {
-    const { client, topic, replicationFactor: wanted, waitsForBrokers } = this.#options
-    const configs = new Map([['cleanup.policy', 'compact'], ...(this.#options.configs ?? [])])
-    const replicationFactor =
-      wanted &&
-      (waitsForBrokers
-        ? await stateReplicas(client, wanted)
-        : Math.min(wanted, (await client.metadata([])).brokers.length))
-    try {
-      await createTopic(client, { name: topic, partitionCount: 1, replicationFactor, configs })
-    } catch (error) {
-      const isThere = error instanceof BrokerError && error.code === ErrorCode.TOPIC_ALREADY_EXISTS
-      if (!isThere) throw error
-      // This node may not have heard of it yet.
-      await this.#keepForever().catch((cause: unknown) => {
-        throw cause instanceof BrokerError ? errorOfLeader(cause.code, cause.message) : cause
-      })
-    }
-  }
-
-  /**
-   * Whoever reads the topic before there are records may create it, and they would then be
-   * deleted after a week.
-   */
-  async #keepForever(): Promise<void> {
-    const { client, topic } = this.#options
-    const resource = { type: ResourceType.topic, name: topic }
-    const [entries = []] = await describeConfigs(client, [resource])
-    const policy = entries.find(({ name }) => name === 'cleanup.policy')?.value ?? ''
-    if (!policy.includes('delete')) return
-    await alterConfigs(client, resource, [
-      { name: 'cleanup.policy', operation: 'set', value: 'compact' },
-    ])
   }
 
   /** Ends any transaction in progress, and shuts out its writer. */
@@ -255,7 +217,7 @@ export class CompactedLog {
     } while (this.#nextOffset < endOffset)
   }
 
-  /** Applies the next records, and returns the last stable offset. */
+  /** Applies the next records, and returns the last stable offset; infinity if it is unknown. */
   async #fetch(): Promise<number> {
     const { client, topic, state } = this.#options
     const leader = await this.#leader()
@@ -276,6 +238,13 @@ export class CompactedLog {
     if (errorCode !== ErrorCode.NONE) throw errorOfLeader(errorCode)
     const fetched = responses[0]?.partitions[0]
     if (fetched === undefined) throw new BrokerError(ErrorCode.NOT_LEADER_OR_FOLLOWER)
+    if (fetched.errorCode === ErrorCode.OFFSET_OUT_OF_RANGE) {
+      // What was read may have been deleted or truncated since, and other nodes would not have it.
+      const startOffset = await this.#offsetAt(leader, OffsetTime.earliest)
+      this.#startAgain()
+      this.#nextOffset = startOffset
+      return Number.POSITIVE_INFINITY
+    }
     if (fetched.errorCode !== ErrorCode.NONE) throw errorOfLeader(fetched.errorCode)
     const { records, nextOffset } = recordsFrom(topic, fetched, this.#nextOffset)
     for (const { key, value } of records) {
@@ -297,29 +266,29 @@ export class CompactedLog {
       if (this.#nextOffset > 0) this.#options.onLoss?.()
       this.#topicId = topicId
       this.#startAgain()
+      if (exists) this.#options.onOpen?.()
     }
     if (!exists) return undefined
     const { leaderId = -1, leaderEpoch, replicaNodes = [] } = found.partitions[0] ?? {}
     if (leaderId < 0)
       throw new BrokerError(ErrorCode.LEADER_NOT_AVAILABLE, `${topic} has no leader`)
     if (replicaNodes.length > 1 && leaderEpoch !== this.#settledEpoch) {
-      await this.#requireKnownEnd(leaderId)
+      // Until its followers have fetched, a new leader answers Fetch with an end that may lie
+      // before committed records. Only ListOffsets refuses meanwhile (KIP-207).
+      await this.#offsetAt(leaderId, OffsetTime.latest)
       this.#settledEpoch = leaderEpoch
     }
     return leaderId
   }
 
-  /**
-   * Until its followers have fetched, a new leader answers Fetch with an end that may lie before
-   * committed records. Only ListOffsets refuses meanwhile (KIP-207).
-   */
-  async #requireKnownEnd(leaderId: number): Promise<void> {
+  async #offsetAt(leaderId: number, timestamp: number): Promise<number> {
     const { client, topic } = this.#options
-    const partitions = [{ partitionIndex: 0, timestamp: OffsetTime.latest }]
+    const partitions = [{ partitionIndex: 0, timestamp }]
     const request = { replicaId: -1, topics: [{ name: topic, partitions }] }
     const { topics } = await client.sendToBroker(leaderId, 'ListOffsets', request)
-    const errorCode = topics[0]?.partitions[0]?.errorCode ?? ErrorCode.NOT_LEADER_OR_FOLLOWER
-    if (errorCode !== ErrorCode.NONE) throw errorOfLeader(errorCode)
+    const found = topics[0]?.partitions[0]
+    if (found?.errorCode === ErrorCode.NONE) return found.offset
+    throw errorOfLeader(found?.errorCode ?? ErrorCode.NOT_LEADER_OR_FOLLOWER)
   }
 
   #startAgain(): void {

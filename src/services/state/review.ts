@@ -1,0 +1,89 @@
+import { errorText } from '../../base/error-text.ts'
+import type { KafkaClient } from '../../client/kafka-client.ts'
+import { reassignPartitions } from '../../client/reassignments.ts'
+import type { BrokerConfig } from '../../config/broker-config.ts'
+import { hasStateConfigs } from '../../config/own-topics.ts'
+import type { Logger, Timer } from '../../env/env.ts'
+import { correctSettings, usualReplicas } from './topics.ts'
+
+const FIRST_PAUSE_MS = 500
+const MAX_PAUSE_MS = 30_000
+
+/**
+ * After the start of a node, gives the topics of services their settings, and as many replicas as
+ * other topics get. It tries until that is done, since brokers may be away.
+ */
+export class StateReview {
+  readonly #client: KafkaClient
+  readonly #config: BrokerConfig
+  readonly #logger: Logger
+  #timer: Timer | undefined
+  #isClosed = false
+
+  constructor(client: KafkaClient, config: BrokerConfig, logger: Logger) {
+    this.#client = client
+    this.#config = config
+    this.#logger = logger
+  }
+
+  start(): void {
+    void this.#run(FIRST_PAUSE_MS)
+  }
+
+  close(): void {
+    this.#isClosed = true
+    this.#timer?.cancel()
+    this.#client.close()
+  }
+
+  async #run(pauseMs: number): Promise<void> {
+    const isDone = await this.#review().catch((error: unknown) => {
+      const level = pauseMs === MAX_PAUSE_MS && !this.#isClosed ? 'warn' : 'debug'
+      this.#logger[level]({ reason: errorText(error) }, 'the topics of services cannot be checked')
+      return false
+    })
+    if (isDone) this.close()
+    if (this.#isClosed) return
+    const again = () => void this.#run(Math.min(2 * pauseMs, MAX_PAUSE_MS))
+    this.#timer = this.#client.world.clock.after(pauseMs, again)
+  }
+
+  /** Resolves to false if it has to be repeated when there are more brokers. */
+  async #review(): Promise<boolean> {
+    const client = this.#client
+    const schemasTopic = this.#config.get('ottla.schema.registry.topic')
+    const { topics, brokers } = await client.metadata(undefined)
+    const usual = await usualReplicas(client)
+    const ofSchemas = this.#config.get('ottla.schema.registry.topic.replication.factor') ?? usual
+    for (const { name: topic, partitions } of topics) {
+      if (topic === null || (topic !== schemasTopic && !hasStateConfigs(topic))) continue
+      await correctAndTell(client, topic, this.#logger)
+      const wanted = topic === schemasTopic ? Math.min(usual, ofSchemas) : usual
+      for (const { partitionIndex: partition, replicaNodes } of partitions) {
+        const others = brokers
+          .map(({ nodeId }) => nodeId)
+          .filter((id) => !replicaNodes.includes(id))
+        const added = others
+          .sort((a, b) => a - b)
+          .slice(0, Math.max(0, wanted - replicaNodes.length))
+        if (added.length === 0) continue
+        const replicas = [...replicaNodes, ...added]
+        const [moved] = await reassignPartitions(client, [{ topic, partition, replicas }])
+        if (moved?.refusal !== undefined) throw moved.refusal
+        this.#logger.info({ topic, replicas }, 'the topic of a service gets more replicas')
+      }
+    }
+    return brokers.length >= usual
+  }
+}
+
+/** Like `correctSettings`, and logs what it has changed. */
+export async function correctAndTell(
+  client: KafkaClient,
+  topic: string,
+  logger: Pick<Logger, 'warn'>,
+): Promise<void> {
+  const settings = await correctSettings(client, topic)
+  if (settings.length === 0) return
+  logger.warn({ topic, settings }, 'the topic of a service had other settings, and is corrected')
+}

@@ -1,0 +1,96 @@
+import { ErrorCode } from '#protocol'
+import { BrokerError, errorOfLeader } from '../../client/broker-error.ts'
+import { alterConfigs, ConfigSource, describeConfigs, ResourceType } from '../../client/configs.ts'
+import type { KafkaClient } from '../../client/kafka-client.ts'
+import { describeQuorum } from '../../client/quorum.ts'
+import { createAndAwait, topicExists } from '../../client/topic-existence.ts'
+import { stateConfigs } from '../../config/own-topics.ts'
+
+/** As far as there are brokers, state survives the loss of two. */
+const REPLICAS = 3
+/** A service goes wrong with another value of these. An operator may tune the others. */
+const NEEDED_KEYS = ['cleanup.policy', 'ottla.key.index', 'message.timestamp.type']
+
+/**
+ * Creates a topic for the state of a service, or corrects the settings of one that exists. With
+ * `chosenReplicas`, a new one gets so many, as far as there are brokers.
+ */
+export async function ensureStateTopic(
+  client: KafkaClient,
+  name: string,
+  chosenReplicas?: number,
+): Promise<void> {
+  const isNew = !(await topicExists(client, name))
+  if (isNew) await client.withRetries(() => create(client, name, chosenReplicas))
+  // Also if it is new, since somebody else may have been faster.
+  await correctSettings(client, name).catch((error: unknown) => {
+    if (!isNew || !isDenied(error)) throw error
+  })
+}
+
+async function create(client: KafkaClient, name: string, chosen?: number): Promise<void> {
+  const { length: brokerCount } = await client.nodes()
+  const possible = Math.min(chosen ?? REPLICAS, brokerCount)
+  const wanted = chosen === undefined ? Math.max(possible, await usualReplicas(client)) : possible
+  const topic = { name, partitionCount: 1, configs: stateConfigs(name) }
+  try {
+    await createAndAwait(client, { replicationFactor: wanted, ...topic })
+  } catch (error) {
+    const lacksBrokers =
+      error instanceof BrokerError && error.code === ErrorCode.INVALID_REPLICATION_FACTOR
+    if (!lacksBrokers) throw error
+    // The others may be starting, or a single node may have the settings of a cluster.
+    const { voters, observers } = await describeQuorum(client)
+    if (voters.length + observers.length >= wanted) {
+      throw new BrokerError(ErrorCode.NOT_ENOUGH_REPLICAS, `${name} waits for ${wanted} brokers`)
+    }
+    await createAndAwait(client, { replicationFactor: possible, ...topic })
+  }
+}
+
+/** Returns the replication factor that other topics get; 1 if this login may not know it. */
+export async function usualReplicas(client: KafkaClient): Promise<number> {
+  const [first] = await client.nodes()
+  try {
+    const broker = { type: ResourceType.broker, name: String(first?.id) }
+    const [entries = []] = await describeConfigs(client, [broker])
+    return Number(entries.find(({ name }) => name === 'default.replication.factor')?.value ?? 1)
+  } catch (error) {
+    if (error instanceof BrokerError && !error.isRetriable) return 1
+    throw error
+  }
+}
+
+/**
+ * Any client that names a topic may create it, with the defaults of the cluster, and retention
+ * would then delete the state. Resolves to the changes, as `key=value`.
+ */
+export function correctSettings(client: KafkaClient, name: string): Promise<string[]> {
+  const resource = { type: ResourceType.topic, name }
+  return client.withRetries(async () => {
+    // The broker that is asked may not have heard of a new topic yet.
+    const [entries = []] = await describeConfigs(client, [resource]).catch((error: unknown) => {
+      throw error instanceof BrokerError ? errorOfLeader(error.code, error.message) : error
+    })
+    const wrong = [...stateConfigs(name)].filter(([key, value]) => {
+      const found = entries.find((entry) => entry.name === key)
+      const isTuned = found?.configSource === ConfigSource.dynamicTopic
+      return found?.value !== value && (NEEDED_KEYS.includes(key) || !isTuned)
+    })
+    if (wrong.length === 0) return []
+    const texts = wrong.map((pair) => pair.join('='))
+    const changes = wrong.map(([name, value]) => ({ name, operation: 'set' as const, value }))
+    try {
+      await alterConfigs(client, resource, changes)
+    } catch (error) {
+      if (!(error instanceof BrokerError) || error.isRetriable) throw error
+      if (!wrong.some(([key]) => NEEDED_KEYS.includes(key))) return []
+      throw new BrokerError(error.code, `${name} needs ${texts.join(', ')}: ${error.message}`)
+    }
+    return texts
+  })
+}
+
+function isDenied(error: unknown): boolean {
+  return error instanceof BrokerError && error.code === ErrorCode.TOPIC_AUTHORIZATION_FAILED
+}
