@@ -3,8 +3,8 @@ import { CLUSTER_METADATA_FOLDER } from '../config/internal-topics.ts'
 import type { ListenerConfig } from '../config/listeners.ts'
 import { isAlone, servedListeners } from '../config/node-roles.ts'
 import {
-  DiskError,
   type Clock,
+  DiskError,
   type Listener,
   NetworkError,
   type Socket,

@@ -50,5 +50,6 @@ it('format 2 opens whole after a power cut, and a clean stop leaves format 1', a
 
   expect(newKinds()).toContain('ottla-#.wal')
   await deployment.end()
-  expect(newKinds()).toEqual([])
+  // Earlier releases ignore it.
+  expect(newKinds()).toEqual(['log-summary-checkpoint'])
 }, 180_000)

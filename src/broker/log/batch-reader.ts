@@ -6,10 +6,13 @@ import {
   HEADER_BYTES,
   hasValidCrc,
   lastOffsetOf,
+  leaderEpochOf,
   recordCountOf,
   sizeOf,
+  stampOffset,
 } from '../../records/batch.ts'
-import { isPlausibleHeader } from './batch-scan.ts'
+import { isPlausibleHeader, overlapsNext } from './batch-scan.ts'
+import type { LeaderEpochs } from './leader-epochs.ts'
 import type { LogContext } from './log-context.ts'
 import type { Segment } from './segment.ts'
 
@@ -36,8 +39,11 @@ export interface ReadRequest {
   readonly offset: number
   /** Batches that end at or above it are left out. */
   readonly upperOffset: number
-  /** Offset up to which the log is written. */
+  /** Offset up to which the log, or the segment, is written. */
   readonly endOffset: number
+  readonly epochs: Pick<LeaderEpochs, 'epochAt'>
+  /** `Log.cutCount` when the read began. */
+  readonly cutCount: number
   readonly maxBytes: number
   /** Whether to return the first batch even if it is larger than `maxBytes`. */
   readonly oversizeFirst: boolean
@@ -46,6 +52,14 @@ export interface ReadRequest {
 /** Thrown when the index points to a position without the expected batch. */
 export class IndexDamage extends Error {
   override readonly name = 'IndexDamage'
+}
+
+/** Thrown where a segment lacks a valid batch. */
+export class BatchDamage extends KafkaError {
+  constructor(segment: Segment, position: number) {
+    const where = `${segment.path('.log')} at position ${position}`
+    super(ErrorCode.CORRUPT_MESSAGE, `damaged batch in ${where}`)
+  }
 }
 
 /** Enough to find the wanted batch after an index entry: entries are about 4 KiB apart. */
@@ -85,10 +99,14 @@ interface Source {
   readonly hints: (Hint | undefined)[]
 }
 
+type Walked = Pick<Source, 'segment' | 'file' | 'request'>
+
 /** The result of `walk`: batches between two positions of the segment. */
 interface Found {
   /** Position of the first wanted batch, or where the search continues. */
   start: number
+  /** The batch at `start` begins at or above this offset. */
+  fromOffset: number
   end: number
   nextOffset: number
   /** 0, or the window size needed for the first wanted batch. */
@@ -160,7 +178,8 @@ export class BatchReader {
     if (!file.canSend(from, Math.min(limit - from, maxBytes))) return undefined
     const window = scratch.subarray(0, PROBE_BYTES)
     let filled = file.readSync(window, from)
-    const first = walk(segment, window.subarray(0, filled), from, request, hinted === undefined)
+    const fromOffset = hinted === undefined ? undefined : offset
+    const first = walk({ segment, file, request }, window.subarray(0, filled), from, fromOffset)
     const position = first.start
     const isFound = first.end > position || first.neededBytes > 0
     // Clients take a response without records for the end of the log (see `LogReader`).
@@ -203,11 +222,11 @@ export class BatchReader {
     const start = hinted ?? segment.floorPosition(request.offset)
     const { reads } = this.#context.pace
     const source = { segment, file, limit, request, hints: this.#hints }
-    if (!reads.allowsSync && !isHot(segment, start)) {
-      return this.#readLater(source, start, hinted === undefined)
-    }
+    const fromOffset = hinted === undefined ? undefined : request.offset
+    if (!reads.allowsSync && !isHot(segment, start))
+      return this.#readLater(source, start, fromOffset)
     const startMs = this.#context.env.clock.monotonicMs()
-    const slice = this.#readNow(source, start, hinted === undefined)
+    const slice = this.#readNow(source, start, fromOffset)
     reads.observe(startMs)
     return slice
   }
@@ -219,16 +238,16 @@ export class BatchReader {
     return undefined
   }
 
-  /** With `checkIndex`, `start` comes from the index and is verified. */
-  #readNow(source: Source, start: number, checkIndex: boolean): LogSlice | undefined {
-    const { segment, file, limit, request } = source
+  /** `startOffset` is `fromOffset` of `walk`. */
+  #readNow(source: Source, start: number, startOffset: number | undefined): LogSlice | undefined {
+    const { file, limit, request } = source
     const windowBytes = request.maxBytes > SCRATCH_BYTES - PROBE_BYTES ? PROBE_BYTES : SCRATCH_BYTES
     let position = start
+    let fromOffset = startOffset
     for (;;) {
       const window = scratch.subarray(0, Math.max(0, Math.min(windowBytes, limit - position)))
       const filled = file.readSync(window, position)
-      const isFromIndex = checkIndex && position === start
-      const found = walk(segment, window.subarray(0, filled), position, request, isFromIndex)
+      const found = walk(source, window.subarray(0, filled), position, fromOffset)
       if (wantsMore(found, source)) return this.#readWhole(source, found)
       if (found.end > found.start) {
         const chunk = bigBuffers.take(found.end - found.start)
@@ -237,6 +256,7 @@ export class BatchReader {
       }
       if (isOver(found, position, limit)) return nothing(found, source)
       position = found.start
+      fromOffset = found.fromOffset
     }
   }
 
@@ -244,40 +264,40 @@ export class BatchReader {
   #readWhole(source: Source, found: Found): LogSlice {
     const buffer = bigBuffers.take(wantedBytes(found, source))
     const filled = source.file.readSync(buffer, found.start)
-    return this.#trim(source, buffer.subarray(0, filled), found.start)
+    return this.#trim(source, buffer.subarray(0, filled), found)
   }
 
   async #readLater(
     source: Source,
     start: number,
-    checkIndex: boolean,
+    startOffset: number | undefined,
   ): Promise<LogSlice | undefined> {
-    const { segment, file, limit, request } = source
+    const { segment, file, limit } = source
     segment.pins++
     try {
       let position = start
+      let fromOffset = startOffset
       for (;;) {
         const probe = Buffer.allocUnsafe(Math.max(0, Math.min(SCRATCH_BYTES, limit - position)))
         const filled = await file.read(probe, position)
-        const isFromIndex = checkIndex && position === start
-        const found = walk(segment, probe.subarray(0, filled), position, request, isFromIndex)
+        const found = walk(source, probe.subarray(0, filled), position, fromOffset)
         if (found.end > found.start || found.neededBytes > 0) {
           const buffer = bigBuffers.take(wantedBytes(found, source))
           const count = await file.read(buffer, found.start)
-          return this.#trim(source, buffer.subarray(0, count), found.start)
+          return this.#trim(source, buffer.subarray(0, count), found)
         }
         if (isOver(found, position, limit)) return nothing(found, source)
         position = found.start
+        fromOffset = found.fromOffset
       }
     } finally {
       segment.pins--
     }
   }
 
-  #trim(source: Source, bytes: Buffer, position: number): LogSlice {
-    const { segment, request } = source
-    const found = walk(segment, bytes, position, request, false)
-    if (found.end === found.start) return emptySlice(request)
+  #trim(source: Source, bytes: Buffer, { start: position, fromOffset }: Found): LogSlice {
+    const found = walk(source, bytes, position, fromOffset)
+    if (found.end === found.start) return emptySlice(source.request)
     const chunk =
       found.end - position === bytes.length ? bytes : bytes.subarray(0, found.end - position)
     return this.#slice(source, chunk, found)
@@ -309,7 +329,7 @@ function wantedBytes(found: Found, { segment, limit, request }: Source): number 
   if (found.neededBytes > available) {
     if (limit < segment.writtenBytes) return 0
     // No batch extends beyond the end of its segment, so its length is damaged.
-    throw damaged(segment, found.start)
+    throw new BatchDamage(segment, found.start)
   }
   if (found.neededBytes > request.maxBytes) return request.oversizeFirst ? found.neededBytes : 0
   // The first batch may be larger than `maxBytes`. In that case `found` contains it completely.
@@ -325,46 +345,56 @@ function isOver(found: Found, position: number, limit: number): boolean {
 function nothing(found: Found, { segment, limit, request }: Source): LogSlice | undefined {
   if (limit < segment.writtenBytes || !found.moreToCome) return emptySlice(request)
   // The rest is too short for a batch: the end of the file is missing.
-  if (found.start < limit) throw damaged(segment, found.start)
+  if (found.start < limit) throw new BatchDamage(segment, found.start)
   return undefined
 }
 
 /**
  * Examines the batches in `bytes`, which start at `position` of the segment. Skips those that end
- * below the requested offset, and takes as many of the others as the request allows.
+ * below the requested offset, and takes as many of the others as the request allows. The
+ * first batch begins at or above `fromOffset`; undefined if `position` comes from the index.
  */
 function walk(
-  segment: Segment,
+  source: Walked,
   bytes: Buffer,
   position: number,
-  request: ReadRequest,
-  checkIndex: boolean,
+  fromOffset: number | undefined,
 ): Found {
+  const { segment, request } = source
   const { offset, upperOffset, maxBytes, oversizeFirst } = request
   const end = bytes.length
   let at = 0
   let start = -1
-  let previousOffset = segment.baseOffset - 1
+  let startOffset = fromOffset ?? segment.baseOffset
+  let expected = startOffset
   let nextOffset = offset
   let neededBytes = 0
   let moreToCome = true
-  if (checkIndex && end > 0 && !segment.agreesWithIndex(bytes, position)) {
+  if (fromOffset === undefined && end > 0 && !segment.agreesWithIndex(bytes, position)) {
     throw new IndexDamage()
   }
   while (end - at >= HEADER_BYTES) {
     const size = sizeOf(bytes, at)
     const lastOffset = lastOffsetOf(bytes, at)
     // Offsets are not checksummed: a wrong one shows only by comparison with its neighbours.
-    const inOrder = baseOffsetOf(bytes, at) > previousOffset && lastOffset < request.endOffset
-    if (!isPlausibleHeader(bytes, at) || !inOrder) {
-      if (start < 0) throw damaged(segment, position + at)
+    const baseOffset = baseOffsetOf(bytes, at)
+    const isDoubtful = baseOffset > expected && !isTrusted(segment, position + at)
+    const inOrder = baseOffset >= expected && lastOffset < request.endOffset
+    if (
+      !isPlausibleHeader(bytes, at) ||
+      !inOrder ||
+      (isDoubtful && overlapsNext(source.file, bytes, at, position + at))
+    ) {
+      if (start < 0) throw new BatchDamage(segment, position + at)
       moreToCome = false
       break
     }
-    previousOffset = lastOffset
+    expected = lastOffset + 1
     if (lastOffset < offset) {
-      if (!isCrossable(segment, bytes, at, position + at)) throw damaged(segment, position + at)
+      if (!isCrossable(source, bytes, at, position + at))
+        throw new BatchDamage(segment, position + at)
       at += size
+      startOffset = expected
       continue
     }
     if (lastOffset >= upperOffset) {
@@ -381,8 +411,8 @@ function walk(
       if (start < 0) neededBytes = size
       break
     }
-    if (!isIntact(segment, bytes, at, position + at)) {
-      if (start < 0) throw damaged(segment, position + at)
+    if (!isIntact(source, bytes, at, position + at)) {
+      if (start < 0) throw new BatchDamage(segment, position + at)
       moreToCome = false
       break
     }
@@ -392,7 +422,7 @@ function walk(
   }
   const first = position + (start < 0 ? at : start)
   const last = start < 0 ? first : position + at
-  return { start: first, end: last, nextOffset, neededBytes, moreToCome }
+  return { start: first, fromOffset: startOffset, end: last, nextOffset, neededBytes, moreToCome }
 }
 
 /**
@@ -424,14 +454,23 @@ function isVerified({ verifiedBytes, ownFromBytes }: Segment, start: number, end
   return start >= ownFromBytes || end <= verifiedBytes || verifiedBytes >= ownFromBytes
 }
 
+function isTrusted(segment: Segment, position: number): boolean {
+  return position < segment.verifiedBytes || position >= segment.ownFromBytes
+}
+
 /**
  * Verifies the checksum of a batch that this process did not write itself, since disks lose bits.
- * For sequential reads this happens once per process.
+ * For sequential reads this happens once per process. The checksum leaves out the leader epoch, so
+ * a wrong one is corrected in `bytes`.
  */
-function isIntact(segment: Segment, bytes: Buffer, at: number, position: number): boolean {
-  if (position < segment.verifiedBytes || position >= segment.ownFromBytes) return true
+function isIntact({ segment, request }: Walked, bytes: Buffer, at: number, position: number) {
+  if (isTrusted(segment, position)) return true
   if (!hasValidCrc(bytes, at)) return false
-  if (position === segment.verifiedBytes) segment.verifiedBytes = position + sizeOf(bytes, at)
+  const baseOffset = baseOffsetOf(bytes, at)
+  const [stored, epoch] = [leaderEpochOf(bytes, at), request.epochs.epochAt(baseOffset)]
+  if (stored !== epoch && stored !== -1 && epoch !== -1) {
+    stampOffset(bytes.subarray(at), baseOffset, epoch)
+  } else if (position === segment.verifiedBytes) segment.verifiedBytes += sizeOf(bytes, at)
   return true
 }
 
@@ -439,14 +478,9 @@ function isIntact(segment: Segment, bytes: Buffer, at: number, position: number)
  * Reports whether a batch can be skipped: it may be damaged, but its length must be right, or
  * others would be skipped too.
  */
-function isCrossable(segment: Segment, bytes: Buffer, at: number, position: number): boolean {
+function isCrossable(source: Walked, bytes: Buffer, at: number, position: number): boolean {
   const behind = at + sizeOf(bytes, at)
-  if (behind + HEADER_BYTES > bytes.length || isIntact(segment, bytes, at, position)) return true
+  if (behind + HEADER_BYTES > bytes.length || isIntact(source, bytes, at, position)) return true
   const goesOn = baseOffsetOf(bytes, behind) === lastOffsetOf(bytes, at) + 1
   return goesOn && isPlausibleHeader(bytes, behind)
-}
-
-function damaged(segment: Segment, position: number): KafkaError {
-  const where = `${segment.path('.log')} at position ${position}`
-  return new KafkaError(ErrorCode.CORRUPT_MESSAGE, `damaged batch in ${where}`)
 }

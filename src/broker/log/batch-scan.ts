@@ -5,6 +5,7 @@ import {
   hasValidCrc,
   isControl,
   lastOffsetDeltaOf,
+  lastOffsetOf,
   MAGIC,
   magicOf,
   sizeOf,
@@ -31,6 +32,20 @@ export function isPlausibleHeader(bytes: Buffer, at: number): boolean {
     lastOffsetDeltaOf(bytes, at) >= 0 &&
     baseOffsetOf(bytes, at) >= 0
   )
+}
+
+/**
+ * A batch with too high an offset looks like one after a gap, until the next one is seen. It is at
+ * index `at` of `bytes`, and at `position` of the file.
+ */
+export function overlapsNext(file: DiskFile, bytes: Buffer, at: number, position: number): boolean {
+  const size = sizeOf(bytes, at)
+  let next = bytes.subarray(at + size)
+  if (next.length < HEADER_BYTES) {
+    next = Buffer.alloc(HEADER_BYTES)
+    file.readSync(next, position + size)
+  }
+  return isPlausibleHeader(next, 0) && baseOffsetOf(next, 0) <= lastOffsetOf(bytes, at)
 }
 
 /**
@@ -73,4 +88,13 @@ export async function scanBatches(
     if (nextBytes > window.length) window = Buffer.allocUnsafe(nextBytes)
   }
   return position
+}
+
+/**
+ * Reads few bytes synchronously: that is faster than a thread, which matters with thousands of
+ * partitions.
+ */
+export function quickest(file: DiskFile, sizeBytes: number): Pick<DiskFile, 'read'> {
+  if (sizeBytes > FIRST_WINDOW_BYTES) return file
+  return { read: async (buffer, position) => file.readSync(buffer, position) }
 }

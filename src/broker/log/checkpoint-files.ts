@@ -1,3 +1,5 @@
+import { checksumOf } from './log-summary.ts'
+
 /**
  * Kafka's small text files: a line with the version, one with the number of entries, then one entry
  * per line:
@@ -17,29 +19,64 @@ export function formatCheckpoint(entries: readonly string[]): Buffer {
   return Buffer.from(`${[VERSION, entries.length, ...entries].join('\n')}\n`)
 }
 
+function entriesOf(content: Buffer | undefined): string[] | undefined {
+  if (content === undefined) return undefined
+  const [version, count, ...lines] = content.toString('utf8').split('\n')
+  // The last line ends with a newline. In a truncated file it does not.
+  if (version !== VERSION || lines.pop() !== '' || String(lines.length) !== count) return undefined
+  return lines
+}
+
 /** Returns the fields of each entry, or undefined if the file is missing or damaged. */
 export function parseCheckpoint(
   content: Buffer | undefined,
   fields: number,
 ): string[][] | undefined {
-  if (content === undefined) return undefined
-  const [version, count, ...lines] = content.toString('utf8').split('\n')
-  // The last line ends with a newline. In a truncated file it does not.
-  if (version !== VERSION || lines.pop() !== '' || String(lines.length) !== count) return undefined
-  const entries = lines.map((line) => line.split(' '))
-  return entries.every((entry) => entry.length === fields) ? entries : undefined
+  const entries = entriesOf(content)?.map((line) => line.split(' '))
+  return entries?.every((entry) => entry.length === fields) ? entries : undefined
+}
+
+/** No topic has this name. Kafka takes the entry for that of a partition which it does not have. */
+const CHECKSUM = '#checksum'
+
+function checksumLine(entries: readonly string[], generation: number): string {
+  // In the place of a partition, which has 31 bits.
+  return `${CHECKSUM} ${checksumOf(`${entries.join('\n')}\n${generation}`) >>> 1} ${generation}`
+}
+
+/** Adds an entry with a checksum. A later file has a higher `generation`, which is at least 1. */
+export function formatChecked(entries: readonly string[], generation: number): Buffer {
+  return formatCheckpoint([...entries, checksumLine(entries, generation)])
+}
+
+/** Returns undefined if the file is missing or damaged. Without a checksum, its generation is 0. */
+export function parseChecked(content: Buffer | undefined) {
+  const entries = entriesOf(content)
+  if (!entries?.at(-1)?.startsWith(CHECKSUM)) return entries && { entries, generation: 0 }
+  const last = entries.pop() ?? ''
+  const generation = Number(last.split(' ')[2])
+  return last === checksumLine(entries, generation) ? { entries, generation } : undefined
 }
 
 export type OffsetsByFolder = Map<string, number>
 
+export function offsetLine(folder: string, offset: number): string {
+  const dash = folder.lastIndexOf('-')
+  return `${folder.slice(0, dash)} ${folder.slice(dash + 1)} ${offset}`
+}
+
 /** Parses offsets, by the name of the partition's folder. */
 export function parseOffsets(content: Buffer | undefined): OffsetsByFolder | undefined {
-  const entries = parseCheckpoint(content, 3)
-  if (entries === undefined) return undefined
+  const file = parseChecked(content)
+  return file && offsetsIn(file.entries)
+}
+
+export function offsetsIn(entries: readonly string[]): OffsetsByFolder | undefined {
   const offsets: OffsetsByFolder = new Map()
-  for (const [topic, partition, text] of entries) {
+  for (const entry of entries) {
+    const [topic, partition, text, more] = entry.split(' ')
     const offset = Number(text)
-    if (!Number.isSafeInteger(offset) || offset < 0) return undefined
+    if (more !== undefined || !Number.isSafeInteger(offset) || offset < 0) return undefined
     offsets.set(`${topic}-${partition}`, offset)
   }
   return offsets

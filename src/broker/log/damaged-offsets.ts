@@ -2,7 +2,8 @@ import { formatCheckpoint, parsePairs } from './checkpoint-files.ts'
 
 export const DAMAGED_OFFSETS = 'damaged-offsets-checkpoint'
 
-interface OffsetRange {
+/** `to` is exclusive. */
+export interface OffsetRange {
   readonly from: number
   readonly to: number
 }

@@ -27,12 +27,20 @@ export type SegmentStage = '' | DeletedStage | typeof CLEANED_SUFFIX | typeof SW
 
 const OFFSET_DIGITS = 20
 
-export function fileName(offset: number, suffix: SegmentSuffix): string {
+/**
+ * An empty file, named like a segment by the local log start. It records that start while a full
+ * disk has no room for a checkpoint.
+ */
+export const START_SUFFIX = '.start'
+
+type NumberedSuffix = SegmentSuffix | typeof START_SUFFIX
+
+export function fileName(offset: number, suffix: NumberedSuffix): string {
   return offset.toString().padStart(OFFSET_DIGITS, '0') + suffix
 }
 
 /** Parses the offset from a name that `fileName` has produced; undefined for other names. */
-export function offsetOfName(name: string, suffix: SegmentSuffix): number | undefined {
+export function offsetOfName(name: string, suffix: NumberedSuffix): number | undefined {
   if (name.length !== OFFSET_DIGITS + suffix.length || !name.endsWith(suffix)) return undefined
   const digits = name.slice(0, OFFSET_DIGITS)
   if (!/^\d+$/.test(digits)) return undefined

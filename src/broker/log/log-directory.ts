@@ -1,15 +1,18 @@
 import { basename, dirname } from 'node:path'
+import { assert } from '../../base/assert.ts'
 import { type DirectoryLock, type Disk, DiskError } from '../../env/env.ts'
 import { endOfTurn } from '../../env/pause.ts'
 import { TimeBudget } from '../../env/time-budget.ts'
-import { formatCheckpoint, type OffsetsByFolder, parseOffsets } from './checkpoint-files.ts'
+import { Checkpoints, CLEANED, HIGH_WATERMARKS } from './checkpoints.ts'
 import { isPassing, storageError } from './disk-errors.ts'
 import { deletedFolderName, folderName, isDeletedFolder, strayFolderName } from './file-names.ts'
 import type { FlushPolicy, Log } from './log.ts'
 import type { LogContext, LogEnv } from './log-context.ts'
 import type { CheckpointedLog, LogHome } from './log-home.ts'
+import { lostFolders, topicIdOf } from './lost-folders.ts'
 import { claimDirectory } from './meta-properties.ts'
 import { OWN_CHECKPOINT, OwnCheckpoints } from './own-checkpoints.ts'
+import { PARTITION_METADATA, parsePartitionMetadata } from './partition-metadata.ts'
 import type { LogHints } from './recovery.ts'
 import { SerialQueue } from './serial-queue.ts'
 import {
@@ -22,12 +25,6 @@ import { walKey } from './wal/format.ts'
 import { recoverWal, removeOutdatedWal } from './wal/replay.ts'
 import { WriteAheadLog } from './wal/write-ahead-log.ts'
 
-export const RECOVERY_POINTS = 'recovery-point-offset-checkpoint'
-export const LOG_STARTS = 'log-start-offset-checkpoint'
-const HIGH_WATERMARKS = 'replication-offset-checkpoint'
-export const CLEANED = 'cleaner-offset-checkpoint'
-/** Files with an offset for each partition. */
-export const CHECKPOINTS = [RECOVERY_POINTS, LOG_STARTS, HIGH_WATERMARKS, CLEANED] as const
 export const CLEAN_SHUTDOWN = '.kafka_cleanshutdown'
 /**
  * Present since a start with flush policy `os` or with a damaged write-ahead log, until a start
@@ -81,18 +78,20 @@ export class LogDirectory implements LogHome {
   readonly #env: LogEnv
   #lock: DirectoryLock | undefined
   readonly #onFailure: (directory: LogDirectory) => void
-  #recoveryPoints: OffsetsByFolder = new Map()
-  #logStarts: OffsetsByFolder = new Map()
-  #highWatermarks: OffsetsByFolder = new Map()
-  #cleaned: OffsetsByFolder = new Map()
-  /**
-   * What the checkpoint files on disk contain, as far as that is known to survive a power failure.
-   */
-  readonly #stored = new Map<string, Buffer>()
+  /** Undefined until `readState`. */
+  #read: Checkpoints | undefined
+  /** Folders that had records and were missing at the start, with no sign of a deletion. */
+  lostFolders: readonly string[] = []
+  /** Folders of deleted logs that were found at the start. */
+  #leftOvers: readonly string[] = []
+  /** True if a log is not in the checkpoints yet, so that nothing would show the loss of its files. */
+  #hasUnlisted = false
   /** Folders without a log that the checkpoints on disk may still list. */
   readonly #gone = new Set<string>()
   /** True if everything was on disk at the last shutdown. */
   wasClean = false
+  /** True if it was, even if the recovery points are lost. */
+  #wasMarked = false
   /** True if records acknowledged before this start may be lost, because they were never synced. */
   mayHaveLost = false
   /** True if the device failed under the previous process; see `sync-failure-marker.ts`. */
@@ -116,6 +115,11 @@ export class LogDirectory implements LogHome {
 
   get #disk(): Disk {
     return this.#env.disk
+  }
+
+  get #checkpoints(): Checkpoints {
+    assert(this.#read !== undefined, 'the checkpoints have been read')
+    return this.#read
   }
 
   /** Creates the directory if it is missing, and locks it. */
@@ -148,46 +152,56 @@ export class LogDirectory implements LogHome {
    * Reads the checkpoints, removes the clean-shutdown marker, and returns the names of the folders.
    */
   async readState(flushPolicy: FlushPolicy): Promise<string[]> {
-    const read = (name: string) => {
-      const content = this.#disk.readWhole(`${this.path}/${name}`)
-      // A missing file means the same as one without entries, except that the recovery points are
-      // missing after no clean stop.
-      if (content !== undefined) this.#stored.set(name, content)
-      else if (name !== RECOVERY_POINTS) this.#stored.set(name, formatCheckpoint([]))
-      return parseOffsets(content)
+    const checkpoints = new Checkpoints(this.#disk, this.path)
+    this.#read = checkpoints
+    const { recoveryPoints, logStarts, highWatermarks, cleaned, summaries } = checkpoints
+    for (const file of checkpoints.damagedFiles) {
+      this.#env.logger.warn({ directory: this.path, file }, 'a damaged checkpoint is ignored')
     }
-    const recoveryPoints = read(RECOVERY_POINTS)
-    this.#recoveryPoints = recoveryPoints ?? new Map()
-    this.#logStarts = read(LOG_STARTS) ?? new Map()
-    this.#highWatermarks = read(HIGH_WATERMARKS) ?? new Map()
-    this.#cleaned = read(CLEANED) ?? new Map()
     const marker = `${this.path}/${CLEAN_SHUTDOWN}`
-    this.wasClean = this.#disk.readWhole(marker) !== undefined && recoveryPoints !== undefined
+    this.#wasMarked = this.#disk.readWhole(marker) !== undefined
+    this.wasClean = this.#wasMarked && checkpoints.hasRecoveryPoints
     this.#hasSyncFailure = hasSyncFailure(this.#disk, this.path)
     if (this.#hasSyncFailure) {
       this.wasClean = false
-      this.#stored.clear()
+      checkpoints.distrustFiles()
     }
     if (this.wasClean) await removeOutdatedWal(this.#env, this.path)
     await this.#disk.remove(marker)
     await this.#noteFlushPolicy(flushPolicy)
     await this.#disk.syncDirectory(this.path)
-    const folders: string[] = []
-    for (const { name, isDirectory } of this.#disk.list(this.path)) {
-      if (!isDirectory) continue
-      if (isDeletedFolder(name)) this.#removeDeleted(name)
-      else folders.push(name)
-    }
+    const entries = this.#disk.list(this.path)
+    const names = entries.filter(({ isDirectory }) => isDirectory).map(({ name }) => name)
+    const folders = names.filter((name) => !isDeletedFolder(name))
+    this.#leftOvers = names.filter(isDeletedFolder)
+    this.lostFolders = lostFolders(checkpoints, names)
     const found = new Set(folders)
-    for (const offsets of [
-      this.#recoveryPoints,
-      this.#logStarts,
-      this.#highWatermarks,
-      this.#cleaned,
-    ]) {
+    for (const offsets of [recoveryPoints, logStarts, highWatermarks, cleaned, summaries]) {
       for (const folder of offsets.keys()) if (!found.has(folder)) this.#gone.add(folder)
     }
     return folders
+  }
+
+  /** Creates a lost folder anew. Recovery then finds that it lacks the checkpointed offsets. */
+  recreate(folder: string): void {
+    this.#disk.makeDirectory(`${this.path}/${folder}`)
+    this.#gone.delete(folder)
+    this.#checkpoints.recoveryPoints.set(folder, this.#checkpoints.knownEndOf(folder))
+  }
+
+  /** Returns the topic id of a folder that was found at the start. */
+  async identify(folder: string): Promise<string | undefined> {
+    const path = `${this.path}/${folder}`
+    const stored = parsePartitionMetadata(this.#disk.readWhole(`${path}/${PARTITION_METADATA}`))
+    const { topicId, isReplaced } = topicIdOf(this.#checkpoints, folder, stored)
+    if (!isReplaced) return topicId
+    const target = strayFolderName(folder, this.#env.random.bytes(16).toString('hex'))
+    const fields = { path: `${this.path}/${target}`, topicId: stored, expectedTopicId: topicId }
+    this.#env.logger.error(fields, 'a folder with the id of another topic was set aside')
+    this.#disk.rename(path, fields.path)
+    this.recreate(folder)
+    await this.#disk.syncDirectory(this.path)
+    return topicId
   }
 
   /** The policy may have changed since the crash, so the one that was in force is noted on disk. */
@@ -224,14 +238,15 @@ export class LogDirectory implements LogHome {
   }
 
   hintsFor(folder: string): LogHints {
-    const recoveryPoint = this.#recoveryPoints.get(folder)
-    const logStartOffset = this.#logStarts.get(folder) ?? 0
+    const recoveryPoint = this.#checkpoints.recoveryPoints.get(folder)
+    const logStartOffset = this.#checkpoints.logStarts.get(folder) ?? 0
     const noted = {
       // Never noted: whether any of it is committed will be told by the leader, or by the
       // followers.
-      highWatermark: this.#highWatermarks.get(folder) ?? 0,
-      cleanedOffset: this.#cleaned.get(folder),
+      highWatermark: this.#checkpoints.highWatermarks.get(folder) ?? 0,
+      cleanedOffset: this.#checkpoints.cleaned.get(folder),
       syncFailed: this.#hasSyncFailure,
+      summary: this.#checkpoints.summaries.get(folder),
     }
     if (recoveryPoint !== undefined) {
       return { recoveryPoint, logStartOffset, clean: this.wasClean, ...noted }
@@ -241,12 +256,21 @@ export class LogDirectory implements LogHome {
     const own = new OwnCheckpoints(this.#env, `${this.path}/${folder}`).read()
     const startOffset = Math.max(own.logStartOffset, logStartOffset)
     // The next checkpoint lists the recovery point, so it must list this offset, too.
-    if (startOffset > 0) this.#logStarts.set(folder, startOffset)
-    return { ...own, ...noted, logStartOffset: startOffset }
+    if (startOffset > 0) this.#checkpoints.logStarts.set(folder, startOffset)
+    // A clean shutdown has synced all that is committed, so none of it is a torn write.
+    const synced = Math.max(own.recoveryPoint, this.#wasMarked ? noted.highWatermark : 0)
+    return { ...own, ...noted, logStartOffset: startOffset, recoveryPoint: synced }
   }
 
   add(log: Log): void {
-    this.logs.set(folderName(log.topic, log.partition), log)
+    const folder = folderName(log.topic, log.partition)
+    this.logs.set(folder, log)
+    // Kafka checkpoints no start that is that of the first segment.
+    const { localLogStartOffset } = log
+    if (localLogStartOffset > 0) this.#checkpoints.logStarts.set(folder, localLogStartOffset)
+    if (!this.#checkpoints.summaries.delete(folder)) this.#hasUnlisted = true
+    // After a crash, it is unknown how far above the recovery point it went.
+    if (!this.wasClean && log.hasLostEnd) this.mayHaveLost = true
   }
 
   /**
@@ -259,7 +283,9 @@ export class LogDirectory implements LogHome {
     partition: number,
     topicId: string | undefined,
   ): Promise<void> {
-    if (this.#gone.has(folderName(topic, partition))) await this.#writeCheckpoints()
+    const folder = folderName(topic, partition)
+    if (this.#gone.has(folder)) await this.#writeCheckpoints()
+    this.#checkpoints.summaries.delete(folder)
     if (topicId !== undefined) await this.wal?.forget(walKey(topicId, partition))
   }
 
@@ -267,43 +293,48 @@ export class LogDirectory implements LogHome {
 
   async persistLogStart(log: CheckpointedLog, offset: number): Promise<void> {
     const folder = folderName(log.topic, log.partition)
-    this.#logStarts.set(folder, Math.max(this.#logStarts.get(folder) ?? 0, offset))
+    this.#checkpoints.logStarts.set(
+      folder,
+      Math.max(this.#checkpoints.logStarts.get(folder) ?? 0, offset),
+    )
     try {
       await this.#writeCheckpoints()
     } catch (error) {
       // The log keeps its start. A later checkpoint would hide new records below this offset, which
       // may follow a truncation.
-      if (this.logs.get(folder) === log) this.#logStarts.set(folder, log.localLogStartOffset)
+      if (this.logs.get(folder) === log)
+        this.#checkpoints.logStarts.set(folder, log.localLogStartOffset)
       throw error
     }
   }
 
   async persistRecoveryPoint(log: CheckpointedLog, offset: number): Promise<void> {
     const folder = folderName(log.topic, log.partition)
-    this.#recoveryPoints.set(folder, offset)
+    this.#checkpoints.recoveryPoints.set(folder, offset)
     // After a truncation, new records may take the place of cleaned ones.
-    if ((this.#cleaned.get(folder) ?? 0) > offset) this.#cleaned.set(folder, offset)
+    if ((this.#checkpoints.cleaned.get(folder) ?? 0) > offset)
+      this.#checkpoints.cleaned.set(folder, offset)
     await this.#writeCheckpoints()
   }
 
   /** Offset up to which the log has been compacted, or undefined. */
   cleanedOffset(log: Log): number | undefined {
-    return this.#cleaned.get(folderName(log.topic, log.partition))
+    return this.#checkpoints.cleaned.get(folderName(log.topic, log.partition))
   }
 
   /** Resolves once a restart would continue compaction at `offset`. */
   async noteCleaned(log: Log, offset: number): Promise<void> {
     const folder = folderName(log.topic, log.partition)
     if (this.logs.get(folder) !== log) return
-    this.#cleaned.set(folder, offset)
+    this.#checkpoints.cleaned.set(folder, offset)
     await this.#writeCheckpoints()
   }
 
   async persistRestart(log: CheckpointedLog, offset: number): Promise<void> {
     const folder = folderName(log.topic, log.partition)
-    this.#logStarts.set(folder, offset)
-    this.#recoveryPoints.set(folder, offset)
-    this.#cleaned.delete(folder)
+    this.#checkpoints.logStarts.set(folder, offset)
+    this.#checkpoints.recoveryPoints.set(folder, offset)
+    this.#checkpoints.cleaned.delete(folder)
     await this.#writeCheckpoints()
   }
 
@@ -323,7 +354,9 @@ export class LogDirectory implements LogHome {
   async opened(): Promise<void> {
     // Without a log there is nothing to note, unless the checkpoints on disk may differ from those
     // that were read.
-    if (this.logs.size > 0 || this.#hasSyncFailure) await this.checkpoint()
+    if (this.logs.size + this.#gone.size > 0 || this.#hasSyncFailure) await this.checkpoint()
+    // Not earlier: while the checkpoints list a log, its folder shows that it was deleted.
+    for (const name of this.#leftOvers) this.#removeDeleted(name)
     if (!this.#hasSyncFailure || this.offline !== undefined) return
     try {
       await clearSyncFailure(this.#disk, this.path)
@@ -345,10 +378,11 @@ export class LogDirectory implements LogHome {
     const budget = new TimeBudget(this.#env.clock)
     for (const [folder, log] of [...this.logs]) {
       if (budget.isOver()) await budget.pause()
-      const isNoted = this.#recoveryPoints.get(folder) === log.recoveryPoint
+      const isNoted = this.#checkpoints.recoveryPoints.get(folder) === log.recoveryPoint
       if (isNoted && !log.hasUnstoredIndexes) continue
       const offset = await log.prepareCheckpoint()
-      if (offset !== undefined && this.logs.has(folder)) this.#recoveryPoints.set(folder, offset)
+      if (offset !== undefined && this.logs.has(folder))
+        this.#checkpoints.recoveryPoints.set(folder, offset)
     }
     // The directory may belong to another broker by now.
     if (this.#isClosed) return
@@ -365,7 +399,8 @@ export class LogDirectory implements LogHome {
     try {
       await this.#turns.run(async () => {
         if (this.offline !== undefined || !(await this.#noteHighWatermarks())) return
-        await this.#write({ [HIGH_WATERMARKS]: this.#highWatermarks })
+        if (this.#hasUnlisted) await this.#writeBounds()
+        await this.#checkpoints.storeOffsets(HIGH_WATERMARKS, new TimeBudget(this.#env.clock))
       })
     } catch (error) {
       this.#tolerate(error, 'checkpoints not written')
@@ -377,8 +412,8 @@ export class LogDirectory implements LogHome {
     const budget = new TimeBudget(this.#env.clock)
     let isAnyNew = false
     for (const [folder, { highWatermark }] of this.logs) {
-      if (this.#highWatermarks.get(folder) !== highWatermark) {
-        this.#highWatermarks.set(folder, highWatermark)
+      if (this.#checkpoints.highWatermarks.get(folder) !== highWatermark) {
+        this.#checkpoints.highWatermarks.set(folder, highWatermark)
         isAnyNew = true
       }
       if (budget.isOver()) await budget.pause()
@@ -396,42 +431,27 @@ export class LogDirectory implements LogHome {
     this.#nextWrite = undefined
     if (this.offline !== undefined) throw storageError()
     const gone = [...this.#gone]
-    await this.#write({ [LOG_STARTS]: this.#logStarts, [RECOVERY_POINTS]: this.#recoveryPoints })
+    await this.#writeBounds()
     await this.#noteHighWatermarks()
-    await this.#write({ [HIGH_WATERMARKS]: this.#highWatermarks })
-    if (this.#cleaned.size > 0) await this.#write({ [CLEANED]: this.#cleaned })
+    await this.#checkpoints.storeOffsets(HIGH_WATERMARKS, new TimeBudget(this.#env.clock))
+    await this.#checkpoints.storeOffsets(CLEANED, new TimeBudget(this.#env.clock))
     for (const folder of gone) this.#gone.delete(folder)
   }
 
-  /**
-   * Writes the offsets of each file, unless it has them already: most starts change none, and each
-   * write takes two syncs. Those of a log are read at the same moment: its start from before a
-   * restart must not be stored with the recovery point from after it.
-   */
-  async #write(offsetsByFile: Readonly<Record<string, OffsetsByFolder>>): Promise<void> {
-    const files = Object.entries(offsetsByFile).map(([name, offsets]) => {
-      const lines: string[] = []
-      return { name, offsets, lines }
-    })
-    for (const { offsets } of files) {
+  async #writeBounds(): Promise<void> {
+    const { logStarts, recoveryPoints, highWatermarks, cleaned } = this.#checkpoints
+    for (const offsets of [logStarts, recoveryPoints, highWatermarks, cleaned]) {
       // Offsets of a removed folder must not apply to a later one of the same name.
       for (const folder of offsets.keys()) if (!this.logs.has(folder)) offsets.delete(folder)
     }
+    const summaryOf = (folder: string) =>
+      this.logs.get(folder)?.summary({
+        logStartOffset: logStarts.get(folder) ?? 0,
+        recoveryPoint: recoveryPoints.get(folder) ?? 0,
+      })
+    this.#hasUnlisted = false
     const budget = new TimeBudget(this.#env.clock)
-    for (const [folder, { topic, partition }] of this.logs) {
-      for (const { offsets, lines } of files) {
-        const offset = offsets.get(folder)
-        if (offset !== undefined) lines.push(`${topic} ${partition} ${offset}`)
-      }
-      if (budget.isOver()) await budget.pause()
-    }
-    for (const { name, lines } of files) {
-      const content = formatCheckpoint(lines)
-      if (this.#stored.get(name)?.equals(content)) continue
-      this.#stored.delete(name)
-      await this.#disk.replaceWhole(`${this.path}/${name}`, content)
-      this.#stored.set(name, content)
-    }
+    await this.#checkpoints.storeBounds(this.logs.keys(), summaryOf, budget)
   }
 
   #tolerate(error: unknown, message: string): void {
@@ -546,9 +566,9 @@ export class LogDirectory implements LogHome {
   async welcome(log: Log, cleanedOffset: number | undefined): Promise<void> {
     const folder = folderName(log.topic, log.partition)
     this.logs.set(folder, log)
-    this.#recoveryPoints.set(folder, log.recoveryPoint)
-    this.#logStarts.set(folder, log.localLogStartOffset)
-    if (cleanedOffset !== undefined) this.#cleaned.set(folder, cleanedOffset)
+    this.#checkpoints.recoveryPoints.set(folder, log.recoveryPoint)
+    this.#checkpoints.logStarts.set(folder, log.localLogStartOffset)
+    if (cleanedOffset !== undefined) this.#checkpoints.cleaned.set(folder, cleanedOffset)
     try {
       await this.#writeCheckpoints()
       // Superseded by the checkpoints of the directory.
@@ -616,7 +636,7 @@ export class LogDirectory implements LogHome {
     brokerEpoch: number | undefined,
   ): Promise<void> {
     for (const [folder, log] of logs) {
-      if (log.isClean) this.#recoveryPoints.set(folder, log.recoveryPoint)
+      if (log.isClean) this.#checkpoints.recoveryPoints.set(folder, log.recoveryPoint)
     }
     try {
       await this.#writeCheckpoints()

@@ -9,6 +9,7 @@ import {
   SEGMENT_SUFFIXES,
   type SegmentStage,
   type SegmentSuffix,
+  START_SUFFIX,
 } from './file-names.ts'
 import type { LeaderEpochs } from './leader-epochs.ts'
 import type { LogContext } from './log-context.ts'
@@ -37,6 +38,8 @@ export class LogFiles {
    */
   areOutdated: boolean
   readonly snapshots: SnapshotFiles
+  /** Offsets of the files with `START_SUFFIX`. */
+  readonly startMarkers: number[]
   readonly #context: LogContext
   readonly #directory: string
   readonly #epochs: LeaderEpochs
@@ -61,6 +64,7 @@ export class LogFiles {
     this.#epochs = found.epochs
     this.#damaged = found.damaged
     this.snapshots = found.snapshots
+    this.startMarkers = found.startMarkers
     this.areOutdated = found.checkedFrom < Number.POSITIVE_INFINITY
     this.#hadSegments = found.segments.length > 0
     this.#isFolderDurable = this.#hadSegments && !this.areOutdated
@@ -202,6 +206,22 @@ export class LogFiles {
       await disk.remove(path)
       await disk.syncDirectory(this.#directory)
     })
+  }
+
+  /** Records a new log start in a way that takes no space. */
+  async markStart(offset: number): Promise<void> {
+    const { disk } = this.#context.env
+    disk.open(`${this.#directory}/${fileName(offset, START_SUFFIX)}`, 'create').close()
+    this.startMarkers.push(offset)
+    await disk.syncDirectory(this.#directory)
+  }
+
+  /** Called when the checkpoint has the log start. */
+  async unmarkStart(): Promise<void> {
+    for (const offset of [...this.startMarkers]) {
+      await this.#context.env.disk.remove(`${this.#directory}/${fileName(offset, START_SUFFIX)}`)
+      this.startMarkers.shift()
+    }
   }
 
   async #persistSmall(name: string, content: LeaderEpochs | DamagedOffsets): Promise<void> {

@@ -15,7 +15,6 @@ import { LogDirectory } from './log-directory.ts'
 import { type BegunCopy, LogMoves } from './log-moves.ts'
 import { ForeignDirectory, readMetaProperties } from './meta-properties.ts'
 import { MissingLogs } from './missing-logs.ts'
-import { PARTITION_METADATA, parsePartitionMetadata } from './partition-metadata.ts'
 import { NO_HINTS } from './recovery.ts'
 
 export interface LogManagerOptions {
@@ -187,6 +186,14 @@ export class LogManager {
         }
       }
     })
+    await forEachUsable(this.directories, async (directory) => {
+      for (const folder of directory.lostFolders) {
+        // It may have been moved to another directory.
+        if (found.some((each) => each.folder === folder)) continue
+        directory.recreate(folder)
+        found.push({ directory, folder })
+      }
+    })
     this.#start.total = found.length
     const next = found.values()
     const budget = new TimeBudget(this.#options.env.clock)
@@ -220,10 +227,10 @@ export class LogManager {
   async #openFound(directory: LogDirectory, folder: string): Promise<void> {
     const name = partitionOfFolder(folder)
     if (name === undefined || directory.offline !== undefined) return
-    const { env, config } = this.#options
+    const { config } = this.#options
     const path = `${directory.path}/${folder}`
     try {
-      const metadata = env.disk.readWhole(`${path}/${PARTITION_METADATA}`)
+      const topicId = await directory.identify(folder)
       const log = await Log.open({
         context: this.#context,
         home: directory,
@@ -231,7 +238,7 @@ export class LogManager {
         directory: path,
         topic: name.topic,
         partition: name.partition,
-        topicId: parsePartitionMetadata(metadata),
+        topicId,
         config: () => config.topicConfig(),
         flushPolicy: () => 'os',
         onProgress: () => undefined,

@@ -4,6 +4,7 @@ import { type Disk, DiskError, type DiskFile } from '../../env/env.ts'
 import { endOfTurn } from '../../env/pause.ts'
 import { lastOffsetOf, recordCountOf, sizeOf } from '../../records/batch.ts'
 import {
+  BatchDamage,
   BatchReader,
   emptySlice,
   IndexDamage,
@@ -38,6 +39,9 @@ export interface ReaderHost {
   readonly indexIntervalBytes: () => number
   /** Called when a read fails. The device is not used again. */
   readonly diskFailed: (error: DiskError) => void
+  readonly cutCount: () => number
+  /** Called when the segment cannot be read at this offset. */
+  readonly damageFound: (segment: Segment, offset: number, reason: string) => void
 }
 
 /** Offsets [from, to) of a log. */
@@ -88,7 +92,7 @@ export class LogReader {
     const segment = this.#segments.at(this.#segments.floorIndex(request.offset))
     try {
       if (segment?.loadIndexes(this.#context.env.disk)) {
-        return this.#batches.locate(segment, request, isOneOfMany)
+        return this.#batches.locate(segment, this.#within(segment, request), isOneOfMany)
       }
     } catch (error) {
       // Reading meets the same problem, and deals with it.
@@ -130,12 +134,11 @@ export class LogReader {
     while (segment !== undefined && segment.baseOffset < request.upperOffset) {
       try {
         if (!segment.loadIndexes(this.#context.env.disk)) return this.#readAnew(segment, request)
-        const slice = this.#batches.read(segment, request)
+        const slice = this.#batches.read(segment, this.#within(segment, request))
         if (slice instanceof Promise) return this.#readOn(slice, segment, request)
         if (slice !== undefined) return slice
       } catch (error) {
-        if (error instanceof IndexDamage) return this.#readAnew(segment, request)
-        throw this.translate(error)
+        return this.#afterFailure(error, segment, request)
       }
       segment = this.#segments.behind(segment)
     }
@@ -155,13 +158,31 @@ export class LogReader {
       const slice = await pending
       if (slice !== undefined) return slice
     } catch (error) {
-      if (error instanceof IndexDamage) return this.#readAnew(segment, request)
-      throw this.translate(error)
+      return this.#afterFailure(error, segment, request)
     }
     // The segment was compacted in the meantime, and the cleaned one may also contain the following
     // batches.
     if (segment.removed) return this.read(request)
     return this.#readFrom(this.#segments.behind(segment), request)
+  }
+
+  #within(segment: Segment, request: ReadRequest): ReadRequest {
+    const next = segment.sealed && !segment.removed ? this.#segments.behind(segment) : undefined
+    if (next === undefined || next.baseOffset >= request.endOffset) return request
+    return { ...request, endOffset: next.baseOffset }
+  }
+
+  #afterFailure(error: unknown, segment: Segment, request: ReadRequest): Promise<LogSlice> {
+    if (error instanceof IndexDamage) return this.#readAnew(segment, request)
+    // After a truncation, what looks like damage may be other batches.
+    if (
+      error instanceof BatchDamage &&
+      !segment.removed &&
+      request.cutCount === this.#host.cutCount()
+    ) {
+      this.#host.damageFound(segment, Math.max(request.offset, segment.baseOffset), error.message)
+    }
+    throw this.translate(error)
   }
 
   async #readAnew(segment: Segment, request: ReadRequest): Promise<LogSlice> {

@@ -184,6 +184,7 @@ export class LogTrimmer {
     this.#requireFolder()
     await home.persistLogStart(this.#log, offset)
     this.#beginAt(offset)
+    await files.unmarkStart()
   }
 
   /** The folder of a closed log, or the whole log directory, may already be in use again. */
@@ -289,25 +290,39 @@ export class LogTrimmer {
   /** Like `applyRetention`, without moving the log start. The bucket has all below `tieredEnd`. */
   applyLocalRetention(nowMs: number, tieredEnd: number): Promise<number> {
     const { cutCount } = this
-    const partWith = (deleted: readonly Segment[]): RemotePart => {
-      const before = this.totalStartOffset < this.startOffset ? this.remotePart?.newestMs : 0
-      return {
-        startOffset: this.totalStartOffset,
-        newestMs: deleted.reduce((most, { newestMs }) => Math.max(most, newestMs), before ?? 0),
-        epochs: this.#parts.epochs.entries.filter(({ startOffset }) => startOffset < tieredEnd),
-      }
-    }
     return this.#deleteOldest(
       () => this.#surplus(nowMs, localRetentionOf(this.#log.config), tieredEnd),
-      (start, surplus) =>
-        this.#turns.run(async () => {
-          if (cutCount !== this.cutCount) throw new KafkaError(ErrorCode.NOT_LEADER_OR_FOLLOWER)
-          if (start <= this.startOffset) return
-          await this.#noteRemote(partWith(surplus))
-          await this.#moveLocalStart(start)
-        }),
-      (start) => this.remotePart !== undefined && agreeBelow(this.remotePart, partWith([]), start),
+      (start, surplus) => this.#offload(start, cutCount, () => this.#partWith(surplus, tieredEnd)),
+      (start) =>
+        this.remotePart !== undefined &&
+        agreeBelow(this.remotePart, this.#partWith([], tieredEnd), start),
     )
+  }
+
+  /** Makes `offset` the local start, whatever the local retention. The bucket has all below it. */
+  async leaveToBucket(offset: number): Promise<void> {
+    // The times of lost records are unknown, so they count as new.
+    const lost = { newestMs: this.#parts.context.env.clock.now() }
+    await this.#offload(offset, this.cutCount, () => this.#partWith([lost], offset))
+    await this.#deleteBelowStart()
+  }
+
+  #partWith(deleted: readonly Pick<Segment, 'newestMs'>[], tieredEnd: number): RemotePart {
+    const before = this.totalStartOffset < this.startOffset ? this.remotePart?.newestMs : 0
+    return {
+      startOffset: this.totalStartOffset,
+      newestMs: deleted.reduce((most, { newestMs }) => Math.max(most, newestMs), before ?? 0),
+      epochs: this.#parts.epochs.entries.filter(({ startOffset }) => startOffset < tieredEnd),
+    }
+  }
+
+  #offload(start: number, cutCount: number, part: () => RemotePart): Promise<void> {
+    return this.#turns.run(async () => {
+      if (cutCount !== this.cutCount) throw new KafkaError(ErrorCode.NOT_LEADER_OR_FOLLOWER)
+      if (start <= this.startOffset) return
+      await this.#noteRemote(part())
+      await this.#moveLocalStart(start)
+    })
   }
 
   /**
@@ -379,9 +394,8 @@ export class LogTrimmer {
   }
 
   /**
-   * Deletes the first segment, without recording the new log start, which needs space that a full
-   * disk does not have. The log then starts with its second segment whatever the checkpoint says,
-   * and there is room to delete further segments as usual.
+   * Deletes the first segment without a checkpoint, which needs space that a full disk does not
+   * have. Then there is room to delete further segments as usual.
    */
   async #deleteFirst([first]: readonly Segment[]): Promise<number> {
     const { segments, files } = this.#parts
@@ -390,6 +404,8 @@ export class LogTrimmer {
       const second = segments.at(1)
       if (first === undefined || first !== segments.at(0) || second === undefined) return
       sizeBytes = first.sizeBytes
+      // Retention must free even a disk that takes no empty file.
+      await this.#parts.writer.attempt(() => files.markStart(second.baseOffset))
       this.#beginAt(second.baseOffset)
       segments.shift(1)
       await files.retire([first], this.#log.config['file.delete.delay.ms'])
@@ -504,6 +520,10 @@ export class LogTrimmer {
     const { home, segments, files, writer } = this.#parts
     // Never above the new start: the checkpoint of the log start is written first.
     await this.#prepareCut(this.cutOffset)
+    if (files.startMarkers.length > 0) {
+      await this.#insist(() => home.persistLogStart(this.#log, this.startOffset))
+      await this.#insist(() => files.unmarkStart())
+    }
     const removed = segments.popFrom(0)
     // A crash may leave the log empty at its local start, where transactions may be open.
     const part = history?.part ?? this.#nothingBelow(offset)

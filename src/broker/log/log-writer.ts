@@ -155,9 +155,12 @@ export class LogWriter {
   put(batch: Buffer, nowMs: number): Segment {
     const config = this.#host.config()
     const lastOffset = lastOffsetOf(batch, 0)
-    // A gap before the batch is inside the segment: recovery takes one between segments for a lost
-    // end, and one before the first segment for deleted records.
+    // A gap before the batch is inside the segment: recovery takes one between segments for lost
+    // records, unless it is recorded.
     const baseOffset = Math.max(this.endOffset, lastOffset + 1 - MAX_OFFSETS)
+    if (baseOffset > this.endOffset) {
+      this.#segments.gaps.push({ from: this.endOffset, to: baseOffset })
+    }
     let segment = this.#segments.active
     if (segment === undefined) segment = this.#begin(baseOffset, config)
     else if (isDueToRoll(segment, batch, nowMs, config)) segment = this.roll(baseOffset)

@@ -33,6 +33,7 @@ import type { LogContext } from './log-context.ts'
 import { LogFiles } from './log-files.ts'
 import type { LogHome } from './log-home.ts'
 import { LogReader, type OffsetRange } from './log-reader.ts'
+import { epochsChecksum, type LogBounds, type LogSummary, segmentsChecksum } from './log-summary.ts'
 import { type LogParts, LogTrimmer, type Replacement } from './log-trimmer.ts'
 import { LogWriter } from './log-writer.ts'
 import { dropFindings, findingsOf } from './plain-records.ts'
@@ -105,6 +106,8 @@ export interface LogOptions extends LogOwner {
  */
 export type AppendOrigin = 'client' | 'coordinator' | 'replication'
 
+const NO_DAMAGE: readonly OffsetRange[] = []
+
 const isClosed = refused(ErrorCode.NOT_LEADER_OR_FOLLOWER, 'the log is closed')
 const hasFailed = refused(ErrorCode.KAFKA_STORAGE_ERROR, 'the log directory has failed')
 const isPaused = refused(ErrorCode.NOT_LEADER_OR_FOLLOWER, 'the log is being truncated or moved')
@@ -141,12 +144,16 @@ export class Log {
    * that the copy needs.
    */
   isBeingCopied = false
+  /** True if recovery has found that the log went further than its batches do. */
+  readonly hasLostEnd: boolean
   readonly #context: LogContext
   readonly #home: LogHome
   readonly #segments: SegmentList
   readonly #epochs: LeaderEpochs
   readonly #producers: ProducerState
   readonly #damaged: DamagedOffsets
+  /** Segments with a `damagedOffset`. The next process finds these by reading again. */
+  readonly #unreadable: Segment[] = []
   readonly #files: LogFiles
   readonly #writer: LogWriter
   readonly #reader: LogReader
@@ -175,15 +182,18 @@ export class Log {
     this.partition = partition
     this.topicId = topicId
     this.#owner = options
+    this.hasLostEnd = found.tailIsDamaged
     const { decompressionLimits: limits, validatesCompressed } = context
     this.#rules = { config: options.config(), nowMs: 0, limits, validatesCompressed }
     this.#hintedHighWatermark = options.hints.highWatermark
     const { epochs, damaged, producers } = found
-    const segments = new SegmentList(found.segments)
+    const segments = new SegmentList(found.segments, found.gaps)
     const files = new LogFiles(context, directory, found)
     const reader = new LogReader(context, segments, files, {
       indexIntervalBytes: () => this.#owner.config()['index.interval.bytes'],
       diskFailed: (error) => writer.fail(error),
+      cutCount: () => this.cutCount,
+      damageFound: (segment, offset, reason) => this.#damageFound(segment, offset, reason),
     })
     const writer = new LogWriter(context, directory, segments, files, found.logEndOffset, {
       config: () => this.#owner.config(),
@@ -594,7 +604,17 @@ export class Log {
       }
       upper = Math.min(upper, damagedFrom)
     }
-    return { offset, maxBytes, upperOffset: upper, endOffset, oversizeFirst }
+    const { cutCount } = this
+    const epochs = this.#epochs
+    return { offset, maxBytes, upperOffset: upper, endOffset, epochs, cutCount, oversizeFirst }
+  }
+
+  #damageFound(segment: Segment, offset: number, reason: string): void {
+    if (!this.isOpen || segment.damagedOffset !== undefined) return
+    segment.damagedOffset = offset
+    this.#unreadable.push(segment)
+    const fields = { directory: this.directory, offset, reason }
+    this.#context.env.logger.error(fields, 'stored batches are damaged and cannot be served')
   }
 
   /**
@@ -608,11 +628,16 @@ export class Log {
   }
 
   /** Finds the first record below `upperOffset` with a timestamp of at least `timestampMs`. */
-  offsetForTimestamp(
+  async offsetForTimestamp(
     timestampMs: number,
     upperOffset: number,
   ): Promise<TimestampOffset | undefined> {
-    return this.#reader.offsetForTimestamp(timestampMs, this.#visibleUpTo(upperOffset))
+    const visible = this.#visibleUpTo(upperOffset)
+    const found = await this.#reader.offsetForTimestamp(timestampMs, visible)
+    // The wanted record may be among lost ones, of which the consumer must learn.
+    const lost = this.#damaged.ranges.find(({ to }) => to === (found?.offset ?? visible.to))
+    if (lost === undefined) return found
+    return { offset: lost.from, timestampMs, leaderEpoch: this.epochAt(lost.from) }
   }
 
   /** Finds the first record with the largest timestamp below `upperOffset` (KIP-734). */
@@ -780,11 +805,24 @@ export class Log {
     return this.#trimmer.cutCount
   }
 
-  /** First offset in the log whose record is lost to damage, or undefined. */
+  /**
+   * The offsets in the log that another copy has to replace. If a read has found the damage, they
+   * begin with its segment: the batch at fault may be any before the one that was wanted.
+   */
+  get damage(): readonly OffsetRange[] {
+    if (this.#damaged.isEmpty && this.#unreadable.length === 0) return NO_DAMAGE
+    const found = this.#unreadable.flatMap(({ baseOffset, damagedOffset, removed }) =>
+      removed || damagedOffset === undefined ? [] : { from: baseOffset, to: damagedOffset + 1 },
+    )
+    const { startOffset } = this.#trimmer
+    return [...this.#damaged.ranges, ...found]
+      .map(({ from, to }) => ({ from: Math.max(from, startOffset), to }))
+      .filter(({ from, to }) => from < Math.min(to, this.#writer.endOffset))
+      .sort((a, b) => a.from - b.from)
+  }
+
   get firstDamagedOffset(): number | undefined {
-    if (this.#damaged.isEmpty) return undefined
-    const first = this.#damaged.nextFrom(this.#trimmer.startOffset)
-    return first < this.#writer.endOffset ? first : undefined
+    return this.damage[0]?.from
   }
 
   // Tiered storage.
@@ -826,6 +864,13 @@ export class Log {
 
   /** Describes a sealed segment from `offset` on. Resolves to undefined if it is gone. */
   sealedRange(offset: number): Promise<SealedRange | undefined> {
+    const endOffset = this.#segments.at(this.#segments.floorIndex(offset) + 1)?.baseOffset ?? offset
+    // A copy would have a gap that looks like one of compaction.
+    const lost = this.damage.find(({ from, to }) => from < endOffset && to > offset)
+    if (lost !== undefined) {
+      const reason = `the batch at offset ${lost.from} is damaged`
+      return Promise.reject(new KafkaError(ErrorCode.CORRUPT_MESSAGE, reason))
+    }
     return this.#translated(sealedRange(this.#parts, offset))
   }
 
@@ -840,6 +885,28 @@ export class Log {
   applyLocalRetention(nowMs: number, tieredEnd: number): Promise<number> {
     const end = this.#keys.index?.mayOffload(tieredEnd) ?? tieredEnd
     return this.#trimmer.applyLocalRetention(nowMs, end)
+  }
+
+  /**
+   * Moves the local start behind the damage below `tieredEnd`, so that the bucket serves it. It
+   * moves no further than `checkedEnd`, below which the objects are known to be whole.
+   */
+  async leaveDamageToBucket(tieredEnd: number, checkedEnd: number): Promise<void> {
+    const offset = Math.min(this.endOfDamageBelow(tieredEnd), checkedEnd)
+    if (offset <= this.localLogStartOffset) return
+    await this.#translated(this.#trimmer.leaveToBucket(offset))
+    const fields = { directory: this.directory, localLogStartOffset: offset }
+    this.#context.env.logger.warn(fields, 'damaged batches are served from the bucket')
+  }
+
+  /** Returns where the local segments with damage below `tieredEnd` end, or 0 if there are none. */
+  endOfDamageBelow(tieredEnd: number): number {
+    const ends = this.damage.filter(({ from }) => from < tieredEnd).map(({ to }) => to)
+    if (ends.length === 0) return 0
+    const end = Math.max(...ends)
+    const isBeforeAll = end <= (this.#segments.at(0)?.baseOffset ?? 0)
+    const next = this.#segments.at(isBeforeAll ? 0 : this.#segments.floorIndex(end - 1) + 1)
+    return Math.min(next?.baseOffset ?? tieredEnd, tieredEnd)
   }
 
   async #translated<Result>(work: Promise<Result>): Promise<Result> {
@@ -885,7 +952,7 @@ export class Log {
   }
 
   hasDamageBelow(offset: number): boolean {
-    return this.#damaged.nextFrom(this.#trimmer.startOffset) < offset
+    return (this.firstDamagedOffset ?? offset) < offset
   }
 
   /** Resolves once the checkpoint on disk has a recovery point of at least `offset`. */
@@ -945,6 +1012,22 @@ export class Log {
     } catch (error) {
       this.#writer.tolerate(error)
       return undefined
+    }
+  }
+
+  /** Describes the files between the offsets that are about to be checkpointed. */
+  summary(bounds: LogBounds): LogSummary {
+    const segments = this.#segments.toArray()
+    const aborts: [number, number][] = []
+    for (const { baseOffset, abortsChecksum } of segments) {
+      if (abortsChecksum !== 0) aborts.push([baseOffset, abortsChecksum])
+    }
+    return {
+      topicId: this.topicId,
+      segments: this.#damaged.isEmpty ? segmentsChecksum(segments, bounds) : undefined,
+      epochs: epochsChecksum(this.#epochs.entries, bounds),
+      aborts,
+      gaps: this.#segments.gaps.filter(({ to }) => to > bounds.logStartOffset),
     }
   }
 

@@ -2,12 +2,28 @@ import type { DiskError } from '../../env/env.ts'
 import { formatCheckpoint, parsePairs } from './checkpoint-files.ts'
 import type { LogEnv } from './log-context.ts'
 import type { CheckpointedLog, LogHome } from './log-home.ts'
+import { checksumOf, type LogBounds } from './log-summary.ts'
 import type { LogHints } from './recovery.ts'
 import { SerialQueue } from './serial-queue.ts'
 import { clearSyncFailure, hasSyncFailure, markSyncFailure } from './sync-failure-marker.ts'
 
 /** File in the log's folder with the recovery point and the log start offset. */
 export const OWN_CHECKPOINT = 'own-offsets-checkpoint'
+
+/** A second entry has a checksum, which earlier releases neither write nor read. */
+export function formatOwnCheckpoint({ logStartOffset, recoveryPoint }: LogBounds): Buffer {
+  const line = `${logStartOffset} ${recoveryPoint}`
+  return formatCheckpoint([line, `${checksumOf(line)} 0`])
+}
+
+/** Returns undefined if the file is missing or damaged. */
+export function parseOwnCheckpoint(content: Buffer | undefined): LogBounds | undefined {
+  const [first, checksum] = parsePairs(content) ?? []
+  if (first === undefined || (checksum && checksum[0] !== checksumOf(first.join(' ')))) {
+    return undefined
+  }
+  return { logStartOffset: first[0], recoveryPoint: first[1] }
+}
 
 /**
  * Bytes synced between two checkpoints of the recovery point, and thus the amount to check after a
@@ -43,8 +59,8 @@ export class OwnCheckpoints implements LogHome {
 
   /** `wasClean`: nothing in the folder has changed since the log was closed. */
   read(wasClean = false): LogHints {
-    const pairs = parsePairs(this.#env.disk.readWhole(this.#path))
-    const [logStartOffset, recoveryPoint] = pairs?.[0] ?? [0, 0]
+    const bounds = parseOwnCheckpoint(this.#env.disk.readWhole(this.#path))
+    const { logStartOffset = 0, recoveryPoint = 0 } = bounds ?? {}
     this.#recoveryPoint = recoveryPoint
     this.#logStartOffset = logStartOffset
     const syncFailed = hasSyncFailure(this.#env.disk, this.#directory)
@@ -102,8 +118,8 @@ export class OwnCheckpoints implements LogHome {
 
   #write(): Promise<void> {
     return this.#turns.run(() => {
-      const line = `${this.#logStartOffset} ${this.#recoveryPoint}`
-      return this.#env.disk.replaceWhole(this.#path, formatCheckpoint([line]))
+      const bounds = { logStartOffset: this.#logStartOffset, recoveryPoint: this.#recoveryPoint }
+      return this.#env.disk.replaceWhole(this.#path, formatOwnCheckpoint(bounds))
     })
   }
 }

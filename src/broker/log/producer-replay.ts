@@ -24,12 +24,13 @@ export function canReplayFrom(segments: readonly Segment[], offset: number, disk
 /**
  * Replays the batches of the segments from `start` on, or from the first batch. Returns the
  * producer state, and rebuilds the transaction indexes of these segments; entries below `start` are
- * kept (see `canReplayFrom`).
+ * kept (see `canReplayFrom`), and so are those below `keptUpTo`.
  */
 export async function replayProducers(
   segments: readonly Segment[],
   start: ProducersAt | undefined,
   context: LogContext,
+  keptUpTo = 0,
 ): Promise<ProducerState> {
   const producers = start?.producers ?? new ProducerState()
   const from = start?.offset ?? 0
@@ -40,11 +41,12 @@ export async function replayProducers(
     if (!segment.exists || (next !== undefined && next.baseOffset <= from)) continue
     // Built separately, since the old index may be in use.
     const known = segment.loadTransactionIndex(context.env.disk)
+    const keptBelow = known === undefined ? from : Math.max(from, keptUpTo)
     const transactions =
-      known?.copyBelow(from) ?? new TransactionIndex(segment.baseOffset, undefined, true)
+      known?.copyBelow(keptBelow) ?? new TransactionIndex(segment.baseOffset, undefined, true)
     await forEachBatchOf(segment, context, from, (bytes, at) => {
       const ended = producers.update(bytes, at, nowMs)
-      if (ended !== undefined && !ended.committed) transactions.append(ended)
+      if (ended?.committed === false && ended.lastOffset >= keptBelow) transactions.append(ended)
     })
     segment.transactionIndex = transactions
   }

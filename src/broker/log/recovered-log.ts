@@ -1,4 +1,4 @@
-import type { DamagedOffsets } from './damaged-offsets.ts'
+import type { DamagedOffsets, OffsetRange } from './damaged-offsets.ts'
 import type { LeaderEpochs } from './leader-epochs.ts'
 import type { ProducerState } from './producer-state.ts'
 import type { RemotePart } from './remote-part.ts'
@@ -15,7 +15,11 @@ export interface RecoveredLog {
   readonly epochs: LeaderEpochs
   readonly producers: ProducerState
   readonly damaged: DamagedOffsets
-  /** True if the last segment ends with damage, so that new batches need a new segment. */
+  /** See `LogSummary`. */
+  readonly gaps: OffsetRange[]
+  /** Offsets of the files with `START_SUFFIX`. */
+  readonly startMarkers: number[]
+  /** True if the log has lost its end, so that new batches need a new segment. */
   readonly tailIsDamaged: boolean
   /**
    * Segments from this base offset on were checked and must be synced; infinity after a clean

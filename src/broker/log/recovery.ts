@@ -8,12 +8,14 @@ import {
   maxTimestampOf,
   sizeOf,
 } from '../../records/batch.ts'
-import { isPlausibleHeader, scanBatches } from './batch-scan.ts'
-import { DAMAGED_OFFSETS, DamagedOffsets } from './damaged-offsets.ts'
+import { isPlausibleHeader, overlapsNext, quickest, scanBatches } from './batch-scan.ts'
+import { DAMAGED_OFFSETS, DamagedOffsets, type OffsetRange } from './damaged-offsets.ts'
 import { DELETED_SUFFIX, fileName, LEADER_EPOCH_CHECKPOINT, offsetOfName } from './file-names.ts'
 import { isRunName } from './keys/run-names.ts'
 import { LeaderEpochs } from './leader-epochs.ts'
 import type { LogContext } from './log-context.ts'
+import { endsBatch, logStartOf, startMarkersIn } from './log-start.ts'
+import { epochsChecksum, type LogSummary, segmentsChecksum, uncovered } from './log-summary.ts'
 import { canReplayFrom, type ProducersAt, replayProducers } from './producer-replay.ts'
 import { encodeProducers } from './producer-snapshot.ts'
 import type { ProducerState } from './producer-state.ts'
@@ -24,8 +26,9 @@ import {
   type RemotePart,
   UNKNOWN_REMOTE_PART,
 } from './remote-part.ts'
-import { MAX_OFFSETS, Segment } from './segment.ts'
+import { MAX_OFFSETS, NO_CHECKSUM, Segment } from './segment.ts'
 import { forEachBatchOf } from './segment-batches.ts'
+import { gapsBetween } from './segment-gaps.ts'
 import { finishSwaps } from './segment-swap.ts'
 import { SnapshotFiles } from './snapshot-files.ts'
 import { storeIfRoom } from './store-later.ts'
@@ -52,6 +55,8 @@ export interface LogHints {
    * (see `sync-failure-marker.ts`).
    */
   readonly syncFailed?: boolean
+  /** Undefined for a new log, and for one that Kafka or an earlier release has left. */
+  readonly summary?: LogSummary | undefined
 }
 
 export const NO_HINTS: LogHints = { recoveryPoint: 0, logStartOffset: 0, clean: false }
@@ -73,18 +78,24 @@ export interface RecoveryOptions {
  *   it;
  * - below the recovery point, it is damage: the batch stays in place, is never served, and its
  *   offsets are never reused.
+ *
+ * Offsets that are missing before or between the segments are damage too, unless they are recorded.
  */
 export async function recoverLog(options: RecoveryOptions): Promise<RecoveredLog> {
   return new Recovery(options).run()
 }
 
 class Recovery {
-  readonly #options: RecoveryOptions
+  #options: RecoveryOptions
   readonly #segments: Segment[] = []
   #snapshots: SnapshotFiles
   /** Below the log start, but still needed for the state of their producers. */
   #belowStart: readonly Segment[] = []
   #damaged = new DamagedOffsets()
+  #gaps: OffsetRange[] = []
+  #startMarkers: number[] = []
+  /** Transaction indexes without their segment. */
+  #orphans: DirectoryEntry[] = []
   #epochs = new LeaderEpochs()
   #epochsAreWhole = false
   #storedEpochs: Buffer | undefined
@@ -104,29 +115,84 @@ class Recovery {
 
   async run(): Promise<RecoveredLog> {
     await this.#listFiles()
-    const [first] = this.#segments
     const { hints } = this.#options
+    const { logStartOffset, summary } = hints
+    this.#gaps = [...(summary?.gaps ?? [])]
+    const [first] = this.#segments
     if (first === undefined) {
-      this.#endOffset = hints.logStartOffset
-      // They have no records, and may be those of an earlier topic.
-      this.#epochs.truncateFromEnd(0)
+      this.#endOffset = logStartOffset
       this.#requireRecoveryPoint()
+      // Without records, they may be those of an earlier topic.
+      this.#epochs.truncateFromEnd(this.#damaged.isEmpty ? 0 : this.#endOffset)
+      await this.#settleOrphans()
       if (!this.#damaged.isEmpty) this.#report()
-      return this.#result(hints.logStartOffset, this.#endOffset)
+      return this.#result(logStartOffset, this.#endOffset)
     }
+    const isAsSummed = summary?.segments === segmentsChecksum(this.#segments, hints)
     const clean = hints.clean && (await this.#readTail())
     if (!clean) await this.#checkTail()
-    const logStartOffset = Math.max(hints.logStartOffset, first.baseOffset)
+    if (!isAsSummed) await this.#checkGaps()
+    await this.#settleOrphans()
     // If all segments are below the log start, the log is empty and ends there.
     const logEndOffset = Math.max(this.#endOffset, logStartOffset)
-    this.#reportMissingStart(first.baseOffset)
     await this.#completeEpochs(logStartOffset, logEndOffset)
     this.#damaged.clip(logStartOffset, logEndOffset)
-    if (!clean) this.#report()
+    if (!clean || !this.#damaged.isEmpty) this.#report()
     return this.#result(logStartOffset, logEndOffset)
   }
 
+  /** Without a summary, nothing tells the gaps between segments from those that Kafka leaves. */
+  async #checkGaps(): Promise<void> {
+    const { context, directory, hints } = this.#options
+    const { logStartOffset, recoveryPoint, cleanedOffset = 0, summary } = hints
+    const beforeFirst = { from: logStartOffset, to: this.#segments[0]?.baseOffset ?? 0 }
+    for (const { from, to } of uncovered(beforeFirst, this.#gaps)) this.#damaged.add(from, to)
+    for (const gap of await gapsBetween(this.#segments, logStartOffset, context.env.disk)) {
+      for (const { from, to } of uncovered(gap, [...this.#gaps, ...this.#damaged.ranges])) {
+        if (summary !== undefined && from < recoveryPoint) this.#damaged.add(from, to)
+        else this.#gaps.push({ from, to })
+        if (summary !== undefined || to <= cleanedOffset) continue
+        const message = 'offsets are missing between segments, and are taken for compacted'
+        context.env.logger.warn({ directory, fromOffset: from, toOffset: to }, message)
+      }
+    }
+  }
+
+  /**
+   * The transaction index of a lost segment still tells of aborted records in earlier ones, so it
+   * gets an empty segment. The others are left from a deletion.
+   */
+  async #settleOrphans(): Promise<void> {
+    const { context, directory } = this.#options
+    const { disk, clock } = context.env
+    for (const { name, modifiedMs = clock.now() } of this.#orphans) {
+      const baseOffset = Number.parseInt(name, 10)
+      if (this.#damaged.nextFrom(baseOffset) !== baseOffset) {
+        await disk.remove(`${directory}/${name}`)
+        continue
+      }
+      const segment = new Segment(directory, baseOffset, modifiedMs, 0)
+      disk.open(segment.path('.log'), 'create').close()
+      this.#segments.push(segment)
+      this.#segments.sort((a, b) => a.baseOffset - b.baseOffset)
+      for (const each of this.#segments.slice(0, -1)) each.sealed = true
+    }
+  }
+
+  /** The transaction indexes of segments that were checked are rebuilt in any case. */
+  #expectAborts(): void {
+    const { context, hints } = this.#options
+    const checksums = hints.summary && new Map(hints.summary.aborts)
+    for (const segment of [...this.#belowStart, ...this.#segments]) {
+      const found = () => segment.loadTransactionIndex(context.env.disk)?.checksum ?? NO_CHECKSUM
+      const isListed = checksums !== undefined && segment.baseOffset < this.#checkedFrom
+      segment.expectedAborts = isListed ? (checksums.get(segment.baseOffset) ?? 0) : found()
+      if (segment.expectedAborts !== 0) segment.transactionIndex = undefined
+    }
+  }
+
   async #result(logStartOffset: number, logEndOffset: number): Promise<RecoveredLog> {
+    this.#expectAborts()
     const producers = await this.#loadProducers(logEndOffset)
     this.#addRemoteEpochs(logStartOffset)
     return {
@@ -137,6 +203,8 @@ class Recovery {
       epochs: this.#epochs,
       producers,
       damaged: this.#damaged,
+      gaps: this.#gaps,
+      startMarkers: this.#startMarkers,
       tailIsDamaged: this.#tailIsDamaged,
       checkedFrom: this.#checkedFrom,
       snapshots: this.#snapshots,
@@ -154,18 +222,6 @@ class Recovery {
     const { context, directory } = this.#options
     const fields = { directory, file: REMOTE_PART }
     context.env.logger.error(fields, 'a file is damaged: the log start is taken from the bucket')
-  }
-
-  /** After a clean shutdown, the stored leader epochs begin where the log did. */
-  #reportMissingStart(toOffset: number): void {
-    const { context, directory, hints } = this.#options
-    if (!hints.clean || this.#remotePart !== undefined || !this.#epochsAreWhole) return
-    const formerStart = this.#epochs.entries[0]?.startOffset ?? toOffset
-    const fromOffset = Math.max(formerStart, hints.logStartOffset)
-    if (fromOffset >= toOffset || toOffset <= (hints.cleanedOffset ?? 0)) return
-    const message =
-      'a log lacks its first segment: its records are lost, unless the bucket has them'
-    context.env.logger.error({ directory, fromOffset, toOffset }, message)
   }
 
   #report(): void {
@@ -205,16 +261,29 @@ class Recovery {
       this.#segments.push(segment)
     }
     for (const segment of this.#segments.slice(0, -1)) segment.sealed = true
+    this.#settleStart([...names])
     const orphans: string[] = []
-    for (const { name } of entries) {
-      const indexed =
-        offsetOfName(name, '.index') ??
-        offsetOfName(name, '.timeindex') ??
-        offsetOfName(name, '.txnindex')
+    for (const entry of entries) {
+      const { name } = entry
+      const aborted = offsetOfName(name, '.txnindex')
+      if (aborted !== undefined && !bases.has(aborted)) this.#orphans.push(entry)
+      const indexed = offsetOfName(name, '.index') ?? offsetOfName(name, '.timeindex')
       const isLeftOver = name.endsWith(DELETED_SUFFIX) || name.endsWith('.tmp')
       if (isLeftOver || (indexed !== undefined && !bases.has(indexed))) orphans.push(name)
     }
     for (const name of orphans) await disk.remove(`${directory}/${name}`)
+  }
+
+  #settleStart(names: readonly string[]): void {
+    const { hints } = this.#options
+    const epochs = this.#epochsAreWhole ? this.#epochs : undefined
+    const logStartOffset = logStartOf(hints, names, epochs)
+    this.#options = { ...this.#options, hints: { ...hints, logStartOffset } }
+    this.#startMarkers = startMarkersIn(names)
+    const expected = hints.summary?.epochs
+    if (expected === undefined || this.#segments.length === 0) return
+    if (expected === epochsChecksum(this.#epochs.entries, hints)) return
+    this.#epochsAreWhole = false
   }
 
   #readSmallFiles(entries: readonly DirectoryEntry[]): void {
@@ -308,22 +377,27 @@ class Recovery {
     const limit = this.#offsetLimitOf(segment)
     // Somebody may have removed the checkpoints, or restored the folder without them. Then every
     // gap counts: a lost write would not leave a valid batch right behind the previous one.
-    const gapsUpTo =
-      this.#options.hints.recoveryPoint === 0 ? Number.POSITIVE_INFINITY : this.#gapsUpTo
+    const { recoveryPoint, summary } = this.#options.hints
+    const gapsUpTo = recoveryPoint === 0 ? Number.POSITIVE_INFINITY : this.#gapsUpTo
+    const batchEnd = endsBatch(this.#options.hints, this.#damaged.ranges) ? recoveryPoint : -1
     let expected = this.#endOffset
-    const opened = this.#open(segment)
-    const file = end - start <= SMALL_BYTES ? atOnce(opened) : opened
-    return scanBatches(file, start, end, checkCrc, (bytes, at, position) => {
+    const file = this.#open(segment)
+    return scanBatches(quickest(file, end - start), start, end, checkCrc, (bytes, at, position) => {
       const baseOffset = baseOffsetOf(bytes, at)
       // Compaction leaves gaps, but only in records that have long been durable. Another one may
       // end at the log start, if the deleted records before it were incomplete.
-      const isGap = baseOffset > expected && baseOffset <= gapsUpTo
+      const isGap = baseOffset > expected && baseOffset <= gapsUpTo && baseOffset !== batchEnd
       // Offsets are not checksummed: a wrong one shows only by comparison with its neighbours.
       if (baseOffset !== expected && !isGap) return false
       if (lastOffsetOf(bytes, at) >= limit) return false
+      const isVouched = lastOffsetOf(bytes, at) < recoveryPoint
+      if (isGap && isVouched && overlapsNext(file, bytes, at, position)) return false
       segment.sizeBytes = position
       segment.enter(bytes, at, indexIntervalBytes)
-      this.#epochs.assign(leaderEpochOf(bytes, at), baseOffset)
+      // Unlike the epoch in a batch, those below the recovery point have a checksum.
+      if (!isVouched || summary === undefined) {
+        this.#epochs.assign(leaderEpochOf(bytes, at), baseOffset)
+      }
       expected = lastOffsetOf(bytes, at) + 1
       this.#endOffset = expected
       this.#checked(sizeOf(bytes, at))
@@ -436,7 +510,8 @@ class Recovery {
     this.#rewind(segment, hadIndexes ? hints.recoveryPoint : segment.baseOffset)
     const start = segment.sizeBytes
     let position = await this.#scan(segment, start, fileBytes, true)
-    segment.verifiedBytes = start === 0 ? position : 0
+    // Below the recovery point, readers check more than the scan does.
+    segment.verifiedBytes = start === 0 && hints.recoveryPoint <= segment.baseOffset ? position : 0
     while (position < fileBytes && this.#endOffset < hints.recoveryPoint) {
       position = await this.#scanPastDamage(segment, position, fileBytes, resyncPositions)
     }
@@ -504,9 +579,10 @@ class Recovery {
    * offsets.
    */
   #requireRecoveryPoint(): void {
-    const { recoveryPoint } = this.#options.hints
+    const { recoveryPoint, logStartOffset } = this.#options.hints
     if (this.#endOffset >= recoveryPoint) return
     this.#damaged.add(this.#endOffset, recoveryPoint)
+    this.#tailIsDamaged = recoveryPoint > logStartOffset
     this.#endOffset = recoveryPoint
   }
 
@@ -550,15 +626,20 @@ class Recovery {
    * stored.
    */
   async #loadProducers(logEndOffset: number): Promise<ProducerState> {
-    const { context } = this.#options
-    const replay = (start?: ProducersAt) => replayProducers(this.#segments, start, context)
+    const { context, hints } = this.#options
+    // A replay would miss the markers among batches that are damaged, or that a repair has given up.
+    const holes = [...this.#damaged.ranges, ...(hints.summary?.gaps ?? [])]
+    const keptBelow = holes.some(({ to }) => to >= this.#checkedFrom) ? hints.recoveryPoint : 0
+    const replayedFrom = Math.max(this.#checkedFrom, keptBelow)
+    const replay = (start?: ProducersAt) =>
+      replayProducers(this.#segments, start, context, keptBelow)
     let newest: ProducersAt | undefined
     for (const offset of this.#snapshots.offsets()) {
-      if (newest !== undefined && offset > this.#checkedFrom) continue
+      if (newest !== undefined && offset > replayedFrom) continue
       const start = offset > logEndOffset ? undefined : this.#snapshots.read(offset)
       if (start === undefined) await this.#snapshots.remove(offset)
       newest ??= start
-      if (start === undefined || offset > this.#checkedFrom) continue
+      if (start === undefined || offset > replayedFrom) continue
       if (this.#isComplete(start, logEndOffset)) return start.producers
       if (canReplayFrom(this.#segments, offset, context.env.disk)) return replay(start)
     }
@@ -574,16 +655,6 @@ class Recovery {
     const { disk } = this.#options.context.env
     return this.#segments.at(-1)?.loadTransactionIndex(disk) !== undefined
   }
-}
-
-const SMALL_BYTES = 64 * 1024
-
-/**
- * Reads synchronously: for so few bytes that is faster than a thread, which matters with thousands
- * of partitions.
- */
-function atOnce(file: DiskFile): Pick<DiskFile, 'read'> {
-  return { read: async (buffer, position) => file.readSync(buffer, position) }
 }
 
 const REWRITE_BYTES = 1024 * 1024

@@ -1,6 +1,5 @@
-import { formatCheckpoint } from './checkpoint-files.ts'
 import type { LogEnv } from './log-context.ts'
-import { OWN_CHECKPOINT } from './own-checkpoints.ts'
+import { formatOwnCheckpoint, OWN_CHECKPOINT } from './own-checkpoints.ts'
 
 /**
  * Replaces a standalone log that is not open with an empty one that starts at `offset`. After a
@@ -12,9 +11,10 @@ export async function resetLog(
   directory: string,
   offset: number,
 ): Promise<void> {
-  const checkpoint = formatCheckpoint([`${offset} ${offset}`])
+  const checkpoint = formatOwnCheckpoint({ logStartOffset: offset, recoveryPoint: offset })
   await disk.replaceWhole(`${directory}/${OWN_CHECKPOINT}`, checkpoint)
-  const ofLog = /^\d{20}\.(log|index|timeindex|txnindex|snapshot)|^leader-epoch-checkpoint$|damaged/
+  const ofLog =
+    /^\d{20}\.(log|index|timeindex|txnindex|snapshot|start)|^leader-epoch-checkpoint$|damaged/
   for (const { name } of disk.list(directory)) {
     if (ofLog.test(name) && !name.endsWith('.checkpoint')) await disk.remove(`${directory}/${name}`)
   }

@@ -29,7 +29,8 @@ export function segmentsToDelete(question: RetentionQuestion): number {
     const next = segments[count + 1]
     const endOffset = next?.baseOffset ?? logEndOffset
     const isBelowStart = next !== undefined && endOffset <= logStartOffset
-    const mayGo = deletes && endOffset <= upperOffset && segment.sizeBytes > 0
+    const isUnused = next === undefined && segment.sizeBytes === 0
+    const mayGo = deletes && endOffset <= upperOffset && !isUnused
     const isSurplus =
       mayGo && (isTooOld(segment, question) || isTooMuch(segment, sizeBytes, config))
     if (!isBelowStart && !isSurplus) break

@@ -1,10 +1,14 @@
+import type { OffsetRange } from './damaged-offsets.ts'
 import type { Segment } from './segment.ts'
 
 /** The segments of one log, ordered by base offset. */
 export class SegmentList {
+  /** See `LogSummary`. */
+  gaps: OffsetRange[]
   readonly #segments: Segment[]
 
-  constructor(segments: Segment[]) {
+  constructor(segments: Segment[], gaps: OffsetRange[]) {
+    this.gaps = gaps
     this.#segments = segments
   }
 
@@ -80,6 +84,7 @@ export class SegmentList {
 
   /** Removes and returns the segments that start at or above `offset`, last first. */
   popFrom(offset: number): Segment[] {
+    this.gaps = this.gaps.filter(({ from }) => from < offset)
     const first = this.#segments.findIndex(({ baseOffset }) => baseOffset >= offset)
     return first === -1 ? [] : this.#segments.splice(first).reverse()
   }

@@ -14,11 +14,14 @@ import {
   type SegmentStage,
   type SegmentSuffix,
 } from './file-names.ts'
-import { OffsetIndex, TIME_ENTRY_BYTES, TimeIndex } from './index-tables.ts'
+import { OFFSET_ENTRY_BYTES, OffsetIndex, TIME_ENTRY_BYTES, TimeIndex } from './index-tables.ts'
 import { TransactionIndex } from './transaction-index.ts'
 
 /** Index entries store offsets relative to the base offset in 31 bits. */
 export const MAX_OFFSETS = 2 ** 31
+
+/** The checksum of a transaction index that must be rebuilt. No file has it. */
+export const NO_CHECKSUM = -1
 
 /**
  * A file of batches with its indexes. The last segment of a log is active and takes appends; all
@@ -57,6 +60,8 @@ export class Segment {
   timeIndex: TimeIndex | undefined
   /** Undefined until it is loaded by `loadTransactionIndex`. */
   transactionIndex: TransactionIndex | undefined
+  /** What the file of the transaction index must have; undefined if any valid one will do. */
+  expectedAborts: number | undefined
   maxTimestampMs = NO_TIMESTAMP
   /** Last offset of the first batch with `maxTimestampMs`. */
   maxTimestampOffset = -1
@@ -69,6 +74,8 @@ export class Segment {
   bytesSinceIndexEntry = 0
   /** Bytes below this position have been read back and had valid checksums. */
   verifiedBytes = 0
+  /** An offset at which a read has met damage. */
+  damagedOffset: number | undefined
   /** Bytes from this position on were validated and written by this process. */
   ownFromBytes: number
 
@@ -194,13 +201,26 @@ export class Segment {
 
   /**
    * Loads the transaction index unless it is in memory; undefined if it is damaged. Without a file,
-   * no transaction was aborted.
+   * no transaction was aborted, unless `expectedAborts` says so.
    */
   loadTransactionIndex(disk: Disk): TransactionIndex | undefined {
     if (this.transactionIndex !== undefined) return this.transactionIndex
     const content = disk.readWhole(this.path('.txnindex'))
-    this.transactionIndex = TransactionIndex.load(content, this.baseOffset)
+    const index = TransactionIndex.load(content, this.baseOffset)
+    const checksum = index?.checksum
+    if (checksum === (this.expectedAborts ?? checksum)) this.transactionIndex = index
     return this.transactionIndex
+  }
+
+  /** The checksum of the transaction index, whether or not that is in memory. */
+  get abortsChecksum(): number {
+    return this.transactionIndex?.checksum ?? this.expectedAborts ?? NO_CHECKSUM
+  }
+
+  /** Returns the position that the index file names last, without loading it; 0 if it has none. */
+  lastIndexedPosition(disk: Disk): number {
+    const entry = readLastEntry(disk, this.path('.index'), OFFSET_ENTRY_BYTES)
+    return Math.max(0, entry?.readInt32BE(4) ?? 0)
   }
 
   /**
@@ -273,7 +293,7 @@ export class Segment {
     if (this.knowsMaxTimestamp) return true
     // Retention asks every segment, so only the last entry is read: whole indexes would fill the
     // memory.
-    const last = readLastEntry(disk, this.path('.timeindex'))
+    const last = readLastEntry(disk, this.path('.timeindex'), TIME_ENTRY_BYTES)
     const timeIndex = last === undefined ? undefined : TimeIndex.load(last, this.baseOffset)
     if (timeIndex === undefined || timeIndex.count === 0) return false
     this.#adoptMaxTimestamp(timeIndex.lastTimestampMs, timeIndex.lastOffset)
@@ -324,6 +344,7 @@ export class Segment {
     // An empty index costs nothing and saves looking for a file that most segments do not have.
     const { transactionIndex } = this
     if (transactionIndex?.needsFile && transactionIndex.unflushedCount === 0) {
+      this.expectedAborts = transactionIndex.checksum
       this.transactionIndex = undefined
     }
   }
@@ -353,7 +374,7 @@ export class Segment {
 }
 
 /** Returns undefined if the file is missing, empty, or not a whole number of entries long. */
-function readLastEntry(disk: Disk, path: string): Buffer | undefined {
+function readLastEntry(disk: Disk, path: string, entryBytes: number): Buffer | undefined {
   let file: DiskFile
   try {
     file = disk.open(path, 'read')
@@ -363,11 +384,9 @@ function readLastEntry(disk: Disk, path: string): Buffer | undefined {
   }
   try {
     const sizeBytes = file.sizeBytes()
-    if (sizeBytes === 0 || sizeBytes % TIME_ENTRY_BYTES !== 0) return undefined
-    const entry = Buffer.allocUnsafe(TIME_ENTRY_BYTES)
-    return file.readSync(entry, sizeBytes - TIME_ENTRY_BYTES) === TIME_ENTRY_BYTES
-      ? entry
-      : undefined
+    if (sizeBytes === 0 || sizeBytes % entryBytes !== 0) return undefined
+    const entry = Buffer.allocUnsafe(entryBytes)
+    return file.readSync(entry, sizeBytes - entryBytes) === entryBytes ? entry : undefined
   } finally {
     file.close()
   }

@@ -1,5 +1,6 @@
 import { int64At, putInt64 } from '../../records/batch.ts'
 import { IndexTable, NO_ENTRIES } from './index-tables.ts'
+import { checksumOf } from './log-summary.ts'
 import type { EndedTransaction } from './producer-state.ts'
 
 /**
@@ -62,6 +63,11 @@ export class TransactionIndex extends IndexTable {
     copy.adoptCounts(this)
     copy.truncateTo(offset)
     return copy
+  }
+
+  /** Of the file with all entries; 0 if there are none. */
+  get checksum(): number {
+    return this.count === 0 ? 0 : checksumOf(this.bytes.subarray(0, this.sizeBytes))
   }
 
   get needsFile(): boolean {

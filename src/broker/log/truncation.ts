@@ -1,4 +1,4 @@
-import { lastOffsetOf } from '../../records/batch.ts'
+import { baseOffsetOf, lastOffsetOf } from '../../records/batch.ts'
 import { scanBatches } from './batch-scan.ts'
 import type { LogContext } from './log-context.ts'
 import type { LogFiles } from './log-files.ts'
@@ -73,7 +73,8 @@ async function findEnd(cut: Cut, segment: Segment, offset: number) {
   let endOffset = segment.baseOffset
   const start = segment.floorPosition(offset - 1)
   const position = await scanBatches(file, start, segment.writtenBytes, false, (bytes, at) => {
-    if (lastOffsetOf(bytes, at) >= offset) return false
+    // A batch whose offset is damaged must go too.
+    if (lastOffsetOf(bytes, at) >= offset || baseOffsetOf(bytes, at) < endOffset) return false
     endOffset = lastOffsetOf(bytes, at) + 1
     return true
   })
@@ -85,6 +86,8 @@ async function cutSegment(cut: Cut, segment: Segment, offset: number): Promise<n
   file.truncate(position)
   await file.sync()
   segment.writtenBytes = position
+  // If the damage is still there, the next read finds it.
+  segment.damagedOffset = undefined
   segment.verifiedBytes = Math.min(segment.verifiedBytes, position)
   segment.ownFromBytes = Math.min(segment.ownFromBytes, position)
   segment.offsetIndex?.truncateTo(endOffset)

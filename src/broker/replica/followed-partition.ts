@@ -3,8 +3,8 @@ import type { Partition } from './partition.ts'
 
 const FIRST_RETRY_MS = 20
 /**
- * Fetch offset of a follower whose log has failed. The leader treats it as one that has lost all
- * its records.
+ * Fetch offset of a follower whose log has failed or is damaged. The leader treats it as one that
+ * has lost all its records.
  */
 const LOST = -1
 
@@ -75,7 +75,9 @@ export class FollowedPartition {
   #position(): Position {
     const { log } = this.partition
     const { logStartOffset } = log
-    if (this.isLost) return { fetchOffset: LOST, lastFetchedEpoch: -1, logStartOffset }
+    if (this.isLost || log.damage.length > 0) {
+      return { fetchOffset: LOST, lastFetchedEpoch: -1, logStartOffset }
+    }
     return { fetchOffset: log.logEndOffset, lastFetchedEpoch: log.latestEpoch, logStartOffset }
   }
 

@@ -368,6 +368,7 @@ export class FollowerFetcher {
     fetched: FetchResponsePartitionData,
   ): Promise<void> | undefined {
     const { errorCode, divergingEpoch } = fetched
+    if (followed.isToldLost) return this.#change(followed, () => this.#refetch(followed, errorCode))
     if (errorCode === ErrorCode.OFFSET_OUT_OF_RANGE && fetched.logStartOffset >= 0) {
       return this.#change(followed, () => this.#startOver(followed, fetched.logStartOffset))
     }
@@ -382,10 +383,6 @@ export class FollowerFetcher {
     }
     if (divergingEpoch.epoch >= 0) {
       return this.#change(followed, () => this.#truncate(followed, divergingEpoch))
-    }
-    const damagedOffset = followed.partition.log.firstDamagedOffset
-    if (damagedOffset !== undefined) {
-      return this.#change(followed, () => this.#refetch(followed, damagedOffset))
     }
     return this.#append(followed, fetched)
   }
@@ -508,14 +505,23 @@ export class FollowerFetcher {
   }
 
   /**
-   * Truncates the log at a damaged batch, to fetch it again. This replica leaves the ISR until it
-   * has caught up.
+   * Truncates the log at a damaged batch, to fetch it again. Before that the leader must have
+   * removed this replica from the ISR: if it were elected, the others would truncate too.
    */
-  async #refetch({ partition }: FollowedPartition, offset: number): Promise<void> {
+  async #refetch(followed: FollowedPartition, errorCode: number): Promise<void> {
+    const { partition } = followed
     const { topic, index, log } = partition
+    const offset = log.firstDamagedOffset
+    if (offset === undefined) return
+    if (errorCode !== ErrorCode.OFFSET_OUT_OF_RANGE || partition.isElectable) {
+      const { clock, config } = this.#options
+      followed.postpone(clock.monotonicMs(), config.get('replica.fetch.backoff.ms'))
+      return
+    }
     const fields = { topic, partition: index, offset, logEndOffset: log.logEndOffset }
     this.#options.logger.error(fields, 'damaged batches are fetched again from the leader')
-    await partition.truncateTo(offset)
+    if (offset > log.localLogStartOffset) await partition.truncateTo(offset)
+    else await partition.restartAt(log.logStartOffset)
   }
 
   /**

@@ -99,6 +99,8 @@ export class Partition {
    */
   closed = false
   leaderEpoch = -1
+  /** True while this follower is in the ISR or the ELR, as far as it knows. */
+  isElectable = false
   /**
    * Log end offset when this broker became leader. Until the high watermark reaches it, the latest
    * offset is unknown.
@@ -239,7 +241,9 @@ export class Partition {
    * Makes this replica a follower. Waiting appends fail, so that clients turn to the new leader.
    * The log is truncated only when that leader requires it.
    */
-  follow({ leaderId, leaderEpoch }: PartitionImage): void {
+  follow({ leaderId, leaderEpoch, inSyncReplicas, elr }: PartitionImage): void {
+    const { brokerId } = this.#replication
+    this.isElectable = inSyncReplicas.includes(brokerId) || elr.includes(brokerId)
     if (this.leaderId === leaderId && this.leaderEpoch === leaderEpoch) return
     this.resign(leaderEpoch)
     this.leaderId = leaderId
@@ -494,10 +498,20 @@ export class Partition {
       this.#remote?.leave()
       return
     }
+    // As a follower, it fetches the damaged batches again.
+    if (this.log.damage.length > 0) this.#remote?.leave()
     this.#remote?.expireLagging()
     this.#advanceHighWatermark()
     // Clients that wait for this leader should look for another one.
     if (!this.#isSureToLead()) this.#giveUp(ErrorCode.NOT_LEADER_OR_FOLLOWER)
+  }
+
+  /** Reports whether another replica or the bucket is about to serve this damaged offset. */
+  hasOtherCopyOf(offset: number): boolean {
+    if (!this.log.damage.some(({ from, to }) => from <= offset && offset < to)) return false
+    if (this.isFollower || this.#remote?.canOtherLead) return true
+    const isTiered = this.config['remote.storage.enable'] && this.remoteLog !== undefined
+    return isTiered && offset < (this.remoteLog?.endOffset ?? Number.POSITIVE_INFINITY)
   }
 
   get hasFollowers(): boolean {

@@ -173,6 +173,11 @@ function readRecords(
   const allowedBytes =
     hasSome && fetch.mustGiveWay() ? Math.min(maxBytes, MAX_BYTES_WHEN_MEMORY_FULL) : maxBytes
   const isFull = fetch.bytes >= allowedBytes && fetch.bytes > 0
+  if (!hasSome && target.isHeldUp && partition.log.damage.some(({ to }) => to > upTo)) {
+    // The marker that it waits for may be lost.
+    fetch.addError(target, ErrorCode.CORRUPT_MESSAGE)
+    return undefined
+  }
   if (!hasSome || isFull || isHeldBack(fetch, partition)) {
     fetch.addWithoutRecords(target, partition)
     return undefined
@@ -206,9 +211,17 @@ function readRecords(
     fetch.countRead(slice.sizeBytes)
     return fetch.addRecords(target, partition, slice)
   } catch (error) {
-    fetch.addError(target, readFailure(error))
+    fetch.addError(target, failureOf(error, target, partition))
   }
   return undefined
+}
+
+/** Clients retry after KAFKA_STORAGE_ERROR, and give up at CORRUPT_MESSAGE. */
+function failureOf(error: unknown, target: PartitionFetch, partition: Partition): ErrorCode {
+  const errorCode = readFailure(error)
+  const isPassing =
+    errorCode === ErrorCode.CORRUPT_MESSAGE && partition.hasOtherCopyOf(target.fetchOffset)
+  return isPassing ? ErrorCode.KAFKA_STORAGE_ERROR : errorCode
 }
 
 /**
@@ -245,7 +258,7 @@ async function readOn(
       if (slice.sizeBytes === 0 && nextLimit === left) break
     }
   } catch (error) {
-    const errorCode = readFailure(error)
+    const errorCode = failureOf(error, target, partition)
     // What was read before the failure is good. The client gets the error when it fetches the
     // rest.
     if (sizeBytes === 0 && !isRemote(partition.log, target.fetchOffset)) {

@@ -296,15 +296,20 @@ export class RemoteReplicas {
 
   /**
    * Proposes that another replica with all committed records leads, because the log of this leader
-   * has failed.
+   * has failed or is damaged.
    */
   leave(): void {
     if (this.#proposed !== undefined) return
-    const { brokerId, clock, eligibleEpoch } = this.#replication
-    if (clock.monotonicMs() < this.#silentUntilMs) return
+    const { brokerId, clock } = this.#replication
+    if (clock.monotonicMs() < this.#silentUntilMs || !this.canOtherLead) return
     const others = this.#committed.filter((member) => member !== brokerId)
-    const canOtherLead = [...others, ...this.#elr].some((id) => eligibleEpoch(id) !== undefined)
-    if (canOtherLead) this.#propose(others, brokerId)
+    this.#propose(others, brokerId)
+  }
+
+  get canOtherLead(): boolean {
+    const { brokerId, eligibleEpoch } = this.#replication
+    const isAble = (id: number) => id !== brokerId && eligibleEpoch(id) !== undefined
+    return this.#committed.some(isAble) || this.#elr.some(isAble)
   }
 
   /** `lacking` is a replica that must no longer be elected. */

@@ -9,9 +9,9 @@ import { checkSegment } from './segment-check.ts'
 const MS_PER_CHECK = 10_000
 
 /**
- * Reads the manifest, and checks the objects of the segments that exceed local retention. Returns
- * the offset below which the disk can do without its copies. Rejects with `ObjectStoreError` or
- * `UnreadableObject`.
+ * Reads the manifest, and checks the objects of the segments that exceed local retention or go with
+ * a damaged one. Returns the offset below which the disk can do without its copies. Rejects with
+ * `ObjectStoreError` or `UnreadableObject`.
  */
 export async function checkedEndOf(remote: RemoteLog): Promise<number> {
   const { store, place, partition, bucket } = remote
@@ -20,7 +20,10 @@ export async function checkedEndOf(remote: RemoteLog): Promise<number> {
   try {
     await remote.refresh()
     return await withSecondTry(remote, async () => {
-      const endOffset = surplusEndOf(remote)
+      const endOffset = Math.max(
+        surplusEndOf(remote),
+        partition.log.endOfDamageBelow(remote.endOffset ?? 0),
+      )
       const entries = remote.stored?.manifest.entries ?? []
       const isDue = (entry: Entry) => entry.endOffset > offset && entry.baseOffset < endOffset
       for await (const segment of bucket.pages.segments(place, entries, isDue)) {

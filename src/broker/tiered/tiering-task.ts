@@ -169,7 +169,9 @@ export class TieringTask {
       partition.log.isOpen &&
       !writer.isStopping &&
       (!partition.isLeader || this.#leader?.hasClaimed === true)
-    if (!isWanted() || !(await partition.log.exceedsLocalRetention(bucket.clock.now()))) return
+    const isDue = async () =>
+      partition.log.damage.length > 0 || partition.log.exceedsLocalRetention(bucket.clock.now())
+    if (!isWanted() || !(await isDue())) return
     // A leader knows when there is nothing new in the bucket.
     if (partition.isLeader && this.#uploadedUpTo <= partition.log.localLogStartOffset) return
     const checkedEnd = await writer.chores.run(async () => {
@@ -177,10 +179,9 @@ export class TieringTask {
       return checkedEndOf(remote)
     })
     if (!isWanted() || remote.isTakenOver) return
-    await partition.log.applyLocalRetention(
-      bucket.clock.now(),
-      Math.min(checkedEnd, remote.endOffset ?? 0),
-    )
+    const tieredEnd = remote.endOffset ?? 0
+    await partition.log.leaveDamageToBucket(tieredEnd, checkedEnd)
+    await partition.log.applyLocalRetention(bucket.clock.now(), Math.min(checkedEnd, tieredEnd))
   }
 
   /** Resolves to the error of `work`, unless that only means that the role has changed. */

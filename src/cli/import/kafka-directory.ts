@@ -3,8 +3,9 @@ import {
   parseOffsets,
   parseProperties,
 } from '../../broker/log/checkpoint-files.ts'
+import { CHECKPOINTS } from '../../broker/log/checkpoints.ts'
 import { partitionOfFolder } from '../../broker/log/file-names.ts'
-import { CHECKPOINTS, CLEAN_SHUTDOWN } from '../../broker/log/log-directory.ts'
+import { CLEAN_SHUTDOWN } from '../../broker/log/log-directory.ts'
 import { clusterIdOf } from '../../broker/log/meta-properties.ts'
 import { PARTITION_METADATA, parsePartitionMetadata } from '../../broker/log/partition-metadata.ts'
 import { CLUSTER_METADATA_FOLDER } from '../../config/internal-topics.ts'

@@ -1,6 +1,7 @@
 import { escapeControlsInLines } from '../../base/escape-controls.ts'
 import { getOrMake } from '../../base/get-or-make.ts'
 import { pushAll } from '../../base/push-all.ts'
+import { Checkpoints } from '../../broker/log/checkpoints.ts'
 import type { Finding } from '../../broker/log/inspection/finding.ts'
 import {
   type PartitionReport,
@@ -152,9 +153,12 @@ async function verify(
   for (const [directory, inside] of byDirectory(targets.filter((target) => !isCopy(target)))) {
     const wal = await WalReport.of(disk, directory)
     sum.addWal(wal)
-    await show(directory, wal.findings)
+    const checkpoints = new Checkpoints(disk, directory)
+    const text = 'the checkpoint is damaged; the next start writes it anew'
+    const notes = checkpoints.damagedFiles.map((file): Finding => ({ kind: 'note', file, text }))
+    await show(directory, [...wal.findings, ...notes])
     for (const folder of foldersOf(inside, wal)) {
-      const report = await reportPartition(disk, folder, deep, wal.offsetsOf(folder))
+      const report = await reportPartition(disk, folder, deep, wal.offsetsOf(folder), checkpoints)
       sum.add(report)
       await show(folder, report.findings)
     }

@@ -2,7 +2,7 @@ import { cpSync, lstatSync, readdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { Kafka, logLevel, Partitioners } from 'kafkajs'
 import { until } from '../../../compat-tests/servers/until.ts'
-import type { EmbeddedBroker } from '../../../src/embed/contract.ts'
+import type { EmbeddedBroker, EmbeddedKafka } from '../../../src/embed/contract.ts'
 import { SERVICES, type Service } from '../../../src/launch/table.ts'
 import { kafkaOf, LOGIN } from '../../releases/content.ts'
 import { libraryOf, SETTINGS } from '../../releases/deployments.ts'
@@ -126,14 +126,17 @@ export async function makeFullNode(folder: string): Promise<FullNode> {
   return { earlier, records, ...latest }
 }
 
-async function ask({ bootstrapServers }: EmbeddedBroker, line: string): Promise<string> {
+export async function ask({ bootstrapServers }: EmbeddedKafka, line: string): Promise<string> {
   const { code, stdout, stderr } = await tool([...line.split(' '), '-b', bootstrapServers])
   if (code !== 0) throw new Error(`ottla ${line} ended with ${code}: ${stderr}`)
   return stdout
 }
 
 /** Each record is a batch. Every second transaction is aborted. */
-async function write(broker: EmbeddedBroker, records: Record<Topic, Expected[]>): Promise<void> {
+export async function write(
+  broker: EmbeddedKafka,
+  records: Record<Topic, Expected[]>,
+): Promise<void> {
   const createPartitioner = Partitioners.DefaultPartitioner
   const producer = kafkaOf(broker.brokers).producer({ transactionalId: 'till', createPartitioner })
   await producer.connect()
@@ -182,6 +185,9 @@ async function settle(broker: EmbeddedBroker, live: string, records: Record<Topi
   }
   await until('the deletion of local copies', async () => bases('tiered').length <= 3)
   const inBucket = () => readdirSync(join(live, 'bucket'), { recursive: true }).join(' ')
+  // Only `uploaded` still has its first segment there.
+  const firstCount = () => inBucket().match(/0{20}\S*\.log/g)?.length
+  await until('the deletion', async () => records.tiered[0]?.offset === 0 || firstCount() === 1)
   await until('the backup', async () => /backup.\d+.logs.[\w-]+.0/.test(inBucket()))
 }
 

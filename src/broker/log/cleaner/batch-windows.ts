@@ -1,6 +1,13 @@
 import type { DiskFile } from '../../../env/env.ts'
-import { baseOffsetOf, HEADER_BYTES, hasValidCrc, sizeOf } from '../../../records/batch.ts'
+import {
+  baseOffsetOf,
+  HEADER_BYTES,
+  hasValidCrc,
+  lastOffsetOf,
+  sizeOf,
+} from '../../../records/batch.ts'
 import { isPlausibleHeader } from '../batch-scan.ts'
+import type { Segment } from '../segment.ts'
 
 /** Thrown where a complete and valid batch is missing. */
 export class DamagedBatch extends Error {
@@ -24,18 +31,20 @@ export class BatchWindows {
   #filled = 0
   #end = 0
   #lastOffset = -1
+  #endOffset = 0
 
   constructor(windowBytes: number) {
     this.bytes = Buffer.allocUnsafe(Math.max(windowBytes, HEADER_BYTES))
   }
 
-  /** Starts with the first batch of a file, whose batches end at `end`. */
-  begin(file: DiskFile, end: number): void {
+  /** Starts with the first batch of a segment, whose offsets are below `endOffset`. */
+  begin(file: DiskFile, { baseOffset, sizeBytes }: Segment, endOffset: number): void {
     this.#file = file
     this.#position = 0
     this.#filled = 0
-    this.#end = end
-    this.#lastOffset = -1
+    this.#end = sizeBytes
+    this.#lastOffset = baseOffset - 1
+    this.#endOffset = endOffset
     this.at = 0
     this.size = 0
   }
@@ -95,9 +104,11 @@ export class BatchWindows {
     if (!isPlausibleHeader(this.bytes, at)) throw this.#damaged(at)
     const size = sizeOf(this.bytes, at)
     if (size > rest) return false
-    const isInOrder = baseOffsetOf(this.bytes, at) > this.#lastOffset
+    const lastOffset = lastOffsetOf(this.bytes, at)
+    const isInOrder =
+      baseOffsetOf(this.bytes, at) > this.#lastOffset && lastOffset < this.#endOffset
     if (!isInOrder || !hasValidCrc(this.bytes, at)) throw this.#damaged(at)
-    this.#lastOffset = baseOffsetOf(this.bytes, at)
+    this.#lastOffset = lastOffset
     this.at = at
     this.size = size
     return true

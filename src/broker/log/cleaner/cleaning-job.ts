@@ -68,6 +68,7 @@ export interface SourceFile {
 export interface CleanedFile extends SourceFile {
   /** Base offsets of the segments that it replaces. */
   readonly madeFrom: readonly number[]
+  readonly abortsChecksum: number
   readonly maxTimestampMs: number
   readonly maxTimestampOffset: number
   readonly firstTimestampMs: number | undefined
@@ -214,11 +215,12 @@ export class JobRun {
       // The new segment would be identical to the old one.
       if (isSame && group.length === 1) return
       isTaken = true
-      const { baseOffset, sizeBytes, createdMs } = segment
+      const { baseOffset, sizeBytes, createdMs, abortsChecksum } = segment
       const { maxTimestampMs, maxTimestampOffset, firstTimestampMs } = segment
       const times = { createdMs, maxTimestampMs, maxTimestampOffset, firstTimestampMs }
       const madeFrom = group.map((source) => source.baseOffset)
-      isTaken = await this.#host.putInPlace({ baseOffset, sizeBytes, ...times, madeFrom })
+      const file = { baseOffset, sizeBytes, abortsChecksum, madeFrom, ...times }
+      isTaken = await this.#host.putInPlace(file)
       if (!isTaken) throw new CleaningEnded()
     } finally {
       if (!isTaken) await cleaned.discard()
@@ -275,7 +277,8 @@ export class JobRun {
     const windows = this.#windows
     const file = this.#open(segment)
     try {
-      windows.begin(file, segment.sizeBytes)
+      const next = this.#segments[this.#segments.indexOf(segment) + 1]
+      windows.begin(file, segment, next?.baseOffset ?? this.#job.endOffset)
       while (await windows.fill()) {
         while (windows.next()) visit(windows.bytes, windows.at)
         const written = (await between?.()) ?? 0
@@ -302,6 +305,7 @@ export function segmentOf(file: CleanedFile, directory: string): Segment {
   const segment = new Segment(directory, file.baseOffset, file.createdMs, file.sizeBytes)
   segment.stage = CLEANED_SUFFIX
   segment.sealed = true
+  segment.expectedAborts = file.abortsChecksum
   segment.verifiedBytes = file.sizeBytes
   segment.maxTimestampMs = file.maxTimestampMs
   segment.maxTimestampOffset = file.maxTimestampOffset

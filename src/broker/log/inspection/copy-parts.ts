@@ -11,7 +11,7 @@ const COPY_BYTES = 1024 * 1024
 /** Writes the parts one after the other as the new content of `path`, and syncs it. */
 export async function copyParts(
   disk: Disk,
-  parts: readonly FilePart[],
+  parts: readonly (FilePart | Buffer)[],
   path: string,
 ): Promise<void> {
   const target = disk.open(path, 'create')
@@ -19,6 +19,11 @@ export async function copyParts(
     target.truncate(0)
     let written = 0
     for (const part of parts) {
+      if (Buffer.isBuffer(part)) {
+        await target.write([part], written)
+        written += part.length
+        continue
+      }
       if (part.sizeBytes === 0) continue
       const source = disk.open(part.path, 'read')
       try {

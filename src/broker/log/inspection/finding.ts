@@ -1,3 +1,5 @@
+import type { OffsetRange } from '../damaged-offsets.ts'
+
 /**
  * `lost`: stored records that cannot be read any more. `rebuildable`: a damaged file whose content
  * can be restored from the batches. `note`: not a problem, but unusual enough to mention.
@@ -8,11 +10,7 @@ export interface Finding {
   readonly text: string
 }
 
-/** `to` is exclusive. */
-export interface OffsetRange {
-  readonly from: number
-  readonly to: number
-}
+export type { OffsetRange }
 
 /** `to` is exclusive. */
 export function offsetsText(from: number, to: number): string {

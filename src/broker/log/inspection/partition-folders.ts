@@ -1,6 +1,8 @@
 import { basename, dirname } from 'node:path'
 import type { Disk } from '../../../env/env.ts'
+import { Checkpoints } from '../checkpoints.ts'
 import { offsetOfName, partitionOfFolder } from '../file-names.ts'
+import { lostFolders } from '../lost-folders.ts'
 
 /**
  * Returns the partition folders at a path: the path itself, the folders in it, or the folder of the
@@ -8,18 +10,19 @@ import { offsetOfName, partitionOfFolder } from '../file-names.ts'
  */
 export function partitionFoldersAt(disk: Disk, path: string): string[] {
   if (holdsPartition(disk, path)) return [path]
+  if (offsetOfName(basename(path), '.log') !== undefined) return [dirname(path)]
   const found = partitionFoldersIn(disk, path)
   if (found.length > 0) return found.map((name) => `${path}/${name}`)
   // A partition without records has no files.
   if (partitionFoldersIn(disk, dirname(path)).includes(basename(path))) return [path]
-  return offsetOfName(basename(path), '.log') === undefined ? [] : [dirname(path)]
+  return []
 }
 
+/** Includes those that the checkpoints show to be lost. */
 function partitionFoldersIn(disk: Disk, path: string): string[] {
-  return disk
-    .list(path)
-    .filter(({ name, isDirectory }) => isDirectory && partitionOfFolder(name) !== undefined)
-    .map(({ name }) => name)
+  const names = disk.list(path).flatMap(({ name, isDirectory }) => (isDirectory ? name : []))
+  const lost = lostFolders(new Checkpoints(disk, path), names)
+  return [...names, ...lost].filter((name) => partitionOfFolder(name) !== undefined).sort()
 }
 
 function holdsPartition(disk: Disk, path: string): boolean {

@@ -1,15 +1,20 @@
 import { basename, dirname } from 'node:path'
 import type { Disk } from '../../../env/env.ts'
-import { type OffsetsByFolder, parseOffsets, parsePairs } from '../checkpoint-files.ts'
+import { Checkpoints } from '../checkpoints.ts'
 import { DAMAGED_OFFSETS, DamagedOffsets } from '../damaged-offsets.ts'
 import { fileName, LEADER_EPOCH_CHECKPOINT, offsetOfName } from '../file-names.ts'
 import { LeaderEpochs } from '../leader-epochs.ts'
-import { CLEAN_SHUTDOWN, CLEANED, LOG_STARTS, RECOVERY_POINTS } from '../log-directory.ts'
-import { OWN_CHECKPOINT } from '../own-checkpoints.ts'
+import { CLEAN_SHUTDOWN } from '../log-directory.ts'
+import { endsBatch, logStartOf } from '../log-start.ts'
+import { epochsChecksum, uncovered } from '../log-summary.ts'
+import { topicIdOf } from '../lost-folders.ts'
+import { OWN_CHECKPOINT, parseOwnCheckpoint } from '../own-checkpoints.ts'
+import { PARTITION_METADATA, parsePartitionMetadata } from '../partition-metadata.ts'
 import { decodeProducers } from '../producer-snapshot.ts'
+import type { LogHints } from '../recovery.ts'
 import { parseRemotePart, REMOTE_PART, UNKNOWN_REMOTE_PART } from '../remote-part.ts'
 import { TransactionIndex } from '../transaction-index.ts'
-import { type Finding, offsetsText, rangesText } from './finding.ts'
+import { type Finding, type OffsetRange, offsetsText, rangesText } from './finding.ts'
 import { forecastReplay, type Hole, holesOf, type ReplayForecast } from './holes.ts'
 import { checkKeyIndex } from './key-index-report.ts'
 import { reportSegment, type SegmentReport } from './segment-report.ts'
@@ -29,6 +34,8 @@ export interface PartitionReport {
   readonly holes: readonly Hole[]
   readonly replay: ReplayForecast
   readonly findings: readonly Finding[]
+  /** The offsets that the findings of the kind `lost` name. */
+  readonly lost: readonly OffsetRange[]
   /** Number of offsets that cannot be read. The number of lost records may be lower. */
   readonly lostOffsets: number
 }
@@ -39,27 +46,43 @@ export async function reportPartition(
   path: string,
   deep: boolean,
   logged: LoggedOffsets = NOTHING_LOGGED,
+  checkpoints = new Checkpoints(disk, dirname(path)),
 ): Promise<PartitionReport> {
-  const known = knownBefore(disk, path)
-  const entries = disk.list(path)
+  const storedId = parsePartitionMetadata(disk.readWhole(`${path}/${PARTITION_METADATA}`))
+  const { isReplaced } = topicIdOf(checkpoints, basename(path), storedId)
+  const entries = isReplaced ? [] : disk.list(path)
+  const names = entries.map(({ name }) => name)
+  const epochs = LeaderEpochs.parse(disk.readWhole(`${path}/${LEADER_EPOCH_CHECKPOINT}`))
+  const hints = hintsOf(disk, path, checkpoints, names)
+  const known = { ...hints, logStartOffset: logStartOf(hints, names, epochs) }
   const bases = entries.flatMap(({ name, sizeBytes }) => {
     const baseOffset = offsetOfName(name, '.log')
     return baseOffset === undefined ? [] : [{ baseOffset, sizeBytes }]
   })
   const segments: SegmentReport[] = []
+  const { ranges } = DamagedOffsets.parse(disk.readWhole(`${path}/${DAMAGED_OFFSETS}`))
+  const recoveryPoint = endsBatch(known, ranges) ? known.recoveryPoint : undefined
   for (const [index, { baseOffset, sizeBytes }] of bases.entries()) {
     const limitOffset = bases[index + 1]?.baseOffset ?? Number.POSITIVE_INFINITY
-    const question = { disk, directory: path, baseOffset, sizeBytes, limitOffset, deep }
+    const question = {
+      disk,
+      directory: path,
+      baseOffset,
+      sizeBytes,
+      limitOffset,
+      recoveryPoint,
+      deep,
+    }
     segments.push(await reportSegment(question))
   }
   const check = new PartitionCheck(segments, known, logged)
-  const formerStart = formerStartOf(disk, path)
-  if (formerStart !== undefined) check.checkStart(formerStart)
   const findings = [
-    ...check.findings(),
+    ...(isReplaced ? [OF_ANOTHER_TOPIC] : []),
+    ...check.findings(ranges),
     ...checkSmallFiles(disk, path),
+    ...checkSummary(disk, path, hints, epochs),
     ...(await checkKeyIndex(disk, path)),
-    ...checkRemotePart(disk, path, check.logStartOffset),
+    ...checkRemotePart(disk, path, check.logStartOffset, hints.clean ? epochs : undefined),
   ]
   return {
     path,
@@ -70,40 +93,31 @@ export async function reportPartition(
     holes: check.holes,
     replay: check.replay,
     findings,
+    lost: check.lost,
     lostOffsets: check.lostOffsets,
   }
 }
 
-/** Offsets from the checkpoints. */
-interface Known {
-  readonly recoveryPoint: number
-  readonly logStartOffset: number
-  /** Below it, compaction may have left gaps between segments. */
-  readonly cleanedOffset: number
+const OF_ANOTHER_TOPIC: Finding = {
+  kind: 'note',
+  file: PARTITION_METADATA,
+  text: 'it has the id of another topic, so the next start sets the folder aside',
 }
 
-function knownBefore(disk: Disk, path: string): Known {
-  const own = parsePairs(disk.readWhole(`${path}/${OWN_CHECKPOINT}`))?.[0]
-  if (own !== undefined) return { logStartOffset: own[0], recoveryPoint: own[1], cleanedOffset: 0 }
-  const read = (name: string): OffsetsByFolder | undefined =>
-    parseOffsets(disk.readWhole(`${dirname(path)}/${name}`))
+/** Returns what a start would know before it opens the folder. */
+function hintsOf(disk: Disk, path: string, checkpoints: Checkpoints, names: string[]): LogHints {
   const folder = basename(path)
+  const clean = disk.readWhole(`${dirname(path)}/${CLEAN_SHUTDOWN}`) !== undefined
+  const own = parseOwnCheckpoint(disk.readWhole(`${path}/${OWN_CHECKPOINT}`))
+  if (own !== undefined) return { clean, ...own }
+  const knownEnd = names.length === 0 ? checkpoints.knownEndOf(folder) : 0
   return {
-    recoveryPoint: read(RECOVERY_POINTS)?.get(folder) ?? 0,
-    logStartOffset: read(LOG_STARTS)?.get(folder) ?? 0,
-    cleanedOffset: read(CLEANED)?.get(folder) ?? 0,
+    clean,
+    recoveryPoint: Math.max(checkpoints.recoveryPoints.get(folder) ?? 0, knownEnd),
+    logStartOffset: checkpoints.logStarts.get(folder) ?? 0,
+    cleanedOffset: checkpoints.cleaned.get(folder),
+    summary: checkpoints.summaries.get(folder),
   }
-}
-
-/**
- * Returns the log start at the last stop, which the leader epochs show if that was clean. Undefined
- * also if the folder says what the bucket has.
- */
-function formerStartOf(disk: Disk, path: string): number | undefined {
-  if (disk.readWhole(`${dirname(path)}/${CLEAN_SHUTDOWN}`) === undefined) return undefined
-  if (disk.readWhole(`${path}/${REMOTE_PART}`) !== undefined) return undefined
-  const epochs = LeaderEpochs.parse(disk.readWhole(`${path}/${LEADER_EPOCH_CHECKPOINT}`))
-  return epochs?.entries[0]?.startOffset
 }
 
 class PartitionCheck {
@@ -111,25 +125,31 @@ class PartitionCheck {
   readonly logEndOffset: number
   readonly holes: readonly Hole[]
   readonly replay: ReplayForecast
+  readonly lost: OffsetRange[] = []
   lostOffsets = 0
   readonly #logged: LoggedOffsets
   readonly #segments: readonly SegmentReport[]
-  readonly #known: Known
+  readonly #known: LogHints
   readonly #findings: Finding[] = []
 
-  constructor(segments: readonly SegmentReport[], known: Known, logged: LoggedOffsets) {
+  constructor(segments: readonly SegmentReport[], known: LogHints, logged: LoggedOffsets) {
     this.#logged = logged
     this.#segments = segments
     this.#known = known
-    this.logStartOffset = Math.max(known.logStartOffset, segments[0]?.baseOffset ?? 0)
+    this.logStartOffset = known.logStartOffset
     const endOffset = segments.at(-1)?.endOffset ?? 0
     this.logEndOffset = Math.max(endOffset, this.logStartOffset)
-    const floor = Math.max(known.recoveryPoint, known.cleanedOffset, this.logStartOffset)
+    const floor = Math.max(known.recoveryPoint, known.cleanedOffset ?? 0, this.logStartOffset)
     this.holes = holesOf(segments, this.logStartOffset, floor)
     this.replay = forecastReplay(this.holes, logged.runs)
   }
 
-  findings(): Finding[] {
+  /** `recorded` are the offsets in which an earlier start has found damage. */
+  findings(recorded: readonly OffsetRange[]): Finding[] {
+    const beforeFirst = { from: this.logStartOffset, to: this.#segments[0]?.baseOffset ?? 0 }
+    for (const { from, to } of this.#unexplained(beforeFirst)) {
+      this.#unreadable(fileName(from, '.log'), from, to, 'the log lacks its first segment')
+    }
     for (const [index, segment] of this.#segments.entries()) {
       this.#checkBatches(segment)
       const next = this.#segments[index + 1]
@@ -138,20 +158,16 @@ class PartitionCheck {
     }
     if (this.#segments.length === 0) this.#checkMissing()
     this.#checkReplay()
+    for (const range of recorded) {
+      for (const { from, to } of uncovered(range, this.lost)) {
+        this.#unreadable(DAMAGED_OFFSETS, from, to, 'an earlier start has found damage')
+      }
+    }
     return this.#findings
   }
 
-  checkStart(formerStart: number): void {
-    const { logStartOffset: localStart, cleanedOffset } = this.#known
-    if (formerStart < localStart) {
-      const text = `the file is missing; if the topic is tiered, the broker looks for ${offsetsText(formerStart, localStart)} in the bucket, which is not checked`
-      this.#findings.push({ kind: 'note', file: REMOTE_PART, text })
-    }
-    const [from, to] = [Math.max(formerStart, localStart), this.logStartOffset]
-    if (from >= to || to <= cleanedOffset) return
-    this.lostOffsets += to - from
-    const text = `${offsetsText(from, to)} are lost, unless the bucket has them: the log lacks its first segment`
-    this.#findings.push({ kind: 'lost', file: fileName(from, '.log'), text })
+  #unexplained(gap: OffsetRange): OffsetRange[] {
+    return uncovered(gap, this.#known.summary?.gaps ?? [])
   }
 
   #lost(file: string, fromOffset: number, toOffset: number, why: string): void {
@@ -170,6 +186,7 @@ class PartitionCheck {
       this.#findings.push({ kind: 'note', file, text: `${why}; no records are lost` })
       return
     }
+    this.lost.push({ from, to: toOffset })
     this.lostOffsets += toOffset - from
     // A repair can still get these.
     for (const kept of this.replay.stranded) {
@@ -234,14 +251,18 @@ class PartitionCheck {
     if (tailBytes > 0) {
       const why = `${tailBytes} bytes at position ${sizeBytes - tailBytes} are damaged`
       this.#lost(file, endOffset, next.baseOffset, why)
-    } else if (endOffset < next.baseOffset && next.baseOffset > this.#known.cleanedOffset) {
-      this.#checkGap(file, endOffset, next.baseOffset)
+      return
+    }
+    for (const { from, to } of this.#unexplained({ from: endOffset, to: next.baseOffset })) {
+      this.#checkGap(file, from, to)
     }
   }
 
   #checkGap(file: string, from: number, to: number): void {
     const where = `between this file and ${fileName(to, '.log')}`
-    if (this.#segments.some(({ missingOffsets }) => missingOffsets > 0)) {
+    const { summary, cleanedOffset = 0 } = this.#known
+    if (summary === undefined && to <= cleanedOffset) return
+    if (summary === undefined && this.#segments.some(({ missingOffsets }) => missingOffsets > 0)) {
       const text = `${offsetsText(from, to)} are missing ${where}, as is normal after compaction`
       this.#findings.push({ kind: 'note', file, text })
     } else this.#lost(file, from, to, `they are missing ${where}`)
@@ -270,9 +291,22 @@ class PartitionCheck {
   }
 }
 
-/** A damaged file is left to the broker, which takes its content from the bucket. */
-function checkRemotePart(disk: Disk, path: string, localStartOffset: number): Finding[] {
+/**
+ * A damaged file is left to the broker, which takes its content from the bucket. `epochs` are those
+ * of a clean stop, which begin where the log did.
+ */
+function checkRemotePart(
+  disk: Disk,
+  path: string,
+  localStartOffset: number,
+  epochs: LeaderEpochs | undefined,
+): Finding[] {
   const part = parseRemotePart(disk.readWhole(`${path}/${REMOTE_PART}`))
+  const formerStart = epochs?.entries[0]?.startOffset ?? localStartOffset
+  if (part === undefined && formerStart < localStartOffset) {
+    const text = `the file is missing; if the topic is tiered, the broker looks for ${offsetsText(formerStart, localStartOffset)} in the bucket, which is not checked`
+    return [{ kind: 'note', file: REMOTE_PART, text }]
+  }
   if (part === undefined || part.startOffset >= localStartOffset) return []
   const text =
     part === UNKNOWN_REMOTE_PART
@@ -305,9 +339,20 @@ function checkSmallFiles(disk: Disk, path: string): Finding[] {
   if (epochs !== undefined && LeaderEpochs.parse(epochs) === undefined) {
     broken(LEADER_EPOCH_CHECKPOINT, 'the leader epoch checkpoint is damaged')
   }
-  for (const { from, to } of DamagedOffsets.parse(read(DAMAGED_OFFSETS)).ranges) {
-    const text = `found by an earlier start: ${offsetsText(from, to)} cannot be read`
-    findings.push({ kind: 'note', file: DAMAGED_OFFSETS, text })
-  }
   return findings
+}
+
+/** Only after a clean stop: otherwise the files may be newer than their checkpoint. */
+function checkSummary(disk: Disk, path: string, hints: LogHints, epochs?: LeaderEpochs): Finding[] {
+  const { summary, clean } = hints
+  if (summary === undefined || !clean) return []
+  const files = summary.aborts.flatMap(([baseOffset, checksum]) => {
+    const file = fileName(baseOffset, '.txnindex')
+    const index = TransactionIndex.load(disk.readWhole(`${path}/${file}`), baseOffset)
+    return index === undefined || index.checksum === checksum ? [] : file
+  })
+  const actual = epochsChecksum(epochs?.entries ?? [], hints)
+  if (actual !== (summary.epochs ?? actual)) files.push(LEADER_EPOCH_CHECKPOINT)
+  const text = 'the file is not what the broker has left; it is rebuilt from the batches'
+  return files.map((file) => ({ kind: 'note', file, text }))
 }

@@ -1,18 +1,22 @@
 import { basename, dirname } from 'node:path'
 import type { Disk } from '../../../env/env.ts'
-import { formatCheckpoint, parseCheckpoint, parseOffsets, parsePairs } from '../checkpoint-files.ts'
+import { formatCheckpoint } from '../checkpoint-files.ts'
+import { Checkpoints } from '../checkpoints.ts'
 import { DAMAGED_OFFSETS } from '../damaged-offsets.ts'
 import { fileName, LEADER_EPOCH_CHECKPOINT, offsetOfName } from '../file-names.ts'
 import { removeRuns } from '../keys/load-runs.ts'
 import { LeaderEpochs } from '../leader-epochs.ts'
-import { CLEAN_SHUTDOWN, RECOVERY_POINTS } from '../log-directory.ts'
-import { OWN_CHECKPOINT } from '../own-checkpoints.ts'
+import { CLEAN_SHUTDOWN } from '../log-directory.ts'
+import { formatOwnCheckpoint, OWN_CHECKPOINT, parseOwnCheckpoint } from '../own-checkpoints.ts'
+import { NO_CHECKSUM } from '../segment.ts'
+import { TransactionIndex } from '../transaction-index.ts'
 import { WAL_FILES } from '../wal/format.ts'
 import { copyParts, type FilePart } from './copy-parts.ts'
-import { type Finding, offsetsText } from './finding.ts'
+import { type Finding, offsetsText, rangesText } from './finding.ts'
 import type { PartitionReport } from './partition-report.ts'
 import type { DamagedBytes, SegmentReport } from './segment-report.ts'
 import { makeIndexes, rewriteSegment, type SegmentPlace, syncFile } from './segment-rewrite.ts'
+import { writeStandIns } from './stand-ins.ts'
 import { isWalOutdated } from './wal-report.ts'
 
 export interface RepairOptions {
@@ -53,18 +57,22 @@ class PartitionRepair {
   }
 
   async run(gapsUpTo: number): Promise<Repair[]> {
-    const { path, findings, segments } = this.#report
+    const { path, findings, segments, recoveryPoint } = this.#report
     const { disk, giveUpDamaged } = this.#options
     const isSound = findings.every(({ kind }) => kind === 'note') && !this.#hasDamage()
     if (isSound && gapsUpTo === 0) return []
     await this.#markUnclean()
+    disk.makeDirectory(path)
     // The key index must not name records that are given up.
     if (giveUpDamaged) await removeRuns(disk, path)
     for (const segment of segments) await this.#repairBatches(segment)
     const lastChanged = segments.findLast((segment) => this.#damagedIn(segment).length > 0)
-    if (giveUpDamaged)
-      await this.#raiseRecoveryPoint(Math.max(gapsUpTo, lastChanged?.endOffset ?? 0))
+    const raised = giveUpDamaged ? Math.max(gapsUpTo, lastChanged?.endOffset ?? 0) : 0
+    if (raised > recoveryPoint) await this.#completeBelow(raised)
     await this.#repairEnd()
+    if (giveUpDamaged) await writeStandIns(this.#report, this.#epochs(), this.#options)
+    // Recovery accepts batches after a gap only below the recovery point.
+    await this.#checkpoint(Math.max(recoveryPoint, raised))
     for (const finding of findings) {
       if (finding.kind === 'rebuildable') await this.#rebuild(finding)
     }
@@ -97,6 +105,11 @@ class PartitionRepair {
   #placeOf(baseOffset: number): SegmentPlace {
     const { disk, indexIntervalBytes } = this.#options
     return { disk, directory: this.#report.path, baseOffset, indexIntervalBytes }
+  }
+
+  #epochs(): LeaderEpochs {
+    const content = this.#options.disk.readWhole(this.#path(LEADER_EPOCH_CHECKPOINT))
+    return LeaderEpochs.parse(content) ?? epochsOf(this.#report)
   }
 
   #hasDamage(): boolean {
@@ -187,36 +200,61 @@ class PartitionRepair {
     await disk.replaceWhole(`${path}/${DAMAGED_OFFSETS}`, formatCheckpoint([]))
   }
 
-  /** Recovery accepts batches after a gap only below the recovery point. */
-  async #raiseRecoveryPoint(offset: number): Promise<void> {
-    const { disk } = this.#options
-    const { path, recoveryPoint } = this.#report
-    if (offset <= recoveryPoint) return
-    await this.#completeBelow(offset)
+  /** Records the recovery point, the gaps that are given up, and which indexes must be rebuilt. */
+  async #checkpoint(recoveryPoint: number): Promise<void> {
+    const { disk, giveUpDamaged } = this.#options
+    const { path, logStartOffset, segments, lost } = this.#report
+    const missing = lost.filter(
+      ({ from }) =>
+        !segments.some((each) =>
+          this.#damagedIn(each).some(
+            ({ fromOffset, toOffset }) => fromOffset <= from && from < toOffset,
+          ),
+        ),
+    )
+    if (missing.length > 0) {
+      const text = giveUpDamaged ? 'are given up' : 'are missing; --give-up-damaged skips them'
+      const repair = { file: basename(path), text: `${rangesText(missing)} ${text}` }
+      this.#repairs.push({ ...repair, isDone: giveUpDamaged })
+    }
     const own = this.#path(OWN_CHECKPOINT)
-    const pairs = parsePairs(disk.readWhole(own))
-    if (pairs !== undefined) {
-      const [start = 0] = pairs[0] ?? []
-      await disk.replaceWhole(own, formatCheckpoint([`${start} ${offset}`]))
+    if (parseOwnCheckpoint(disk.readWhole(own)) !== undefined) {
+      await disk.replaceWhole(own, formatOwnCheckpoint({ logStartOffset, recoveryPoint }))
       return
     }
-    const checkpoint = `${dirname(path)}/${RECOVERY_POINTS}`
+    const checkpoints = new Checkpoints(disk, dirname(path))
+    const { summaries, recoveryPoints, logStarts } = checkpoints
     const folder = basename(path)
-    const [, topic, partition] = /^(.*)-(\d+)$/.exec(folder) ?? []
-    const others = (parseCheckpoint(disk.readWhole(checkpoint), 3) ?? [])
-      .filter(([name, index]) => name !== topic || index !== partition)
-      .map((entry) => entry.join(' '))
-    const lines = [...others, `${topic} ${partition} ${offset}`]
-    if (parseOffsets(formatCheckpoint(lines)) === undefined) return
-    await disk.replaceWhole(checkpoint, formatCheckpoint(lines))
+    const before = summaries.get(folder)
+    const between = segments.map(({ baseOffset }, index) => ({
+      from: segments[index - 1]?.endOffset ?? logStartOffset,
+      to: baseOffset,
+    }))
+    // Without a summary, a start accepts all gaps between segments.
+    const accepted = before?.gaps ?? between.slice(1).filter(({ from, to }) => from < to)
+    const checksumOf = (baseOffset: number) => {
+      const content = disk.readWhole(this.#path(fileName(baseOffset, '.txnindex')))
+      return TransactionIndex.load(content, baseOffset)?.checksum ?? NO_CHECKSUM
+    }
+    const found = segments.map(({ baseOffset }) => [baseOffset, checksumOf(baseOffset)] as const)
+    const isRaised = recoveryPoint > this.#report.recoveryPoint
+    summaries.set(folder, {
+      topicId: before?.topicId,
+      epochs: isRaised ? undefined : before?.epochs,
+      aborts: before?.aborts ?? found.filter(([, checksum]) => checksum !== 0),
+      gaps: giveUpDamaged ? [...accepted, ...lost] : accepted,
+    })
+    recoveryPoints.set(folder, recoveryPoint)
+    if (logStartOffset > 0) logStarts.set(folder, logStartOffset)
+    const folders = new Set([...summaries.keys(), ...recoveryPoints.keys(), ...logStarts.keys()])
+    await checkpoints.storeBounds(folders, (each) => summaries.get(each))
   }
 
   /** A start relies on the batches, indexes and epochs below the recovery point without a check. */
   async #completeBelow(offset: number): Promise<void> {
     const { disk } = this.#options
     const { path, recoveryPoint, segments } = this.#report
-    const stored = LeaderEpochs.parse(disk.readWhole(this.#path(LEADER_EPOCH_CHECKPOINT)))
-    const epochs = stored ?? epochsOf(this.#report)
+    const epochs = this.#epochs()
     epochs.truncateFromEnd(recoveryPoint)
     for (const { baseOffset, endOffset, epochs: ofSegment } of segments) {
       if (endOffset <= recoveryPoint || baseOffset >= offset) continue

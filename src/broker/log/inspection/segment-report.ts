@@ -55,6 +55,8 @@ export interface SegmentQuestion {
   readonly sizeBytes: number
   /** Base offset of the next segment; infinity for the last one. */
   readonly limitOffset: number
+  /** Where a batch is known to end, so that no gap reaches it. */
+  readonly recoveryPoint?: number | undefined
   /** Whether to decompress and parse the records too. */
   readonly deep: boolean
 }
@@ -81,7 +83,7 @@ export async function reportSegment(question: SegmentQuestion): Promise<SegmentR
   const file = disk.open(`${directory}/${fileName(baseOffset, '.log')}`, 'read')
   try {
     const walk = new SegmentWalk(file, sizeBytes)
-    while (await goOn(walk, report, question.limitOffset)) {
+    while (await goOn(walk, report, question)) {
       enter(walk, report, question.deep)
       indexes.see(walk)
     }
@@ -95,10 +97,15 @@ export async function reportSegment(question: SegmentQuestion): Promise<SegmentR
 /**
  * Moves to the next valid batch, and records the damaged bytes before it. Returns false at the end.
  */
-async function goOn(walk: SegmentWalk, report: SegmentReport, limit: number): Promise<boolean> {
+async function goOn(
+  walk: SegmentWalk,
+  report: SegmentReport,
+  question: SegmentQuestion,
+): Promise<boolean> {
+  const limit = question.limitOffset
   const isThere = await walk.next()
   if (walk.restBytes === 0) return false
-  if (isThere && (await isIntact(walk, report.endOffset, limit))) return true
+  if (isThere && (await isIntact(walk, report.endOffset, question))) return true
   const { position } = walk
   if (!(await walk.seek(report.endOffset, limit))) {
     report.tailBytes = report.sizeBytes - position
@@ -111,12 +118,18 @@ async function goOn(walk: SegmentWalk, report: SegmentReport, limit: number): Pr
   return true
 }
 
-async function isIntact(walk: SegmentWalk, fromOffset: number, limit: number): Promise<boolean> {
+async function isIntact(
+  walk: SegmentWalk,
+  fromOffset: number,
+  question: SegmentQuestion,
+): Promise<boolean> {
+  const { limitOffset: limit, recoveryPoint = 0 } = question
   const { bytes, at } = walk
   const baseOffset = baseOffsetOf(bytes, at)
   const endOffset = lastOffsetOf(bytes, at) + 1
   if (baseOffset < fromOffset || endOffset > limit || !hasValidCrc(bytes, at)) return false
   if (baseOffset === fromOffset) return true
+  if (fromOffset < recoveryPoint && recoveryPoint <= baseOffset) return false
   // Offsets are not checksummed: the next batch shows whether this is a gap or a wrong offset.
   const behind = await walk.offsetBehind()
   return behind === undefined || behind >= endOffset || behind < fromOffset

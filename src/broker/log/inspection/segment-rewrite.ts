@@ -16,7 +16,7 @@ export interface SegmentPlace {
  */
 export async function rewriteSegment(
   place: SegmentPlace,
-  parts: readonly FilePart[],
+  parts: readonly (FilePart | Buffer)[],
 ): Promise<void> {
   const { disk, directory, baseOffset } = place
   const path = `${directory}/${fileName(baseOffset, '.log')}`

@@ -20,7 +20,16 @@ import { damageOf } from '../../../../src/records/validate.ts'
 import { batchOf as rawBatch, recordOf } from '../../../hostile/batches.ts'
 import { SimulatedDisk } from '../../../sim/disk.ts'
 import { CompactedLog, keyed, recordsIn } from './compacted-log.ts'
-import { batchesIn, batchOf, memoryLog, readAll, testEnv, turn, until } from './harness.ts'
+import {
+  batchesIn,
+  batchOf,
+  checkpointText,
+  memoryLog,
+  readAll,
+  testEnv,
+  turn,
+  until,
+} from './harness.ts'
 import { WindowsDisk } from './windows-disk.ts'
 
 const HOUR_MS = 3_600_000
@@ -400,7 +409,7 @@ describe('compaction', () => {
     await put(['a', '1'], ['a', '2'])
     await seal()
     await compacted.cleanAll()
-    const noted = () => env.disk.readWhole('/data/cleaner-offset-checkpoint')?.toString()
+    const noted = () => checkpointText(env.disk, '/data/cleaner-offset-checkpoint')
     expect(noted()).toBe('0\n1\nt 0 3\n')
     await compacted.log.truncateTo(2)
     expect(noted()).toBe('0\n1\nt 0 2\n')

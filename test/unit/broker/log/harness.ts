@@ -1,5 +1,6 @@
 import { expect } from 'vitest'
 import { ErrorCode } from '#protocol'
+import { formatCheckpoint, parseChecked } from '../../../../src/broker/log/checkpoint-files.ts'
 import { Log, type LogOptions } from '../../../../src/broker/log/log.ts'
 import { type LogEnv, makeContext } from '../../../../src/broker/log/log-context.ts'
 import { OwnCheckpoints } from '../../../../src/broker/log/own-checkpoints.ts'
@@ -80,6 +81,12 @@ export function append(log: Log, value: string, timestampMs = NOW_MS, epoch = 0)
 export function files(disk: Disk, suffix: string): string[] {
   const names = disk.list('/data/t-0').map(({ name }) => name)
   return names.filter((name) => name.endsWith(suffix))
+}
+
+/** Returns a file of offsets without its checksum, as Kafka would have written it. */
+export function checkpointText(disk: Disk, path: string): string {
+  const file = parseChecked(disk.readWhole(path))
+  return file === undefined ? '' : formatCheckpoint(file.entries).toString()
 }
 
 /** Waits for a turn of the event loop, in which accepted batches are written. */

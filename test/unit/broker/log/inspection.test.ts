@@ -171,7 +171,8 @@ describe('ottla logs', () => {
     expect(baseOffset).toBe(60)
     await log.flush()
     const slice = await log.read(58, 100_000, 61, true)
-    expect(batchesIn(slice.chunks).map((batch) => batch.baseOffset)).toEqual([60])
+    // An empty batch takes consumers to the end.
+    expect(batchesIn(slice.chunks).map((batch) => batch.baseOffset)).toEqual([59, 60])
   })
 
   it('does not report an incomplete write as a loss', async () => {

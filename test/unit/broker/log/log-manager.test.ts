@@ -20,7 +20,17 @@ import { MemoryDisk } from '../../../../src/env/memory/memory-disk.ts'
 import { NodeDisk } from '../../../../src/env/node/disk.ts'
 import { SimulatedDisk } from '../../../sim/disk.ts'
 import { ManualClock, SettlingClock } from '../../manual-clock.ts'
-import { append, batchOf, readAll, TOPIC_ID, testEnv, topicConfig, turn, until } from './harness.ts'
+import {
+  append,
+  batchOf,
+  checkpointText,
+  readAll,
+  TOPIC_ID,
+  testEnv,
+  topicConfig,
+  turn,
+  until,
+} from './harness.ts'
 import { HeldDisk } from './held-disk.ts'
 
 const OTHER_ID = 'BBBBBBBBQACBBBBBBBBBBB'
@@ -287,6 +297,7 @@ describe('partitions', () => {
     append(await logs.create('t', 0, TOPIC_ID, owner()), 'a')
     await logs.close()
     await env.disk.remove('/data/t-0/partition.metadata')
+    await env.disk.remove('/data/log-summary-checkpoint')
     const again = await openLogs(env)
     expect(again.get('t', 0)?.topicId).toBeUndefined()
     const log = await again.create('t', 0, TOPIC_ID, owner())
@@ -383,7 +394,7 @@ describe('partitions', () => {
     await Promise.all(deletions)
     expect(writes).toBeLessThan(10)
     expect(syncs).toBeLessThan(10)
-    const [, left] = text(env.disk, '/data/recovery-point-offset-checkpoint').split('\n')
+    const [, left] = checkpointText(env.disk, '/data/recovery-point-offset-checkpoint').split('\n')
     expect(left).toBe('500')
     env.clock.advance(60_000)
     await until(() => env.disk.list('/data').every(({ name }) => !name.endsWith('-delete')))
@@ -573,7 +584,7 @@ describe('thousands of logs', () => {
     await logs.close()
     await env.disk.remove('/data/recovery-point-offset-checkpoint')
     await checkpoint
-    expect(text(env.disk, '/data/recovery-point-offset-checkpoint')).toBe('')
+    expect(checkpointText(env.disk, '/data/recovery-point-offset-checkpoint')).toBe('')
   })
 
   it('are opened in pieces, so that a start can be interrupted', async () => {
@@ -606,9 +617,9 @@ describe('checkpoints', () => {
     }
     await turn()
     await clock.advance(5_000)
-    expect(text(env.disk, '/data/replication-offset-checkpoint')).toBe('0\n1\nt 1 1\n')
+    expect(checkpointText(env.disk, '/data/replication-offset-checkpoint')).toBe('0\n1\nt 1 1\n')
     await clock.advance(60_000)
-    expect(text(env.disk, '/data/recovery-point-offset-checkpoint')).toBe('0\n1\nt 1 1\n')
+    expect(checkpointText(env.disk, '/data/recovery-point-offset-checkpoint')).toBe('0\n1\nt 1 1\n')
     await logs.close()
   })
 
@@ -619,9 +630,15 @@ describe('checkpoints', () => {
     for (let i = 0; i < 5; i++) append(log, 'a')
     await log.advanceLogStart(2)
     await logs.checkpoint()
-    expect(text(env.disk, '/data/recovery-point-offset-checkpoint')).toBe('0\n1\nmy-topic 3 5\n')
-    expect(text(env.disk, '/data/log-start-offset-checkpoint')).toBe('0\n1\nmy-topic 3 2\n')
-    expect(text(env.disk, '/data/replication-offset-checkpoint')).toBe('0\n1\nmy-topic 3 4\n')
+    expect(checkpointText(env.disk, '/data/recovery-point-offset-checkpoint')).toBe(
+      '0\n1\nmy-topic 3 5\n',
+    )
+    expect(checkpointText(env.disk, '/data/log-start-offset-checkpoint')).toBe(
+      '0\n1\nmy-topic 3 2\n',
+    )
+    expect(checkpointText(env.disk, '/data/replication-offset-checkpoint')).toBe(
+      '0\n1\nmy-topic 3 4\n',
+    )
     await logs.close(17)
     expect(text(env.disk, '/data/.kafka_cleanshutdown')).toBe('{"version":0,"brokerEpoch":17}')
     const again = await openLogs(env)
@@ -687,7 +704,7 @@ describe('checkpoints', () => {
     await turn()
     letGo()
     await second
-    expect(text(disk, '/data/log-start-offset-checkpoint')).toBe('0\n2\nt 0 1\nt 1 2\n')
+    expect(checkpointText(disk, '/data/log-start-offset-checkpoint')).toBe('0\n2\nt 0 1\nt 1 2\n')
     await first
     await logs.close()
   })

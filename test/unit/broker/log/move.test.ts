@@ -333,6 +333,7 @@ describe('a log that moves to another directory', () => {
     await moving.logs.close()
     const { disk } = moving.env
     await disk.remove('/a/recovery-point-offset-checkpoint')
+    await disk.remove('/a/log-summary-checkpoint')
     await disk.replaceWhole('/a/t-0/own-offsets-checkpoint', Buffer.from('0\n1\n1 1\n'))
     for (let start = 0; start < 2; start++) {
       await moving.open()

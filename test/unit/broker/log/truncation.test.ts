@@ -145,7 +145,7 @@ describe('a truncation', () => {
       log.append(batchOf(['a'], { baseOffset, leaderEpoch: 1 }), 'replication', 1)
     for (const offset of [0, 10, 11]) put(offset)
     const noted = () => env.disk.readWhole('/data/t-0/own-offsets-checkpoint')?.toString()
-    await until(() => noted() === '0\n1\n0 12\n')
+    await until(() => noted()?.split('\n')[2] === '0 12')
     // Not written yet when the truncation begins.
     for (const offset of [12, 13, 14]) put(offset)
     await log.truncateTo(14)

@@ -489,6 +489,27 @@ describe('replication', () => {
     expect(cluster.node(3).logger.lines.some((line) => line.includes('fetched again'))).toBe(true)
   })
 
+  it('a damaged follower keeps its records for as long as it could be elected', async () => {
+    const cluster = await created(13, MIN_TWO)
+    for (const value of ['a', 'b', 'c', 'd']) {
+      await cluster.finish(cluster.node(1).produce('t', [value]), 'append')
+    }
+    await cluster.until(() => cluster.isInSync('t'), 'all have it')
+    const node = cluster.node(3)
+    await cluster.finish(node.stop(), 'stop')
+    node.disk.flipBit('/data/t-0/00000000000000000000.log', 71 + 65, 3)
+    await cluster.finish(node.start(false), 'start')
+    const isInSync = () => cluster.controller.partition('t').inSyncReplicas.includes(3)
+    await cluster.until(isInSync, 'it is back')
+    const { log } = node.find('t')!
+    const read = async () => log.read(1, 1000, 4, true)
+    await expect(cluster.finish(read(), 'read')).rejects.toThrow('damaged')
+    await cluster.until(() => log.cutCount > 0, 'it truncates')
+    expect(isInSync()).toBe(false)
+    await cluster.until(() => cluster.isInSync('t'), 'it is whole again')
+    await expectEqual(cluster, 't')
+  })
+
   it('an eligible replica that has lost committed records is reported to the controller', async () => {
     const cluster = await created(18, MIN_TWO)
     const { controller } = cluster

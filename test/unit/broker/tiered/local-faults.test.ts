@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest'
 import { fileName, LEADER_EPOCH_CHECKPOINT } from '../../../../src/broker/log/file-names.ts'
 import { reportPartition } from '../../../../src/broker/log/inspection/partition-report.ts'
-import { LOG_STARTS, RECOVERY_POINTS } from '../../../../src/broker/log/log-directory.ts'
+import { LOG_STARTS, RECOVERY_POINTS } from '../../../../src/broker/log/checkpoints.ts'
 import { PARTITION_METADATA } from '../../../../src/broker/log/partition-metadata.ts'
 import { REMOTE_PART } from '../../../../src/broker/log/remote-part.ts'
 import { BATCH_BYTES, INTERVAL_MS, TieredCluster } from './tiered-cluster.ts'
@@ -139,12 +139,8 @@ describe('`logs verify`', () => {
     })
   })
 
-  it.each([
-    ['true', 10],
-    ['false', 7],
-  ])('and the start name a missing first segment (tiered: %s)', async (isTiered, served) => {
-    const configs = { 'remote.storage.enable': isTiered, 'local.retention.bytes': '-2' }
-    const cluster = await TieredCluster.with([1], configs)
+  it('and the start name a missing first segment, which the bucket then serves', async () => {
+    const cluster = await TieredCluster.with([1], { 'local.retention.bytes': '-2' })
     await cluster.write(10)
     await cluster.settle()
     expect(await reportWithout(cluster, fileName(0, '.log'))).toMatchObject({
@@ -153,7 +149,7 @@ describe('`logs verify`', () => {
     })
     await cluster.restart(1)
     await cluster.settle()
-    expect(cluster.logged('lacks its first segment')).toHaveLength(1)
-    expect(await cluster.letters()).toHaveLength(served)
+    expect(cluster.logged('stored batches are damaged')).toHaveLength(1)
+    expect(await cluster.letters()).toHaveLength(10)
   })
 })

@@ -1,0 +1,155 @@
+import type { Disk } from '../../env/env.ts'
+import type { TimeBudget } from '../../env/time-budget.ts'
+import {
+  formatChecked,
+  type OffsetsByFolder,
+  offsetLine,
+  offsetsIn,
+  parseChecked,
+} from './checkpoint-files.ts'
+import type { LogSummary } from './log-summary.ts'
+
+export const RECOVERY_POINTS = 'recovery-point-offset-checkpoint'
+export const LOG_STARTS = 'log-start-offset-checkpoint'
+export const HIGH_WATERMARKS = 'replication-offset-checkpoint'
+export const CLEANED = 'cleaner-offset-checkpoint'
+/** Kafka's files with an offset for each partition. */
+export const CHECKPOINTS = [RECOVERY_POINTS, LOG_STARTS, HIGH_WATERMARKS, CLEANED] as const
+/** Has a `Row` for each partition, in JSON. Kafka ignores it. */
+export const SUMMARIES = 'log-summary-checkpoint'
+
+interface Row {
+  readonly folder: string
+  readonly logStartOffset?: number | undefined
+  readonly recoveryPoint?: number | undefined
+  readonly summary?: LogSummary | undefined
+}
+
+/**
+ * The checkpoints of one log directory. Log starts and recovery points decide what is deleted and
+ * truncated, so they are stored twice: in Kafka's files, and with the summaries. The valid copy of
+ * the later generation counts.
+ */
+export class Checkpoints {
+  readonly recoveryPoints: OffsetsByFolder
+  readonly logStarts: OffsetsByFolder
+  readonly highWatermarks: OffsetsByFolder
+  readonly cleaned: OffsetsByFolder
+  /** As they were read, by folder. */
+  readonly summaries = new Map<string, LogSummary>()
+  /** False if the summaries are older than the recovery points, and may be of earlier topics. */
+  readonly areSummariesCurrent: boolean
+  /** False if Kafka's file is missing or damaged. It is missing after no clean stop. */
+  readonly hasRecoveryPoints: boolean
+  /** Names of the files that exist and cannot be used. */
+  readonly damagedFiles: string[] = []
+  readonly #disk: Disk
+  readonly #directory: string
+  #generation = 0
+  /** The entries of the files, as far as they are known to survive a power failure. */
+  readonly #stored = new Map<string, string>()
+
+  constructor(disk: Disk, directory: string) {
+    this.#disk = disk
+    this.#directory = directory
+    const recoveryPoints = this.#readOffsets(RECOVERY_POINTS)
+    const logStarts = this.#readOffsets(LOG_STARTS)
+    this.highWatermarks = this.#readOffsets(HIGH_WATERMARKS)?.offsets ?? new Map()
+    this.cleaned = this.#readOffsets(CLEANED)?.offsets ?? new Map()
+    const own = this.#read(SUMMARIES)
+    // Without a checksum, Kafka or an earlier release has written them since.
+    const isOutdated = [recoveryPoints, logStarts].some((file) => file && !file.generation)
+    const generation = isOutdated ? 0 : (own?.generation ?? 0)
+    const rows = generation === 0 ? [] : (own?.entries.map((line): Row => JSON.parse(line)) ?? [])
+    const latest = (file: typeof logStarts, field: 'logStartOffset' | 'recoveryPoint') => {
+      if (file !== undefined && file.generation >= generation) return file.offsets
+      const offsets: OffsetsByFolder = new Map()
+      for (const { folder, [field]: offset } of rows) {
+        if (offset !== undefined) offsets.set(folder, offset)
+      }
+      return offsets
+    }
+    this.recoveryPoints = latest(recoveryPoints, 'recoveryPoint')
+    this.logStarts = latest(logStarts, 'logStartOffset')
+    this.hasRecoveryPoints = recoveryPoints !== undefined
+    this.areSummariesCurrent = generation >= (recoveryPoints?.generation ?? 0)
+    for (const { folder, summary } of rows) if (summary) this.summaries.set(folder, summary)
+  }
+
+  #read(name: string) {
+    const content = this.#disk.readWhole(`${this.#directory}/${name}`)
+    const file = parseChecked(content)
+    if (content === undefined && name !== RECOVERY_POINTS) this.#stored.set(name, '')
+    if (content !== undefined && file === undefined) this.damagedFiles.push(name)
+    if (file === undefined || file.generation === 0) return file
+    this.#stored.set(name, file.entries.join('\n'))
+    this.#generation = Math.max(this.#generation, file.generation)
+    return file
+  }
+
+  #readOffsets(name: string) {
+    const file = this.#read(name)
+    const offsets = file && offsetsIn(file.entries)
+    return offsets && { offsets, generation: file.generation }
+  }
+
+  /** Returns where the records of a folder ended at least, or 0 if that is unknown. */
+  knownEndOf(folder: string): number {
+    if (!this.areSummariesCurrent || this.summaries.get(folder)?.topicId === undefined) return 0
+    return Math.max(this.recoveryPoints.get(folder) ?? 0, this.highWatermarks.get(folder) ?? 0)
+  }
+
+  /** Makes the next writes store every file. */
+  distrustFiles(): void {
+    this.#stored.clear()
+  }
+
+  /**
+   * Stores starts, recovery points and summaries. Those of a log are read at the same moment: its
+   * start from before a restart must not be stored with the recovery point from after it.
+   */
+  async storeBounds(
+    folders: Iterable<string>,
+    summaryOf: (folder: string) => LogSummary | undefined,
+    budget?: TimeBudget,
+  ): Promise<void> {
+    const rows: string[] = []
+    const starts: string[] = []
+    const points: string[] = []
+    for (const folder of folders) {
+      const logStartOffset = this.logStarts.get(folder)
+      const recoveryPoint = this.recoveryPoints.get(folder)
+      const row: Row = { folder, logStartOffset, recoveryPoint, summary: summaryOf(folder) }
+      rows.push(JSON.stringify(row))
+      if (logStartOffset !== undefined) starts.push(offsetLine(folder, logStartOffset))
+      if (recoveryPoint !== undefined) points.push(offsetLine(folder, recoveryPoint))
+      if (budget?.isOver()) await budget.pause()
+    }
+    this.#generation++
+    await this.#store(SUMMARIES, rows)
+    await this.#store(LOG_STARTS, starts)
+    await this.#store(RECOVERY_POINTS, points)
+  }
+
+  async storeOffsets(
+    name: typeof HIGH_WATERMARKS | typeof CLEANED,
+    budget?: TimeBudget,
+  ): Promise<void> {
+    const lines: string[] = []
+    for (const [folder, offset] of name === CLEANED ? this.cleaned : this.highWatermarks) {
+      lines.push(offsetLine(folder, offset))
+      if (budget?.isOver()) await budget.pause()
+    }
+    await this.#store(name, lines)
+  }
+
+  /** Skips a file that has these entries: most starts change none, and a write takes two syncs. */
+  async #store(name: string, entries: readonly string[]): Promise<void> {
+    const text = entries.join('\n')
+    if (this.#stored.get(name) === text) return
+    this.#stored.delete(name)
+    const content = formatChecked(entries, Math.max(1, this.#generation))
+    await this.#disk.replaceWhole(`${this.#directory}/${name}`, content)
+    this.#stored.set(name, text)
+  }
+}

@@ -1,0 +1,41 @@
+import type { OffsetRange } from './damaged-offsets.ts'
+import { LEADER_EPOCH_CHECKPOINT, offsetOfName, START_SUFFIX } from './file-names.ts'
+import type { LeaderEpochs } from './leader-epochs.ts'
+import type { LogHints } from './recovery.ts'
+import { REMOTE_PART } from './remote-part.ts'
+
+export function startMarkersIn(names: readonly string[]): number[] {
+  return names.flatMap((name) => offsetOfName(name, START_SUFFIX) ?? [])
+}
+
+/**
+ * Returns the local start of the log whose folder has these files. With a summary it is what was
+ * recorded, whichever segments there are. Kafka and earlier releases may not have recorded it.
+ */
+export function logStartOf(
+  hints: LogHints,
+  names: readonly string[],
+  epochs: LeaderEpochs | undefined,
+): number {
+  const recorded = Math.max(hints.logStartOffset, ...startMarkersIn(names))
+  if (hints.summary !== undefined) return recorded
+  // A log that was never checkpointed has deleted nothing.
+  if (hints.recoveryPoint === 0 && !names.includes(LEADER_EPOCH_CHECKPOINT)) return recorded
+  const first = names.find((name) => offsetOfName(name, '.log') !== undefined)
+  const firstOffset = Number.parseInt(first ?? '0', 10)
+  // After a clean shutdown, the leader epochs begin where the log did.
+  const isShown =
+    hints.clean && !names.includes(REMOTE_PART) && firstOffset > (hints.cleanedOffset ?? 0)
+  const shown = (isShown ? epochs?.entries[0]?.startOffset : undefined) ?? firstOffset
+  return Math.max(recorded, Math.min(shown, firstOffset))
+}
+
+/**
+ * Reports whether a batch is known to end at the recovery point. One that begins there after a gap
+ * is then that batch, with a damaged offset.
+ */
+export function endsBatch(hints: LogHints, damaged: readonly OffsetRange[]): boolean {
+  const { recoveryPoint, logStartOffset, summary } = hints
+  if (summary === undefined || recoveryPoint <= logStartOffset) return false
+  return ![...summary.gaps, ...damaged].some(({ to }) => to === recoveryPoint)
+}

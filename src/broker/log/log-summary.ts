@@ -1,0 +1,68 @@
+import { crc32c } from '../../records/crc32c.ts'
+import type { OffsetRange } from './damaged-offsets.ts'
+import type { EpochStart } from './leader-epochs.ts'
+import type { Segment } from './segment.ts'
+
+/** The offsets of a log that its directory has checkpointed. */
+export interface LogBounds {
+  /** The local one. */
+  readonly logStartOffset: number
+  readonly recoveryPoint: number
+}
+
+/**
+ * What a folder had between those offsets. A checksum that differs is no proof of damage, since the
+ * log may have been compacted meanwhile: it only makes the broker look at the batches.
+ */
+export interface LogSummary {
+  readonly topicId?: string | undefined
+  /** See `segmentsChecksum`. Undefined if the ends of the segments must be checked in any case. */
+  readonly segments?: number | undefined
+  /** See `epochsChecksum`. */
+  readonly epochs?: number | undefined
+  /** Base offsets of the segments with a transaction index, and the checksum of each. */
+  readonly aborts: readonly (readonly [baseOffset: number, checksum: number])[]
+  /**
+   * Offsets before or between segments that rightly have no batch, as Kafka's cleaner and a repair
+   * leave them. Apart from these, each segment ends where the next begins.
+   */
+  readonly gaps: readonly OffsetRange[]
+}
+
+export function checksumOf(content: Buffer | string): number {
+  const bytes = typeof content === 'string' ? Buffer.from(content) : content
+  return crc32c(bytes, 0, bytes.length) >>> 0
+}
+
+/** Covers the base offsets of the segments, and the sizes of those that were sealed and durable. */
+export function segmentsChecksum(segments: readonly Segment[], bounds: LogBounds): number {
+  let text = ''
+  for (const [index, { baseOffset, sizeBytes }] of segments.entries()) {
+    const endOffset = segments[index + 1]?.baseOffset ?? Number.POSITIVE_INFINITY
+    if (endOffset <= bounds.logStartOffset || baseOffset >= bounds.recoveryPoint) continue
+    text += `${baseOffset} ${endOffset <= bounds.recoveryPoint ? `${endOffset} ${sizeBytes}` : ''} `
+  }
+  return checksumOf(text)
+}
+
+export function epochsChecksum(epochs: readonly EpochStart[], bounds: LogBounds): number {
+  let text = ''
+  for (const [index, { epoch, startOffset }] of epochs.entries()) {
+    const from = Math.max(startOffset, bounds.logStartOffset)
+    const to = Math.min(epochs[index + 1]?.startOffset ?? Infinity, bounds.recoveryPoint)
+    if (from < to) text += `${epoch} ${from} `
+  }
+  return checksumOf(text)
+}
+
+/** Returns the parts of the range that none of the others covers. */
+export function uncovered(range: OffsetRange, others: readonly OffsetRange[]): OffsetRange[] {
+  const parts: OffsetRange[] = []
+  let { from } = range
+  const overlapping = others.filter((other) => other.to > range.from && other.from < range.to)
+  for (const other of overlapping.sort((a, b) => a.from - b.from)) {
+    if (other.from > from) parts.push({ from, to: other.from })
+    from = Math.max(from, other.to)
+  }
+  return from < range.to ? [...parts, { from, to: range.to }] : parts
+}

@@ -1,0 +1,132 @@
+import { describe, expect, it } from 'vitest'
+import { formatCheckpoint, parseChecked } from '../../../../src/broker/log/checkpoint-files.ts'
+import {
+  CHECKPOINTS,
+  LOG_STARTS,
+  RECOVERY_POINTS,
+  SUMMARIES,
+} from '../../../../src/broker/log/checkpoints.ts'
+import { fileName } from '../../../../src/broker/log/file-names.ts'
+import { LogManager } from '../../../../src/broker/log/log-manager.ts'
+import { formatPartitionMetadata } from '../../../../src/broker/log/partition-metadata.ts'
+import { BrokerConfig } from '../../../../src/config/broker-config.ts'
+import { SimulatedDisk } from '../../../sim/disk.ts'
+import { NOW_MS } from '../../manual-clock.ts'
+import { append, files, TOPIC_ID, testEnv, topicConfig, until } from './harness.ts'
+
+// What test/slow/damage cannot show with one fault of one file.
+
+const segment = (offset: number) => `/data/t-0/${fileName(offset, '.log')}`
+
+/** A log directory with the offsets 0 to 7 of one partition, two in each segment. */
+async function filled() {
+  const env = testEnv(new SimulatedDisk({ seed: 1 }))
+  const { disk } = env
+  const open = async (overrides: Record<string, string> = {}) => {
+    const config = topicConfig({ 'segment.bytes': '150', ...overrides })
+    const options = { env, config: new BrokerConfig(), directories: ['/data'], nodeId: 1 }
+    const logs = await LogManager.open(options)
+    const owner = { config: () => config, flushPolicy: () => 'sync' as const, onProgress() {} }
+    return { logs, log: await logs.create('t', 0, TOPIC_ID, owner) }
+  }
+  const { logs, log } = await open()
+  for (let offset = 0; offset < 8; offset++) append(log, 'a', NOW_MS + offset)
+  await logs.close()
+  const cutPower = () => {
+    disk.cutPower()
+    env.clock.kill()
+  }
+  /** Kafka and earlier releases write no checksums, and leave the summaries as they are. */
+  const writeLikeKafka = async () => {
+    for (const name of CHECKPOINTS) {
+      const { entries = [] } = parseChecked(disk.readWhole(`/data/${name}`)) ?? {}
+      await disk.replaceWhole(`/data/${name}`, formatCheckpoint(entries))
+    }
+  }
+  return { env, disk, open, cutPower, writeLikeKafka }
+}
+
+describe('a missing segment', () => {
+  it('is a gap if Kafka has left it, and only that one', async () => {
+    const { disk, open, writeLikeKafka } = await filled()
+    await writeLikeKafka()
+    await disk.remove(segment(2))
+    const first = await open()
+    expect(first.log.damage).toEqual([])
+    expect((await first.log.read(2, 1000, 8, true)).nextOffset).toBe(6)
+    await first.logs.close()
+    await disk.remove(segment(4))
+    expect((await open()).log.damage).toEqual([{ from: 4, to: 6 }])
+  })
+
+  it('is no damage if retention has deleted it on a full disk', async () => {
+    const { disk, open, cutPower } = await filled()
+    const { log } = await open({ 'retention.bytes': '1' })
+    const free = disk.inject({ operation: 'write', path: /checkpoint/, code: 'ENOSPC' })
+    await log.applyRetention(NOW_MS)
+    await disk.syncDirectory('/data/t-0')
+    cutPower()
+    free()
+    const again = await open()
+    expect([again.log.logStartOffset, again.log.damage]).toEqual([2, []])
+    await again.log.advanceLogStart(3)
+    expect(files(disk, '.start')).toEqual([])
+  })
+
+  it('is neither passed by a lookup of a time, nor uploaded', async () => {
+    const { disk, open } = await filled()
+    await disk.remove(segment(2))
+    const { log } = await open()
+    expect(await log.offsetForTimestamp(NOW_MS + 3, 8)).toMatchObject({ offset: 2 })
+    await expect(log.sealedRange(0)).rejects.toThrow('offset 2 is damaged')
+  })
+})
+
+it('retention passes a segment that was emptied', async () => {
+  const { disk, open } = await filled()
+  disk.open(segment(2), 'existing').truncate(0)
+  const { log } = await open({ 'retention.bytes': '100' })
+  await log.applyRetention(NOW_MS)
+  expect([log.logStartOffset, log.damage]).toEqual([6, []])
+})
+
+it('damage after a clean stop is not cut, even without any recovery point', async () => {
+  const { disk, open } = await filled()
+  for (const name of [RECOVERY_POINTS, SUMMARIES]) await disk.remove(`/data/${name}`)
+  disk.flipBit(segment(2), 65, 1)
+  const { log } = await open()
+  expect(log.logEndOffset).toBe(8)
+  await expect(async () => log.read(2, 1000, 8, true)).rejects.toThrow('damaged')
+})
+
+it('a log start that an earlier release has written counts, whatever the summaries say', async () => {
+  const { disk, open } = await filled()
+  await disk.replaceWhole(`/data/${LOG_STARTS}`, formatCheckpoint(['t 0 3']))
+  expect((await open()).log.logStartOffset).toBe(3)
+})
+
+describe('a folder', () => {
+  it('of another topic is set aside, and the offsets of its log are lost', async () => {
+    const { disk, open } = await filled()
+    await disk.replaceWhole('/data/t-0/partition.metadata', formatPartitionMetadata('B'.repeat(22)))
+    const { log } = await open()
+    expect([log.logEndOffset, log.damage]).toEqual([8, [{ from: 0, to: 8 }]])
+    expect(disk.files().filter((name) => /-stray.*\.log$/.test(name))).toHaveLength(4)
+  })
+
+  it('that is lost in a crash keeps the broker from being taken for complete', async () => {
+    const { disk, open, cutPower } = await filled()
+    await open()
+    cutPower()
+    await disk.remove('/data/t-0')
+    expect((await open()).logs.mayHaveLost).toBe(true)
+  })
+
+  it('that was being deleted in a crash is not lost', async () => {
+    const { env, disk, open } = await filled()
+    disk.rename('/data/t-0', '/data/t-0.0a-delete')
+    expect((await open()).log.logEndOffset).toBe(0)
+    await until(() => disk.files().every((name) => !name.includes('-delete')))
+    expect(env.lines).toEqual([])
+  })
+})
