@@ -1,6 +1,7 @@
 import type { DirectoryEntry, Disk } from '../../env/env.ts'
 import { lastOffsetOf } from '../../records/batch.ts'
 import { scanBatches } from './batch-scan.ts'
+import type { OffsetRange } from './damaged-offsets.ts'
 import {
   CLEANED_SUFFIX,
   fileName,
@@ -73,11 +74,8 @@ export async function finishSwaps(
 ): Promise<readonly DirectoryEntry[]> {
   const entries = disk.list(directory)
   if (!entries.some(isOfSwap)) return entries
-  for (const { name } of entries) {
-    if (!name.endsWith(`.log${SWAP_SUFFIX}`)) continue
-    const baseOffset = offsetOfName(name.slice(0, -SWAP_SUFFIX.length), '.log')
-    if (baseOffset !== undefined) await finishSwap(disk, directory, baseOffset)
-  }
+  for (const swap of await swapsIn(disk, directory, entries))
+    await finishSwap(disk, directory, swap)
   const leftOvers = disk.list(directory).filter(isOfSwap)
   for (const { name } of leftOvers) await disk.remove(`${directory}/${name}`)
   return disk.list(directory)
@@ -87,19 +85,32 @@ function isOfSwap({ name }: DirectoryEntry): boolean {
   return name.endsWith(CLEANED_SUFFIX) || name.endsWith(SWAP_SUFFIX)
 }
 
-async function finishSwap(disk: Disk, directory: string, baseOffset: number): Promise<void> {
+/** Returns the offsets of the cleaned segments that are about to replace others. */
+export async function swapsIn(disk: Disk, directory: string, entries: readonly DirectoryEntry[]) {
+  const swaps: OffsetRange[] = []
+  for (const { name } of entries) {
+    if (!name.endsWith(`.log${SWAP_SUFFIX}`)) continue
+    const from = offsetOfName(name.slice(0, -SWAP_SUFFIX.length), '.log')
+    if (from === undefined) continue
+    const file = disk.open(`${directory}/${name}`, 'read')
+    let to = from
+    try {
+      await scanBatches(file, 0, file.sizeBytes(), false, (bytes, at) => {
+        to = lastOffsetOf(bytes, at) + 1
+        return true
+      })
+    } finally {
+      file.close()
+    }
+    swaps.push({ from, to })
+  }
+  return swaps
+}
+
+async function finishSwap(disk: Disk, directory: string, swap: OffsetRange): Promise<void> {
+  const { from: baseOffset, to: endOffset } = swap
   const path = (suffix: (typeof SEGMENT_SUFFIXES)[number], offset = baseOffset) =>
     `${directory}/${fileName(offset, suffix)}`
-  const file = disk.open(path('.log') + SWAP_SUFFIX, 'read')
-  let endOffset = baseOffset
-  try {
-    await scanBatches(file, 0, file.sizeBytes(), false, (bytes, at) => {
-      endOffset = lastOffsetOf(bytes, at) + 1
-      return true
-    })
-  } finally {
-    file.close()
-  }
   const names = new Set(disk.list(directory).map(({ name }) => name))
   for (const name of names) {
     const offset = offsetOfName(name, '.log')

@@ -130,8 +130,6 @@ async function startVictim(damages: readonly Damage[]): Promise<void> {
       path.includes(CLUSTER_METADATA_FOLDER) || path.endsWith('meta.properties')
     if (!damages.some(isEssential)) throw error
     expect(String(error)).toMatch(/__cluster_metadata-0|meta\.properties|belongs to/)
-    if (process.env['OTTLA_TEST_LOG'])
-      console.log('REFUSED', damages[0]?.path, damages[0]?.fault, String(error))
     // As the manual says.
     for (const name of readdirSync(directory)) rmSync(join(directory, name), { recursive: true })
     await victim.start()
@@ -171,6 +169,7 @@ it.each(['led', 'followed'])(
         const names = damages.map(({ path, fault }) => `${path} ${fault}`)
         throw new Error(`after\n${names.join('\n')}`, { cause })
       }
+      if (process.env['PAT']) console.log('ROUND', role, damages.map((d) => d.path.slice(6) + ' ' + d.fault).join('; '))
       if (damages.length === 0) return
     }
   },

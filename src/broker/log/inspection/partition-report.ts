@@ -13,6 +13,7 @@ import { PARTITION_METADATA, parsePartitionMetadata } from '../partition-metadat
 import { decodeProducers } from '../producer-snapshot.ts'
 import type { LogHints } from '../recovery.ts'
 import { parseRemotePart, REMOTE_PART, UNKNOWN_REMOTE_PART } from '../remote-part.ts'
+import { swapsIn } from '../segment-swap.ts'
 import { TransactionIndex } from '../transaction-index.ts'
 import { type Finding, type OffsetRange, offsetsText, rangesText } from './finding.ts'
 import { forecastReplay, type Hole, holesOf, type ReplayForecast } from './holes.ts'
@@ -54,11 +55,17 @@ export async function reportPartition(
   const names = entries.map(({ name }) => name)
   const epochs = LeaderEpochs.parse(disk.readWhole(`${path}/${LEADER_EPOCH_CHECKPOINT}`))
   const hints = hintsOf(disk, path, checkpoints, names)
-  const known = { ...hints, logStartOffset: logStartOf(hints, names, epochs) }
   const bases = entries.flatMap(({ name, sizeBytes }) => {
     const baseOffset = offsetOfName(name, '.log')
     return baseOffset === undefined ? [] : [{ baseOffset, sizeBytes }]
   })
+  const known = { ...hints, logStartOffset: logStartOf(hints, names, epochs) }
+  if (known.logStartOffset < (bases[0]?.baseOffset ?? 0)) {
+    // A running broker may have deleted segments since the checkpoints were read.
+    const { logStartOffset } = hintsOf(disk, path, new Checkpoints(disk, dirname(path)), names)
+    known.logStartOffset = Math.max(known.logStartOffset, logStartOffset)
+  }
+  const explained = [...(known.summary?.gaps ?? []), ...(await swapsIn(disk, path, entries))]
   const segments: SegmentReport[] = []
   const { ranges } = DamagedOffsets.parse(disk.readWhole(`${path}/${DAMAGED_OFFSETS}`))
   const recoveryPoint = endsBatch(known, ranges) ? known.recoveryPoint : undefined
@@ -75,7 +82,7 @@ export async function reportPartition(
     }
     segments.push(await reportSegment(question))
   }
-  const check = new PartitionCheck(segments, known, logged)
+  const check = new PartitionCheck(segments, { explained, ...known }, logged)
   const findings = [
     ...(isReplaced ? [OF_ANOTHER_TOPIC] : []),
     ...check.findings(ranges),
@@ -120,6 +127,11 @@ function hintsOf(disk: Disk, path: string, checkpoints: Checkpoints, names: stri
   }
 }
 
+interface Known extends LogHints {
+  /** Offsets that may be missing before or between the segments. */
+  readonly explained: readonly OffsetRange[]
+}
+
 class PartitionCheck {
   readonly logStartOffset: number
   readonly logEndOffset: number
@@ -129,10 +141,10 @@ class PartitionCheck {
   lostOffsets = 0
   readonly #logged: LoggedOffsets
   readonly #segments: readonly SegmentReport[]
-  readonly #known: LogHints
+  readonly #known: Known
   readonly #findings: Finding[] = []
 
-  constructor(segments: readonly SegmentReport[], known: LogHints, logged: LoggedOffsets) {
+  constructor(segments: readonly SegmentReport[], known: Known, logged: LoggedOffsets) {
     this.#logged = logged
     this.#segments = segments
     this.#known = known
@@ -147,7 +159,7 @@ class PartitionCheck {
   /** `recorded` are the offsets in which an earlier start has found damage. */
   findings(recorded: readonly OffsetRange[]): Finding[] {
     const beforeFirst = { from: this.logStartOffset, to: this.#segments[0]?.baseOffset ?? 0 }
-    for (const { from, to } of this.#unexplained(beforeFirst)) {
+    for (const { from, to } of uncovered(beforeFirst, this.#known.explained)) {
       this.#unreadable(fileName(from, '.log'), from, to, 'the log lacks its first segment')
     }
     for (const [index, segment] of this.#segments.entries()) {
@@ -164,10 +176,6 @@ class PartitionCheck {
       }
     }
     return this.#findings
-  }
-
-  #unexplained(gap: OffsetRange): OffsetRange[] {
-    return uncovered(gap, this.#known.summary?.gaps ?? [])
   }
 
   #lost(file: string, fromOffset: number, toOffset: number, why: string): void {
@@ -253,9 +261,8 @@ class PartitionCheck {
       this.#lost(file, endOffset, next.baseOffset, why)
       return
     }
-    for (const { from, to } of this.#unexplained({ from: endOffset, to: next.baseOffset })) {
-      this.#checkGap(file, from, to)
-    }
+    const gap = { from: endOffset, to: next.baseOffset }
+    for (const { from, to } of uncovered(gap, this.#known.explained)) this.#checkGap(file, from, to)
   }
 
   #checkGap(file: string, from: number, to: number): void {

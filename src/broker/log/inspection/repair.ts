@@ -7,6 +7,7 @@ import { fileName, LEADER_EPOCH_CHECKPOINT, offsetOfName } from '../file-names.t
 import { removeRuns } from '../keys/load-runs.ts'
 import { LeaderEpochs } from '../leader-epochs.ts'
 import { CLEAN_SHUTDOWN } from '../log-directory.ts'
+import { uncovered } from '../log-summary.ts'
 import { formatOwnCheckpoint, OWN_CHECKPOINT, parseOwnCheckpoint } from '../own-checkpoints.ts'
 import { NO_CHECKSUM } from '../segment.ts'
 import { TransactionIndex } from '../transaction-index.ts'
@@ -69,6 +70,7 @@ class PartitionRepair {
     const lastChanged = segments.findLast((segment) => this.#damagedIn(segment).length > 0)
     const raised = giveUpDamaged ? Math.max(gapsUpTo, lastChanged?.endOffset ?? 0) : 0
     if (raised > recoveryPoint) await this.#completeBelow(raised)
+    this.#noteMissing()
     await this.#repairEnd()
     if (giveUpDamaged) await writeStandIns(this.#report, this.#epochs(), this.#options)
     // Recovery accepts batches after a gap only below the recovery point.
@@ -200,23 +202,23 @@ class PartitionRepair {
     await disk.replaceWhole(`${path}/${DAMAGED_OFFSETS}`, formatCheckpoint([]))
   }
 
+  /** Tells of the lost offsets that have not even damaged bytes. */
+  #noteMissing(): void {
+    const { path, segments, lost } = this.#report
+    const damaged = segments
+      .flatMap((segment) => this.#damagedIn(segment))
+      .map(({ fromOffset, toOffset }) => ({ from: fromOffset, to: toOffset }))
+    const missing = lost.flatMap((range) => uncovered(range, damaged))
+    if (missing.length === 0) return
+    const what = rangesText(missing)
+    if (this.#options.giveUpDamaged) this.#done(basename(path), `${what} given up`)
+    else this.#left(basename(path), `${what} missing; --give-up-damaged lets consumers go on`)
+  }
+
   /** Records the recovery point, the gaps that are given up, and which indexes must be rebuilt. */
   async #checkpoint(recoveryPoint: number): Promise<void> {
     const { disk, giveUpDamaged } = this.#options
     const { path, logStartOffset, segments, lost } = this.#report
-    const missing = lost.filter(
-      ({ from }) =>
-        !segments.some((each) =>
-          this.#damagedIn(each).some(
-            ({ fromOffset, toOffset }) => fromOffset <= from && from < toOffset,
-          ),
-        ),
-    )
-    if (missing.length > 0) {
-      const text = giveUpDamaged ? 'are given up' : 'are missing; --give-up-damaged skips them'
-      const repair = { file: basename(path), text: `${rangesText(missing)} ${text}` }
-      this.#repairs.push({ ...repair, isDone: giveUpDamaged })
-    }
     const own = this.#path(OWN_CHECKPOINT)
     if (parseOwnCheckpoint(disk.readWhole(own)) !== undefined) {
       await disk.replaceWhole(own, formatOwnCheckpoint({ logStartOffset, recoveryPoint }))
@@ -230,8 +232,8 @@ class PartitionRepair {
       from: segments[index - 1]?.endOffset ?? logStartOffset,
       to: baseOffset,
     }))
-    // Without a summary, a start accepts all gaps between segments.
-    const accepted = before?.gaps ?? between.slice(1).filter(({ from, to }) => from < to)
+    // Without a summary, the gaps that the report does not object to are Kafka's.
+    const accepted = before?.gaps ?? between.flatMap((gap) => uncovered(gap, lost))
     const checksumOf = (baseOffset: number) => {
       const content = disk.readWhole(this.#path(fileName(baseOffset, '.txnindex')))
       return TransactionIndex.load(content, baseOffset)?.checksum ?? NO_CHECKSUM

@@ -8,7 +8,7 @@ const MAGIC_AT = 16
 /** Iterates over the batches of a file that may be damaged anywhere. Changes nothing. */
 export class SegmentWalk {
   /** The current batch is bytes[at, at + size). */
-  bytes: Buffer = Buffer.allocUnsafe(WINDOW_BYTES)
+  bytes: Buffer
   at = 0
   size = 0
   readonly #file: DiskFile
@@ -18,6 +18,7 @@ export class SegmentWalk {
   #filled = 0
 
   constructor(file: DiskFile, endBytes: number) {
+    this.bytes = Buffer.allocUnsafe(Math.min(WINDOW_BYTES, endBytes))
     this.#file = file
     this.#endBytes = endBytes
   }

@@ -2,11 +2,13 @@ import { describe, expect, it } from 'vitest'
 import { formatCheckpoint, parseChecked } from '../../../../src/broker/log/checkpoint-files.ts'
 import {
   CHECKPOINTS,
+  Checkpoints,
   LOG_STARTS,
   RECOVERY_POINTS,
   SUMMARIES,
 } from '../../../../src/broker/log/checkpoints.ts'
 import { fileName } from '../../../../src/broker/log/file-names.ts'
+import { reportPartition } from '../../../../src/broker/log/inspection/partition-report.ts'
 import { LogManager } from '../../../../src/broker/log/log-manager.ts'
 import { formatPartitionMetadata } from '../../../../src/broker/log/partition-metadata.ts'
 import { BrokerConfig } from '../../../../src/config/broker-config.ts'
@@ -71,6 +73,16 @@ describe('a missing segment', () => {
     expect([again.log.logStartOffset, again.log.damage]).toEqual([2, []])
     await again.log.advanceLogStart(3)
     expect(files(disk, '.start')).toEqual([])
+  })
+
+  it('is not reported as lost while it is being replaced or deleted', async () => {
+    const { disk, open } = await filled()
+    const before = new Checkpoints(disk, '/data')
+    const { logs, log } = await open()
+    await log.advanceLogStart(2)
+    await logs.close()
+    disk.rename(segment(4), `${segment(4)}.swap`)
+    expect((await reportPartition(disk, '/data/t-0', false, undefined, before)).lost).toEqual([])
   })
 
   it('is neither passed by a lookup of a time, nor uploaded', async () => {

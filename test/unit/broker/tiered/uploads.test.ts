@@ -426,6 +426,7 @@ describe('a start', () => {
       const segments = cluster.objects('.log')
       await cluster.finish(cluster.node(1).stop(), 'a stop')
       await cluster.finish(cluster.node(1).disk.remove(directory), 'the loss')
+      await cluster.finish(cluster.node(1).disk.remove('/data/log-summary-checkpoint'), 'the loss')
       cluster.bucket.outage = 'fail'
       await cluster.restart(1)
       if (!isNew) {
