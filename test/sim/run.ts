@@ -62,6 +62,10 @@ const cast =
 const { upkeep, crashes, damage } = values
 const first = Number(values.seed ?? values.from)
 const count = values.seed === undefined ? Number(values.seeds) : 1
+if (!Number.isInteger(first) || !Number.isInteger(count) || count < 1) {
+  console.error('--seed and --from take a whole number, and --seeds takes how many to run.')
+  process.exit(2)
+}
 const startedMs = performance.now()
 let failures = 0
 let events = 0

@@ -245,8 +245,15 @@ export class LogTrimmer {
       if (!files.snapshots.has(baseOffset)) await this.#makeSnapshot(baseOffset)
       await files.writeFirstSnapshot(baseOffset)
       const deleted = segments.shift(segments.floorIndex(baseOffset))
-      await files.retire(deleted, this.#log.config['file.delete.delay.ms'])
+      await this.#retireOldest(deleted, baseOffset)
     })
+  }
+
+  /** A shutdown leaves a snapshot in the middle of a segment, which has to go with it. */
+  async #retireOldest(deleted: readonly Segment[], endOffset: number): Promise<void> {
+    const { files } = this.#parts
+    await files.retire(deleted, this.#log.config['file.delete.delay.ms'])
+    await files.removeSnapshots((offset) => offset < endOffset)
   }
 
   /** Rebuilds a snapshot that is missing because the process was killed before it was written. */
@@ -408,7 +415,7 @@ export class LogTrimmer {
       await this.#parts.writer.attempt(() => files.markStart(second.baseOffset))
       this.#beginAt(second.baseOffset)
       segments.shift(1)
-      await files.retire([first], this.#log.config['file.delete.delay.ms'])
+      await this.#retireOldest([first], second.baseOffset)
     })
     return sizeBytes
   }

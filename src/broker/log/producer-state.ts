@@ -149,6 +149,11 @@ export class ProducerState {
     this.#ended = other.#ended
   }
 
+  /** A snapshot lacks the ended transactions, whose markers other replicas may not have yet. */
+  takeEndedOf(replayed: ProducerState): void {
+    this.#ended = replayed.#ended
+  }
+
   /** First offset of the earliest open transaction, or undefined. */
   get firstOpenTransactionOffset(): number | undefined {
     for (const offset of this.#openTransactions.keys()) return offset

@@ -633,6 +633,11 @@ class Recovery {
     const replayedFrom = Math.max(this.#checkedFrom, keptBelow)
     const replay = (start?: ProducersAt) =>
       replayProducers(this.#segments, start, context, keptBelow)
+    // A replay from a snapshot before the first segment would miss the batches in between.
+    const firstOffset = (this.#belowStart[0] ?? this.#segments[0])?.baseOffset ?? 0
+    for (const offset of this.#snapshots.offsets()) {
+      if (offset < firstOffset) await this.#snapshots.remove(offset)
+    }
     let newest: ProducersAt | undefined
     for (const offset of this.#snapshots.offsets()) {
       if (newest !== undefined && offset > replayedFrom) continue
@@ -646,7 +651,10 @@ class Recovery {
     const producers = await replay()
     // Producers whose batches were deleted are known from snapshots only.
     const isWholeLog = this.#segments[0]?.baseOffset === 0
-    return newest === undefined || isWholeLog ? producers : replay(newest)
+    if (newest === undefined || isWholeLog) return producers
+    const complete = await replay(newest)
+    complete.takeEndedOf(producers)
+    return complete
   }
 
   /** True in the usual case, after a clean shutdown, when there is nothing to replay. */

@@ -1,11 +1,12 @@
 import { describe, expect, it } from 'vitest'
 import { ErrorCode } from '#protocol'
+import { fileName } from '../../../../src/broker/log/file-names.ts'
 import type { AbortedTransaction, Log } from '../../../../src/broker/log/log.ts'
 import { MemoryDisk } from '../../../../src/env/memory/memory-disk.ts'
 import { buildBatch } from '../../../../src/records/build.ts'
 import { SimulatedDisk } from '../../../sim/disk.ts'
 import { SeededRandom } from '../../../sim/seeded-random.ts'
-import { batchOf, openLog, type TestEnv, testEnv, turn, until } from './harness.ts'
+import { batchOf, files, openLog, type TestEnv, testEnv, turn, until } from './harness.ts'
 import { HeldDisk } from './held-disk.ts'
 
 const INDEX = '/data/t-0/00000000000000000000.txnindex'
@@ -50,6 +51,43 @@ describe('the last stable offset', () => {
     const lastMarker = end(log, 2, 'abort')
     expect(log.lastStableOffset(lastMarker)).toBe(second)
     expect(log.lastStableOffset(lastMarker + 1)).toBe(lastMarker + 1)
+  })
+
+  describe('without the snapshot of the first segment', () => {
+    // Each batch gets a segment of its own.
+    const overrides = { 'segment.bytes': '100' }
+    const snapshot = (offset: number) => `/data/t-0/${fileName(offset, '.snapshot')}`
+
+    it('is not held by a snapshot that a deleted segment has left', async () => {
+      const env = testEnv(new MemoryDisk())
+      const first = await openLog(env, { overrides })
+      write(first, 1, 0)
+      await first.close()
+      const stale = env.disk.readWhole(snapshot(1))!
+      const log = await openLog(env, { overrides })
+      end(log, 1, 'commit')
+      write(log, 2, 0)
+      end(log, 2, 'commit')
+      await log.advanceLogStart(2)
+      await log.close()
+      for (const name of files(env.disk, '.snapshot')) await env.disk.remove(`/data/t-0/${name}`)
+      await env.disk.replaceWhole(snapshot(1), stale)
+      expect((await openLog(env, { overrides })).lastStableOffset(4)).toBe(4)
+      expect(files(env.disk, '.snapshot')).toEqual([])
+    })
+
+    it('waits for a marker that only this replica has', async () => {
+      const env = testEnv(new MemoryDisk())
+      const log = await openLog(env, { overrides })
+      log.append(batchOf(['deleted']), 'client', 0)
+      const first = write(log, 1, 0)
+      const marker = end(log, 1, 'commit')
+      await log.advanceLogStart(first)
+      await log.close()
+      await env.disk.remove(snapshot(first))
+      const hints = { recoveryPoint: first, logStartOffset: first, clean: false }
+      expect((await openLog(env, { overrides, hints })).lastStableOffset(marker)).toBe(first)
+    })
   })
 
   it('is not below the log start offset when records of an open transaction are deleted', async () => {
