@@ -1,4 +1,4 @@
-import { checksumOf } from './log-summary.ts'
+import { crc32c } from '../../records/crc32c.ts'
 
 /**
  * Kafka's small text files: a line with the version, one with the number of entries, then one entry
@@ -34,6 +34,11 @@ export function parseCheckpoint(
 ): string[][] | undefined {
   const entries = entriesOf(content)?.map((line) => line.split(' '))
   return entries?.every((entry) => entry.length === fields) ? entries : undefined
+}
+
+export function checksumOf(content: Buffer | string): number {
+  const bytes = typeof content === 'string' ? Buffer.from(content) : content
+  return crc32c(bytes, 0, bytes.length) >>> 0
 }
 
 /** No topic has this name. Kafka takes the entry for that of a partition which it does not have. */

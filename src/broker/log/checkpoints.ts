@@ -37,6 +37,8 @@ export class Checkpoints {
   readonly cleaned: OffsetsByFolder
   /** As they were read, by folder. */
   readonly summaries = new Map<string, LogSummary>()
+  /** False if Kafka or an earlier release has used the directory last. */
+  readonly hasSummaries: boolean
   /** False if the summaries are older than the recovery points, and may be of earlier topics. */
   readonly areSummariesCurrent: boolean
   /** False if Kafka's file is missing or damaged. It is missing after no clean stop. */
@@ -71,6 +73,7 @@ export class Checkpoints {
     }
     this.recoveryPoints = latest(recoveryPoints, 'recoveryPoint')
     this.logStarts = latest(logStarts, 'logStartOffset')
+    this.hasSummaries = generation > 0
     this.hasRecoveryPoints = recoveryPoints !== undefined
     this.areSummariesCurrent = generation >= (recoveryPoints?.generation ?? 0)
     for (const { folder, summary } of rows) if (summary) this.summaries.set(folder, summary)

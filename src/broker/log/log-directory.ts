@@ -84,7 +84,7 @@ export class LogDirectory implements LogHome {
   lostFolders: readonly string[] = []
   /** Folders of deleted logs that were found at the start. */
   #leftOvers: readonly string[] = []
-  /** True if a log is not in the checkpoints yet, so that nothing would show the loss of its files. */
+  /** True if a log is not in the checkpoints yet, so that nothing would show its loss. */
   #hasUnlisted = false
   /** Folders without a log that the checkpoints on disk may still list. */
   readonly #gone = new Set<string>()
@@ -234,7 +234,21 @@ export class LogDirectory implements LogHome {
       placeMarker(this.#disk, `${path}/${UNSYNCED}`)
       await this.#disk.syncDirectory(path)
     }
+    if (!this.mayHaveLost) this.#reportCutLogs()
     await wal.tryCheckpoint()
+  }
+
+  /** Damage above the recovery point is cut like a torn write, which is never committed. */
+  #reportCutLogs(): void {
+    // Earlier releases may have checkpointed more than was durable.
+    if (!this.#checkpoints.hasSummaries) return
+    for (const [folder, { directory, logEndOffset }] of this.logs) {
+      const highWatermark = this.#checkpoints.highWatermarks.get(folder) ?? 0
+      if (logEndOffset >= highWatermark) continue
+      this.mayHaveLost = true
+      const fields = { directory, fromOffset: logEndOffset, toOffset: highWatermark }
+      this.#env.logger.error(fields, 'a damaged log has lost committed records at its end')
+    }
   }
 
   hintsFor(folder: string): LogHints {
@@ -352,9 +366,10 @@ export class LogDirectory implements LogHome {
 
   /** Called when all logs are open and what recovery found is durable. */
   async opened(): Promise<void> {
-    // Without a log there is nothing to note, unless the checkpoints on disk may differ from those
-    // that were read.
-    if (this.logs.size + this.#gone.size > 0 || this.#hasSyncFailure) await this.checkpoint()
+    // After a clean shutdown, and without a log, there is usually nothing to note.
+    const isNew = (log: Log) => !this.wasClean || this.#hasUnlisted || log.damage.length > 0
+    const isDue = this.#gone.size > 0 || this.#hasSyncFailure || [...this.logs.values()].some(isNew)
+    if (isDue) await this.checkpoint()
     // Not earlier: while the checkpoints list a log, its folder shows that it was deleted.
     for (const name of this.#leftOvers) this.#removeDeleted(name)
     if (!this.#hasSyncFailure || this.offline !== undefined) return
@@ -411,7 +426,8 @@ export class LogDirectory implements LogHome {
   async #noteHighWatermarks(): Promise<boolean> {
     const budget = new TimeBudget(this.#env.clock)
     let isAnyNew = false
-    for (const [folder, { highWatermark }] of this.logs) {
+    for (const [folder, log] of this.logs) {
+      const highWatermark = log.durableHighWatermark
       if (this.#checkpoints.highWatermarks.get(folder) !== highWatermark) {
         this.#checkpoints.highWatermarks.set(folder, highWatermark)
         isAnyNew = true

@@ -1,8 +1,15 @@
 import type { OffsetRange } from './damaged-offsets.ts'
 import { LEADER_EPOCH_CHECKPOINT, offsetOfName, START_SUFFIX } from './file-names.ts'
 import type { LeaderEpochs } from './leader-epochs.ts'
-import type { LogHints } from './recovery.ts'
+import type { LogBounds, LogSummary } from './log-summary.ts'
 import { REMOTE_PART } from './remote-part.ts'
+
+/** See `LogHints`. */
+interface Known extends LogBounds {
+  readonly clean: boolean
+  readonly cleanedOffset?: number | undefined
+  readonly summary?: LogSummary | undefined
+}
 
 export function startMarkersIn(names: readonly string[]): number[] {
   return names.flatMap((name) => offsetOfName(name, START_SUFFIX) ?? [])
@@ -13,7 +20,7 @@ export function startMarkersIn(names: readonly string[]): number[] {
  * recorded, whichever segments there are. Kafka and earlier releases may not have recorded it.
  */
 export function logStartOf(
-  hints: LogHints,
+  hints: Known,
   names: readonly string[],
   epochs: LeaderEpochs | undefined,
 ): number {
@@ -34,7 +41,7 @@ export function logStartOf(
  * Reports whether a batch is known to end at the recovery point. One that begins there after a gap
  * is then that batch, with a damaged offset.
  */
-export function endsBatch(hints: LogHints, damaged: readonly OffsetRange[]): boolean {
+export function endsBatch(hints: Known, damaged: readonly OffsetRange[]): boolean {
   const { recoveryPoint, logStartOffset, summary } = hints
   if (summary === undefined || recoveryPoint <= logStartOffset) return false
   return ![...summary.gaps, ...damaged].some(({ to }) => to === recoveryPoint)

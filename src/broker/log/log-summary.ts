@@ -1,4 +1,4 @@
-import { crc32c } from '../../records/crc32c.ts'
+import { checksumOf } from './checkpoint-files.ts'
 import type { OffsetRange } from './damaged-offsets.ts'
 import type { EpochStart } from './leader-epochs.ts'
 import type { Segment } from './segment.ts'
@@ -27,11 +27,6 @@ export interface LogSummary {
    * leave them. Apart from these, each segment ends where the next begins.
    */
   readonly gaps: readonly OffsetRange[]
-}
-
-export function checksumOf(content: Buffer | string): number {
-  const bytes = typeof content === 'string' ? Buffer.from(content) : content
-  return crc32c(bytes, 0, bytes.length) >>> 0
 }
 
 /** Covers the base offsets of the segments, and the sizes of those that were sealed and durable. */

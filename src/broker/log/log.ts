@@ -319,6 +319,13 @@ export class Log {
     return Math.max(this.#trimmer.startOffset, Math.min(known, this.#writer.endOffset))
   }
 
+  /** On a follower, the high watermark may be above what a restart would find. */
+  get durableHighWatermark(): number {
+    const hasOpenGap = this.firstOpenGap < Number.POSITIVE_INFINITY
+    const stored = hasOpenGap ? this.#trimmer.startOffset : this.#storedOffset
+    return Math.min(this.highWatermark, stored, this.#trimmer.cutOffset)
+  }
+
   get #storedOffset(): number {
     return this.#owner.flushPolicy() === 'os' ? this.writtenOffset : this.durableOffset
   }
@@ -1019,8 +1026,9 @@ export class Log {
   summary(bounds: LogBounds): LogSummary {
     const segments = this.#segments.toArray()
     const aborts: [number, number][] = []
-    for (const { baseOffset, abortsChecksum } of segments) {
-      if (abortsChecksum !== 0) aborts.push([baseOffset, abortsChecksum])
+    for (const segment of segments) {
+      const checksum = segment.abortsChecksum(bounds.recoveryPoint)
+      if (checksum !== 0) aborts.push([segment.baseOffset, checksum])
     }
     return {
       topicId: this.topicId,

@@ -179,14 +179,15 @@ class Recovery {
     }
   }
 
-  /** The transaction indexes of segments that were checked are rebuilt in any case. */
+  /** The transaction indexes of segments that were checked are left to `#loadProducers`. */
   #expectAborts(): void {
     const { context, hints } = this.#options
     const checksums = hints.summary && new Map(hints.summary.aborts)
     for (const segment of [...this.#belowStart, ...this.#segments]) {
-      const found = () => segment.loadTransactionIndex(context.env.disk)?.checksum ?? NO_CHECKSUM
-      const isListed = checksums !== undefined && segment.baseOffset < this.#checkedFrom
-      segment.expectedAborts = isListed ? (checksums.get(segment.baseOffset) ?? 0) : found()
+      const found = () => segment.loadTransactionIndex(context.env.disk)?.checksum() ?? NO_CHECKSUM
+      const listed = checksums && (checksums.get(segment.baseOffset) ?? 0)
+      const counts = segment.baseOffset < this.#checkedFrom || listed === NO_CHECKSUM
+      segment.expectedAborts = (counts ? listed : undefined) ?? found()
       if (segment.expectedAborts !== 0) segment.transactionIndex = undefined
     }
   }
@@ -627,10 +628,11 @@ class Recovery {
    */
   async #loadProducers(logEndOffset: number): Promise<ProducerState> {
     const { context, hints } = this.#options
-    // A replay would miss the markers among batches that are damaged, or that a repair has given up.
+    // A replay would miss the markers among batches that are damaged or given up.
     const holes = [...this.#damaged.ranges, ...(hints.summary?.gaps ?? [])]
-    const keptBelow = holes.some(({ to }) => to >= this.#checkedFrom) ? hints.recoveryPoint : 0
-    const replayedFrom = Math.max(this.#checkedFrom, keptBelow)
+    const hasHoles = holes.some(({ to }) => to >= this.#checkedFrom)
+    const replayedFrom = Math.max(this.#checkedFrom, hasHoles ? hints.recoveryPoint : 0)
+    const keptBelow = hasHoles || this.#areAbortsAsSummed() ? hints.recoveryPoint : 0
     const replay = (start?: ProducersAt) =>
       replayProducers(this.#segments, start, context, keptBelow)
     // A replay from a snapshot before the first segment would miss the batches in between.
@@ -655,6 +657,15 @@ class Recovery {
     const complete = await replay(newest)
     complete.takeEndedOf(producers)
     return complete
+  }
+
+  /** If so, the first checked segment needs no new entries from batches that were not checked. */
+  #areAbortsAsSummed(): boolean {
+    const { context, hints } = this.#options
+    const segment = this.#segments.find(({ baseOffset }) => baseOffset === this.#checkedFrom)
+    if (segment === undefined || hints.summary === undefined) return false
+    const checksum = segment.loadTransactionIndex(context.env.disk)?.checksum(hints.recoveryPoint)
+    return checksum === (new Map(hints.summary.aborts).get(segment.baseOffset) ?? 0)
   }
 
   /** True in the usual case, after a clean shutdown, when there is nothing to replay. */

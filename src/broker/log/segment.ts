@@ -207,14 +207,14 @@ export class Segment {
     if (this.transactionIndex !== undefined) return this.transactionIndex
     const content = disk.readWhole(this.path('.txnindex'))
     const index = TransactionIndex.load(content, this.baseOffset)
-    const checksum = index?.checksum
+    const checksum = index?.checksum()
     if (checksum === (this.expectedAborts ?? checksum)) this.transactionIndex = index
     return this.transactionIndex
   }
 
   /** The checksum of the transaction index, whether or not that is in memory. */
-  get abortsChecksum(): number {
-    return this.transactionIndex?.checksum ?? this.expectedAborts ?? NO_CHECKSUM
+  abortsChecksum(belowOffset?: number): number {
+    return this.transactionIndex?.checksum(belowOffset) ?? this.expectedAborts ?? NO_CHECKSUM
   }
 
   /** Returns the position that the index file names last, without loading it; 0 if it has none. */
@@ -344,7 +344,7 @@ export class Segment {
     // An empty index costs nothing and saves looking for a file that most segments do not have.
     const { transactionIndex } = this
     if (transactionIndex?.needsFile && transactionIndex.unflushedCount === 0) {
-      this.expectedAborts = transactionIndex.checksum
+      this.expectedAborts = transactionIndex.checksum()
       this.transactionIndex = undefined
     }
   }

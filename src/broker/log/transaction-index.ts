@@ -1,6 +1,6 @@
 import { int64At, putInt64 } from '../../records/batch.ts'
+import { checksumOf } from './checkpoint-files.ts'
 import { IndexTable, NO_ENTRIES } from './index-tables.ts'
-import { checksumOf } from './log-summary.ts'
 import type { EndedTransaction } from './producer-state.ts'
 
 /**
@@ -65,9 +65,10 @@ export class TransactionIndex extends IndexTable {
     return copy
   }
 
-  /** Of the file with all entries; 0 if there are none. */
-  get checksum(): number {
-    return this.count === 0 ? 0 : checksumOf(this.bytes.subarray(0, this.sizeBytes))
+  /** Of the entries with markers below `offset`; 0 if there are none. */
+  checksum(offset = Number.POSITIVE_INFINITY): number {
+    const count = this.countBelow(offset)
+    return count === 0 ? 0 : checksumOf(this.bytes.subarray(0, count * ENTRY_BYTES))
   }
 
   get needsFile(): boolean {

@@ -506,10 +506,13 @@ export class Partition {
     if (!this.#isSureToLead()) this.#giveUp(ErrorCode.NOT_LEADER_OR_FOLLOWER)
   }
 
-  /** Reports whether another replica or the bucket is about to serve this damaged offset. */
+  /** Reports whether another replica or the bucket may soon serve this damaged offset. */
   hasOtherCopyOf(offset: number): boolean {
     if (!this.log.damage.some(({ from, to }) => from <= offset && offset < to)) return false
-    if (this.isFollower || this.#remote?.canOtherLead) return true
+    // One that has not fetched yet may have it too.
+    const mayHave = ({ logEndOffset }: FollowerState) =>
+      logEndOffset === -1 || logEndOffset > offset
+    if (this.isFollower || this.#remote?.followers.some(mayHave)) return true
     const isTiered = this.config['remote.storage.enable'] && this.remoteLog !== undefined
     return isTiered && offset < (this.remoteLog?.endOffset ?? Number.POSITIVE_INFINITY)
   }

@@ -300,16 +300,11 @@ export class RemoteReplicas {
    */
   leave(): void {
     if (this.#proposed !== undefined) return
-    const { brokerId, clock } = this.#replication
-    if (clock.monotonicMs() < this.#silentUntilMs || !this.canOtherLead) return
+    const { brokerId, clock, eligibleEpoch } = this.#replication
+    if (clock.monotonicMs() < this.#silentUntilMs) return
     const others = this.#committed.filter((member) => member !== brokerId)
-    this.#propose(others, brokerId)
-  }
-
-  get canOtherLead(): boolean {
-    const { brokerId, eligibleEpoch } = this.#replication
-    const isAble = (id: number) => id !== brokerId && eligibleEpoch(id) !== undefined
-    return this.#committed.some(isAble) || this.#elr.some(isAble)
+    const canOtherLead = [...others, ...this.#elr].some((id) => eligibleEpoch(id) !== undefined)
+    if (canOtherLead) this.#propose(others, brokerId)
   }
 
   /** `lacking` is a replica that must no longer be elected. */

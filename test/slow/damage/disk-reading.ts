@@ -9,7 +9,7 @@ import { buildBatch } from '../../../src/records/build.ts'
 import type { BrokerClient } from '../../broker-client.ts'
 import type { Expected } from './full-node.ts'
 
-const PATIENCE_MS = Number(process.env['PAT'] ?? 20_000)
+const PATIENCE_MS = 20_000
 
 /** What a consumer gets from the start of a partition to its end. */
 export interface Reading {
@@ -20,6 +20,21 @@ export interface Reading {
   readonly refused: readonly number[]
 }
 
+export function offsetAt(
+  client: BrokerClient,
+  topic: string,
+  timestamp: number,
+  regainLead?: () => Promise<unknown>,
+): Promise<number> {
+  return patiently(`an offset of ${topic}`, async () => {
+    const topics = [{ name: topic, partitions: [{ partitionIndex: 0, timestamp }] }]
+    const response = await client.send('ListOffsets', 7, { replicaId: -1, topics })
+    const { errorCode, offset } = response.topics[0]!.partitions[0]!
+    if (errorCode === ErrorCode.NOT_LEADER_OR_FOLLOWER) await regainLead?.()
+    return errorCode === ErrorCode.NONE ? offset : errorName(errorCode)
+  })
+}
+
 /** Retries what clients retry. Rejects if a fetch gets neither records nor an error. */
 export async function readAll(
   client: BrokerClient,
@@ -27,18 +42,10 @@ export async function readAll(
   isCommitted: boolean,
   regainLead?: () => Promise<unknown>,
 ): Promise<Reading> {
-  const offsetAt = (timestamp: number) =>
-    patiently(`an offset of ${topic}`, async () => {
-      const topics = [{ name: topic, partitions: [{ partitionIndex: 0, timestamp }] }]
-      const response = await client.send('ListOffsets', 7, { replicaId: -1, topics })
-      const { errorCode, offset } = response.topics[0]!.partitions[0]!
-      if (errorCode === ErrorCode.NOT_LEADER_OR_FOLLOWER) await regainLead?.()
-      return errorCode === ErrorCode.NONE ? offset : errorName(errorCode)
-    })
   const records: ReceivedRecord[] = []
   const refused: number[] = []
-  const endOffset = await offsetAt(-1)
-  const startOffset = await offsetAt(-2)
+  const endOffset = await offsetAt(client, topic, -1, regainLead)
+  const startOffset = await offsetAt(client, topic, -2, regainLead)
   for (let offset = startOffset; offset < endOffset; ) {
     const partitions = [{ partition: 0, fetchOffset: offset, partitionMaxBytes: 1 << 20 }]
     offset = await patiently(`offset ${offset} of ${topic}`, async () => {

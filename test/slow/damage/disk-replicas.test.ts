@@ -10,7 +10,7 @@ import { startCluster } from '../../../src/embed/start-cluster.ts'
 import { MemoryDisk } from '../../../src/env/memory/memory-disk.ts'
 import { BrokerClient } from '../../broker-client.ts'
 import { type Damage, damagesOf, FOLDER, IS_WHOLE_MATRIX, imageOf } from './disk-faults.ts'
-import { linesOf, logs, readAll } from './disk-reading.ts'
+import { linesOf, logs, offsetAt, readAll } from './disk-reading.ts'
 import {
   ask,
   type Expected,
@@ -74,7 +74,16 @@ async function expectWhole(node: EmbeddedNode, topic: Topic): Promise<void> {
   try {
     for (const isCommitted of [false, true]) {
       await lead(node, topic)
-      const reading = await readAll(client, topic, isCommitted, () => lead(node, topic))
+      const startOffset = /trimmed|tiered/.test(topic) ? TRIMMED_TO : 0
+      const regainLead = () => lead(node, topic)
+      // Without the record of its start, a tiered log starts at 0 until it has read the manifest.
+      if (topic === 'tiered') {
+        await until(
+          'the start',
+          async () => (await offsetAt(client, topic, -2, regainLead)) === startOffset,
+        )
+      }
+      const reading = await readAll(client, topic, isCommitted, regainLead)
       const last = records[topic].findLast(({ key }) => key === 'again')
       const isThere = (record: Expected) =>
         record.key !== 'again' ||
@@ -84,7 +93,7 @@ async function expectWhole(node: EmbeddedNode, topic: Topic): Promise<void> {
         (each) => isThere(each) && !(isCommitted && each.isAborted),
       )
       expect({ ...reading, records: linesOf(reading.records) }, topic).toEqual({
-        startOffset: /trimmed|tiered/.test(topic) ? TRIMMED_TO : 0,
+        startOffset,
         endOffset: topic === 'transactional' ? 40 : 20,
         records: linesOf(expected),
         refused: [],
@@ -167,9 +176,8 @@ it.each(['led', 'followed'])(
         }
       } catch (cause) {
         const names = damages.map(({ path, fault }) => `${path} ${fault}`)
-        throw new Error(`after\n${names.join('\n')}`, { cause })
+        throw new Error(`${cause} after\n${names.join('\n')}`, { cause })
       }
-      if (process.env['PAT']) console.log('ROUND', role, damages.map((d) => d.path.slice(6) + ' ' + d.fault).join('; '))
       if (damages.length === 0) return
     }
   },

@@ -103,8 +103,11 @@ const stopped = stateOf('stopped')
 async function busyState(): Promise<State> {
   const disk = new MemoryDisk(stopped.image)
   const plain = [...full.records.plain]
-  const image = await withNode(stopped, disk, async ({ client }) => {
+  const image = await withNode(stopped, disk, async ({ broker, client }) => {
+    const { log } = broker.context.replicas.leaderOf('plain', 0)
     for (const key of ['a', 'b', 'c', 'd', 'e']) {
+      // The first writes are synced in the segment, while the write-ahead log is being created.
+      if (key === 'c') await log.makeRecoveryPointDurable(log.logEndOffset)
       const value = `busy ${'.'.repeat(220)}`
       plain.push({
         offset: await append(client, 'plain', key, value),

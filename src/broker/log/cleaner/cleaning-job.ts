@@ -215,7 +215,8 @@ export class JobRun {
       // The new segment would be identical to the old one.
       if (isSame && group.length === 1) return
       isTaken = true
-      const { baseOffset, sizeBytes, createdMs, abortsChecksum } = segment
+      const { baseOffset, sizeBytes, createdMs } = segment
+      const abortsChecksum = segment.abortsChecksum()
       const { maxTimestampMs, maxTimestampOffset, firstTimestampMs } = segment
       const times = { createdMs, maxTimestampMs, maxTimestampOffset, firstTimestampMs }
       const madeFrom = group.map((source) => source.baseOffset)

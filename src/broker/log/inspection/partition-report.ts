@@ -356,7 +356,7 @@ function checkSummary(disk: Disk, path: string, hints: LogHints, epochs?: Leader
   const files = summary.aborts.flatMap(([baseOffset, checksum]) => {
     const file = fileName(baseOffset, '.txnindex')
     const index = TransactionIndex.load(disk.readWhole(`${path}/${file}`), baseOffset)
-    return index === undefined || index.checksum === checksum ? [] : file
+    return index === undefined || index.checksum() === checksum ? [] : file
   })
   const actual = epochsChecksum(epochs?.entries ?? [], hints)
   if (actual !== (summary.epochs ?? actual)) files.push(LEADER_EPOCH_CHECKPOINT)

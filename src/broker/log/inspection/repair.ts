@@ -236,14 +236,19 @@ class PartitionRepair {
     const accepted = before?.gaps ?? between.flatMap((gap) => uncovered(gap, lost))
     const checksumOf = (baseOffset: number) => {
       const content = disk.readWhole(this.#path(fileName(baseOffset, '.txnindex')))
-      return TransactionIndex.load(content, baseOffset)?.checksum ?? NO_CHECKSUM
+      return TransactionIndex.load(content, baseOffset)?.checksum() ?? NO_CHECKSUM
     }
     const found = segments.map(({ baseOffset }) => [baseOffset, checksumOf(baseOffset)] as const)
     const isRaised = recoveryPoint > this.#report.recoveryPoint
+    const aborts = new Map(before?.aborts ?? found.filter(([, checksum]) => checksum !== 0))
+    // Above the former recovery point, a crash may have cut the transaction indexes short.
+    for (const { baseOffset, endOffset } of isRaised ? segments : []) {
+      if (endOffset > this.#report.recoveryPoint) aborts.set(baseOffset, NO_CHECKSUM)
+    }
     summaries.set(folder, {
       topicId: before?.topicId,
       epochs: isRaised ? undefined : before?.epochs,
-      aborts: before?.aborts ?? found.filter(([, checksum]) => checksum !== 0),
+      aborts: [...aborts],
       gaps: giveUpDamaged ? [...accepted, ...lost] : accepted,
     })
     recoveryPoints.set(folder, recoveryPoint)

@@ -111,6 +111,19 @@ it('damage after a clean stop is not cut, even without any recovery point', asyn
   await expect(async () => log.read(2, 1000, 8, true)).rejects.toThrow('damaged')
 })
 
+it('committed records that a start has cut off as a torn write are named', async () => {
+  const { env, disk, open, cutPower } = await filled()
+  const { logs, log } = await open({ 'segment.bytes': '400000' })
+  log.attach({ ...log.owner, highWatermark: () => log.durableOffset })
+  append(log, 'x'.repeat(300_000))
+  await log.flush()
+  await logs.directories[0]?.checkpointHighWatermarks()
+  cutPower()
+  disk.flipBit(segment(6), 1000, 1)
+  expect((await open()).logs.mayHaveLost).toBe(true)
+  expect(JSON.stringify(env.lines)).toContain('has lost committed records')
+})
+
 it('a log start that an earlier release has written counts, whatever the summaries say', async () => {
   const { disk, open } = await filled()
   await disk.replaceWhole(`/data/${LOG_STARTS}`, formatCheckpoint(['t 0 3']))
