@@ -144,7 +144,8 @@ class Recovery {
   /** Without a summary, nothing tells the gaps between segments from those that Kafka leaves. */
   async #checkGaps(): Promise<void> {
     const { context, directory, hints } = this.#options
-    const { logStartOffset, recoveryPoint, cleanedOffset = 0, summary } = hints
+    const { logStartOffset, recoveryPoint, cleanedOffset = 0 } = hints
+    const summary = this.#wasRolledByOther() ? undefined : hints.summary
     const beforeFirst = { from: logStartOffset, to: this.#segments[0]?.baseOffset ?? 0 }
     for (const { from, to } of uncovered(beforeFirst, this.#gaps)) this.#damaged.add(from, to)
     for (const gap of await gapsBetween(this.#segments, logStartOffset, context.env.disk)) {
@@ -156,6 +157,18 @@ class Recovery {
         context.env.logger.warn({ directory, fromOffset: from, toOffset: to }, message)
       }
     }
+  }
+
+  /**
+   * True if an empty segment follows the one that was active at a clean stop, while all others are
+   * as they were. No fault adds a segment, so another program has rolled the log, and may have
+   * cleaned it.
+   */
+  #wasRolledByOther(): boolean {
+    const { hints } = this.#options
+    const { baseOffset, sizeBytes } = this.#active
+    if (!hints.clean || baseOffset !== hints.recoveryPoint || sizeBytes > 0) return false
+    return hints.summary?.segments === segmentsChecksum(this.#segments.slice(0, -1), hints)
   }
 
   /**

@@ -61,6 +61,18 @@ describe('a missing segment', () => {
     expect((await open()).log.damage).toEqual([{ from: 4, to: 6 }])
   })
 
+  it('is told from the tail that another program has rolled and cleaned', async () => {
+    const cut = async (offset: number) => {
+      const { disk, open } = await filled()
+      const bytes = disk.readWhole(segment(offset))!
+      await disk.replaceWhole(segment(offset), bytes.subarray(0, bytes.length / 2))
+      await disk.replaceWhole(segment(8), Buffer.alloc(0))
+      return (await open()).log.damage
+    }
+    expect(await cut(6)).toEqual([])
+    expect(await cut(2)).toEqual([{ from: 3, to: 4 }])
+  })
+
   it('is no damage if retention has deleted it on a full disk', async () => {
     const { disk, open, cutPower } = await filled()
     const { log } = await open({ 'retention.bytes': '1' })
