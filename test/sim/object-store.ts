@@ -56,6 +56,8 @@ export class SimulatedBucket {
   onChange: (call: StoreCall) => void = () => {}
   /** All calls so far. */
   readonly calls: StoreCall[] = []
+  /** Ranges read for a fetch, which brings its own buffer, unlike a check of an object. */
+  fetchedRanges = 0
   readonly #objects = new Map<string, BucketObject>()
   readonly #clock: Clock
   readonly #random: SeededRandom
@@ -197,6 +199,7 @@ class SimulatedStore implements ObjectStore {
     return this.#call({ operation: 'readRange', key }, () => {
       const range = this.#bucket.get(key)?.body.subarray(position, position + length)
       if (range === undefined) return undefined
+      if (target !== undefined) this.#bucket.fetchedRanges++
       return target?.subarray(0, range.copy(target)) ?? Buffer.from(range)
     })
   }

@@ -83,9 +83,7 @@ export class Tiering {
   readonly storeFor = (clock: Clock): ObjectStore => this.#bucket.connect(clock)
 
   get figures(): TieringFigures {
-    const { calls } = this.#bucket
-    const reads = calls.filter(({ operation }) => operation === 'readRange')
-    return { rangesRead: reads.filter(({ key }) => key.endsWith('.log')).length }
+    return { rangesRead: this.#bucket.fetchedRanges }
   }
 
   /** Resolves when no call is in progress, so that the broker's timers can be counted. */
