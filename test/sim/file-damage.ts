@@ -1,6 +1,7 @@
 import { groupBy } from '../../src/base/group-by.ts'
 import { FILE_FAULTS, type FileFault } from '../file-faults.ts'
 import type { SimulatedDisk } from './disk.ts'
+import type { SimulatedBucket } from './object-store.ts'
 import type { SeededRandom } from './seeded-random.ts'
 
 const FAULTS = Object.keys(FILE_FAULTS) as FileFault[]
@@ -57,4 +58,49 @@ export class FileDamage {
 function kindOf(file: string): string {
   const name = file.slice(file.lastIndexOf('/') + 1).replace(/\d+/g, '')
   return file.includes('__cluster_metadata') ? `metadata ${name}` : name
+}
+
+/**
+ * Damages the objects of a bucket that the cluster can write again. Those of segments are left out,
+ * since they may have the only copy of their records.
+ */
+export class ObjectDamage {
+  readonly #bucket: SimulatedBucket
+  readonly #random: SeededRandom
+  #older = new Map<string, Buffer | undefined>()
+  /** The tag that the damage has left of each object. */
+  readonly #damaged = new Map<string, string | undefined>()
+
+  constructor(bucket: SimulatedBucket, random: SeededRandom) {
+    this.#bucket = bucket
+    this.#random = random
+  }
+
+  /** Keeps the objects as they are, for the fault `older`. */
+  remember(): void {
+    this.#older = new Map(this.#keys().map((key) => [key, this.#bucket.get(key)?.body]))
+  }
+
+  /** Damages one object, and returns which and how. Each kind of object has the same chance. */
+  strikeAny(): string {
+    const [bucket, random] = [this.#bucket, this.#random]
+    const kinds = [...groupBy(this.#keys(), kindOf).values()]
+    if (kinds.length === 0) return 'no object yet'
+    const key = random.pick(random.pick(kinds))
+    const fault = random.pick(FAULTS)
+    const where = random.below(1_000_000) / 1_000_000
+    const body = FILE_FAULTS[fault](bucket.get(key)!.body, where, this.#older.get(key))
+    if (body === undefined) bucket.remove(key)
+    else bucket.set(key, body)
+    this.#damaged.set(key, bucket.get(key)?.etag)
+    return `${key} ${fault}`
+  }
+
+  isStillDamaged(key: string): boolean {
+    return this.#damaged.has(key) && this.#damaged.get(key) === this.#bucket.get(key)?.etag
+  }
+
+  #keys(): string[] {
+    return this.#bucket.keys().filter((key) => !/\.(log|index|page)$/.test(key))
+  }
 }

@@ -33,7 +33,7 @@ const { values } = parseArgs({
     upkeep: { type: 'boolean', default: false },
     /** With `--cluster`, the only faults are crashes in quick succession, mostly power cuts. */
     crashes: { type: 'boolean', default: false },
-    /** With `--cluster`, the only fault is damage to any one file, again and again. */
+    /** With `--cluster`, the only fault is damage to any one file or object, again and again. */
     damage: { type: 'boolean', default: false },
     /** Tiers the topics in all seeds, not only in every fourth. */
     tiered: { type: 'boolean', default: false },

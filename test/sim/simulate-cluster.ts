@@ -306,6 +306,7 @@ class ClusterSimulation {
     const random = world.random.fork()
     while (!this.#isHealing) {
       for (const damage of this.#damage.values()) if (random.oneIn(2)) damage.remember()
+      if (this.#tiering !== undefined && random.oneIn(2)) this.#tiering.damage.remember()
       await world.sleep(random.between(300, this.#isQuick ? 1_200 : 5_000))
       if (this.#isHealing) return
       const whom = random.pick(VICTIMS)
@@ -324,7 +325,9 @@ class ClusterSimulation {
           this.#damage.get(broker)!.strikeDerived(),
         )
       } else if (blow === 'any file') {
-        if (this.#cluster.isWhole) await this.#damageAnyFile(random.pick(victims))
+        if (this.#tiering !== undefined && random.oneIn(2)) {
+          this.#faults.push(`${world.nowMs.toFixed(1)} ms: ${this.#tiering.damage.strikeAny()}`)
+        } else if (this.#cluster.isWhole) await this.#damageAnyFile(random.pick(victims))
       } else if (blow === 'sync fails' || blow === 'write fails') {
         await this.#failDisks(victims, blow === 'sync fails' ? 'sync' : 'write')
       } else if (blow === 'replaced') {

@@ -1,10 +1,12 @@
 import { loadTiering } from '../../src/broker/remote-storage.ts'
+import { manifestKey } from '../../src/broker/tiered/object-keys.ts'
 import type { Clock } from '../../src/env/env.ts'
 import type { ObjectStore } from '../../src/env/object-store.ts'
 import type { Settings, SimBroker } from './broker.ts'
 import { contentsOf } from './bucket-contents.ts'
 import { keyOf, type Partition } from './client.ts'
 import { SimClock } from './clock.ts'
+import { ObjectDamage } from './file-damage.ts'
 import type { Operation } from './history.ts'
 import { SimulatedBucket } from './object-store.ts'
 import type { SeededRandom } from './seeded-random.ts'
@@ -50,6 +52,7 @@ export class Tiering {
   readonly topicConfigs: Readonly<Record<string, string>>
   /** Listed in the report of a failing run. */
   readonly faults: string[] = []
+  readonly damage: ObjectDamage
   readonly #world: World
   readonly #random: SeededRandom
   readonly #bucket: SimulatedBucket
@@ -66,6 +69,7 @@ export class Tiering {
     this.#bucket = new SimulatedBucket(new SimClock(world, 'bucket'), random.fork())
     this.#bucket.maxDelayMs = NORMAL_DELAY_MS
     this.#bucket.pageSize = 20
+    this.damage = new ObjectDamage(this.#bucket, random)
     breakage?.tamper?.(this.#bucket)
     // The smallest holds four ranges: one for each partition of the last reader, whose fetches
     // share a connection and so wait for each other.
@@ -177,6 +181,7 @@ export class Tiering {
     if (localStartOffset === 0 || this.#seen.get(`${broker.name} ${key}`) === state) return
     this.#seen.set(`${broker.name} ${key}`, state)
     const place = { clusterId: broker.image.clusterId, topicId, partition: index }
+    if (this.damage.isStillDamaged(manifestKey(place))) return
     const contents = contentsOf(this.#bucket, place)
     // A replica may not know yet what its leader has deleted.
     const logStartOffset = scene.trimmed.includes(partition)
