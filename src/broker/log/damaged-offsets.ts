@@ -1,4 +1,4 @@
-import { formatCheckpoint, parsePairs } from './checkpoint-files.ts'
+import { checksumOf, formatCheckpoint, parsePairs } from './checkpoint-files.ts'
 
 export const DAMAGED_OFFSETS = 'damaged-offsets-checkpoint'
 
@@ -19,12 +19,17 @@ export class DamagedOffsets {
 
   static parse(content: Buffer | undefined): DamagedOffsets {
     const damaged = new DamagedOffsets()
-    for (const [from, to] of parsePairs(content) ?? []) damaged.#ranges.push({ from, to })
-    return damaged
+    const pairs = parsePairs(content) ?? []
+    const hasChecksum = pairs.at(-1)?.[1] === 0
+    for (const [from, to] of pairs) if (from < to) damaged.#ranges.push({ from, to })
+    // If it is wrong, the start finds the damage again.
+    return !hasChecksum || content?.equals(damaged.format()) ? damaged : new DamagedOffsets()
   }
 
+  /** The last entry has a checksum. Taken for a range, it has no offsets. */
   format(): Buffer {
-    return formatCheckpoint(this.#ranges.map(({ from, to }) => `${from} ${to}`))
+    const lines = this.#ranges.map(({ from, to }) => `${from} ${to}`)
+    return formatCheckpoint(this.isEmpty ? [] : [...lines, `${checksumOf(lines.join())} 0`])
   }
 
   get isEmpty(): boolean {
