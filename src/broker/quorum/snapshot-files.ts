@@ -52,13 +52,7 @@ export class SnapshotFiles {
 
   /** Returns all snapshots, latest first. */
   list(): SnapshotId[] {
-    return this.#disk
-      .list(this.#directory)
-      .flatMap(({ name }) => {
-        const match = /^(\d{20})-(\d{10})\.checkpoint$/.exec(name)
-        return match === null ? [] : [{ endOffset: Number(match[1]), epoch: Number(match[2]) }]
-      })
-      .sort((left, right) => right.endOffset - left.endOffset)
+    return snapshotsIn(this.#disk, this.#directory)
   }
 
   /**
@@ -68,7 +62,7 @@ export class SnapshotFiles {
   readNewest(): ({ id: SnapshotId } & SnapshotContent) | undefined {
     for (const id of this.list()) {
       try {
-        return { id, ...this.#read(id) }
+        return { id, ...read(this.#disk, this.#directory, id) }
       } catch (error) {
         if (!(error instanceof MetadataLogError)) throw error
         this.#logger.error({ snapshot: fileName(id), reason: error.message }, 'snapshot is damaged')
@@ -147,11 +141,41 @@ export class SnapshotFiles {
     await this.#disk.replaceWhole(join(this.#directory, fileName(id)), bytes)
     return content
   }
+}
 
-  #read(id: SnapshotId): SnapshotContent {
-    const path = join(this.#directory, fileName(id))
-    return contentOf(this.#disk.readWhole(path) ?? Buffer.alloc(0), id)
-  }
+function snapshotsIn(disk: Disk, directory: string): SnapshotId[] {
+  return disk
+    .list(directory)
+    .flatMap(({ name }) => {
+      const match = /^(\d{20})-(\d{10})\.checkpoint$/.exec(name)
+      return match === null ? [] : [{ endOffset: Number(match[1]), epoch: Number(match[2]) }]
+    })
+    .sort((left, right) => right.endOffset - left.endOffset)
+}
+
+export interface CheckedSnapshot {
+  readonly file: string
+  readonly endOffset: number
+  /** Why it cannot be read. */
+  readonly damage?: string
+}
+
+/** Reads all snapshots in the folder of a metadata log, latest first. */
+export function checkSnapshots(disk: Disk, directory: string): CheckedSnapshot[] {
+  return snapshotsIn(disk, directory).map((id) => {
+    const snapshot = { file: fileName(id), endOffset: id.endOffset }
+    try {
+      read(disk, directory, id)
+      return snapshot
+    } catch (error) {
+      if (!(error instanceof MetadataLogError)) throw error
+      return { ...snapshot, damage: error.message.replace(snapshot.file, 'the snapshot') }
+    }
+  })
+}
+
+function read(disk: Disk, directory: string, id: SnapshotId): SnapshotContent {
+  return contentOf(disk.readWhole(join(directory, fileName(id))) ?? Buffer.alloc(0), id)
 }
 
 function contentOf(bytes: Buffer, id: SnapshotId): SnapshotContent {

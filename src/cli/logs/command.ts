@@ -10,11 +10,13 @@ import {
 import { type Repair, repairPartition } from '../../broker/log/inspection/repair.ts'
 import { hasWalName, WalReport } from '../../broker/log/inspection/wal-report.ts'
 import { restoreFromWal } from '../../broker/log/inspection/wal-restore.ts'
+import { REMOTE_PART } from '../../broker/log/remote-part.ts'
 import type { Disk } from '../../env/env.ts'
 import type { Style } from '../style.ts'
 import { UsageError } from '../usage-error.ts'
 import type { Detail } from './batch-lines.ts'
 import { KafkaDump } from './kafka-dump.ts'
+import { withSnapshots } from './metadata-report.ts'
 import type { LogsCommand } from './options.ts'
 import { Output, type Write } from './output.ts'
 import { PartitionPage } from './partition-page.ts'
@@ -101,6 +103,7 @@ class Sum {
   lostOffsets = 0
   rebuildable = 0
   isWalDamaged = false
+  hasBucket = false
 
   addWal({ readBytes, isDamaged }: WalReport): void {
     this.bytes += readBytes
@@ -111,6 +114,7 @@ class Sum {
     this.partitions++
     for (const { sizeBytes } of segments) this.bytes += sizeBytes
     this.lostOffsets += lostOffsets
+    this.hasBucket ||= findings.some(({ file }) => file === REMOTE_PART)
     this.rebuildable += findings.filter(({ kind }) => kind === 'rebuildable').length
   }
 
@@ -124,7 +128,7 @@ class Sum {
     const count = `${lostOffsets === 0 ? 'no' : lostOffsets} records`
     const lost = this.isWalDamaged
       ? `the write-ahead log is damaged, ${count} known to be lost`
-      : `${count} lost`
+      : `${count} lost${this.hasBucket ? ' on this disk' : ''}`
     const files = rebuildable === 0 ? '' : `, ${counted(rebuildable, 'file')} to rebuild`
     return `${read}: ${lost}${files}`
   }
@@ -158,12 +162,15 @@ async function verify(
     const notes = checkpoints.damagedFiles.map((file): Finding => ({ kind: 'note', file, text }))
     await show(directory, [...wal.findings, ...notes])
     for (const folder of foldersOf(inside, wal)) {
-      const report = await reportPartition(disk, folder, deep, wal.offsetsOf(folder), checkpoints)
+      const ofLog = await reportPartition(disk, folder, deep, wal.offsetsOf(folder), checkpoints)
+      const report = withSnapshots(disk, ofLog)
       sum.add(report)
       await show(folder, report.findings)
     }
   }
   await out.line(sum.toString())
+  if (sum.hasBucket)
+    await out.line('The bucket was not read. To check it: ottla restore URL --dry-run')
   if (sum.rebuildable > 0) await out.line('ottla logs repair rebuilds the damaged files')
   return sum.isGood ? 0 : 1
 }
