@@ -16,3 +16,6 @@ export const FILE_FAULTS = {
 } satisfies Record<string, (bytes: Buffer, where: number, older?: Buffer) => Buffer | undefined>
 
 export type FileFault = keyof typeof FILE_FAULTS
+
+/** `OTTLA_TEST_MATRIX=all` runs every case of damage. Otherwise the tests run a fixed sample. */
+export const IS_WHOLE_MATRIX = process.env['OTTLA_TEST_MATRIX'] === 'all'

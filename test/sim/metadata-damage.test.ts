@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest'
 import { ErrorCode } from '#protocol'
 import { buildBatch } from '../../src/records/build.ts'
-import { FILE_FAULTS, type FileFault } from '../file-faults.ts'
+import { FILE_FAULTS, type FileFault, IS_WHOLE_MATRIX } from '../file-faults.ts'
 import { SimBroker } from './broker.ts'
 import { Client } from './client.ts'
 import { SimClock } from './clock.ts'
@@ -15,8 +15,8 @@ const TOPICS = Array.from({ length: 30 }, (_, index) => `topic-${index}`)
 const FIRST = { topic: TOPICS[0]!, index: 0 }
 const LIMIT_MS = 60_000
 const OF_METADATA = /^\/data\/(meta\.properties|__cluster_metadata-0\/.*)$/
-/** The default is one place for each cut and flip. */
-const PLACES = Number(process.env.OTTLA_DAMAGE_PLACES ?? 1)
+/** Of each cut and flip. */
+const PLACES = IS_WHOLE_MATRIX ? 8 : 1
 
 /** One node or three, which begin with copies of `disks`. */
 class Nodes {

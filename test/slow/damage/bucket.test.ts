@@ -4,12 +4,12 @@ import { join } from 'node:path'
 import { expect, it } from 'vitest'
 import { groupBy } from '../../../src/base/group-by.ts'
 import { HOUR_MS, MINUTE_MS } from '../../../src/config/keys/row.ts'
-import { FILE_FAULTS, type FileFault } from '../../file-faults.ts'
+import { FILE_FAULTS, type FileFault, IS_WHOLE_MATRIX } from '../../file-faults.ts'
 import type { World } from '../../sim/world.ts'
 import { INTERVAL_MS, inWorld, makeScene, SceneNode, TIERED } from './bucket-scene.ts'
 
 // Damages each kind of object in a bucket. By default each kind gets a few of the faults, and with
-// OTTLA_TEST_ALL=1 all of them.
+// OTTLA_TEST_MATRIX=all all of them.
 
 const folder = mkdtempSync(join(tmpdir(), 'ottla-bucket-'))
 const scene = await makeScene(folder).finally(() => rmSync(folder, { recursive: true }))
@@ -51,7 +51,7 @@ const cases = [...kinds.keys()].sort().flatMap((kind, row) => {
     faults.map((fault) => ({ kind, state, ...fault })),
   )
   const step = kind.startsWith('backup/') ? all.length : 7
-  return all.filter((_, column) => process.env['OTTLA_TEST_ALL'] || (column + 3 * row) % step === 0)
+  return all.filter((_, column) => IS_WHOLE_MATRIX || (column + 3 * row) % step === 0)
 })
 
 it('the node has the kinds that the formats describe', () => {

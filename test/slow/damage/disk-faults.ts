@@ -4,11 +4,8 @@ import { groupBy } from '../../../src/base/group-by.ts'
 import { CLUSTER_METADATA_FOLDER } from '../../../src/config/internal-topics.ts'
 import type { DiskImage } from '../../../src/env/memory/disk-image.ts'
 import { baseOffsetOf, lastOffsetOf, sizeOf } from '../../../src/records/batch.ts'
-import { FILE_FAULTS } from '../../file-faults.ts'
+import { FILE_FAULTS, IS_WHOLE_MATRIX } from '../../file-faults.ts'
 import { TOPIC_NAMES } from './full-node.ts'
-
-/** `OTTLA_TEST_MATRIX=all` runs every case. Otherwise the tests run a fixed sample. */
-export const IS_WHOLE_MATRIX = process.env['OTTLA_TEST_MATRIX'] === 'all'
 
 /** One fault of one file, or of a partition's folder. */
 export interface Damage {

@@ -1,15 +1,15 @@
-import { mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, expect, it } from 'vitest'
 import { until } from '../../../compat-tests/servers/until.ts'
 import { groupBy } from '../../../src/base/group-by.ts'
-import { CLUSTER_METADATA_FOLDER } from '../../../src/config/internal-topics.ts'
 import type { EmbeddedNode } from '../../../src/embed/contract.ts'
 import { startCluster } from '../../../src/embed/start-cluster.ts'
 import { MemoryDisk } from '../../../src/env/memory/memory-disk.ts'
 import { BrokerClient } from '../../broker-client.ts'
-import { type Damage, damagesOf, FOLDER, IS_WHOLE_MATRIX, imageOf } from './disk-faults.ts'
+import { IS_WHOLE_MATRIX } from '../../file-faults.ts'
+import { type Damage, damagesOf, FOLDER, imageOf } from './disk-faults.ts'
 import { linesOf, logs, offsetAt, readAll } from './disk-reading.ts'
 import {
   ask,
@@ -135,12 +135,10 @@ async function startVictim(damages: readonly Damage[]): Promise<void> {
   try {
     await victim.start()
   } catch (error) {
-    const isEssential = ({ path }: Damage) =>
-      path.includes(CLUSTER_METADATA_FOLDER) || path.endsWith('meta.properties')
-    if (!damages.some(isEssential)) throw error
-    expect(String(error)).toMatch(/__cluster_metadata-0|meta\.properties|belongs to/)
-    // As the manual says.
-    for (const name of readdirSync(directory)) rmSync(join(directory, name), { recursive: true })
+    // With the id of another node or cluster in it, the disk may be that of another node.
+    if (!damages.some(({ kind }) => kind === 'meta.properties')) throw error
+    expect(String(error)).toMatch(/belongs to/)
+    rmSync(join(directory, 'meta.properties'))
     await victim.start()
   }
 }

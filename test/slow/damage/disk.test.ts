@@ -145,16 +145,12 @@ const isAtEnd = ({ path, kind }: Damage) =>
   ![...killed.image.keys()].some(
     (other) => dirname(other) === dirname(path) && kindOf(other) === kind && other > path,
   )
-/** The node starts without its last topic, or waits for a voter with its former directory id. */
-const isNotHandled = ({ state, kind, fault }: Damage & { state: State }) =>
-  (state !== stopped && kind === `${CLUSTER_METADATA_FOLDER}/*.log`) ||
-  (kind === 'meta.properties' && /^flipped (late|in bit . of "directory)/.test(fault))
 const usual = [...casesOf(stopped), ...casesOf(killed, isAtEnd)]
 const cases = [
   ...usual,
   ...casesOf(await busyState(), ({ path }) => /^\/data\/(plain-0|[^/]+$)/.test(path)),
   ...casesOf(await wornState(), ({ kind }) => usual.every((other) => other.kind !== kind)),
-].filter((each) => !isNotHandled(each))
+]
 
 /** Kinds that no stopped or killed node has here. */
 const PASSING = {
@@ -313,6 +309,7 @@ describe.each([...new Set(cases.map(({ state }) => state))])('a node that was $n
           path.includes(CLUSTER_METADATA_FOLDER) || path.endsWith('meta.properties')
         if (hasStarted || !isEssential) throw error
         expect(error.message).toMatch(/__cluster_metadata-0|meta\.properties|belongs to/)
+        if (path.includes(CLUSTER_METADATA_FOLDER)) expect(report.code, report.text).toBe(1)
         return undefined
       })
       const after = disk.image()
