@@ -16,7 +16,7 @@ function kindsOfFiles(folder: string): string[] {
   return [...new Set(files.map(({ name }) => name.replace(/\d+/g, '#')))]
 }
 
-it('format 2 opens whole after a power cut, and a clean stop leaves format 1', async () => {
+it('format 2 opens whole after a power cut, and a clean stop leaves what format 1 opens', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'ottla-release-'))
   onTestFinished(() => rmSync(folder, { recursive: true }))
   const [ours, former] = [join(folder, 'ours'), join(folder, 'former')]

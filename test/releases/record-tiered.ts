@@ -1,6 +1,6 @@
 // npm run build && npx tsx test/releases/record-tiered.ts FOLDER
 //
-// Records one node of this build with a tiered topic, and its bucket, in a new folder here.
+// Records one node of this build with a tiered topic, and its bucket, in a folder here.
 import { mkdirSync, mkdtempSync, readdirSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -10,7 +10,7 @@ import { archive, fileOf } from './archives.ts'
 import { beginsAt, GROUP, startOn, TOPIC, VALUES } from './tiered.ts'
 
 const name = process.argv[2] ?? ''
-mkdirSync(fileOf(name, ''))
+mkdirSync(fileOf(name, ''), { recursive: true })
 const folder = mkdtempSync(join(tmpdir(), 'ottla-release-'))
 const main = fileURLToPath(new URL('../../dist/main.js', import.meta.url))
 const broker = await startOn(main, folder, 'data', [GROUP])

@@ -6,10 +6,10 @@ import { built, OttlaProcess } from '../unit/cli/process.ts'
 import { extract } from './archives.ts'
 import { beginsAt, GROUP, startOn, TOPIC, VALUES } from './tiered.ts'
 
-function extracted(): string {
+function extracted(format: string): string {
   const folder = mkdtempSync(join(tmpdir(), 'ottla-release-'))
   onTestFinished(() => rmSync(folder, { recursive: true }))
-  extract('format-4', 'tiered', folder)
+  extract(format, 'tiered', folder)
   return folder
 }
 
@@ -27,12 +27,14 @@ async function expectWhole(folder: string, node: string): Promise<void> {
   ])
 }
 
-it('format 4 opens with the records that only its bucket has', () => {
-  return expectWhole(extracted(), 'data')
+const FORMATS = ['format-4', 'format-7']
+
+it.each(FORMATS)('%s opens with the records that only its bucket has', (format) => {
+  return expectWhole(extracted(format), 'data')
 })
 
-it('format 4 is restored from its bucket alone', async () => {
-  const folder = extracted()
+it.each(FORMATS)('%s is restored from its bucket alone', async (format) => {
+  const folder = extracted(format)
   const restore = new OttlaProcess(['restore', 'file:bucket', '--data-dir', 'restored'], folder)
   expect(await restore.end()).toMatchObject({ code: 0 })
   await expectWhole(folder, 'restored')

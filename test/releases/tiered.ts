@@ -2,7 +2,7 @@ import { join } from 'node:path'
 import type { EmbeddedBroker } from '../../src/embed/contract.ts'
 import { libraryOf, SETTINGS } from './deployments.ts'
 
-// What the recording of format 4 and its test have in common.
+// What the recordings of tiered nodes and their test have in common.
 
 export const TOPIC = 'events'
 /** Each has a segment in the bucket only, and a page of the manifest lists most of those. */
