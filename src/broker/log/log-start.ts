@@ -25,11 +25,13 @@ export function logStartOf(
   epochs: LeaderEpochs | undefined,
 ): number {
   const recorded = Math.max(hints.logStartOffset, ...startMarkersIn(names))
+  const first = names.find((name) => offsetOfName(name, '.log') !== undefined)
+  const firstOffset = Number.parseInt(first ?? '0', 10)
+  // A clean stop leaves no segment beyond the recovery point, so the files were copied here.
+  if (hints.clean && firstOffset > hints.recoveryPoint) return Math.max(recorded, firstOffset)
   if (hints.summary !== undefined) return recorded
   // A log that was never checkpointed has deleted nothing.
   if (hints.recoveryPoint === 0 && !names.includes(LEADER_EPOCH_CHECKPOINT)) return recorded
-  const first = names.find((name) => offsetOfName(name, '.log') !== undefined)
-  const firstOffset = Number.parseInt(first ?? '0', 10)
   // After a clean shutdown, the leader epochs begin where the log did.
   const isShown =
     hints.clean && !names.includes(REMOTE_PART) && firstOffset > (hints.cleanedOffset ?? 0)

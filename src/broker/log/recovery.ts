@@ -131,7 +131,7 @@ class Recovery {
     const isAsSummed = summary?.segments === segmentsChecksum(this.#segments, hints)
     const clean = hints.clean && (await this.#readTail())
     if (!clean) await this.#checkTail()
-    if (!isAsSummed) await this.#checkGaps()
+    if (!isAsSummed || first.baseOffset > logStartOffset) await this.#checkGaps()
     await this.#settleOrphans()
     // If all segments are below the log start, the log is empty and ends there.
     const logEndOffset = Math.max(this.#endOffset, logStartOffset)

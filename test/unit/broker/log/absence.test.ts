@@ -21,7 +21,7 @@ import { append, files, TOPIC_ID, testEnv, topicConfig, until } from './harness.
 const segment = (offset: number) => `/data/t-0/${fileName(offset, '.log')}`
 
 /** A log directory with the offsets 0 to 7 of one partition, two in each segment. */
-async function filled() {
+async function filled(count = 8) {
   const env = testEnv(new SimulatedDisk({ seed: 1 }))
   const { disk } = env
   const open = async (overrides: Record<string, string> = {}) => {
@@ -32,7 +32,7 @@ async function filled() {
     return { logs, log: await logs.create('t', 0, TOPIC_ID, owner) }
   }
   const { logs, log } = await open()
-  for (let offset = 0; offset < 8; offset++) append(log, 'a', NOW_MS + offset)
+  for (let offset = 0; offset < count; offset++) append(log, 'a', NOW_MS + offset)
   await logs.close()
   const cutPower = () => {
     disk.cutPower()
@@ -71,6 +71,19 @@ describe('a missing segment', () => {
     }
     expect(await cut(6)).toEqual([])
     expect(await cut(2)).toEqual([{ from: 3, to: 4 }])
+  })
+
+  it.each([
+    ['a crash', { logStartOffset: 0, damage: [{ from: 0, to: 4 }] }],
+    ['a clean stop', { logStartOffset: 4, damage: [] }],
+  ])('before one that was copied into an empty log, after %s', async (end, expected) => {
+    const copied = (await filled()).disk.readWhole(segment(4))!
+    const { disk, open } = await filled(0)
+    if (end === 'a crash') await disk.remove('/data/.kafka_cleanshutdown')
+    await disk.replaceWhole('/data/t-0/partition.metadata', formatPartitionMetadata(TOPIC_ID))
+    await disk.replaceWhole(segment(4), copied)
+    const { logStartOffset, damage } = (await open()).log
+    expect({ logStartOffset, damage }).toEqual(expected)
   })
 
   it('is no damage if retention has deleted it on a full disk', async () => {
