@@ -30,8 +30,9 @@ export function logStartOf(
   // A clean stop leaves no segment beyond the recovery point, so the files were copied here.
   if (hints.clean && firstOffset > hints.recoveryPoint) return Math.max(recorded, firstOffset)
   if (hints.summary !== undefined) return recorded
-  // A log that was never checkpointed has deleted nothing.
-  if (hints.recoveryPoint === 0 && !names.includes(LEADER_EPOCH_CHECKPOINT)) return recorded
+  // A log that was never checkpointed has deleted nothing, unless a restore has left it.
+  const isNew = !names.includes(LEADER_EPOCH_CHECKPOINT) && !names.includes(REMOTE_PART)
+  if (hints.recoveryPoint === 0 && isNew) return recorded
   // After a clean shutdown, the leader epochs begin where the log did.
   const isShown =
     hints.clean && !names.includes(REMOTE_PART) && firstOffset > (hints.cleanedOffset ?? 0)

@@ -1,4 +1,6 @@
+import { dirname } from 'node:path'
 import { describe, expect, it } from 'vitest'
+import { CHECKPOINTS, SUMMARIES } from '../../../../src/broker/log/checkpoints.ts'
 import { REMOTE_PART } from '../../../../src/broker/log/remote-part.ts'
 import { PAGE_ENTRIES } from '../../../../src/broker/tiered/entry-tree.ts'
 import { manifestKey } from '../../../../src/broker/tiered/object-keys.ts'
@@ -25,7 +27,7 @@ async function restartWithout(cluster: TieredCluster, name: string, meanwhile: (
   const path = cluster.replica(1).log.directory + name
   await cluster.finish(cluster.node(1).stop(), 'a stop')
   await cluster.finish(cluster.node(1).disk.remove(path), 'the loss')
-  meanwhile()
+  await meanwhile()
   await cluster.restart(1)
 }
 
@@ -54,7 +56,15 @@ describe('a manifest is rebuilt', () => {
   it('without the segments of the log that a lost disk had, which stay', async () => {
     const { cluster, key, segments } = await filled()
     cluster.bucket.outage = 'fail'
-    await restartWithout(cluster, '', () => cluster.bucket.remove(key))
+    // With its checkpoints, the directory would know that the offsets were taken.
+    const { disk } = cluster.node(1)
+    const directory = dirname(cluster.replica(1).log.directory)
+    await restartWithout(cluster, '', async () => {
+      cluster.bucket.remove(key)
+      for (const name of [...CHECKPOINTS, SUMMARIES]) {
+        await cluster.finish(disk.remove(`${directory}/${name}`), 'the loss')
+      }
+    })
     await cluster.write(13, 'b')
     // The epoch is the same, so only their batches tell the two logs apart.
     await cluster.finish(cluster.node(1).stop(), 'a stop')
