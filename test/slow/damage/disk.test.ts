@@ -87,7 +87,9 @@ async function withNode<Result>(
 
 function newHome({ bucket }: State): string {
   const home = join(folder, `run-${runs++}`)
-  cpSync(bucket, join(home, 'bucket'), { recursive: true })
+  // On a copy of its disk, a killed node would wait for its own lease to run out.
+  const filter = (path: string) => !basename(path).startsWith('lease-')
+  cpSync(bucket, join(home, 'bucket'), { recursive: true, filter })
   return home
 }
 
