@@ -15,7 +15,9 @@ import { HoldingProxy } from './holding-proxy.ts'
 
 /** Transactions that must be committed during each fault. */
 const STEP = 5
-const TIERED = 'remote.storage.enable=true,segment.ms=300,local.retention.ms=1'
+const TIERED = 'remote.storage.enable=true,segment.ms=1000,local.retention.ms=1'
+/** After an outage, each segment is uploaded, and then checked by three replicas. */
+const CATCH_UP_MS = 180_000
 
 /** Partition 0 of the writer's topic. */
 class Observed {
@@ -57,7 +59,8 @@ class Observed {
   async tiers(why: string): Promise<number> {
     await this.commits(why)
     const end = await this.offset('latest')
-    await until(`uploads ${why}`, async () => (await this.offset('earliest-local')) >= end)
+    const isTiered = async () => (await this.offset('earliest-local')) >= end
+    await until(`uploads ${why}`, isTiered, CATCH_UP_MS)
     assert.equal(await this.offset('earliest'), 0)
     return end
   }
@@ -74,6 +77,8 @@ export async function tierThroughFaults(seaweed: Seaweed): Promise<void> {
     ...seaweed.settingsFor('faults'),
     'ottla.remote.storage.endpoint': await proxy.listen(),
     'auto.leader.rebalance.enable': 'false',
+    // A stop waits this long for a bucket that hangs, while the writer's segments pile up.
+    'ottla.remote.stop.timeout.ms': '2000',
   })
   const writer = new JavaWriter(cluster.address, 5_000)
   const partition = new Observed(cluster, writer)
