@@ -170,7 +170,7 @@ async function verify(
   }
   await out.line(sum.toString())
   if (sum.hasBucket)
-    await out.line('The bucket was not read. To check it: ottla restore URL --dry-run')
+    await out.line('The bucket was not read. ottla restore URL --dry-run finds missing objects.')
   if (sum.rebuildable > 0) await out.line('ottla logs repair rebuilds the damaged files')
   return sum.isGood ? 0 : 1
 }
