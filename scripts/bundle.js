@@ -261,7 +261,7 @@ const ON_DEMAND = {
   services: 'src/launch/service-host.ts',
   mirror: 'src/launch/mirror-host.ts',
   validator: 'src/launch/validator-host.ts',
-  'schema-worker': 'src/services/registry/worker.ts',
+  'schema-worker': 'src/services/schemas/worker.ts',
   'sql-worker': 'src/launch/sql-worker.ts',
   'connect-worker': 'src/launch/connect-worker.ts',
   ...Object.fromEntries(OF_TESTS.map((name) => [name, `src/embed/records/${name}.ts`])),

@@ -16,9 +16,9 @@ import {
 import { protoCamelCase } from '@bufbuild/protobuf/reflect'
 import * as wkt from '@bufbuild/protobuf/wkt'
 import fc from 'fast-check'
-import { protoTokens } from '../../src/services/registry/formats/proto-text.ts'
-import { protobuf } from '../../src/services/registry/formats/protobuf.ts'
-import { type ProtoFiles, protoFiles } from '../../test/unit/services/registry/proto-files.ts'
+import { protoTokens } from '../../src/services/schemas/formats/proto-text.ts'
+import { protobuf } from '../../src/services/schemas/formats/protobuf.ts'
+import { type ProtoFiles, protoFiles } from '../../test/unit/services/schemas/proto-files.ts'
 import { check, print } from '../runner/check.ts'
 import { protoc } from '../runner/toolchains.ts'
 

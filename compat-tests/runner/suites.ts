@@ -940,7 +940,7 @@ export const suites: readonly Suite[] = [
   },
   {
     name: 'avro',
-    guards: 'Avro in src/services/registry/formats',
+    guards: 'Avro in src/services/schemas/formats',
     what: "the Schema Registry's verdicts beside those of Avro for Java",
     limitMs: minutes(10),
     lane: 'busy',
@@ -954,7 +954,7 @@ export const suites: readonly Suite[] = [
   },
   {
     name: 'protoc',
-    guards: 'Protobuf in src/services/registry/formats',
+    guards: 'Protobuf in src/services/schemas/formats',
     what: "the Schema Registry's descriptors beside those of protoc",
     limitMs: minutes(10),
     lane: 'busy',

@@ -1,8 +1,8 @@
 import { startWorker } from '../env/node/worker-process.ts'
 import { Registry } from '../services/registry/registry.ts'
-import type { Schema, StoredSchema } from '../services/registry/schema.ts'
-import { SchemaCache } from '../services/registry/schema-cache.ts'
-import { SchemaWorkers } from '../services/registry/schema-workers.ts'
+import type { Schema, StoredSchema } from '../services/schemas/schema.ts'
+import { SchemaCache } from '../services/schemas/schema-cache.ts'
+import { SchemaWorkers } from '../services/schemas/schema-workers.ts'
 import { clientInProcess, type NodesInProcess } from './client-in-process.ts'
 
 /** Registers one schema by the rules of a registry, whether or not one runs. */

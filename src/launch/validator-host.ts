@@ -1,7 +1,7 @@
 import type { StartSchemaValidator } from '../broker/replica/schema-checks.ts'
 import { KafkaClient } from '../client/kafka-client.ts'
 import { startWorker } from '../env/node/worker-process.ts'
-import { BatchValidator } from '../services/registry/validation/batch-validator.ts'
+import { BatchValidator } from '../services/schemas/validation/batch-validator.ts'
 import { nodeClientOptions } from './node-client.ts'
 
 /** Starts the check of schemas for a broker, with a client of its cluster that may do everything. */

@@ -8,7 +8,7 @@ import { KafkaClient } from '../client/kafka-client.ts'
 import type { Clock, Env } from '../env/env.ts'
 import { authenticate, type SaltPassword } from '../security/sasl/sasl-client.ts'
 import { saltedPassword } from '../security/sasl/scram.ts'
-import { Targets } from '../services/push/webhooks/targets.ts'
+import { Targets } from '../security/targets.ts'
 import { refusal } from './problems.ts'
 
 /**

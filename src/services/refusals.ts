@@ -4,7 +4,7 @@ import { UnknownOutcome } from '../client/publisher.ts'
 import { ConflictError } from '../client/refused-records.ts'
 import { NetworkError } from '../env/env.ts'
 import { HttpError } from '../http/http-error.ts'
-import { RegistryError } from './registry/registry-error.ts'
+import { RegistryError } from './schemas/registry-error.ts'
 
 const CODES_BY_STATUS: readonly (readonly [number, readonly number[]])[] = [
   [

@@ -28,10 +28,20 @@ const layersIn = {
     ['quorum', 'coordinator', 'quota', 'tiered'],
     ['log', 'metadata', 'peer'],
   ],
+  'src/services': [
+    ['console'],
+    ['registry', 'connect', 'sql', 'webhooks'],
+    ['jobs', 'push', 'analysis', 'input'],
+    ['.'],
+    ['schemas'],
+    ['state'],
+  ],
 }
 
 /** Imports that are forbidden, although they go to a lower layer. */
 const forbidden = {
+  gateways: ['services/console', 'services/connect', 'services/sql'],
+  mirror: ['services/console', 'services/connect', 'services/sql'],
   'broker/log': ['wire'],
   'broker/group': ['wire', 'records', 'broker/log', 'broker/peer'],
   'broker/txn': ['wire', 'records', 'broker/log', 'broker/peer'],
@@ -86,7 +96,7 @@ describe('layers', () => {
     })
   })
 
-  it('modules of the broker do not reach past their neighbours', () => {
+  it('modules do not reach past their neighbours', () => {
     const found = offences((from, to) =>
       Object.entries(forbidden).some(
         ([module, others]) =>

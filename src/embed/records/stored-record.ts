@@ -1,4 +1,4 @@
-import { schemaIdOf } from '../../services/registry/wire-format.ts'
+import { schemaIdOf } from '../../services/schemas/wire-format.ts'
 import type { StoredRecord } from '../contract.ts'
 import { checkingCalls, STORED_RECORD } from '../signatures.ts'
 import type { RecordFields } from './record-reader.ts'

@@ -1,7 +1,7 @@
 import { ErrorCode } from '#protocol'
 import { isInternalTopic } from '../../config/internal-topics.ts'
 import type { ControllableClock } from '../../env/controllable/clock.ts'
-import { schemaIdOf } from '../../services/registry/wire-format.ts'
+import { schemaIdOf } from '../../services/schemas/wire-format.ts'
 import type { ClusterView } from '../cluster-view.ts'
 import type {
   HistoryOptions,

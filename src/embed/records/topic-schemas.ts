@@ -1,5 +1,5 @@
 import { errorText } from '../../base/error-text.ts'
-import type { Schema, StoredSchema } from '../../services/registry/schema.ts'
+import type { Schema, StoredSchema } from '../../services/schemas/schema.ts'
 import type { ClusterView } from '../cluster-view.ts'
 import type { RecordSchema } from '../contract.ts'
 import { nodesInProcess } from '../nodes-in-process.ts'

@@ -1,7 +1,7 @@
 import { inChunks } from '../../base/in-chunks.ts'
 import type { ReceivedRecord } from '../../client/received-records.ts'
 import type { TimeBudget } from '../../env/time-budget.ts'
-import { DATA_START, schemaIdOf } from '../registry/wire-format.ts'
+import { DATA_START, schemaIdOf } from '../schemas/wire-format.ts'
 import { CodecSavings } from './codec-savings.ts'
 import { FieldShares } from './field-shares.ts'
 import { KeyCounts, type KeyState } from './key-counts.ts'

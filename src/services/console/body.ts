@@ -1,5 +1,5 @@
+import { isObject, type Json, type JsonObject, parsedJson } from '../../base/json/json.ts'
 import { HttpError } from '../../http/http-error.ts'
-import { isObject, type Json, type JsonObject, parsedJson } from '../registry/json.ts'
 
 const MAX_INT32 = 2 ** 31 - 1
 

@@ -1,6 +1,7 @@
 import { createHash } from 'node:crypto'
 import { ErrorCode } from '#protocol'
 import { getOrMake } from '../../base/get-or-make.ts'
+import { isObject, parsedJson } from '../../base/json/json.ts'
 import { BrokerError } from '../../client/broker-error.ts'
 import { KafkaClient } from '../../client/kafka-client.ts'
 import { Publisher } from '../../client/publisher.ts'
@@ -10,7 +11,6 @@ import { Operation } from '../../security/acls/acl.ts'
 import { type Principal, user } from '../../security/principal.ts'
 import { credentialsIn } from '../../security/sasl/http-login.ts'
 import type { SaslCredentials } from '../../security/sasl/sasl-client.ts'
-import { isObject, parsedJson } from '../registry/json.ts'
 
 export interface ClusterLogin {
   readonly principal: Principal

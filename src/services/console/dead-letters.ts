@@ -1,7 +1,7 @@
 import type { ReceivedRecord } from '../../client/received-records.ts'
 import type { Position } from '../../client/topic-partition.ts'
-import { NAME_PATTERN } from '../push/webhooks/settings.ts'
-import { GROUP_PREFIX } from '../push/webhooks/subscription.ts'
+import { NAME_PATTERN } from '../webhooks/settings.ts'
+import { GROUP_PREFIX } from '../webhooks/subscription.ts'
 
 /** Begins the headers that a share group adds to a dead letter (KIP-1191). */
 const HEADER = '__dlq.errors.'

@@ -1,6 +1,3 @@
-import type { ReceivedRecord } from '../../client/received-records.ts'
-import type { Decoded } from '../../client/record-json.ts'
-import { HttpError } from '../../http/http-error.ts'
 import {
   type ExactJson,
   exactText,
@@ -9,7 +6,10 @@ import {
   MAX_NUMBER_LENGTH,
   member,
   parseExactJson,
-} from '../registry/formats/exact-json.ts'
+} from '../../base/json/exact-json.ts'
+import type { ReceivedRecord } from '../../client/received-records.ts'
+import type { Decoded } from '../../client/record-json.ts'
+import { HttpError } from '../../http/http-error.ts'
 
 export type Condition = (fields: RecordFields) => boolean
 

@@ -1,5 +1,5 @@
 import type { ReceivedRecord } from '../../client/received-records.ts'
-import { DATA_START, schemaIdOf } from '../registry/wire-format.ts'
+import { DATA_START, schemaIdOf } from '../schemas/wire-format.ts'
 import type { FieldData, RecordData } from './data.ts'
 import { originOf } from './dead-letters.ts'
 

@@ -5,7 +5,7 @@ import { HttpError } from '../../http/http-error.ts'
 import { InputError } from '../input/input-error.ts'
 import { KEY_ENCODINGS, keyBytesOf } from '../input/key-encodings.ts'
 import { keyAsJson } from '../input/key-field.ts'
-import { UnfitValue } from '../registry/schema-encoder.ts'
+import { UnfitValue } from '../schemas/schema-encoder.ts'
 import type { KeyData } from './data.ts'
 import { shown } from './records.ts'
 import {

@@ -1,4 +1,4 @@
-import type { StoredSchema } from '../registry/schema.ts'
+import type { StoredSchema } from '../schemas/schema.ts'
 import type { SchemaData, SubjectData, SubjectDetails } from './data.ts'
 import { authorizeSchemas, type ConsoleRequest, numberIn } from './request.ts'
 

@@ -2,7 +2,7 @@ import type { Published, RecordToPublish } from '../../client/publisher.ts'
 import type { Position } from '../../client/topic-partition.ts'
 import { HttpError } from '../../http/http-error.ts'
 import type { RecordToBuild } from '../../records/build.ts'
-import { UnfitValue } from '../registry/schema-encoder.ts'
+import { UnfitValue } from '../schemas/schema-encoder.ts'
 import { recordIn } from './records.ts'
 import {
   type ActionRequest,

@@ -1,5 +1,5 @@
+import { withoutLayout } from '../../base/json/json.ts'
 import { atOnce, endsStep, STEP_LENGTH, type Steps } from '../../base/steps.ts'
-import { withoutLayout } from '../registry/json.ts'
 import { InputError } from './input-error.ts'
 
 /**

@@ -1,5 +1,5 @@
+import { isObject, type Json, type JsonObject, parsedJson } from '../../base/json/json.ts'
 import type { Principal } from '../../security/principal.ts'
-import { isObject, type Json, type JsonObject, parsedJson } from '../registry/json.ts'
 import type { Resources } from './rights.ts'
 
 /** Work that the cluster keeps running. docs/reference/query-format.md has its stored form. */

@@ -15,7 +15,7 @@ import {
 import { RelayedDial } from './relayed-dial.ts'
 
 /** What a task gets in the process of its worker. */
-export interface Workplace<Types extends JobTypes> {
+export interface WorkerContext<Types extends JobTypes> {
   /** It may do more than the user, so the task must keep to the topics of its `Rights`. */
   readonly client: KafkaClient
   /** Aborted when the task shall end in order. */
@@ -32,7 +32,7 @@ export interface Workplace<Types extends JobTypes> {
 /** Rejects with `JobError`; any other error counts as `unavailable`. */
 export type Work<Types extends JobTypes> = (
   task: Types['task'],
-  workplace: Workplace<Types>,
+  context: WorkerContext<Types>,
 ) => Promise<Types['result']>
 
 const REQUEST_TIMEOUT_MS = 30_000

@@ -5,9 +5,9 @@ import type { Timer } from '../../env/env.ts'
 import { within } from '../../env/pause.ts'
 import { ANYBODY } from '../../http/listener-security.ts'
 import type { ServiceContext } from '../service.ts'
-import { Chores } from './chores.ts'
+import { BackgroundTasks } from '../state/background-tasks.ts'
+import { HANDOVER_MS, NodeGroup } from '../state/node-group.ts'
 import { isActive, type Job, RENEWAL_MS, type Status } from './job.ts'
-import { HANDOVER_MS, Roster } from './roster.ts'
 import { type JobKind, Runner, type RunnerOptions } from './runner.ts'
 import type { JobStore } from './store.ts'
 
@@ -21,12 +21,12 @@ export class Supervisor {
   readonly #options: RunnerOptions
   readonly #store: JobStore
   readonly #publisher: Publisher
-  readonly #chores: Chores
+  readonly #background: BackgroundTasks
   /** Without other nodes, all jobs are its own and all changes pass through it. */
   readonly #isAlone: boolean
   /** By the ids of the jobs. */
   readonly #runners = new Map<string, Runner>()
-  #roster: Roster | undefined
+  #nodeGroup: NodeGroup | undefined
   #timer: Timer | undefined
   #isClosed = false
 
@@ -44,7 +44,7 @@ export class Supervisor {
     }
     this.#store = store
     this.#publisher = new Publisher(client)
-    this.#chores = new Chores(clock, env.logger)
+    this.#background = new BackgroundTasks(clock, env.logger)
     this.#isAlone = !isStandalone && isAlone(config)
     this.#tick()
   }
@@ -72,8 +72,8 @@ export class Supervisor {
     const shared = all.filter(({ creator }) => (creator === null) === isStandalone)
     const takesPart = shared.length > 0 && kind.whyUnable() === undefined
     if (!takesPart) void this.#leave()
-    else if (!this.#isAlone) this.#roster ??= this.#join()
-    const owns = ({ id }: Job) => this.#isAlone || this.#roster?.owns(id) === true
+    else if (!this.#isAlone) this.#nodeGroup ??= this.#join()
+    const owns = ({ id }: Job) => this.#isAlone || this.#nodeGroup?.owns(id) === true
     this.#assign(takesPart ? shared.filter(owns) : [])
     this.#storeStatuses()
   }
@@ -102,9 +102,11 @@ export class Supervisor {
     const { plural } = this.#options.kind
     this.#timer?.cancel()
     this.#timer = undefined
-    this.#chore(`read the ${plural}`, () => this.#store.catchUp().then(() => this.reconcile()))
-    const roster = this.#roster
-    if (roster !== undefined) this.#chore('look for nodes', () => roster.refresh())
+    this.#inBackground(`read the ${plural}`, () =>
+      this.#store.catchUp().then(() => this.reconcile()),
+    )
+    const nodeGroup = this.#nodeGroup
+    if (nodeGroup !== undefined) this.#inBackground('look for nodes', () => nodeGroup.refresh())
     // Also while the topic has no leader.
     this.reconcile()
   }
@@ -123,7 +125,7 @@ export class Supervisor {
     }
     const isOver = ({ job, isIdle }: Runner) => job.wanted === 'deleted' && isIdle
     const deleted = [...this.#runners.values()].filter(isOver).map(({ job }) => job)
-    if (deleted.length > 0) this.#chore('remove deleted jobs', () => this.#remove(deleted))
+    if (deleted.length > 0) this.#inBackground('remove deleted jobs', () => this.#remove(deleted))
   }
 
   /** One that fails does not hold up the others. */
@@ -142,13 +144,13 @@ export class Supervisor {
       ([job, status]) => job.wanted !== 'deleted' && isDue(status, this.#store.statusOf(job)),
     )
     if (due.length === 0) return
-    this.#chore('store statuses', () => this.#store.storeStatuses(this.#publisher, due))
+    this.#inBackground('store statuses', () => this.#store.storeStatuses(this.#publisher, due))
   }
 
-  #join(): Roster {
+  #join(): NodeGroup {
     const { kind, client, logger, node } = this.#options
     const { config, isStandalone = false } = this.#context
-    return new Roster({
+    return new NodeGroup({
       client,
       logger,
       group: `ottla-${kind.plural}${isStandalone ? '-standalone' : ''}`,
@@ -161,13 +163,13 @@ export class Supervisor {
   }
 
   async #leave(): Promise<void> {
-    const roster = this.#roster
-    this.#roster = undefined
-    await roster?.close()
+    const nodeGroup = this.#nodeGroup
+    this.#nodeGroup = undefined
+    await nodeGroup?.close()
   }
 
-  #chore(name: string, run: () => Promise<void>): void {
-    void this.#chores.begin(name, run)
+  #inBackground(name: string, run: () => Promise<void>): void {
+    void this.#background.begin(name, run)
   }
 }
 

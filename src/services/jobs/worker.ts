@@ -7,7 +7,7 @@ import {
   type JobProcessOptions,
   startJobProcess,
 } from '../../env/node/job-process.ts'
-import { Chores } from './chores.ts'
+import { BackgroundTasks } from '../state/background-tasks.ts'
 import {
   type Failure,
   HEARTBEAT_MS,
@@ -49,7 +49,7 @@ export class Worker<Types extends JobTypes> {
   readonly #options: WorkerOptions<Types>
   readonly #child: JobProcess
   readonly #relay: Relay
-  readonly #chores: Chores
+  readonly #background: BackgroundTasks
   #outcome: { readonly result: Types['result'] } | { readonly failure: Failure } | undefined
   #missedHeartbeats = 0
   #watch: Timer | undefined
@@ -58,7 +58,7 @@ export class Worker<Types extends JobTypes> {
   constructor(options: WorkerOptions<Types>) {
     const { script, title, task, client, rights, maxMemoryBytes, variables, isLean } = options
     this.#options = options
-    this.#chores = new Chores(client.world.clock, options.logger)
+    this.#background = new BackgroundTasks(client.world.clock, options.logger)
     this.#relay = new Relay(client, rights.user, (message) => {
       if (!rights.areFew || this.#isAllowed()) this.#tell(message)
     })
@@ -151,7 +151,7 @@ export class Worker<Types extends JobTypes> {
 
   #watchLater(): void {
     this.#watch = this.#options.client.world.clock.after(HEARTBEAT_MS, () => {
-      void this.#chores.begin('look for fenced brokers', () => this.#relay.dropFenced())
+      void this.#background.begin('look for fenced brokers', () => this.#relay.dropFenced())
       if (++this.#missedHeartbeats < MAX_MISSED_HEARTBEATS) return this.#watchLater()
       const seconds = (MAX_MISSED_HEARTBEATS * HEARTBEAT_MS) / 1_000
       this.kill({ kind: 'unavailable', message: `the worker did not answer for ${seconds} s` })

@@ -1,10 +1,10 @@
 import { getOrMake } from '../../base/get-or-make.ts'
-import { propertyOf } from './contract.ts'
-import { schemaNotFound, subjectNotFound, versionNotFound } from './registry-error.ts'
-import type { StoredSchema, VersionName } from './schema.ts'
-import type { SchemaLog } from './schema-log.ts'
-import type { StoredSchemas } from './stored-schemas.ts'
-import { contextOf, DEFAULT_CONTEXT, hasPrefix } from './subjects.ts'
+import { propertyOf } from '../schemas/contract.ts'
+import { schemaNotFound, subjectNotFound, versionNotFound } from '../schemas/registry-error.ts'
+import type { StoredSchema, VersionName } from '../schemas/schema.ts'
+import type { SchemaLog } from '../schemas/schema-log.ts'
+import type { StoredSchemas } from '../schemas/stored-schemas.ts'
+import { contextOf, DEFAULT_CONTEXT, hasPrefix } from '../schemas/subjects.ts'
 
 export interface SchemaSearch {
   readonly prefix: string

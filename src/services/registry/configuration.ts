@@ -1,17 +1,23 @@
-import type { JsonObject } from './json.ts'
-import type { CompatibilityLevel } from './levels.ts'
-import { RegistryError, RegistryErrorCode, subjectNotFound } from './registry-error.ts'
-import type { SchemaLog } from './schema-log.ts'
-import { modeRecord, settingsRecord } from './schema-records.ts'
+import type { JsonObject } from '../../base/json/json.ts'
+import type { CompatibilityLevel } from '../schemas/levels.ts'
+import { RegistryError, RegistryErrorCode, subjectNotFound } from '../schemas/registry-error.ts'
+import type { SchemaLog } from '../schemas/schema-log.ts'
+import { modeRecord, settingsRecord } from '../schemas/schema-records.ts'
 import {
   changedSettings,
   type Mode,
   type Settings,
   type SettingsInForce,
   settingsInForce,
-} from './settings.ts'
-import type { StoredSchemas } from './stored-schemas.ts'
-import { contextOf, DEFAULT_CONTEXT, GLOBAL_CONTEXT, mustBeValidScope, nameOf } from './subjects.ts'
+} from '../schemas/settings.ts'
+import type { StoredSchemas } from '../schemas/stored-schemas.ts'
+import {
+  contextOf,
+  DEFAULT_CONTEXT,
+  GLOBAL_CONTEXT,
+  mustBeValidScope,
+  nameOf,
+} from '../schemas/subjects.ts'
 
 export interface ConfigurationOptions {
   readonly log: SchemaLog

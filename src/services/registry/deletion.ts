@@ -1,12 +1,11 @@
-import type { Configuration } from './configuration.ts'
 import {
   RegistryError,
   RegistryErrorCode,
   subjectNotFound,
   versionNotFound,
-} from './registry-error.ts'
-import type { StoredSchema, VersionName } from './schema.ts'
-import type { KeyAndValue, SchemaLog } from './schema-log.ts'
+} from '../schemas/registry-error.ts'
+import type { StoredSchema, VersionName } from '../schemas/schema.ts'
+import type { KeyAndValue, SchemaLog } from '../schemas/schema-log.ts'
 import {
   contextRecord,
   deleteSubjectRecord,
@@ -14,9 +13,10 @@ import {
   schemaRecord,
   schemaTombstone,
   settingsRecord,
-} from './schema-records.ts'
-import type { StoredSchemas } from './stored-schemas.ts'
-import { contextName, DEFAULT_CONTEXT, nameOf } from './subjects.ts'
+} from '../schemas/schema-records.ts'
+import type { StoredSchemas } from '../schemas/stored-schemas.ts'
+import { contextName, DEFAULT_CONTEXT, nameOf } from '../schemas/subjects.ts'
+import type { Configuration } from './configuration.ts'
 
 /** Deletes versions and subjects, first softly and then permanently, and empty contexts. */
 export class Deletion {

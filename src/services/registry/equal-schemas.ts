@@ -1,13 +1,13 @@
 import type { Clock } from '../../env/env.ts'
 import { within } from '../../env/pause.ts'
 import { TimeBudget } from '../../env/time-budget.ts'
-import type { Scope } from './content-index.ts'
-import { isSameContract } from './contract.ts'
-import { RegistryError } from './registry-error.ts'
-import { isDescriptor, type Schema, type StoredSchema } from './schema.ts'
-import type { Description } from './schema-jobs.ts'
-import type { Asking, SchemaWork } from './schema-work.ts'
-import type { StoredSchemas } from './stored-schemas.ts'
+import type { Scope } from '../schemas/content-index.ts'
+import { isSameContract } from '../schemas/contract.ts'
+import { RegistryError } from '../schemas/registry-error.ts'
+import { isDescriptor, type Schema, type StoredSchema } from '../schemas/schema.ts'
+import type { Description } from '../schemas/schema-jobs.ts'
+import type { Asking, SchemaWork } from '../schemas/schema-work.ts'
+import type { StoredSchemas } from '../schemas/stored-schemas.ts'
 
 /** A schema as a client has written it, and what it amounts to. */
 export interface Sought {

@@ -1,10 +1,10 @@
-import { metadataIn, ruleSetIn } from './contract.ts'
-import { SCHEMA_TYPES } from './formats/format.ts'
-import type { JsonObject } from './json.ts'
+import type { JsonObject } from '../../base/json/json.ts'
+import { metadataIn, ruleSetIn } from '../schemas/contract.ts'
+import { SCHEMA_TYPES } from '../schemas/formats/format.ts'
+import { notSupported, RegistryError, RegistryErrorCode } from '../schemas/registry-error.ts'
+import { MAX_NUMBER, type Schema, type StoredSchema, type VersionName } from '../schemas/schema.ts'
+import { oneOf, referencesIn } from '../schemas/schema-records.ts'
 import type { NewSchema } from './registration.ts'
-import { notSupported, RegistryError, RegistryErrorCode } from './registry-error.ts'
-import { MAX_NUMBER, type Schema, type StoredSchema, type VersionName } from './schema.ts'
-import { oneOf, referencesIn } from './schema-records.ts'
 
 /** They edit the tags inside a schema. */
 const UNSUPPORTED_FIELDS = ['schemaTagsToAdd', 'schemaTagsToRemove', 'propagateSchemaTags']

@@ -1,9 +1,7 @@
 import { ErrorCode } from '#protocol'
 import { BrokerError } from '../../client/broker-error.ts'
-import type { Configuration } from './configuration.ts'
-import { type Contract, mergedContracts, numbered, propertyOf } from './contract.ts'
-import type { EqualSchemas, Sought } from './equal-schemas.ts'
-import { comparedAt } from './levels.ts'
+import { type Contract, mergedContracts, numbered, propertyOf } from '../schemas/contract.ts'
+import { comparedAt } from '../schemas/levels.ts'
 import {
   invalidSchema,
   RegistryError,
@@ -11,14 +9,22 @@ import {
   schemaNotFound,
   subjectNotFound,
   versionNotFound,
-} from './registry-error.ts'
-import { guidOf, MAX_NUMBER, type Schema, type StoredSchema, type VersionName } from './schema.ts'
-import type { Decision, SchemaLog } from './schema-log.ts'
-import { contextRecord, schemaRecord } from './schema-records.ts'
-import type { Asking, SchemaWork } from './schema-work.ts'
-import { tooMany, WORKER_LIMITS } from './schema-workers.ts'
-import type { StoredSchemas } from './stored-schemas.ts'
-import { contextOf, mustBeValidSubject } from './subjects.ts'
+} from '../schemas/registry-error.ts'
+import {
+  guidOf,
+  MAX_NUMBER,
+  type Schema,
+  type StoredSchema,
+  type VersionName,
+} from '../schemas/schema.ts'
+import type { Decision, SchemaLog } from '../schemas/schema-log.ts'
+import { contextRecord, schemaRecord } from '../schemas/schema-records.ts'
+import type { Asking, SchemaWork } from '../schemas/schema-work.ts'
+import { tooMany, WORKER_LIMITS } from '../schemas/schema-workers.ts'
+import type { StoredSchemas } from '../schemas/stored-schemas.ts'
+import { contextOf, mustBeValidSubject } from '../schemas/subjects.ts'
+import type { Configuration } from './configuration.ts'
+import type { EqualSchemas, Sought } from './equal-schemas.ts'
 
 export interface RegistrationParts {
   readonly log: SchemaLog

@@ -1,7 +1,14 @@
+import type { JsonObject } from '../../base/json/json.ts'
 import { HttpError } from '../../http/http-error.ts'
 import type { PathParameters, Route } from '../../http/router.ts'
-import { hasRuleOfType } from './contract.ts'
-import { SCHEMA_TYPES } from './formats/format.ts'
+import { hasRuleOfType } from '../schemas/contract.ts'
+import { SCHEMA_TYPES } from '../schemas/formats/format.ts'
+import { notSupported, RegistryError, RegistryErrorCode } from '../schemas/registry-error.ts'
+import { isDescriptor, type Schema, type StoredSchema } from '../schemas/schema.ts'
+import { oneOf } from '../schemas/schema-records.ts'
+import type { Asking } from '../schemas/schema-work.ts'
+import { MODES } from '../schemas/settings.ts'
+import { ANY_CONTEXT, contextName, contextOf, nameOf, qualified } from '../schemas/subjects.ts'
 import {
   isSet,
   newSchemaIn,
@@ -11,14 +18,7 @@ import {
   versionFields,
   versionNamed,
 } from './http-fields.ts'
-import type { JsonObject } from './json.ts'
 import type { Registry } from './registry.ts'
-import { notSupported, RegistryError, RegistryErrorCode } from './registry-error.ts'
-import { isDescriptor, type Schema, type StoredSchema } from './schema.ts'
-import { oneOf } from './schema-records.ts'
-import type { Asking } from './schema-work.ts'
-import { MODES } from './settings.ts'
-import { ANY_CONTEXT, contextName, contextOf, nameOf, qualified } from './subjects.ts'
 
 export interface RegistryFacts {
   readonly clusterId: () => Promise<string>

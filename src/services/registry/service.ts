@@ -3,13 +3,13 @@ import { version } from '../../base/version.ts'
 import { SCHEMAS_LOST } from '../../config/own-topics.ts'
 import { openHttpPort } from '../../http/http-port.ts'
 import { allowedBy } from '../../http/origin-guard.ts'
+import { SchemaLog } from '../schemas/schema-log.ts'
+import { SchemaWorkers } from '../schemas/schema-workers.ts'
+import { StoredSchemas } from '../schemas/stored-schemas.ts'
 import type { StartService } from '../service.ts'
 import { correctAndTell } from '../state/review.ts'
 import { registryApi } from './http-api.ts'
 import { Registry } from './registry.ts'
-import { SchemaLog } from './schema-log.ts'
-import { SchemaWorkers } from './schema-workers.ts'
-import { StoredSchemas } from './stored-schemas.ts'
 
 /** A Schema Registry over HTTP, which keeps its schemas in a topic. */
 export const start: StartService = async (context) => {

@@ -1,8 +1,8 @@
+import { isObject, type Json, type JsonObject } from '../../base/json/json.ts'
 import type { EndUser } from '../../http/listener-security.ts'
 import { Operation, ResourceType } from '../../security/acls/acl.ts'
 import { printPrincipal } from '../../security/principal.ts'
 import type { JobDescription } from '../jobs/description.ts'
-import { isObject, type Json, type JsonObject } from '../registry/json.ts'
 import type { Metric } from '../service.ts'
 import type { Counts, QueryData } from './data.ts'
 

@@ -1,3 +1,4 @@
+import { isObject, type JsonObject, parsedJson } from '../../base/json/json.ts'
 import type { HttpRequest } from '../../env/env.ts'
 import { HttpError } from '../../http/http-error.ts'
 import { clientName, type EndUser } from '../../http/listener-security.ts'
@@ -5,7 +6,6 @@ import { readText } from '../../http/request-body.ts'
 import { ANONYMOUS, printPrincipal } from '../../security/principal.ts'
 import { type Failure, JobError } from '../jobs/messages.ts'
 import { refusalFor } from '../refusals.ts'
-import { isObject, type JsonObject, parsedJson } from '../registry/json.ts'
 import type { ErrorData } from './data.ts'
 import { duckDbProblem } from './engine/duckdb.ts'
 

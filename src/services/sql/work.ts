@@ -1,7 +1,7 @@
 import { ErrorCode } from '#protocol'
 import { BrokerError } from '../../client/broker-error.ts'
 import { JobError } from '../jobs/messages.ts'
-import type { Workplace } from '../jobs/serve-parent.ts'
+import type { WorkerContext } from '../jobs/serve-parent.ts'
 import { ask } from './adhoc/ask.ts'
 import { checkScript } from './continuous/check.ts'
 import { QueryError, QueryFencedError, type QueryStatus } from './continuous/contract.ts'
@@ -13,7 +13,7 @@ import { type SchemaFinder, schemasInCluster } from './topics/schema-finder.ts'
 
 type Doing<Name extends keyof Tasks> = (
   task: Task<Name>,
-  workplace: Workplace<TypesOf<Name>>,
+  context: WorkerContext<TypesOf<Name>>,
 ) => Promise<Tasks[Name]['result']>
 
 /** More would take the cores from the broker. */
@@ -95,10 +95,10 @@ const DOINGS: { readonly [Name in keyof Tasks]: Doing<Name> } = {
 
 /** Does a task in the process of a worker. Rejects with `JobError` for what its user can mend. */
 export function work<Name extends keyof Tasks>(
-  ...[task, workplace]: Parameters<Doing<Name>>
+  ...[task, context]: Parameters<Doing<Name>>
 ): Promise<Tasks[Name]['result']> {
   const doing: Doing<Name> = DOINGS[task.name]
-  return doing(task, workplace).catch((error: unknown) => {
+  return doing(task, context).catch((error: unknown) => {
     throw jobErrorOf(error) ?? error
   })
 }

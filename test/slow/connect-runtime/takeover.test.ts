@@ -1,7 +1,7 @@
 import { spawn } from 'node:child_process'
 import { expect, it, onTestFinished, vi } from 'vitest'
 import { startBroker } from '../../../src/embed/index.ts'
-import { ownerOf } from '../../../src/services/jobs/roster.ts'
+import { ownerOf } from '../../../src/services/state/node-group.ts'
 import { isAlive } from '../is-alive.ts'
 import { connectNode } from './node.ts'
 import { bundled, caller, numbersIn, upTo, workerScript } from './rig.ts'

@@ -1,10 +1,6 @@
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
-import {
-  JsonFault,
-  JsonSplitter,
-  type Span,
-} from '../../../src/gateways/http/native/json-splitter.ts'
+import { JsonFault, JsonSplitter, type Span } from '../../../src/base/json/json-splitter.ts'
 
 function split(text: string, splitsArray: boolean, step = 1_000): string[] | undefined {
   const bytes = Buffer.from(text)

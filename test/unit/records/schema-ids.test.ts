@@ -2,7 +2,7 @@ import fc from 'fast-check'
 import { expect, it } from 'vitest'
 import { HEADER_BYTES } from '../../../src/records/batch.ts'
 import { MAX_SCHEMA_USES, schemaUsesOf } from '../../../src/records/schema-ids.ts'
-import { withSchemaId } from '../../../src/services/registry/wire-format.ts'
+import { withSchemaId } from '../../../src/services/schemas/wire-format.ts'
 import { batchOf } from '../checked-topics.ts'
 
 const GUID = '00112233-4455-6677-8899-aabbccddeeff'

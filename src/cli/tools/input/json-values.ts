@@ -1,5 +1,5 @@
 import { errorText } from '../../../base/error-text.ts'
-import { withoutLayout } from '../../../services/registry/json.ts'
+import { withoutLayout } from '../../../base/json/json.ts'
 import { MAX_LINE_MIB, MIB } from '../lines.ts'
 import { ToolFailure } from '../tool-failure.ts'
 import { lineBreaksIn, shown } from './text.ts'

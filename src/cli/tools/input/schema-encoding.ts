@@ -2,7 +2,7 @@ import { isUtf8 } from 'node:buffer'
 import { errorText } from '../../../base/error-text.ts'
 import type { KafkaClient } from '../../../client/kafka-client.ts'
 import { keyAsJson } from '../../../services/input/key-field.ts'
-import { EncodingError, RecordEncoder } from '../../../services/registry/record-encoder.ts'
+import { EncodingError, RecordEncoder } from '../../../services/schemas/record-encoder.ts'
 import { ToolFailure } from '../tool-failure.ts'
 import type { InputRecord } from './input-records.ts'
 

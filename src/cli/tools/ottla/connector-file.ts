@@ -1,14 +1,10 @@
 import { basename } from 'node:path'
+import { isExactObject, member, parseExactJson } from '../../../base/json/exact-json.ts'
 import { fileText } from '../../../config/file-text.ts'
 import { PropertiesError, parseProperties } from '../../../config/properties.ts'
 import type { Config } from '../../../services/connect/plugins/definition.ts'
 import { HIDDEN } from '../../../services/connect/plugins/values.ts'
 import { ConfigShapeError, configIn } from '../../../services/connect/rest/config-json.ts'
-import {
-  isExactObject,
-  member,
-  parseExactJson,
-} from '../../../services/registry/formats/exact-json.ts'
 import type { ToolContext } from '../context.ts'
 import { ToolFailure } from '../tool-failure.ts'
 

@@ -1,8 +1,8 @@
+import { isObject, type Json, type JsonObject } from '../../../base/json/json.ts'
 import type { Config } from '../../../services/connect/plugins/definition.ts'
 import { HIDDEN } from '../../../services/connect/plugins/values.ts'
 import type { KeyData, PluginData, ProgressData } from '../../../services/connect/rest/data.ts'
 import { causeOf, phaseText, stateOf } from '../../../services/connect/rest/progress-text.ts'
-import { isObject, type Json, type JsonObject } from '../../../services/registry/json.ts'
 import type { Shown } from './connector-calls.ts'
 import { type Cell, facts, type Output, table } from './output.ts'
 

@@ -1,6 +1,6 @@
+import { isObject, type JsonObject, parsedJson } from '../../../base/json/json.ts'
 import type { Config } from '../../../services/connect/plugins/definition.ts'
 import type { KeyData, PluginData, StatusData } from '../../../services/connect/rest/data.ts'
-import { isObject, type JsonObject, parsedJson } from '../../../services/registry/json.ts'
 import type { OptionTable } from '../../parse-options.ts'
 import { UsageError } from '../../usage-error.ts'
 import { ToolFailure } from '../tool-failure.ts'

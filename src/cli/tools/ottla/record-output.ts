@@ -2,7 +2,7 @@ import { escapeControlsInLines } from '../../../base/escape-controls.ts'
 import type { KafkaClient } from '../../../client/kafka-client.ts'
 import type { ReceivedRecord } from '../../../client/received-records.ts'
 import { recordToJson } from '../../../client/record-json.ts'
-import { RecordDecoder } from '../../../services/registry/record-decoder.ts'
+import { RecordDecoder } from '../../../services/schemas/record-decoder.ts'
 import type { OptionTable, ParsedOptions } from '../../parse-options.ts'
 import { type Printer, recordPrinter } from './record-format.ts'
 

@@ -1,4 +1,4 @@
-import { COMPATIBILITY_LEVELS } from '../../../services/registry/levels.ts'
+import { COMPATIBILITY_LEVELS } from '../../../services/schemas/levels.ts'
 import type { OptionTable, ParsedOptions } from '../../parse-options.ts'
 import type { ToolContext } from '../context.ts'
 import { checkSchema, deleteSchemas, registerSchema, showOrSetLevel } from '../schemas/changing.ts'

@@ -6,7 +6,7 @@ import {
   sampleText,
   type TopicAnalysis,
 } from '../../../services/analysis/report.ts'
-import { RecordDecoder } from '../../../services/registry/record-decoder.ts'
+import { RecordDecoder } from '../../../services/schemas/record-decoder.ts'
 import { UsageError } from '../../usage-error.ts'
 import { bytesText } from '../moves/amounts.ts'
 import { ProgressLine } from '../sql/read-progress.ts'

@@ -4,7 +4,7 @@ import {
   isExactObject,
   isList,
   parseExactJson,
-} from '../../../services/registry/formats/exact-json.ts'
+} from '../../../base/json/exact-json.ts'
 import type { SchemaText } from './registry-client.ts'
 
 /** A list or an object that is no longer stays on one line, as most fields of a record do. */

@@ -1,4 +1,4 @@
-import type { JsonObject } from '../../../services/registry/json.ts'
+import type { JsonObject } from '../../../base/json/json.ts'
 
 /** A request of Confluent's API. */
 export interface RegistryCall {

@@ -6,8 +6,8 @@ import {
   isList,
   member,
   parseExactJson,
-} from '../../../services/registry/formats/exact-json.ts'
-import { SCHEMA_TYPES, type SchemaType } from '../../../services/registry/formats/format.ts'
+} from '../../../base/json/exact-json.ts'
+import { SCHEMA_TYPES, type SchemaType } from '../../../services/schemas/formats/format.ts'
 import type { OptionTable, ParsedOptions } from '../../parse-options.ts'
 import { UsageError } from '../../usage-error.ts'
 import type { ToolContext } from '../context.ts'

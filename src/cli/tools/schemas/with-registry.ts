@@ -1,5 +1,5 @@
 import type { KafkaClient } from '../../../client/kafka-client.ts'
-import { RegistryError, RegistryErrorCode } from '../../../services/registry/registry-error.ts'
+import { RegistryError, RegistryErrorCode } from '../../../services/schemas/registry-error.ts'
 import type { OptionTable, ParsedOptions } from '../../parse-options.ts'
 import type { ToolContext } from '../context.ts'
 import { ToolFailure } from '../tool-failure.ts'

@@ -1,4 +1,4 @@
-import type { ExactJson } from '../../../services/registry/formats/exact-json.ts'
+import type { ExactJson } from '../../../base/json/exact-json.ts'
 import type { Column } from '../../../services/sql/adhoc/session.ts'
 import { cellText } from '../../../services/sql/engine/values.ts'
 import type { Printer } from './printer.ts'

@@ -1,4 +1,4 @@
-import { exactText } from '../../../services/registry/formats/exact-json.ts'
+import { exactText } from '../../../base/json/exact-json.ts'
 import type { Column } from '../../../services/sql/adhoc/session.ts'
 import type { Printer } from './printer.ts'
 

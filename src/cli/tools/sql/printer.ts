@@ -1,4 +1,4 @@
-import type { ExactJson } from '../../../services/registry/formats/exact-json.ts'
+import type { ExactJson } from '../../../base/json/exact-json.ts'
 
 /** Makes the text of one result, a part at a time. */
 export interface Printer {

@@ -1,6 +1,6 @@
 import { getOrMake } from '../../../base/get-or-make.ts'
-import type { ReferencedSchema } from '../../../services/registry/formats/format.ts'
-import { RegistryError, RegistryErrorCode } from '../../../services/registry/registry-error.ts'
+import type { ReferencedSchema } from '../../../services/schemas/formats/format.ts'
+import { RegistryError, RegistryErrorCode } from '../../../services/schemas/registry-error.ts'
 import type { FoundSchema, SchemaFinder } from '../../../services/sql/topics/schema-finder.ts'
 import { type RegistryClient, type SchemaText, unless } from '../schemas/registry-client.ts'
 import { ToolFailure } from '../tool-failure.ts'

@@ -1,5 +1,5 @@
 import { escapeControls } from '../../../base/escape-controls.ts'
-import { type ExactJson, JsonNumber } from '../../../services/registry/formats/exact-json.ts'
+import { type ExactJson, JsonNumber } from '../../../base/json/exact-json.ts'
 import type { Column } from '../../../services/sql/adhoc/session.ts'
 import { cellText } from '../../../services/sql/engine/values.ts'
 import type { Style } from '../../style.ts'

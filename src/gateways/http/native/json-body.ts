@@ -1,9 +1,9 @@
 import { isUtf8 } from 'node:buffer'
+import { JsonFault, JsonSplitter, lineAt, type Span } from '../../../base/json/json-splitter.ts'
 import { STEP_LENGTH, type Steps } from '../../../base/steps.ts'
 import { HttpError } from '../../../http/http-error.ts'
 import { InputError } from '../../../services/input/input-error.ts'
 import type { RecordInPartition } from '../../../services/input/record-json.ts'
-import { JsonFault, JsonSplitter, lineAt, type Span } from './json-splitter.ts'
 
 export const MAX_RECORDS = 100_000
 /** Of a record that is taken apart, each of which then takes memory. */

@@ -1,7 +1,7 @@
+import { withoutLayout } from '../../../base/json/json.ts'
 import type { HttpResponse } from '../../../env/env.ts'
 import { response } from '../../../http/responses.ts'
-import type { SchemaType } from '../../../services/registry/formats/format.ts'
-import { withoutLayout } from '../../../services/registry/json.ts'
+import type { SchemaType } from '../../../services/schemas/formats/format.ts'
 import type { Fields } from './fields.ts'
 
 /** How keys and values are embedded in JSON. */

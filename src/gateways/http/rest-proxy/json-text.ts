@@ -1,8 +1,8 @@
 import { isUtf8 } from 'node:buffer'
+import { JsonFault, JsonSplitter, lineAt, type Span } from '../../../base/json/json-splitter.ts'
 import type { Clock } from '../../../env/env.ts'
 import { othersTurn } from '../../../env/pause.ts'
 import { HttpError } from '../../../http/http-error.ts'
-import { JsonFault, JsonSplitter, lineAt, type Span } from '../native/json-splitter.ts'
 
 /** Cutting JSON into its fields happens in one piece. */
 const MAX_VALUES = 1_000_000

@@ -6,8 +6,8 @@ import {
   MAX_DELAYS,
   MAX_TIMEOUT_MS,
   NAME_PATTERN,
-} from '../../../services/push/webhooks/settings.ts'
-import { SECRET_FORM } from '../../../services/push/webhooks/signature.ts'
+} from '../../../services/webhooks/settings.ts'
+import { SECRET_FORM } from '../../../services/webhooks/signature.ts'
 
 const contentOf = (schema: string) => ({
   content: { 'application/json': { schema: { $ref: `#/components/schemas/${schema}` } } },

@@ -7,22 +7,22 @@ import type { Handler } from '../../../http/http-port.ts'
 import { type EndUser, logIn } from '../../../http/listener-security.ts'
 import { readText } from '../../../http/request-body.ts'
 import { jsonResponse, withHeaders } from '../../../http/responses.ts'
-import { topicExists } from '../../../services/push/webhooks/cluster-answers.ts'
-import { declare, declaredIn } from '../../../services/push/webhooks/declared.ts'
-import { describe } from '../../../services/push/webhooks/description.ts'
+import { topicExists } from '../../../services/webhooks/cluster-answers.ts'
+import { declare, declaredIn } from '../../../services/webhooks/declared.ts'
+import { describe } from '../../../services/webhooks/description.ts'
 import {
   readChange,
   readCreation,
   readRotation,
   settingsOfNew,
-} from '../../../services/push/webhooks/settings.ts'
-import { parseJson, type Subscription } from '../../../services/push/webhooks/subscription.ts'
+} from '../../../services/webhooks/settings.ts'
+import { parseJson, type Subscription } from '../../../services/webhooks/subscription.ts'
 import {
   SubscriptionError,
   unknownSubscription,
-} from '../../../services/push/webhooks/subscription-error.ts'
-import { type Surroundings, surroundingsOf } from '../../../services/push/webhooks/surroundings.ts'
-import { Webhooks } from '../../../services/push/webhooks/webhooks.ts'
+} from '../../../services/webhooks/subscription-error.ts'
+import { type Surroundings, surroundingsOf } from '../../../services/webhooks/surroundings.ts'
+import { Webhooks } from '../../../services/webhooks/webhooks.ts'
 import { CodedError } from '../errors.ts'
 import { type Gateway, type GatewayPart, REALM } from '../gateway.ts'
 import { MANAGE, maySee, requireOnCluster, requireOnTopic, requireToCreate, SEE } from './access.ts'

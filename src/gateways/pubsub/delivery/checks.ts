@@ -1,7 +1,7 @@
 import type { BrokerConfig } from '../../../config/broker-config.ts'
+import { Targets } from '../../../security/targets.ts'
 import { type Filter, FilterError, parseFilter } from '../../../services/push/filter.ts'
 import { refuseHttpUrl } from '../../../services/push/http-url.ts'
-import { Targets } from '../../../services/push/webhooks/targets.ts'
 import { invalid, StatusError } from '../status.ts'
 import type { StoredSubscription } from '../stored.ts'
 import { isPushed } from './terms.ts'

@@ -1,7 +1,7 @@
 import { isAlone } from '../../../config/node-roles.ts'
 import type { Timer } from '../../../env/env.ts'
-import { Chores } from '../../../services/jobs/chores.ts'
 import type { Metric } from '../../../services/service.ts'
+import { BackgroundTasks } from '../../../services/state/background-tasks.ts'
 import type { Gateway } from '../gateway.ts'
 import type { Handlers } from '../methods.ts'
 import type { Backlog, PushSettings } from '../stored.ts'
@@ -34,7 +34,7 @@ export class Delivery implements DeliveryHooks {
   readonly #expiry: Expiry
   readonly #feeds: Feeds
   readonly #orphans: Orphans
-  readonly #chores: Chores
+  readonly #background: BackgroundTasks
   /** Without other nodes, all changes pass through this one. */
   readonly #isAlone: boolean
   /** The names of subscriptions that have changed in this turn of the event loop. */
@@ -56,7 +56,7 @@ export class Delivery implements DeliveryHooks {
       ...gateway,
     }
     this.#surroundings = surroundings
-    this.#chores = new Chores(surroundings.machine, context.env.logger)
+    this.#background = new BackgroundTasks(surroundings.machine, context.env.logger)
     this.#orphans = new Orphans(client, store, context.env.logger)
     this.#isAlone = isAlone(context.config)
     this.#expiry = new Expiry(surroundings, () => feeds.noteSubscribers())
@@ -164,7 +164,7 @@ export class Delivery implements DeliveryHooks {
   #loadPushers(): void {
     if (!this.#wantsPushers || this.#pushers !== undefined) return
     this.#tickIn(TICK_MS)
-    void this.#chores.begin('start to push', async () => {
+    void this.#background.begin('start to push', async () => {
       const { startPushers } = await import('./push/pushers.ts')
       const pushers = await startPushers(this.#surroundings, this.#feeds, this.#expiry)
       if (this.#isClosed) return pushers.close()
@@ -185,14 +185,14 @@ export class Delivery implements DeliveryHooks {
     const mustRead = !this.#isAlone || !this.#isLoaded
     if (mustRead || this.#feeds.all.length > 0) this.#tickIn(TICK_MS)
     if (mustRead) {
-      void this.#chores.begin('read subscriptions', async () => {
+      void this.#background.begin('read subscriptions', async () => {
         await store.catchUp()
         this.#isLoaded = true
       })
     }
-    void this.#chores.begin('look for leaders', () => this.#feeds.tick())
+    void this.#background.begin('look for leaders', () => this.#feeds.tick())
     if (pushers === undefined) this.#loadPushers()
-    else void this.#chores.begin('look for nodes', () => pushers.tick())
+    else void this.#background.begin('look for nodes', () => pushers.tick())
   }
 }
 

@@ -1,7 +1,7 @@
 import { BrokerError } from '../../../client/broker-error.ts'
 import { isRetriable, type KafkaClient } from '../../../client/kafka-client.ts'
 import type { Timer } from '../../../env/env.ts'
-import { LastingFailure } from '../../../services/jobs/lasting-failure.ts'
+import { LastingFailure } from '../../../services/state/lasting-failure.ts'
 import type { StoredSubscription } from '../stored.ts'
 import type { Wanted } from './backlogs.ts'
 import { type Intake, takeIn } from './intake.ts'

@@ -1,4 +1,4 @@
-import type { SchemaSource } from '../../../services/registry/schema-source.ts'
+import type { SchemaSource } from '../../../services/schemas/schema-source.ts'
 import type { Call } from '../methods.ts'
 import { StatusError } from '../status.ts'
 import type { Store } from '../store.ts'

@@ -1,7 +1,7 @@
 import { ErrorCode } from '#protocol'
 import type { EndUser } from '../../../http/listener-security.ts'
-import { hasCode, isUnknownTopic } from '../../../services/push/webhooks/cluster-answers.ts'
 import type { Metric } from '../../../services/service.ts'
+import { hasCode, isUnknownTopic } from '../../../services/webhooks/cluster-answers.ts'
 import type { Gateway } from '../gateway.ts'
 import type { Message } from '../messages/types.ts'
 import type { Call, Handlers } from '../methods.ts'

@@ -1,5 +1,5 @@
 /** The two ways in which Connect makes text of any value. */
-import { type ExactJson, isList, JsonNumber } from '../../registry/formats/exact-json.ts'
+import { type ExactJson, isList, JsonNumber } from '../../../base/json/exact-json.ts'
 import { javaDecimal, unscaledOf } from '../data/decimals.ts'
 import { javaDouble, javaFloat } from '../data/java-numbers.ts'
 import { DATE, logicalTypeOf, TIME, TIMESTAMP } from '../data/logical-types.ts'

@@ -1,5 +1,5 @@
-import { type ExactJson, JsonNumber } from '../../registry/formats/exact-json.ts'
-import { MAX_NESTED } from '../../registry/json.ts'
+import { type ExactJson, JsonNumber } from '../../../base/json/exact-json.ts'
+import { MAX_NESTED } from '../../../base/json/json.ts'
 import { DataError } from '../errors.ts'
 
 export const QUOTE = 0x22

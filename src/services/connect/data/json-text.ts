@@ -1,5 +1,5 @@
 /** Writes values as JSON, byte for byte as Java's `JsonConverter` does. Equal keys depend on that. */
-import { type ExactJson, isList, JsonNumber } from '../../registry/formats/exact-json.ts'
+import { type ExactJson, isList, JsonNumber } from '../../../base/json/exact-json.ts'
 import { DataError } from '../errors.ts'
 import { javaDecimal, unscaledOf } from './decimals.ts'
 import { javaDouble, javaFloat } from './java-numbers.ts'

@@ -1,6 +1,6 @@
 /** Reaches into a struct, or into an object without a schema, in the same way. */
 import { getOrMake } from '../../../base/get-or-make.ts'
-import { isExactObject, JsonNumber, member } from '../../registry/formats/exact-json.ts'
+import { isExactObject, JsonNumber, member } from '../../../base/json/exact-json.ts'
 import { logicalTypeOf } from './logical-types.ts'
 import type { Data, StructSchema } from './schema.ts'
 import { instantNanos } from './times.ts'

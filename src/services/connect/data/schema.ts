@@ -1,5 +1,5 @@
 /** Kafka Connect's model of data, which lies between connectors, transforms and converters. */
-import type { ExactJson } from '../../registry/formats/exact-json.ts'
+import type { ExactJson } from '../../../base/json/exact-json.ts'
 
 export type PrimitiveType =
   | 'int8'

@@ -1,6 +1,7 @@
 /** What the sink stores of a file before it uploads it. See docs/reference/lake-sink-format.md. */
+
+import { isObject, type Json, type JsonObject } from '../../../base/json/json.ts'
 import type { ObjectStore } from '../../../env/object-store.ts'
-import { isObject, type Json, type JsonObject } from '../../registry/json.ts'
 import { ConnectError } from '../errors.ts'
 
 export type Plan = {

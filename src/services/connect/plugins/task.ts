@@ -1,8 +1,9 @@
 /** What the process of a connector and a plugin expect of each other. Errors are in ../errors.ts. */
+
+import type { JsonObject } from '../../../base/json/json.ts'
 import type { Position, TopicPartition } from '../../../client/topic-partition.ts'
 import type { Clock, Logger } from '../../../env/env.ts'
 import type { OpenObjectStore } from '../../../env/object-store.ts'
-import type { JsonObject } from '../../registry/json.ts'
 import type { ConnectRecord, SinkRecord } from '../data/record.ts'
 import type { Data } from '../data/schema.ts'
 import type { DataError } from '../errors.ts'

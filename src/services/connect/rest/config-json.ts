@@ -1,5 +1,5 @@
 /** A config as JSON, in requests and in files. */
-import { type ExactJson, isExactObject, JsonNumber } from '../../registry/formats/exact-json.ts'
+import { type ExactJson, isExactObject, JsonNumber } from '../../../base/json/exact-json.ts'
 import type { Config } from '../plugins/definition.ts'
 import { shortened } from '../plugins/values.ts'
 

@@ -1,6 +1,7 @@
 /** Creating, reading, changing and deleting connectors. */
+
+import { type ExactJson, isExactObject, member } from '../../../base/json/exact-json.ts'
 import { HttpError } from '../../../http/http-error.ts'
-import { type ExactJson, isExactObject, member } from '../../registry/formats/exact-json.ts'
 import type { Config } from '../plugins/definition.ts'
 import { shortened } from '../plugins/values.ts'
 import type { InitialState } from '../runtime/connectors.ts'

@@ -1,6 +1,7 @@
 /** A connector in the forms of the REST API. */
+
+import { isObject, type Json, type JsonObject } from '../../../base/json/json.ts'
 import { version } from '../../../base/version.ts'
-import { isObject, type Json, type JsonObject } from '../../registry/json.ts'
 import type { ConnectorDescription } from '../runtime/description.ts'
 import type { InfoData, ProgressData, StatusData } from './data.ts'
 

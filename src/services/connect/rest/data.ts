@@ -1,5 +1,5 @@
 // What the REST API answers. The commands and the console's page have the same types.
-import type { JsonObject } from '../../registry/json.ts'
+import type { JsonObject } from '../../../base/json/json.ts'
 import type { Config, ConfigKey, PluginDefinition } from '../plugins/definition.ts'
 
 export type State = 'UNASSIGNED' | 'RUNNING' | 'PAUSED' | 'STOPPED' | 'FAILED' | 'RESTARTING'

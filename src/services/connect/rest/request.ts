@@ -1,8 +1,9 @@
 /** What a route gets, and what it returns. */
+
+import { type ExactJson, parseExactJson } from '../../../base/json/exact-json.ts'
 import type { KafkaClient } from '../../../client/kafka-client.ts'
 import { HttpError } from '../../../http/http-error.ts'
 import type { Method } from '../../../http/router.ts'
-import { type ExactJson, parseExactJson } from '../../registry/formats/exact-json.ts'
 import type { ServiceContext } from '../../service.ts'
 import type { Caller, Connectors } from '../runtime/connectors.ts'
 

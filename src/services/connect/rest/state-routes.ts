@@ -1,6 +1,7 @@
 /** The state of a connector, its topics and its offsets. */
+
+import { isObject, type Json, parsedJson } from '../../../base/json/json.ts'
 import { HttpError } from '../../../http/http-error.ts'
-import { isObject, type Json, parsedJson } from '../../registry/json.ts'
 import { shortened } from '../plugins/values.ts'
 import type { OffsetChange } from '../runtime/offsets.ts'
 import { statusData } from './connector-data.ts'

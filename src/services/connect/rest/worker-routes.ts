@@ -1,8 +1,9 @@
 /** What a worker is, and what it has: plugins and loggers. */
+
+import { isExactObject, member } from '../../../base/json/exact-json.ts'
 import { version } from '../../../base/version.ts'
 import { HttpError } from '../../../http/http-error.ts'
 import { refusalFor } from '../../refusals.ts'
-import { isExactObject, member } from '../../registry/formats/exact-json.ts'
 import { findPlugin, unknownConnector } from '../plugins/find-plugin.ts'
 import { PLUGINS } from '../plugins/table.ts'
 import { shortened } from '../plugins/values.ts'

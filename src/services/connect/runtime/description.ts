@@ -1,5 +1,5 @@
+import { isObject, type Json, type JsonObject } from '../../../base/json/json.ts'
 import type { JobDescription } from '../../jobs/description.ts'
-import { isObject, type Json, type JsonObject } from '../../registry/json.ts'
 import type { Config } from '../plugins/definition.ts'
 import { storedConnector } from './stored-connector.ts'
 import type { Counts, Progress } from './task.ts'

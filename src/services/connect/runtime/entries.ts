@@ -1,6 +1,7 @@
 /** What a connector keeps in the topic of the offsets. docs/reference/connector-format.md has it. */
+
+import { isObject, type Json, type JsonObject, parsedJson } from '../../../base/json/json.ts'
 import type { RecordToSend } from '../../../client/producer.ts'
-import { isObject, type Json, type JsonObject, parsedJson } from '../../registry/json.ts'
 import { ConnectError } from '../errors.ts'
 import { OFFSETS_TOPIC } from './names.ts'
 

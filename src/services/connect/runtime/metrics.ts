@@ -1,4 +1,4 @@
-import { isObject, type JsonObject } from '../../registry/json.ts'
+import { isObject, type JsonObject } from '../../../base/json/json.ts'
 import type { Metric } from '../../service.ts'
 import { type ConnectorDescription, STATES } from './description.ts'
 

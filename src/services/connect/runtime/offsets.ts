@@ -1,11 +1,11 @@
 /** The offsets of connectors, as users read and change them (KIP-875). */
 import { ErrorCode } from '#protocol'
+import type { Json, JsonObject } from '../../../base/json/json.ts'
 import { commitOffsets, committedOffsets } from '../../../client/committed-offsets.ts'
 import { deleteGroups, deleteOffsets } from '../../../client/groups.ts'
 import type { KafkaClient } from '../../../client/kafka-client.ts'
 import { inOrder, type TopicPartition } from '../../../client/topic-partition.ts'
 import { HttpError } from '../../../http/http-error.ts'
-import type { Json, JsonObject } from '../../registry/json.ts'
 import type { SourceOffset } from '../plugins/task.ts'
 import type { ConnectorDescription } from './description.ts'
 import type { Entry } from './entries.ts'

@@ -1,4 +1,4 @@
-import { isObject, type JsonObject } from '../../registry/json.ts'
+import { isObject, type JsonObject } from '../../../base/json/json.ts'
 import type { Config } from '../plugins/definition.ts'
 
 /** The `definition` of a connector's job. */

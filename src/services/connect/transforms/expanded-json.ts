@@ -1,11 +1,6 @@
 /** Gives the JSON of an outbox its own schema, as Debezium does. */
-import {
-  type ExactJson,
-  isExactObject,
-  isList,
-  JsonNumber,
-} from '../../registry/formats/exact-json.ts'
-import { RecentValues } from '../../registry/recent-values.ts'
+import { type ExactJson, isExactObject, isList, JsonNumber } from '../../../base/json/exact-json.ts'
+import { RecentValues } from '../../../base/recent-values.ts'
 import { parseSchemaless } from '../data/json-scanner.ts'
 import type { Data, PrimitiveType, Schema, Value } from '../data/schema.ts'
 import { int64Of } from '../data/values.ts'

@@ -1,6 +1,6 @@
 /** Makes of a change event the row that it leaves. */
 import { getOrMake } from '../../../base/get-or-make.ts'
-import { isExactObject } from '../../registry/formats/exact-json.ts'
+import { isExactObject } from '../../../base/json/exact-json.ts'
 import { javaText } from '../converters/java-text.ts'
 import { memberOf } from '../data/members.ts'
 import type { Header } from '../data/record.ts'

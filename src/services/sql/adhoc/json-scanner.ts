@@ -1,5 +1,5 @@
 import { isUtf8 } from 'node:buffer'
-import { MAX_NESTED } from '../../registry/json.ts'
+import { MAX_NESTED } from '../../../base/json/json.ts'
 import type { DataType } from '../topics/data-type.ts'
 import type { ByteList } from './byte-list.ts'
 import { afterBlanks, INVALID, JsonWords, startsAt } from './json-words.ts'

@@ -5,6 +5,7 @@ import {
 } from '../../../client/transactional-producer.ts'
 import type { Timer } from '../../../env/env.ts'
 import { pause } from '../../../env/pause.ts'
+import { isTemporary } from '../../jobs/temporary-errors.ts'
 import { duckDbFailure } from '../engine/sql-error.ts'
 import { schemasInCluster } from '../topics/schema-finder.ts'
 import { summaryOf } from './check.ts'
@@ -22,7 +23,6 @@ import { ensureTopic, Writer } from './output/writer.ts'
 import { type Plan, planScript } from './plan/plan.ts'
 import { parseScript } from './script/parse-script.ts'
 import type { Script } from './script/script.ts'
-import { isTemporary } from './temporary-errors.ts'
 import { Workspace } from './workspace.ts'
 
 const RESTART_PAUSE_MS = 500

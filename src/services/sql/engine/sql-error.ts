@@ -1,5 +1,5 @@
 import { errorText } from '../../../base/error-text.ts'
-import { isObject, parsedJson } from '../../registry/json.ts'
+import { isObject, parsedJson } from '../../../base/json/json.ts'
 
 /** Both count from 1, the column in characters. */
 export interface Place {

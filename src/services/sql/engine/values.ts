@@ -6,8 +6,8 @@ import {
   isList,
   JsonNumber,
   parseExactJson,
-} from '../../registry/formats/exact-json.ts'
-import { shortestFloat } from '../../registry/formats/proto-literals.ts'
+} from '../../../base/json/exact-json.ts'
+import { shortestFloat } from '../../schemas/formats/proto-literals.ts'
 import { loadDuckDb } from './duckdb.ts'
 
 /** What `JSON.stringify` and `JSON.parse` leave as it is. */

@@ -1,6 +1,6 @@
-import { type AvroScalars, avroToJson, decimalText } from '../../registry/formats/avro-decoding.ts'
-import { decimalTypeOf, timeTypeOf } from '../../registry/formats/avro-logical-types.ts'
-import type { AvroType } from '../../registry/formats/avro-types.ts'
+import { type AvroScalars, avroToJson, decimalText } from '../../schemas/formats/avro-decoding.ts'
+import { decimalTypeOf, timeTypeOf } from '../../schemas/formats/avro-logical-types.ts'
+import type { AvroType } from '../../schemas/formats/avro-types.ts'
 import { type DataType, TypeBudget, type ValueSchema } from './data-type.ts'
 import { blobText, dateText, timestampText, timeText } from './scalar-texts.ts'
 

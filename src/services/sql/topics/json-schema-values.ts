@@ -1,4 +1,4 @@
-import { isObject, type Json, parsedJson } from '../../registry/json.ts'
+import { isObject, type Json, parsedJson } from '../../../base/json/json.ts'
 import type { DataType, ValueSchema } from './data-type.ts'
 
 /** Stands for a value of which the schema says only that it may be there. */

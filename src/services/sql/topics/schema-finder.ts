@@ -1,7 +1,7 @@
 import type { KafkaClient } from '../../../client/kafka-client.ts'
 import { SCHEMAS_TOPIC } from '../../../config/own-topics.ts'
-import { SchemaCache } from '../../registry/schema-cache.ts'
-import { type SchemaSource, sourceOf } from '../../registry/schema-source.ts'
+import { SchemaCache } from '../../schemas/schema-cache.ts'
+import { type SchemaSource, sourceOf } from '../../schemas/schema-source.ts'
 import type { Unreadable } from './data-type.ts'
 
 export type FoundSchema = Omit<SchemaSource, 'key'>

@@ -13,7 +13,7 @@ import { startBroker } from '../../../../src/embed/index.ts'
 import type { Point, RecordData } from '../../../../src/services/console/data.ts'
 import { ExportSlots } from '../../../../src/services/console/export-slots.ts'
 import { recordsAt, scan } from '../../../../src/services/console/record-scan.ts'
-import { groupOf } from '../../../../src/services/push/webhooks/subscription.ts'
+import { groupOf } from '../../../../src/services/webhooks/subscription.ts'
 import { clusterClient } from '../../../cluster-client.ts'
 import { letterHeaders, visitorOf } from './visitor.ts'
 

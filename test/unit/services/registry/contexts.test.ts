@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { RecordDecoder } from '../../../../src/services/registry/record-decoder.ts'
+import { RecordDecoder } from '../../../../src/services/schemas/record-decoder.ts'
 import { clusterClient } from '../../../cluster-client.ts'
 import { registryOfFile } from './registry-client.ts'
 

@@ -6,8 +6,8 @@ import { describeConfigs, ResourceType } from '../../../../src/client/configs.ts
 import type { EmbeddedBroker, StartBrokerOptions } from '../../../../src/embed/contract.ts'
 import { startBroker } from '../../../../src/embed/start-broker.ts'
 import { startStandalone } from '../../../../src/launch/service-host.ts'
-import { formatOf } from '../../../../src/services/registry/formats/formats.ts'
-import { SchemaWorkers } from '../../../../src/services/registry/schema-workers.ts'
+import { formatOf } from '../../../../src/services/schemas/formats/formats.ts'
+import { SchemaWorkers } from '../../../../src/services/schemas/schema-workers.ts'
 import { clusterClient } from '../../../cluster-client.ts'
 
 let broker: EmbeddedBroker

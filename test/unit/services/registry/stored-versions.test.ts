@@ -1,6 +1,6 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
-import { formatOf } from '../../../../src/services/registry/formats/formats.ts'
-import { LimitExceeded, SchemaWorkers } from '../../../../src/services/registry/schema-workers.ts'
+import { formatOf } from '../../../../src/services/schemas/formats/formats.ts'
+import { LimitExceeded, SchemaWorkers } from '../../../../src/services/schemas/schema-workers.ts'
 import { registryOfFile } from './registry-client.ts'
 
 const { send, get, register, inherit } = registryOfFile()

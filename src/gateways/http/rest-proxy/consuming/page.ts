@@ -7,7 +7,7 @@ import {
   type UnreadableBatch,
 } from '../../../../client/received-records.ts'
 import { TimeBudget } from '../../../../env/time-budget.ts'
-import { MAX_RECORDS as DECODED_AT_ONCE } from '../../../../services/registry/record-batches.ts'
+import { MAX_RECORDS as DECODED_AT_ONCE } from '../../../../services/schemas/record-batches.ts'
 import { CodedError } from '../../errors.ts'
 import type { Call } from '../call.ts'
 import { type Format, schemaTypeOf } from '../formats.ts'

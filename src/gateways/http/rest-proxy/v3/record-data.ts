@@ -1,5 +1,5 @@
 import { getOrMake } from '../../../../base/get-or-make.ts'
-import type { StoredSchema } from '../../../../services/registry/schema.ts'
+import type { StoredSchema } from '../../../../services/schemas/schema.ts'
 import type { Call } from '../call.ts'
 import type { Fields } from '../fields.ts'
 import { bytesIn, FORMATS, formatOf, schemaTypeOf } from '../formats.ts'

@@ -1,7 +1,7 @@
 import { getOrMake } from '../../../../base/get-or-make.ts'
+import { parsedJson } from '../../../../base/json/json.ts'
 import type { KafkaClient } from '../../../../client/kafka-client.ts'
 import { othersTurn } from '../../../../env/pause.ts'
-import { parsedJson } from '../../../../services/registry/json.ts'
 import type { ServiceContext } from '../../../../services/service.ts'
 import type { ConnectedDevice } from '../devices/connected.ts'
 import { isSubscribed, methodTopic } from '../devices/topics.ts'

@@ -1,10 +1,10 @@
+import { isObject, type JsonObject, parsedJson } from '../../../../base/json/json.ts'
 import type { HttpRequest, HttpResponse } from '../../../../env/env.ts'
 import type { EndUser } from '../../../../http/listener-security.ts'
 import { readText } from '../../../../http/request-body.ts'
 import { jsonResponse, withHeaders } from '../../../../http/responses.ts'
 import { CLUSTER_NAME, Operation, ResourceType } from '../../../../security/acls/acl.ts'
 import { printPrincipal } from '../../../../security/principal.ts'
-import { isObject, type JsonObject, parsedJson } from '../../../../services/registry/json.ts'
 import type { Hub } from '../hub.ts'
 import { HubError, invalid } from '../hub-error.ts'
 

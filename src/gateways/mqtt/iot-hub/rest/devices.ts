@@ -1,6 +1,6 @@
+import { isObject, type Json, type JsonObject } from '../../../../base/json/json.ts'
 import { jsonResponse } from '../../../../http/responses.ts'
 import { ResourceType } from '../../../../security/acls/acl.ts'
-import { isObject, type Json, type JsonObject } from '../../../../services/registry/json.ts'
 import {
   createDevice,
   type DeviceChanges,

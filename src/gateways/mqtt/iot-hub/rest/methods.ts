@@ -1,6 +1,6 @@
+import { type Json, withoutLayout } from '../../../../base/json/json.ts'
 import { response } from '../../../../http/responses.ts'
 import { membersOf } from '../../../../services/input/json-members.ts'
-import { type Json, withoutLayout } from '../../../../services/registry/json.ts'
 import { deviceNamed } from '../devices/registry.ts'
 import { HubError, invalid } from '../hub-error.ts'
 import { MAX_PAYLOAD_BYTES } from '../methods/methods.ts'

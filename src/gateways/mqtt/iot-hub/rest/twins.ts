@@ -1,4 +1,4 @@
-import { isObject, type Json } from '../../../../services/registry/json.ts'
+import { isObject, type Json } from '../../../../base/json/json.ts'
 import { deviceNamed } from '../devices/registry.ts'
 import { invalid } from '../hub-error.ts'
 import type { Device, Twin, TwinSection } from '../state/stored.ts'

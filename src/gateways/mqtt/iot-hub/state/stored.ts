@@ -1,5 +1,5 @@
 /** The values in the topic of devices, as docs/reference/device-format.md has them. */
-import type { JsonObject } from '../../../../services/registry/json.ts'
+import type { JsonObject } from '../../../../base/json/json.ts'
 import type { Cursor } from './follower.ts'
 
 /** Of stored values and of calls between nodes. A node ignores those of another. */

@@ -1,4 +1,4 @@
-import { parsedJson } from '../../../../services/registry/json.ts'
+import { parsedJson } from '../../../../base/json/json.ts'
 import type { Outgoing } from '../devices/outbox.ts'
 import { MAX_MESSAGE_BYTES } from '../devices/telemetry.ts'
 import { type Request, twinResponseTopic } from '../devices/topics.ts'

@@ -1,5 +1,5 @@
 /** Tags and properties: JSON merge patches (RFC 7396) with metadata, within IoT Hub's limits. */
-import { isObject, type Json, type JsonObject } from '../../../../services/registry/json.ts'
+import { isObject, type Json, type JsonObject } from '../../../../base/json/json.ts'
 import { invalid } from '../hub-error.ts'
 
 const MAX_DEPTH = 10

@@ -1,5 +1,5 @@
+import type { JsonObject } from '../../../../base/json/json.ts'
 import { KIB } from '../../../../config/keys/row.ts'
-import type { JsonObject } from '../../../../services/registry/json.ts'
 import type { Hub } from '../hub.ts'
 import { checkEtag, HubError, invalid, noSuchDevice } from '../hub-error.ts'
 import type { Device, Twin, TwinSection } from '../state/stored.ts'

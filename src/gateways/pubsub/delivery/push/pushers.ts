@@ -1,9 +1,9 @@
 import { isAlone } from '../../../../config/node-roles.ts'
 import type { OutgoingHttp } from '../../../../env/env.ts'
 import { within } from '../../../../env/pause.ts'
-import { HANDOVER_MS, Roster } from '../../../../services/jobs/roster.ts'
+import { Targets } from '../../../../security/targets.ts'
 import { trustedIn } from '../../../../services/push/trusted.ts'
-import { Targets } from '../../../../services/push/webhooks/targets.ts'
+import { HANDOVER_MS, NodeGroup } from '../../../../services/state/node-group.ts'
 import type { Expiry } from '../expiry.ts'
 import type { Feeds } from '../feeds.ts'
 import type { Surroundings } from '../surroundings.ts'
@@ -33,7 +33,7 @@ export class Pushers {
   readonly #pushers = new Map<string, Pusher>()
   /** What was stopped, and is not over yet. */
   readonly #ending = new Set<Promise<void>>()
-  #roster: Roster | undefined
+  #nodeGroup: NodeGroup | undefined
   #isClosed = false
 
   constructor(surroundings: Surroundings, feeds: Feeds, expiry: Expiry, http: OutgoingHttp) {
@@ -49,8 +49,8 @@ export class Pushers {
     if (this.#isClosed || this.#surroundings.context.config.get('ottla.rehearsal')) return
     const all = this.#surroundings.store.subscriptions.all().filter(isPushed)
     if (all.length === 0) this.#leave()
-    else if (!this.#isAlone) this.#roster ??= this.#join()
-    const own = all.filter(({ name }) => this.#isAlone || this.#roster?.owns(name))
+    else if (!this.#isAlone) this.#nodeGroup ??= this.#join()
+    const own = all.filter(({ name }) => this.#isAlone || this.#nodeGroup?.owns(name))
     const names = new Set(own.map(({ name }) => name))
     for (const [name, pusher] of this.#pushers) {
       if (names.has(name) && !pusher.isStopped) continue
@@ -69,7 +69,7 @@ export class Pushers {
 
   /** Looks which nodes are alive. */
   async tick(): Promise<void> {
-    await this.#roster?.refresh()
+    await this.#nodeGroup?.refresh()
     this.reconcile()
   }
 
@@ -89,10 +89,10 @@ export class Pushers {
     void ending.then(() => this.#ending.delete(ending))
   }
 
-  #join(): Roster {
+  #join(): NodeGroup {
     const { client, context, machine } = this.#surroundings
     const { env, config } = context
-    return new Roster({
+    return new NodeGroup({
       client,
       logger: env.logger,
       group: 'ottla-pubsub-push',
@@ -105,7 +105,7 @@ export class Pushers {
   }
 
   #leave(): void {
-    if (this.#roster !== undefined) this.#await(this.#roster.close())
-    this.#roster = undefined
+    if (this.#nodeGroup !== undefined) this.#await(this.#nodeGroup.close())
+    this.#nodeGroup = undefined
   }
 }

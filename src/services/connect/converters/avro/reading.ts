@@ -1,8 +1,9 @@
 /** Translates a schema of Avro into one of Connect, together with the reader of its data. */
-import { decimalTypeOf, logicalTypeOf } from '../../../registry/formats/avro-logical-types.ts'
-import { type AvroRecord, type AvroType, fullName } from '../../../registry/formats/avro-types.ts'
-import { isExactObject, JsonNumber } from '../../../registry/formats/exact-json.ts'
-import { MAX_NESTED } from '../../../registry/json.ts'
+
+import { isExactObject, JsonNumber } from '../../../../base/json/exact-json.ts'
+import { MAX_NESTED } from '../../../../base/json/json.ts'
+import { decimalTypeOf, logicalTypeOf } from '../../../schemas/formats/avro-logical-types.ts'
+import { type AvroRecord, type AvroType, fullName } from '../../../schemas/formats/avro-types.ts'
 import { type JsonStyle, type JsonWriter, jsonWriter } from '../../data/json-text.ts'
 import { DATE, decimalSchema, JSON_TEXT, TIME, TIMESTAMP } from '../../data/logical-types.ts'
 import type { PrimitiveType, Schema, Value } from '../../data/schema.ts'

@@ -1,5 +1,5 @@
 /** Translates a schema of Connect into one of Avro, as Confluent's converter does. */
-import { type ExactJson, exactText, JsonNumber } from '../../../registry/formats/exact-json.ts'
+import { type ExactJson, exactText, JsonNumber } from '../../../../base/json/exact-json.ts'
 import { javaDouble, javaFloat } from '../../data/java-numbers.ts'
 import { DATE, logicalTypeOf, TIME, TIMESTAMP } from '../../data/logical-types.ts'
 import type { Field, Schema, Value } from '../../data/schema.ts'

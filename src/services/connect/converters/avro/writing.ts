@@ -1,7 +1,7 @@
 /** Writes values of Connect in a schema of Avro: the one derived from theirs, or a subject's. */
-import { jsonToAvro } from '../../../registry/formats/avro-encoding.ts'
-import { decimalTypeOf } from '../../../registry/formats/avro-logical-types.ts'
-import { type AvroRecord, type AvroType, typeName } from '../../../registry/formats/avro-types.ts'
+import { jsonToAvro } from '../../../schemas/formats/avro-encoding.ts'
+import { decimalTypeOf } from '../../../schemas/formats/avro-logical-types.ts'
+import { type AvroRecord, type AvroType, typeName } from '../../../schemas/formats/avro-types.ts'
 import { logicalTypeOf } from '../../data/logical-types.ts'
 import type { Field, Schema, Value } from '../../data/schema.ts'
 import { bytesOf, inField, integerOf, itemsOf, stringOf } from '../../data/values.ts'

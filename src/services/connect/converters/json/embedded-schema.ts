@@ -6,7 +6,7 @@ import {
   isExactObject,
   isList,
   JsonNumber,
-} from '../../../registry/formats/exact-json.ts'
+} from '../../../../base/json/exact-json.ts'
 import { JsonScanner } from '../../data/json-scanner.ts'
 import { type JsonStyle, jsonWriter, quoted, schemalessText } from '../../data/json-text.ts'
 import type { Field, PrimitiveType, Schema } from '../../data/schema.ts'

@@ -1,5 +1,5 @@
 import { keepNewest } from '../../../../base/keep-newest.ts'
-import { RecentValues } from '../../../registry/recent-values.ts'
+import { RecentValues } from '../../../../base/recent-values.ts'
 import {
   CLOSE_OBJECT,
   COMMA,

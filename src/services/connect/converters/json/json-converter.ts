@@ -1,6 +1,6 @@
 import { isUtf8 } from 'node:buffer'
 import { getOrMake } from '../../../../base/get-or-make.ts'
-import { schemaIdOf } from '../../../registry/wire-format.ts'
+import { schemaIdOf } from '../../../schemas/wire-format.ts'
 import { JsonScanner, JsonSyntaxError, parseSchemaless } from '../../data/json-scanner.ts'
 import { type JsonStyle, jsonWriter, schemalessText } from '../../data/json-text.ts'
 import { type Data, NO_DATA, type Schema, type Value } from '../../data/schema.ts'

@@ -6,12 +6,12 @@ import {
   isExactObject,
   isList,
   parseExactJson,
-} from '../../../registry/formats/exact-json.ts'
+} from '../../../../base/json/exact-json.ts'
 import {
   Documents,
   declaredDraft,
   type Place,
-} from '../../../registry/formats/json-schema-document.ts'
+} from '../../../schemas/formats/json-schema-document.ts'
 import { JsonScanner } from '../../data/json-scanner.ts'
 import { schemalessText } from '../../data/json-text.ts'
 import { DATE, DECIMAL, JSON_TEXT, TIME, TIMESTAMP } from '../../data/logical-types.ts'

@@ -1,18 +1,18 @@
 /** Fields have the names of the file. Those of a `oneof` lie beside the others. */
 import { getOrMake } from '../../../../base/get-or-make.ts'
-import { compile } from '../../../registry/formats/proto-compiler.ts'
-import { type Field, type Message, mapOf } from '../../../registry/formats/proto-file.ts'
-import { textOf } from '../../../registry/formats/proto-literals.ts'
+import { compile } from '../../../schemas/formats/proto-compiler.ts'
+import { type Field, type Message, mapOf } from '../../../schemas/formats/proto-file.ts'
+import { textOf } from '../../../schemas/formats/proto-literals.ts'
 import {
   decoded,
   enumValueOf,
   membersOf,
   type Value as ProtoValue,
   type Values,
-} from '../../../registry/formats/proto-wire.ts'
-import { readIndexes } from '../../../registry/formats/protobuf-indexes.ts'
-import { AS_JSON, WRAPPER } from '../../../registry/formats/protobuf-json-types.ts'
-import { jsonOf, standardJsonOf, zeroOf } from '../../../registry/formats/protobuf-to-json.ts'
+} from '../../../schemas/formats/proto-wire.ts'
+import { readIndexes } from '../../../schemas/formats/protobuf-indexes.ts'
+import { AS_JSON, WRAPPER } from '../../../schemas/formats/protobuf-json-types.ts'
+import { jsonOf, standardJsonOf, zeroOf } from '../../../schemas/formats/protobuf-to-json.ts'
 import { unscaledBytes } from '../../data/decimals.ts'
 import {
   DATE,

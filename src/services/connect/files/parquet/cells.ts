@@ -1,10 +1,5 @@
 /** What rows cost to write: a cell for each column, and more for each item of a list. */
-import {
-  type ExactJson,
-  isExactObject,
-  isList,
-  member,
-} from '../../../registry/formats/exact-json.ts'
+import { type ExactJson, isExactObject, isList, member } from '../../../../base/json/exact-json.ts'
 import { type ColumnType, leavesOf } from './column-type.ts'
 
 type Count = (json: ExactJson) => number

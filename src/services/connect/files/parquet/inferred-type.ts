@@ -1,5 +1,5 @@
 /** The types of JSON without a schema. */
-import { type ExactJson, isList, JsonNumber } from '../../../registry/formats/exact-json.ts'
+import { type ExactJson, isList, JsonNumber } from '../../../../base/json/exact-json.ts'
 import {
   type ColumnType,
   listOf,

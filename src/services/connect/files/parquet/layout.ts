@@ -5,7 +5,7 @@ import {
   isExactObject,
   isList,
   JsonNumber,
-} from '../../../registry/formats/exact-json.ts'
+} from '../../../../base/json/exact-json.ts'
 import { unscaledFromText } from '../../data/decimals.ts'
 import { schemalessText } from '../../data/json-text.ts'
 import type { ColumnType, StructType } from './column-type.ts'

@@ -1,5 +1,5 @@
 /** Reads structs and JSON objects alike. */
-import { isExactObject } from '../../../registry/formats/exact-json.ts'
+import { isExactObject } from '../../../../base/json/exact-json.ts'
 import type { Data } from '../../data/schema.ts'
 import { itemsOf } from '../../data/values.ts'
 

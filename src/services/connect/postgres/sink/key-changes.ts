@@ -4,8 +4,8 @@
  */
 import { getOrMake } from '../../../../base/get-or-make.ts'
 import { groupBy } from '../../../../base/group-by.ts'
+import { parseExactJson } from '../../../../base/json/exact-json.ts'
 import { partitionKey } from '../../../../client/topic-partition.ts'
-import { parseExactJson } from '../../../registry/formats/exact-json.ts'
 import { headerBytes } from '../../converters/java-text.ts'
 import type { SinkRecord } from '../../data/record.ts'
 import type { Data } from '../../data/schema.ts'

@@ -1,6 +1,6 @@
 /** Finds the table of an event, and makes it fit if the config allows that. */
 
-import { JsonNumber } from '../../../registry/formats/exact-json.ts'
+import { JsonNumber } from '../../../../base/json/exact-json.ts'
 import { memberOf } from '../../data/members.ts'
 import { ConnectError, DataError } from '../../errors.ts'
 import type { TaskContext } from '../../plugins/task.ts'

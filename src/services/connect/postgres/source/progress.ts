@@ -1,4 +1,4 @@
-import type { JsonObject } from '../../../registry/json.ts'
+import type { JsonObject } from '../../../../base/json/json.ts'
 import type { TaskContext } from '../../plugins/task.ts'
 
 const MAX_WARNINGS = 20

@@ -1,6 +1,6 @@
 import { addressBits, contains, type IpNetwork, parseNetwork } from '../../../../base/ip-network.ts'
 import { isLocalhost } from '../../../../base/loopback.ts'
-import { Targets } from '../../../push/webhooks/targets.ts'
+import { Targets } from '../../../../security/targets.ts'
 
 const KEY = 'ottla.connect.allowed.hosts'
 const LOOPBACK = ['127.0.0.1', '::1']

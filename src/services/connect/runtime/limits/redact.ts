@@ -1,4 +1,4 @@
-import type { Json } from '../../../registry/json.ts'
+import type { Json } from '../../../../base/json/json.ts'
 
 /** References such as `${env:PASSWORD}`, with their values. */
 export type Secrets = readonly (readonly [reference: string, value: string])[]

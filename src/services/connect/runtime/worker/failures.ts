@@ -8,7 +8,7 @@ import {
 import { NetworkError } from '../../../../env/env.ts'
 import { ObjectStoreError } from '../../../../env/object-store.ts'
 import { type Failure, JobError } from '../../../jobs/messages.ts'
-import { isTemporary } from '../../../sql/continuous/temporary-errors.ts'
+import { isTemporary } from '../../../jobs/temporary-errors.ts'
 import { FencedError, RetriableError } from '../../errors.ts'
 
 /** A new start finds out what has become of the topic, or of the transaction. */

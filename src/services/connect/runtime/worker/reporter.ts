@@ -1,5 +1,5 @@
+import { isObject, type JsonObject, parsedJson } from '../../../../base/json/json.ts'
 import type { Clock, Logger } from '../../../../env/env.ts'
-import { isObject, type JsonObject, parsedJson } from '../../../registry/json.ts'
 import { type Redact, redacted } from '../limits/redact.ts'
 import { type ConnectorTypes, type Counts, LOG_LEVELS, type LogLevel, type Task } from '../task.ts'
 

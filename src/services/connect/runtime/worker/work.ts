@@ -1,6 +1,6 @@
 import type { ProducerOptions } from '../../../../client/producer.ts'
 import { JobError } from '../../../jobs/messages.ts'
-import type { Work, Workplace } from '../../../jobs/serve-parent.ts'
+import type { Work, WorkerContext } from '../../../jobs/serve-parent.ts'
 import { openConverter } from '../../converters/open.ts'
 import type { TaskContext } from '../../plugins/task.ts'
 import { openTransform } from '../../transforms/open.ts'
@@ -24,12 +24,12 @@ const CODECS: readonly ProducerOptions['codec'][] = ['gzip', 'snappy', 'lz4', 'z
 
 /** Returns what runs a connector in its own process. */
 export function workWith(toolbox: Toolbox): Work<ConnectorTypes> {
-  return async (task, workplace) => {
-    const { client, report } = workplace
+  return async (task, context) => {
+    const { client, report } = context
     const redact = redacting(task.secrets)
     const reporter = new Reporter(client.world.clock, task, redact, report)
     try {
-      await runConnector({ task, reporter, redact }, workplace, toolbox)
+      await runConnector({ task, reporter, redact }, context, toolbox)
       return undefined
     } catch (error) {
       const { kind, message } = failureOf(error)
@@ -42,7 +42,7 @@ export function workWith(toolbox: Toolbox): Work<ConnectorTypes> {
 
 async function runConnector(
   given: { readonly task: Task; readonly reporter: Reporter; readonly redact: Redact },
-  { client, signal: stopping, refusal, onNotice }: Workplace<ConnectorTypes>,
+  { client, signal: stopping, refusal, onNotice }: WorkerContext<ConnectorTypes>,
   toolbox: Toolbox,
 ): Promise<void> {
   const { task, reporter } = given

@@ -6,7 +6,7 @@ import { connectToLeader, Leaders } from '../../../../client/leaders.ts'
 import { listOffsets, OffsetTime } from '../../../../client/offsets.ts'
 import { byTopic, partitionKey } from '../../../../client/topic-partition.ts'
 import { pause, within } from '../../../../env/pause.ts'
-import { isTemporary } from '../temporary-errors.ts'
+import { isTemporary } from '../../../jobs/temporary-errors.ts'
 import type { Feed } from './feed.ts'
 
 /** The log lacks the offset of a feed. Unless this throws, it goes on at the nearest that is there. */

@@ -1,6 +1,6 @@
 import { isUtf8 } from 'node:buffer'
 import type { ReceivedRecord } from '../../../../client/received-records.ts'
-import { schemaIdOf } from '../../../registry/wire-format.ts'
+import { schemaIdOf } from '../../../schemas/wire-format.ts'
 import type { TopicDecoder, Unreadable } from '../../topics/topic-decoder.ts'
 import type { Encoding } from '../plan/topic-table.ts'
 import { rawField } from '../raw-format.ts'

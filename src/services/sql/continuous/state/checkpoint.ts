@@ -1,4 +1,4 @@
-import { isObject, parsedJson } from '../../../registry/json.ts'
+import { isObject, parsedJson } from '../../../../base/json/json.ts'
 import { type Counts, QueryError } from '../contract.ts'
 
 /** Of all records of a state topic: docs/reference/query-state-format.md. */

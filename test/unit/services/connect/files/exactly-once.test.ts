@@ -1,9 +1,9 @@
 import { gunzipSync } from 'node:zlib'
 import fc from 'fast-check'
 import { expect, it } from 'vitest'
+import type { JsonObject } from '../../../../../src/base/json/json.ts'
 import { type ObjectStore, ObjectStoreError } from '../../../../../src/env/object-store.ts'
 import { FencedError, RetriableError } from '../../../../../src/services/connect/errors.ts'
-import type { JsonObject } from '../../../../../src/services/registry/json.ts'
 import { JSON_LINES, placeOf, recordAt, sinkOf } from './sink-in-test.ts'
 
 const END = 40

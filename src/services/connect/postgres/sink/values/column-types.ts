@@ -1,5 +1,5 @@
 /** The types of new columns. Nothing but numbers that are checked here comes from the record. */
-import { JsonNumber } from '../../../../registry/formats/exact-json.ts'
+import { JsonNumber } from '../../../../../base/json/exact-json.ts'
 import { type LogicalType, logicalTypeOf } from '../../../data/logical-types.ts'
 import type { Data, Schema } from '../../../data/schema.ts'
 import { bitsOf, POINT } from './from-schema.ts'

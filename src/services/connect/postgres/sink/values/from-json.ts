@@ -11,7 +11,7 @@ import {
   JsonNumber,
   member,
   parseExactJson,
-} from '../../../../registry/formats/exact-json.ts'
+} from '../../../../../base/json/exact-json.ts'
 import { plainDecimal, unscaledOf } from '../../../data/decimals.ts'
 import { schemalessText } from '../../../data/json-text.ts'
 import { DataError } from '../../../errors.ts'

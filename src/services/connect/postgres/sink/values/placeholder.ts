@@ -1,6 +1,6 @@
 /** Recognizes what Debezium sends in place of an unchanged TOAST value, in each type. */
 import { createHash } from 'node:crypto'
-import { JsonNumber } from '../../../../registry/formats/exact-json.ts'
+import { JsonNumber } from '../../../../../base/json/exact-json.ts'
 
 export class Placeholder {
   readonly #bytes: Buffer

@@ -1,0 +1,202 @@
+import { MAX_NESTED } from '../../../base/json/json.ts'
+import { decimalTypeOf } from './avro-logical-types.ts'
+import { type AvroType, typeName } from './avro-types.ts'
+import type { JsonForm } from './format.ts'
+
+/**
+ * Nulls and records take no bytes, so that a few bytes can stand for any number of values. The
+ * allowance grows with the data: a topic of tiny records must not cost the most for each.
+ */
+const FREE_VALUES = 100_000
+const VALUES_PER_BYTE = 16
+const MAX_VALUES = 5_000_000
+/** Of what the schema can make long: names of fields, symbols, and the zeros of decimals. */
+const MAX_CHARACTERS = 64 * 1024 * 1024
+/** Longer decimals are shown as bytes: their digits take more than linear time. */
+const MAX_DECIMAL_BYTES = 512
+
+/** Writes the JSON of the types that may have a logical type. */
+export interface AvroScalars {
+  integer(value: bigint | number, type: AvroType): string
+  binary(bytes: Buffer, type: AvroType): string
+}
+
+/**
+ * Converts data in Avro's binary encoding to JSON. Longs and decimals keep all digits. Only in
+ * the standard form does the value of a union name its type, and is a decimal shown as its bytes.
+ * Throws `RangeError` if the data does not fit the type.
+ */
+export function avroToJson(
+  type: AvroType,
+  bytes: Buffer,
+  form: JsonForm = 'plain',
+  scalars = SCALARS[form],
+): string {
+  const decoding = new Decoding(bytes, form, scalars)
+  const text = decoding.value(type)
+  if (decoding.rest > 0) throw new RangeError(`${decoding.rest} bytes are left over`)
+  return text
+}
+
+class Decoding {
+  readonly #bytes: Buffer
+  readonly #form: JsonForm
+  readonly #scalars: AvroScalars
+  #at = 0
+  #depth = 0
+  #values = 0
+  #characters = 0
+  readonly #maxValues: number
+
+  constructor(bytes: Buffer, form: JsonForm, scalars: AvroScalars) {
+    this.#form = form
+    this.#scalars = scalars
+    this.#bytes = bytes
+    this.#maxValues = Math.min(MAX_VALUES, FREE_VALUES + VALUES_PER_BYTE * bytes.length)
+  }
+
+  get rest(): number {
+    return this.#bytes.length - this.#at
+  }
+
+  value(type: AvroType): string {
+    if (++this.#values > this.#maxValues)
+      throw new RangeError(`more than ${this.#maxValues} values`)
+    switch (type.kind) {
+      case 'null':
+        return 'null'
+      case 'boolean':
+        return String(this.#take(1)[0] === 1)
+      case 'int':
+      case 'long':
+        return this.#scalars.integer(this.#long(), type)
+      case 'float':
+        return numberText(this.#take(4).readFloatLE())
+      case 'double':
+        return numberText(this.#take(8).readDoubleLE())
+      case 'bytes':
+        return this.#counted(this.#scalars.binary(this.#sized(), type))
+      case 'fixed':
+        return this.#counted(this.#scalars.binary(this.#take(type.sizeBytes), type))
+      case 'string':
+        return JSON.stringify(this.#sized().toString('utf8'))
+      case 'enum':
+        return this.#counted(JSON.stringify(chosen(type.symbols, this.#long())))
+      case 'union':
+        return this.#branch(chosen(type.branches, this.#long()))
+      case 'array':
+        return `[${this.#blocks(() => this.value(type.items))}]`
+      case 'map':
+        return `{${this.#blocks(() => `${this.value(KEY)}:${this.value(type.values)}`)}}`
+      case 'record':
+        return `{${this.#inside(() =>
+          type.fields.map(
+            (field) => `${this.#counted(JSON.stringify(field.name))}:${this.value(field.type)}`,
+          ),
+        )}}`
+    }
+  }
+
+  #branch(type: AvroType): string {
+    if (this.#form === 'plain' || type.kind === 'null') return this.value(type)
+    return `{${this.#counted(JSON.stringify(typeName(type)))}:${this.value(type)}}`
+  }
+
+  /**
+   * Items come in blocks, the last of which is empty. A negative count is followed by the size of
+   * the block.
+   */
+  #blocks(item: () => string): string {
+    return this.#inside(() => {
+      const items: string[] = []
+      for (let count = Number(this.#long()); count !== 0; count = Number(this.#long())) {
+        if (count < 0) this.#long()
+        for (let left = Math.abs(count); left > 0; left--) {
+          items.push(item())
+        }
+      }
+      return items
+    })
+  }
+
+  #counted(text: string): string {
+    this.#characters += text.length
+    if (this.#characters > MAX_CHARACTERS) {
+      throw new RangeError(`more than ${MAX_CHARACTERS} characters`)
+    }
+    return text
+  }
+
+  #inside(read: () => readonly string[]): string {
+    if (++this.#depth > MAX_NESTED) throw new RangeError(`nested more than ${MAX_NESTED} deep`)
+    const items = read()
+    this.#depth--
+    return items.join()
+  }
+
+  /** Variable length, least significant bits first, with the sign in the last bit. */
+  #long(): bigint | number {
+    // Seven bytes fit a number, which is many times faster.
+    for (let at = this.#at, bits = 0, factor = 1; at < this.#at + 7; factor *= 128) {
+      const byte = this.#bytes[at++]
+      if (byte === undefined) break
+      bits += (byte & 0x7f) * factor
+      if (byte >= 0x80) continue
+      this.#at = at
+      return bits % 2 === 0 ? bits / 2 : -(bits + 1) / 2
+    }
+    let bits = 0n
+    for (let shift = 0n; shift < 70n; shift += 7n) {
+      const byte = this.#take(1)[0] ?? 0
+      bits |= BigInt(byte & 0x7f) << shift
+      if (byte < 0x80) return BigInt.asIntN(64, (bits >> 1n) ^ -(bits & 1n))
+    }
+    throw new RangeError('a number has more than 10 bytes')
+  }
+
+  #sized(): Buffer {
+    return this.#take(Number(this.#long()))
+  }
+
+  #take(length: number): Buffer {
+    if (length < 0 || length > this.rest) throw new RangeError('the data ends too early')
+    this.#at += length
+    return this.#bytes.subarray(this.#at - length, this.#at)
+  }
+}
+
+const KEY: AvroType = { kind: 'string', properties: [] }
+
+function chosen<Each>(list: readonly Each[], index: bigint | number): Each {
+  const found = list[Number(index)]
+  if (found === undefined) throw new RangeError(`there is no choice ${index}`)
+  return found
+}
+
+/** JSON has no NaN and no infinity. */
+function numberText(value: number): string {
+  return Number.isFinite(value) ? String(value) : JSON.stringify(String(value))
+}
+
+const SCALARS: Readonly<Record<JsonForm, AvroScalars>> = {
+  plain: {
+    integer: (value) => String(value),
+    binary: (bytes, type) => decimalText(bytes, type) ?? bytesText(bytes),
+  },
+  standard: { integer: (value) => String(value), binary: bytesText },
+}
+
+/** One character for each byte, as in Avro's JSON encoding. */
+function bytesText(bytes: Buffer): string {
+  return JSON.stringify(bytes.toString('latin1'))
+}
+
+/** Undefined if the type is no decimal. */
+export function decimalText(bytes: Buffer, type: AvroType): string | undefined {
+  const scale = bytes.length > MAX_DECIMAL_BYTES ? undefined : decimalTypeOf(type)?.scale
+  if (scale === undefined) return undefined
+  const unscaled = BigInt.asIntN(bytes.length * 8, BigInt(`0x0${bytes.toString('hex')}`))
+  if (scale === 0) return String(unscaled)
+  const digits = String(unscaled < 0n ? -unscaled : unscaled).padStart(scale + 1, '0')
+  return `${unscaled < 0n ? '-' : ''}${digits.slice(0, -scale)}.${digits.slice(-scale)}`
+}

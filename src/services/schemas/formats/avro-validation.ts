@@ -1,0 +1,141 @@
+import { MAX_NESTED } from '../../../base/json/json.ts'
+import type { AvroType } from './avro-types.ts'
+import { DoesNotFit, type Effort, type Misfit, misfitAt, requireUtf8 } from './misfit.ts'
+
+/** Nulls and records take no bytes, so that a few bytes can stand for any number of values. */
+const FREE_VALUES = 100_000
+const VALUES_PER_BYTE = 16
+const STRING: AvroType = { kind: 'string', properties: [] }
+
+/**
+ * Checks data in Avro's binary encoding. It is stricter than `avroToJson`, which shows what it can:
+ * a reader in any language must be able to read what passes. Logical types are not checked.
+ */
+export function avroMisfit(type: AvroType, bytes: Uint8Array, effort: Effort): Misfit | undefined {
+  // Confluent's serializers write a value of this schema as it is, without a length.
+  if (type.kind === 'bytes') return undefined
+  const check = new AvroCheck(bytes)
+  try {
+    check.value(type)
+    const { rest } = check
+    if (rest === 0) return undefined
+    return misfitAt([], `${rest} ${rest === 1 ? 'byte is' : 'bytes are'} left behind the data`)
+  } catch (error) {
+    if (error instanceof DoesNotFit) return misfitAt(check.path, error.message)
+    throw error
+  } finally {
+    effort.steps += check.values
+  }
+}
+
+class AvroCheck {
+  /** Entries of maps are numbered too, since their keys are data. */
+  readonly path: (string | number)[] = []
+  values = 0
+  readonly #bytes: Uint8Array
+  readonly #maxValues: number
+  #at = 0
+
+  constructor(bytes: Uint8Array) {
+    this.#bytes = bytes
+    this.#maxValues = FREE_VALUES + VALUES_PER_BYTE * bytes.length
+  }
+
+  get rest(): number {
+    return this.#bytes.length - this.#at
+  }
+
+  value(type: AvroType): void {
+    if (++this.values > this.#maxValues) {
+      throw new DoesNotFit(`there are more than ${this.#maxValues} values`)
+    }
+    switch (type.kind) {
+      case 'null':
+        break
+      case 'boolean':
+        if (this.#bytes[this.#skip(1)]! > 1) throw new DoesNotFit('the boolean is neither 0 nor 1')
+        break
+      case 'int':
+        this.#number(32)
+        break
+      case 'long':
+        this.#number(64)
+        break
+      case 'float':
+      case 'double':
+        this.#skip(type.kind === 'float' ? 4 : 8)
+        break
+      case 'fixed':
+        this.#skip(type.sizeBytes)
+        break
+      case 'bytes':
+        this.#skip(this.#number(64))
+        break
+      case 'string':
+        requireUtf8(this.#bytes, this.#skip(this.#number(64)), this.#at)
+        break
+      case 'enum':
+        if (type.symbols[this.#number(32)] !== undefined) break
+        throw new DoesNotFit(`it is none of the ${type.symbols.length} symbols of ${type.name}`)
+      case 'union': {
+        const branch = type.branches[this.#number(64)]
+        if (branch === undefined) {
+          throw new DoesNotFit(`it is none of the ${type.branches.length} types of the union`)
+        }
+        this.value(branch)
+        break
+      }
+      case 'array':
+        this.#blocks(undefined, type.items)
+        break
+      case 'map':
+        this.#blocks(STRING, type.values)
+        break
+      case 'record':
+        for (const field of type.fields) this.#inside(field.name, field.type)
+    }
+  }
+
+  #inside(step: string | number, type: AvroType): void {
+    if (this.path.push(step) > MAX_NESTED) {
+      throw new DoesNotFit(`it is nested more than ${MAX_NESTED} deep`)
+    }
+    this.value(type)
+    this.path.pop()
+  }
+
+  /** A negative count is followed by the size of the block, by which readers skip it. */
+  #blocks(key: AvroType | undefined, item: AvroType): void {
+    let index = 0
+    for (let count = this.#number(64); count !== 0; count = this.#number(64)) {
+      const end = count < 0 ? this.#number(64) + this.#at : undefined
+      for (let left = Math.abs(count); left > 0; left--, index++) {
+        if (key !== undefined) this.#inside(index, key)
+        this.#inside(index, item)
+      }
+      if (end !== undefined && end !== this.#at) throw new DoesNotFit('a block has a wrong size')
+    }
+  }
+
+  /** Exact up to 2^52, which is beyond any length or index. */
+  #number(bits: 32 | 64): number {
+    const first = this.#bytes[this.#skip(1)]!
+    let value = first & 127
+    for (let shift = 7, factor = 128, byte = first; byte >= 128; shift += 7, factor *= 128) {
+      byte = this.#bytes[this.#skip(1)]!
+      if (bits - shift < 7 && byte >> (bits - shift) !== 0) {
+        throw new DoesNotFit(`a number has more than ${bits} bits`)
+      }
+      value += (byte & 127) * factor
+    }
+    return (first & 1) === 0 ? value / 2 : -(value + 1) / 2
+  }
+
+  /** Returns where the skipped bytes begin. */
+  #skip(length: number): number {
+    if (length < 0) throw new DoesNotFit('its length is negative')
+    if (length > this.rest) throw new DoesNotFit('the data ends too early')
+    this.#at += length
+    return this.#at - length
+  }
+}

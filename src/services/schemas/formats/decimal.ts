@@ -1,0 +1,82 @@
+import { MAX_NUMBER_LENGTH } from '../../../base/json/exact-json.ts'
+
+/** `digits` × 10^`exponent`. The digits end in no zero, so equal numbers have equal fields. */
+export interface Decimal {
+  readonly digits: bigint
+  readonly exponent: number
+}
+
+const DECIMAL = /^([-+]?)(\d*)(?:\.(\d*))?(?:[eE]([-+]?\d+))?$/
+/** Keeps sums of exponents exact. */
+const MAX_EXPONENT = 1e15
+/** A divisor has fewer factors 2 or 5 than this, so that further zeros change no remainder. */
+const ENOUGH_ZEROS = 4 * MAX_NUMBER_LENGTH
+export const ZERO: Decimal = { digits: 0n, exponent: 0 }
+
+/** Undefined if the text is no number. Beyond JSON's numbers, it takes `+1`, `007`, `.5` and `5.`. */
+export function parseDecimal(text: string): Decimal | undefined {
+  const match = text.length > MAX_NUMBER_LENGTH ? null : DECIMAL.exec(text)
+  const [, sign = '', whole = '', fraction = '', power = '0'] = match ?? []
+  const all = whole + fraction
+  if (all === '') return undefined
+  let end = all.length
+  while (all[end - 1] === '0') end--
+  if (end === 0) return ZERO
+  const exponent = Math.max(-MAX_EXPONENT, Math.min(MAX_EXPONENT, Number(power)))
+  return { digits: BigInt(sign + all.slice(0, end)), exponent: exponent + whole.length - end }
+}
+
+/** For text that is known to be a number. */
+export function decimalOf(number: string | number | bigint): Decimal {
+  const decimal = parseDecimal(String(number))
+  if (decimal === undefined) throw new RangeError(`${number} is not a number`)
+  return decimal
+}
+
+/** As JSON writes numbers. */
+export function decimalText({ digits, exponent }: Decimal): string {
+  return exponent === 0 ? String(digits) : `${digits}e${exponent}`
+}
+
+/** For messages: without an exponent where that is short. */
+export function shortText(decimal: Decimal): string {
+  if (isInteger(decimal) && decimal.exponent <= 20) return String(scaled(decimal, 0))
+  const usual = String(Number(decimalText(decimal)))
+  const again = parseDecimal(usual)
+  return again && compareDecimals(again, decimal) === 0 ? usual : decimalText(decimal)
+}
+
+/** The number of digits before the point; below 0.1 it is negative. */
+export function magnitude({ digits, exponent }: Decimal): number {
+  return String(digits < 0n ? -digits : digits).length + exponent
+}
+
+export function isInteger({ exponent }: Decimal): boolean {
+  return exponent >= 0
+}
+
+/** Negative if `left` is less, zero if both are equal. */
+export function compareDecimals(left: Decimal, right: Decimal): number {
+  const sign = signOf(left.digits)
+  if (sign !== signOf(right.digits)) return sign - signOf(right.digits)
+  const longer = magnitude(left) - magnitude(right)
+  if (longer !== 0) return sign * longer
+  const exponent = Math.min(left.exponent, right.exponent)
+  return signOf(scaled(left, -exponent) - scaled(right, -exponent))
+}
+
+export function isMultiple(value: Decimal, divisor: Decimal): boolean {
+  if (value.digits === 0n) return true
+  const zeros = Math.min(value.exponent - divisor.exponent, ENOUGH_ZEROS)
+  return zeros >= 0 && (value.digits * 10n ** BigInt(zeros)) % divisor.digits === 0n
+}
+
+/** The number times 10^`scale`, rounded towards zero. The caller limits the exponent. */
+export function scaled({ digits, exponent }: Decimal, scale: number): bigint {
+  const zeros = exponent + scale
+  return zeros >= 0 ? digits * 10n ** BigInt(zeros) : digits / 10n ** BigInt(-zeros)
+}
+
+function signOf(number: bigint): number {
+  return Number(number > 0n) - Number(number < 0n)
+}

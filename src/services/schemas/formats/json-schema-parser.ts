@@ -1,0 +1,114 @@
+import { type ExactJson, exactText, excerpt, isExactObject } from '../../../base/json/exact-json.ts'
+import { InvalidSchema } from './format.ts'
+import { ALL_TYPES, ANYTHING, type Demand, type Schema } from './json-schema-constraints.ts'
+import type { Documents, Place } from './json-schema-document.ts'
+import { type Context, Keywords } from './json-schema-keywords.ts'
+
+/** Each dynamic reference looks at all anchors of its name. */
+const MAX_DYNAMIC_REFERENCES = 2_000
+
+export interface ParsedDocuments {
+  readonly schema: Schema
+  /** A reference that leads nowhere. */
+  readonly missing: string | undefined
+  /** Whether it has keywords that do not count in its draft, and do in another. */
+  readonly dependsOnDraft: boolean
+}
+
+interface Options {
+  /** A keyword with a value of the wrong kind is then not refused, and may not change. */
+  readonly isLenient: boolean
+  readonly hasUnknownDialect: boolean
+}
+
+/**
+ * Reads the root and all that it leads to. As in Confluent's registry, a definition that nothing
+ * uses may be anything. Throws `InvalidSchema`.
+ */
+export function parseDocuments(documents: Documents, options: Options): ParsedDocuments {
+  return new Parser(documents, options).parse()
+}
+
+class Parser {
+  readonly #documents: Documents
+  readonly #options: Options
+  /** Grows while it is walked, so that a chain of references needs no stack. */
+  readonly #found = new Map<ExactJson, readonly [Place, Schema]>()
+  #missing: string | undefined
+  #dependsOnDraft = false
+  #dynamicReferences = 0
+  #wholeText: string | undefined
+
+  constructor(documents: Documents, options: Options) {
+    this.#documents = documents
+    this.#options = options
+  }
+
+  parse(): ParsedDocuments {
+    const schema = this.#schemaAt(this.#documents.root)
+    for (const [json, [place, each]] of this.#found) {
+      if (isExactObject(json)) new Keywords(json, place, each, this.#contextOf(place)).read()
+    }
+    return { schema, missing: this.#missing, dependsOnDraft: this.#dependsOnDraft }
+  }
+
+  #contextOf(place: Place): Context {
+    return {
+      schemaAt: (json, at) => this.#schemaAt(this.#documents.inside(place, json, at)),
+      refuse: (message) => this.#refuse(place, message),
+      reference: (keyword, reference) => this.#reference(keyword, reference, place),
+      skipped: () => {
+        this.#dependsOnDraft = true
+      },
+      hasUnknownDialect: this.#options.hasUnknownDialect,
+    }
+  }
+
+  #schemaAt(place: Place): Schema {
+    const { json, at } = place
+    if (json === true) return ANYTHING
+    const source = { about: ALL_TYPES, at, keyword: 'type' }
+    if (json === false) return { constraints: [{ kind: 'type', types: 0, ...source }] }
+    const known = this.#found.get(json)?.[1]
+    if (known !== undefined) return known
+    if (isExactObject(json) && Object.keys(json).length === 0) return ANYTHING
+    const schema: Schema = { constraints: [] }
+    this.#found.set(json, [place, schema])
+    if (!isExactObject(json)) {
+      this.#refuse(place, `${at} must be a schema (an object, true or false), not ${excerpt(json)}`)
+      schema.constraints.push({ ...unknown(exactText(json), 'it is not a schema'), ...source })
+    }
+    return schema
+  }
+
+  #reference(keyword: string, reference: string, from: Place): Demand {
+    const target = this.#documents.find(reference, from)
+    if (target === undefined) this.#missing ??= reference
+    if (typeof target !== 'object') {
+      return unknown(
+        reference,
+        `${excerpt(reference)} is neither in the schema nor among its references`,
+      )
+    }
+    if (keyword === '$ref') return { kind: 'allOf', schemas: [this.#schemaAt(target)] }
+    if (++this.#dynamicReferences > MAX_DYNAMIC_REFERENCES) {
+      this.#refuse(from, `it has more than ${MAX_DYNAMIC_REFERENCES} dynamic references`)
+    } else {
+      const [only, second] = this.#documents.dynamicTargets(reference, target)
+      if (only && !second) return { kind: 'allOf', schemas: [this.#schemaAt(only)] }
+    }
+    // Any change anywhere may change the path to it.
+    this.#wholeText ??= this.#documents.wholeText()
+    return unknown(this.#wholeText, 'its target depends on the path that leads to it')
+  }
+
+  /** What is wrong in a referenced schema was accepted when that was registered. */
+  #refuse({ resource }: Place, message: string): void {
+    const isOwn = (resource.top ?? resource) === this.#documents.root.resource
+    if (isOwn && !this.#options.isLenient) throw new InvalidSchema(message)
+  }
+}
+
+function unknown(text: string, why: string): Demand {
+  return { kind: 'unknown', text, why }
+}

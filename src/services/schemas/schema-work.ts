@@ -1,0 +1,104 @@
+import { RecentValues } from '../../base/recent-values.ts'
+import { InvalidSchema } from './formats/format.ts'
+import type { CompatibilityLevel } from './levels.ts'
+import { invalidSchema, RegistryError, RegistryErrorCode } from './registry-error.ts'
+import { isDescriptor, type Schema, type StoredSchema } from './schema.ts'
+import type { Description } from './schema-jobs.ts'
+import { sourceOf } from './schema-source.ts'
+import { LimitExceeded, type SchemaWorkers } from './schema-workers.ts'
+import type { StoredSchemas } from './stored-schemas.ts'
+
+/** Who asks, and how. */
+export interface Asking {
+  /** Those with the same name share a place in the queue for the workers. */
+  readonly client: string
+  /** Whether schemas that are only written differently are the same. */
+  readonly normalize: boolean
+}
+
+const MAX_KEPT = 2_000
+const MAX_KEPT_CHARACTERS = 8 * 1024 * 1024
+
+/**
+ * All that the registry learns by parsing. It asks the workers, and keeps the answers that clients
+ * need again and again. All methods reject with `RegistryError`.
+ */
+export class SchemaWork {
+  readonly #stored: StoredSchemas
+  readonly #workers: SchemaWorkers
+  readonly #descriptions = new RecentValues<Description>(MAX_KEPT, MAX_KEPT_CHARACTERS)
+  readonly #conversions = new RecentValues<string>(MAX_KEPT, MAX_KEPT_CHARACTERS)
+
+  constructor(stored: StoredSchemas, workers: SchemaWorkers) {
+    this.#stored = stored
+    this.#workers = workers
+  }
+
+  async describe(subject: string, schema: Schema, asking: Asking): Promise<Description> {
+    if (schema.schema === '') {
+      throw new RegistryError(RegistryErrorCode.INVALID_SCHEMA, 'Empty schema')
+    }
+    const { client, normalize: isNormalizing } = asking
+    try {
+      const source = sourceOf(this.#stored, subject, schema)
+      const key = `${isNormalizing} ${source.key}`
+      const found =
+        this.#descriptions.get(key) ??
+        (await this.#workers.run('describe', { source, isNormalizing }, client))
+      this.#descriptions.set(key, found, found.text.length)
+      return found
+    } catch (error) {
+      if (error instanceof InvalidSchema) throw invalidSchema(schema.schemaType, error.message)
+      throw refusal(error, 'Parsing the schema')
+    }
+  }
+
+  /** Resolves to the reasons why a valid schema may not follow this version. */
+  async problems(
+    schema: Schema,
+    old: StoredSchema,
+    level: CompatibilityLevel,
+    client: string,
+  ): Promise<readonly string[]> {
+    try {
+      const source = sourceOf(this.#stored, old.subject, schema)
+      const earlier = sourceOf(this.#stored, old.subject, old)
+      return await this.#workers.run('compare', { source, earlier, level }, client)
+    } catch (error) {
+      throw refusal(error, `Comparing the schema with ${placeOf(old)}`)
+    }
+  }
+
+  /** Returns the schema in the form that a client wants: Protobuf has two. */
+  async formatted(
+    stored: StoredSchema,
+    isSerialized: boolean,
+    client: string,
+  ): Promise<StoredSchema> {
+    if (stored.schemaType !== 'PROTOBUF' || isDescriptor(stored) === isSerialized) return stored
+    try {
+      const source = sourceOf(this.#stored, stored.subject, stored)
+      const schema =
+        this.#conversions.get(source.key) ??
+        (await this.#workers.run('convert', { source, isSerialized }, client))
+      this.#conversions.set(source.key, schema, schema.length)
+      return { ...stored, schema }
+    } catch (error) {
+      throw refusal(error, `Converting ${placeOf(stored)}`)
+    }
+  }
+}
+
+function placeOf({ subject, version }: StoredSchema): string {
+  return `version ${version} of subject '${subject}'`
+}
+
+/** Converts the error of a job to a `RegistryError`, if a schema or a limit is to blame. */
+export function refusal(error: unknown, work: string): unknown {
+  if (error instanceof LimitExceeded) {
+    const reason = `${work} takes more than ${error.message}`
+    return new RegistryError(RegistryErrorCode.SCHEMA_TOO_LARGE, reason)
+  }
+  if (!(error instanceof InvalidSchema)) return error
+  return new RegistryError(RegistryErrorCode.INVALID_SCHEMA, `${work} failed: ${error.message}`)
+}

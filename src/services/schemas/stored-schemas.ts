@@ -1,0 +1,231 @@
+import { getOrMake } from '../../base/get-or-make.ts'
+import { isObject, parsedJson } from '../../base/json/json.ts'
+import { ContentIndex } from './content-index.ts'
+import type { Reference } from './formats/format.ts'
+import type { StoredSchema } from './schema.ts'
+import type { KeyAndValue, SchemaState } from './schema-log.ts'
+import { oneOf, versionIn } from './schema-records.ts'
+import { SetIndex } from './set-index.ts'
+import { MODES, type Mode, type Settings, storedSettings } from './settings.ts'
+import { SubjectVersions } from './subject-versions.ts'
+import { contextOf, DEFAULT_CONTEXT, nameOf, qualified } from './subjects.ts'
+
+/**
+ * The content of the topic `_schemas`, with an index for each question that a request asks.
+ *
+ * A context has a record of its own before its first schema. Subjects that have the name of a
+ * context without such a record were stored by a registry that knew no contexts. They keep sharing
+ * ids, references and settings with the default context.
+ */
+export class StoredSchemas implements SchemaState {
+  readonly content = new ContentIndex()
+  readonly #subjects = new Map<string, SubjectVersions>()
+  #sortedSubjects: readonly string[] | undefined
+  readonly #subjectsByContext = new SetIndex<string>()
+  readonly #ownContexts = new Set<string>()
+  readonly #sharingContexts = new Set<string>()
+  readonly #byId = new SetIndex<StoredSchema>()
+  readonly #byGuid = new SetIndex<StoredSchema>()
+  readonly #byReference = new SetIndex<StoredSchema>()
+  readonly #highestIds = new Map<string, number>()
+  readonly #settings = new Map<string, Settings>()
+  readonly #modes = new Map<string, Mode>()
+
+  /** Of all contexts, also those whose versions are all deleted. */
+  get subjects(): readonly string[] {
+    this.#sortedSubjects ??= [...this.#subjects.keys()].sort()
+    return this.#sortedSubjects
+  }
+
+  /** Without the default context. */
+  get contexts(): readonly string[] {
+    return [...new Set([...this.#ownContexts, ...this.#sharingContexts])].sort()
+  }
+
+  get settings(): ReadonlyMap<string, Settings> {
+    return this.#settings
+  }
+
+  get modes(): ReadonlyMap<string, Mode> {
+    return this.#modes
+  }
+
+  subjectsIn(context: string): ReadonlySet<string> {
+    return this.#subjectsByContext.get(context)
+  }
+
+  hasContext(context: string): boolean {
+    return context === DEFAULT_CONTEXT || this.#ownContexts.has(context) || this.isSharing(context)
+  }
+
+  isSharing(context: string): boolean {
+    return this.#sharingContexts.has(context)
+  }
+
+  highestId(context: string): number {
+    return this.#highestIds.get(this.isSharing(context) ? DEFAULT_CONTEXT : context) ?? 0
+  }
+
+  /** In ascending order. The list changes with the subject. */
+  versionsOf(subject: string, withDeleted = true): readonly StoredSchema[] {
+    return this.#subjects.get(subject)?.list(withDeleted) ?? []
+  }
+
+  /** Also a deleted one. */
+  version(subject: string, version: number): StoredSchema | undefined {
+    return this.#subjects.get(subject)?.get(version)
+  }
+
+  /** The same value for as long as the versions of the subject do not change. */
+  revisionOf(subject: string): unknown {
+    return this.#subjects.get(subject)?.revision
+  }
+
+  /** The subject that this one is an alias of, or else itself. */
+  aliased(subject: string): string {
+    const alias = nameOf(subject) === '' ? undefined : this.#settings.get(subject)?.alias
+    return alias === undefined || alias === '' ? subject : qualified(alias, contextOf(subject))
+  }
+
+  /** The subject, and if it names no context, those of its name in the other contexts. */
+  inAnyContext(subject: string): readonly string[] {
+    if (subject === '' || contextOf(subject) !== DEFAULT_CONTEXT) return [subject]
+    return [subject, ...this.contexts.map((context) => context + subject)]
+  }
+
+  /** Every place where a schema with this id is registered. */
+  withId(id: number, context = DEFAULT_CONTEXT): readonly StoredSchema[] {
+    return [...this.#byId.get(this.#idKey(id, context))]
+  }
+
+  firstWithId(id: number, context = DEFAULT_CONTEXT): StoredSchema | undefined {
+    return this.#byId.first(this.#idKey(id, context))
+  }
+
+  /** The context in which this subject, or one of its name, has the id. */
+  contextWithId(id: number, subject: string): string | undefined {
+    const found = this.inAnyContext(subject).find((each) => this.#subjects.get(each)?.hasId(id))
+    return found === undefined ? undefined : contextOf(found)
+  }
+
+  withGuid(guid: string): ReadonlySet<StoredSchema> {
+    return this.#byGuid.get(guid)
+  }
+
+  /** The subject that a reference in a schema of `parent` names. */
+  referencedSubject(parent: string, subject: string): string {
+    const context = contextOf(parent)
+    const inContext = qualified(subject, context)
+    const isShared = this.isSharing(context) && !this.#subjects.has(inContext)
+    return isShared ? qualified(subject) : inContext
+  }
+
+  referenced(parent: string, { subject, version }: Reference): StoredSchema | undefined {
+    return this.version(this.referencedSubject(parent, subject), version)
+  }
+
+  /** Also deleted ones. */
+  referringTo(target: StoredSchema): readonly StoredSchema[] {
+    return [...this.#byReference.get(referenceKey(target))].filter(({ subject, references }) =>
+      references.some((each) => this.referenced(subject, each) === target),
+    )
+  }
+
+  clear(): void {
+    const contexts = [this.#subjectsByContext, this.#ownContexts, this.#sharingContexts]
+    const indexes = [this.content, this.#byId, this.#byGuid, this.#byReference, this.#highestIds]
+    for (const each of [this.#subjects, ...contexts, ...indexes, this.#settings, this.#modes]) {
+      each.clear()
+    }
+    this.#sortedSubjects = undefined
+  }
+
+  /** Ignores what is not understood: later versions of Confluent's registry store more. */
+  apply({ key, value }: KeyAndValue): void {
+    const about = parsedJson(key)
+    if (!isObject(about)) return
+    const subject = typeof about['subject'] === 'string' ? about['subject'] : DEFAULT_CONTEXT
+    const content = value === null ? undefined : parsedJson(value)
+    const fields = isObject(content) ? content : undefined
+    switch (about['keytype']) {
+      case 'SCHEMA': {
+        const version = about['version']
+        if (typeof version !== 'number') break
+        this.#remove(subject, version)
+        const stored = fields && versionIn(subject, version, fields)
+        if (stored !== undefined) this.#add(stored)
+        break
+      }
+      case 'DELETE_SUBJECT': {
+        const last = fields?.['version']
+        if (typeof last === 'number') this.#subjects.get(subject)?.deleteUpTo(last)
+        break
+      }
+      case 'CONFIG':
+        put(this.#settings, subject, fields && storedSettings(fields))
+        break
+      case 'MODE':
+        put(this.#modes, subject, oneOf(MODES, fields?.['mode']))
+        break
+      case 'CONTEXT':
+        if (typeof about['context'] !== 'string') break
+        if (fields === undefined) this.#ownContexts.delete(`:${about['context']}:`)
+        else this.#ownContexts.add(`:${about['context']}:`)
+        break
+    }
+  }
+
+  #idKey(id: number, context: string): string {
+    const isShared = context === DEFAULT_CONTEXT && this.#byId.get(`${id}`).size === 0
+    return isShared ? sharedIdKey(id) : `${id}${context}`
+  }
+
+  #add(stored: StoredSchema): void {
+    const { subject, id, guid, references } = stored
+    const context = contextOf(subject)
+    if (!this.hasContext(context)) this.#sharingContexts.add(context)
+    if (!this.#subjects.has(subject)) this.#sortedSubjects = undefined
+    getOrMake(this.#subjects, subject, () => new SubjectVersions()).add(stored)
+    this.#subjectsByContext.add(context, subject)
+    this.#byId.add(`${id}${context}`, stored)
+    if (this.isSharing(context)) this.#byId.add(sharedIdKey(id), stored)
+    this.#byGuid.add(guid, stored)
+    for (const each of references) this.#byReference.add(referenceKey(each), stored)
+    this.content.add(stored)
+    const numbering = this.isSharing(context) ? DEFAULT_CONTEXT : context
+    this.#highestIds.set(numbering, Math.max(this.highestId(context), id))
+  }
+
+  #remove(subject: string, version: number): void {
+    const versions = this.#subjects.get(subject)
+    const stored = versions?.get(version)
+    if (versions === undefined || stored === undefined) return
+    const context = contextOf(subject)
+    versions.remove(stored)
+    if (versions.list(true).length === 0) {
+      this.#subjects.delete(subject)
+      this.#sortedSubjects = undefined
+      this.#subjectsByContext.delete(context, subject)
+      if (this.subjectsIn(context).size === 0) this.#sharingContexts.delete(context)
+    }
+    this.#byId.delete(`${stored.id}${context}`, stored)
+    this.#byId.delete(sharedIdKey(stored.id), stored)
+    this.#byGuid.delete(stored.guid, stored)
+    for (const each of stored.references) this.#byReference.delete(referenceKey(each), stored)
+    this.content.remove(stored)
+  }
+}
+
+function sharedIdKey(id: number): string {
+  return `${id} shared`
+}
+
+/** Without the context, which a reference may leave out. */
+function referenceKey({ subject, version }: Omit<Reference, 'name'>): string {
+  return `${version} ${nameOf(subject)}`
+}
+
+function put<Value>(map: Map<string, Value>, key: string, value: Value | undefined): void {
+  if (value === undefined) map.delete(key)
+  else map.set(key, value)
+}

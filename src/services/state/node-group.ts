@@ -1,0 +1,181 @@
+import { ErrorCode } from '#protocol'
+import { accepted, BrokerError } from '../../client/broker-error.ts'
+import type { KafkaClient } from '../../client/kafka-client.ts'
+import { murmur2 } from '../../client/partitioner.ts'
+import type { Logger } from '../../env/env.ts'
+import { pause, within } from '../../env/pause.ts'
+import { LastingFailure } from './lasting-failure.ts'
+
+export interface NodeGroupOptions {
+  readonly client: KafkaClient
+  readonly logger: Logger
+  readonly group: string
+  /** The id of this node, or any unique name for a process without a broker. */
+  readonly member: string
+  /** Whether all members are brokers of the cluster. */
+  readonly areBrokers: boolean
+  /** The shortest session that the cluster allows. */
+  readonly minSessionMs: number
+  /**
+   * With this, one that finds the group empty has all the work at once, and this is called. Its
+   * join takes `group.initial.rebalance.delay.ms`. Only for work that fences another who does it.
+   */
+  readonly beganAlone?: (() => void) | undefined
+}
+
+/** How long a node may finish its work when another takes over. That one waits as long. */
+export const HANDOVER_MS = 1_000
+
+const HEARTBEAT_MS = 500
+const LOOK_MS = 25
+const LEAST_SESSION_MS = 3_000
+const REBALANCE_TIMEOUT_MS = 10_000
+const REQUEST_TIMEOUT_MS = 3_000
+/** Longer than a new coordinator takes, so that its election interrupts nobody. */
+const MAX_SILENCE_MS = 30_000
+const NO_COORDINATOR =
+  'the group has no coordinator; the cluster may have fewer brokers than offsets.topic.replication.factor'
+const NOTHING = Buffer.alloc(0)
+
+/** Returns the one of these nodes that does the work with this id (rendezvous hashing). */
+export function ownerOf(nodes: readonly string[], id: string): string | undefined {
+  const scores = nodes.map((node) => murmur2(Buffer.from(`${node} ${id}`)))
+  return nodes[scores.indexOf(Math.max(...scores))]
+}
+
+/**
+ * The nodes that share some work, which are the members of a group. Each works out for itself
+ * what is its own, so that new work needs no rebalance.
+ */
+export class NodeGroup {
+  readonly #options: NodeGroupOptions
+  readonly #client: KafkaClient
+  #memberId = ''
+  /** Undefined while it has to join. */
+  #generationId: number | undefined
+  #members: readonly string[] = []
+  /** The members whose brokers are alive, and those before the last change. */
+  #current: readonly string[] = []
+  #previous: readonly string[] = []
+  #changedMs = 0
+  #heardMs = 0
+  #isClosed = false
+
+  constructor(options: NodeGroupOptions) {
+    this.#options = options
+    this.#client = options.client.fork()
+    void this.#stay()
+  }
+
+  owns(id: string): boolean {
+    const nowMs = this.#client.world.clock.monotonicMs()
+    if (nowMs - this.#heardMs > MAX_SILENCE_MS || !this.#wins(this.#current, id)) return false
+    return nowMs - this.#changedMs > HANDOVER_MS || this.#wins(this.#previous, id)
+  }
+
+  /** The cluster may know of a dead node before the group does, whose coordinator that was. */
+  async refresh(): Promise<void> {
+    const { client, areBrokers } = this.#options
+    const alive = areBrokers ? (await client.nodes()).map(({ id }) => String(id)) : this.#members
+    const current = this.#members.filter((member) => alive.includes(member))
+    if (current.join() === this.#current.join()) return
+    this.#previous = this.#current
+    this.#current = current
+    this.#changedMs = this.#client.world.clock.monotonicMs()
+  }
+
+  /** Leaves, so that others need not wait for the end of the session. */
+  async close(): Promise<void> {
+    const { client, logger, group, member } = this.#options
+    this.#isClosed = true
+    this.#client.close()
+    const members = [{ memberId: this.#memberId, groupInstanceId: member }]
+    const leaving = client
+      .sendToCoordinator(group, 'LeaveGroup', { groupId: group, members })
+      .catch((err: unknown) => logger.debug({ err, group }, 'cannot leave a group'))
+    await within(client.world.clock, HANDOVER_MS, leaving, () => undefined)
+  }
+
+  #wins(nodes: readonly string[], id: string): boolean {
+    return ownerOf(nodes, id) === this.#options.member
+  }
+
+  async #stay(): Promise<void> {
+    const { clock } = this.#client.world
+    const { logger, group } = this.#options
+    const failure = new LastingFailure(clock, logger, `join the group ${group}`)
+    let hasLooked = false
+    for (let attempt = 1; !this.#isClosed; attempt++) {
+      try {
+        if (!hasLooked) await this.#beginAlone()
+        hasLooked = true
+        await (this.#generationId === undefined ? this.#join() : this.#beat(this.#generationId))
+        this.#heardMs = clock.monotonicMs()
+        failure.succeeded()
+      } catch (error) {
+        const code = error instanceof BrokerError ? error.code : undefined
+        const isAway = code === ErrorCode.COORDINATOR_NOT_AVAILABLE
+        failure.failed(isAway ? new BrokerError(code, NO_COORDINATOR) : error)
+        if (code === ErrorCode.UNKNOWN_MEMBER_ID || code === ErrorCode.FENCED_INSTANCE_ID) {
+          this.#memberId = ''
+        }
+        this.#generationId = undefined
+        if (code === ErrorCode.REBALANCE_IN_PROGRESS) continue
+      }
+      // The first group of a cluster waits for the topic of the offsets.
+      await pause(clock, hasLooked ? HEARTBEAT_MS : Math.min(HEARTBEAT_MS, attempt * LOOK_MS))
+    }
+  }
+
+  async #beginAlone(): Promise<void> {
+    const { group, member, beganAlone } = this.#options
+    if (beganAlone === undefined) return
+    const { groups } = await this.#client.sendToCoordinator(group, 'DescribeGroups', {
+      groups: [group],
+    })
+    const [{ errorCode = ErrorCode.NONE, members = [] } = {}] = groups
+    if (errorCode !== ErrorCode.GROUP_ID_NOT_FOUND) accepted({ errorCode })
+    if (members.length > 0) return
+    this.#members = this.#current = this.#previous = [member]
+    this.#heardMs = this.#client.world.clock.monotonicMs()
+    beganAlone()
+  }
+
+  get #identity() {
+    // A static member (KIP-345), so that a node that restarts takes its own place.
+    const { group, member } = this.#options
+    return { groupId: group, memberId: this.#memberId, groupInstanceId: member }
+  }
+
+  async #join(): Promise<void> {
+    const { group, minSessionMs } = this.#options
+    const coordinator = await this.#client.coordinator(group)
+    const waitMs = REBALANCE_TIMEOUT_MS + REQUEST_TIMEOUT_MS
+    const join = {
+      sessionTimeoutMs: Math.max(LEAST_SESSION_MS, minSessionMs),
+      rebalanceTimeoutMs: REBALANCE_TIMEOUT_MS,
+      protocolType: group,
+      protocols: [{ name: group, metadata: NOTHING }],
+      ...this.#identity,
+    }
+    const joined = await coordinator.request('JoinGroup', join, waitMs)
+    accepted(joined)
+    const { memberId, generationId } = joined
+    this.#memberId = memberId
+    const protocol = { protocolType: group, protocolName: group }
+    const sync = { generationId, assignments: [], ...protocol, ...this.#identity }
+    accepted(await coordinator.request('SyncGroup', sync, waitMs))
+    const { groups } = await coordinator.request('DescribeGroups', { groups: [group] })
+    for (const found of groups) {
+      accepted(found)
+      this.#members = found.members.flatMap(({ groupInstanceId }) => groupInstanceId ?? []).sort()
+    }
+    this.#generationId = generationId
+  }
+
+  async #beat(generationId: number): Promise<void> {
+    const request = { generationId, ...this.#identity }
+    const { group } = this.#options
+    accepted(await this.#client.sendToCoordinator(group, 'Heartbeat', request, REQUEST_TIMEOUT_MS))
+  }
+}

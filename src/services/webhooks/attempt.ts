@@ -1,0 +1,77 @@
+import type { KeyObject } from 'node:crypto'
+import { version } from '../../base/version.ts'
+import type { ReceivedRecord } from '../../client/received-records.ts'
+import { KIB } from '../../config/keys/row.ts'
+import type { OutgoingHttp } from '../../env/env.ts'
+import { eventJson } from '../push/event-json.ts'
+import { type Outcome, post } from '../push/post.ts'
+import { signatures, signingKey } from './signature.ts'
+import { type Subscription, webhookIdOf } from './subscription.ts'
+import type { Surroundings } from './surroundings.ts'
+
+export interface Message {
+  readonly record: ReceivedRecord
+  /** From 1. */
+  readonly attempt: number
+}
+
+/** A subscription, with what all of its requests need. */
+export interface Receiver {
+  readonly subscription: Subscription
+  readonly url: URL
+  /** The present one first. */
+  readonly keys: readonly KeyObject[]
+}
+
+export function receiverOf(subscription: Subscription): Receiver {
+  const { url, secret, previousSecret } = subscription
+  const secrets = previousSecret === null ? [secret] : [secret, previousSecret.secret]
+  return { subscription, url: new URL(url), keys: secrets.map(signingKey) }
+}
+
+const CONTENT_TYPE = /^[\w.+-]+\/[\w.+-]+[ -~]{0,200}$/
+const NOTHING = Buffer.alloc(0)
+
+/** Sends one request. Never rejects for what the receiver does. */
+export function attempt(
+  { env, client }: Surroundings,
+  http: OutgoingHttp,
+  receiver: Receiver,
+  message: Message,
+): Promise<Outcome> {
+  const { clock } = env
+  const machine = client.world.clock
+  const { headers, body } = signed(receiver, message, machine.now(), clock.now())
+  const { url, subscription } = receiver
+  return post({ clock, machine, http }, { url, headers, body, timeoutMs: subscription.timeoutMs })
+}
+
+/** The receiver compares the timestamp with its machine's clock. */
+function signed({ subscription, keys }: Receiver, message: Message, realMs: number, nowMs: number) {
+  const { record } = message
+  const { previousSecret, payload } = subscription
+  const validKeys =
+    previousSecret === null || nowMs < previousSecret.until ? keys : keys.slice(0, 1)
+  const body = payload === 'raw' ? (record.value ?? NOTHING) : Buffer.from(eventJson(record))
+  const id = webhookIdOf(subscription, record)
+  const timestamp = String(Math.floor(realMs / 1_000))
+  const headers = {
+    'content-type': payload === 'raw' ? contentTypeOf(record) : 'application/json',
+    'user-agent': `ottla/${version}`,
+    'webhook-id': id,
+    'webhook-timestamp': timestamp,
+    'webhook-signature': signatures(validKeys, id, timestamp, body),
+    'ottla-attempt': String(message.attempt),
+  }
+  return { body, headers: payload === 'raw' ? { ...placeOf(record), ...headers } : headers }
+}
+
+function placeOf({ topic, partition, offset }: ReceivedRecord): Record<string, string> {
+  return { 'ottla-topic': topic, 'ottla-partition': `${partition}`, 'ottla-offset': `${offset}` }
+}
+
+function contentTypeOf({ headers }: ReceivedRecord): string {
+  const header = headers.findLast(({ key }) => key.toLowerCase() === 'content-type')
+  const given = header?.value?.toString('latin1', 0, KIB) ?? ''
+  return CONTENT_TYPE.test(given) ? given : 'application/octet-stream'
+}

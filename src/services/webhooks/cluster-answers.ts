@@ -1,0 +1,26 @@
+import { ErrorCode } from '#protocol'
+import { BrokerError, errorOfLeader } from '../../client/broker-error.ts'
+import type { KafkaClient } from '../../client/kafka-client.ts'
+
+export function hasCode(error: unknown, ...codes: readonly number[]): boolean {
+  return error instanceof BrokerError && codes.includes(error.code)
+}
+
+export function isUnknownTopic(error: unknown): boolean {
+  return hasCode(error, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, ErrorCode.UNKNOWN_TOPIC_ID)
+}
+
+/** Repeats `run` while a node has not yet heard of a new topic. */
+export function whenTopicIsKnown<Value>(client: KafkaClient, run: () => Promise<Value>) {
+  return client.withRetries(() =>
+    run().catch((error: Error) => {
+      if (!isUnknownTopic(error)) throw error
+      throw errorOfLeader(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, error.message)
+    }),
+  )
+}
+
+export async function topicExists(client: KafkaClient, topic: string): Promise<boolean> {
+  const { topics } = await client.withRetries(() => client.metadata([topic]))
+  return topics[0]?.errorCode !== ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
+}

@@ -1,0 +1,225 @@
+import { BrokerError } from '../../client/broker-error.ts'
+import { LeaseConsumer, type LeasedRecord } from '../../client/lease-consumer.ts'
+import type { Settlement } from '../../client/leases.ts'
+import { NetworkError } from '../../env/env.ts'
+import { within } from '../../env/pause.ts'
+import { TimeBudget } from '../../env/time-budget.ts'
+import { type Filter, parseFilter } from '../push/filter.ts'
+import type { Outcome } from '../push/post.ts'
+import type { Message } from './attempt.ts'
+import { isUnknownTopic } from './cluster-answers.ts'
+import { bytesOf, Courier } from './courier.ts'
+import { type DeadLetter, MAX_RECORD_BYTES } from './dead-letters.ts'
+import { ReadAhead } from './read-ahead.ts'
+import { redrive } from './redrive.ts'
+import { Settlements } from './settlements.ts'
+import { groupOf, lettersToRedrive, type Subscription } from './subscription.ts'
+import type { Surroundings } from './surroundings.ts'
+
+const ACCEPT: Settlement = { type: 'accept' }
+const RETURN: Settlement = { type: 'return' }
+/** A pause is shorter by up to this part, so that records that failed together spread out. */
+const JITTER = 0.1
+/** The wait for a dead letter that is on its way, once requests are cancelled. */
+const CLOSING_MS = 500
+/** A filter may look at each of them hundreds of times. */
+const MANY_HEADERS = 100
+
+interface Stopping {
+  readonly ended: Promise<void>
+  readonly cutShort: () => void
+  deadlineMs: number
+}
+
+/** Delivers the records of one subscription, on the node whose turn it is. */
+export class Delivery {
+  readonly #surroundings: Surroundings
+  readonly #courier: Courier
+  readonly #consumer: LeaseConsumer
+  readonly #settlements: Settlements
+  readonly #ahead = new ReadAhead()
+  readonly #isOrderedByKey: boolean
+  readonly #onEnd: () => void
+  /** Records and redrives in progress. They never reject. */
+  readonly #tasks = new Set<Promise<void>>()
+  #filter: Filter
+  #maxBytes = 0
+  #isRedriving = false
+  #wake = () => {}
+  #stopping: Stopping | undefined
+
+  /** `onEnd` is called when it has stopped and left its share group. Begins with `update`. */
+  constructor(surroundings: Surroundings, subscription: Subscription, onEnd: () => void) {
+    this.#surroundings = surroundings
+    this.#courier = new Courier(surroundings, subscription)
+    this.#isOrderedByKey = subscription.orderedByKey
+    this.#onEnd = onEnd
+    this.#filter = parseFilter(subscription.filter)
+    this.#consumer = new LeaseConsumer(surroundings.client, {
+      groupId: groupOf(subscription),
+      topic: subscription.topic,
+      // Partitions that existed at its creation have their offsets.
+      startAt: 'earliest',
+      isOrderedByKey: subscription.orderedByKey,
+      onError: (error) => this.#cannotRead(error),
+    })
+    this.#settlements = new Settlements(surroundings.client.world.clock, this.#consumer)
+    this.#lease().catch((error: unknown) => this.#crashed(error))
+  }
+
+  /** Reports whether `update` is enough for the subscription as it is now. */
+  fits({ orderedByKey }: Subscription): boolean {
+    return !this.#courier.isStopped && orderedByKey === this.#isOrderedByKey
+  }
+
+  /** `maxBytes` is its share of the memory for records. */
+  update(subscription: Subscription, maxBytes: number): void {
+    const { filter } = subscription
+    if (filter !== this.#courier.subscription.filter) this.#filter = parseFilter(filter)
+    this.#courier.update(subscription)
+    this.#maxBytes = maxBytes
+    this.#wake()
+    if (this.#isRedriving || lettersToRedrive(subscription) === 0) return
+    this.#isRedriving = true
+    void this.#track(redrive(this.#surroundings, this.#courier)).then(() => {
+      this.#isRedriving = false
+    })
+  }
+
+  /**
+   * Sends no more requests, and cancels those that take longer than `graceMs`. A later call can
+   * shorten that. Resolves after `onEnd`.
+   */
+  stop(graceMs: number): Promise<void> {
+    this.#courier.stop()
+    this.#wake()
+    this.#stopping ??= this.#beginToStop()
+    const { clock } = this.#surroundings.client.world
+    const stopping = this.#stopping
+    const deadlineMs = clock.monotonicMs() + graceMs
+    if (deadlineMs < stopping.deadlineMs) {
+      stopping.deadlineMs = deadlineMs
+      void within(clock, graceMs, stopping.ended, stopping.cutShort)
+    }
+    return stopping.ended
+  }
+
+  /** Stops at once and reports nothing: the data of the cluster was replaced. */
+  abandon(): void {
+    this.#courier.reporter.close()
+    void this.stop(0)
+  }
+
+  #beginToStop(): Stopping {
+    let cutShort = () => {}
+    const idle = Promise.all(this.#tasks)
+    const late = new Promise<void>((resolve) => {
+      cutShort = resolve
+    })
+    const ended = Promise.race([idle, late]).then(async () => {
+      await this.#courier.close()
+      await within(this.#surroundings.client.world.clock, CLOSING_MS, idle, () => undefined)
+      this.#settlements.flush()
+      await this.#consumer.close()
+      this.#onEnd()
+    })
+    return { ended, cutShort, deadlineMs: Number.POSITIVE_INFINITY }
+  }
+
+  /** What is leased after the stop goes back when the consumer closes. */
+  async #lease(): Promise<void> {
+    while (!this.#courier.isStopped) {
+      const room = this.#room
+      if (room > 0) await this.#take(await this.#consumer.next(room))
+      else {
+        await new Promise<void>((resolve) => {
+          this.#wake = resolve
+        })
+      }
+    }
+  }
+
+  get #room(): number {
+    return this.#ahead.room(this.#courier.subscription.concurrency, this.#maxBytes)
+  }
+
+  async #take(records: readonly LeasedRecord[]): Promise<void> {
+    const budget = new TimeBudget(this.#surroundings.client.world.clock)
+    for (const record of records) {
+      if (this.#courier.isStopped) return
+      const bytes = bytesOf(record)
+      this.#ahead.add(bytes)
+      if (this.#filter(record)) void this.#track(this.#deliver(record, bytes))
+      else this.#settle(record, bytes, ACCEPT, 0)
+      if (budget.isOver(record.headers.length > MANY_HEADERS)) await budget.pause()
+    }
+  }
+
+  async #deliver(record: LeasedRecord, bytes: number): Promise<void> {
+    const courier = this.#courier
+    const message = { record, attempt: record.deliveryCount }
+    if (bytes > MAX_RECORD_BYTES) {
+      const reason = `the record has more than ${MAX_RECORD_BYTES} bytes`
+      courier.reporter.failed(message, reason)
+      this.#settle(record, bytes, await this.#giveUp({ reason, isOmitted: true, ...message }), 0)
+      return
+    }
+    const outcome = await courier.send(message)
+    const settlement = outcome.kind === 'delivered' ? ACCEPT : await this.#after(message, outcome)
+    const gapsMs = courier.gapMs * courier.subscription.concurrency
+    this.#settle(record, bytes, settlement, outcome.durationMs + gapsMs)
+  }
+
+  /**
+   * A lease that ends with its node counts as an attempt, though the record may not have been sent.
+   * So only a failure gives a record up.
+   */
+  async #after(message: Message, outcome: Outcome): Promise<Settlement> {
+    const { kind, reason, endMs, retryAfterMs } = outcome
+    if (kind === 'cancelled') return RETURN
+    const { maxAttempts, retryDelaysMs } = this.#courier.subscription
+    if (maxAttempts !== 'unlimited' && message.attempt >= maxAttempts) {
+      return this.#giveUp({ reason, isOmitted: false, ...message })
+    }
+    const delayMs = retryDelaysMs[Math.min(message.attempt, retryDelaysMs.length) - 1] ?? 0
+    const jitterMs = this.#surroundings.env.random.below(Math.floor(delayMs * JITTER) + 1)
+    return { type: 'release', notBeforeMs: endMs + Math.max(delayMs - jitterMs, retryAfterMs) }
+  }
+
+  async #giveUp(letter: DeadLetter): Promise<Settlement> {
+    return (await this.#courier.giveUp(letter)) ? ACCEPT : RETURN
+  }
+
+  #settle(record: LeasedRecord, bytes: number, settlement: Settlement, durationMs: number): void {
+    this.#ahead.remove(bytes, durationMs)
+    // The next record of a key waits for it, which does no harm while all requests have work.
+    const isBusy = this.#ahead.count >= this.#courier.subscription.concurrency
+    this.#settlements.add(record, settlement, isBusy)
+    if (this.#room > 0) this.#wake()
+  }
+
+  #track(work: Promise<void>): Promise<void> {
+    const end = () => void this.#tasks.delete(task)
+    const task: Promise<void> = work.then(end, (error: unknown) => {
+      end()
+      this.#crashed(error)
+    })
+    this.#tasks.add(task)
+    return task
+  }
+
+  #cannotRead(error: Error): void {
+    const { reporter } = this.#courier
+    const isOfCluster = error instanceof BrokerError || error instanceof NetworkError
+    if (!isOfCluster) reporter.unreadable(error.message)
+    else if (isUnknownTopic(error)) reporter.waitsForTopic()
+    else reporter.problem('records cannot be read', error)
+  }
+
+  /** A bug. Another delivery takes the place of this one. */
+  #crashed(error: unknown): void {
+    const { name } = this.#courier.subscription
+    this.#surroundings.env.logger.error({ subscription: name, err: error }, 'a delivery failed')
+    this.#courier.stop()
+  }
+}

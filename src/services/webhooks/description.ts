@@ -1,0 +1,67 @@
+import { BrokerError } from '../../client/broker-error.ts'
+import type { KafkaClient } from '../../client/kafka-client.ts'
+import { shareProgress } from '../../client/share-offsets.ts'
+import { NetworkError } from '../../env/env.ts'
+import { within } from '../../env/pause.ts'
+import { topicExists } from './cluster-answers.ts'
+import { waitingLetters } from './dead-letters.ts'
+import { distance, groupOf, lettersToRedrive, type Subscription } from './subscription.ts'
+
+/** People ask when something is wrong, and should not wait for a node that is away. */
+const FIGURE_TIMEOUT_MS = 3_000
+
+/** Returns what users see of a subscription, which has no secret. Unknown figures are null. */
+export async function describe(client: KafkaClient, subscription: Subscription) {
+  const [hasTopic, lag, deadLetters] = await Promise.all([
+    ifKnown(client, topicExists(client, subscription.topic)),
+    ifKnown(client, lagOf(client, subscription)),
+    ifKnown(client, deadLettersOf(client, subscription)),
+  ])
+  const { name, topic, url, state, filter, concurrency, orderedByKey, payload } = subscription
+  const { retryDelaysMs, maxAttempts, timeoutMs, deadLetterTopic, lastFailure } = subscription
+  const problem = state === 'active' ? subscription.problem : null
+  return {
+    ...{ name, topic, url, state, filter, concurrency, orderedByKey, payload },
+    ...{ retryDelaysMs, maxAttempts, timeoutMs, deadLetterTopic },
+    group: groupOf(subscription),
+    createdAt: subscription.createdAt,
+    lag,
+    deadLetters,
+    lastFailure: lastFailure && {
+      time: lastFailure.time,
+      reason: lastFailure.reason,
+      ...(lastFailure.record ?? { partition: null, offset: null, attempt: null }),
+    },
+    problem: hasTopic === false ? `there is no topic ${topic}` : problem,
+    redrive: progressOf(subscription),
+  }
+}
+
+function progressOf(subscription: Subscription) {
+  if (subscription.redrive === null) return null
+  const { startedAt, total, failed } = subscription.redrive
+  return { startedAt, total, done: total - lettersToRedrive(subscription), failed }
+}
+
+async function lagOf(client: KafkaClient, subscription: Subscription): Promise<number | null> {
+  const all = await shareProgress(client, groupOf(subscription))
+  const lags = all.flatMap(({ topic, lag }) => (topic === subscription.topic ? [lag] : []))
+  const known = lags.flatMap((lag) => lag ?? [])
+  return lags.length === 0 || known.length < lags.length ? null : known.reduce((a, b) => a + b)
+}
+
+async function deadLettersOf(client: KafkaClient, subscription: Subscription): Promise<number> {
+  const waiting = await waitingLetters(
+    client,
+    subscription.deadLetterTopic,
+    subscription.deadLetters,
+  )
+  return waiting === undefined ? 0 : distance(waiting.from.offsets, waiting.until)
+}
+
+function ifKnown<Value>(client: KafkaClient, figure: Promise<Value>): Promise<Value | null> {
+  return within(client.world.clock, FIGURE_TIMEOUT_MS, figure, () => null).catch((error) => {
+    if (error instanceof BrokerError || error instanceof NetworkError) return null
+    throw error
+  })
+}

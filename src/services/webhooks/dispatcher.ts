@@ -1,0 +1,158 @@
+import { ErrorCode } from '#protocol'
+import { deleteGroups } from '../../client/groups.ts'
+import { MIB } from '../../config/keys/row.ts'
+import { isAlone } from '../../config/node-roles.ts'
+import type { Timer } from '../../env/env.ts'
+import { within } from '../../env/pause.ts'
+import { BackgroundTasks } from '../state/background-tasks.ts'
+import { HANDOVER_MS, NodeGroup } from '../state/node-group.ts'
+import { Delivery } from './delivery.ts'
+import { groupOf, type Subscription } from './subscription.ts'
+import type { Surroundings } from './surroundings.ts'
+
+/** How often the changes that other nodes have made are read. */
+const TICK_MS = 500
+/** Each write is a transaction, and a dead receiver gives something to report all the time. */
+const REPORT_INTERVAL_MS = 2_000
+const MAX_BYTES_OF_ONE = 32 * MIB
+
+/** Keeps a delivery running for each active subscription that is this node's. */
+export class Dispatcher {
+  readonly #surroundings: Surroundings
+  /** Without other nodes, all subscriptions are its own and all changes pass through it. */
+  readonly #isAlone: boolean
+  /** By share group. */
+  readonly #deliveries = new Map<string, Delivery>()
+  readonly #background: BackgroundTasks
+  #leaving: Promise<void> | undefined
+  #nodeGroup: NodeGroup | undefined
+  #timer: Timer | undefined
+  #reportedMs = Number.NEGATIVE_INFINITY
+  #isClosed = false
+
+  constructor(surroundings: Surroundings) {
+    this.#surroundings = surroundings
+    this.#background = new BackgroundTasks(surroundings.client.world.clock, surroundings.env.logger)
+    this.#isAlone = isAlone(surroundings.config)
+    this.#tick()
+  }
+
+  /** Acts on the subscriptions as the store has them now. */
+  reconcile(): void {
+    const { store, client, config } = this.#surroundings
+    if (this.#isClosed || config.get('ottla.rehearsal')) return
+    const { all } = store
+    const isIdle =
+      store.isLoaded && all.length + store.leftGroups.size + this.#deliveries.size === 0
+    if (!(isIdle && this.#isAlone)) {
+      this.#timer ??= client.world.clock.after(isIdle ? 2 * TICK_MS : TICK_MS, () => this.#tick())
+    }
+    if (!store.isLoaded) return
+    if (isIdle) this.#leave()
+    else if (!this.#isAlone) this.#nodeGroup ??= this.#join()
+    this.#assign(all.filter((subscription) => this.#owns(groupOf(subscription))))
+    if (store.leftGroups.size > 0)
+      this.#inBackground('delete groups', () => this.#deleteLeftGroups())
+  }
+
+  restored(): void {
+    for (const delivery of this.#deliveries.values()) delivery.abandon()
+    this.#surroundings.store.forget()
+    this.#tick()
+  }
+
+  async close(): Promise<void> {
+    const { store, client } = this.#surroundings
+    this.#isClosed = true
+    this.#timer?.cancel()
+    await Promise.all([...this.#deliveries.values()].map((each) => each.stop(HANDOVER_MS)))
+    this.#leave()
+    const storing = this.#background.begin('store the last reports', () => store.storeReports())
+    const last = [this.#leaving, storing]
+    await within(client.world.clock, HANDOVER_MS, Promise.all(last), () => undefined)
+  }
+
+  #tick(): void {
+    const { store, client } = this.#surroundings
+    this.#timer?.cancel()
+    this.#timer = undefined
+    this.#inBackground('read subscriptions', () => store.catchUp().then(() => this.reconcile()))
+    const nodeGroup = this.#nodeGroup
+    if (nodeGroup !== undefined) this.#inBackground('look for nodes', () => nodeGroup.refresh())
+    const nowMs = client.world.clock.monotonicMs()
+    if (store.hasReports && nowMs - this.#reportedMs >= REPORT_INTERVAL_MS) {
+      this.#reportedMs = nowMs
+      this.#inBackground('store reports', () => store.storeReports())
+    }
+    // Also while the topic of subscriptions has no leader.
+    this.reconcile()
+  }
+
+  #owns(groupId: string): boolean {
+    return this.#isAlone || this.#nodeGroup?.owns(groupId) === true
+  }
+
+  #assign(own: readonly Subscription[]): void {
+    const byGroup = new Map(own.map((subscription) => [groupOf(subscription), subscription]))
+    for (const [groupId, delivery] of this.#deliveries) {
+      const subscription = byGroup.get(groupId)
+      const isActive = subscription?.state === 'active'
+      if (isActive && delivery.fits(subscription)) continue
+      // Nobody waits for a paused one, and a request that is cancelled would be sent twice.
+      void delivery.stop(
+        subscription === undefined || isActive ? HANDOVER_MS : subscription.timeoutMs,
+      )
+    }
+    const active = [...byGroup].filter(([, { state }]) => state === 'active')
+    const bufferBytes = this.#surroundings.config.get('ottla.webhooks.buffer.bytes')
+    const maxBytes = Math.min(MAX_BYTES_OF_ONE, bufferBytes / active.length)
+    for (const [groupId, subscription] of active) {
+      const delivery = this.#deliveries.get(groupId) ?? this.#begin(groupId, subscription)
+      if (delivery.fits(subscription)) delivery.update(subscription, maxBytes)
+    }
+  }
+
+  #begin(groupId: string, subscription: Subscription): Delivery {
+    const delivery = new Delivery(this.#surroundings, subscription, () => {
+      this.#deliveries.delete(groupId)
+      this.reconcile()
+    })
+    this.#deliveries.set(groupId, delivery)
+    return delivery
+  }
+
+  /** A group keeps a dead member until its session ends, and cannot be deleted before that. */
+  async #deleteLeftGroups(): Promise<void> {
+    const { store, client } = this.#surroundings
+    // The loop also visits what is added meanwhile.
+    for (const groupId of store.leftGroups) {
+      if (!this.#owns(groupId) || this.#deliveries.has(groupId)) continue
+      const refusal = (await deleteGroups(client, [groupId])).get(groupId)
+      const isGone = refusal === undefined || refusal.code === ErrorCode.GROUP_ID_NOT_FOUND
+      if (isGone) await store.groupIsDeleted(groupId)
+    }
+  }
+
+  #join(): NodeGroup {
+    const { client, env, config } = this.#surroundings
+    return new NodeGroup({
+      client,
+      logger: env.logger,
+      group: 'ottla-webhooks',
+      member: String(config.get('node.id')),
+      areBrokers: true,
+      minSessionMs: config.get('group.min.session.timeout.ms'),
+    })
+  }
+
+  #leave(): void {
+    const nodeGroup = this.#nodeGroup
+    this.#nodeGroup = undefined
+    if (nodeGroup !== undefined) this.#leaving = nodeGroup.close()
+  }
+
+  /** What fails is tried again at the next tick. */
+  #inBackground(name: string, run: () => Promise<void>): void {
+    void this.#background.begin(name, run)
+  }
+}

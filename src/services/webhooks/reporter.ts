@@ -1,0 +1,95 @@
+import { errorText } from '../../base/error-text.ts'
+import type { Logger, Timer } from '../../env/env.ts'
+import type { Message } from './attempt.ts'
+import type { Update } from './store.ts'
+import type { Failure, Subscription } from './subscription.ts'
+import type { Surroundings } from './surroundings.ts'
+
+/** A problem that lasts is met again sooner. */
+const PROBLEM_MS = 8_000
+const LOG_INTERVAL_MS = 60_000
+const MAX_PROBLEM_CHARACTERS = 500
+
+/** Tells the log and whoever describes a subscription what goes wrong with its delivery. */
+export class Reporter {
+  readonly #surroundings: Surroundings
+  readonly #subscription: Subscription
+  readonly #logger: Logger
+  /** When each message was last logged. */
+  readonly #loggedMs = new Map<string, number>()
+  #problem: string | null
+  #problemEnd: Timer | undefined
+  #isClosed = false
+
+  constructor(surroundings: Surroundings, subscription: Subscription) {
+    this.#surroundings = surroundings
+    this.#subscription = subscription
+    this.#logger = surroundings.env.logger.child({ subscription: subscription.name })
+    this.#problem = subscription.problem
+    this.#setProblem(null)
+  }
+
+  failed({ record: { partition, offset }, attempt }: Message, reason: string): void {
+    this.#failure(reason, { partition, offset, attempt })
+    this.#warn({ partition, offset, attempt, reason }, 'a webhook failed')
+  }
+
+  unreadable(reason: string): void {
+    this.#failure(reason, null)
+    this.#warn({ reason }, 'a subscription skips records that cannot be read')
+  }
+
+  /** A description finds that out by itself. */
+  waitsForTopic(): void {
+    this.#warn({ topic: this.#subscription.topic }, 'the topic of a subscription does not exist')
+  }
+
+  disabled(): void {
+    this.#report('state', { state: 'disabled' })
+    this.#warn({}, 'a subscription is disabled, since its receiver answered with status 410')
+  }
+
+  /** `what` is such as "records cannot be read". */
+  problem(what: string, error: unknown): void {
+    if (this.#isClosed) return
+    const reason = `${what}: ${errorText(error)}`.slice(0, MAX_PROBLEM_CHARACTERS)
+    this.#setProblem(reason)
+    this.#warn({ reason }, 'a subscription is held up')
+    this.#problemEnd?.cancel()
+    const { clock } = this.#surroundings.client.world
+    this.#problemEnd = clock.after(PROBLEM_MS, () => this.#setProblem(null))
+  }
+
+  /** See `Store.report`. */
+  update(subject: string, update: Update): void {
+    if (!this.#isClosed) this.#surroundings.store.report(this.#subscription, subject, update)
+  }
+
+  /** Reports nothing from now on. */
+  close(): void {
+    this.#isClosed = true
+    this.#problemEnd?.cancel()
+  }
+
+  #failure(reason: string, record: Failure['record']): void {
+    const time = this.#surroundings.env.clock.now()
+    this.#report('failure', { lastFailure: { time, reason, record } })
+  }
+
+  #setProblem(problem: string | null): void {
+    if (problem !== this.#problem) this.#report('problem', { problem })
+    this.#problem = problem
+  }
+
+  #report(subject: string, fields: Partial<Subscription>): void {
+    this.update(subject, (now) => ({ ...now, ...fields }))
+  }
+
+  #warn(fields: object, message: string): void {
+    const nowMs = this.#surroundings.client.world.clock.monotonicMs()
+    const lastMs = this.#loggedMs.get(message) ?? Number.NEGATIVE_INFINITY
+    if (this.#isClosed || nowMs - lastMs < LOG_INTERVAL_MS) return
+    this.#loggedMs.set(message, nowMs)
+    this.#logger.warn(fields, message)
+  }
+}

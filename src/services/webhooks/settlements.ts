@@ -1,0 +1,34 @@
+import type { LeaseConsumer, LeasedRecord } from '../../client/lease-consumer.ts'
+import type { Settlement } from '../../client/leases.ts'
+import type { Clock, Timer } from '../../env/env.ts'
+
+const LINGER_MS = 100
+
+/**
+ * Collects settlements. Each request for them is a write to the broker's disk, which costs more
+ * than several webhooks. If one is lost, its lease ends and the record comes again.
+ */
+export class Settlements {
+  readonly #clock: Clock
+  readonly #consumer: LeaseConsumer
+  readonly #waiting = new Map<LeasedRecord, Settlement>()
+  #timer: Timer | undefined
+
+  constructor(clock: Clock, consumer: LeaseConsumer) {
+    this.#clock = clock
+    this.#consumer = consumer
+  }
+
+  add(record: LeasedRecord, settlement: Settlement, mayLinger: boolean): void {
+    this.#waiting.set(record, settlement)
+    if (mayLinger) this.#timer ??= this.#clock.after(LINGER_MS, () => this.flush())
+    else this.flush()
+  }
+
+  flush(): void {
+    this.#timer?.cancel()
+    this.#timer = undefined
+    for (const [record, settlement] of this.#waiting) void this.#consumer.settle(record, settlement)
+    this.#waiting.clear()
+  }
+}

@@ -1,0 +1,30 @@
+import type { KafkaClient } from '../../client/kafka-client.ts'
+import type { Publisher } from '../../client/publisher.ts'
+import type { BrokerConfig } from '../../config/broker-config.ts'
+import type { Env } from '../../env/env.ts'
+import { Targets } from '../../security/targets.ts'
+import { trustedIn } from '../push/trusted.ts'
+import type { ServiceContext } from '../service.ts'
+import { Store } from './store.ts'
+
+/** What all parts of the webhooks of a node share. */
+export interface Surroundings {
+  /** Its clock decides when a record is tried again. All else follows that of the client. */
+  readonly env: Env
+  readonly config: BrokerConfig
+  readonly client: KafkaClient
+  readonly publisher: Publisher
+  readonly store: Store
+  readonly targets: Targets
+  /** CA certificates, besides the well-known ones. */
+  readonly trusted: string | undefined
+}
+
+/** Throws `ConfigError`. */
+export function surroundingsOf(context: ServiceContext, publisher: Publisher): Surroundings {
+  const { env, config } = context
+  const client = context.client('ottla-webhooks')
+  const store = new Store(client, env.logger)
+  const targets = Targets.of(config)
+  return { env, config, client, publisher, store, targets, trusted: trustedIn(config) }
+}

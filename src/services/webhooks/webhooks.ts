@@ -1,0 +1,253 @@
+import { ErrorCode } from '#protocol'
+import { BrokerError } from '../../client/broker-error.ts'
+import { deleteGroups } from '../../client/groups.ts'
+import { Leaders } from '../../client/leaders.ts'
+import { moveShareGroup } from '../../client/share-offsets.ts'
+import { type Start, startingPoints } from '../../client/starting-points.ts'
+import { DAY_MS } from '../../config/keys/row.ts'
+import { pause } from '../../env/pause.ts'
+import { topicExists, whenTopicIsKnown } from './cluster-answers.ts'
+import { createDeadLetterTopic, waitingLetters } from './dead-letters.ts'
+import { Dispatcher } from './dispatcher.ts'
+import { type Change, type Creation, type Rotation, settingsOfNew } from './settings.ts'
+import { newSecret } from './signature.ts'
+import type { Update } from './store.ts'
+import {
+  distance,
+  groupOf,
+  lettersToRedrive,
+  type Subscription,
+  type TopicOffsets,
+} from './subscription.ts'
+import { invalid, SubscriptionError, unknownSubscription } from './subscription-error.ts'
+import type { Surroundings } from './surroundings.ts'
+
+type LimitKey = 'ottla.webhooks.max.subscriptions' | 'ottla.webhooks.max.concurrency'
+
+const ID_BYTES = 8
+const OVERLAP_MS = DAY_MS
+/** How long a deletion waits for that of the share group, and how often it looks. */
+const DELETION_MS = 3_000
+const DELETION_LOOK_MS = 20
+
+/**
+ * The webhooks of a cluster, as one node manages them. Who may do what is the caller's matter.
+ * Operations reject with `SubscriptionError`, or with an error of the client.
+ */
+export class Webhooks {
+  readonly #surroundings: Surroundings
+  readonly #dispatcher: Dispatcher
+
+  /** Begins to deliver. */
+  constructor(surroundings: Surroundings) {
+    this.#surroundings = surroundings
+    this.#dispatcher = new Dispatcher(surroundings)
+  }
+
+  /** Sorted by name. */
+  async list(): Promise<Subscription[]> {
+    const { store } = this.#surroundings
+    await store.catchUp()
+    return store.all.sort((left, right) => (left.name < right.name ? -1 : 1))
+  }
+
+  async find(name: string): Promise<Subscription | undefined> {
+    await this.#surroundings.store.catchUp()
+    return this.#surroundings.store.get(name)
+  }
+
+  /** A topic that does not exist yet is read from its start. */
+  async create(creation: Creation): Promise<Subscription> {
+    const { client, store } = this.#surroundings
+    const draft = this.#draftOf(creation)
+    refuseLoops(draft)
+    refuseTarget(this.#surroundings, draft.url)
+    const checkRoom = () => {
+      const known = store.get(draft.name)
+      // A change is decided again if the outcome of its commit was not known.
+      if (known !== undefined && known.id !== draft.id) {
+        throw new SubscriptionError('conflict', `there is a subscription ${draft.name} already`)
+      }
+      this.#checkLimits(draft)
+    }
+    await store.catchUp()
+    checkRoom()
+    await store.whenWritable()
+    const deadLetters = await this.#endOfDeadLetters(draft.deadLetterTopic)
+    await this.#setStart(draft, creation.from ?? 'latest')
+    try {
+      return await this.#put(() => {
+        checkRoom()
+        return store.get(draft.name) ?? { ...draft, deadLetters }
+      })
+    } catch (error) {
+      // After other errors the subscription may be stored, and then needs its group.
+      if (error instanceof SubscriptionError) await deleteGroups(client, [groupOf(draft)])
+      throw error
+    }
+  }
+
+  async change(subscription: Subscription, change: Change): Promise<Subscription> {
+    const { secret, ...settings } = change
+    const { url, deadLetterTopic: topic = subscription.deadLetterTopic } = settings
+    refuseLoops({ ...subscription, ...settings })
+    if (url !== undefined) refuseTarget(this.#surroundings, url)
+    const isMoved = topic !== subscription.deadLetterTopic
+    const moved = isMoved ? { deadLetters: await this.#endOfDeadLetters(topic), redrive: null } : {}
+    return this.#update(subscription, (now) => {
+      const changed = { ...now, ...settings, ...moved }
+      if (changed.concurrency > now.concurrency) this.#checkLimits(changed)
+      return secret === undefined ? changed : this.#withSecret(changed, secret, OVERLAP_MS)
+    })
+  }
+
+  rotate(subscription: Subscription, rotation: Rotation): Promise<Subscription> {
+    const { secret = newSecret(this.#surroundings.env.random), overlapMs = OVERLAP_MS } = rotation
+    return this.#update(subscription, (now) => this.#withSecret(now, secret, overlapMs))
+  }
+
+  pause(subscription: Subscription): Promise<Subscription> {
+    return this.#update(subscription, (now) => ({ ...now, state: 'paused' }))
+  }
+
+  resume(subscription: Subscription): Promise<Subscription> {
+    return this.#update(subscription, (now) => ({ ...now, state: 'active' }))
+  }
+
+  /** Begins to send the present dead letters again, unless a redrive is under way. */
+  async redrive(subscription: Subscription): Promise<Subscription> {
+    const { env, client } = this.#surroundings
+    const { deadLetterTopic, deadLetters } = subscription
+    const waiting = await waitingLetters(client, deadLetterTopic, deadLetters)
+    const { from = deadLetters, until = [] } = waiting ?? {}
+    const total = distance(from.offsets, until)
+    const redrive = { id: this.#newId(), startedAt: env.clock.now(), until, total, failed: 0 }
+    return this.#update(subscription, (now) => {
+      const isSame =
+        now.deadLetterTopic === deadLetterTopic && now.redrive?.id === subscription.redrive?.id
+      const isFree = isSame && lettersToRedrive(subscription) === 0
+      return isFree ? { ...now, deadLetters: from, redrive } : now
+    })
+  }
+
+  /** Its dead letter topic stays. */
+  async delete(subscription: Subscription): Promise<void> {
+    const { client, store } = this.#surroundings
+    const { clock } = client.world
+    await store.delete(subscription)
+    this.#dispatcher.reconcile()
+    const endMs = clock.monotonicMs() + DELETION_MS
+    while (store.leftGroups.has(groupOf(subscription)) && clock.monotonicMs() < endMs) {
+      await pause(clock, DELETION_LOOK_MS)
+    }
+  }
+
+  /** See `RunningService.restored`. */
+  restored(): void {
+    this.#dispatcher.restored()
+  }
+
+  close(): Promise<void> {
+    return this.#dispatcher.close()
+  }
+
+  #draftOf(creation: Creation): Subscription {
+    const { clock, random } = this.#surroundings.env
+    return {
+      name: creation.name,
+      id: this.#newId(),
+      topic: creation.topic,
+      ...settingsOfNew(creation),
+      createdAt: clock.now(),
+      state: 'active',
+      secret: creation.secret ?? newSecret(random),
+      previousSecret: null,
+      lastFailure: null,
+      problem: null,
+      deadLetters: { topicId: '', offsets: [] },
+      redrive: null,
+    }
+  }
+
+  #newId(): string {
+    return this.#surroundings.env.random.bytes(ID_BYTES).toString('hex')
+  }
+
+  /** Now, and not when a node begins to deliver, so that no later record is missed. */
+  async #setStart(subscription: Subscription, from: Start): Promise<void> {
+    const { client } = this.#surroundings
+    const { topic } = subscription
+    if (!(await topicExists(client, topic))) return
+    await whenTopicIsKnown(client, async () => {
+      const { partitions } = await Leaders.of(client, [topic])
+      const positions = await startingPoints(client, partitions, from)
+      await moveShareGroup(client, groupOf(subscription), positions)
+    })
+  }
+
+  /** What the topic has by now is of other subscriptions. */
+  async #endOfDeadLetters(topic: string): Promise<TopicOffsets> {
+    const { client } = this.#surroundings
+    await createDeadLetterTopic(client, topic).catch((error: unknown) => {
+      if (!(error instanceof BrokerError) || error.isRetriable) throw error
+      const what = `the dead letter topic ${topic} cannot be created`
+      throw invalid(`${what} (${error.message}); name another in deadLetterTopic`)
+    })
+    return whenTopicIsKnown(client, async () => {
+      const waiting = await waitingLetters(client, topic)
+      if (waiting !== undefined) return { topicId: waiting.from.topicId, offsets: waiting.until }
+      throw new BrokerError(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, `there is no topic ${topic}`)
+    })
+  }
+
+  #checkLimits({ name, concurrency }: Subscription): void {
+    const { config, store } = this.#surroundings
+    const others = store.all.filter((other) => other.name !== name)
+    const check = (key: LimitKey, wanted: number, what: string) => {
+      const limit = config.get(key)
+      if (wanted <= limit) return
+      throw new SubscriptionError('conflict', `${what} at most ${limit}; see ${key}`)
+    }
+    if (store.get(name) === undefined) {
+      check('ottla.webhooks.max.subscriptions', others.length + 1, 'the number of subscriptions is')
+    }
+    const sum = others.reduce((sum, other) => sum + other.concurrency, concurrency)
+    check('ottla.webhooks.max.concurrency', sum, 'the concurrency of all subscriptions together is')
+  }
+
+  #withSecret(subscription: Subscription, secret: string, overlapMs: number): Subscription {
+    if (secret === subscription.secret) return subscription
+    const until = this.#surroundings.env.clock.now() + overlapMs
+    const previousSecret = overlapMs === 0 ? null : { secret: subscription.secret, until }
+    return { ...subscription, secret, previousSecret }
+  }
+
+  /** The caller's rights were checked for this subscription, and not for another of its name. */
+  #update({ name, id }: Subscription, update: Update): Promise<Subscription> {
+    return this.#put(() => {
+      const now = this.#surroundings.store.get(name)
+      if (now?.id !== id) throw unknownSubscription(name)
+      return update(now)
+    })
+  }
+
+  async #put(decide: () => Subscription): Promise<Subscription> {
+    try {
+      return await this.#surroundings.store.put(decide)
+    } finally {
+      this.#dispatcher.reconcile()
+    }
+  }
+}
+
+export function refuseLoops({
+  topic,
+  deadLetterTopic,
+}: Pick<Subscription, 'topic' | 'deadLetterTopic'>): void {
+  if (topic === deadLetterTopic) throw invalid('deadLetterTopic must differ from topic')
+}
+
+export function refuseTarget({ targets }: Surroundings, url: string): void {
+  const refusal = targets.refuseUrl(url)
+  if (refusal !== undefined) throw invalid(`url is refused: ${refusal}`)
+}

@@ -1,0 +1,103 @@
+import { expect, it, onTestFinished, vi } from 'vitest'
+import { startBroker } from '../../../../src/embed/index.ts'
+import { ControllableClock } from '../../../../src/env/controllable/clock.ts'
+import { NodeClock } from '../../../../src/env/node/clock.ts'
+import { startWorker } from '../../../../src/env/node/worker-process.ts'
+import { RecordDecoder } from '../../../../src/services/schemas/record-decoder.ts'
+import { LimitExceeded, SchemaWorkers } from '../../../../src/services/schemas/schema-workers.ts'
+import { clusterClient } from '../../../cluster-client.ts'
+
+async function setUp() {
+  const broker = await startBroker({ schemaRegistry: true })
+  onTestFinished(() => broker.close())
+  const clock = new ControllableClock(new NodeClock())
+  const cluster = await clusterClient(broker.bootstrapServers, { clock, timeoutMs: 500 })
+  onTestFinished(() => cluster.close())
+  const register = async (schema: string) => {
+    const body = JSON.stringify({ schema: JSON.stringify(schema) })
+    await fetch(`${broker.schemaRegistryUrl}/subjects/a/versions`, { method: 'POST', body })
+  }
+  return { broker, clock, cluster, register, decoder: new RecordDecoder(cluster) }
+}
+
+const withFirstSchema = Buffer.from([0, 0, 0, 0, 1, 2])
+
+it('an id that stands for another schema after a reset is noticed', async () => {
+  const { broker, clock, register, decoder } = await setUp()
+  await register('int')
+  expect(await decoder.toJson(withFirstSchema)).toBe('1')
+  await broker.reset()
+  await register('boolean')
+  await clock.advance(1_000)
+  expect(await decoder.toJson(Buffer.from([0, 0, 0, 0, 1, 1]))).toBe('true')
+})
+
+it('a strict decoder fails while the schemas cannot be read', async () => {
+  const { broker, cluster } = await setUp()
+  const decoder = new RecordDecoder(cluster, undefined, undefined, { isStrict: true })
+  await broker.close()
+  await expect(decoder.toJson(withFirstSchema)).rejects.toMatchObject({ name: 'NetworkError' })
+  expect(await decoder.toJson(Buffer.from('plain'))).toBeUndefined()
+})
+
+it('a strict decoder says that a schema has exceeded a limit, and tries again later', async () => {
+  const { clock, cluster, register } = await setUp()
+  await register('int')
+  const workers = new SchemaWorkers(clock, startWorker)
+  onTestFinished(() => workers.close())
+  vi.spyOn(workers, 'run').mockRejectedValueOnce(new LimitExceeded('the limit of 5000 ms'))
+  const decoder = new RecordDecoder(cluster, undefined, undefined, { isStrict: true, workers })
+  const cause = 'Decoding with the schema 1 takes more than the limit of 5000 ms'
+  await expect(decoder.toJson(withFirstSchema)).rejects.toThrow(cause)
+  await expect(decoder.toJson(withFirstSchema)).rejects.toThrow(cause)
+  await clock.advance(60_000)
+  expect(await decoder.toJson(withFirstSchema)).toBe('1')
+})
+
+it('records are left as they are while the schemas cannot be read', async () => {
+  const { broker, decoder } = await setUp()
+  await broker.close()
+  expect(await decoder.toJson(withFirstSchema)).toBeUndefined()
+  expect(await decoder.toJson(withFirstSchema)).toBeUndefined()
+})
+
+/** Jobs for which `isSlow` is true exceed the limit at once. Values are ints from 0 to 63. */
+async function withSlowJobs(isSlow: (values: number[]) => boolean) {
+  const { clock, cluster, register } = await setUp()
+  await register('int')
+  const workers = new SchemaWorkers(clock, startWorker)
+  onTestFinished(() => workers.close())
+  const run = workers.run.bind(workers)
+  const exceeded = vi.fn(() => Promise.reject(new LimitExceeded('the limit of 5000 ms')))
+  vi.spyOn(workers, 'run').mockImplementation((kind, job, client) =>
+    'data' in job && isSlow([...job.data].map((byte) => byte / 2))
+      ? exceeded()
+      : run(kind, job, client),
+  )
+  const decoder = new RecordDecoder(cluster, undefined, undefined, { workers })
+  const decode = (client: string, ...values: number[]) =>
+    Promise.all(
+      values.map((value) => decoder.toJson(Buffer.of(0, 0, 0, 0, 1, 2 * value), { client })),
+    )
+  return { decode, exceeded }
+}
+
+it('a slow record costs no other record its JSON, and many cost only their client', async () => {
+  const { decode, exceeded } = await withSlowJobs((values) => values.some((value) => value >= 10))
+  expect(await decode('ann', 1, 10, 2)).toEqual(['1', undefined, '2'])
+  exceeded.mockClear()
+  expect(await decode('bob', 3, 10, 4)).toEqual(['3', undefined, '4'])
+  expect(exceeded).not.toHaveBeenCalled()
+
+  expect(await decode('ann', 11, 12, 13, 14, 5)).toEqual(Array(5).fill(undefined))
+  expect(exceeded).toHaveBeenCalledTimes(3)
+  expect(await decode('bob', 5)).toEqual(['5'])
+})
+
+it('a schema that is slow by itself is not tried again for each record', async () => {
+  const { decode, exceeded } = await withSlowJobs(() => true)
+  expect(await decode('ann', 1, 2, 3, 4)).toEqual(Array(4).fill(undefined))
+  exceeded.mockClear()
+  expect(await decode('bob', 5)).toEqual([undefined])
+  expect(exceeded).not.toHaveBeenCalled()
+})
