@@ -10,7 +10,7 @@ import { measureStart } from './processes.ts'
 const rounds = Number(process.argv[2] ?? 7)
 const start = (...options: string[]) => measureStart('ottla', undefined, undefined, options)
 
-for (const gateway of ['kinesis', 'pubsub', 'mqtt', 'eventhubs']) {
+for (const gateway of ['registry', 'http', 'kinesis', 'pubsub', 'mqtt', 'eventhubs']) {
   // The first start fills the cache of compiled code.
   await start('--with', gateway)
   const pairs = []

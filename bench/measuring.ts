@@ -9,6 +9,7 @@ import {
 } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { descendantsOf } from '../test/process-tree.ts'
 import type { Measured } from './load.ts'
 
 /** The measured period of a load, with the processor time that generator and server used in it. */
@@ -52,9 +53,24 @@ export class Stretch {
   }
 }
 
-/** Returns the processor time that a process has used, in steps of 10 ms. */
+/** Returns the processor time that a process has used, with all below it, in steps of 10 ms. */
 export function processorMs(pid: number): number {
-  return pid === 0 ? 0 : processorMsIn(readFileSync(`/proc/${pid}/stat`, 'utf8'))
+  // Fields 13 and 14 have the time of children that have ended.
+  return sumOver(pid, 'stat', (stat) => processorMsIn(stat) + processorMsIn(stat, 13))
+}
+
+/** A node is several processes: the broker, its services and their workers. */
+function sumOver(pid: number, file: string, figureIn: (text: string) => number): number {
+  if (pid === 0) return 0
+  let sum = figureIn(readFileSync(`/proc/${pid}/${file}`, 'utf8'))
+  for (const each of descendantsOf(pid)) {
+    try {
+      sum += figureIn(readFileSync(`/proc/${each}/${file}`, 'utf8'))
+    } catch {
+      // It has just ended.
+    }
+  }
+  return sum
 }
 
 /** Returns the part of that time that the compiler threads of a JVM have used. */
@@ -72,15 +88,19 @@ export function jitCompilerMs(pid: number): number {
   return ms
 }
 
-function processorMsIn(stat: string): number {
+function processorMsIn(stat: string, first = 11): number {
   const fields = stat.split(') ')[1]!.split(' ')
-  return (Number(fields[11]) + Number(fields[12])) * 10
+  return (Number(fields[first]) + Number(fields[first + 1])) * 10
 }
 
+/** Of a process and all below it. Pages that they share, such as the code of Node, count once. */
 export function residentMegabytes(pid: number): number {
+  const kibibytes = (name: string) => (status: string) =>
+    Number(new RegExp(`${name}:\\s+(\\d+)`).exec(status)?.[1] ?? 0)
   if (pid === 0) return 0
-  const status = readFileSync(`/proc/${pid}/status`, 'utf8')
-  return Number(/VmRSS:\s+(\d+)/.exec(status)?.[1] ?? 0) / 1024
+  const own = readFileSync(`/proc/${pid}/status`, 'utf8')
+  const shared = kibibytes('VmRSS')(own) - kibibytes('RssAnon')(own)
+  return (shared + sumOver(pid, 'status', kibibytes('RssAnon'))) / 1024
 }
 
 export class Latencies {

@@ -9,18 +9,20 @@
  * the same broker. The server's sender is suspended while a backlog is written. Memory is the sum of
  * the peaks of a worker's processes.
  */
+
 import { spawn } from 'node:child_process'
 import { readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { parseArgs } from 'node:util'
 import { connectorOf } from '../compat-tests/postgres-source/cases.ts'
-import { childrenOf, Worker } from '../compat-tests/postgres-source/worker.ts'
+import { Worker } from '../compat-tests/postgres-source/worker.ts'
 import { startDebezium } from '../compat-tests/servers/debezium.ts'
 import { ottlaMain, startOttla } from '../compat-tests/servers/ottla.ts'
 import { startPostgres } from '../compat-tests/servers/postgres.ts'
 import { until } from '../compat-tests/servers/until.ts'
 import { deleteTopics } from '../src/client/topics.ts'
 import { clusterClient } from '../test/cluster-client.ts'
+import { descendantsOf } from '../test/process-tree.ts'
 import { median, printLine, processorMs, temporaryFolder } from './measuring.ts'
 import { stopped } from './processes.ts'
 
@@ -99,12 +101,12 @@ async function measure(name: string, start: Start, rows: number): Promise<Figure
     }),
   )
   const sum = (of: (pid: number) => number) =>
-    [worker.pid, ...childrenOf(worker.pid)].reduce((total, pid) => total + of(pid), 0)
+    [worker.pid, ...descendantsOf(worker.pid)].reduce((total, pid) => total + of(pid), 0)
   const figures: Figures = {}
   const phase = async (kind: string, lastId: number, count = rows) => {
-    const [fromMs, usedMs] = [performance.now(), sum(processorMs)]
+    const [fromMs, usedMs] = [performance.now(), processorMs(worker.pid)]
     figures[`${kind}RowsPerSecond`] = (1000 * count) / ((await arrival(lastId)) - fromMs)
-    figures[`${kind}ProcessorUsPerRow`] = (1000 * (sum(processorMs) - usedMs)) / count
+    figures[`${kind}ProcessorUsPerRow`] = (1000 * (processorMs(worker.pid) - usedMs)) / count
     figures[`${kind}PeakMegabytes`] = sum(peakMegabytes)
   }
   const backlog = async (statement: string) => {

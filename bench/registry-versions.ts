@@ -4,7 +4,6 @@
  * of the broker and its workers, and their ratios, which are 10 if the cost is linear. Linux only.
  */
 import { spawn } from 'node:child_process'
-import { readFileSync } from 'node:fs'
 import { createInterface } from 'node:readline'
 import { fileURLToPath } from 'node:url'
 import { printLine, processorMs } from './measuring.ts'
@@ -12,11 +11,6 @@ import { stopped } from './processes.ts'
 
 const MAIN = fileURLToPath(new URL('../dist/main.js', import.meta.url))
 const SERVE = ['serve', '--memory', '--host=127.0.0.1', '--port=0']
-
-function withWorkersMs(pid: number): number {
-  const children = readFileSync(`/proc/${pid}/task/${pid}/children`, 'utf8').match(/\d+/g) ?? []
-  return [pid, ...children.map(Number)].reduce((sum, each) => sum + processorMs(each), 0)
-}
 
 async function send(method: string, url: string, content?: object): Promise<void> {
   const response = await fetch(url, { method, body: content ? JSON.stringify(content) : null })
@@ -27,10 +21,10 @@ async function send(method: string, url: string, content?: object): Promise<void
 async function measure(versions: number) {
   const broker = spawn(process.execPath, [MAIN, ...SERVE, '--set=ottla.schema.registry.port=0'])
   const timed = async (step: string, work: () => Promise<void>) => {
-    const [startMs, usedMs] = [performance.now(), withWorkersMs(broker.pid ?? 0)]
+    const [startMs, usedMs] = [performance.now(), processorMs(broker.pid ?? 0)]
     await work()
     const ms = Math.round(performance.now() - startMs)
-    const cpuMs = Math.round(withWorkersMs(broker.pid ?? 0) - usedMs)
+    const cpuMs = Math.round(processorMs(broker.pid ?? 0) - usedMs)
     printLine({ step, versions, ms, cpuMs })
     return { ms, cpuMs }
   }

@@ -259,6 +259,7 @@ const runner = {
 /** These share the client and the formats of schemas, which each would otherwise contain. */
 const ON_DEMAND = {
   services: 'src/launch/service-host.ts',
+  'services-process': 'src/launch/service-process/main.ts',
   mirror: 'src/launch/mirror-host.ts',
   validator: 'src/launch/validator-host.ts',
   'schema-worker': 'src/services/schemas/worker.ts',
@@ -377,6 +378,10 @@ for (const program of ['ottla', 'tools', 'library']) {
 const buildId = contents.digest('hex').slice(0, 16)
 copyFileSync(`${root}/scripts/load.cjs`, `${root}/dist/load.js`)
 writeFileSync(`${root}/dist/main.js`, mainScript(buildId))
+writeFileSync(
+  `${root}/dist/services-main.js`,
+  `'use strict'\nrequire('./load.js').cacheParts('${buildId}')\nrequire('./services-process.js')\n`,
+)
 writeFileSync(`${root}/dist/index.js`, index(['startBroker', 'startCluster'], buildId))
 chmodSync(`${root}/dist/main.js`, 0o755)
 // The package is an ES module; without this file, Node would treat the bundles as ES modules too.

@@ -41,6 +41,11 @@ module.exports = (program, build) => {
   return loaded.exports
 }
 
+/** For a program that has only parts. */
+module.exports.cacheParts = (build) => {
+  buildOfParts = build
+}
+
 /** Like `require`, for the `part-*.js` that services share. */
 module.exports.part = (path) => {
   const known = parts.get(path)

@@ -20,25 +20,46 @@ const SLOW = [
   'test/unit/cli/local-cluster/{health,ottla-cluster}.test.ts',
 ]
 
-export default defineConfig(({ mode }) => ({
-  root: fileURLToPath(new URL('..', import.meta.url)),
-  // The page of the console, which only the bundle contains.
-  assetsInclude: ['**/*.html'],
-  test: {
-    include: mode === 'slow' ? SLOW : ['test/**/*.test.ts'],
-    exclude: [...defaultExclude, ...(mode === 'quick' ? SLOW : [])],
-    globalSetup: ['test/global-setup.ts'],
-    setupFiles: ['test/setup.ts'],
-    testTimeout: 60_000,
-    hookTimeout: 60_000,
-    // Shorter than the test timeout, so that a failure reports the condition.
-    expect: { poll: { timeout: 30_000 } },
-    // More workers than processors, because some tests wait for other processes or timers.
-    maxWorkers: Math.ceil(availableParallelism() * 1.5),
-    // No state outlives a broker, so test files can share a process. A new process for each file
-    // would take a third of the total time.
-    isolate: false,
-    // Test files share compiled modules.
-    experimental: { fsModuleCache: true },
-  },
-}))
+/** They run a second time, with the services in a process of their own, as in `ottla serve`. */
+const OF_GATEWAYS = ['test/unit/gateways/**/*.test.ts']
+/** These start no broker. */
+const OF_PARTS = ['**/{answers-first,json-records,json-splitter,messages,packets,parts}.test.ts']
+
+export default defineConfig(({ mode }) => {
+  const root = fileURLToPath(new URL('..', import.meta.url))
+  const project = (name: string, include: string[], exclude: string[], ...setup: string[]) => ({
+    root,
+    // The page of the console, which only the bundle contains.
+    assetsInclude: ['**/*.html'],
+    test: {
+      name,
+      include,
+      exclude: [...defaultExclude, ...exclude],
+      setupFiles: ['test/setup.ts', ...setup],
+      testTimeout: 60_000,
+      hookTimeout: 60_000,
+      // Shorter than the test timeout, so that a failure reports the condition.
+      expect: { poll: { timeout: 30_000 } },
+      // More workers than processors, because some tests wait for other processes or timers.
+      maxWorkers: Math.ceil(availableParallelism() * 1.5),
+      // No state outlives a broker, so test files can share a process. A new process for each file
+      // would take a third of the total time.
+      isolate: false,
+      // Test files share compiled modules.
+      experimental: { fsModuleCache: true },
+    },
+  })
+  const all = project(
+    'all',
+    mode === 'slow' ? SLOW : ['test/**/*.test.ts'],
+    mode === 'quick' ? SLOW : [],
+  )
+  const apart = project('services-apart', OF_GATEWAYS, OF_PARTS, 'test/services-apart.ts')
+  return {
+    root,
+    test: {
+      globalSetup: ['test/global-setup.ts'],
+      projects: mode === 'slow' ? [all] : [all, apart],
+    },
+  }
+})

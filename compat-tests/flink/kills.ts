@@ -1,5 +1,5 @@
 import { ok } from 'node:assert/strict'
-import { readFileSync } from 'node:fs'
+import { jobProcessesOf } from '../../test/process-tree.ts'
 import { SeededRandom } from '../../test/sim/seeded-random.ts'
 import { check } from '../runner/check.ts'
 import { type ServerCluster, startCluster } from '../servers/cluster.ts'
@@ -100,10 +100,7 @@ async function kill(
 }
 
 function workersOf({ nodes }: ServerCluster): number[] {
-  const lists = nodes.map(({ process: { pid } }) =>
-    readFileSync(`/proc/${pid}/task/${pid}/children`, 'utf8'),
-  )
-  return lists.join(' ').split(' ').filter(Boolean).map(Number)
+  return nodes.flatMap(({ process: { pid } }) => jobProcessesOf(pid))
 }
 
 /** Waits until the query runs, and its description satisfies `isWanted`. */

@@ -1,13 +1,15 @@
 // The Postgres source in a worker, beside Debezium on other slots of the same database.
+
 import { deepEqual, equal, match, ok } from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import type { ReceivedRecord } from '../../src/client/received-records.ts'
+import { jobProcessesOf } from '../../test/process-tree.ts'
 import { check, print } from '../runner/check.ts'
 import { debeziumVersion, startDebezium } from '../servers/debezium.ts'
 import { startPostgres } from '../servers/postgres.ts'
 import { until } from '../servers/until.ts'
 import { CASES, connectorOf } from './cases.ts'
-import { childrenOf, startWorker } from './worker.ts'
+import { startWorker } from './worker.ts'
 
 const sqlOf = (name: string) => readFileSync(new URL(name, import.meta.url), 'utf8')
 
@@ -122,7 +124,10 @@ try {
       )
     await server.query('create table big (id int primary key, pad text)')
     await insert(0)
-    await until('the other connectors have ended', () => childrenOf(worker.broker.pid).length === 0)
+    await until(
+      'the other connectors have ended',
+      () => jobProcessesOf(worker.broker.pid).length === 0,
+    )
     const config = {
       'table.include.list': 'public.big',
       'key.converter': 'StringConverter',
@@ -132,7 +137,7 @@ try {
     await worker.create(connectorOf(server, 'killed', config))
     const killAfter = async (offset: number) => {
       await until('some rows are committed', async () => (await worker.endOf(topic)) > offset)
-      for (const pid of childrenOf(worker.broker.pid)) process.kill(pid, 'SIGKILL')
+      for (const pid of jobProcessesOf(worker.broker.pid)) process.kill(pid, 'SIGKILL')
     }
     await killAfter(1000)
     await until('the snapshot has ended', async () => (await worker.endOf(topic)) > half)

@@ -1,5 +1,4 @@
 /** A broker that runs connectors, and what they have written. */
-import { readFileSync } from 'node:fs'
 import type { KafkaClient } from '../../src/client/kafka-client.ts'
 import { listOffsets, OffsetTime } from '../../src/client/offsets.ts'
 import { Reader } from '../../src/client/reader.ts'
@@ -13,11 +12,6 @@ import { until } from '../servers/until.ts'
 
 export interface Status {
   readonly tasks?: readonly { readonly state: string; readonly trace?: string }[]
-}
-
-/** Those of a worker are its connectors. */
-export function childrenOf(pid: number): number[] {
-  return (readFileSync(`/proc/${pid}/task/${pid}/children`, 'utf8').match(/\d+/g) ?? []).map(Number)
 }
 
 export class Worker {

@@ -1,6 +1,7 @@
 import { type ChildProcess, spawn } from 'node:child_process'
 import { closeSync, existsSync, openSync, readFileSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
+import { signalAll } from '../../test/process-tree.ts'
 import { responses } from './readiness.ts'
 import type { Server } from './server.ts'
 import { until, within } from './until.ts'
@@ -85,11 +86,11 @@ export class BrokerProcess implements Server {
 
   /** Suspends the process (SIGSTOP): its connections stay open, but get no responses. */
   pause(): void {
-    this.child?.kill('SIGSTOP')
+    if (this.child?.pid !== undefined) signalAll(this.child.pid, 'SIGSTOP')
   }
 
   resume(): void {
-    this.child?.kill('SIGCONT')
+    if (this.child?.pid !== undefined) signalAll(this.child.pid, 'SIGCONT')
   }
 
   async dispose(): Promise<void> {

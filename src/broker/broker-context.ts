@@ -37,7 +37,8 @@ export function makeBrokerContext(
   const { brokerId, metadata, metadataLog, channel, replicas, controller } = node
   const coordinators = makeCoordinators(options, node)
   const { transactions, localMarkers, shareCoordinator, leaseManager } = coordinators
-  const quotas = new ClientQuotas(config, connectionClock, metadata)
+  const quotas = new ClientQuotas(config, connectionClock)
+  metadata.subscribe(({ clientQuotas }) => quotas.setLimits(clientQuotas))
   const connectionRates = new ConnectionRates(config, connectionClock, metadata)
   const fetchSessions = new FetchSessions(config, connectionClock, random)
   const quorum = new QuorumAdministration(metadataLog, clock)

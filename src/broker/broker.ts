@@ -26,7 +26,7 @@ import type { BrokerOptions } from './options.ts'
 import { MetadataLogError } from './quorum/metadata-log-error.ts'
 import { isOnlyVoter, newClusterIdOf } from './quorum/quorum-config.ts'
 import { readQuorumState } from './quorum/quorum-state.ts'
-import type { Usage } from './quota/usage.ts'
+import type { ClientQuotas } from './quota/client-quotas.ts'
 import { openRemoteStorage } from './remote-storage.ts'
 import { audited, servedApis } from './served-apis.ts'
 import { type OpenListener, Server } from './server/server.ts'
@@ -117,9 +117,14 @@ export class Broker {
     return server.connect()
   }
 
-  /** For other ports of this process, which have the quotas of clients. Undefined without any. */
-  usageOf(userName: string, clientId: string): Usage | undefined {
-    return this.#parts.quotas.usageOf(userName, clientId)
+  /** Like `connect`, for a connection from the process of the services. Closes it if it cannot. */
+  serveAsNode(socket: Socket): void {
+    if (this.#parts.server?.serveAsNode(socket) !== true) socket.destroy()
+  }
+
+  /** For other ports of this node, which have the quotas of clients. */
+  get quotas(): ClientQuotas {
+    return this.#parts.quotas
   }
 
   /**

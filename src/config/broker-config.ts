@@ -176,9 +176,14 @@ export class BrokerConfig {
     return refused
   }
 
+  /** The static values that are in force. */
+  get settings(): readonly Setting[] {
+    return [...this.#static.values(), ...this.#listenerKeys.values()]
+  }
+
   /** Returns the same configuration without dynamic values. */
   withoutDynamic(): BrokerConfig {
-    return new BrokerConfig([...this.#static.values(), ...this.#listenerKeys.values()])
+    return new BrokerConfig(this.settings)
   }
 
   /** Returns the same configuration with other dynamic values for this broker. */

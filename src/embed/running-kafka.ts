@@ -144,7 +144,7 @@ export abstract class RunningKafka implements EmbeddedKafka {
 
   /** Tells the services that the data is replaced. Resolves when what they declare exists. */
   protected async restoreServices(how: Restoring): Promise<void> {
-    for (const { services } of this.hosts()) services?.restored(how)
+    await Promise.all(this.hosts().map(({ services }) => services?.restored(how)))
     await this.servicesDeclared()
     await allServed(this.#view)
   }

@@ -1,35 +1,35 @@
-import type { Broker } from '../broker/broker.ts'
 import type { BrokerConfig } from '../config/broker-config.ts'
 import { ConfigError } from '../config/config-error.ts'
 import { type ListenerConfig, usesSasl, usesTls } from '../config/listeners.ts'
 import { servedListeners } from '../config/node-roles.ts'
-import type { Clock, Random } from '../env/env.ts'
+import type { Clock } from '../env/env.ts'
 import {
   type EndUser,
   type ListenerAccessKeys,
   type ListenerSecurity,
   withoutSecurity,
 } from '../http/listener-security.ts'
-import { AccessKeys } from '../security/access-keys.ts'
+import type { Authorizer } from '../security/acls/authorizer.ts'
+import { configuredAuthorizer } from '../security/acls/configured-authorizer.ts'
 import { CertificatePrincipals } from '../security/certificate-principals.ts'
 import { ANONYMOUS, type Principal, user } from '../security/principal.ts'
-import { HttpLogin } from '../security/sasl/http-login.ts'
 import { RecentLogins } from '../security/sasl/recent-logins.ts'
 import { lifetimeOf } from '../security/sasl/session.ts'
+import type { LocalBroker, Login } from './local-broker.ts'
 import type { Service } from './table.ts'
 
 /** Lends the security of a broker's listeners to its services. */
 export class BrokerSecurity {
-  readonly #broker: () => Broker
+  readonly #broker: LocalBroker
   readonly #config: BrokerConfig
   readonly #clock: Clock
-  readonly #login: HttpLogin
+  readonly #authorizer: Authorizer | undefined
 
-  constructor(broker: () => Broker, config: BrokerConfig, clock: Clock, random: Random) {
+  constructor(broker: LocalBroker, config: BrokerConfig, clock: Clock) {
     this.#broker = broker
     this.#config = config
     this.#clock = clock
-    this.#login = new HttpLogin(clock, random)
+    this.#authorizer = configuredAuthorizer(config)
   }
 
   /** Throws `ConfigError` if the key names something else than a listener for clients. */
@@ -41,26 +41,36 @@ export class BrokerSecurity {
 
   /** Implements `ServiceContext.security`. */
   of(name: string | null): ListenerSecurity {
-    if (name === null) return withoutSecurity(this.#broker().listeners[0]?.host ?? '127.0.0.1')
+    if (name === null) return withoutSecurity(this.#broker.host())
     const listener = this.#listenerNamed(name)
     if (listener === undefined) throw new RangeError(`${name} is not a listener for clients`)
     return {
       host: listener.host,
       open: (listen) =>
         usesTls(listener.securityProtocol)
-          ? this.#broker().openWithTlsOf(listener.name, listen)
+          ? this.#broker.openWithTlsOf(listener.name, listen)
           : listen(undefined),
-      logIn: this.#loginOf(listener),
+      logIn: this.#afterChanges(listener, this.#loginOf(listener)),
       accessKeys: usesSasl(listener.securityProtocol) ? this.#accessKeysOf(listener) : undefined,
     }
   }
 
+  /** A login, and so each HTTP request, sees all changes of users and ACLs that came before it. */
+  #afterChanges(
+    { securityProtocol }: ListenerConfig,
+    logIn: ListenerSecurity['logIn'],
+  ): ListenerSecurity['logIn'] {
+    const { caughtUp } = this.#broker
+    const isGuarded = this.#authorizer !== undefined || usesSasl(securityProtocol)
+    if (caughtUp === undefined || !isGuarded) return logIn
+    return (credentials) => caughtUp().then(() => logIn(credentials))
+  }
+
   #accessKeysOf({ name }: ListenerConfig): ListenerAccessKeys {
-    const keys = new AccessKeys(this.#clock, () => this.#broker().saslOf(name))
     return {
-      has: (keyId) => keys.has(keyId),
+      has: (keyId) => this.#broker.hasAccessKey(name, keyId),
       logIn: async (keyId, signed, remoteAddress) => {
-        const principal = await keys.signerOf(keyId, signed)
+        const principal = await this.#broker.signerOf(name, keyId, signed)
         return principal && this.userOf(principal, remoteAddress)
       },
     }
@@ -81,19 +91,15 @@ export class BrokerSecurity {
         return principal && this.userOf(principal, remoteAddress)
       }
     }
-    const logins = new RecentLogins(this.#clock)
+    const logins = new RecentLogins<Login>(this.#clock)
     return async (credentials) => {
-      const broker = this.#broker()
-      const mechanisms = broker.saslOf(name)
-      if (mechanisms === undefined) return undefined
-      // Passwords and delegation tokens are in the metadata.
-      const sources = [mechanisms, broker.context.metadata.current]
-      const found = await logins.userOf(credentials, sources, () =>
-        this.#login.authenticate(credentials, mechanisms),
+      const { authorization, login, remoteAddress } = credentials
+      const found = await logins.userOf(credentials, this.#broker.usersVersion(name), () =>
+        this.#broker.authenticate(name, { authorization, login, remoteAddress }),
       )
       if (found === undefined) return undefined
-      const lifetimeMs = lifetimeOf(found.expiresAtMs, mechanisms, this.#clock)
-      return { ...this.userOf(user(found.name), credentials.remoteAddress), lifetimeMs }
+      const lifetimeMs = lifetimeOf(found.expiresAtMs, found, this.#clock)
+      return { ...this.userOf(user(found.name), remoteAddress), lifetimeMs }
     }
   }
 
@@ -104,11 +110,10 @@ export class BrokerSecurity {
       principal,
       // With the ACLs of the moment, since a request may stream for hours.
       may: (operation, resourceType, name) => {
-        const { authorizer, metadata } = this.#broker().context
-        const access = authorizer?.accessOf(requester, metadata.current.acls)
+        const access = this.#authorizer?.accessOf(requester, this.#broker.acls())
         return access?.may(operation, resourceType, name) ?? true
       },
-      quota: (clientId) => this.#broker().usageOf(principal.name, clientId),
+      quota: (clientId) => this.#broker.quotaOf(principal.name, clientId),
     }
   }
 }

@@ -24,7 +24,7 @@ export class MetricsPort {
   readonly #times: RequestTimes
   readonly #figures: () => ProcessFigures
   #broker: MeasuredBroker | undefined
-  #ofServices: () => readonly Family[] = () => []
+  #ofServices: () => Promise<readonly Family[]> = async () => []
   #catchUp: CatchUp | undefined
   #http: HttpPort | undefined
 
@@ -53,7 +53,7 @@ export class MetricsPort {
       queue.run(request, async () => {
         if (this.#broker === undefined) return notReadyResponse(whyNotReady())
         const chunks = await scrape(this.#broker, this.#times, this.#figures)
-        const more = exposition(this.#clock, this.#ofServices())
+        const more = exposition(this.#clock, await this.#ofServices())
         return response(200, CONTENT_TYPE, inTime(this.#clock, [chunks, more]))
       })
     const caughtUp = () => {

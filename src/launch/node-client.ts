@@ -21,12 +21,12 @@ import { SOFTWARE_OF_SERVICES } from '../security/principal.ts'
 import type { Service } from './table.ts'
 
 export interface LocalNode {
-  readonly env: Env
+  readonly env: Pick<Env, 'network' | 'random'>
   readonly config: BrokerConfig
   /** The clock of connections. */
   readonly clock: Clock
   /** `Broker.connect`. */
-  readonly connect: () => Socket
+  readonly connect: () => Socket | Promise<Socket>
   /** Undefined until the node is registered. */
   readonly incarnationId: () => string | undefined
 }
@@ -37,8 +37,8 @@ export const CLIENT_TIMEOUT_MS = 10_000
 const BOOTSTRAP = 'this-node:1'
 
 /**
- * Returns the options for the clients of a service. They reach this node in memory, and the others
- * as this node does, so that a service needs no credentials of its own. Rejects with `ConfigError`.
+ * Returns the options for the clients of a service. They reach this node without a login, and the
+ * others as this node does, so that a service needs no credentials of its own. Rejects with `ConfigError`.
  */
 export async function nodeClientOptions(
   { env, config, clock, connect, incarnationId }: LocalNode,
@@ -57,7 +57,7 @@ export async function nodeClientOptions(
     settings: own ?? (await settingsOf(new Map())),
     dial: async (node) =>
       (node.id ?? nodeId) === nodeId
-        ? { socket: connect(), authenticate: undefined }
+        ? { socket: await connect(), authenticate: undefined }
         : dialOther(node),
   }
 }

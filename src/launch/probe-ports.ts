@@ -11,6 +11,7 @@ import { allowedBy } from '../http/origin-guard.ts'
 import type { MetricsPort } from './metrics-port.ts'
 import type { RunningServices } from './service-host.ts'
 
+type Services = Pick<RunningServices, 'metrics' | 'whyNotReady'>
 type ProbePort = Pick<MetricsPort, 'open' | 'close'>
 
 /**
@@ -25,6 +26,7 @@ export class ProbePorts {
   #step = 'opening its ports'
   #obstacles: readonly Obstacle[] = []
   #broker: Broker | undefined
+  #services: Services | undefined
   #isStopping = false
 
   /** Imports the metrics port only if it is enabled. */
@@ -73,9 +75,10 @@ export class ProbePorts {
     this.#obstacles = obstacles
   }
 
-  started(broker: Broker, services?: Pick<RunningServices, 'metrics'>): void {
+  started(broker: Broker, services?: Services): void {
+    this.#services = services
     this.#broker = broker
-    this.#metrics?.serve(broker, () => services?.metrics() ?? [])
+    this.#metrics?.serve(broker, async () => services?.metrics() ?? [])
   }
 
   stopping(): void {
@@ -90,11 +93,12 @@ export class ProbePorts {
 
   readonly #whyNotReady = (): readonly string[] => {
     if (this.#isStopping) return ['the node is stopping']
-    return (
-      this.#broker?.whyNotReady() ?? [
-        `the node is starting: ${this.#step}`,
-        ...this.#obstacles.map(({ controller, reason }) => `controller ${controller}: ${reason}`),
-      ]
-    )
+    if (this.#broker !== undefined) {
+      return [...this.#broker.whyNotReady(), ...(this.#services?.whyNotReady() ?? [])]
+    }
+    return [
+      `the node is starting: ${this.#step}`,
+      ...this.#obstacles.map(({ controller, reason }) => `controller ${controller}: ${reason}`),
+    ]
   }
 }

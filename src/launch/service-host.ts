@@ -3,7 +3,7 @@
 import { errorText } from '../base/error-text.ts'
 import { KafkaClient, type KafkaClientOptions } from '../client/kafka-client.ts'
 import { ConfigError } from '../config/config-error.ts'
-import { NetworkError } from '../env/env.ts'
+import { type Clock, NetworkError } from '../env/env.ts'
 import { startWorker } from '../env/node/worker-process.ts'
 import type {
   LocalCall,
@@ -13,7 +13,9 @@ import type {
   ServiceContext,
 } from '../services/service.ts'
 import { StateReview } from '../services/state/review.ts'
-import { type LocalNode, nodeClientOptions } from './node-client.ts'
+import { BrokerSecurity } from './broker-security.ts'
+import type { LocalBroker } from './local-broker.ts'
+import { nodeClientOptions } from './node-client.ts'
 import type { registerSchema as RegisterSchema } from './register-schema.ts'
 import type { registryOfVariables as RegistryOfVariables } from './registry-variables.ts'
 import type { Standalone } from './standalone.ts'
@@ -29,11 +31,13 @@ export const registryOfVariables: typeof RegistryOfVariables = async (...given) 
 
 export interface RunningServices {
   readonly urls: ServiceUrls
-  metrics(): readonly Metric[]
+  /** Why they do not run at the moment; nothing if they do. */
+  whyNotReady(): readonly string[]
+  metrics(): Promise<readonly Metric[]>
   /** Of the first service that has one. */
   readonly call?: LocalCall | undefined
   /** Must be called when the broker has been replaced by one with other data. */
-  restored(how: Restoring): void
+  restored(how: Restoring): Promise<void>
   /** Resolves when the resources in the configuration exist, or were refused. */
   declared(): Promise<void>
   /** Idempotent. Must be complete before the broker stops. */
@@ -45,13 +49,22 @@ type Surroundings = Omit<ServiceContext, 'client' | 'startWorker'> & {
   readonly clients: KafkaClientOptions
 }
 
+export interface HostingNode extends Pick<ServiceContext, 'env' | 'config'> {
+  /** The clock of connections. */
+  readonly clock: Clock
+  readonly broker: LocalBroker
+}
+
 /** Rejects with `ConfigError`. */
 export async function startBesideBroker(
   names: readonly Service['name'][],
-  node: LocalNode &
-    Required<Pick<ServiceContext, 'security' | 'userOf' | 'whyNotReady' | 'topicVersion'>>,
+  { env, config, clock, broker }: HostingNode,
 ): Promise<RunningServices> {
-  const { env, config, security, userOf, whyNotReady, topicVersion } = node
+  const lent = new BrokerSecurity(broker, config, clock)
+  for (const name of names) lent.check(serviceNamed(name).listenerKey)
+  const { connect, incarnationId, whyNotReady, topicVersion } = broker
+  const node = { env, config, clock, connect, incarnationId }
+  const [security, userOf] = [lent.of.bind(lent), lent.userOf.bind(lent)]
   const review = new StateReview(new KafkaClient(await nodeClientOptions(node)), config, env.logger)
   const running = await startAll(names, async (service) => {
     const clients = await nodeClientOptions(node, service)
@@ -118,8 +131,9 @@ async function startAll(
   return {
     urls,
     call: running.find(({ call }) => call !== undefined)?.call,
-    metrics: () => running.flatMap((service) => service.metrics?.() ?? []),
-    restored: (how) => {
+    whyNotReady: () => [],
+    metrics: async () => running.flatMap((service) => service.metrics?.() ?? []),
+    restored: async (how) => {
       for (const service of running) service.restored?.(how)
     },
     declared: async () => {

@@ -8,6 +8,7 @@ import { isOpenToOthers } from '../config/open-listener.ts'
 import type { Clock, Env } from '../env/env.ts'
 import { listenerForUsers } from '../services/user-listener.ts'
 import type { RunningServices } from './service-host.ts'
+import type { ServiceSupervisor } from './service-process/supervisor.ts'
 import { enabledServices, type Service } from './table.ts'
 
 const ALLOW_ANONYMOUS = 'ottla.gateways.allow.anonymous'
@@ -23,23 +24,44 @@ export interface NodeOfServices {
 
 const NONE: RunningServices = {
   urls: {},
-  metrics: () => [],
-  restored: () => {},
+  whyNotReady: () => [],
+  metrics: async () => [],
+  restored: async () => {},
   declared: async () => {},
   close: async () => {},
 }
 
 /**
- * Starts the services that the configuration enables, and loads nothing without any. Rejects with
- * `ConfigError`; none is left running then.
+ * Starts the process for the services that the configuration enables, to be passed to
+ * `startServices`. Returns undefined, and loads nothing, without any. It must be closed.
  */
-export async function startServices(node: NodeOfServices): Promise<RunningServices> {
+export async function serviceProcessFor(
+  config: BrokerConfig,
+): Promise<ServiceSupervisor | undefined> {
+  const names = hostedServices(config)
+  if (names.length === 0) return undefined
+  const { ServiceSupervisor } = await import('./service-process/supervisor.ts')
+  return new ServiceSupervisor(names, config)
+}
+
+/** All nodes may share one configuration, but a controller has no clients. */
+function hostedServices(config: BrokerConfig): readonly Service['name'][] {
+  if (!hasRole(config, 'broker')) return []
+  return enabledServices(config).flatMap((service) => ('load' in service ? [service.name] : []))
+}
+
+/**
+ * Starts the services that the configuration enables: in the process of `supervisor`, or else in
+ * this one. Rejects with `ConfigError`; none is left running then.
+ */
+export async function startServices(
+  node: NodeOfServices,
+  supervisor?: ServiceSupervisor,
+): Promise<RunningServices> {
   const { config, broker } = node
-  // All nodes may share one configuration, but a controller has no clients.
   if (!hasRole(config, 'broker')) return NONE
   requireSecuredGateways(config)
-  const services = enabledServices(config).filter((service) => 'load' in service)
-  const running = services.length === 0 ? NONE : await startLoaded(services, node)
+  const running = await (supervisor?.start(node) ?? startHere(node))
   const own = broker().listeners.find(({ name }) => name === EVENT_HUBS)
   if (own === undefined || config.get('ottla.eventhubs.port') === null) return running
   const eventhubs = `sb://${reachableHostPort(own.host, own.port)}`
@@ -58,27 +80,12 @@ export function requireSecuredGateways(config: BrokerConfig): void {
   }
 }
 
-async function startLoaded(
-  services: readonly Service[],
-  { env, config, connectionClock: clock = env.clock, broker }: NodeOfServices,
-): Promise<RunningServices> {
-  const { BrokerSecurity } = await import('./broker-security.ts')
+async function startHere(node: NodeOfServices): Promise<RunningServices> {
+  const { env, config, connectionClock: clock = env.clock } = node
+  const names = hostedServices(config)
+  if (names.length === 0) return NONE
+  const { brokerInProcess } = await import('./local-broker.ts')
   const { startBesideBroker } = await import('./service-host.ts')
-  const security = new BrokerSecurity(broker, config, clock, env.random)
-  for (const { listenerKey } of services) security.check(listenerKey)
-  return startBesideBroker(
-    services.map(({ name }) => name),
-    {
-      env,
-      whyNotReady: () => broker().whyNotReady(),
-      topicVersion: (name) => broker().context.metadata.current.topicsByName.get(name),
-      config,
-      clock,
-      connect: () => broker().connect(),
-      incarnationId: () =>
-        broker().context.metadata.current.brokers.get(config.get('node.id'))?.incarnationId,
-      security: (name) => security.of(name),
-      userOf: (principal, remoteAddress) => security.userOf(principal, remoteAddress),
-    },
-  )
+  const broker = brokerInProcess(node.broker, clock, env.random)
+  return startBesideBroker(names, { env, config, clock, broker })
 }

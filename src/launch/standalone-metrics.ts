@@ -8,9 +8,9 @@ import type { Metric, ServiceContext } from '../services/service.ts'
 export function openMetricsPort(
   { env, config }: Pick<ServiceContext, 'env' | 'config'>,
   place: { readonly host: string; readonly port: number },
-  metrics: () => readonly Metric[],
+  metrics: () => Promise<readonly Metric[]>,
 ): Promise<HttpPort> {
-  const scrape = () => response(200, CONTENT_TYPE, exposition(env.clock, metrics()))
+  const scrape = async () => response(200, CONTENT_TYPE, exposition(env.clock, await metrics()))
   const api: HttpApi = {
     name: 'the metrics port',
     routes: [['GET', '/metrics', scrape]],

@@ -9,9 +9,9 @@ import type { Principal } from '../security/principal.ts'
  */
 export interface ServiceContext {
   /** Tests may stop and move its clock. That of a client always follows the machine. */
-  readonly env: Env
+  readonly env: Omit<Env, 'disk'>
   readonly config: BrokerConfig
-  /** Without a broker in the process: `client` has the login of the command, and no more rights. */
+  /** Without a broker beside it: `client` has the login of the command, and no more rights. */
   readonly isStandalone?: boolean
   /** Like the node's readiness probe: nothing if it is ready. Absent without a broker. */
   readonly whyNotReady?: () => readonly string[]

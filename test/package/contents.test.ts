@@ -104,6 +104,16 @@ describe.each(INSTALLS)('the package, installed $how', { timeout: TIMEOUT_MS }, 
     },
 
     async 'services.js'() {
+      const code = `
+        import { startBroker } from 'ottla'
+        const broker = await startBroker({ schemaRegistry: true })
+        console.log(await (await fetch(broker.schemaRegistryUrl + '/subjects')).text())
+        await broker.close()`
+      expect(await project.node([project.write('services.mjs', code)])).toBe('[]')
+    },
+
+    // With services-process.js.
+    async 'services-main.js'() {
       const { schemaRegistry, console: page } = await serve('--with=registry,console')
       expect(await (await fetch(page)).text()).toContain('<script type="module">')
       expect(await (await fetch(`${schemaRegistry}/subjects`)).json()).toEqual([])
@@ -250,7 +260,14 @@ describe.each(INSTALLS)('the package, installed $how', { timeout: TIMEOUT_MS }, 
     const { exports } = JSON.parse(readFileSync(inPackage('package.json'), 'utf8'))
     const used = [
       ...Object.keys(onDemand),
-      ...['main.js', 'load.js', 'first-port.js', 'library.js', 'runner-jest.js'],
+      ...[
+        'main.js',
+        'load.js',
+        'first-port.js',
+        'library.js',
+        'runner-jest.js',
+        'services-process.js',
+      ],
       ...['cleaner-thread.js', 'checker-thread.js', 'snappyjs.js', 'fzstd.js', 'zstd.wasm'],
       ...Object.values<{ default?: string }>(exports).map((each) =>
         each.default?.split('/').at(-1),

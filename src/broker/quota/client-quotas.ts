@@ -1,7 +1,7 @@
 import { getOrMake } from '../../base/get-or-make.ts'
 import type { BrokerConfig } from '../../config/broker-config.ts'
 import type { Clock } from '../../env/env.ts'
-import type { ClientQuotaImage, MetadataView } from '../metadata/image.ts'
+import type { ClientQuotaImage } from '../metadata/image.ts'
 import { Counters } from './counters.ts'
 import { LimitIndex } from './limit-index.ts'
 import { SampledRate, type Sampling } from './sampled-rate.ts'
@@ -11,12 +11,22 @@ import { type ClientLimits, Usage } from './usage.ts'
 /** Number of cached lookups; at the limit the cache is cleared. */
 const MAX_LOOKUPS = 10_000
 
+/** Bytes or partitions that a client has used of one of its quotas. */
+export interface Charge {
+  readonly user: string
+  readonly clientId: string
+  readonly kind: 'produce' | 'fetch' | 'mutation'
+  readonly amount: number
+}
+
 /**
  * The quotas of users and client ids on this broker (KIP-13, KIP-55, KIP-124, KIP-599). As in
  * Kafka, each broker grants the full quota: a client that uses three brokers gets three times as
  * much.
  */
 export class ClientQuotas {
+  /** Hears of each charge, for another process that counts the same quotas. */
+  onCharge: ((charge: Charge) => void) | undefined
   readonly #clock: Clock
   readonly #sampling: Sampling
   readonly #rates: Counters<SampledRate>
@@ -27,7 +37,7 @@ export class ClientQuotas {
   #lookups = new Map<string, Map<string, ClientLimits>>()
   #lookupCount = 0
 
-  constructor(config: BrokerConfig, clock: Clock, metadata: MetadataView) {
+  constructor(config: BrokerConfig, clock: Clock) {
     this.#clock = clock
     this.#sampling = {
       count: config.get('quota.window.num'),
@@ -39,12 +49,23 @@ export class ClientQuotas {
     }
     this.#rates = new Counters(() => new SampledRate(this.#sampling))
     this.#buckets = new Counters(() => new TokenBucket(ofMutations))
-    metadata.subscribe(({ clientQuotas }) => {
-      if (clientQuotas === this.#quotas) return
-      this.#quotas = clientQuotas
-      this.#index = new LimitIndex(clientQuotas.values())
-      this.#forgetLookups()
-    })
+  }
+
+  setLimits(quotas: ReadonlyMap<string, ClientQuotaImage>): void {
+    if (quotas === this.#quotas) return
+    this.#quotas = quotas
+    this.#index = new LimitIndex(quotas.values())
+    this.#forgetLookups()
+  }
+
+  /** Counts what another process has charged. */
+  add(charges: readonly Charge[]): void {
+    const nowMs = this.#clock.monotonicMs()
+    for (const { user, clientId, kind, amount } of charges) {
+      const limits = this.#limitsOf(user, clientId)
+      if (kind !== 'mutation') limits[kind]?.counter.record(amount, nowMs)
+      else limits.mutation?.counter.take(amount, limits.mutation.limit, nowMs)
+    }
   }
 
   /** Returns the accounting for one request, or undefined while no quotas exist. */
@@ -75,6 +96,7 @@ export class ClientQuotas {
       fetch: allowance('consumer_byte_rate', this.#rates),
       request: allowance('request_percentage', this.#rates),
       mutation: allowance('controller_mutation_rate', this.#buckets),
+      charged: (kind, amount) => this.onCharge?.({ user, clientId, kind, amount }),
     }
   }
 

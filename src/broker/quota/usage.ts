@@ -16,6 +16,7 @@ export interface ClientLimits {
   /** In percent of the broker's single thread. */
   readonly request: Allowance<SampledRate> | undefined
   readonly mutation: Allowance<TokenBucket> | undefined
+  readonly charged: (kind: 'produce' | 'fetch' | 'mutation', amount: number) => void
 }
 
 /**
@@ -55,7 +56,9 @@ export class Usage {
 
   produced(bytes: number): void {
     const { produce } = this.#limits
-    if (produce !== undefined) this.#record(produce, bytes)
+    if (produce === undefined || this.#isExempt) return
+    this.#record(produce, bytes)
+    this.#limits.charged('produce', bytes)
   }
 
   /**
@@ -65,11 +68,12 @@ export class Usage {
    */
   fetched(bytes: number): boolean {
     const { fetch } = this.#limits
-    if (fetch === undefined) return true
+    if (fetch === undefined || this.#isExempt) return true
     const isFirst = fetch.counter.isIdle(this.#clock.monotonicMs())
-    if (this.#record(fetch, bytes) === 0 || isFirst) return true
-    fetch.counter.record(-bytes, this.#clock.monotonicMs())
-    return false
+    const passes = this.#record(fetch, bytes) === 0 || isFirst
+    if (passes) this.#limits.charged('fetch', bytes)
+    else fetch.counter.record(-bytes, this.#clock.monotonicMs())
+    return passes
   }
 
   /**
@@ -78,7 +82,8 @@ export class Usage {
    */
   worked(ms: number): void {
     const { request } = this.#limits
-    if (request !== undefined) this.#record(request, ms / 10, this.#sampling.windowMs)
+    if (request === undefined || this.#isExempt) return
+    this.#record(request, ms / 10, this.#sampling.windowMs)
   }
 
   /**
@@ -92,7 +97,7 @@ export class Usage {
     const { limit, counter } = mutation
     const nowMs = this.#clock.monotonicMs()
     const debtMs = strict ? counter.debtMs(limit, nowMs) : 0
-    if (debtMs === 0) counter.take(partitions, limit, nowMs)
+    if (debtMs === 0) this.#take(mutation, partitions, nowMs)
     this.#pause(strict ? debtMs : counter.debtMs(limit, nowMs))
     if (debtMs === 0) return
     const reason = 'too many partitions were created or deleted: the quota is used up for now'
@@ -109,12 +114,16 @@ export class Usage {
     const { limit, counter } = mutation
     const nowMs = this.#clock.monotonicMs()
     if (counter.debtMs(limit, nowMs) > 0) return false
-    counter.take(partitions, limit, nowMs)
+    this.#take(mutation, partitions, nowMs)
     return true
   }
 
+  #take({ limit, counter }: Allowance<TokenBucket>, partitions: number, nowMs: number): void {
+    counter.take(partitions, limit, nowMs)
+    this.#limits.charged('mutation', partitions)
+  }
+
   #record({ limit, counter }: Allowance<SampledRate>, value: number, maxMs = Infinity): number {
-    if (this.#isExempt) return 0
     const nowMs = this.#clock.monotonicMs()
     counter.record(value, nowMs)
     const excessMs = Math.min(counter.excessMs(limit, nowMs), maxMs)

@@ -78,8 +78,8 @@ export class Server implements ConnectionHost {
   readonly #sasl: SaslListeners | undefined
   readonly #certificatePrincipals = new Map<string, CertificatePrincipals>()
   readonly #connections = new Set<Connection>()
-  /** Those of `connect`, which no limit on connections counts. */
-  readonly #inMemory = new Set<Connection>()
+  /** Those of `serveAsNode`, which no limit on connections counts. */
+  readonly #ofThisNode = new Set<Connection>()
   readonly #connectionQuotas: ConnectionQuotas
   readonly #running = new Map<ListenerOptions, Listener>()
   /** Settles when `listen` has opened its listeners. */
@@ -148,27 +148,30 @@ export class Server implements ConnectionHost {
     return this.#tls.open(listener, open)
   }
 
-  /**
-   * Returns a connection in memory, as the principal `NODE`. Responses have the addresses of the
-   * listener between brokers. Throws `NetworkError` unless clients are being served.
-   */
+  /** Returns a connection in memory. Throws `NetworkError` unless clients are being served. */
   connect(): Socket {
+    const [own, other] = socketPair(this.clock)
+    if (this.serveAsNode(own)) return other
+    throw new NetworkError('ECONNREFUSED', 'this node does not serve clients')
+  }
+
+  /**
+   * Serves a connection as the principal `NODE`. Responses have the addresses of the listener
+   * between brokers. Returns false unless clients are being served.
+   */
+  serveAsNode(socket: Socket): boolean {
     const { listeners } = this.#options
     const listener = listeners.find(({ acceptsNodes }) => acceptsNodes) ?? listeners[0]
-    const port = listener && this.#running.get(listener)?.port
-    if (this.#state !== 'accepting' || listener === undefined || port === undefined) {
-      throw new NetworkError('ECONNREFUSED', 'this node does not serve clients')
-    }
-    const [own, other] = socketPair(this.clock, port)
+    if (this.#state !== 'accepting' || !listener || !this.#running.has(listener)) return false
     const origin: Origin = {
-      remoteAddress: own.addresses.remoteAddress,
+      remoteAddress: socket.addresses.remoteAddress,
       listenerName: listener.name,
       mayBeNode: true,
       sendsFiles: false,
       principal: () => NODE,
     }
-    this.#inMemory.add(this.#serve(own, listener, origin))
-    return other
+    this.#ofThisNode.add(this.#serve(socket, listener, origin))
+    return true
   }
 
   get connectionCount(): number {
@@ -307,7 +310,8 @@ export class Server implements ConnectionHost {
     this.#connections.delete(connection)
     this.#readThrottle.gone(connection)
     const { listenerName, remoteAddress } = connection.client
-    if (!this.#inMemory.delete(connection)) this.#connectionQuotas.left(listenerName, remoteAddress)
+    if (!this.#ofThisNode.delete(connection))
+      this.#connectionQuotas.left(listenerName, remoteAddress)
     if (this.#connections.size === 0) this.#allGone?.()
   }
 

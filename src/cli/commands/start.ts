@@ -32,8 +32,7 @@ import { shownVariables } from '../../launch/client-facts.ts'
 import { startMirroring } from '../../launch/mirroring.ts'
 import { ProbePorts } from '../../launch/probe-ports.ts'
 import { startSchemaValidator } from '../../launch/schema-validation.ts'
-import type { RunningServices } from '../../launch/service-host.ts'
-import { requireSecuredGateways, startServices } from '../../launch/services.ts'
+import { requireSecuredGateways, serviceProcessFor, startServices } from '../../launch/services.ts'
 import { type ServiceUrls, urlsBy } from '../../launch/table.ts'
 import { banner, REHEARSAL } from '../banner.ts'
 import { ADVERTISED_LINE, READY_LINES, type ServeOptions } from '../options.ts'
@@ -95,12 +94,12 @@ export async function start(
   const network = wrapNetwork(new NodeNetwork({ logger: log.logger, earlyPorts }))
   const env = realEnv(given, log.logger, network, instruments?.clock)
   const dataDirs = given.get('log.dirs').map((directory) => resolve(directory))
+  const supervisor = await serviceProcessFor(given)
   let running: Broker | undefined
-  let services: RunningServices | undefined
   const stop: Started['stop'] = async (how) => {
     ports.stopping()
     await admin?.stopServing()
-    await services?.close()
+    await supervisor?.close()
     await running?.stop(how)
     await ports.close()
   }
@@ -137,8 +136,8 @@ export async function start(
     ports.starting('creating its topics and starting its services')
     await createStartTopics(broker.context, topics)
     const connectionClock = instruments?.machineClock
-    services = await startServices({ env, config, connectionClock, broker: () => broker })
-    if (services.urls.pubsub !== undefined) await makeRoomForBuffers()
+    const node = { env, config, connectionClock, broker: () => broker }
+    const services = await startServices(node, supervisor)
     const addresses = broker.listeners
       .filter(({ name }) => lenderOf(config, name) === undefined)
       .map(({ host, port }) => reachableHostPort(host, port))
@@ -214,18 +213,14 @@ function machineFor(config: BrokerConfig) {
     cores: availableParallelism(),
     httpGet: nodeHttp.get,
     openObjectStore: async (settings) => {
-      await makeRoomForBuffers()
+      // Large buffers pass through the broker then, which no pool can reuse.
+      const { keepHeapRoom } = await import('../../env/node/heap-room.ts')
+      keepHeapRoom()
       return openObjectStore(settings)
     },
     startMirroring,
     startSchemaValidator,
   } satisfies Partial<BrokerOptions>
-}
-
-/** For a broker through which many large buffers pass that no pool can reuse. */
-async function makeRoomForBuffers(): Promise<void> {
-  const { keepHeapRoom } = await import('../../env/node/heap-room.ts')
-  keepHeapRoom()
 }
 
 /**

@@ -1,4 +1,4 @@
-import type { KeyRows } from './row.ts'
+import { type KeyRows, MIB } from './row.ts'
 
 /** Keys of the HTTP gateway. */
 export const httpKeys = {
@@ -27,5 +27,11 @@ export const httpKeys = {
     min: 0,
     max: 1_000_000,
     doc: 'Event streams and WebSockets that the HTTP gateway of one node keeps open. Further ones get 503.',
+  },
+  'ottla.services.memory.bytes': {
+    type: 'long',
+    default: null,
+    min: 128 * MIB,
+    doc: 'Memory of the process in which the services and gateways of a node run. Beyond it, that process is killed and started again. Unset: half the memory of the machine or container, and at least 512 MiB.',
   },
 } as const satisfies KeyRows

@@ -15,6 +15,18 @@ interface SetTimer {
   readonly run: () => void
 }
 
+/** What a clock in another process needs to tell the same time. */
+export interface ClockState {
+  /** Its wall-clock time while it is stopped. */
+  readonly frozenAtMs: number | undefined
+  readonly leadMs: number
+  /** The sum of all steps of `advance`. */
+  readonly advancedMs: number
+}
+
+/** Passes the state to `follow` of another clock, and resolves to the result. */
+type Follower = (state: ClockState) => Promise<number>
+
 /**
  * A clock that can be stopped and moved forward, based on one that runs by itself. Wall-clock and
  * monotonic time move together. Timers that become due in the same step run in the order of their
@@ -35,6 +47,8 @@ export class ControllableClock implements Clock {
   #alarm: Timer | undefined
   #alarmMs = Number.POSITIVE_INFINITY
   #moving: Promise<void> = Promise.resolve()
+  #advancedMs = 0
+  readonly #followers = new Set<Follower>()
 
   constructor(inner: Clock) {
     this.#inner = inner
@@ -75,6 +89,7 @@ export class ControllableClock implements Clock {
     if (this.#frozen !== undefined) return
     this.#frozen = { wallMs: this.#inner.now(), monotonicMs: this.#inner.monotonicMs() }
     this.#clearAlarm()
+    void this.#tellFollowers()
   }
 
   resume(): void {
@@ -82,6 +97,7 @@ export class ControllableClock implements Clock {
     this.#aheadMs -= this.#inner.monotonicMs() - this.#frozen.monotonicMs
     this.#frozen = undefined
     this.#setAlarm()
+    void this.#tellFollowers()
   }
 
   /**
@@ -96,33 +112,69 @@ export class ControllableClock implements Clock {
 
   /** Lets the clock run, with the wall-clock time of the inner one. Timers keep their delays. */
   reset(): Promise<void> {
-    this.#moving = this.#moving.then(() => {
+    this.#moving = this.#moving.then(async () => {
       this.resume()
       this.#setBackMs = this.#aheadMs
+      await this.#tellFollowers()
     })
     return this.#moving
+  }
+
+  get state(): ClockState {
+    const frozenAtMs = this.#frozen && this.now()
+    return { frozenAtMs, leadMs: this.leadMs, advancedMs: this.#advancedMs }
+  }
+
+  /** Makes each step of this clock wait for another one. Returns a function that ends this. */
+  lead(follower: Follower): () => void {
+    this.#followers.add(follower)
+    return () => this.#followers.delete(follower)
+  }
+
+  /** Takes the time of a clock that leads this one. Resolves to the delay of the next timer. */
+  async follow({ frozenAtMs, leadMs, advancedMs }: ClockState): Promise<number> {
+    if (frozenAtMs === undefined) this.resume()
+    else this.freeze()
+    this.#aheadMs += advancedMs - this.#advancedMs
+    this.#advancedMs = advancedMs
+    this.#setBackMs += frozenAtMs === undefined ? this.leadMs - leadMs : this.now() - frozenAtMs
+    this.#runDue()
+    return this.#turns(1)
   }
 
   async #move(durationMs: number): Promise<void> {
     let leftMs = durationMs
     const leapMs = durationMs / MAX_LEAPS
+    let nextMs = this.#followers.size === 0 ? this.#nextMs() : await this.#turns(1)
     while (leftMs > 0) {
       // Moves directly to the next timer if it is more than a step away: nothing happens in
       // between.
-      const nextMs = (this.#timers[0]?.dueMs ?? Number.POSITIVE_INFINITY) - this.monotonicMs()
       const stepMs = Math.min(leftMs, Math.max(leapMs, nextMs))
       this.#aheadMs += stepMs
+      this.#advancedMs += stepMs
       leftMs -= stepMs
       this.#runDue()
-      await this.#turns(TURNS_PER_LEAP)
+      nextMs = await this.#turns(TURNS_PER_LEAP)
     }
     await this.#turns(LAST_TURNS)
   }
 
-  async #turns(count: number): Promise<void> {
+  /** Resolves to the delay of the next timer, of this clock or of a follower. */
+  async #turns(count: number): Promise<number> {
+    let ofFollowersMs = Number.POSITIVE_INFINITY
     for (let turn = 0; turn < count; turn++) {
+      if (this.#followers.size > 0) ofFollowersMs = await this.#tellFollowers()
       await endOfTurn(this.#inner)
     }
+    return Math.min(this.#nextMs(), ofFollowersMs)
+  }
+
+  #nextMs(): number {
+    return (this.#timers[0]?.dueMs ?? Number.POSITIVE_INFINITY) - this.monotonicMs()
+  }
+
+  async #tellFollowers(): Promise<number> {
+    return Math.min(...(await Promise.all([...this.#followers].map((tell) => tell(this.state)))))
   }
 
   /**

@@ -16,6 +16,7 @@ import {
 export class ControllableNetwork implements Network {
   readonly #inner: Network
   readonly #sockets = new Set<Socket>()
+  readonly #listeners = new Set<() => void>()
   #isCut = false
 
   constructor(inner: Network) {
@@ -29,10 +30,18 @@ export class ControllableNetwork implements Network {
   cut(): void {
     this.#isCut = true
     for (const socket of this.#sockets) socket.destroy()
+    for (const listener of this.#listeners) listener()
   }
 
   heal(): void {
     this.#isCut = false
+    for (const listener of this.#listeners) listener()
+  }
+
+  /** Calls `listener` after each `cut` and `heal`. Returns a function that removes it. */
+  onChange(listener: () => void): () => void {
+    this.#listeners.add(listener)
+    return () => this.#listeners.delete(listener)
   }
 
   listen(

@@ -1,19 +1,21 @@
 import { type Chunk, inMemory } from '#protocol'
 import type { Clock, Socket, SocketAddresses, SocketReceiver } from '../env.ts'
 
-const LOOPBACK = '127.0.0.1'
+/** How a connection without a network looks: like one over loopback. */
+export const LOCAL_ADDRESSES: SocketAddresses = {
+  localAddress: '127.0.0.1',
+  localPort: 0,
+  remoteAddress: '127.0.0.1',
+  remotePort: 0,
+}
+
 /** Delivered in one turn of the event loop, so that other connections get theirs. */
 const MAX_TURN_BYTES = 1024 * 1024
 
-/**
- * Returns the two ends of a connection in memory, the server's first. They look like a loopback
- * connection to `port`.
- */
-export function socketPair(clock: Clock, port: number): readonly [Socket, Socket] {
-  const ends = { localAddress: LOOPBACK, remoteAddress: LOOPBACK }
-  const server = new MemorySocket(clock, { ...ends, localPort: port, remotePort: 0 })
-  const client = new MemorySocket(clock, { ...ends, localPort: 0, remotePort: port }, server)
-  return [server, client]
+/** Returns the two ends of a connection in memory. */
+export function socketPair(clock: Clock): readonly [Socket, Socket] {
+  const server = new MemorySocket(clock)
+  return [server, new MemorySocket(clock, server)]
 }
 
 interface Queued {
@@ -26,7 +28,7 @@ interface Queued {
  * Has no buffer in between: bytes stay queued until they are copied to the other end's receiver.
  */
 class MemorySocket implements Socket {
-  readonly addresses: SocketAddresses
+  readonly addresses = LOCAL_ADDRESSES
   readonly peerCertificate = undefined
   readonly sendsFiles = false
   readonly queuedFileBytes = 0
@@ -40,9 +42,8 @@ class MemorySocket implements Socket {
   #isPaused = false
   #isDeliveryDue = false
 
-  constructor(clock: Clock, addresses: SocketAddresses, other?: MemorySocket) {
+  constructor(clock: Clock, other?: MemorySocket) {
     this.#clock = clock
-    this.addresses = addresses
     if (other === undefined) return
     this.#other = other
     other.#other = this

@@ -75,11 +75,24 @@ export function startChild({ script, args, env, logFile, heard }: ChildOptions):
     exited,
     tell: (message) => child.send(message, () => undefined),
     signal: (name) => {
-      if (process.platform !== 'win32') return child.kill(name)
+      if (process.platform !== 'win32') {
+        return name === 'SIGTERM' ? child.kill(name) : signalGroup(child, name)
+      }
       // Windows has no signals. Node ends the process instead, or throws.
       if (name !== 'SIGTERM') return name !== 'SIGSTOP' && child.kill(name)
       if (child.connected) child.disconnect()
       return true
     },
+  }
+}
+
+/** Signals a child with all its own children, so that they are paused or killed as a machine is. */
+function signalGroup({ pid, exitCode, signalCode }: ChildProcess, name: NodeJS.Signals): boolean {
+  if (pid === undefined || exitCode !== null || signalCode !== null) return false
+  try {
+    return process.kill(-pid, name)
+  } catch {
+    // It has just ended.
+    return false
   }
 }

@@ -1,4 +1,7 @@
 import { bundledScript } from '../../base/packages.ts'
+import { type Ending, endingOf } from './process-ending.ts'
+
+export type { Ending }
 
 // Node's modules are loaded on first use: most brokers never start a job.
 
@@ -25,13 +28,6 @@ export interface JobProcess {
   kill(): void
 }
 
-export interface Ending {
-  readonly isOutOfMemory: boolean
-  /** Such as "SIGKILL" or "the code 1". */
-  readonly how: string
-  readonly stderr: string
-}
-
 interface Arguments {
   readonly parent: number
   readonly folder: string
@@ -42,8 +38,6 @@ interface Arguments {
 const LEAN_WATCH_MS = 250
 /** V8 would take three times 16 MiB for young objects. */
 const LEAN_FLAGS = ['--max-semi-space-size=4']
-const OUT_OF_MEMORY = /Last few GCs|out of memory|bad_alloc/i
-const MAX_STDERR_CHARACTERS = 2_000
 /** What loads programs. All other variables may hold secrets. */
 const INHERITED = /^(SystemRoot|NODE_PATH|(DY)?LD_LIBRARY_PATH)$/i
 const REMOVAL = { recursive: true, force: true, maxRetries: 3 }
@@ -79,29 +73,18 @@ export function startJobProcess(
     serialization: 'advanced',
     windowsHide: true,
   })
-  const kill = () => void child.kill('SIGKILL')
-  let stderr = ''
-  child.stderr?.on('data', (chunk) => {
-    stderr = `${stderr}${chunk}`.slice(0, MAX_STDERR_CHARACTERS)
-    // Killed at once, it has no time to write a core dump.
-    if (OUT_OF_MEMORY.test(stderr)) kill()
-  })
   child.on('message', heard)
-  const exited = new Promise<string>((resolve) => {
-    child.on('close', (code, signal) => resolve(signal ?? `the code ${code}`))
-    child.on('error', ({ message }) => child.pid === undefined && resolve(message))
-  })
   return {
     pid: child.pid,
-    ended: exited.then(async (how) => {
-      await rm(folder, REMOVAL).catch((error: Error) => {
-        stderr += error.message
-      })
-      return { how, stderr, isOutOfMemory: OUT_OF_MEMORY.test(stderr) }
-    }),
+    ended: endingOf(child).then((ending) =>
+      rm(folder, REMOVAL).then(
+        () => ending,
+        (error: Error) => ({ ...ending, stderr: ending.stderr + error.message }),
+      ),
+    ),
     // A message that cannot be sent has no receiver any more, which `ended` reports.
     tell: (message) => void (child.connected && child.send(message, () => undefined)),
-    kill,
+    kill: () => void child.kill('SIGKILL'),
   }
 }
 

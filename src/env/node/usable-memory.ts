@@ -10,3 +10,8 @@ export function usableMemoryBytes(): number {
   // 0 if there is no limit, or none that can be determined.
   return Math.min(freeBytes, process.constrainedMemory() || Number.POSITIVE_INFINITY)
 }
+
+/** Returns the memory of the machine, or the limit of the container if that is lower. */
+export function totalMemoryBytes(): number {
+  return Math.min(totalmem(), process.constrainedMemory() || Number.POSITIVE_INFINITY)
+}

@@ -1,6 +1,5 @@
 import { createHash } from 'node:crypto'
 import type { Clock } from '../../env/env.ts'
-import type { Authenticated } from './exchange.ts'
 import type { HttpClient } from './http-login.ts'
 
 /** A token that expires is accepted for this much longer, at most. */
@@ -11,10 +10,10 @@ const MAX_LOGINS = 10_000
  * Remembers successful logins for a moment. HTTP has one in each request, and an exchange of SCRAM
  * or the check of a signature costs more than all the rest.
  */
-export class RecentLogins {
+export class RecentLogins<User> {
   readonly #clock: Clock
   /** By the hash of the credentials, which are not kept. */
-  #users = new Map<string, Authenticated>()
+  #users = new Map<string, User>()
   #sources: readonly object[] = []
   #untilMs = 0
 
@@ -29,8 +28,8 @@ export class RecentLogins {
   async userOf(
     { authorization, login }: HttpClient,
     sources: readonly object[],
-    logIn: () => Promise<Authenticated | undefined>,
-  ): Promise<Authenticated | undefined> {
+    logIn: () => Promise<User | undefined>,
+  ): Promise<User | undefined> {
     if (authorization === undefined && login === undefined) return logIn()
     const credentials = JSON.stringify(login ?? authorization)
     const nowMs = this.#clock.monotonicMs()

@@ -27,7 +27,7 @@ export interface SaslMechanisms {
 /** For how many ms a login that begins now is valid on a connection; 0 for no limit. */
 export function lifetimeOf(
   expiresAtMs: number | undefined,
-  { maxSessionMs: most }: SaslMechanisms,
+  { maxSessionMs: most }: Pick<SaslMechanisms, 'maxSessionMs'>,
   clock: Clock,
 ): number {
   if (expiresAtMs === undefined) return most

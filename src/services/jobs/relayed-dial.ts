@@ -51,7 +51,7 @@ export class RelayedDial {
   }
 
   #opened(connection: number): Dialled {
-    const [own, socket] = socketPair(this.#clock, 0)
+    const [own, socket] = socketPair(this.#clock)
     const frames = new FramedConnection(own, MAX_FRAME_BYTES, {
       arrived: (frame) => this.#tell({ type: 'request', connection, frame }),
       ended: () => {

@@ -10,7 +10,7 @@ import { Store } from './store.ts'
 /** What all parts of the webhooks of a node share. */
 export interface Surroundings {
   /** Its clock decides when a record is tried again. All else follows that of the client. */
-  readonly env: Env
+  readonly env: Omit<Env, 'disk'>
   readonly config: BrokerConfig
   readonly client: KafkaClient
   readonly publisher: Publisher

@@ -12,6 +12,7 @@ import { NodeNetwork } from '../../../src/env/node/network.ts'
 import { NodeRandom } from '../../../src/env/node/random.ts'
 import { quietLogger } from '../../../src/env/quiet-logger.ts'
 import { clusterClient } from '../../cluster-client.ts'
+import { signalAll } from '../../process-tree.ts'
 import { OttlaProcess } from '../../unit/cli/process.ts'
 import { Device } from '../../unit/gateways/mqtt/store/device.ts'
 
@@ -53,7 +54,8 @@ async function startNodes(count: number, more: readonly string[] = []) {
   await Promise.all(nodes.map((node) => node.ready()))
   return {
     kill,
-    signal: (id: number, signal: 'SIGSTOP' | 'SIGCONT') => nodes[id]!.process.kill(signal),
+    signal: (id: number, signal: 'SIGSTOP' | 'SIGCONT') =>
+      signalAll(nodes[id]!.process.pid!, signal),
     restart: async (id: number) => {
       nodes[id] = start(id)
       await nodes[id].ready()

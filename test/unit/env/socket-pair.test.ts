@@ -24,7 +24,7 @@ const chunks = (...texts: string[]) => texts.map((text) => Buffer.from(text))
 
 describe('a pair of sockets in memory', () => {
   it('delivers in order, never from within a write, and says when it has the chunks', async () => {
-    const [server, client] = socketPair(clock, 9092)
+    const [server, client] = socketPair(clock)
     const [atServer, atClient] = [reading(server), reading(client)]
     const taken: string[] = []
     client.write(chunks('ab', '', 'cdefghi'), () => taken.push('first'))
@@ -36,7 +36,7 @@ describe('a pair of sockets in memory', () => {
   })
 
   it('keeps bytes queued while the other end pauses, and ends after the last', async () => {
-    const [server, client] = socketPair(clock, 9092)
+    const [server, client] = socketPair(clock)
     const [atServer, atClient] = [reading(server), reading(client)]
     server.pause()
     client.write(chunks('abc'))
@@ -51,7 +51,7 @@ describe('a pair of sockets in memory', () => {
   })
 
   it('reports its destruction once at each end, also to one that starts later', async () => {
-    const [server, client] = socketPair(clock, 9092)
+    const [server, client] = socketPair(clock)
     const atServer = reading(server)
     server.write(chunks('lost'), () => expect.unreachable())
     server.destroy()
@@ -61,7 +61,7 @@ describe('a pair of sockets in memory', () => {
   })
 
   it('lets the event loop turn during a large write', async () => {
-    const [server, client] = socketPair(clock, 9092)
+    const [server, client] = socketPair(clock)
     const atServer = reading(server, 65_536)
     const length = 16 * 1024 * 1024
     client.write([Buffer.alloc(length)])

@@ -52,7 +52,9 @@ const repeatedIn = (names: readonly unknown[]) =>
 
 describe('the OpenAPI file', () => {
   it('is served, and the front page leads to routes in it', async () => {
-    expect((await gateway.call('GET', '/openapi.json')).json).toEqual(document)
+    // Only the build has the number of the version.
+    const info = { ...document.info, version: expect.any(String) }
+    expect((await gateway.call('GET', '/openapi.json')).json).toEqual({ ...document, info })
     const named = (await gateway.call('GET', '/')).text.match(/(GET|POST) \/[^"?]*/g) ?? []
     const described = operations.map(
       ({ method, path }) => `${method} ${path.replace('{topic}', 'TOPIC')}`,

@@ -27,7 +27,7 @@ export interface Claimant {
  * that in memory. The nodes of a cluster agree through a topic.
  */
 export class Claims {
-  readonly #env: Env
+  readonly #env: Omit<Env, 'disk'>
   readonly #client: KafkaClient
   readonly #log: CompactedLog
   /** Oldest first. */
@@ -38,7 +38,7 @@ export class Claims {
   #waiting: { readonly claimants: Map<Claimant, string>; readonly done: Promise<void> } | undefined
   #look: Timer | undefined
 
-  constructor(env: Env, client: KafkaClient) {
+  constructor(env: Omit<Env, 'disk'>, client: KafkaClient) {
     this.#env = env
     this.#client = client
     this.#log = new CompactedLog({

@@ -75,7 +75,10 @@ export const getOperations: Operations = {
 }
 
 /** As in the service, no two are the same. */
-function iteratorAt({ streamName, topicId, shard, offset }: Place, { clock, random }: Env): string {
+function iteratorAt(
+  { streamName, topicId, shard, offset }: Place,
+  { clock, random }: Pick<Env, 'clock' | 'random'>,
+): string {
   const fields = [streamName, topicId, shard, offset, random.below(2 ** 30)].map(String)
   return writeToken(ITERATOR, { issuedMs: clock.now(), fields })
 }

@@ -13,7 +13,8 @@ let quotas: ClientQuotas
 
 beforeEach(() => {
   store = new MetadataStore('cluster')
-  quotas = new ClientQuotas(BrokerConfig.of({}), clock, store)
+  quotas = new ClientQuotas(BrokerConfig.of({}), clock)
+  store.subscribe(({ clientQuotas }) => quotas.setLimits(clientQuotas))
   store.announce()
 })
 

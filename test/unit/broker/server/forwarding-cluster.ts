@@ -281,7 +281,8 @@ async function startNode(settings: NodeSettings) {
     },
     requestTimeoutMs: () => 30_000,
   })
-  const quotas = new ClientQuotas(config, clock, store)
+  const quotas = new ClientQuotas(config, clock)
+  store.subscribe(({ clientQuotas }) => quotas.setLimits(clientQuotas))
   const broker: Partial<BrokerContext> = {
     brokerId: nodeId,
     clock,

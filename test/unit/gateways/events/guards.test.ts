@@ -68,12 +68,12 @@ describe('subscribers', () => {
   })
 
   it('wait while their quota is used up, and lose nothing', async () => {
-    const own = await startGuardedGateway({ properties: { 'quota.window.num': 2 } })
+    const own = await startGuardedGateway()
     onTestFinished(own.close)
     const topic = await own.topic()
     await own.allow('ann', 'READ', 'TOPIC', topic)
-    await own.limit('ann', 'consumer_byte_rate', 40_000)
-    own.broker.clock.freeze()
+    // Two records exceed the quota for all of its 11 windows.
+    await own.limit('ann', 'consumer_byte_rate', 4_000)
     const body = numbers(3).map((n) => ({ n, pad: 'x'.repeat(22_000) }))
     await own.call('POST', `/v1/topics/${topic}/records`, { body, user: 'admin' })
     const as = (user: string) =>

@@ -180,7 +180,8 @@ describe('with users and ACLs', () => {
     onTestFinished(() => gateway.limit('ann', 'consumer_byte_rate', undefined))
     const [ann, admin] = [await stage.watcher(as('ann')), await stage.watcher(as('admin'))]
     const sender = await stage.client(as('admin'))
-    for (const length of [10_050, 1]) await sender.publish(stage.topic(), 'x'.repeat(length))
+    // The first exceeds the quota for all of its 11 windows.
+    for (const length of [11_050, 1]) await sender.publish(stage.topic(), 'x'.repeat(length))
     await admin.payloads(2)
     await ann.payloads(1)
     await ann.ping()

@@ -1,0 +1,31 @@
+import type { ChildProcess } from 'node:child_process'
+
+export interface Ending {
+  readonly isOutOfMemory: boolean
+  /** Such as "SIGKILL" or "the code 1". */
+  readonly how: string
+  /** The last of what it wrote there. */
+  readonly stderr: string
+}
+
+const OUT_OF_MEMORY = /Last few GCs|out of memory|bad_alloc|invalid (table )?size/i
+const MAX_STDERR_CHARACTERS = 2_000
+
+/** Resolves when a child has ended, or could not be started. Its standard error must be a pipe. */
+export function endingOf(child: ChildProcess): Promise<Ending> {
+  let stderr = ''
+  let isOutOfMemory = false
+  child.stderr?.on('data', (chunk) => {
+    if (isOutOfMemory) return
+    const all = `${stderr}${chunk}`
+    isOutOfMemory = OUT_OF_MEMORY.test(all)
+    stderr = all.slice(-MAX_STDERR_CHARACTERS)
+    // Killed at once, it has no time to write a core dump.
+    if (isOutOfMemory) child.kill('SIGKILL')
+  })
+  return new Promise((resolve) => {
+    const ended = (how: string) => resolve({ how, stderr, isOutOfMemory })
+    child.on('close', (code, signal) => ended(signal ?? `the code ${code}`))
+    child.on('error', ({ message }) => child.pid === undefined && ended(message))
+  })
+}

@@ -1,0 +1,78 @@
+import { getOrMake } from '../base/get-or-make.ts'
+import type { Broker } from '../broker/broker.ts'
+import type { AclImage } from '../broker/metadata/image.ts'
+import type { Clock, Listener, Random, Socket, TlsServerSettings } from '../env/env.ts'
+import type { Quota } from '../http/listener-security.ts'
+import { AccessKeys, type Signed } from '../security/access-keys.ts'
+import type { Principal } from '../security/principal.ts'
+import type { Authenticated } from '../security/sasl/exchange.ts'
+import { type HttpClient, HttpLogin } from '../security/sasl/http-login.ts'
+
+export interface Login extends Authenticated {
+  /** After how long the listener's connections must log in again. 0: never. */
+  readonly maxSessionMs: number
+}
+
+/** Checks credentials against the users of a listener with SASL. The secrets stay in the broker. */
+export interface ListenerUsers {
+  authenticate(listener: string, client: HttpClient): Promise<Login | undefined>
+  hasAccessKey(listener: string, keyId: string): Promise<boolean>
+  signerOf(listener: string, keyId: string, signed: Signed): Promise<Principal | undefined>
+}
+
+/** All that services need of the broker of their node, in its process or in another. */
+export interface LocalBroker extends ListenerUsers {
+  /** The address of its first listener. */
+  host(): string
+  /** Returns a connection that needs no login. Fails with `NetworkError`. */
+  connect(): Socket | Promise<Socket>
+  /** Undefined until the node is registered. */
+  incarnationId(): string | undefined
+  whyNotReady(): readonly string[]
+  /** See `ServiceContext.topicVersion`. */
+  topicVersion(name: string): object | undefined
+  /** A change gives a new map. */
+  acls(): ReadonlyMap<string, AclImage>
+  /** Returns objects of which one is replaced whenever a password or a token may have changed. */
+  usersVersion(listener: string): readonly object[]
+  quotaOf(user: string, clientId: string): Quota | undefined
+  /** See `Broker.openWithTlsOf`. */
+  openWithTlsOf<Opened extends Listener>(
+    listener: string,
+    open: (settings: TlsServerSettings) => Promise<Opened>,
+  ): Promise<Opened>
+  /**
+   * Resolves when `acls` and `usersVersion` have every change that the broker has confirmed to a
+   * client. Absent where they never lag.
+   */
+  readonly caughtUp?: () => Promise<void>
+}
+
+/** `broker` is a function, because a test may replace the broker while its services go on. */
+export function brokerInProcess(broker: () => Broker, clock: Clock, random: Random): LocalBroker {
+  const image = () => broker().context.metadata.current
+  const login = new HttpLogin(clock, random)
+  const accessKeys = new Map<string, AccessKeys>()
+  const keysOf = (listener: string) =>
+    getOrMake(accessKeys, listener, () => new AccessKeys(clock, () => broker().saslOf(listener)))
+  return {
+    host: () => broker().listeners[0]?.host ?? '127.0.0.1',
+    connect: () => broker().connect(),
+    incarnationId: () => image().brokers.get(broker().context.brokerId)?.incarnationId,
+    whyNotReady: () => broker().whyNotReady(),
+    topicVersion: (name) => image().topicsByName.get(name),
+    acls: () => image().acls,
+    // Passwords and delegation tokens are in the metadata.
+    usersVersion: (listener) => [broker().saslOf(listener) ?? {}, image()],
+    quotaOf: (user, clientId) => broker().quotas.usageOf(user, clientId),
+    openWithTlsOf: (listener, open) => broker().openWithTlsOf(listener, open),
+    authenticate: async (listener, client) => {
+      const mechanisms = broker().saslOf(listener)
+      if (mechanisms === undefined) return undefined
+      const found = await login.authenticate(client, mechanisms)
+      return found && { maxSessionMs: mechanisms.maxSessionMs, ...found }
+    },
+    hasAccessKey: (listener, keyId) => keysOf(listener).has(keyId),
+    signerOf: (listener, keyId, signed) => keysOf(listener).signerOf(keyId, signed),
+  }
+}

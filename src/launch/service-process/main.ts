@@ -1,0 +1,83 @@
+// The entry of the process in which the services of a node run.
+import { assert } from '../../base/assert.ts'
+import { BrokerConfig } from '../../config/broker-config.ts'
+import { ControllableClock } from '../../env/controllable/clock.ts'
+import { ControllableNetwork } from '../../env/controllable/network.ts'
+import { NodeClock } from '../../env/node/clock.ts'
+import { joinSupervisor } from '../../env/node/guarded-process.ts'
+import { nodeHttp } from '../../env/node/http.ts'
+import { NodeNetwork } from '../../env/node/network.ts'
+import { keepFreedMemory } from '../../env/node/network-memory.ts'
+import { NodeRandom } from '../../env/node/random.ts'
+import { type RunningServices, startBesideBroker } from '../service-host.ts'
+import { type ServiceRow, type ServiceUrls, serviceNamed } from '../table.ts'
+import { Calls } from './calls.ts'
+import type { BrokerFunctions, BrokerState, ServiceFunctions, Start } from './contract.ts'
+import { sendingLogger } from './log-lines.ts'
+import { RemoteBroker } from './remote-broker.ts'
+
+const machineClock = new NodeClock()
+const testClock = new ControllableClock(machineClock)
+let logLevel = 'info'
+const logger = sendingLogger(
+  (...line) => calls.tell('log', ...line),
+  () => logLevel,
+)
+const network = new ControllableNetwork(new NodeNetwork({ logger }))
+let broker: RemoteBroker | undefined
+let services: RunningServices | undefined
+
+function update(state: BrokerState): void {
+  logLevel = state.logLevel
+  if (state.isCut) network.cut()
+  else network.heal()
+  broker?.update(state)
+}
+
+async function start({ names, settings, state, clock, ...place }: Start): Promise<ServiceUrls> {
+  const config = new BrokerConfig(settings)
+  broker = new RemoteBroker({ calls, config, clock: machineClock, logger, ...place })
+  update(state)
+  if (clock !== undefined) await testClock.follow(clock)
+  const env = {
+    clock: clock === undefined ? machineClock : testClock,
+    random: new NodeRandom(),
+    network,
+    http: nodeHttp,
+    logger,
+  }
+  services = await startBesideBroker(names, { env, config, clock: machineClock, broker })
+  keepFreedMemory()
+  // Through Pub/Sub pass many large buffers that no pool can reuse.
+  if (names.includes('pubsub')) (await import('../../env/node/heap-room.ts')).keepHeapRoom()
+  return services.urls
+}
+
+function running(): RunningServices {
+  assert(services !== undefined, 'the broker asks for its services after their start')
+  return services
+}
+
+const functions: ServiceFunctions = {
+  load: (names) => {
+    for (const { load } of names.map<ServiceRow>(serviceNamed)) void load?.()
+  },
+  start,
+  update,
+  ping: () => {
+    const { user, system } = process.cpuUsage()
+    return { residentBytes: process.memoryUsage.rss(), cpuSeconds: (user + system) / 1e6 }
+  },
+  charge: (charges) => broker?.charge(charges),
+  followClock: (state) => testClock.follow(state),
+  metrics: () => running().metrics(),
+  restored: (how) => running().restored(how),
+  declared: () => running().declared(),
+  close: () => running().close(),
+  exit: () => process.exit(0),
+}
+
+const calls: Calls<BrokerFunctions, ServiceFunctions> = new Calls(
+  joinSupervisor((message) => calls.heard(message)),
+  () => functions,
+)

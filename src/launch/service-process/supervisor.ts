@@ -1,0 +1,188 @@
+import { assert } from '../../base/assert.ts'
+import { errorText } from '../../base/error-text.ts'
+import type { BrokerConfig } from '../../config/broker-config.ts'
+import type { Setting } from '../../config/config-error.ts'
+import { MIB } from '../../config/keys/row.ts'
+import { NodeClock } from '../../env/node/clock.ts'
+import { keptAlive } from '../../env/node/kept-alive.ts'
+import { openPrivatePort, type PrivatePort } from '../../env/node/private-port.ts'
+import { totalMemoryBytes } from '../../env/node/usable-memory.ts'
+import { pause, within } from '../../env/pause.ts'
+import type { Metric } from '../../services/service.ts'
+import type { RunningServices } from '../service-host.ts'
+import type { NodeOfServices } from '../services.ts'
+import { type Service, type ServiceUrls, serviceNamed } from '../table.ts'
+import { BrokerLink, type CallsToServices } from './broker-link.ts'
+import { WatchedProcess } from './watched-process.ts'
+
+const FIRST_PAUSE_MS = 100
+const MAX_PAUSE_MS = 10_000
+/** After a process has run for this long, the pauses begin with the first again. */
+const STABLE_MS = 60_000
+const METRICS_TIMEOUT_MS = 2_000
+const CLOSE_TIMEOUT_MS = 30_000
+const MIN_DEFAULT_MEMORY_BYTES = 512 * MIB
+
+interface Serving {
+  readonly node: NodeOfServices
+  readonly link: BrokerLink
+  readonly port: PrivatePort
+}
+
+/** Runs the services of a node in a process of their own, and starts it again when it ends. */
+export class ServiceSupervisor {
+  #urls: ServiceUrls = {}
+  readonly #names: readonly Service['name'][]
+  readonly #maxMemoryBytes: number
+  readonly #clock = new NodeClock()
+  #serving: Serving | undefined
+  #process: WatchedProcess
+  /** Completes "the process of the services …". Undefined while they run. */
+  #whyDown: string | undefined = 'is starting'
+  #restarts = 0
+  #closed: Promise<void> | undefined
+
+  /** Starts the process, which loads its code while the broker starts. It must be closed. */
+  constructor(names: readonly Service['name'][], config: BrokerConfig) {
+    this.#names = names
+    this.#maxMemoryBytes =
+      config.get('ottla.services.memory.bytes') ??
+      Math.max(MIN_DEFAULT_MEMORY_BYTES, Math.floor(totalMemoryBytes() / 2))
+    this.#process = this.#spawn()
+  }
+
+  /** Resolves when the services have opened their ports. Rejects like `startServices`. */
+  async start(node: NodeOfServices): Promise<RunningServices> {
+    const port = await openPrivatePort((socket) => node.broker().serveAsNode(socket))
+    const serving = { node, port, link: new BrokerLink(node, this.#clock) }
+    this.#serving = serving
+    try {
+      this.#urls = await this.#startServices(serving)
+    } catch (error) {
+      await this.close()
+      throw error
+    }
+    void this.#supervise(serving)
+    return {
+      urls: this.#urls,
+      whyNotReady: () => this.#whyNotReady(),
+      metrics: () => this.#metrics(),
+      // A process that is still to start reads the new data anyway.
+      restored: async (how) => {
+        serving.link.update()
+        await this.#running?.call('restored', how)
+      },
+      declared: async () => this.#running?.call('declared'),
+      close: () => this.close(),
+    }
+  }
+
+  get #running(): CallsToServices | undefined {
+    return this.#whyDown === undefined ? this.#process.calls : undefined
+  }
+
+  #whyNotReady(): readonly string[] {
+    const reason = this.#whyDown ?? (this.#process.isSlow ? 'does not answer' : undefined)
+    return reason === undefined ? [] : [`the process of the services ${reason}`]
+  }
+
+  /** Without those of the services themselves, unless they answer in time. */
+  async #metrics(): Promise<readonly Metric[]> {
+    const isUp = () => this.#whyNotReady().length === 0
+    const asked = isUp() ? this.#process.calls.call('metrics').catch(() => []) : Promise.resolve([])
+    const theirs = await within(this.#clock, METRICS_TIMEOUT_MS, asked, () => [])
+    const { residentBytes, cpuSeconds } = this.#process.use
+    const rows = [
+      ['up', 'gauge', 'Whether the process of the services runs and answers.', Number(isUp())],
+      ['restarts_total', 'counter', 'How often that process was started again.', this.#restarts],
+      ['resident_memory_bytes', 'gauge', 'Resident memory of that process.', residentBytes],
+      ['cpu_seconds_total', 'counter', 'Processor time of that process.', cpuSeconds],
+    ] as const
+    const ours = rows.map(([name, type, help, value]) => {
+      return { name: `ottla_services_${name}`, type, help, samples: [{ value, labels: {} }] }
+    })
+    return [...ours, ...theirs]
+  }
+
+  /** Idempotent. */
+  close(): Promise<void> {
+    this.#closed ??= keptAlive(this.#close())
+    return this.#closed
+  }
+
+  async #close(): Promise<void> {
+    const running = this.#process
+    if (this.#whyDown === undefined) {
+      running.hurry()
+      const late = () => Promise.reject(new Error(`it took more than ${CLOSE_TIMEOUT_MS} ms`))
+      await within(this.#clock, CLOSE_TIMEOUT_MS, running.calls.call('close'), late).catch((err) =>
+        this.#serving?.node.env.logger.warn({ err }, 'the services did not stop in order'),
+      )
+    }
+    running.end()
+    await running.ended
+    this.#serving?.link.detach()
+    this.#serving?.port.close()
+  }
+
+  #spawn(): WatchedProcess {
+    const link = () => {
+      assert(this.#serving !== undefined, 'the services call their broker after its start')
+      return this.#serving.link.functions
+    }
+    const spawned = new WatchedProcess({
+      clock: this.#clock,
+      maxMemoryBytes: this.#maxMemoryBytes,
+      functions: link,
+      tick: () => this.#serving?.link.update(),
+    })
+    spawned.calls.tell('load', this.#names)
+    return spawned
+  }
+
+  async #startServices({ node, link, port }: Serving): Promise<ServiceUrls> {
+    const { calls, pid } = this.#process
+    const urls = await calls.call('start', {
+      names: this.#names,
+      settings: [...node.config.settings, ...this.#chosenPorts(node.config)],
+      address: port.address,
+      ...link.attach(calls),
+    })
+    this.#whyDown = undefined
+    node.env.logger.debug({ pid }, 'the process of the services has started')
+    return urls
+  }
+
+  /** The ports that the system chose at the first start, where the clients are still looking. */
+  #chosenPorts(config: BrokerConfig): Setting[] {
+    return this.#names.map(serviceNamed).flatMap(({ name, portKey: key }) => {
+      const value = /:(\d+)$/.exec(this.#urls[name] ?? '')?.[1]
+      if (value === undefined || config.get(key) !== 0) return []
+      return [{ key, value, source: config.sourceOf(key) }]
+    })
+  }
+
+  async #supervise(serving: Serving): Promise<void> {
+    const { logger } = serving.node.env
+    let pauseMs = FIRST_PAUSE_MS
+    for (;;) {
+      const startMs = this.#clock.monotonicMs()
+      const { reason, stderr } = await this.#process.ended
+      if (this.#closed !== undefined) return
+      serving.link.detach()
+      this.#whyDown = `${reason}, and is started again`
+      if (this.#clock.monotonicMs() - startMs > STABLE_MS) pauseMs = FIRST_PAUSE_MS
+      const fields = { reason, pauseMs, ...(stderr === '' ? {} : { stderr }) }
+      logger.error(fields, 'the process of the services has ended, and is started again')
+      await pause(this.#clock, pauseMs)
+      if (this.#closed !== undefined) return
+      pauseMs = Math.min(2 * pauseMs, MAX_PAUSE_MS)
+      this.#restarts++
+      this.#process = this.#spawn()
+      await this.#startServices(serving).then(
+        () => logger.info({ restarts: this.#restarts }, 'the services run again'),
+        (error: unknown) => this.#process.kill(`could not start them: ${errorText(error)}`),
+      )
+    }
+  }
+}

@@ -1,0 +1,105 @@
+import type { Clock, Timer } from '../../env/env.ts'
+import { type GuardedProcess, startGuardedProcess } from '../../env/node/guarded-process.ts'
+import type { CallsToServices } from './broker-link.ts'
+import { Calls } from './calls.ts'
+import type { BrokerFunctions, ResourceUse } from './contract.ts'
+
+const PING_MS = 250
+/** After this long without an answer, the node is not ready. */
+const SLOW_MS = 5_000
+/** After this long without an answer, the process is killed. */
+const HUNG_MS = 15_000
+
+export interface WatchedProcessOptions {
+  readonly clock: Clock
+  readonly maxMemoryBytes: number
+  readonly functions: () => BrokerFunctions
+  /** Called with each ping. */
+  readonly tick: () => void
+}
+
+export interface Ending {
+  /** Completes "the process of the services …". */
+  readonly reason: string
+  readonly stderr: string
+}
+
+/** One process of the services. It is killed when it hangs, or takes too much memory. */
+export class WatchedProcess {
+  readonly calls: CallsToServices
+  readonly ended: Promise<Ending>
+  /** As of its last answer. */
+  use: ResourceUse = { residentBytes: 0, cpuSeconds: 0 }
+  readonly #options: WatchedProcessOptions
+  readonly #process: GuardedProcess
+  /** Counted in pings: the time in which this process was suspended is not the fault of that one. */
+  #silentMs = 0
+  #maxSilentMs = HUNG_MS
+  #whyKilled: string | undefined
+  #timer: Timer | undefined
+
+  constructor(options: WatchedProcessOptions) {
+    const { maxMemoryBytes, functions } = options
+    this.#options = options
+    this.calls = new Calls((message) => this.#process.tell(message), functions)
+    this.#process = startGuardedProcess('services-main.js', maxMemoryBytes, this.calls.heard)
+    this.ended = this.#process.ended.then(({ isOutOfMemory, how, stderr }) => {
+      this.#timer?.cancel()
+      const reason = this.#whyKilled ?? (isOutOfMemory ? 'ran out of memory' : `ended with ${how}`)
+      this.calls.end(new Error(`the process of the services ${reason}\n${stderr}`.trim()))
+      return { reason, stderr }
+    })
+    this.#pingLater()
+  }
+
+  get pid(): number | undefined {
+    return this.#process.pid
+  }
+
+  get isSlow(): boolean {
+    return this.#silentMs >= SLOW_MS
+  }
+
+  /** From now on it is killed as soon as it is slow, since the broker waits for it to stop. */
+  hurry(): void {
+    this.#maxSilentMs = SLOW_MS
+  }
+
+  /** Lets it exit, which saves its compiled code for the next start. */
+  end(): void {
+    this.hurry()
+    this.calls.tell('exit')
+  }
+
+  kill(reason: string): void {
+    this.#whyKilled ??= reason
+    this.#process.kill()
+  }
+
+  #pingLater(): void {
+    this.#timer = this.#options.clock.after(PING_MS, () => {
+      this.#pingLater()
+      this.#check()
+      this.#options.tick()
+      this.calls.call('ping').then(
+        (use) => {
+          this.use = use
+          this.#silentMs = 0
+        },
+        // `ended` reports it.
+        () => undefined,
+      )
+    })
+  }
+
+  #check(): void {
+    const { maxMemoryBytes } = this.#options
+    this.#silentMs += PING_MS
+    if (this.#silentMs > this.#maxSilentMs) {
+      this.kill(`did not answer for ${this.#maxSilentMs / 1_000} s`)
+    }
+    if ((this.#process.residentBytes() ?? this.use.residentBytes) > maxMemoryBytes) {
+      this.kill(`took more memory than ottla.services.memory.bytes=${maxMemoryBytes}`)
+    }
+  }
+}
