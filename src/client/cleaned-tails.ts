@@ -22,16 +22,23 @@ const BUSY_RESPONSES_PER_CHECK = 16
 
 const busyResponses = new WeakMap<BrokerConnection, number>()
 
-/**
- * Sends a Fetch request that names its topics. A cleaned tail is returned as an empty batch, such
- * as other cleaners leave there, which takes any reader to the end.
- */
+/** Sends a Fetch request that names its topics. */
 export async function fetchToEnd(
   connection: BrokerConnection,
   request: FetchRequestDraft,
-  timeoutMs?: number,
 ): Promise<FetchResponse> {
-  const response = await connection.request('Fetch', request, timeoutMs)
+  return withCleanedTails(connection, request, await connection.request('Fetch', request))
+}
+
+/**
+ * Returns the response with an empty batch for each cleaned tail, such as other cleaners leave
+ * there, which takes any reader to the end. Request and response must name their topics.
+ */
+export async function withCleanedTails(
+  connection: BrokerConnection,
+  request: FetchRequestDraft,
+  response: FetchResponse,
+): Promise<FetchResponse> {
   const unanswered = unansweredIn(request, response)
   if (unanswered.length === 0) return response
   if (hasAnyBatch(response)) {

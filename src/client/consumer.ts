@@ -49,6 +49,7 @@ export class Consumer {
     this.#reader = new Reader(client, {
       isolation,
       onUnreadable,
+      takesTurns: true,
       reset: start === 'latest' ? 'latest' : 'earliest',
     })
     this.#member = groupId === undefined ? undefined : new GroupMember(client, groupId)

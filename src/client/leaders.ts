@@ -9,13 +9,17 @@ import { partitionKey, type TopicPartition } from './topic-partition.ts'
 export class Leaders {
   /** Partition numbers by topic, in ascending order. */
   readonly partitionsOf: ReadonlyMap<string, readonly number[]>
+  /** By topic. */
+  readonly topicIds: ReadonlyMap<string, string>
   readonly #leaders: ReadonlyMap<string, number>
 
   private constructor(
     partitionsOf: ReadonlyMap<string, readonly number[]>,
+    topicIds: ReadonlyMap<string, string>,
     leaders: ReadonlyMap<string, number>,
   ) {
     this.partitionsOf = partitionsOf
+    this.topicIds = topicIds
     this.#leaders = leaders
   }
 
@@ -29,16 +33,18 @@ export class Leaders {
     options: { readonly creating?: boolean } = {},
   ): Promise<Leaders> {
     const partitionsOf = new Map<string, readonly number[]>()
+    const topicIds = new Map<string, string>()
     const leaders = new Map<string, number>()
     const names = [...new Set(topics)]
     const response = names.length === 0 ? undefined : await client.metadata(names, options)
-    for (const { errorCode, name, partitions } of response?.topics ?? []) {
+    for (const { errorCode, name, topicId, partitions } of response?.topics ?? []) {
       const topic = name ?? ''
       if (errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION) {
         const code = options.creating === true ? ErrorCode.LEADER_NOT_AVAILABLE : errorCode
         throw new BrokerError(code, `there is no topic ${topic}`)
       }
       if (errorCode !== ErrorCode.NONE) throw new BrokerError(errorCode)
+      topicIds.set(topic, topicId)
       const indexes = partitions.map(({ partitionIndex }) => partitionIndex)
       partitionsOf.set(
         topic,
@@ -48,7 +54,7 @@ export class Leaders {
         leaders.set(partitionKey({ topic, partition }), leaderId)
       }
     }
-    return new Leaders(partitionsOf, leaders)
+    return new Leaders(partitionsOf, topicIds, leaders)
   }
 
   /** All partitions, by topic and number. */

@@ -1,4 +1,5 @@
 import { ErrorCode } from '#protocol'
+import type { BrokerConnection } from './broker-connection.ts'
 import { errorOfLeader } from './broker-error.ts'
 import type { KafkaClient } from './kafka-client.ts'
 import { Leaders } from './leaders.ts'
@@ -36,32 +37,41 @@ export async function listOffsets(
   return client.withRetries(async () => {
     const topics = questions.map(({ topic }) => topic)
     const leaders = await Leaders.of(client, topics)
-    const responses = new Map<string, OffsetResponse>()
-    const send = async (leader: number, requested: readonly OffsetQuestion[]): Promise<void> => {
-      const response = await client.sendToBroker(leader, 'ListOffsets', {
-        replicaId: -1,
-        isolationLevel: isolation === 'read_committed' ? 1 : 0,
-        topics: byTopic(requested).map(([name, own]) => ({
-          name,
-          partitions: own.map(({ partition, time }) => ({
-            partitionIndex: partition,
-            timestamp: time,
-          })),
-        })),
-      })
-      for (const { name: topic, partitions } of response.topics) {
-        for (const { partitionIndex: partition, errorCode, offset, timestamp } of partitions) {
-          if (errorCode !== ErrorCode.NONE) throw errorOfLeader(errorCode)
-          const response = { topic, partition, offset, timestampMs: timestamp }
-          responses.set(partitionKey(response), response)
-        }
-      }
-    }
-    const byLeader = leaders.byLeader(questions)
-    await Promise.all([...byLeader].map(([leader, requested]) => send(leader, requested)))
+    const asking = [...leaders.byLeader(questions)].map(async ([leader, led]) =>
+      offsetsOfLeader(await client.broker(leader), led, isolation),
+    )
+    const responses = new Map((await Promise.all(asking)).flatMap((own) => [...own]))
     return questions.map(({ topic, partition }) => {
       const unanswered = { topic, partition, offset: -1, timestampMs: -1 }
       return responses.get(partitionKey(unanswered)) ?? unanswered
     })
   })
+}
+
+/** Asks one leader, once. Returns the responses by `partitionKey`. */
+export async function offsetsOfLeader(
+  leader: BrokerConnection,
+  questions: readonly OffsetQuestion[],
+  isolation: IsolationLevel,
+): Promise<ReadonlyMap<string, OffsetResponse>> {
+  const { topics } = await leader.request('ListOffsets', {
+    replicaId: -1,
+    isolationLevel: isolation === 'read_committed' ? 1 : 0,
+    topics: byTopic(questions).map(([name, own]) => ({
+      name,
+      partitions: own.map(({ partition, time }) => ({
+        partitionIndex: partition,
+        timestamp: time,
+      })),
+    })),
+  })
+  const responses = new Map<string, OffsetResponse>()
+  for (const { name: topic, partitions } of topics) {
+    for (const { partitionIndex: partition, errorCode, offset, timestamp } of partitions) {
+      if (errorCode !== ErrorCode.NONE) throw errorOfLeader(errorCode)
+      const response = { topic, partition, offset, timestampMs: timestamp }
+      responses.set(partitionKey(response), response)
+    }
+  }
+  return responses
 }

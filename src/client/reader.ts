@@ -1,10 +1,8 @@
-import { ErrorCode, type FetchResponse } from '#protocol'
 import { pause, within } from '../env/pause.ts'
-import { accepted, errorOfLeader } from './broker-error.ts'
-import { fetchToEnd } from './cleaned-tails.ts'
+import { type Fetched, type FetchedPartition, type FetchPosition, fetchFrom } from './fetcher.ts'
 import { isRetriable, type KafkaClient } from './kafka-client.ts'
-import { connectToLeader, Leaders } from './leaders.ts'
-import { type IsolationLevel, listOffsets, OffsetTime } from './offsets.ts'
+import { Leaders } from './leaders.ts'
+import type { IsolationLevel } from './offsets.ts'
 import { PackedRecords } from './packed-records.ts'
 import {
   type ReceivedRecord,
@@ -12,7 +10,7 @@ import {
   refuseUnreadable,
   type UnreadableBatch,
 } from './received-records.ts'
-import { byTopic, type Position, partitionKey } from './topic-partition.ts'
+import { type Position, partitionKey } from './topic-partition.ts'
 
 export interface ReaderOptions {
   readonly isolation?: IsolationLevel
@@ -40,7 +38,10 @@ export interface ReaderOptions {
    * of the request, so with `maxBytes` the last ones might get nothing while others have a backlog.
    */
   readonly takesTurns?: boolean
-  /** Called when the log no longer contains a position, with the offset that replaces it. */
+  /**
+   * Called when the log no longer contains a position, with the offset that replaces it. A topic that
+   * was created again is read from 0.
+   */
   readonly onReset?: (position: Position, offset: number) => void
   /** Reading goes on after such a batch. Without this, it fails there. */
   readonly onUnreadable?: ((batch: UnreadableBatch) => void) | undefined
@@ -51,7 +52,8 @@ export interface Assignment extends Position {
   readonly endOffset?: number
 }
 
-type FetchedTopic = FetchResponse['responses'][number]
+/** It gets the id that its topic has when reading begins. */
+type Tracked = Assignment & FetchPosition
 
 const MAX_WAIT_MS = 500
 const MAX_BYTES = 50 * 1024 * 1024
@@ -68,7 +70,7 @@ export class Reader {
   readonly #client: KafkaClient
   readonly #fork: KafkaClient | undefined
   readonly #options: ReaderOptions
-  readonly #positions = new Map<string, Assignment>()
+  readonly #positions = new Map<string, Tracked>()
   /** Fetches in flight, by leader. */
   readonly #fetches = new Map<number, Promise<void>>()
   #received: (readonly ReceivedRecord[] | PackedRecords)[] = []
@@ -163,19 +165,12 @@ export class Reader {
 
   async #fetchMore(): Promise<void> {
     if (this.#positions.size === 0) return
-    const positions = [...this.#positions.values()]
-    const topics = positions.map(({ topic }) => topic)
     const assignment = this.#assignment
+    const leaders = this.#leaders ?? (await this.#lookUp())
+    if (leaders === undefined) return this.#fetchMore()
+    let byLeader: ReadonlyMap<number, readonly Tracked[]>
     try {
-      this.#leaders ??= await this.#client.withRetries(() => Leaders.of(this.#client, topics))
-    } catch (error) {
-      // The reader was closed meanwhile.
-      if (assignment !== this.#assignment) return
-      throw error
-    }
-    let byLeader: ReadonlyMap<number, readonly Position[]>
-    try {
-      byLeader = this.#leaders.byLeader(positions)
+      byLeader = leaders.byLeader([...this.#positions.values()])
     } catch (error) {
       await this.#failed(error)
       return
@@ -193,70 +188,81 @@ export class Reader {
     }
   }
 
-  async #fetch(leader: number, positions: readonly Position[]): Promise<void> {
+  /** Resolves to undefined if the reader was closed or got another assignment meanwhile. */
+  async #lookUp(): Promise<Leaders | undefined> {
     const assignment = this.#assignment
-    const { partitionMaxBytes = PARTITION_MAX_BYTES, maxBytes = MAX_BYTES } = this.#options
-    const topics = byTopic(positions).map(([topic, partitions]) => ({
-      topic,
-      partitions: partitions.map(({ partition, offset }) => ({
-        partition,
-        fetchOffset: offset,
-        partitionMaxBytes,
-      })),
-    }))
-    const connection = await connectToLeader(this.#client, leader)
-    const reply = await fetchToEnd(connection, {
-      maxWaitMs: this.#options.maxWaitMs ?? MAX_WAIT_MS,
-      minBytes: 1,
-      maxBytes,
-      isolationLevel: this.#options.isolation === 'read_committed' ? 1 : 0,
-      topics,
-      forgottenTopicsData: [],
-    })
-    if (assignment !== this.#assignment) return
-    accepted(reply)
-    for (const response of reply.responses) await this.#take(response, assignment)
-    this.#failingSinceMs = undefined
-  }
-
-  async #take({ topic, partitions }: FetchedTopic, assignment: number): Promise<void> {
-    for (const fetched of partitions) {
-      const key = partitionKey({ topic, partition: fetched.partitionIndex })
-      const position = this.#positions.get(key)
-      if (position === undefined) continue
-      if (fetched.errorCode === ErrorCode.OFFSET_OUT_OF_RANGE) {
-        const offset = await this.#resetOffset(position)
-        if (assignment !== this.#assignment) return
-        this.#options.onReset?.(position, offset)
-        // After a truncation, the records before the position would come a second time.
-        this.#move(position, offset < position.offset ? (position.endOffset ?? offset) : offset)
-        continue
+    const topics = [...this.#positions.values()].map(({ topic }) => topic)
+    try {
+      const leaders = await this.#client.withRetries(() => Leaders.of(this.#client, topics))
+      if (assignment !== this.#assignment) return undefined
+      for (const [key, known] of [...this.#positions]) {
+        const position = { ...known, topicId: leaders.topicIds.get(known.topic) }
+        if ((known.topicId ?? position.topicId) === position.topicId) {
+          this.#positions.set(key, position)
+        } else this.#reset(position, 0, 'topicReplaced')
+        if (assignment !== this.#assignment) return undefined
       }
-      if (fetched.errorCode !== ErrorCode.NONE) throw errorOfLeader(fetched.errorCode)
-      const { onUnreadable, partBytes } = this.#options
-      const { offset, endOffset = Number.POSITIVE_INFINITY } = position
-      const onFault =
-        onUnreadable &&
-        ((batch: UnreadableBatch) => batch.offset < endOffset && onUnreadable(batch))
-      if (partBytes !== undefined) {
-        const packed = new PackedRecords(fetched, position, endOffset, onFault ?? refuseUnreadable)
-        this.#move(position, packed.nextOffset)
-        if (packed.nextOffset > offset) this.#received.push(packed)
-        continue
-      }
-      const { records, nextOffset } = recordsFrom(
-        topic,
-        fetched,
-        offset,
-        onFault,
-        (each) => each < endOffset,
-      )
-      this.#move(position, nextOffset)
-      if (records.length > 0) this.#received.push(records)
+      this.#leaders = leaders
+      return leaders
+    } catch (error) {
+      if (assignment === this.#assignment) throw error
+      return undefined
     }
   }
 
-  #move(position: Assignment, offset: number): void {
+  async #fetch(leader: number, positions: readonly Tracked[]): Promise<void> {
+    const assignment = this.#assignment
+    const options = this.#options
+    const results = await fetchFrom(this.#client, leader, positions, {
+      isolation: options.isolation ?? 'read_uncommitted',
+      maxWaitMs: options.maxWaitMs ?? MAX_WAIT_MS,
+      maxBytes: options.maxBytes ?? MAX_BYTES,
+      partitionMaxBytes: options.partitionMaxBytes ?? PARTITION_MAX_BYTES,
+    })
+    let failure: Error | undefined
+    for (const fetched of results) {
+      if (assignment !== this.#assignment) return
+      const { position } = fetched
+      const now = this.#positions.get(partitionKey(position))
+      // The partition's leader has changed, and both have answered.
+      if (now?.offset !== position.offset || now.topicId !== position.topicId) continue
+      if (fetched.kind === 'records') this.#take(position, fetched.data)
+      else if ('error' in fetched) failure ??= fetched.error
+      else {
+        const offset = options.reset === 'earliest' ? fetched.startOffset : fetched.endOffset
+        this.#reset(position, offset, fetched.kind)
+        // Before Kafka 3.1, this is the only sign of a topic that was created again.
+        if (fetched.kind === 'beyondEnd') this.#leaders = undefined
+      }
+    }
+    if (failure !== undefined) throw failure
+    this.#failingSinceMs = undefined
+  }
+
+  #take(position: Tracked, data: FetchedPartition): void {
+    const { onUnreadable = refuseUnreadable, partBytes } = this.#options
+    const { topic, offset, endOffset = Number.POSITIVE_INFINITY } = position
+    const onFault = (batch: UnreadableBatch) => batch.offset < endOffset && onUnreadable(batch)
+    if (partBytes !== undefined) {
+      const packed = new PackedRecords(data, position, endOffset, onFault)
+      this.#move(position, packed.nextOffset)
+      if (packed.nextOffset > offset) this.#received.push(packed)
+      return
+    }
+    const read = recordsFrom(topic, data, offset, onFault, (each) => each < endOffset)
+    this.#move(position, read.nextOffset)
+    if (read.records.length > 0) this.#received.push(read.records)
+  }
+
+  #reset(position: Tracked, offset: number, cause: Fetched['kind']): void {
+    const assignment = this.#assignment
+    this.#options.onReset?.(position, offset)
+    if (assignment !== this.#assignment) return
+    // The records up to the end are gone, and those before the position would come a second time.
+    this.#move(position, cause === 'belowStart' ? offset : (position.endOffset ?? offset))
+  }
+
+  #move(position: Tracked, offset: number): void {
     const key = partitionKey(position)
     if (this.#options.takesTurns === true && offset !== position.offset) this.#positions.delete(key)
     if (position.endOffset === undefined || offset < position.endOffset) {
@@ -265,12 +271,6 @@ export class Reader {
       this.#positions.delete(key)
       this.#hasDropped = true
     }
-  }
-
-  async #resetOffset(position: Position): Promise<number> {
-    const time = OffsetTime[this.#options.reset]
-    const [response] = await listOffsets(this.#client, [{ ...position, time }])
-    return response?.offset ?? 0
   }
 
   /** Retries with new metadata, since the leader may have moved. */

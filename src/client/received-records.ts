@@ -12,7 +12,7 @@ import {
   sizeOf,
 } from '../records/batch.ts'
 import { DEFAULT_DECOMPRESSION_LIMITS } from '../records/codecs/codec.ts'
-import { recordsOf, recordsOrDefect } from '../records/decompress.ts'
+import { recordsOrDefect } from '../records/decompress.ts'
 import type { RecordCursor } from '../records/record-cursor.ts'
 import { BrokerError } from './broker-error.ts'
 
@@ -57,9 +57,6 @@ type FetchedPartition = Pick<
   'partitionIndex' | 'records' | 'abortedTransactions'
 >
 
-/** Type of a control record that aborts a transaction (KIP-98). */
-const ABORT = 0
-
 /**
  * Returns the records of one partition in a Fetch response, starting at `position`. Omits control
  * records, and records of aborted transactions if the broker lists those. `nextOffset` is the
@@ -90,7 +87,8 @@ export function recordsFrom(
     const ofTransaction = isTransactional(bytes, at)
     const isHidden = ofTransaction && aborted.has(producerId)
     if (isControl(bytes, at)) {
-      if (markerOf(bytes, at) === ABORT) aborted.delete(producerId)
+      // Any marker ends the transaction, also one whose record compaction has removed.
+      aborted.delete(producerId)
     } else if (!isHidden) {
       const cursor = recordsOrDefect(bytes, at, DEFAULT_DECOMPRESSION_LIMITS)
       while (cursor.next()) {
@@ -138,8 +136,3 @@ function joined(chunks: readonly Buffer[] | null): Buffer {
 
 const NOTHING = Buffer.alloc(0)
 const NO_HEADERS: ReceivedRecord['headers'] = []
-
-function markerOf(bytes: Buffer, at: number): number | undefined {
-  const cursor = recordsOf(bytes, at, DEFAULT_DECOMPRESSION_LIMITS)
-  return cursor.next() ? cursor.key()?.readInt16BE(2) : undefined
-}

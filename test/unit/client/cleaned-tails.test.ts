@@ -3,6 +3,8 @@ import { cleanedTails } from '../../../src/client/cleaned-tails.ts'
 import { alterConfigs, ResourceType } from '../../../src/client/configs.ts'
 import { ShareConsumer } from '../../../src/client/share-consumer.ts'
 import { shareOffsets } from '../../../src/client/share-offsets.ts'
+import { layoutOf } from '../../../src/gateways/http/events/layout.ts'
+import { fetchPages } from '../../../src/gateways/http/events/pages.ts'
 import { scan } from '../../../src/services/console/record-scan.ts'
 import { Feed } from '../../../src/services/sql/continuous/input/feed.ts'
 import { untilEnd } from '../../../src/services/sql/continuous/input/fetcher.ts'
@@ -45,6 +47,11 @@ describe('a log whose last offsets have no batch', () => {
     const feed = new Feed(PRICES, 0, 3)
     for await (const _ of untilEnd(client, [feed], { maxBytes: 1_000 })) feed.drop(Infinity)
     expect(feed.offset).toBe(3)
+
+    const layout = await layoutOf(client, 'prices')
+    const fetch = { layout, leader: layout.leaders[0]!, maxWaitMs: 0, maxBytes: 1_000 }
+    const { pages } = await fetchPages(client, { offsets: new Map([[0, 2]]), ...fetch })
+    expect([...pages]).toMatchObject([{ from: 2, to: 3, records: [] }])
   })
 
   it('is passed by a share group', async () => {

@@ -1,9 +1,7 @@
-import { ErrorCode, type FetchResponse } from '#protocol'
-import { accepted } from '../../../client/broker-error.ts'
+import { hasBatches } from '../../../client/cleaned-tails.ts'
 import { fetchedBatches, recordsOfBatch } from '../../../client/fetched-batches.ts'
+import { type FetchedPartition, fetchFrom } from '../../../client/fetcher.ts'
 import type { KafkaClient } from '../../../client/kafka-client.ts'
-import { connectToLeader } from '../../../client/leaders.ts'
-import { listOffsets, OffsetTime } from '../../../client/offsets.ts'
 import {
   describeUnreadable,
   type ReceivedRecord,
@@ -29,8 +27,6 @@ export interface Page {
 /** What a subscriber is sent at once, unless a record is larger. */
 export const PAGE_BYTES = 32 * 1024
 
-/** The first that names topics by id, so that a new topic is not taken for a deleted one. */
-const FETCH_VERSION = 13
 const RECORD_OVERHEAD_BYTES = 300
 const HEADER_OVERHEAD_BYTES = 100
 const ID_BYTES_PER_PARTITION = 3
@@ -52,60 +48,57 @@ export interface FetchedPages {
   readonly isTruncated: boolean
 }
 
-type Fetched = FetchResponse['responses'][number]['partitions'][number]
-
 /** Sends one Fetch request. Rejects like the client. */
 export async function fetchPages(client: KafkaClient, fetch: PageFetch): Promise<FetchedPages> {
   const { layout, leader, offsets, maxWaitMs, maxBytes } = fetch
-  const partitions = [...offsets].map(([partition, fetchOffset]) => ({
+  const { topic, topicId } = layout
+  const positions = [...offsets].map(([partition, offset]) => ({
+    topic,
+    topicId,
     partition,
-    fetchOffset,
-    partitionMaxBytes: maxBytes,
+    offset,
   }))
-  const connection = await connectToLeader(client, leader)
-  const reply = await connection.requestIn(FETCH_VERSION, 'Fetch', {
+  const results = await fetchFrom(client, leader, positions, {
+    isolation: 'read_committed',
     maxWaitMs,
-    // With 0 the broker does not wait for the bucket either, which would hold up other subscribers.
+    // Waiting for the bucket would hold up other subscribers.
     minBytes: maxWaitMs > 0 ? 1 : 0,
     maxBytes,
-    isolationLevel: 1,
-    topics: [{ topicId: layout.topicId, partitions }],
   })
-  accepted(reply)
-  const all = reply.responses.flatMap((response) => response.partitions)
-  const served = all.filter(({ errorCode }) => errorCode === ErrorCode.NONE)
-  const outside = all.filter(({ errorCode }) => errorCode === ErrorCode.OFFSET_OUT_OF_RANGE)
-  const removed = await removedPages(client, fetch, outside)
   function* pages(): Generator<Page, void> {
-    yield* removed
-    for (const fetched of served) {
-      const from = offsets.get(fetched.partitionIndex)
-      if (from !== undefined && fetched.records?.length) yield* pagesOf(layout, fetched, from)
+    for (const fetched of results) {
+      const { partition, offset } = fetched.position
+      if (fetched.kind === 'belowStart') yield removedPage(partition, offset, fetched.startOffset)
+      if (fetched.kind === 'records' && hasBatches(fetched.data)) {
+        yield* pagesOf(layout, fetched.data, offset)
+      }
     }
   }
   return {
     pages: pages(),
-    hasErrors: served.length + removed.length < all.length,
-    isTruncated: removed.length < outside.length,
+    hasErrors: results.some((fetched) => 'error' in fetched),
+    isTruncated: results.some(({ kind }) => kind === 'beyondEnd'),
   }
 }
 
-async function removedPages(
-  client: KafkaClient,
-  { layout: { topic }, offsets }: PageFetch,
-  outside: readonly Fetched[],
-): Promise<Page[]> {
-  const time = OffsetTime.earliest
-  const questions = outside.map(({ partitionIndex: partition }) => ({ topic, partition, time }))
-  return (await listOffsets(client, questions)).flatMap(({ partition, offset: to }) => {
-    const from = offsets.get(partition) ?? to
-    const message = `the records of partition ${partition} before offset ${to} have been removed`
-    const loss = { reason: 'removed', message } as const
-    return from < to ? [{ partition, from, to, records: [], json: [], bytes: 0, loss }] : []
-  })
+function removedPage(partition: number, from: number, to: number): Page {
+  const message = `the records of partition ${partition} before offset ${to} have been removed`
+  return {
+    partition,
+    from,
+    to,
+    records: [],
+    json: [],
+    bytes: 0,
+    loss: { reason: 'removed', message },
+  }
 }
 
-function* pagesOf({ topic, leaders }: Layout, fetched: Fetched, start: number): Generator<Page> {
+function* pagesOf(
+  { topic, leaders }: Layout,
+  fetched: FetchedPartition,
+  start: number,
+): Generator<Page> {
   const partition = fetched.partitionIndex
   let page = { from: start, records: [] as ReceivedRecord[], bytes: 0 }
   const cut = (to: number): Page => {

@@ -1,9 +1,7 @@
-import { ErrorCode } from '#protocol'
 import { getOrMake } from '../../../base/get-or-make.ts'
-import { accepted, errorOfLeader } from '../../../client/broker-error.ts'
+import { fetchFrom } from '../../../client/fetcher.ts'
 import type { KafkaClient } from '../../../client/kafka-client.ts'
-import { connectToLeader, Leaders } from '../../../client/leaders.ts'
-import { listOffsets, OffsetTime } from '../../../client/offsets.ts'
+import { Leaders } from '../../../client/leaders.ts'
 import type { Timer } from '../../../env/env.ts'
 import { pause } from '../../../env/pause.ts'
 import type { Gateway } from '../gateway.ts'
@@ -112,38 +110,23 @@ export class StreamWatch {
 
   /** Resolves to false if none of the partitions is watched any more. */
   async #poll(fork: KafkaClient, leader: number, indexes: readonly number[]): Promise<boolean> {
-    const partitions = indexes.flatMap((partition) => {
-      const fetchOffset = this.#partitions.get(partition)?.offset
-      return fetchOffset === undefined ? [] : [{ partition, fetchOffset, partitionMaxBytes: 1 }]
+    const positions = indexes.flatMap((partition) => {
+      const offset = this.#partitions.get(partition)?.offset
+      return offset === undefined ? [] : [{ topic: this.#topic, partition, offset }]
     })
-    if (partitions.length === 0) return false
+    if (positions.length === 0) return false
     // Only the ends of the partitions are wanted, though one batch comes with them.
-    const reply = await (await connectToLeader(fork, leader)).request('Fetch', {
-      maxWaitMs: LONG_POLL_MS,
-      minBytes: 1,
-      maxBytes: 1,
-      isolationLevel: 1,
-      topics: [{ topic: this.#topic, partitions }],
-      forgottenTopicsData: [],
-    })
-    accepted(reply)
-    for (const fetched of reply.responses[0]?.partitions ?? []) {
-      const watched = this.#partitions.get(fetched.partitionIndex)
+    const options = { isolation: 'read_committed', maxWaitMs: LONG_POLL_MS, maxBytes: 1 } as const
+    for (const fetched of await fetchFrom(fork, leader, positions, options)) {
+      const watched = this.#partitions.get(fetched.position.partition)
       if (watched === undefined) continue
-      if (fetched.errorCode === ErrorCode.OFFSET_OUT_OF_RANGE) {
-        watched.offset = await this.#endOf(fetched.partitionIndex)
-      } else if (fetched.errorCode !== ErrorCode.NONE) throw errorOfLeader(fetched.errorCode)
-      else if (fetched.lastStableOffset > watched.offset) watched.offset = fetched.lastStableOffset
-      else continue
+      if ('error' in fetched) throw fetched.error
+      if (fetched.kind === 'records' && fetched.data.lastStableOffset <= watched.offset) continue
+      watched.offset =
+        fetched.kind === 'records' ? fetched.data.lastStableOffset : fetched.endOffset
       for (const wake of watched.sleepers) wake()
     }
     return true
-  }
-
-  async #endOf(partition: number): Promise<number> {
-    const asked = { topic: this.#topic, partition, time: OffsetTime.latest }
-    const [end] = await listOffsets(this.#gateway.client, [asked], 'read_committed')
-    return end?.offset ?? 0
   }
 
   /** Those who are woken meet the error themselves, if it lasts. */

@@ -1,10 +1,7 @@
 import { ErrorCode } from '#protocol'
-import { accepted, BrokerError, errorOfLeader } from '../../../client/broker-error.ts'
-import { fetchToEnd } from '../../../client/cleaned-tails.ts'
+import { BrokerError } from '../../../client/broker-error.ts'
 import { fetchedBatches, recordsOfBatch } from '../../../client/fetched-batches.ts'
-import type { FetchedPartition } from '../../../client/fetcher.ts'
-import { connectToLeader } from '../../../client/leaders.ts'
-import { OffsetTime } from '../../../client/offsets.ts'
+import { type Fetched, type FetchedPartition, fetchFrom } from '../../../client/fetcher.ts'
 import { describeUnreadable, type ReceivedRecord } from '../../../client/received-records.ts'
 import { TimeBudget } from '../../../env/time-budget.ts'
 import { authorize } from '../api/access.ts'
@@ -14,7 +11,7 @@ import type { Call } from '../api/operation.ts'
 import type { Gateway } from '../gateway.ts'
 import { hashKeyRange } from '../streams/hash-keys.ts'
 import { type Stream, shardIdOf, trimHorizonMs } from '../streams/stream.ts'
-import { firstOffsetFrom, offsetAt, type Place, type ShardOfStream, shardOf } from './positions.ts'
+import { firstOffsetFrom, type Place, type ShardOfStream, shardOf } from './positions.ts'
 import { SequenceNumbers } from './sequence-numbers.ts'
 
 export interface ReadOptions {
@@ -134,20 +131,17 @@ class Reading {
     for (let fetches = 0; fetches < MAX_FETCHES && this.offset < endOffset; fetches++) {
       const from = this.offset
       const fetched = await this.#fetch()
-      if (fetched.errorCode === ErrorCode.OFFSET_OUT_OF_RANGE) {
-        const start = await offsetAt(this.#gateway, this.#found, OffsetTime.earliest)
-        // Beyond the end there is nothing to read yet.
-        if (start <= from) return
-        this.offset = start
-        continue
-      }
-      this.stableOffset = fetched.lastStableOffset
-      await this.#take(fetched, endOffset)
+      if (fetched.kind === 'belowStart') this.offset = fetched.startOffset
+      // Beyond the end there is nothing to read yet.
+      if (fetched.kind === 'beyondEnd') return
+      if (fetched.kind !== 'records') continue
+      this.stableOffset = fetched.data.lastStableOffset
+      await this.#take(fetched.data, endOffset)
       if (this.#isFull || this.offset === from || this.offset >= this.stableOffset) return
     }
   }
 
-  #fetch(): Promise<FetchedPartition> {
+  #fetch(): Promise<Fetched> {
     const gateway = this.#gateway
     const { client } = gateway
     const { limit, maxBytes: maxPageBytes } = this.#options
@@ -163,23 +157,13 @@ class Reading {
       }
       const { stream, shard } = this.#found
       const { partition } = shard
-      const leader = await connectToLeader(client, stream.topic.leaders[partition] ?? -1)
-      const partitions = [{ partition, fetchOffset: this.offset, partitionMaxBytes: maxBytes }]
-      const reply = await fetchToEnd(leader, {
-        maxWaitMs: 0,
-        minBytes: 1,
-        maxBytes,
-        isolationLevel: 1,
-        topics: [{ topic: stream.name, partitions }],
-        forgottenTopicsData: [],
-      })
-      accepted(reply)
-      const fetched = reply.responses[0]?.partitions[0]
-      if (fetched === undefined) throw new BrokerError(ErrorCode.NOT_LEADER_OR_FOLLOWER)
-      const { errorCode } = fetched
-      if (errorCode === ErrorCode.NONE || errorCode === ErrorCode.OFFSET_OUT_OF_RANGE)
-        return fetched
-      throw errorOfLeader(errorCode)
+      const { name: topic, topicId, leaders } = stream.topic
+      const position = { topic, topicId, partition, offset: this.offset }
+      const options = { isolation: 'read_committed', maxWaitMs: 0, maxBytes } as const
+      const [fetched] = await fetchFrom(client, leaders[partition] ?? -1, [position], options)
+      if (fetched === undefined) throw new BrokerError(ErrorCode.THROTTLING_QUOTA_EXCEEDED)
+      if ('error' in fetched) throw fetched.error
+      return fetched
     })
   }
 

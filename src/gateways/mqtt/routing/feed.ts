@@ -44,7 +44,7 @@ export class Feed {
     this.partitions = partitions
     this.#clock = client.world.clock
     this.#onRetained = onRetained
-    this.pages = new Pages(client, partitions, logger)
+    this.pages = new Pages(client, logger)
     this.turns = new Turns(this.#clock)
     this.#follower = new Follower(client, partitions, logger, (record, partition) =>
       this.#dispatch(record, partition),

@@ -1,19 +1,22 @@
-import { ErrorCode } from '#protocol'
 import { errorText } from '../../../base/error-text.ts'
 import { groupBy } from '../../../base/group-by.ts'
-import { errorOfLeader } from '../../../client/broker-error.ts'
-import type { FetchedPartition } from '../../../client/fetcher.ts'
+import { hasBatches } from '../../../client/cleaned-tails.ts'
+import { type FetchedPartition, type FetchOptions, fetchFrom } from '../../../client/fetcher.ts'
 import type { KafkaClient } from '../../../client/kafka-client.ts'
 import { PackedRecords } from '../../../client/packed-records.ts'
 import { describeUnreadable, type ReceivedRecord } from '../../../client/received-records.ts'
 import type { Logger, Timer } from '../../../env/env.ts'
 import { pause, within } from '../../../env/pause.ts'
 import { TimeBudget } from '../../../env/time-budget.ts'
-import { fetchFrom, type Partition, type Partitions } from './partitions.ts'
+import { type Partition, type Partitions, SILENCE_MS } from './partitions.ts'
 import { offsetIn, type Positions } from './positions.ts'
 
-const MAX_WAIT_MS = 5_000
-const PARTITION_MAX_BYTES = 1024 * 1024
+const LONG_POLL: FetchOptions = {
+  isolation: 'read_committed',
+  maxWaitMs: 5_000,
+  maxBytes: 4 * 1024 * 1024,
+  partitionMaxBytes: 1024 * 1024,
+}
 /** So much is decompressed and parsed at once. */
 const PART_BYTES = 256 * 1024
 const REFRESH_MS = 1_000
@@ -47,10 +50,10 @@ export class Follower {
   /** Also to be called when the partitions have changed. */
   start(): void {
     this.#polling?.close()
-    const client = this.#client.fork()
+    const client = this.#client.fork(undefined, SILENCE_MS)
     this.#polling = client
     for (const [leader, led] of groupBy(this.#partitions.all, (each) => each.leader)) {
-      if (leader >= 0) void this.#follow(client, led)
+      if (leader >= 0) void this.#follow(client, leader, led)
     }
     this.#refreshLater()
     this.#wake()
@@ -101,19 +104,25 @@ export class Follower {
     this.#logger.debug({ error: errorText(error) }, 'reading for MQTT has failed, and is repeated')
   }
 
-  async #follow(client: KafkaClient, led: Partition[]): Promise<void> {
-    const offsetOf = ({ position }: Partition) => position
-    const terms = { maxWaitMs: MAX_WAIT_MS, partitionMaxBytes: PARTITION_MAX_BYTES, offsetOf }
+  async #follow(client: KafkaClient, leader: number, led: Partition[]): Promise<void> {
     while (this.#polling === client) {
       try {
-        const answers = await fetchFrom(client, led, terms)
+        const positions = led.map((source) => {
+          const { topic, topicId, partition, position: offset } = source
+          return { topic, topicId, partition, offset, source }
+        })
+        const results = await fetchFrom(client, leader, positions, LONG_POLL)
         const budget = new TimeBudget(client.world.clock)
-        for (const [partition, fetched] of answers) {
-          if (this.#polling === client) await this.#take(client, partition, fetched, budget)
+        let failure: Error | undefined
+        for (const fetched of results) {
+          if (this.#polling !== client) break
+          const { source } = fetched.position
+          if ('error' in fetched) failure ??= fetched.error
+          else if (fetched.kind !== 'records') source.position = fetched.nearestOffset
+          else if (hasBatches(fetched.data)) await this.#take(client, source, fetched.data, budget)
         }
         this.#wake()
-        const failed = answers.find(([, { errorCode }]) => isFailure(errorCode))
-        if (failed !== undefined) throw errorOfLeader(failed[1].errorCode)
+        if (failure !== undefined) throw failure
         // A full response has nothing of the last partitions.
         led.push(...led.splice(0, 1))
       } catch (error) {
@@ -133,11 +142,6 @@ export class Follower {
     fetched: FetchedPartition,
     budget: TimeBudget,
   ): Promise<void> {
-    if (fetched.errorCode === ErrorCode.OFFSET_OUT_OF_RANGE) {
-      const offset = await this.#partitions.nearest(partition, partition.position)
-      if (this.#polling === client) partition.position = offset
-    }
-    if (fetched.errorCode !== ErrorCode.NONE) return
     const from = { topic: partition.topic, partition: partition.partition }
     const packed = new PackedRecords(
       fetched,
@@ -156,8 +160,4 @@ export class Follower {
     }
     partition.position = Math.max(partition.position, packed.nextOffset)
   }
-}
-
-function isFailure(errorCode: number): boolean {
-  return errorCode !== ErrorCode.NONE && errorCode !== ErrorCode.OFFSET_OUT_OF_RANGE
 }

@@ -1,14 +1,13 @@
-import { ErrorCode } from '#protocol'
 import { errorText } from '../../../base/error-text.ts'
 import { getOrMake } from '../../../base/get-or-make.ts'
-import { errorOfLeader } from '../../../client/broker-error.ts'
+import { fetchFrom } from '../../../client/fetcher.ts'
 import type { KafkaClient } from '../../../client/kafka-client.ts'
 import { PackedRecords } from '../../../client/packed-records.ts'
 import type { Logger, Timer } from '../../../env/env.ts'
 import { othersTurn, pause } from '../../../env/pause.ts'
 import { Digests, marksOf, signatureOf } from './digests.ts'
 import { firstWhere } from './first-where.ts'
-import { fetchFrom, type Partition, type Partitions } from './partitions.ts'
+import { type Partition, SILENCE_MS } from './partitions.ts'
 import { LogMessage } from './subscriptions.ts'
 
 /** All messages of a range of offsets. */
@@ -47,7 +46,6 @@ export class Pages<Reader> {
   /** They outlast the pages. */
   readonly digests = new Digests()
   readonly #client: KafkaClient
-  readonly #partitions: Partitions
   readonly #logger: Logger
   /** In order, and without overlaps. */
   readonly #ofPartitions = new Map<Partition, Page<Reader>[]>()
@@ -60,9 +58,8 @@ export class Pages<Reader> {
   #sizeBytes = 0
   #timer: Timer | undefined
 
-  constructor(client: KafkaClient, partitions: Partitions, logger: Logger) {
-    this.#client = client.fork()
-    this.#partitions = partitions
+  constructor(client: KafkaClient, logger: Logger) {
+    this.#client = client.fork(undefined, SILENCE_MS)
     this.#logger = logger
   }
 
@@ -193,18 +190,19 @@ export class Pages<Reader> {
   }
 
   async #load({ partition, offset }: Wanted): Promise<void> {
-    const terms = { maxWaitMs: 0, partitionMaxBytes: FETCH_BYTES, offsetOf: () => offset }
-    const fetched = (await fetchFrom(this.#client, [partition], terms))[0]?.[1]
+    const { topic, topicId, leader } = partition
+    const from = { topic, topicId, partition: partition.partition, offset }
+    const options = { isolation: 'read_committed', maxWaitMs: 0, maxBytes: FETCH_BYTES } as const
+    const [fetched] = await fetchFrom(this.#client, leader, [from], options)
     if (fetched === undefined) return
-    if (fetched.errorCode === ErrorCode.OFFSET_OUT_OF_RANGE) {
-      const nearest = await this.#partitions.nearest(partition, offset)
+    if ('error' in fetched) throw fetched.error
+    if (fetched.kind !== 'records') {
+      const nearest = fetched.nearestOffset
       if (nearest > offset) this.#reportDeleted(partition, nearest)
       if (nearest !== offset) this.#extended(partition, offset, Math.max(nearest, offset + 1))
       return
     }
-    if (fetched.errorCode !== ErrorCode.NONE) throw errorOfLeader(fetched.errorCode)
-    const from = { topic: partition.topic, partition: partition.partition, offset }
-    const packed = new PackedRecords(fetched, from, Number.POSITIVE_INFINITY, () => undefined)
+    const packed = new PackedRecords(fetched.data, from, Number.POSITIVE_INFINITY, () => undefined)
     let start = offset
     for (const record of packed.take(MAX_LOADED_BYTES)) {
       this.add(new LogMessage(record, partition), start)

@@ -1,8 +1,6 @@
 import { ErrorCode } from '#protocol'
 import { groupBy } from '../../../base/group-by.ts'
 import { accepted, BrokerError, errorOfLeader } from '../../../client/broker-error.ts'
-import { fetchToEnd } from '../../../client/cleaned-tails.ts'
-import type { FetchedPartition } from '../../../client/fetcher.ts'
 import type { KafkaClient } from '../../../client/kafka-client.ts'
 import { connectToLeader } from '../../../client/leaders.ts'
 import { OffsetTime } from '../../../client/offsets.ts'
@@ -25,7 +23,7 @@ export interface Partition extends PartitionId {
 const REPLICATED = -1
 const APPENDED = -2
 /** After this time, another broker may be the leader. */
-const SILENCE_MS = 3_000
+export const SILENCE_MS = 3_000
 
 /** The partitions of some topics, which need not exist. Each keeps its object while it exists. */
 export class Partitions {
@@ -88,14 +86,6 @@ export class Partitions {
     })
   }
 
-  /** Where to go on if the log does not have `offset`: at its start, or else at its end. */
-  async nearest(partition: Partition, offset: number): Promise<number> {
-    const [start, end] = await Promise.all(
-      [OffsetTime.earliest, OffsetTime.latest].map((time) => this.#list([partition], time)),
-    )
-    return Math.min(Math.max(offset, start?.get(partition) ?? 0), end?.get(partition) ?? offset)
-  }
-
   async #refresh(): Promise<void> {
     const { topics } = await this.#client.metadata([...this.#topics.keys()])
     let hasChanged = false
@@ -124,16 +114,13 @@ export class Partitions {
   #ends(replicaId: number): Promise<Positions> {
     return this.#client.withRetries(async () => {
       await this.refresh()
-      const offsets = await this.#list(this.all, OffsetTime.latest, replicaId)
+      const offsets = await this.#list(replicaId)
       return this.positions((partition) => offsets.get(partition) ?? 0)
     })
   }
 
-  async #list(
-    partitions: readonly Partition[],
-    timestamp: number,
-    replicaId = REPLICATED,
-  ): Promise<ReadonlyMap<Partition | undefined, number>> {
+  async #list(replicaId: number): Promise<ReadonlyMap<Partition | undefined, number>> {
+    const timestamp = OffsetTime.latest
     const offsets = new Map<Partition | undefined, number>()
     const ask = async ([leader, led]: [number, Partition[]]) => {
       const { topics } = await (await connectToLeader(this.#client, leader)).request(
@@ -154,49 +141,7 @@ export class Partitions {
         }
       }
     }
-    await Promise.all([...groupBy(partitions, ({ leader }) => leader)].map(ask))
+    await Promise.all([...groupBy(this.all, ({ leader }) => leader)].map(ask))
     return offsets
   }
-}
-
-export interface FetchTerms {
-  readonly maxWaitMs: number
-  readonly partitionMaxBytes: number
-  readonly offsetOf: (partition: Partition) => number
-}
-
-const MAX_FETCH_BYTES = 4 * 1024 * 1024
-
-/** Fetches committed records of partitions that have the same leader. */
-export async function fetchFrom(
-  client: KafkaClient,
-  led: readonly Partition[],
-  { maxWaitMs, partitionMaxBytes, offsetOf }: FetchTerms,
-): Promise<[Partition, FetchedPartition][]> {
-  const connection = await connectToLeader(client, led[0]?.leader ?? -1)
-  const topics = byTopic(led).map(([topic, own]) => ({
-    topic,
-    partitions: own.map((each) => ({
-      partition: each.partition,
-      fetchOffset: offsetOf(each),
-      partitionMaxBytes,
-    })),
-  }))
-  const maxBytes = MAX_FETCH_BYTES
-  const request = { maxWaitMs, minBytes: 1, maxBytes, isolationLevel: 1, topics }
-  const reply = await fetchToEnd(
-    connection,
-    { forgottenTopicsData: [], ...request },
-    maxWaitMs + SILENCE_MS,
-  )
-  accepted(reply)
-  const found: [Partition, FetchedPartition][] = []
-  for (const { topic, partitions } of reply.responses) {
-    for (const fetched of partitions) {
-      if (fetched.errorCode === ErrorCode.NONE && !fetched.records?.[0]?.length) continue
-      const own = led.find((it) => it.partition === fetched.partitionIndex && it.topic === topic)
-      if (own !== undefined) found.push([own, fetched])
-    }
-  }
-  return found
 }

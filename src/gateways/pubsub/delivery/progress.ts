@@ -1,6 +1,7 @@
 import { ErrorCode } from '#protocol'
-import { BrokerError, errorOfLeader } from '../../../client/broker-error.ts'
-import { connectToLeader } from '../../../client/leaders.ts'
+import { BrokerError } from '../../../client/broker-error.ts'
+import { type FetchOptions, type FetchPosition, fetchFrom } from '../../../client/fetcher.ts'
+import type { KafkaClient } from '../../../client/kafka-client.ts'
 import { recordsFrom } from '../../../client/received-records.ts'
 import { type Start, startingPoints } from '../../../client/starting-points.ts'
 import { StatusError } from '../status.ts'
@@ -14,8 +15,13 @@ import { expiredBeforeMs } from './terms.ts'
 
 type PartitionProgress = Progress[number]
 
-/** Enough to get past the markers of transactions. */
-const PEEK_BYTES = 16 * 1024
+/** A shared connection must not wait for the bucket. */
+const PEEK: FetchOptions = {
+  isolation: 'read_committed',
+  maxWaitMs: 0,
+  minBytes: 0,
+  maxBytes: 16 * 1024,
+}
 
 export async function routesOf(
   { backlogs, client }: Surroundings,
@@ -112,20 +118,35 @@ export async function oldestTimestampMs(
 ): Promise<number> {
   const { client } = surroundings
   const timestamps = await client.withRetries(async () => {
-    const { topic, leaders } = await routesOf(surroundings, subscription)
-    const peeks = progress.map(async ([fetchOffset = 0], partition) => {
-      const connection = await connectToLeader(client, leaders.get(partition) ?? -1)
-      const partitions = [{ partition, fetchOffset, partitionMaxBytes: PEEK_BYTES }]
-      const limits = { maxWaitMs: 0, minBytes: 0, maxBytes: PEEK_BYTES, isolationLevel: 1 }
-      const request = { topics: [{ topic, partitions }], forgottenTopicsData: [], ...limits }
-      const fetched = (await connection.request('Fetch', request)).responses[0]?.partitions[0]
-      if (fetched === undefined) throw new BrokerError(ErrorCode.NOT_LEADER_OR_FOLLOWER)
-      // The retention of the topic has just removed it.
-      if (fetched.errorCode === ErrorCode.OFFSET_OUT_OF_RANGE) return []
-      if (fetched.errorCode !== ErrorCode.NONE) throw errorOfLeader(fetched.errorCode)
-      return recordsFrom(topic, fetched, fetchOffset, () => undefined).records[0]?.timestampMs ?? []
-    })
-    return (await Promise.all(peeks)).flat()
+    const { topic, topicId, leaders } = await routesOf(surroundings, subscription)
+    const peeks = progress.map(([offset = 0], partition) =>
+      firstTimestampMs(client, leaders.get(partition) ?? -1, { topic, topicId, partition, offset }),
+    )
+    return Promise.all(peeks)
   })
   return timestamps.reduce((oldest, each) => Math.min(oldest, each), Number.POSITIVE_INFINITY)
+}
+
+/** Reads past aborted and removed records. Returns infinity if no message follows. */
+async function firstTimestampMs(
+  client: KafkaClient,
+  leader: number,
+  from: FetchPosition,
+): Promise<number> {
+  for (let { offset } = from; ; ) {
+    const [fetched] = await fetchFrom(client, leader, [{ ...from, offset }], PEEK)
+    if (fetched === undefined) continue
+    if ('error' in fetched) throw fetched.error
+    if (fetched.kind === 'beyondEnd') return Number.POSITIVE_INFINITY
+    if (fetched.kind !== 'records') {
+      offset = fetched.startOffset
+      continue
+    }
+    const { records, nextOffset } = recordsFrom(from.topic, fetched.data, offset, () => undefined)
+    if (records[0] !== undefined) return records[0].timestampMs
+    if (nextOffset >= fetched.data.lastStableOffset) return Number.POSITIVE_INFINITY
+    // The records are on their way from the bucket.
+    if (nextOffset === offset) throw new BrokerError(ErrorCode.OFFSET_NOT_AVAILABLE)
+    offset = nextOffset
+  }
 }

@@ -1,5 +1,7 @@
-import { afterAll, beforeAll, describe, expect, it } from 'vitest'
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
+import { TransactionalProducer } from '../../../../src/client/transactional-producer.ts'
 import { startBroker } from '../../../../src/embed/index.ts'
+import { clusterClient } from '../../../cluster-client.ts'
 import { type Receiver, startReceiver } from '../../../receiver.ts'
 import {
   ALREADY_EXISTS,
@@ -105,6 +107,24 @@ describe('a snapshot', () => {
     await expect(seek(stranger, 'gaps')).rejects.toMatchObject({ code: FAILED_PRECONDITION })
     await expect(seek(stranger, 'none')).rejects.toMatchObject({ code: NOT_FOUND })
     await expect(seek(stranger, '')).rejects.toMatchObject({ code: INVALID_ARGUMENT })
+  })
+
+  it('finds its oldest message behind aborted records', async () => {
+    const topic = await clients.topic()
+    const subscription = await topic.subscribe()
+    const client = await clusterClient(broker.bootstrapServers)
+    onTestFinished(() => client.close())
+    const producer = new TransactionalProducer(client, { transactionalId: 'aborting' })
+    await producer.init()
+    await producer.begin()
+    const large = { topic: topic.id, partition: 0, key: null, value: Buffer.alloc(20_000) }
+    await (await producer.send(large)).delivery
+    await producer.abort()
+    await broker.produce(topic.id, [{ partition: 0, value: 'old' }])
+    const publishedSeconds = broker.clock.now() / 1_000
+    await broker.clock.advance('1h')
+    const { expireTime } = await takeSnapshot(subscription, 'aborted')
+    expect(Number(expireTime?.seconds) - publishedSeconds).toBeCloseTo(7 * DAY_SECONDS, -2)
   })
 
   it('is administered, and lives for 7 days from its oldest message', async () => {

@@ -1,10 +1,8 @@
-import { ErrorCode, type FetchResponse } from '#protocol'
 import { groupBy } from '../../../../base/group-by.ts'
-import { accepted, errorOfLeader } from '../../../../client/broker-error.ts'
-import { fetchToEnd } from '../../../../client/cleaned-tails.ts'
+import { hasBatches } from '../../../../client/cleaned-tails.ts'
+import { type FetchedPartition, fetchFrom } from '../../../../client/fetcher.ts'
 import { isRetriable, type KafkaClient } from '../../../../client/kafka-client.ts'
-import { connectToLeader } from '../../../../client/leaders.ts'
-import { byTopic, partitionKey, type TopicPartition } from '../../../../client/topic-partition.ts'
+import { partitionKey, type TopicPartition } from '../../../../client/topic-partition.ts'
 import { pause, within } from '../../../../env/pause.ts'
 
 /** Where the next record of a partition is read. */
@@ -18,8 +16,8 @@ export interface Fetched {
   readonly cursor: Cursor
   /** The offset that was asked for. */
   readonly from: number
-  /** Has batches, or the error OFFSET_OUT_OF_RANGE. */
-  readonly data: FetchResponse['responses'][number]['partitions'][number]
+  /** Has batches. Undefined if the log does not have the offset. */
+  readonly data: FetchedPartition | undefined
 }
 
 const PARTITION_MAX_BYTES = 1024 * 1024
@@ -56,7 +54,7 @@ export class Fetcher {
     const { clock } = this.#client.world
     const parts = await Promise.all(
       [...this.#byLeader].map(([leader, led]) =>
-        within(clock, SLOW_MS, fetchFrom(this.#client, leader, led, share, 0), () => undefined),
+        within(clock, SLOW_MS, newsOf(this.#client, leader, led, share, 0), () => undefined),
       ),
     )
     const found = new Map(parts.flatMap((part) => part ?? []).map((each) => [each.cursor, each]))
@@ -85,7 +83,7 @@ export class Fetcher {
     const { clock } = this.#client.world
     const startMs = clock.monotonicMs()
     // The next fetch reports what is wrong.
-    const found = await fetchFrom(this.#waiter, leader, cursors, 1, MAX_WAIT_MS).catch(() => [])
+    const found = await newsOf(this.#waiter, leader, cursors, 1, MAX_WAIT_MS).catch(() => [])
     if (found.length > 0) return
     await pause(clock, Math.max(0, startMs + RETRY_PAUSE_MS - clock.monotonicMs()))
   }
@@ -112,53 +110,34 @@ export class Fetcher {
   }
 }
 
-async function fetchFrom(
+async function newsOf(
   client: KafkaClient,
   leader: number,
   cursors: readonly Cursor[],
   maxBytes: number,
   maxWaitMs: number,
 ): Promise<Fetched[]> {
-  const asked = new Map(
-    cursors.map((cursor) => [partitionKey(cursor), { cursor, from: cursor.offset }]),
-  )
-  const partitionMaxBytes = Math.min(maxBytes, PARTITION_MAX_BYTES)
-  const topics = byTopic(cursors).map(([topic, own]) => ({
-    topic,
-    partitions: own.map(({ partition, offset }) => ({
-      partition,
-      fetchOffset: offset,
-      partitionMaxBytes,
-    })),
-  }))
-  const request = {
-    maxWaitMs,
-    // With 0 the broker does not wait for the bucket either: the connection may be a shared one.
-    minBytes: maxWaitMs > 0 ? 1 : 0,
-    maxBytes,
-    isolationLevel: 1,
-    topics,
-    forgottenTopicsData: [],
-  }
+  const positions = cursors.map((cursor) => ({ cursor, ...cursor }))
   try {
-    const reply = await fetchToEnd(await connectToLeader(client, leader), request)
-    accepted(reply)
-    return reply.responses.flatMap(({ topic, partitions }) =>
-      partitions.flatMap((data) => {
-        const place = asked.get(partitionKey({ topic, partition: data.partitionIndex }))
-        return place !== undefined && isNews(data) ? [{ data, ...place }] : []
-      }),
-    )
+    const results = await fetchFrom(client, leader, positions, {
+      isolation: 'read_committed',
+      maxWaitMs,
+      // A shared connection must not wait for the bucket.
+      minBytes: maxWaitMs > 0 ? 1 : 0,
+      maxBytes,
+      partitionMaxBytes: Math.min(maxBytes, PARTITION_MAX_BYTES),
+    })
+    return results.flatMap((fetched): Fetched | [] => {
+      const { cursor, offset: from } = fetched.position
+      if (fetched.kind === 'records') {
+        return hasBatches(fetched.data) ? { cursor, from, data: fetched.data } : []
+      }
+      if (!('error' in fetched)) return { cursor, from, data: undefined }
+      if (fetched.error.isRetriable) return []
+      throw fetched.error
+    })
   } catch (error) {
     if (error instanceof Error && isRetriable(error)) return []
     throw error
   }
-}
-
-function isNews({ errorCode, records }: Fetched['data']): boolean {
-  if (errorCode === ErrorCode.NONE) return records?.some(({ length }) => length > 0) === true
-  if (errorCode === ErrorCode.OFFSET_OUT_OF_RANGE) return true
-  const error = errorOfLeader(errorCode)
-  if (error.isRetriable) return false
-  throw error
 }

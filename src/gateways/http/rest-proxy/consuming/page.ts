@@ -1,5 +1,6 @@
 import { isUtf8 } from 'node:buffer'
 import { fetchedBatches } from '../../../../client/fetched-batches.ts'
+import type { FetchedPartition } from '../../../../client/fetcher.ts'
 import {
   describeUnreadable,
   type ReceivedRecord,
@@ -11,7 +12,7 @@ import { MAX_RECORDS as DECODED_AT_ONCE } from '../../../../services/schemas/rec
 import { CodedError } from '../../errors.ts'
 import type { Call } from '../call.ts'
 import { type Format, schemaTypeOf } from '../formats.ts'
-import type { Cursor, Fetched } from './fetcher.ts'
+import type { Cursor } from './fetcher.ts'
 
 /** Of the JSON, which may be much longer than the keys and values. */
 const MAX_CHARACTERS = 16 * 1024 * 1024
@@ -64,9 +65,8 @@ export class Page {
    * Adds records up to the first that does not fit or cannot be shown. Rejects with `HttpError` if
    * one that cannot be shown would be the first of the page.
    */
-  async add(fetched: Fetched): Promise<void> {
-    const { cursor, from, data } = fetched
-    const { records, end, broken } = await this.#unpack(fetched)
+  async add(cursor: Cursor, from: number, data: FetchedPartition): Promise<void> {
+    const { records, end, broken } = await this.#unpack(cursor, from, data)
     const rest = await this.#take(records)
     if (broken !== undefined && this.isEmpty) {
       throw new CodedError(50002, `${describeUnreadable(broken)}; seek past it`)
@@ -77,7 +77,7 @@ export class Page {
   }
 
   /** Reads batches until they fill the page, or one is broken. */
-  async #unpack({ cursor, from, data }: Fetched) {
+  async #unpack(cursor: Cursor, from: number, data: FetchedPartition) {
     const records: ReceivedRecord[] = []
     const unreadable: UnreadableBatch[] = []
     let [end, bytes] = [from, this.bytes]

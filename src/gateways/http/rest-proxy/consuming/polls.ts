@@ -1,4 +1,3 @@
-import { ErrorCode } from '#protocol'
 import type { HttpResponse } from '../../../../env/env.ts'
 import { pause } from '../../../../env/pause.ts'
 import { response } from '../../../../http/responses.ts'
@@ -86,9 +85,9 @@ export class Polls {
     this.#heldBytes += maxBytes
     try {
       const fetched = await source.fetcher.fetch(cursors, maxBytes)
-      for (const each of fetched) {
-        if (each.data.errorCode === ErrorCode.OFFSET_OUT_OF_RANGE) await source.reset(each.cursor)
-        else if (!page.isFull) await page.add(each)
+      for (const { cursor, from, data } of fetched) {
+        if (data === undefined) await source.reset(cursor)
+        else if (!page.isFull) await page.add(cursor, from, data)
       }
       return { page, hasMoved: fetched.length > 0 }
     } finally {

@@ -148,6 +148,7 @@ export class Follower {
       reset: 'earliest',
       maxWaitMs: LOOK_MS,
       partBytes: PART_BYTES,
+      takesTurns: true,
       onUnreadable: (batch) => this.#logger.warn({ topic }, describeUnreadable(batch)),
     })
     this.#reader = reader

@@ -1,9 +1,7 @@
-import type { FetchResponse } from '#protocol'
 import { fetchedBatches } from '../../../../client/fetched-batches.ts'
+import type { FetchedPartition } from '../../../../client/fetcher.ts'
 import type { TopicPartition } from '../../../../client/topic-partition.ts'
 import { isControl, isTransactional, lastOffsetOf } from '../../../../records/batch.ts'
-
-export type FetchedPartition = FetchResponse['responses'][number]['partitions'][number]
 
 /** The committed batches of one partition, between their fetch and their use. */
 export class Feed implements TopicPartition {

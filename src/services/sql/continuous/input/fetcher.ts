@@ -1,10 +1,10 @@
 import { ErrorCode } from '#protocol'
-import { accepted, errorOfLeader } from '../../../../client/broker-error.ts'
-import { fetchToEnd } from '../../../../client/cleaned-tails.ts'
+import { getOrMake } from '../../../../base/get-or-make.ts'
+import { BrokerError } from '../../../../client/broker-error.ts'
+import { fetchFrom } from '../../../../client/fetcher.ts'
 import type { KafkaClient } from '../../../../client/kafka-client.ts'
-import { connectToLeader, Leaders } from '../../../../client/leaders.ts'
-import { listOffsets, OffsetTime } from '../../../../client/offsets.ts'
-import { byTopic, partitionKey } from '../../../../client/topic-partition.ts'
+import { Leaders } from '../../../../client/leaders.ts'
+import { partitionKey } from '../../../../client/topic-partition.ts'
 import { pause, within } from '../../../../env/pause.ts'
 import { isTemporary } from '../../../jobs/temporary-errors.ts'
 import type { Feed } from './feed.ts'
@@ -36,6 +36,8 @@ export class Fetcher {
   readonly #feeds: Feed[] = []
   readonly #fetching = new Set<Feed>()
   readonly #busy = new Set<number>()
+  /** By topic, as first seen. */
+  readonly #topicIds = new Map<string, string>()
   #leaders: Leaders | undefined
   #isLookingUp = false
   #turn = 0
@@ -126,6 +128,13 @@ export class Fetcher {
         this.#client,
         this.#feeds.map(({ topic }) => topic),
       )
+      for (const [topic, topicId] of leaders.topicIds) {
+        if (getOrMake(this.#topicIds, topic, () => topicId) === topicId) continue
+        // A temporary error ends this attempt, and the next decides what the new topic means.
+        const reason = `the topic ${topic} was deleted and created again`
+        this.#failure ??= new BrokerError(ErrorCode.OFFSET_NOT_AVAILABLE, reason)
+        this.#wake()
+      }
       // Throws if a partition has no leader.
       this.#byLeader(leaders)
       if (this.#feeds.length === length) this.#leaders = leaders
@@ -161,48 +170,30 @@ export class Fetcher {
     const first = this.#turn++ % feeds.length
     const inTurn = [...feeds.slice(first), ...feeds.slice(0, first)]
     const asked = new Map(inTurn.map((feed) => [partitionKey(feed), feed]))
-    const connection = await connectToLeader(this.#client, leader)
-    const sentMs = clock.monotonicMs()
-    const response = await fetchToEnd(connection, {
-      maxWaitMs: asked.size < feeds.length ? Math.min(maxWaitMs, PAUSE_MS) : maxWaitMs,
-      minBytes: 1,
-      maxBytes: this.#options.maxBytes,
-      isolationLevel: 1,
-      topics: byTopic([...asked.values()]).map(([topic, own]) => ({
-        topic,
-        partitions: own.map(({ partition, fetchOffset }) => ({
-          partition,
-          fetchOffset,
-          partitionMaxBytes: this.#partitionBytes,
-        })),
-      })),
-      forgottenTopicsData: [],
+    const positions = [...asked.values()].map((feed) => {
+      const { topic, partition, fetchOffset: offset } = feed
+      return { topic, topicId: this.#topicIds.get(topic), partition, offset, feed }
     })
-    accepted(response)
-    for (const { topic, partitions } of response.responses) {
-      for (const fetched of partitions) {
-        const feed = asked.get(partitionKey({ topic, partition: fetched.partitionIndex }))
-        if (feed === undefined) continue
-        if (fetched.errorCode === ErrorCode.OFFSET_OUT_OF_RANGE) await this.#skipGap(feed)
-        else if (fetched.errorCode !== ErrorCode.NONE) throw errorOfLeader(fetched.errorCode)
-        else feed.receive(fetched, sentMs, clock.monotonicMs())
+    const sentMs = clock.monotonicMs()
+    const results = await fetchFrom(this.#client, leader, positions, {
+      isolation: 'read_committed',
+      maxWaitMs: asked.size < feeds.length ? Math.min(maxWaitMs, PAUSE_MS) : maxWaitMs,
+      maxBytes: this.#options.maxBytes,
+      partitionMaxBytes: this.#partitionBytes,
+    })
+    let failure: Error | undefined
+    for (const fetched of results) {
+      const { feed } = fetched.position
+      if (fetched.kind === 'records') feed.receive(fetched.data, sentMs, clock.monotonicMs())
+      else if ('error' in fetched) failure ??= fetched.error
+      else {
+        this.#options.onGap?.(feed, fetched.startOffset)
+        feed.fetchOffset = fetched.nearestOffset
+        // If the log has become shorter, its offsets will be used again.
+        feed.offset = Math.min(feed.offset, feed.fetchOffset)
       }
     }
-  }
-
-  async #skipGap(feed: Feed): Promise<void> {
-    const { topic, partition } = feed
-    const [start] = await listOffsets(this.#client, [
-      { topic, partition, time: OffsetTime.earliest },
-    ])
-    const startOffset = start?.offset ?? 0
-    this.#options.onGap?.(feed, startOffset)
-    // If the log has become shorter, its offsets will be used again.
-    if (startOffset < feed.fetchOffset) {
-      const [end] = await listOffsets(this.#client, [{ topic, partition, time: OffsetTime.latest }])
-      feed.fetchOffset = end?.offset ?? 0
-      feed.offset = Math.min(feed.offset, feed.fetchOffset)
-    } else feed.fetchOffset = startOffset
+    if (failure !== undefined) throw failure
   }
 
   async #failed(error: unknown): Promise<void> {

@@ -1,0 +1,18 @@
+import { expect, it } from 'vitest'
+import { sourcesBelow, withoutComments } from './sources.ts'
+
+it('only the client and the mirror build Fetch requests outside the broker', () => {
+  const builders = sourcesBelow('src')
+    .filter(({ path }) => !path.startsWith('src/broker/'))
+    .filter(({ text }) => /'Fetch',\s*[\w{]|\bfetchToEnd\(/.test(withoutComments(text)))
+    .map(({ path }) => path)
+  expect(builders.sort()).toEqual([
+    // Proves that a tail has no batch, for both fetchers.
+    'src/client/cleaned-tails.ts',
+    'src/client/fetcher.ts',
+    // It needs sessions and leader epochs.
+    'src/mirror/fetcher.ts',
+    'src/services/connect/runtime/read-entries.ts',
+    'src/services/state/compacted-log.ts',
+  ])
+})
