@@ -92,7 +92,9 @@ describe('fetchFrom', () => {
     const limits = new Map([['consumer_byte_rate', 1_000]])
     await alterQuota(client, new Map([['client-id', 'slow']]), limits)
     await side.write('orders', ['x'.repeat(100_000)])
-    await eventually(() => fetchFrom(slow, leader, [at(3)], NOW)).toEqual([])
+    // The first response passes whatever its size.
+    await fetchFrom(slow, leader, [at(0)], NOW)
+    expect(await fetchFrom(slow, leader, [at(3)], NOW)).toEqual([])
     const held = fetchFrom(slow, leader, [at(0)], NOW)
     await eventually(() => request.mock.lastCall?.[2]).toBeGreaterThan(30_000)
     slow.close()
