@@ -1,8 +1,7 @@
 import { startWorker } from '../env/node/worker-process.ts'
 import { Registry } from '../services/registry/registry.ts'
 import type { Schema, StoredSchema } from '../services/schemas/schema.ts'
-import { SchemaCache } from '../services/schemas/schema-cache.ts'
-import { SchemaWorkers } from '../services/schemas/schema-workers.ts'
+import { SharedSchemas } from '../services/schemas/shared-schemas.ts'
 import { clientInProcess, type NodesInProcess } from './client-in-process.ts'
 
 /** Registers one schema by the rules of a registry, whether or not one runs. */
@@ -13,12 +12,13 @@ export async function registerSchema(
 ): Promise<StoredSchema> {
   const { world, config, clientId } = nodes
   const client = await clientInProcess(nodes)
-  const { log, stored } = new SchemaCache(
+  const workers = new SharedSchemas(
     client,
+    startWorker,
     config.get('ottla.schema.registry.topic'),
-    config.get('ottla.schema.registry.topic.replication.factor') ?? undefined,
+    config.get('ottla.schema.registry.topic.replication.factor'),
   )
-  const workers = new SchemaWorkers(world.clock, startWorker)
+  const { log, stored } = workers.cache
   const { registration } = new Registry({
     clock: world.clock,
     workers,

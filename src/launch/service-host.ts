@@ -5,6 +5,7 @@ import { KafkaClient, type KafkaClientOptions } from '../client/kafka-client.ts'
 import { ConfigError } from '../config/config-error.ts'
 import { NetworkError } from '../env/env.ts'
 import { startWorker } from '../env/node/worker-process.ts'
+import { SharedSchemas } from '../services/schemas/shared-schemas.ts'
 import type {
   LocalCall,
   Metric,
@@ -53,10 +54,13 @@ export async function startBesideBroker(
 ): Promise<RunningServices> {
   const { env, config, security, userOf, whyNotReady, topicVersion } = node
   const review = new StateReview(new KafkaClient(await nodeClientOptions(node)), config, env.logger)
-  const running = await startAll(names, async (service) => {
+  // The registry writes through the shared cache, and may have a login of its own for that.
+  const registry = names.includes('registry') ? serviceNamed('registry') : undefined
+  const shared = { config, clients: await nodeClientOptions(node, registry) }
+  const running = await startAll(names, shared, async (service, schemas) => {
     const clients = await nodeClientOptions(node, service)
     const surroundings = { env, config, security, userOf, whyNotReady, topicVersion, clients }
-    return startOne(service, surroundings).catch((error: unknown) => {
+    return startOne(service, { schemas, ...surroundings }).catch((error: unknown) => {
       if (!(error instanceof NetworkError)) throw error
       const key = service.portKey
       const reason = `cannot be used: ${errorText(error)}`
@@ -82,7 +86,9 @@ export async function startStandalone(
   const row = serviceNamed(name)
   const { standaloneContext } = await import('./standalone.ts')
   const context = standaloneContext(row, options)
-  const running = await startAll([name], () => startOne(row, context))
+  const running = await startAll([name], context, (_, schemas) =>
+    startOne(row, { schemas, ...context }),
+  )
   const { host, metricsPort: port } = options
   if (port === undefined) return running
   try {
@@ -97,17 +103,31 @@ export async function startStandalone(
 
 async function startAll(
   names: readonly Service['name'][],
-  start: (service: Service) => Promise<RunningService>,
+  { config, clients }: Pick<Surroundings, 'config' | 'clients'>,
+  start: (service: Service, schemas: SharedSchemas) => Promise<RunningService>,
 ): Promise<RunningServices> {
+  const settings = { ...clients.settings, clientId: 'schema-registry' }
+  const client = new KafkaClient({ ...clients, settings })
+  const schemas = new SharedSchemas(
+    client,
+    startWorker,
+    config.get('ottla.schema.registry.topic'),
+    config.get('ottla.schema.registry.topic.replication.factor'),
+  )
   const running: RunningService[] = []
   const urls: { -readonly [Name in keyof ServiceUrls]: string } = {}
   let closed: Promise<void> | undefined
   const closeAll = async () => {
-    for (const service of running.toReversed()) await service.close()
+    try {
+      for (const service of running.toReversed()) await service.close()
+    } finally {
+      schemas.close()
+      client.close()
+    }
   }
   try {
     for (const service of SERVICES.filter(({ name }) => names.includes(name))) {
-      const started = await start(service)
+      const started = await start(service, schemas)
       running.push(started)
       if (started.url !== undefined) urls[service.name] = started.url
     }
@@ -120,6 +140,7 @@ async function startAll(
     call: running.find(({ call }) => call !== undefined)?.call,
     metrics: () => running.flatMap((service) => service.metrics?.() ?? []),
     restored: (how) => {
+      schemas.cache.forget()
       for (const service of running) service.restored?.(how)
     },
     declared: async () => {

@@ -44,7 +44,9 @@ export interface Standalone {
 export function standaloneContext(
   { portKey }: Service,
   options: Standalone,
-): Omit<ServiceContext, 'client' | 'startWorker'> & { readonly clients: KafkaClientOptions } {
+): Omit<ServiceContext, 'client' | 'startWorker' | 'schemas'> & {
+  readonly clients: KafkaClientOptions
+} {
   const { host, port, hasTls = false, client, settings, failed } = options
   const { inform = quietLogger.info, warn = quietLogger.warn } = options
   const logger: Logger = { ...quietLogger, error: (fields) => failed(Reflect.get(fields, 'err')) }

@@ -3,6 +3,7 @@ import type { BrokerConfig } from '../config/broker-config.ts'
 import type { Env, StartWorker } from '../env/env.ts'
 import type { EndUser, ListenerSecurity } from '../http/listener-security.ts'
 import type { Principal } from '../security/principal.ts'
+import type { SharedSchemas } from './schemas/shared-schemas.ts'
 
 /**
  * All that a service or a gateway gets. It is a client of the cluster, never a part of the broker.
@@ -22,6 +23,8 @@ export interface ServiceContext {
   readonly topicVersion?: (name: string) => object | undefined
   /** For work whose cost a client decides. The service ends those that it has started. */
   readonly startWorker: StartWorker
+  /** One for all services of the process. The host closes it, and voids its cache at a restore. */
+  readonly schemas: Omit<SharedSchemas, 'close'>
   /** Returns a new client with the rights of the node. It is closed after the service. */
   client(clientId: string): KafkaClient
   /**

@@ -43,7 +43,7 @@ export const start: StartService = async (context) => {
   const answersFirst = new AnswersFirst(clock)
   const closeParts = async () => {
     deletion.close()
-    await Promise.all([delivery.close(), schemas.close()])
+    await delivery.close()
     publisher.close()
   }
   try {

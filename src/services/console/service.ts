@@ -1,8 +1,5 @@
 import { openHttpPort } from '../../http/http-port.ts'
 import { allowedBy } from '../../http/origin-guard.ts'
-import { RecordDecoder } from '../schemas/record-decoder.ts'
-import { SchemaEncoder } from '../schemas/schema-encoder.ts'
-import { SchemaWorkers } from '../schemas/schema-workers.ts'
 import type { StartService } from '../service.ts'
 import { RequestedTasks } from '../sql/requested-tasks.ts'
 import { listenerForUsers } from '../user-listener.ts'
@@ -13,17 +10,17 @@ import { Visitors } from './visitors.ts'
 
 /** A web page with the topics, records and groups of the cluster. */
 export const start: StartService = async (context) => {
-  const { env, config, startWorker, isStandalone = false } = context
+  const { env, config, schemas, isStandalone = false } = context
   const listener = config.get('ottla.console.listener') ?? listenerForUsers(config)
   const security = context.security(listener)
   const client = context.client('ottla-console')
   const schemasTopic = config.get('ottla.schema.registry.topic')
   const writes = config.get('ottla.console.write')
-  const workers = new SchemaWorkers(client.world.clock, startWorker)
-  const decoderThat = (isStrict: boolean) =>
-    new RecordDecoder(client, schemasTopic, startWorker, { workers, isStrict })
-  const decoders = { decoder: decoderThat(false), strictDecoder: decoderThat(true) }
-  const encoder = new SchemaEncoder(client, schemasTopic, startWorker)
+  const decoders = {
+    decoder: schemas.decoder(),
+    strictDecoder: schemas.decoder({ isStrict: true }),
+  }
+  const encoder = schemas.encoder()
   const visitors = new Visitors({ client, security, schemasTopic, writes, isStandalone })
   const tasks = new RequestedTasks(context)
   const queryStores = new QueryStores()
@@ -40,11 +37,11 @@ export const start: StartService = async (context) => {
   return {
     url,
     restored: () => {
-      for (const part of [visitors, encoder, queryStores]) part.forget()
+      for (const part of [visitors, queryStores]) part.forget()
     },
     close: () =>
       close().finally(() => {
-        for (const part of [visitors, workers, encoder]) part.close()
+        visitors.close()
         return tasks.close()
       }),
   }

@@ -9,7 +9,7 @@ import { Registration } from './registration.ts'
 
 export interface RegistryOptions extends ConfigurationOptions {
   readonly clock: Clock
-  readonly workers: SchemaWorkers
+  readonly workers: Pick<SchemaWorkers, 'run'>
 }
 
 /**

@@ -3,9 +3,6 @@ import { version } from '../../base/version.ts'
 import { SCHEMAS_LOST } from '../../config/own-topics.ts'
 import { openHttpPort } from '../../http/http-port.ts'
 import { allowedBy } from '../../http/origin-guard.ts'
-import { SchemaLog } from '../schemas/schema-log.ts'
-import { SchemaWorkers } from '../schemas/schema-workers.ts'
-import { StoredSchemas } from '../schemas/stored-schemas.ts'
 import type { StartService } from '../service.ts'
 import { correctAndTell } from '../state/review.ts'
 import { registryApi } from './http-api.ts'
@@ -13,12 +10,9 @@ import { Registry } from './registry.ts'
 
 /** A Schema Registry over HTTP, which keeps its schemas in a topic. */
 export const start: StartService = async (context) => {
-  const { env, config } = context
+  const { env, config, schemas } = context
   const client = context.client('schema-registry')
-  const stored = new StoredSchemas()
-  const topic = config.get('ottla.schema.registry.topic')
-  const replicationFactor =
-    config.get('ottla.schema.registry.topic.replication.factor') ?? undefined
+  const { topic, log, stored, clock } = schemas.cache
   // The broker that deletes the topic warns too, but it may be on another machine, or be Kafka.
   const onLoss = () => env.logger.warn({ topic }, SCHEMAS_LOST)
   // Schemas may be loaded into the topic while the registry only reads.
@@ -26,12 +20,10 @@ export const start: StartService = async (context) => {
     correctAndTell(client, topic, env.logger).catch((error: unknown) => {
       env.logger.warn({ topic, reason: errorText(error) }, 'retention may delete the schemas')
     })
-  const log = new SchemaLog({ client, topic, replicationFactor, state: stored, onLoss, onOpen })
-  const { clock } = client.world
-  const workers = new SchemaWorkers(clock, context.startWorker)
+  schemas.cache.observer = { onLoss, onOpen }
   const registry = new Registry({
     clock,
-    workers,
+    workers: schemas,
     log,
     stored,
     defaultLevel: config.get('ottla.schema.registry.compatibility.level'),
@@ -40,7 +32,7 @@ export const start: StartService = async (context) => {
   const clusterId = async () => (await client.metadata([])).clusterId ?? ''
   const security = context.security(config.get('ottla.schema.registry.listener'))
   const api = registryApi(registry, { version, clusterId, topic }, security, clock)
-  const { url, close } = await security.open((tls) =>
+  return security.open((tls) =>
     openHttpPort(env, api, {
       host: security.host,
       port: config.get('ottla.schema.registry.port') ?? 0,
@@ -48,5 +40,4 @@ export const start: StartService = async (context) => {
       tls,
     }),
   )
-  return { url, close: () => close().finally(() => workers.close()), restored: () => log.forget() }
 }

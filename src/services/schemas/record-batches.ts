@@ -1,16 +1,7 @@
 import { getOrMake } from '../../base/get-or-make.ts'
 import type { Clock } from '../../env/env.ts'
 import { endOfTurn } from '../../env/pause.ts'
-import type { JsonForm } from './formats/format.ts'
 import type { StoredSchema } from './schema.ts'
-import type { SchemaWorkers } from './schema-workers.ts'
-
-/** Of an encoder or a decoder. */
-export interface ConversionOptions {
-  readonly form?: JsonForm
-  /** To share them with others. */
-  readonly workers?: SchemaWorkers
-}
 
 /** Of one job for a worker. */
 export const MAX_RECORDS = 200

@@ -1,6 +1,7 @@
 import { didYouMean } from '../../base/nearest.ts'
+import { BrokerError } from '../../client/broker-error.ts'
 import type { KafkaClient } from '../../client/kafka-client.ts'
-import type { Clock } from '../../env/env.ts'
+import { type Clock, NetworkError } from '../../env/env.ts'
 import { RegistryError, RegistryErrorCode } from './registry-error.ts'
 import type { StoredSchema, VersionName } from './schema.ts'
 import { SchemaLog } from './schema-log.ts'
@@ -12,6 +13,8 @@ import { contextOf, qualified } from './subjects.ts'
  * first one.
  */
 export const STALE_MS = 1_000
+/** How long records stay undecoded after the schemas could not be read. */
+const RETRY_MS = 10_000
 
 /** A version of a subject, by default the latest; or an id, whose context a subject can tell. */
 export type SchemaName =
@@ -26,14 +29,26 @@ export class SchemaCache {
   readonly topic: string
   readonly stored = new StoredSchemas()
   readonly log: SchemaLog
-  readonly #clock: Clock
+  readonly clock: Clock
+  /** A running registry is told when the topic is found, and when it is lost. */
+  observer: { onOpen(): void; onLoss(): void } | undefined
+  /** Why `ofRecord` could not read the schemas, until they have been read. */
+  failure: Error | undefined
   #staleAtMs = 0
+  #retryAtMs = 0
 
   /** `replicationFactor` is for the topic, if a change has to create it. */
   constructor(client: KafkaClient, topic: string, replicationFactor?: number) {
     this.topic = topic
-    this.log = new SchemaLog({ client, topic, replicationFactor, state: this.stored })
-    this.#clock = client.world.clock
+    this.log = new SchemaLog({
+      client,
+      topic,
+      replicationFactor,
+      state: this.stored,
+      onOpen: () => this.observer?.onOpen(),
+      onLoss: () => this.observer?.onLoss(),
+    })
+    this.clock = client.world.clock
   }
 
   /**
@@ -42,19 +57,53 @@ export class SchemaCache {
    */
   async find(name: SchemaName): Promise<StoredSchema> {
     const isFixed = 'id' in name || typeof name.version === 'number'
-    const isFresh = this.#clock.monotonicMs() < this.#staleAtMs
+    const isFresh = this.clock.monotonicMs() < this.#staleAtMs
     const known = isFixed && isFresh ? this.#known(name) : undefined
     if (known !== undefined) return known
-    await this.log.catchUp()
-    this.#staleAtMs = this.#clock.monotonicMs() + STALE_MS
+    await this.#read()
     const found = this.#known(name)
     if (found === undefined) throw this.#unknown(name)
     return found
   }
 
+  /**
+   * Resolves to the schema of a record of this topic, whose subjects tell the context of the id.
+   * If the cluster does not allow to read the schemas, or does not answer, it sets `failure`, and
+   * makes do with those that it has.
+   */
+  async ofRecord(id: number, topic: string | undefined): Promise<StoredSchema | undefined> {
+    const subjects = topic === undefined ? [] : [`${topic}-value`, `${topic}-key`]
+    const find = () => {
+      const contexts = subjects.map((subject) => this.stored.contextWithId(id, subject))
+      return this.stored.firstWithId(
+        id,
+        contexts.find((each) => each !== undefined),
+      )
+    }
+    const known = find()
+    const nowMs = this.clock.monotonicMs()
+    if (nowMs < this.#retryAtMs || (known !== undefined && nowMs < this.#staleAtMs)) return known
+    try {
+      await this.#read()
+    } catch (error) {
+      if (!(error instanceof NetworkError || error instanceof BrokerError)) throw error
+      this.failure = error
+      this.#retryAtMs = this.clock.monotonicMs() + RETRY_MS
+    }
+    return find()
+  }
+
   /** Forgets what was read, since the data of the cluster was replaced. */
   forget(): void {
     this.log.forget()
+    this.#retryAtMs = 0
+  }
+
+  async #read(): Promise<void> {
+    await this.log.catchUp()
+    this.failure = undefined
+    this.#retryAtMs = 0
+    this.#staleAtMs = this.clock.monotonicMs() + STALE_MS
   }
 
   #known(name: SchemaName): StoredSchema | undefined {

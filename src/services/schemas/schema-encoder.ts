@@ -1,15 +1,12 @@
-import type { KafkaClient } from '../../client/kafka-client.ts'
-import { SCHEMAS_TOPIC } from '../../config/own-topics.ts'
-import type { StartWorker } from '../../env/env.ts'
-import { startWorker } from '../../env/node/worker-process.ts'
-import { type ConversionOptions, MAX_RECORDS, RecordBatches } from './record-batches.ts'
+import type { JsonForm } from './formats/format.ts'
+import { MAX_RECORDS, RecordBatches } from './record-batches.ts'
 import { RegistryError, RegistryErrorCode } from './registry-error.ts'
 import type { StoredSchema } from './schema.ts'
-import { SchemaCache, type SchemaName } from './schema-cache.ts'
+import type { SchemaCache, SchemaName } from './schema-cache.ts'
 import type { ValueToEncode } from './schema-jobs.ts'
 import { sourceOf } from './schema-source.ts'
 import { refusal } from './schema-work.ts'
-import { SchemaWorkers } from './schema-workers.ts'
+import type { SchemaWorkers } from './schema-workers.ts'
 import { withSchemaId } from './wire-format.ts'
 
 /** Of one call. The defaults of a schema can make much of little. */
@@ -39,23 +36,15 @@ export class UnfitValue extends RegistryError {
  */
 export class SchemaEncoder {
   readonly schemas: SchemaCache
-  readonly #workers: SchemaWorkers
   /** A text is why the value does not fit. */
   readonly #batches: RecordBatches<ValueToEncode, Uint8Array | string>
 
-  constructor(
-    client: KafkaClient,
-    topic: string | SchemaCache = SCHEMAS_TOPIC,
-    start: StartWorker = startWorker,
-    { form, workers }: ConversionOptions = {},
-  ) {
-    const { clock } = client.world
-    this.schemas = typeof topic === 'string' ? new SchemaCache(client, topic) : topic
-    this.#workers = workers ?? new SchemaWorkers(clock, start)
-    this.#batches = new RecordBatches(clock, async (schema, values, name) => {
+  constructor(schemas: SchemaCache, workers: SchemaWorkers, form?: JsonForm) {
+    this.schemas = schemas
+    this.#batches = new RecordBatches(schemas.clock, async (schema, values, name) => {
       try {
         const source = sourceOf(this.schemas.stored, schema.subject, schema)
-        return await this.#workers.run('encode', { source, values, form }, name)
+        return await workers.run('encode', { source, values, form }, name)
       } catch (error) {
         throw refusal(error, `Encoding with the schema ${schema.id}`)
       }
@@ -103,15 +92,5 @@ export class SchemaEncoder {
       }
     }
     return encoded
-  }
-
-  /** Forgets the schemas, since the data of the cluster was replaced. */
-  forget(): void {
-    this.schemas.forget()
-  }
-
-  /** Ends the workers. */
-  close(): void {
-    this.#workers.close()
   }
 }

@@ -25,11 +25,11 @@ const MAX_KEPT_CHARACTERS = 8 * 1024 * 1024
  */
 export class SchemaWork {
   readonly #stored: StoredSchemas
-  readonly #workers: SchemaWorkers
+  readonly #workers: Pick<SchemaWorkers, 'run'>
   readonly #descriptions = new RecentValues<Description>(MAX_KEPT, MAX_KEPT_CHARACTERS)
   readonly #conversions = new RecentValues<string>(MAX_KEPT, MAX_KEPT_CHARACTERS)
 
-  constructor(stored: StoredSchemas, workers: SchemaWorkers) {
+  constructor(stored: StoredSchemas, workers: Pick<SchemaWorkers, 'run'>) {
     this.#stored = stored
     this.#workers = workers
   }

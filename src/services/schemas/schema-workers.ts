@@ -26,6 +26,8 @@ export const WORKER_LIMITS: WorkerLimits = {
 const MAX_WORKERS = 2
 /** After this time without a job, a worker gives its memory back. */
 const IDLE_MS = 60_000
+/** These come in streams, so they overtake no job and none overtakes them: it could wait forever. */
+const IN_ORDER: ReadonlySet<JobKind> = new Set(['encode', 'decode', 'misfits'])
 
 /** A job needed more time or memory than it may have. */
 export class LimitExceeded extends Error {
@@ -36,7 +38,8 @@ interface Task {
   readonly job: { readonly kind: JobKind }
   /** The queue that it is in. */
   readonly client: string
-  readonly size: number
+  /** Undefined for a job that keeps its place. */
+  readonly size: number | undefined
   readonly resolve: (result: JobResult<JobKind>) => void
   readonly reject: (error: Error) => void
 }
@@ -90,8 +93,9 @@ export class SchemaWorkers {
       }
       if (this.#waiting >= waiting) throw tooMany(`${waiting} schemas`)
       const queue = getOrMake(this.#queues, client, () => [])
-      const size = sizeOf(given)
-      queue.splice(queue.findLastIndex((each) => each.size <= size) + 1, 0, {
+      const size = IN_ORDER.has(kind) ? undefined : sizeOf(given)
+      const staysAhead = (each: Task) => size === undefined || (each.size ?? 0) <= size
+      queue.splice(queue.findLastIndex(staysAhead) + 1, 0, {
         job: { ...given, kind },
         client,
         size,

@@ -12,6 +12,7 @@ import { restProxy } from '../../../src/gateways/http/rest-proxy/routes.ts'
 import { subscriptionRoutes } from '../../../src/gateways/http/subscriptions/routes.ts'
 import { standaloneContext } from '../../../src/launch/standalone.ts'
 import { SERVICES } from '../../../src/launch/table.ts'
+import { SharedSchemas } from '../../../src/services/schemas/shared-schemas.ts'
 import { startGateway, type TestGateway } from './gateway.ts'
 import { document, expectDescribed, operations, validatorAt } from './openapi.ts'
 
@@ -26,7 +27,8 @@ function routes(): string[] {
   const client = gateway.client.fork()
   const options = { host: '127.0.0.1', port: 0, client: client.settings, settings: [] }
   const surroundings = standaloneContext(SERVICES[2], { ...options, failed: expect.unreachable })
-  const context = { ...surroundings, startWorker, client: () => client.fork() }
+  const schemas = new SharedSchemas(client, startWorker)
+  const context = { ...surroundings, startWorker, schemas, client: () => client.fork() }
   const shared = {
     context,
     client,

@@ -2,7 +2,9 @@ import { escapeControlsInLines } from '../../../base/escape-controls.ts'
 import type { KafkaClient } from '../../../client/kafka-client.ts'
 import type { ReceivedRecord } from '../../../client/received-records.ts'
 import { recordToJson } from '../../../client/record-json.ts'
-import { RecordDecoder } from '../../../services/schemas/record-decoder.ts'
+import { startWorker } from '../../../env/node/worker-process.ts'
+import type { RecordDecoder } from '../../../services/schemas/record-decoder.ts'
+import { SharedSchemas } from '../../../services/schemas/shared-schemas.ts'
 import type { OptionTable, ParsedOptions } from '../../parse-options.ts'
 import { type Printer, recordPrinter } from './record-format.ts'
 
@@ -25,7 +27,9 @@ export function recordOutput(
 ): (records: readonly ReceivedRecord[]) => Promise<Buffer> {
   const print = printerOf(options, isTerminal)
   // Programs get the exact bytes, unless they ask.
-  const decoder = isTerminal || options.has('decode') ? new RecordDecoder(client) : undefined
+  const isDecoded = isTerminal || options.has('decode')
+  // Idle workers keep no process alive, so they need not be closed.
+  const decoder = isDecoded ? new SharedSchemas(client, startWorker).decoder() : undefined
   return async (records) => {
     const readable =
       decoder === undefined

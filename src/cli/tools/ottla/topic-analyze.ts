@@ -1,4 +1,5 @@
 import { MIB } from '../../../config/keys/row.ts'
+import { startWorker } from '../../../env/node/worker-process.ts'
 import { analyzeTopic } from '../../../services/analysis/analyze.ts'
 import {
   noteOn,
@@ -6,7 +7,7 @@ import {
   sampleText,
   type TopicAnalysis,
 } from '../../../services/analysis/report.ts'
-import { RecordDecoder } from '../../../services/schemas/record-decoder.ts'
+import { SharedSchemas } from '../../../services/schemas/shared-schemas.ts'
 import { UsageError } from '../../usage-error.ts'
 import { bytesText } from '../moves/amounts.ts'
 import { ProgressLine } from '../sql/read-progress.ts'
@@ -41,7 +42,8 @@ export const analyze: Command = {
     if (records > MAX_SAMPLE_RECORDS) {
       throw new UsageError(`--sample must be at most ${MAX_SAMPLE_RECORDS}`)
     }
-    const decoder = new RecordDecoder(client)
+    const schemas = new SharedSchemas(client, startWorker)
+    const decoder = schemas.decoder()
     const progress = new ProgressLine(terminal, world.clock)
     let read = 0
     try {
@@ -58,7 +60,7 @@ export const analyze: Command = {
       return { json: analysis, text: (style) => textOf(analysis, options.has('all'), style) }
     } finally {
       progress.stop()
-      decoder.close()
+      schemas.close()
     }
   },
 }

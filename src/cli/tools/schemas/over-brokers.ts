@@ -4,9 +4,7 @@ import { startWorker } from '../../../env/node/worker-process.ts'
 import { Registry } from '../../../services/registry/registry.ts'
 import { routes } from '../../../services/registry/routes.ts'
 import { COMPATIBILITY_LEVELS } from '../../../services/schemas/levels.ts'
-import { SchemaLog } from '../../../services/schemas/schema-log.ts'
-import { SchemaWorkers } from '../../../services/schemas/schema-workers.ts'
-import { StoredSchemas } from '../../../services/schemas/stored-schemas.ts'
+import { SharedSchemas } from '../../../services/schemas/shared-schemas.ts'
 import { DEFAULT_CONTEXT, qualified } from '../../../services/schemas/subjects.ts'
 import { ToolFailure } from '../tool-failure.ts'
 import type { RegistryConnection } from './registry-call.ts'
@@ -22,14 +20,13 @@ export async function overBrokers(
 ): Promise<RegistryConnection> {
   if (isWriting) await requireNoOtherWriter(client)
   const { topic, replicationFactor, level } = await registrySettings(client)
-  const stored = new StoredSchemas()
-  const { clock } = client.world
-  const workers = new SchemaWorkers(clock, startWorker)
+  const workers = new SharedSchemas(client, startWorker, topic, replicationFactor)
+  const { clock, stored, log } = workers.cache
   const registry = new Registry({
     clock,
     workers,
     stored,
-    log: new SchemaLog({ client, topic, replicationFactor, state: stored }),
+    log,
     defaultLevel: COMPATIBILITY_LEVELS.find((it) => it === level) ?? 'BACKWARD',
     isModeMutable: false,
   })

@@ -4,7 +4,7 @@ import { requireKeyIndex } from '../../../client/keys.ts'
 import type { Handler } from '../../../http/http-port.ts'
 import { logIn } from '../../../http/listener-security.ts'
 import { response } from '../../../http/responses.ts'
-import { SchemaEncoder } from '../../../services/schemas/schema-encoder.ts'
+import type { SchemaEncoder } from '../../../services/schemas/schema-encoder.ts'
 import { checkName } from '../events/options.ts'
 import { type Gateway, type GatewayPart, REALM } from '../gateway.ts'
 import { keyRoutes } from '../keys/routes.ts'
@@ -31,9 +31,7 @@ const FRONT_PAGE = {
 
 /** Publishing, reading by key, and the description of the gateway. */
 export function nativeRoutes(gateway: Gateway): GatewayPart {
-  const { config, startWorker } = gateway.context
-  const schemasTopic = config.get('ottla.schema.registry.topic')
-  const encoder = new SchemaEncoder(gateway.client, schemasTopic, startWorker)
+  const encoder = gateway.context.schemas.encoder()
   const readable = (value: unknown) =>
     response(200, 'application/json', `${JSON.stringify(value, null, 2)}\n`)
   return {
@@ -43,8 +41,6 @@ export function nativeRoutes(gateway: Gateway): GatewayPart {
       ['GET', '/', once(() => readable(FRONT_PAGE))],
       ['GET', '/openapi.json', once(() => readable(openApiDocument()))],
     ],
-    restored: () => encoder.forget(),
-    close: async () => encoder.close(),
   }
 }
 

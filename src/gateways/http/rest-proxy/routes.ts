@@ -33,10 +33,7 @@ export function restProxy(gateway: Gateway): GatewayPart {
   const consuming = consumerRoutes(instances, new Polls())
   return {
     routes: [...metadataRoutes, ...produceRoutes, ...consuming, ...v3Routes()].map(loggedIn),
-    restored: () => {
-      schemas.forget()
-      instances.forget()
-    },
-    close: () => instances.close().finally(() => schemas.close()),
+    restored: () => instances.forget(),
+    close: () => instances.close(),
   }
 }

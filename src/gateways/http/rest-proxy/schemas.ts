@@ -4,12 +4,11 @@ import { clientName } from '../../../http/listener-security.ts'
 import { Operation, ResourceType } from '../../../security/acls/acl.ts'
 import { Registry } from '../../../services/registry/registry.ts'
 import type { SchemaType } from '../../../services/schemas/formats/format.ts'
-import { RecordDecoder } from '../../../services/schemas/record-decoder.ts'
+import type { RecordDecoder } from '../../../services/schemas/record-decoder.ts'
 import { RegistryError, RegistryErrorCode } from '../../../services/schemas/registry-error.ts'
 import type { StoredSchema } from '../../../services/schemas/schema.ts'
-import { SchemaCache, type SchemaName } from '../../../services/schemas/schema-cache.ts'
-import { SchemaEncoder, UnfitValue } from '../../../services/schemas/schema-encoder.ts'
-import { SchemaWorkers } from '../../../services/schemas/schema-workers.ts'
+import type { SchemaCache, SchemaName } from '../../../services/schemas/schema-cache.ts'
+import { type SchemaEncoder, UnfitValue } from '../../../services/schemas/schema-encoder.ts'
 import { qualified } from '../../../services/schemas/subjects.ts'
 import { CodedError } from '../errors.ts'
 import type { Gateway } from '../gateway.ts'
@@ -27,27 +26,17 @@ const { INVALID_SCHEMA, SCHEMA_NOT_FOUND, SUBJECT_NOT_FOUND } = RegistryErrorCod
  */
 export class Schemas {
   readonly #cache: SchemaCache
-  readonly #workers: SchemaWorkers
   readonly #registry: Registry
   readonly #encoder: SchemaEncoder
-  readonly #newDecoder: () => RecordDecoder
-  #decoder: RecordDecoder
+  readonly #decoder: RecordDecoder
 
-  constructor({ context: { config, startWorker }, client: shared }: Gateway) {
-    // A registration waits for its transaction.
-    const client = shared.fork()
-    const { clock } = client.world
-    const topic = config.get('ottla.schema.registry.topic')
-    const replicationFactor = config.get('ottla.schema.registry.topic.replication.factor')
-    this.#cache = new SchemaCache(client, topic, replicationFactor ?? undefined)
-    this.#workers = new SchemaWorkers(clock, startWorker)
-    const options = { form: 'standard', workers: this.#workers, isStrict: true } as const
-    this.#encoder = new SchemaEncoder(client, this.#cache, startWorker, options)
-    this.#newDecoder = () => new RecordDecoder(client, topic, startWorker, options)
-    this.#decoder = this.#newDecoder()
+  constructor({ context: { config, schemas } }: Gateway) {
+    this.#cache = schemas.cache
+    this.#encoder = schemas.encoder('standard')
+    this.#decoder = schemas.decoder({ form: 'standard', isStrict: true })
     this.#registry = new Registry({
-      clock,
-      workers: this.#workers,
+      clock: this.#cache.clock,
+      workers: schemas,
       log: this.#cache.log,
       stored: this.#cache.stored,
       defaultLevel: config.get('ottla.schema.registry.compatibility.level'),
@@ -105,15 +94,6 @@ export class Schemas {
     const client = clientName(user, request)
     return (bytes: Buffer, topic: string) =>
       this.#decoder.toJson(bytes, { topic, client }).catch(refuse)
-  }
-
-  forget(): void {
-    this.#cache.forget()
-    this.#decoder = this.#newDecoder()
-  }
-
-  close(): void {
-    this.#workers.close()
   }
 
   #may(user: EndUser, action: 'read' | 'register'): boolean {

@@ -3,7 +3,7 @@ import { RegistryError } from '../../../services/schemas/registry-error.ts'
 import { hashOf } from '../../../services/schemas/schema.ts'
 import type { JobInput, JobKind, JobResult } from '../../../services/schemas/schema-jobs.ts'
 import type { SchemaSource } from '../../../services/schemas/schema-source.ts'
-import { LimitExceeded, SchemaWorkers } from '../../../services/schemas/schema-workers.ts'
+import { LimitExceeded, type SchemaWorkers } from '../../../services/schemas/schema-workers.ts'
 import type { Gateway } from '../gateway.ts'
 import type { Message } from '../messages/types.ts'
 import type { Call } from '../methods.ts'
@@ -40,10 +40,10 @@ export function sourceOf({ type, definition }: Definition): SchemaSource {
 
 /** Has the registry's workers parse, compare and validate. Rejects with `StatusError`. */
 export class Checker {
-  readonly #workers: SchemaWorkers
+  readonly #workers: Pick<SchemaWorkers, 'run'>
 
-  constructor({ client, context }: Gateway) {
-    this.#workers = new SchemaWorkers(client.world.clock, context.startWorker)
+  constructor({ context }: Gateway) {
+    this.#workers = context.schemas
   }
 
   async checkDefinition(definition: Definition, call: Call): Promise<void> {
@@ -79,10 +79,6 @@ export class Checker {
       misfits.push(...(await this.#run('misfits', job, call)))
     }
     return misfits
-  }
-
-  close(): void {
-    this.#workers.close()
   }
 
   async #run<Kind extends JobKind>(

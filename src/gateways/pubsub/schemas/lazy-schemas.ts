@@ -1,6 +1,5 @@
 import type { Gateway } from '../gateway.ts'
 import type { Handlers } from '../methods.ts'
-import { StatusError } from '../status.ts'
 import type { Conform } from '../topics/publishing.ts'
 import type { Schemas } from './schemas.ts'
 
@@ -10,7 +9,6 @@ type SchemaHandlers = Pick<Handlers, keyof Schemas['handlers']>
 export class LazySchemas {
   readonly #gateway: Gateway
   #loading: Promise<Schemas> | undefined
-  #isClosed = false
 
   constructor(gateway: Gateway) {
     this.#gateway = gateway
@@ -31,16 +29,10 @@ export class LazySchemas {
     ValidateMessage: this.#lazy(({ handlers }) => handlers.ValidateMessage),
   }
 
-  async close(): Promise<void> {
-    this.#isClosed = true
-    await this.#loading?.then((schemas) => schemas.close())
-  }
-
   #lazy<Given extends unknown[], Result>(
     pick: (schemas: Schemas) => (...given: Given) => Promise<Result>,
   ): (...given: Given) => Promise<Result> {
     return async (...given) => {
-      if (this.#isClosed) throw new StatusError('UNAVAILABLE', 'The service is stopping.')
       this.#loading ??= import('./schemas.ts').then(({ Schemas }) => new Schemas(this.#gateway))
       return pick(await this.#loading)(...given)
     }

@@ -99,10 +99,6 @@ export class Schemas {
     },
   } satisfies Partial<Handlers>
 
-  close(): void {
-    this.#checker.close()
-  }
-
   async #create({ parent, schemaId, schema: given }: Message<'CreateSchemaRequest'>, call: Call) {
     const { context, store } = this.#gateway
     const name = nameOf(parseProject(parent), 'schemas', schemaId)

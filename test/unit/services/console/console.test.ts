@@ -11,6 +11,7 @@ import { createTopic } from '../../../../src/client/topics.ts'
 import type { EmbeddedBroker } from '../../../../src/embed/contract.ts'
 import { startBroker } from '../../../../src/embed/index.ts'
 import { nodeHttp } from '../../../../src/env/node/http.ts'
+import { startWorker } from '../../../../src/env/node/worker-process.ts'
 import { quietLogger } from '../../../../src/env/quiet-logger.ts'
 import { type HttpPort, openHttpPort } from '../../../../src/http/http-port.ts'
 import { withoutSecurity } from '../../../../src/http/listener-security.ts'
@@ -32,8 +33,7 @@ import type {
 import { consoleApi } from '../../../../src/services/console/http-api.ts'
 import { PAGES } from '../../../../src/services/console/pages.ts'
 import { Visitors } from '../../../../src/services/console/visitors.ts'
-import { RecordDecoder } from '../../../../src/services/schemas/record-decoder.ts'
-import { SchemaEncoder } from '../../../../src/services/schemas/schema-encoder.ts'
+import { SharedSchemas } from '../../../../src/services/schemas/shared-schemas.ts'
 import { clusterClient } from '../../../cluster-client.ts'
 import { connected } from '../../../connected.ts'
 import { startTestBroker } from '../../../start-broker.ts'
@@ -68,11 +68,12 @@ afterAll(async () => {
 function open(of: KafkaClient): Promise<HttpPort> {
   const host = '127.0.0.1'
   const logger = { ...quietLogger, error: (fields: object) => failures.push(fields) }
-  const [decoder, encoder] = [new RecordDecoder(of), new SchemaEncoder(of)]
+  const schemas = new SharedSchemas(of, startWorker)
+  const [decoder, encoder] = [schemas.decoder(), schemas.encoder()]
   const visitors = new Visitors({
     client: of,
     security: withoutSecurity(host),
-    schemasTopic: decoder.schemasTopic,
+    schemasTopic: schemas.cache.topic,
     writes: false,
     isStandalone: true,
   })

@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest'
-import { RecordDecoder } from '../../../../src/services/schemas/record-decoder.ts'
+import { startWorker } from '../../../../src/env/node/worker-process.ts'
+import { SharedSchemas } from '../../../../src/services/schemas/shared-schemas.ts'
 import { clusterClient } from '../../../cluster-client.ts'
 import { registryOfFile } from './registry-client.ts'
 
@@ -37,11 +38,12 @@ describe('contexts', () => {
     await register('a-value', 'boolean')
     await register(':.team:b-value', 'int')
     const client = await clusterClient(bootstrapServers())
-    const decoder = new RecordDecoder(client)
+    const schemas = new SharedSchemas(client, startWorker)
+    const decoder = schemas.decoder()
     const bytes = Buffer.from([0, 0, 0, 0, 1, 1])
     const texts = ['a', 'b'].map((topic) => decoder.toJson(bytes, { topic }))
     expect(await Promise.all(texts)).toEqual(['true', '-1'])
-    decoder.close()
+    schemas.close()
     client.close()
   })
 

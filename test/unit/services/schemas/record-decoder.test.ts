@@ -3,8 +3,8 @@ import { startBroker } from '../../../../src/embed/index.ts'
 import { ControllableClock } from '../../../../src/env/controllable/clock.ts'
 import { NodeClock } from '../../../../src/env/node/clock.ts'
 import { startWorker } from '../../../../src/env/node/worker-process.ts'
-import { RecordDecoder } from '../../../../src/services/schemas/record-decoder.ts'
-import { LimitExceeded, SchemaWorkers } from '../../../../src/services/schemas/schema-workers.ts'
+import { LimitExceeded } from '../../../../src/services/schemas/schema-workers.ts'
+import { SharedSchemas } from '../../../../src/services/schemas/shared-schemas.ts'
 import { clusterClient } from '../../../cluster-client.ts'
 
 async function setUp() {
@@ -17,7 +17,9 @@ async function setUp() {
     const body = JSON.stringify({ schema: JSON.stringify(schema) })
     await fetch(`${broker.schemaRegistryUrl}/subjects/a/versions`, { method: 'POST', body })
   }
-  return { broker, clock, cluster, register, decoder: new RecordDecoder(cluster) }
+  const workers = new SharedSchemas(cluster, startWorker)
+  onTestFinished(() => workers.close())
+  return { broker, clock, workers, register, decoder: workers.decoder() }
 }
 
 const withFirstSchema = Buffer.from([0, 0, 0, 0, 1, 2])
@@ -33,20 +35,18 @@ it('an id that stands for another schema after a reset is noticed', async () => 
 })
 
 it('a strict decoder fails while the schemas cannot be read', async () => {
-  const { broker, cluster } = await setUp()
-  const decoder = new RecordDecoder(cluster, undefined, undefined, { isStrict: true })
+  const { broker, workers } = await setUp()
+  const decoder = workers.decoder({ isStrict: true })
   await broker.close()
   await expect(decoder.toJson(withFirstSchema)).rejects.toMatchObject({ name: 'NetworkError' })
   expect(await decoder.toJson(Buffer.from('plain'))).toBeUndefined()
 })
 
 it('a strict decoder says that a schema has exceeded a limit, and tries again later', async () => {
-  const { clock, cluster, register } = await setUp()
+  const { clock, workers, register } = await setUp()
   await register('int')
-  const workers = new SchemaWorkers(clock, startWorker)
-  onTestFinished(() => workers.close())
   vi.spyOn(workers, 'run').mockRejectedValueOnce(new LimitExceeded('the limit of 5000 ms'))
-  const decoder = new RecordDecoder(cluster, undefined, undefined, { isStrict: true, workers })
+  const decoder = workers.decoder({ isStrict: true })
   const cause = 'Decoding with the schema 1 takes more than the limit of 5000 ms'
   await expect(decoder.toJson(withFirstSchema)).rejects.toThrow(cause)
   await expect(decoder.toJson(withFirstSchema)).rejects.toThrow(cause)
@@ -63,10 +63,8 @@ it('records are left as they are while the schemas cannot be read', async () => 
 
 /** Jobs for which `isSlow` is true exceed the limit at once. Values are ints from 0 to 63. */
 async function withSlowJobs(isSlow: (values: number[]) => boolean) {
-  const { clock, cluster, register } = await setUp()
+  const { workers, register } = await setUp()
   await register('int')
-  const workers = new SchemaWorkers(clock, startWorker)
-  onTestFinished(() => workers.close())
   const run = workers.run.bind(workers)
   const exceeded = vi.fn(() => Promise.reject(new LimitExceeded('the limit of 5000 ms')))
   vi.spyOn(workers, 'run').mockImplementation((kind, job, client) =>
@@ -74,7 +72,7 @@ async function withSlowJobs(isSlow: (values: number[]) => boolean) {
       ? exceeded()
       : run(kind, job, client),
   )
-  const decoder = new RecordDecoder(cluster, undefined, undefined, { workers })
+  const decoder = workers.decoder()
   const decode = (client: string, ...values: number[]) =>
     Promise.all(
       values.map((value) => decoder.toJson(Buffer.of(0, 0, 0, 0, 1, 2 * value), { client })),

@@ -1,14 +1,17 @@
 import { afterAll, expect, it } from 'vitest'
 import { startBroker } from '../../../../src/embed/index.ts'
+import { startWorker } from '../../../../src/env/node/worker-process.ts'
 import { UnknownSchema } from '../../../../src/services/schemas/schema-cache.ts'
-import { SchemaEncoder, UnfitValue } from '../../../../src/services/schemas/schema-encoder.ts'
+import { UnfitValue } from '../../../../src/services/schemas/schema-encoder.ts'
+import { SharedSchemas } from '../../../../src/services/schemas/shared-schemas.ts'
 import { clusterClient } from '../../../cluster-client.ts'
 
 const broker = await startBroker({ schemaRegistry: true })
 const client = await clusterClient(broker.bootstrapServers)
-const encoder = new SchemaEncoder(client)
+const schemas = new SharedSchemas(client, startWorker)
+const encoder = schemas.encoder()
 afterAll(async () => {
-  encoder.close()
+  schemas.close()
   client.close()
   await broker.close()
 })

@@ -77,6 +77,16 @@ it('refuses a job at the limit of memory, and runs the next one', async () => {
   expect(await describe(avro('"long"'), 'a')).toBe('"long"')
 })
 
+it('a stream of records does not keep a large schema of the same client waiting', async () => {
+  const { workers, describe } = setUp()
+  const order: string[] = []
+  const job = { source: avro('"int"'), data: Buffer.of(2), lengths: [1] }
+  const decode = () => workers.run('decode', job, 'a').then(() => order.push('record'))
+  const large = () => describe(avro('"long"'.padEnd(100)), 'a').then(() => order.push('schema'))
+  await Promise.all([decode(), large(), decode()])
+  expect(order).toEqual(['record', 'schema', 'record'])
+})
+
 it('serves other clients and reads while jobs take long, and bounds the queue', async () => {
   const { clock, counts, workers, describe } = setUp({ waitingPerClient: 2, waiting: 4 })
   const slow = (client: string) => describe(avro(ENDLESS), client)
