@@ -1,4 +1,5 @@
 import { MAX_NESTED } from './json.ts'
+import { JsonFault, JsonTokenizer, type Token } from './json-tokenizer.ts'
 
 /** A number as it was written. JavaScript's would change the largest long, and `1.10`. */
 export class JsonNumber {
@@ -16,18 +17,18 @@ export type ExactObject = { readonly [key: string]: ExactJson }
 export const MAX_NUMBER_LENGTH = 1_000
 const MAX_EXCERPT = 200
 
-const NUMBER = /-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][-+]?\d+)?/y
-const STRING_END = /["\\]/g
-const LINE_END = /[\r\n]/g
-const WORDS = [
-  ['null', null],
-  ['true', true],
-  ['false', false],
-] as const
-
 /** Throws a `SyntaxError` that names the line and the column. Skips a byte order mark. */
 export function parseExactJson(text: string, { allowsComments = false } = {}): ExactJson {
-  return new Reader(text, allowsComments).whole()
+  const tokens = JsonTokenizer.ofText(text, MAX_NESTED)
+  tokens.allowsComments = allowsComments
+  try {
+    const json = valueFrom(tokens.next(), tokens, text)
+    return tokens.hasMore() ? tokens.unexpected('the end') : json
+  } catch (error) {
+    if (!(error instanceof JsonFault)) throw error
+    const { message, line, column } = error
+    throw new SyntaxError(`not valid JSON: ${message} (line ${line}, column ${column})`)
+  }
 }
 
 export function isExactObject(json: ExactJson | undefined): json is ExactObject {
@@ -68,126 +69,39 @@ export function sorted(json: ExactJson): ExactJson {
   return Object.fromEntries(entries.map(([key, value]) => [key, sorted(value)]))
 }
 
-class Reader {
-  readonly #text: string
-  readonly #allowsComments: boolean
-  #at: number
-
-  constructor(text: string, allowsComments: boolean) {
-    this.#text = text
-    this.#allowsComments = allowsComments
-    this.#at = text.startsWith('\ufeff') ? 1 : 0
-  }
-
-  whole(): ExactJson {
-    const json = this.#value(0)
-    if (this.#next() !== undefined) throw this.#expected('the end')
-    return json
-  }
-
-  #value(depth: number): ExactJson {
-    const first = this.#next()
-    if (first === '"') return this.#string()
-    if (first !== '[' && first !== '{') return this.#word()
-    if (depth >= MAX_NESTED) throw this.#error(`nested more than ${MAX_NESTED} deep`)
-    this.#at++
-    return first === '[' ? this.#list(depth + 1) : this.#object(depth + 1)
-  }
-
-  #list(depth: number): ExactJson {
-    const items: ExactJson[] = []
-    if (this.#skip(']')) return items
-    do items.push(this.#value(depth))
-    while (this.#skip(','))
-    if (!this.#skip(']')) throw this.#expected('"," or "]"')
-    return items
-  }
-
-  #object(depth: number): ExactJson {
-    if (this.#skip('}')) return {}
-    const entries: [string, ExactJson][] = []
-    do {
-      if (this.#next() !== '"') throw this.#expected('a name in double quotes')
-      const key = this.#string()
-      if (!this.#skip(':')) throw this.#expected('":"')
-      entries.push([key, this.#value(depth)])
-    } while (this.#skip(','))
-    if (!this.#skip('}')) throw this.#expected('"," or "}"')
-    return Object.fromEntries(entries)
-  }
-
-  #string(): string {
-    STRING_END.lastIndex = this.#at + 1
-    while (STRING_END.test(this.#text)) {
-      const end = STRING_END.lastIndex
-      if (this.#text[end - 1] === '\\') {
-        STRING_END.lastIndex++
-        continue
+/** Reads the value that begins with this token. */
+function valueFrom(token: Token, tokens: JsonTokenizer, text: string): ExactJson {
+  switch (token) {
+    case 'string':
+      return tokens.stringIn(text)
+    case 'number':
+      if (tokens.at - tokens.start > MAX_NUMBER_LENGTH) {
+        tokens.refuse(`it has a number of more than ${MAX_NUMBER_LENGTH} characters`)
       }
-      try {
-        const string: string = JSON.parse(this.#text.slice(this.#at, end))
-        this.#at = end
-        return string
-      } catch {
-        throw this.#error('a line break, control character or unknown escape in the string')
+      return new JsonNumber(text.slice(tokens.start, tokens.at))
+    case 'object':
+      return restOfObject(tokens, text)
+    case 'array': {
+      const items: ExactJson[] = []
+      for (let next = tokens.next(); next !== 'close'; next = tokens.next()) {
+        items.push(valueFrom(next, tokens, text))
       }
+      return items
     }
-    throw this.#error('no end to the string')
+    case 'end':
+      return tokens.unexpected('a value')
+    default:
+      return token === 'null' ? null : token === 'true'
   }
+}
 
-  #word(): ExactJson {
-    NUMBER.lastIndex = this.#at
-    const number = NUMBER.exec(this.#text)?.[0]
-    if (number !== undefined) {
-      if (number.length > MAX_NUMBER_LENGTH) {
-        throw this.#error(`a number of more than ${MAX_NUMBER_LENGTH} characters`)
-      }
-      this.#at += number.length
-      return new JsonNumber(number)
-    }
-    const found = WORDS.find(([word]) => this.#text.startsWith(word, this.#at))
-    if (found === undefined) throw this.#expected('a value')
-    this.#at += found[0].length
-    return found[1]
+function restOfObject(tokens: JsonTokenizer, text: string): ExactObject {
+  let object: Record<string, ExactJson> = {}
+  while (tokens.next() === 'name') {
+    const name = tokens.stringIn(text)
+    // An assignment to this name would replace the prototype; later ones find the own property.
+    if (name === '__proto__' && !Object.hasOwn(object, name)) object = { ...object, [name]: null }
+    object[name] = valueFrom(tokens.next(), tokens, text)
   }
-
-  #skip(character: string): boolean {
-    const isThere = this.#next() === character
-    if (isThere) this.#at++
-    return isThere
-  }
-
-  /** Goes to the next character that is not layout. */
-  #next(): string | undefined {
-    for (;;) {
-      const next = this.#text[this.#at]
-      if (next === ' ' || next === '\n' || next === '\r' || next === '\t') this.#at++
-      else if (next !== '/' || !this.#allowsComments || !this.#skipComment()) return next
-    }
-  }
-
-  #skipComment(): boolean {
-    const kind = this.#text[this.#at + 1]
-    if (kind === '/') {
-      LINE_END.lastIndex = this.#at
-      this.#at = LINE_END.test(this.#text) ? LINE_END.lastIndex : this.#text.length
-    } else if (kind === '*') {
-      const end = this.#text.indexOf('*/', this.#at + 2)
-      if (end < 0) throw this.#error('no end to the comment')
-      this.#at = end + 2
-    }
-    return kind === '/' || kind === '*'
-  }
-
-  #expected(what: string): SyntaxError {
-    const found = this.#text[this.#at]
-    const instead = found === undefined ? 'the end' : JSON.stringify(found)
-    return this.#error(`expected ${what} but found ${instead}`)
-  }
-
-  #error(cause: string): SyntaxError {
-    const lines = this.#text.slice(0, this.#at).split('\n')
-    const column = (lines.at(-1)?.length ?? 0) + 1
-    return new SyntaxError(`not valid JSON: ${cause} at line ${lines.length}, column ${column}`)
-  }
+  return object
 }

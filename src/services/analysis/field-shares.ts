@@ -1,6 +1,6 @@
 import { crc32c } from '../../records/crc32c.ts'
 import { BinarySizes } from './binary-sizes.ts'
-import { JsonWalk, type Visitor } from './json-walk.ts'
+import { type Visitor, walkJson } from './json-walk.ts'
 import type { KeyState } from './key-counts.ts'
 import { type FieldShare, shareOf, type ValuesData } from './report.ts'
 
@@ -114,7 +114,7 @@ export class FieldShares {
 
   #walk(json: Buffer, key: KeyState | undefined, measure: Visitor<Field>['field']) {
     if (key !== undefined && this.#digests < MAX_DIGESTS) key.digests ??= []
-    const walk = new JsonWalk<Field>(json, {
+    return walkJson(json, this.#root, {
       member: (parent, name) => this.#child(parent, name),
       item: (parent) => this.#child(parent, ITEMS),
       field: (field, from, start, end) => {
@@ -122,8 +122,6 @@ export class FieldShares {
         this.#compare(field, json, start, end, key?.digests)
       },
     })
-    walk.walk(this.#root)
-    return walk
   }
 
   #compare(field: Field, json: Buffer, start: number, end: number, digests?: number[]): void {

@@ -95,7 +95,7 @@ describe('the payload', () => {
 describe('bad input', () => {
   const GZIP = { 'content-encoding': 'gzip' }
   it.each<[string | Buffer, string, string, number, string, object?]>([
-    ['{"a":1}\r\n{"a":}', LINES, '', 400, 'line 2 is not JSON: a value is expected before "}"'],
+    ['{"a":1}\r\n{"a":}', LINES, '', 400, 'line 2 is not JSON: a value is expected (column 6)'],
     ['{"a":1\n{"a":2}', LINES, '', 400, 'line 1 is not JSON: in line 2, a comma or }'],
     ["[1,\n{'a':1}]", FORM, '', 400, 'element 2 (line 2) is not JSON: a name in double quotes'],
     ['// exported\n[1]', FORM, '', 400, 'line 1 is not JSON: it has a comment'],
@@ -104,7 +104,7 @@ describe('bad input', () => {
     ['12 34', JSON_TYPE, '', 400, 'line 1 is not JSON'],
     [' \n', JSON_TYPE, '', 400, 'the body is empty'],
     ['', FORM, '', 400, 'the body is empty'],
-    ['['.repeat(20_000), JSON_TYPE, '', 400, 'more than 10000 levels'],
+    ['['.repeat(20_000), JSON_TYPE, '', 400, 'more than 10000 deep'],
     [
       Buffer.from('1\n2\n3\n4\n5\n"\xe9"\n7', 'latin1'),
       LINES,

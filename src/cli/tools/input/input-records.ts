@@ -103,7 +103,7 @@ export function singleRecord(text: string, options: InputOptions): InputRecord {
   if (!options.hasRecords && options.keyField === undefined) {
     return { ...lineParser(options)(Buffer.from(text).toString('latin1'), 1), line: 1 }
   }
-  checkJson(text, 1)
+  checkJson(text)
   return jsonRecord({ text, line: 1 }, options)
 }
 

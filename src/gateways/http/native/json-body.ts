@@ -1,5 +1,6 @@
 import { isUtf8 } from 'node:buffer'
-import { JsonFault, JsonSplitter, lineAt, type Span } from '../../../base/json/json-splitter.ts'
+import { JsonSplitter, type Span } from '../../../base/json/json-splitter.ts'
+import { JsonFault } from '../../../base/json/json-tokenizer.ts'
 import { STEP_LENGTH, type Steps } from '../../../base/steps.ts'
 import { HttpError } from '../../../http/http-error.ts'
 import { InputError } from '../../../services/input/input-error.ts'
@@ -33,7 +34,7 @@ export function* jsonRecords(
   { splitsArray, recordOf }: JsonReading,
 ): Steps<BodyRecords> {
   if (!isUtf8(bytes)) throw notUtf8(bytes)
-  const splitter = new JsonSplitter(bytes, splitsArray)
+  const splitter = new JsonSplitter(bytes, { splitsArray, linesOption: 'format=jsonl' })
   const spans: Span[] = []
   const records: BodyRecord[] = []
   const placeAt = (index: number, line: number) =>
@@ -58,7 +59,10 @@ export function* jsonRecords(
       throw new HttpError(422, `${placeOf(records.length)} ${error.message}`)
     }
     if (!(error instanceof JsonFault)) throw error
-    throw notJson(error, (line) => placeAt(spans.length, line))
+    const { recordLine } = splitter
+    const place =
+      recordLine === undefined ? `line ${error.line}` : placeAt(spans.length, recordLine)
+    throw new HttpError(400, `${place} is not JSON: ${error.inRecordAt(recordLine ?? error.line)}`)
   }
   if (records.length === 0 && !splitter.isArray) throw new HttpError(400, 'the body is empty')
   return { records, placeOf }
@@ -67,15 +71,6 @@ export function* jsonRecords(
 function textOf(value: Buffer, { valueCount }: Span): string {
   if (valueCount <= MAX_VALUES) return value.toString()
   throw new InputError(`has more than ${MAX_VALUES} JSON values, and can only be stored as it is`)
-}
-
-function notJson(
-  { line, recordLine, message }: JsonFault,
-  placeAt: (line: number) => string,
-): HttpError {
-  if (recordLine === undefined) return new HttpError(400, `line ${line} is not JSON: ${message}`)
-  const where = recordLine === line ? '' : ` in line ${line},`
-  return new HttpError(400, `${placeAt(recordLine)} is not JSON:${where} ${message}`)
 }
 
 function notUtf8(bytes: Buffer): HttpError {
@@ -90,4 +85,13 @@ function notUtf8(bytes: Buffer): HttpError {
   while (end > start && !isUtf8(bytes.subarray(start, end))) end--
   const advice = 'send UTF-8, or name the encoding, as in application/json; charset=windows-1252'
   return new HttpError(400, `line ${lineAt(bytes, end)} is not valid UTF-8; ${advice}`)
+}
+
+/** Returns the number of the line with the byte at this index. LF, CRLF and CR end lines. */
+function lineAt(bytes: Buffer, index: number): number {
+  let line = 1
+  for (let at = 0; at < index; at++) {
+    if (bytes[at] === 0x0a || (bytes[at] === 0x0d && bytes[at + 1] !== 0x0a)) line++
+  }
+  return line
 }

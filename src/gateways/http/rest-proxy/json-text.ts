@@ -1,5 +1,6 @@
 import { isUtf8 } from 'node:buffer'
-import { JsonFault, JsonSplitter, lineAt, type Span } from '../../../base/json/json-splitter.ts'
+import { JsonSplitter, type Span } from '../../../base/json/json-splitter.ts'
+import { JsonFault } from '../../../base/json/json-tokenizer.ts'
 import type { Clock } from '../../../env/env.ts'
 import { othersTurn } from '../../../env/pause.ts'
 import { HttpError } from '../../../http/http-error.ts'
@@ -11,9 +12,9 @@ const BYTES_PER_TURN = 64 * 1024
 /** Resolves to the text of the one JSON value in these bytes, if any. Rejects with `HttpError`. */
 export async function jsonText(bytes: Buffer, clock: Clock): Promise<string | undefined> {
   if (!isUtf8(bytes)) throw new HttpError(400, 'this is not valid UTF-8')
-  const splitter = new JsonSplitter(bytes, false)
+  const splitter = new JsonSplitter(bytes, { splitsArray: false })
   const spans: Span[] = []
-  for (scan(splitter, bytes, spans); !splitter.isDone; scan(splitter, bytes, spans)) {
+  for (scan(splitter, spans); !splitter.isDone; scan(splitter, spans)) {
     await othersTurn(clock)
   }
   const [span] = spans
@@ -22,13 +23,13 @@ export async function jsonText(bytes: Buffer, clock: Clock): Promise<string | un
   throw new HttpError(413, `this has more than ${MAX_VALUES} JSON values; send less at once`)
 }
 
-function scan(splitter: JsonSplitter, bytes: Buffer, spans: Span[]): void {
-  const invalid = (at: number, cause: string) =>
-    new HttpError(400, `this is not valid JSON: in line ${lineAt(bytes, at)}, ${cause}`)
+function scan(splitter: JsonSplitter, spans: Span[]): void {
+  const invalid = (line: number, cause: string) =>
+    new HttpError(400, `this is not valid JSON: in line ${line}, ${cause}`)
   try {
     splitter.scan(BYTES_PER_TURN, spans)
   } catch (error) {
-    throw error instanceof JsonFault ? invalid(error.at, error.message) : error
+    throw error instanceof JsonFault ? invalid(error.line, error.inRecordAt(error.line)) : error
   }
-  if (spans[1] !== undefined) throw invalid(spans[1].start, 'a second value follows')
+  if (spans[1] !== undefined) throw invalid(spans[1].line, 'a second value follows')
 }

@@ -25,6 +25,7 @@ export interface FieldChoice {
 /**
  * Checks values as JSON, learns the types of all of them, and copies the fields that a statement
  * needs. A sample would miss a field that appears late, and DuckDB takes three times as long.
+ * The tokenizer of `base/json` has only 0.65 of its speed, even if nothing is done with the tokens.
  */
 export class JsonScanner {
   readonly root = new Shape()

@@ -20,7 +20,7 @@ describe('the file of a connector', () => {
 
   it.each([
     [' \n', /^f is empty$/],
-    ['{"a": 1,\n}', /^f: not valid JSON: .* line 2/],
+    ['{"a": 1,\n}', /^f: not valid JSON: .*line 2/],
     ['[{"name": "a"}]', /is a JSON object/],
     ['{"connector.class": "C", "topics": ["a"]}', /value of topics must be a string/],
     ['{"name": "a", "config": {"name": "b"}}', /another inside/],

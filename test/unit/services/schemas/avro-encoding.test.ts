@@ -87,7 +87,7 @@ describe('JSON as Avro data', () => {
     [order, '{"lines":[{"count":1},{"count":"x"}]}', 'field lines[1].count: "x" is not an int'],
     [order, '{"lines":null,"note":1}', 'field note: Order has no such field'],
     [order, '{}', 'field lines: it is missing, and has no default'],
-    [order, '{"lines":', 'not valid JSON: expected a value but found the end at line 1, column 10'],
+    [order, '{"lines":', 'not valid JSON: it has no end; is it cut off? (line 1, column 10)'],
     ['int', '2147483648', 'is not an int'],
     ['long', '1e999999999', 'is not a long'],
     ['int', '""', 'is not an int'],

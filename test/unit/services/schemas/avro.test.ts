@@ -76,14 +76,10 @@ describe('parsing an Avro schema', () => {
       record('R', { name: 'a', type: unit }, { name: 'b', type: { ...unit, symbols: ['KG'] } }),
       'field R.b: Unit is defined twice, in different ways',
     ],
-    [
-      'a missing comma',
-      '{\n"type": "int"\n"a": 1}',
-      'expected "," or "}" but found "\\"" at line 3, column 1',
-    ],
-    ['an open string', `"${'\\"'.repeat(500_000)}`, 'no end to the string at line 1, column 1'],
-    ['an open comment', '/*'.padEnd(1_000_000, ' /'), 'no end to the comment'],
-    ['a long number', `${'1'.repeat(1_000_000)}e`, 'a number of more than 1000 characters'],
+    ['a missing comma', '{\n"type": "int"\n"a": 1}', 'a comma or } is expected (line 3, column 1)'],
+    ['an open string', `"${'\\"'.repeat(500_000)}`, 'a string has no end (line 1,'],
+    ['an open comment', '/*'.padEnd(1_000_000, ' /'), 'a comment has no end'],
+    ['a long number', '1'.repeat(1_000_000), 'a number of more than 1000 characters'],
     [
       'a long chain of later names',
       many(1_000, (at) => record(`R${at}`, { name: 'a', type: `R${(at + 1) % 1_000}` })),

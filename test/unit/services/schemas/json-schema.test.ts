@@ -220,10 +220,7 @@ describe('a change of a JSON schema', () => {
 
 describe('parsing a JSON schema', () => {
   it.each<[Given, string]>([
-    [
-      '{\n  "type": "string",\n}',
-      'expected a name in double quotes but found "}" at line 3, column 1',
-    ],
+    ['{\n  "type": "string",\n}', 'a name in double quotes is expected (line 3, column 1)'],
     [
       { ...v4, properties: { 'a/b': { required: true } } },
       '#/properties/a~1b/required must be a list of names, not true',

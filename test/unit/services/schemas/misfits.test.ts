@@ -190,7 +190,7 @@ describe('JSON Schema', () => {
     ['{"age":3}', undefined],
     ['{"age":"3"}', 'field age: "3" is not of the type integer'],
     ['{}', 'field age: it is required, and missing'],
-    ['{"age":3} x', expect.stringMatching(/^it is not valid JSON: expected the end/)],
+    ['{"age":3} x', expect.stringMatching(/^it is not valid JSON: the end is expected/)],
     ['{"age":3', expect.stringMatching(/^it is not valid JSON/)],
     ['{"age":3,"code":"a"}', expect.stringMatching(/^it cannot be checked: .*lookaround/)],
     ['{"age":3,"\xff":1}', 'the text is not UTF-8'],

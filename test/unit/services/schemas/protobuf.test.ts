@@ -311,7 +311,7 @@ describe('Protobuf records', () => {
     ['{"mail":"a","phone":""}', '"phone" cannot be set beside "mail"'],
     ['{"orderId":1,"order_id":1}', 'which is the same field'],
     ['[]', 'the value must be an object for shop.Order'],
-    ['{', 'at line 1, column 2'],
+    ['{', '(line 1, column 2)'],
   ])('are not made of %s', (json, message) => {
     expect(() => schema.fromJson?.(json)).toThrow(message)
   })

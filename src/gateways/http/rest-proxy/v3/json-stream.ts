@@ -8,7 +8,10 @@ const UTF16_MARK = 0xfe
 /** The bytes of an object, which may be invalid, or why there is none. */
 export type Piece = Buffer | HttpError
 
-/** Cuts concatenated JSON objects apart as their bytes arrive. */
+/**
+ * Cuts concatenated JSON objects apart as their bytes arrive. It only counts braces, since the
+ * stream goes on after an invalid object, where the tokenizer would stop. That checks each piece.
+ */
 export class JsonStream {
   /** Set when it cannot be told any more where an object begins. */
   isBroken = false
