@@ -5,6 +5,7 @@ import { KafkaClient, type KafkaClientOptions } from '../client/kafka-client.ts'
 import { ConfigError } from '../config/config-error.ts'
 import { type Clock, NetworkError } from '../env/env.ts'
 import { startWorker } from '../env/node/worker-process.ts'
+import { SharedSchemas } from '../services/schemas/shared-schemas.ts'
 import type {
   LocalCall,
   Metric,
@@ -45,7 +46,7 @@ export interface RunningServices {
 }
 
 /** What differs in the contexts of services, with the options for clients in place of `client`. */
-type Surroundings = Omit<ServiceContext, 'client' | 'startWorker'> & {
+type HostContext = Omit<ServiceContext, 'client' | 'startWorker'> & {
   readonly clients: KafkaClientOptions
 }
 
@@ -66,10 +67,13 @@ export async function startBesideBroker(
   const node = { env, config, clock, connect, incarnationId }
   const [security, userOf] = [lent.of.bind(lent), lent.userOf.bind(lent)]
   const review = new StateReview(new KafkaClient(await nodeClientOptions(node)), config, env.logger)
-  const running = await startAll(names, async (service) => {
+  // The registry writes through the shared cache, and may have a login of its own for that.
+  const registry = names.includes('registry') ? serviceNamed('registry') : undefined
+  const shared = { config, clients: await nodeClientOptions(node, registry) }
+  const running = await startAll(names, shared, async (service, schemas) => {
     const clients = await nodeClientOptions(node, service)
-    const surroundings = { env, config, security, userOf, whyNotReady, topicVersion, clients }
-    return startOne(service, surroundings).catch((error: unknown) => {
+    const context = { env, config, security, userOf, whyNotReady, topicVersion, clients }
+    return startOne(service, { schemas, ...context }).catch((error: unknown) => {
       if (!(error instanceof NetworkError)) throw error
       const key = service.portKey
       const reason = `cannot be used: ${errorText(error)}`
@@ -95,7 +99,9 @@ export async function startStandalone(
   const row = serviceNamed(name)
   const { standaloneContext } = await import('./standalone.ts')
   const context = standaloneContext(row, options)
-  const running = await startAll([name], () => startOne(row, context))
+  const running = await startAll([name], context, (_, schemas) =>
+    startOne(row, { schemas, ...context }),
+  )
   const { host, metricsPort: port } = options
   if (port === undefined) return running
   try {
@@ -110,17 +116,31 @@ export async function startStandalone(
 
 async function startAll(
   names: readonly Service['name'][],
-  start: (service: Service) => Promise<RunningService>,
+  { config, clients }: Pick<HostContext, 'config' | 'clients'>,
+  start: (service: Service, schemas: SharedSchemas) => Promise<RunningService>,
 ): Promise<RunningServices> {
+  const settings = { ...clients.settings, clientId: 'schema-registry' }
+  const client = new KafkaClient({ ...clients, settings })
+  const schemas = new SharedSchemas(
+    client,
+    startWorker,
+    config.get('ottla.schema.registry.topic'),
+    config.get('ottla.schema.registry.topic.replication.factor'),
+  )
   const running: RunningService[] = []
   const urls: { -readonly [Name in keyof ServiceUrls]: string } = {}
   let closed: Promise<void> | undefined
   const closeAll = async () => {
-    for (const service of running.toReversed()) await service.close()
+    try {
+      for (const service of running.toReversed()) await service.close()
+    } finally {
+      schemas.close()
+      client.close()
+    }
   }
   try {
     for (const service of SERVICES.filter(({ name }) => names.includes(name))) {
-      const started = await start(service)
+      const started = await start(service, schemas)
       running.push(started)
       if (started.url !== undefined) urls[service.name] = started.url
     }
@@ -134,6 +154,7 @@ async function startAll(
     whyNotReady: () => [],
     metrics: async () => running.flatMap((service) => service.metrics?.() ?? []),
     restored: async (how) => {
+      schemas.cache.forget()
       for (const service of running) service.restored?.(how)
     },
     declared: async () => {
@@ -148,7 +169,7 @@ async function startAll(
 
 async function startOne(
   { name, load }: ServiceRow,
-  { clients: options, ...context }: Surroundings,
+  { clients: options, ...context }: HostContext,
 ): Promise<RunningService> {
   if (load === undefined) throw new RangeError(`${name} is served by the broker`)
   const clients: KafkaClient[] = []
