@@ -2,11 +2,7 @@ import { loggable } from '../../base/loggable.ts'
 import type { KafkaClient } from '../../client/kafka-client.ts'
 import { OWN_TOPICS } from '../../config/own-topics.ts'
 import type { Logger } from '../../env/env.ts'
-import {
-  CompactedLog,
-  type Decision,
-  type KeyAndValue,
-} from '../../services/state/compacted-log.ts'
+import { type Decision, type KeyAndValue, StateTopic } from '../../services/state/state-topic.ts'
 import type {
   DeletedTopic,
   StoredRevision,
@@ -118,14 +114,14 @@ export class Store {
   readonly revisions = this.table<StoredRevision>('revision')
   readonly #client: KafkaClient
   readonly #logger: Logger
-  readonly #log: CompactedLog
+  readonly #log: StateTopic
   /** When the last `catchUp` that has succeeded began. */
   #readAtMs = Number.NEGATIVE_INFINITY
 
   constructor(client: KafkaClient, logger: Logger) {
     this.#client = client
     this.#logger = logger
-    this.#log = new CompactedLog({
+    this.#log = new StateTopic({
       client,
       topic: STATE_TOPIC,
       transactionalId: 'ottla-pubsub',
@@ -152,7 +148,7 @@ export class Store {
     this.#readAtMs = Math.max(this.#readAtMs, beganMs)
   }
 
-  /** See `CompactedLog.change`. The tables have the records when it resolves. */
+  /** See `StateTopic.change`. The tables have the records when it resolves. */
   change<Result>(decide: () => Decision<Result> | Promise<Decision<Result>>): Promise<Result> {
     let last: Decision<Result> | undefined
     return this.#log.change(async () => {

@@ -3,7 +3,7 @@ import type { KafkaClient } from '../../client/kafka-client.ts'
 import type { Publisher } from '../../client/publisher.ts'
 import { OWN_PREFIX } from '../../config/own-topics.ts'
 import type { Logger } from '../../env/env.ts'
-import { CompactedLog, type KeyAndValue } from '../state/compacted-log.ts'
+import { type KeyAndValue, StateTopic } from '../state/state-topic.ts'
 import { type Job, readJob, readStatus, type Status, UnreadableRecord, written } from './job.ts'
 
 /** The names of a kind of job, in the cluster and in messages. */
@@ -24,7 +24,7 @@ export function topicOf({ plural }: JobNames): string {
 export class JobStore {
   readonly #topic: string
   readonly #logger: Pick<Logger, 'warn'>
-  readonly #log: CompactedLog
+  readonly #log: StateTopic
   /** All three by id. */
   readonly #jobs = new Map<string, Job>()
   readonly #statuses = new Map<string, Status>()
@@ -34,7 +34,7 @@ export class JobStore {
   constructor(names: JobNames, client: KafkaClient, logger: Pick<Logger, 'warn'>) {
     this.#topic = topicOf(names)
     this.#logger = logger
-    this.#log = new CompactedLog({
+    this.#log = new StateTopic({
       client,
       topic: this.#topic,
       transactionalId: `ottla-${names.plural}`,
@@ -78,7 +78,7 @@ export class JobStore {
     this.#isLoaded = true
   }
 
-  /** Stores what `decide` returns, unless that is stored already. See `CompactedLog.change`. */
+  /** Stores what `decide` returns, unless that is stored already. See `StateTopic.change`. */
   async change(decide: () => Job): Promise<Job> {
     const job = await this.#log.change(() => {
       const result = decide()

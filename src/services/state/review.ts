@@ -2,8 +2,9 @@ import { errorText } from '../../base/error-text.ts'
 import type { KafkaClient } from '../../client/kafka-client.ts'
 import { reassignPartitions } from '../../client/reassignments.ts'
 import type { BrokerConfig } from '../../config/broker-config.ts'
-import { hasStateConfigs } from '../../config/own-topics.ts'
+import { hasStateConfigs, stateConfigs } from '../../config/own-topics.ts'
 import type { Logger, Timer } from '../../env/env.ts'
+import { rangeOf } from './read-state.ts'
 import { correctSettings, usualReplicas } from './topics.ts'
 
 const FIRST_PAUSE_MS = 500
@@ -11,12 +12,14 @@ const MAX_PAUSE_MS = 30_000
 
 /**
  * After the start of a node, gives the topics of services their settings, and as many replicas as
- * other topics get. It tries until that is done, since brokers may be away.
+ * other topics get, and warns of those that have lost records. It tries until that is done, since
+ * brokers may be away.
  */
 export class StateReview {
   readonly #client: KafkaClient
   readonly #config: BrokerConfig
   readonly #logger: Logger
+  readonly #told = new Set<string>()
   #timer: Timer | undefined
   #isClosed = false
 
@@ -72,8 +75,18 @@ export class StateReview {
         if (moved?.refusal !== undefined) throw moved.refusal
         this.#logger.info({ topic, replicas }, 'the topic of a service gets more replicas')
       }
+      await this.#tellOfLoss(topic)
     }
     return brokers.length >= usual
+  }
+
+  async #tellOfLoss(topic: string): Promise<void> {
+    if (stateConfigs(topic).get('cleanup.policy') !== 'compact' || this.#told.has(topic)) return
+    const { start } = await rangeOf(this.#client, topic)
+    if (start === 0) return
+    this.#told.add(topic)
+    const message = 'records of the topic of a service were deleted, and the state in them is lost'
+    this.#logger.warn({ topic, logStartOffset: start }, message)
   }
 }
 

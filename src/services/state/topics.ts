@@ -1,10 +1,10 @@
 import { ErrorCode } from '#protocol'
-import { BrokerError, errorOfLeader } from '../../client/broker-error.ts'
+import { accepted, BrokerError, errorOfLeader } from '../../client/broker-error.ts'
 import { alterConfigs, ConfigSource, describeConfigs, ResourceType } from '../../client/configs.ts'
 import type { KafkaClient } from '../../client/kafka-client.ts'
 import { describeQuorum } from '../../client/quorum.ts'
 import { createAndAwait, topicExists } from '../../client/topic-existence.ts'
-import { stateConfigs } from '../../config/own-topics.ts'
+import { hasStateConfigs, stateConfigs } from '../../config/own-topics.ts'
 
 /** As far as there are brokers, state survives the loss of two. */
 const REPLICAS = 3
@@ -25,6 +25,45 @@ export async function ensureStateTopic(
   // Also if it is new, since somebody else may have been faster.
   await correctSettings(client, name).catch((error: unknown) => {
     if (!isNew || !isDenied(error)) throw error
+  })
+}
+
+export interface WantedTopic {
+  readonly name: string
+  /** For one that is not a state topic. */
+  readonly configs?: ReadonlyMap<string, string>
+}
+
+export interface FoundTopic {
+  readonly topicId: string
+  /** By partition; -1 for none. */
+  readonly leaders: readonly number[]
+}
+
+/** Resolves to undefined if the broker that is asked knows no such topic. */
+export async function findTopic(
+  client: KafkaClient,
+  name: string,
+): Promise<FoundTopic | undefined> {
+  const [found] = (await client.metadata([name])).topics
+  if (found === undefined || found.errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
+    return undefined
+  accepted(found)
+  const partitions = found.partitions.toSorted((a, b) => a.partitionIndex - b.partitionIndex)
+  return { topicId: found.topicId, leaders: partitions.map(({ leaderId }) => leaderId) }
+}
+
+/** Describes a topic, which it creates if there is none. */
+export function ensureTopic(client: KafkaClient, wanted: WantedTopic): Promise<FoundTopic> {
+  const { name, configs = new Map() } = wanted
+  return client.withRetries(async () => {
+    const known = await findTopic(client, name)
+    if (known !== undefined) return known
+    if (hasStateConfigs(name)) await ensureStateTopic(client, name)
+    else await createAndAwait(client, { name, configs })
+    const found = await findTopic(client, name)
+    if (found === undefined) throw errorOfLeader(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
+    return found
   })
 }
 

@@ -2,7 +2,7 @@ import { getOrMake } from '../../base/get-or-make.ts'
 import { loggable } from '../../base/loggable.ts'
 import type { KafkaClient } from '../../client/kafka-client.ts'
 import type { Logger } from '../../env/env.ts'
-import { CompactedLog, type KeyAndValue } from '../state/compacted-log.ts'
+import { type KeyAndValue, StateTopic } from '../state/state-topic.ts'
 import { SUBSCRIPTIONS_TOPIC } from './settings.ts'
 import {
   GROUP_PREFIX,
@@ -25,7 +25,7 @@ const GROUP_KEY = 'group/'
 export class Store {
   readonly #client: KafkaClient
   readonly #logger: Logger
-  readonly #log: CompactedLog
+  readonly #log: StateTopic
   readonly #stored = new Map<string, Subscription>()
   readonly #leftGroups = new Set<string>()
   /** What deliveries on this node have to tell and is not stored yet, by id and by subject. */
@@ -35,7 +35,7 @@ export class Store {
   constructor(client: KafkaClient, logger: Logger) {
     this.#client = client
     this.#logger = logger
-    this.#log = new CompactedLog({
+    this.#log = new StateTopic({
       client,
       topic: SUBSCRIPTIONS_TOPIC,
       transactionalId: TRANSACTIONAL_ID,

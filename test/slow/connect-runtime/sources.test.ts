@@ -1,5 +1,7 @@
 import assert from 'node:assert/strict'
 import { afterAll, beforeAll, describe, it } from 'vitest'
+import { alterConfigs, ResourceType } from '../../../src/client/configs.ts'
+import { deleteRecords } from '../../../src/client/records-deletion.ts'
 import { describeTopics } from '../../../src/client/topics.ts'
 import {
   ProducerFencedError,
@@ -8,6 +10,7 @@ import {
 import { ANYBODY } from '../../../src/http/listener-security.ts'
 import { Operation } from '../../../src/security/acls/acl.ts'
 import { Entries } from '../../../src/services/connect/runtime/entries.ts'
+import { OFFSETS_TOPIC } from '../../../src/services/connect/runtime/names.ts'
 import { Writer } from '../../../src/services/connect/runtime/writer.ts'
 import { caller, eventually, numbersIn, type Rig, startRig, upTo } from './rig.ts'
 
@@ -175,4 +178,31 @@ describe.concurrent('a source', () => {
     expect(last.entries.all('offset')).toEqual([entry(1)])
     await expect(first.commit({ entries: [entry(2)] })).rejects.toThrow(ProducerFencedError)
   })
+})
+
+it('a source whose offsets were deleted fails, and repeats no record', async ({
+  expect,
+  onTestFinished,
+}) => {
+  const rig = await startRig()
+  onTestFinished(() => rig.close())
+  const { client, connectors } = rig
+  await rig.source('lost')
+  await expect
+    .poll(() => rig.describe('lost'))
+    .toMatchObject({ progress: { counts: { written: 10 } } })
+  await connectors.stop(caller, 'lost')
+  await rig.until('lost', 'STOPPED')
+  await alterConfigs(client, { type: ResourceType.topic, name: OFFSETS_TOPIC }, [
+    { name: 'cleanup.policy', operation: 'set', value: 'delete' },
+  ])
+  await deleteRecords(client, [{ topic: OFFSETS_TOPIC, partition: 0, offset: -1 }])
+  await connectors.resume(caller, 'lost')
+  await expect
+    .poll(async () => (await rig.describe('lost')).tasks[0])
+    .toMatchObject({
+      state: 'FAILED',
+      trace: expect.stringContaining('The offsets of lost are lost'),
+    })
+  expect(await numbersIn(rig.broker, 'lost')).toEqual(upTo(10))
 })

@@ -6,7 +6,7 @@ import { shareOffsets } from '../../../src/client/share-offsets.ts'
 import { scan } from '../../../src/services/console/record-scan.ts'
 import { Feed } from '../../../src/services/sql/continuous/input/feed.ts'
 import { untilEnd } from '../../../src/services/sql/continuous/input/fetcher.ts'
-import { CompactedLog } from '../../../src/services/state/compacted-log.ts'
+import { StateTopic } from '../../../src/services/state/state-topic.ts'
 import { cleanTail, eventually, oneBroker } from '../mirror/side.ts'
 
 const PRICES = { topic: 'prices', partition: 0 }
@@ -30,7 +30,7 @@ describe('a log whose last offsets have no batch', () => {
 
     const keys: string[] = []
     const state = { apply: ({ key }: { key: string }) => keys.push(key), clear: () => undefined }
-    await new CompactedLog({ client, topic: 'prices', transactionalId: 'one', state }).catchUp()
+    await new StateTopic({ client, topic: 'prices', transactionalId: 'one', state }).catchUp()
     expect(keys).toEqual(['a', 'b'])
 
     const offsets: number[] = []

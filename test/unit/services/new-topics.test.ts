@@ -1,15 +1,15 @@
 import { expect, it, onTestFinished } from 'vitest'
 import type { KafkaClient } from '../../../src/client/kafka-client.ts'
 import { startBroker, startCluster } from '../../../src/embed/index.ts'
-import { ensureTopic } from '../../../src/gateways/mqtt/iot-hub/state/topics.ts'
-import { CompactedLog } from '../../../src/services/state/compacted-log.ts'
+import { StateTopic } from '../../../src/services/state/state-topic.ts'
+import { ensureTopic } from '../../../src/services/state/topics.ts'
 import { clusterClient } from '../../cluster-client.ts'
 import { HOST } from '../../host.ts'
 
 const USERS = {
   'a compacted log': (client: KafkaClient) => {
     const state = { apply: () => {}, clear: () => {} }
-    const log = new CompactedLog({ client, topic: 'state', transactionalId: 'state', state })
+    const log = new StateTopic({ client, topic: 'state', transactionalId: 'state', state })
     return log.change(() => ({ records: [{ key: 'a', value: '1' }], result: undefined }))
   },
   'IoT Hub': (client: KafkaClient) => ensureTopic(client, { name: 'state' }),
@@ -48,7 +48,7 @@ it('a compacted log is not read from a new leader that does not know its end yet
   onTestFinished(() => client.close())
   const keys: string[] = []
   const state = { apply: ({ key }: { key: string }) => keys.push(key), clear: () => {} }
-  const log = new CompactedLog({ client, topic: 'state', transactionalId: 'state', state })
+  const log = new StateTopic({ client, topic: 'state', transactionalId: 'state', state })
   await log.catchUp()
   await cluster.moveLeader('state')
   // Such a leader answers Fetch with an old end, and only ListOffsets with an error (KIP-207).

@@ -1,7 +1,7 @@
 import type { KafkaClient } from '../../../client/kafka-client.ts'
 import { OWN_TOPICS } from '../../../config/own-topics.ts'
 import type { Env, Timer } from '../../../env/env.ts'
-import { CompactedLog, type KeyAndValue } from '../../../services/state/compacted-log.ts'
+import { type KeyAndValue, StateTopic } from '../../../services/state/state-topic.ts'
 
 export const CLAIMS_TOPIC = OWN_TOPICS.kinesisClaims.name
 /** After this time, another call takes a subscription over. */
@@ -29,7 +29,7 @@ export interface Claimant {
 export class Claims {
   readonly #env: Env
   readonly #client: KafkaClient
-  readonly #log: CompactedLog
+  readonly #log: StateTopic
   /** Oldest first. */
   readonly #latest = new Map<string, Claim>()
   /** The subscriptions on this node, by key. */
@@ -41,7 +41,7 @@ export class Claims {
   constructor(env: Env, client: KafkaClient) {
     this.#env = env
     this.#client = client
-    this.#log = new CompactedLog({
+    this.#log = new StateTopic({
       client,
       topic: CLAIMS_TOPIC,
       transactionalId: CLAIMS_TOPIC,

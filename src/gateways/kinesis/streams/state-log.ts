@@ -1,11 +1,7 @@
 import type { KafkaClient } from '../../../client/kafka-client.ts'
 import type { Publisher } from '../../../client/publisher.ts'
 import { OWN_TOPICS } from '../../../config/own-topics.ts'
-import {
-  CompactedLog,
-  type Decision,
-  type KeyAndValue,
-} from '../../../services/state/compacted-log.ts'
+import { type Decision, type KeyAndValue, StateTopic } from '../../../services/state/state-topic.ts'
 import type { StoredStream } from './stream.ts'
 
 export const STATE_TOPIC = OWN_TOPICS.kinesis.name
@@ -24,7 +20,7 @@ const VERSION = 1
 export class StateLog {
   readonly #client: KafkaClient
   readonly #publisher: Publisher
-  readonly #log: CompactedLog
+  readonly #log: StateTopic
   readonly #streams = new Map<string, StoredStream>()
   readonly #writers = new Map<number, StoredWriter>()
   #readMs = -Infinity
@@ -33,7 +29,7 @@ export class StateLog {
   constructor(client: KafkaClient, publisher: Publisher) {
     this.#client = client.fork()
     this.#publisher = publisher
-    this.#log = new CompactedLog({
+    this.#log = new StateTopic({
       client: this.#client,
       topic: STATE_TOPIC,
       transactionalId: 'ottla-kinesis',
@@ -63,14 +59,15 @@ export class StateLog {
     this.#readMs = Math.max(this.#readMs, startMs)
   }
 
-  /** See `CompactedLog.change`. */
+  /** See `StateTopic.change`. */
   change<Result>(decide: () => Decision<Result>): Promise<Result> {
     return this.#log.change(decide)
   }
 
   /** Stores a record that depends on no other, without shutting out other nodes. */
   async append({ key, value }: KeyAndValue): Promise<void> {
-    const record = { key: Buffer.from(key), value: value === null ? null : Buffer.from(value) }
+    const bytes = { key: Buffer.from(key), value: value === null ? null : Buffer.from(value) }
+    const record = { partition: 0, ...bytes }
     const options = { mayCreate: () => false }
     const [outcome] = await this.#publisher.publish(STATE_TOPIC, [record], options)
     if (outcome instanceof Error) throw outcome

@@ -125,12 +125,7 @@ export class Group implements Table {
       const emptied = this.#emptied
       if (text !== before) {
         this.#written = text
-        const change = {
-          kind: Kind.group,
-          name: this.filter,
-          current: this.#stored,
-          isPatient: true,
-        }
+        const change = { kind: Kind.group, name: this.filter, isPatient: true }
         const offset = await log.replace({ expectedOffset, text, ...change }).catch(log.noted)
         if (offset === undefined) continue
       }

@@ -8,7 +8,6 @@ import type { Routes } from '../routing/routes.ts'
 import type { Writer, WriteTerms } from '../routing/writer.ts'
 import { type Message, Outcome, Refusal } from '../sessions.ts'
 import type { Retained } from './retained.ts'
-import { isPassing } from './state-log.ts'
 
 /** Gets nothing after a success, and a `Refusal` if the message is not stored and never will be. */
 export type Stored = (error: Error | undefined) => void
@@ -73,7 +72,7 @@ function asRefusal(error: Error): Error {
   if (!(error instanceof BrokerError)) return error
   const { code, message } = error
   if (isBacklogFull(error)) return new Refusal(Outcome.quotaExceeded, message)
-  if (isPassing(error)) return error
+  if (error.isRetriable) return error
   const isInvalid = code === ErrorCode.INVALID_RECORD
   return new Refusal(
     isInvalid ? Outcome.payloadFormatInvalid : Outcome.implementationSpecificError,

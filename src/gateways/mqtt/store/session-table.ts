@@ -1,7 +1,7 @@
 import { NO_RECORD } from '../../../records/expected-offset.ts'
 import { isShared } from '../routing/filters.ts'
 import { expiresAtMs, type Holder, type SessionRecord, willAtMs } from './session-record.ts'
-import { NOT_STORED, type StateLog, type Stored } from './state-log.ts'
+import type { StateLog, Stored } from './state-log.ts'
 import { decode, encode, Kind } from './topic.ts'
 
 /** A stored session, with what every node must know of it without parsing it again. */
@@ -51,8 +51,7 @@ export class SessionTable {
     isPatient: boolean,
   ): Promise<number | undefined> {
     const text = record && encode(record)
-    const current = () => this.rows.get(name) ?? NOT_STORED
-    return this.#log.replace({ kind: Kind.session, name, expectedOffset, text, current, isPatient })
+    return this.#log.replace({ kind: Kind.session, name, expectedOffset, text, isPatient })
   }
 
   #apply(name: string, offset: number, text: string | undefined): void {

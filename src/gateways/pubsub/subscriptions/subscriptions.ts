@@ -1,6 +1,6 @@
 import { getOrMake } from '../../../base/get-or-make.ts'
 import type { EndUser } from '../../../http/listener-security.ts'
-import type { KeyAndValue } from '../../../services/state/compacted-log.ts'
+import type { KeyAndValue } from '../../../services/state/state-topic.ts'
 import { masked } from '../checks.ts'
 import { identityOf } from '../directory.ts'
 import type { Gateway } from '../gateway.ts'

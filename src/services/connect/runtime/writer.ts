@@ -41,11 +41,12 @@ export class Writer {
     this.entries = entries
   }
 
-  /** Fences the earlier writers of this connector, and reads what they have committed. */
+  /** Fences the earlier writers of this connector, and reads their entries: see `readEntries`. */
   static async takeOver(
     client: KafkaClient,
     connector: string,
     codec: ProducerOptions['codec'] = 'none',
+    hasRun = false,
   ): Promise<Writer> {
     const options = {
       transactionalId: transactionalIdOf(connector),
@@ -58,7 +59,7 @@ export class Writer {
       fencing(client, options),
       ensureStateTopic(client, OFFSETS_TOPIC),
     ])
-    return new Writer(connector, producer, await readEntries(client, connector))
+    return new Writer(connector, producer, await readEntries(client, connector, hasRun))
   }
 
   commit(commit: Commit): Promise<void> {

@@ -14,7 +14,7 @@ import {
   checkLayout,
   encodeCheckpoint,
 } from './state/checkpoint.ts'
-import { StateTopic } from './state/state-topic.ts'
+import { QueryState } from './state/query-state.ts'
 import { alignWatermarks, NO_PROGRESS, slowest } from './windows/watermarks.ts'
 
 /** A batch takes some milliseconds however small it is, so records are collected for this long. */
@@ -36,7 +36,7 @@ export class Execution {
   readonly #writer: Writer | undefined
   readonly #options: RunOptions
   /** Undefined for a script that only prints, or reads no stream. It always begins anew. */
-  readonly #state: StateTopic | undefined
+  readonly #state: QueryState | undefined
   readonly #results: Results
   readonly #processor: Processor
   readonly #fetcher: Fetcher
@@ -58,7 +58,7 @@ export class Execution {
     this.#options = options
     const inserts = flow.plan.statements.some(({ sink }) => sink.topic !== undefined)
     this.#state =
-      inserts && flow.streams.length > 0 ? new StateTopic(client, options.name) : undefined
+      inserts && flow.streams.length > 0 ? new QueryState(client, options.name) : undefined
     this.#results = new Results(client, flow, writer, options.onRows)
     const idleTimes = flow.streams.map(({ table }) => Math.ceil(table.idleMs / 4) || MAX_WAIT_MS)
     this.#fetcher = new Fetcher(client, {
@@ -114,7 +114,7 @@ export class Execution {
   /** Resolves to false if it was stopped. */
   async #restore(): Promise<boolean> {
     const { streams, tables, windowed, layout, workspace } = this.#flow
-    const stored = await this.#state?.readCheckpoint()
+    const stored = await this.#state?.readCheckpoint(this.#flow)
     if (stored !== undefined) {
       checkLayout(stored.layout, layout)
       this.#results.counts = { ...stored.counts }

@@ -1,10 +1,10 @@
 import type { Timer } from '../../../../env/env.ts'
+import type { Cursor } from '../../../../services/state/follower.ts'
 import { type Access, Outcome } from '../../sessions.ts'
 import type { Outgoing } from '../devices/outbox.ts'
 import type { SessionState } from '../devices/session-state.ts'
 import { commandPrefixOf } from '../devices/topics.ts'
 import type { Hub } from '../hub.ts'
-import type { Cursor } from '../state/follower.ts'
 import { isBacklog, type Waiting } from './queues.ts'
 
 export interface Receiver {

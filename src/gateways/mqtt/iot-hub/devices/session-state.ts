@@ -1,6 +1,6 @@
+import type { Cursor } from '../../../../services/state/follower.ts'
 import { type OpenRequest, Outcome, Refusal } from '../../sessions.ts'
 import type { Hub } from '../hub.ts'
-import type { Cursor } from '../state/follower.ts'
 import type { DeviceSession } from '../state/stored.ts'
 import type { Identity } from './tokens.ts'
 

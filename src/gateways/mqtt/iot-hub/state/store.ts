@@ -1,14 +1,11 @@
 import type { KafkaClient } from '../../../../client/kafka-client.ts'
-import { KeyReader } from '../../../../client/keys.ts'
 import type { Publisher } from '../../../../client/publisher.ts'
 import type { ReceivedRecord } from '../../../../client/received-records.ts'
-import { ConflictError } from '../../../../client/refused-records.ts'
 import type { Logger } from '../../../../env/env.ts'
 import { pause } from '../../../../env/pause.ts'
-import { expectedOffsetHeader } from '../../../../records/expected-offset.ts'
+import { IndexedTopic } from '../../../../services/state/indexed-topic.ts'
 import { HubError } from '../hub-error.ts'
 import { DEVICES_TOPIC } from '../names.ts'
-import { Follower } from './follower.ts'
 import {
   type Device,
   type DeviceSession,
@@ -39,10 +36,8 @@ const MAX_ATTEMPTS = 50
  */
 export class Store {
   readonly #client: KafkaClient
-  readonly #publisher: Publisher
   readonly #listener: StoreListener
-  readonly #keys: KeyReader
-  readonly #follower: Follower
+  readonly #topic: IndexedTopic
   readonly #devices = new Map<string, Device>()
   readonly #sessions = new Map<string, DeviceSession>()
   /** The last change in progress, by key. */
@@ -51,11 +46,13 @@ export class Store {
 
   constructor(client: KafkaClient, publisher: Publisher, logger: Logger, listener: StoreListener) {
     this.#client = client
-    this.#publisher = publisher
     this.#listener = listener
-    this.#keys = new KeyReader(client)
-    this.#follower = new Follower(client, logger, {
-      topic: { name: DEVICES_TOPIC },
+    this.#topic = new IndexedTopic({
+      client,
+      publisher,
+      logger,
+      clock: client.world.clock,
+      topic: DEVICES_TOPIC,
       begin: () => this.#clear(),
       apply: (records) => {
         for (const record of records) this.#apply(record)
@@ -65,7 +62,7 @@ export class Store {
 
   /** Comes before any other call. Afterwards the memory has all changes made so far. */
   catchUp(): Promise<void> {
-    return this.#follower.catchUp()
+    return this.#topic.catchUp()
   }
 
   get deviceCount(): number {
@@ -89,7 +86,7 @@ export class Store {
 
   /** Asks the leader. */
   async read<Of extends Kind>(kind: Of, id: string): Promise<StoredValues[Of] | undefined> {
-    const { records } = await this.#latest(`${kind}/${id}`)
+    const { records } = await this.#topic.latest(Buffer.from(`${kind}/${id}`))
     return decoded(records[0]?.value)
   }
 
@@ -117,38 +114,26 @@ export class Store {
   }
 
   close(): void {
-    this.#follower.close()
+    this.#topic.close()
   }
 
-  #latest(key: string) {
-    return this.#keys.read(DEVICES_TOPIC, Buffer.from(key), { maxRecords: 1 })
-  }
-
-  async #change<Value extends object>(key: string, decide: Decide<Value>) {
+  async #change<Value extends object>(name: string, decide: Decide<Value>) {
     const { clock, random } = this.#client.world
+    const key = Buffer.from(name)
     for (let attempt = 1; attempt <= MAX_ATTEMPTS; attempt++) {
-      const { records, expectedOffset } = await this.#latest(key)
+      const { records, expectedOffset } = await this.#topic.latest(key)
       const current = decoded<Value>(records[0]?.value)
       const next = decide(current)
       if (next === undefined) return current
-      const record = {
-        key: Buffer.from(key),
+      const result = await this.#topic.replace({
+        key,
+        expectedOffset,
         value: next && encoded(next),
-        headers: [expectedOffsetHeader(expectedOffset)],
-      }
-      const [outcome] = await this.#publisher.publish(DEVICES_TOPIC, [record], {
-        mayCreate: () => false,
       })
-      if (outcome instanceof ConflictError) {
-        await pause(clock, random.below(4 * attempt))
-        continue
-      }
-      if (outcome === undefined || outcome instanceof Error) throw outcome
-      const offsets = { [outcome.partition]: outcome.offset + 1 }
-      await this.#follower.reach({ topicId: this.#follower.topicId, offsets })
-      return next ?? undefined
+      if (result !== 'conflict') return next ?? undefined
+      await pause(clock, random.below(4 * attempt))
     }
-    throw new HubError('ThrottlingException', `too many others are changing ${key}`)
+    throw new HubError('ThrottlingException', `too many others are changing ${name}`)
   }
 
   #apply({ key, value }: ReceivedRecord): void {

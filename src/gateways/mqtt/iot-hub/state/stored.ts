@@ -1,6 +1,6 @@
 /** The values in the topic of devices, as docs/reference/device-format.md has them. */
 import type { JsonObject } from '../../../../base/json/json.ts'
-import type { Cursor } from './follower.ts'
+import type { Cursor } from '../../../../services/state/follower.ts'
 
 /** Of stored values and of calls between nodes. A node ignores those of another. */
 export const FORMAT_VERSION = 1

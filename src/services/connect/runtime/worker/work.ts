@@ -52,7 +52,7 @@ async function runConnector(
   stopping.addEventListener('abort', () => clock.after(STOP_MS, () => ending.abort()))
   const codec = CODECS.find((each) => each === connector.config[COMPRESSION_KEY])
   const [writer, { clusterId }, plugin] = await Promise.all([
-    Writer.takeOver(client, name, codec),
+    Writer.takeOver(client, name, codec, task.counts.written > 0),
     client.withRetries(() => client.metadata([])),
     toolbox.load(connector.className),
   ])

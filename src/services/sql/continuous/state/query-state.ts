@@ -1,18 +1,15 @@
 import type { KafkaClient } from '../../../../client/kafka-client.ts'
-import { listOffsets, OffsetTime } from '../../../../client/offsets.ts'
 import type { RecordToSend } from '../../../../client/producer.ts'
 import type { ReceivedRecord } from '../../../../client/received-records.ts'
+import { MIB } from '../../../../config/keys/row.ts'
+import { type OffsetRange, rangeOf, readState } from '../../../state/read-state.ts'
 import { ensureStateTopic } from '../../../state/topics.ts'
 import { QueryError, resourcesOf } from '../contract.ts'
-import { Batch } from '../input/batch.ts'
-import { Feed } from '../input/feed.ts'
-import { untilEnd } from '../input/fetcher.ts'
+import type { Dataflow } from '../dataflow.ts'
 import { CHECKPOINT_KEY, type Checkpoint, decodeCheckpoint } from './checkpoint.ts'
 
-const MIB = 1024 * 1024
-
 /** The compacted topic with the checkpoint of a query, and with the rows that it stores. */
-export class StateTopic {
+export class QueryState {
   readonly #client: KafkaClient
   readonly #topic: string
   /** The offsets of the records with rows that are not replaced or deleted. */
@@ -23,18 +20,29 @@ export class StateTopic {
     this.#topic = resourcesOf(name).stateTopic
   }
 
-  /** Creates the topic if it is missing. Earlier runs must be fenced. */
-  async readCheckpoint(): Promise<Checkpoint | undefined> {
+  /**
+   * Creates the topic if it is missing. Earlier runs must be fenced. Rejects with `QueryError` if
+   * records were deleted that the query may need.
+   */
+  async readCheckpoint({ plan, windowed }: Dataflow): Promise<Checkpoint | undefined> {
     const [client, topic] = [this.#client, this.#topic]
     await ensureStateTopic(client, topic)
-    // The high watermark, since the markers of the last transaction may still be on their way.
-    const [end] = await listOffsets(client, [{ topic, partition: 0, time: OffsetTime.latest }])
+    // Up to the high watermark, since the markers of the last transaction may still be on their way.
+    const range = await rangeOf(client, topic)
     let latest: Buffer | null = null
-    for await (const { key, value, offset } of this.#records(0, end?.offset ?? 0)) {
+    for await (const { key, value, offset } of this.#records(range)) {
       const name = String(key)
       if (name === CHECKPOINT_KEY) latest = value
       else if (value === null) this.#live.delete(name)
       else this.#live.set(name, offset)
+    }
+    // A checkpoint does not tell which records have its rows.
+    const storesRows = windowed.some(({ windows }) => windows.some(({ stored }) => stored))
+    if (range.start > 0 && (latest === null || storesRows) && plan.settings.failsOnDataLoss) {
+      const reason = `the records of ${topic} before offset ${range.start} were deleted`
+      const loss = latest === null ? 'its checkpoint' : 'rows of its open windows'
+      const advice = "SET 'ottla.fail-on-data-loss' = 'false' to go on, or reset the query"
+      throw new QueryError(`${reason}, so the query may have lost ${loss}. ${advice}`)
     }
     return latest === null ? undefined : decodeCheckpoint(latest, topic)
   }
@@ -42,7 +50,7 @@ export class StateTopic {
   /** Yields the other records that `readCheckpoint` has found. */
   async *liveRecords(): AsyncGenerator<{ key: string; value: Buffer }> {
     const offsets = [...this.#live.values()].sort((left, right) => left - right)
-    const records = this.#records(offsets[0] ?? 0, (offsets.at(-1) ?? -1) + 1)
+    const records = this.#records({ start: offsets[0] ?? 0, end: (offsets.at(-1) ?? -1) + 1 })
     for await (const { key, value, offset } of records) {
       if (value !== null && this.#live.get(String(key)) === offset)
         yield { key: String(key), value }
@@ -54,14 +62,7 @@ export class StateTopic {
     return { topic: this.#topic, partition: 0, key: Buffer.from(key), value }
   }
 
-  async *#records(offset: number, endOffset: number): AsyncGenerator<ReceivedRecord> {
-    const feeds = [new Feed({ topic: this.#topic, partition: 0 }, offset, endOffset)]
-    for await (const _ of untilEnd(this.#client, feeds, { maxBytes: 4 * MIB })) {
-      const { records, problems } = new Batch(feeds, 4 * MIB, true)
-      const [problem] = problems.values()
-      if (problem)
-        throw new QueryError(`a record of the state in ${this.#topic} is lost: ${problem}`)
-      yield* records
-    }
+  async *#records(range: OffsetRange): AsyncGenerator<ReceivedRecord> {
+    for await (const records of readState(this.#client, this.#topic, range, 4 * MIB)) yield* records
   }
 }

@@ -1,9 +1,8 @@
 import { ErrorCode } from '#protocol'
-import { accepted, BrokerError, errorOfLeader } from '../../client/broker-error.ts'
-import { fetchToEnd } from '../../client/cleaned-tails.ts'
+import { BrokerError, errorOfLeader } from '../../client/broker-error.ts'
 import type { KafkaClient } from '../../client/kafka-client.ts'
+import { connectToLeader } from '../../client/leaders.ts'
 import { OffsetTime } from '../../client/offsets.ts'
-import { recordsFrom } from '../../client/received-records.ts'
 import type { Position } from '../../client/topic-partition.ts'
 import {
   TransactionAbortableError,
@@ -11,9 +10,10 @@ import {
 } from '../../client/transactional-producer.ts'
 import { pause } from '../../env/pause.ts'
 import { TimeBudget } from '../../env/time-budget.ts'
-import { ensureStateTopic } from './topics.ts'
+import { readState } from './read-state.ts'
+import { ensureStateTopic, findTopic } from './topics.ts'
 
-export interface CompactedLogOptions {
+export interface StateTopicOptions {
   readonly client: KafkaClient
   readonly topic: string
   /** The same for all who write to the topic. */
@@ -58,27 +58,25 @@ const MAX_LOOKS = 20
 const LOOK_PAUSE_MS = 25
 /** A marker takes one sync, which is far less than the client pauses before a retry. */
 const MARKER_PAUSES_MS = [0, 2, 4, 8]
-/** The records of one response are applied in one turn of the event loop. */
-const PARTITION_MAX_BYTES = 256 * 1024
 
 /**
  * A compacted topic with the state of a service. Any number of nodes may use it at the same
  * time: each change is a transaction with the same transactional id, so whoever writes next shuts
  * out the others (KIP-98). They then read what was written, and decide again.
  */
-export class CompactedLog {
-  readonly #options: CompactedLogOptions
+export class StateTopic {
+  readonly #options: StateTopicOptions
   #nextOffset = 0
   #topicId: string | undefined
-  /** The last leader epoch whose leader was seen to know the end of the log. */
-  #settledEpoch: number | undefined
+  /** How often the state was cleared. */
+  #starts = 0
   #writer: TransactionalProducer | undefined
   #catchingUp: Promise<void> | undefined
   /** The next reader's turn: it must see all records that were stored before it asked. */
   #next: Promise<void> | undefined
   #changing: Promise<unknown> = Promise.resolve()
 
-  constructor(options: CompactedLogOptions) {
+  constructor(options: StateTopicOptions) {
     this.#options = options
   }
 
@@ -211,81 +209,70 @@ export class CompactedLog {
    * committed.
    */
   async #read(): Promise<void> {
-    let endOffset: number
-    do {
-      endOffset = await this.#options.client.withRetries(() => this.#fetch())
-    } while (this.#nextOffset < endOffset)
+    const { client } = this.#options
+    for (let isDone = false; !isDone; ) {
+      isDone = await client.withRetries(() =>
+        this.#tryToRead().catch((error: unknown) => {
+          if (!(error instanceof BrokerError)) throw error
+          // If the topic was deleted meanwhile, the next attempt finds that out.
+          if (error.code === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION) throw errorOfLeader(error.code)
+          if (error.code !== ErrorCode.OFFSET_OUT_OF_RANGE) throw error
+          // What was read may have been deleted or truncated since, and other nodes would not have it.
+          this.#startAgain()
+          return false
+        }),
+      )
+    }
   }
 
-  /** Applies the next records, and returns the last stable offset; infinity if it is unknown. */
-  async #fetch(): Promise<number> {
+  /** Resolves to false if `forget` was called meanwhile. */
+  async #tryToRead(): Promise<boolean> {
     const { client, topic, state } = this.#options
     const leader = await this.#leader()
-    if (leader === undefined) return 0
-    const partition = {
-      partition: 0,
-      fetchOffset: this.#nextOffset,
-      partitionMaxBytes: PARTITION_MAX_BYTES,
+    if (leader === undefined) return true
+    const starts = this.#starts
+    // Until its followers have fetched, a new leader answers Fetch with an end that may lie before
+    // committed records. Only ListOffsets refuses meanwhile (KIP-207).
+    const end = await this.#offsetAt(leader, OffsetTime.latest)
+    const isFirst = this.#nextOffset === 0 && end > 0
+    const start = isFirst ? await this.#offsetAt(leader, OffsetTime.earliest) : this.#nextOffset
+    for await (const records of readState(client, topic, { start, end })) {
+      if (starts !== this.#starts) break
+      for (const { key, value, offset } of records) {
+        state.apply({ key: key?.toString() ?? '', value: value?.toString() ?? null })
+        this.#nextOffset = offset + 1
+      }
     }
-    const { errorCode, responses } = await fetchToEnd(await client.broker(leader), {
-      maxWaitMs: 0,
-      minBytes: 0,
-      maxBytes: PARTITION_MAX_BYTES,
-      isolationLevel: 1,
-      topics: [{ topic, partitions: [partition] }],
-      forgottenTopicsData: [],
-    })
-    if (errorCode !== ErrorCode.NONE) throw errorOfLeader(errorCode)
-    const fetched = responses[0]?.partitions[0]
-    if (fetched === undefined) throw new BrokerError(ErrorCode.NOT_LEADER_OR_FOLLOWER)
-    if (fetched.errorCode === ErrorCode.OFFSET_OUT_OF_RANGE) {
-      // What was read may have been deleted or truncated since, and other nodes would not have it.
-      const startOffset = await this.#offsetAt(leader, OffsetTime.earliest)
-      this.#startAgain()
-      this.#nextOffset = startOffset
-      return Number.POSITIVE_INFINITY
-    }
-    if (fetched.errorCode !== ErrorCode.NONE) throw errorOfLeader(fetched.errorCode)
-    const { records, nextOffset } = recordsFrom(topic, fetched, this.#nextOffset)
-    for (const { key, value } of records) {
-      state.apply({ key: key?.toString() ?? '', value: value?.toString() ?? null })
-    }
-    this.#nextOffset = nextOffset
-    return fetched.lastStableOffset
+    if (starts !== this.#starts) return false
+    this.#nextOffset = Math.max(start, end)
+    return true
   }
 
   /** Undefined if there is no topic yet. Forgets what a deleted topic contained. */
   async #leader(): Promise<number | undefined> {
     const { client, topic } = this.#options
-    const { topics } = await client.metadata([topic])
-    const [found] = topics
-    const exists = found !== undefined && found.errorCode !== ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
-    if (exists) accepted(found)
-    const topicId = exists ? found.topicId : undefined
-    if (topicId !== this.#topicId) {
+    const found = await findTopic(client, topic)
+    if (found?.topicId !== this.#topicId) {
       if (this.#nextOffset > 0) this.#options.onLoss?.()
-      this.#topicId = topicId
+      this.#topicId = found?.topicId
       this.#startAgain()
-      if (exists) this.#options.onOpen?.()
+      if (found !== undefined) this.#options.onOpen?.()
     }
-    if (!exists) return undefined
-    const { leaderId = -1, leaderEpoch, replicaNodes = [] } = found.partitions[0] ?? {}
+    if (found === undefined) return undefined
+    const [leaderId = -1] = found.leaders
     if (leaderId < 0)
       throw new BrokerError(ErrorCode.LEADER_NOT_AVAILABLE, `${topic} has no leader`)
-    if (replicaNodes.length > 1 && leaderEpoch !== this.#settledEpoch) {
-      // Until its followers have fetched, a new leader answers Fetch with an end that may lie
-      // before committed records. Only ListOffsets refuses meanwhile (KIP-207).
-      await this.#offsetAt(leaderId, OffsetTime.latest)
-      this.#settledEpoch = leaderEpoch
-    }
     return leaderId
   }
 
   async #offsetAt(leaderId: number, timestamp: number): Promise<number> {
     const { client, topic } = this.#options
     const partitions = [{ partitionIndex: 0, timestamp }]
-    const request = { replicaId: -1, topics: [{ name: topic, partitions }] }
-    const { topics } = await client.sendToBroker(leaderId, 'ListOffsets', request)
+    const request = { replicaId: -1, isolationLevel: 1, topics: [{ name: topic, partitions }] }
+    const { topics } = await (await connectToLeader(client, leaderId)).request(
+      'ListOffsets',
+      request,
+    )
     const found = topics[0]?.partitions[0]
     if (found?.errorCode === ErrorCode.NONE) return found.offset
     throw errorOfLeader(found?.errorCode ?? ErrorCode.NOT_LEADER_OR_FOLLOWER)
@@ -293,7 +280,7 @@ export class CompactedLog {
 
   #startAgain(): void {
     this.#nextOffset = 0
-    this.#settledEpoch = undefined
+    this.#starts++
     this.#writer = undefined
     this.#options.state.clear()
   }
