@@ -309,7 +309,7 @@ it('without the schemas, neither an export nor a redrive chooses other records',
     client.close()
     await own.close()
   })
-  const typed = { key: null, value: Buffer.of(0, 0, 0, 0, 1, 2) }
+  const typed = { key: Buffer.from('key'), value: Buffer.of(0, 0, 0, 0, 1, 2) }
   for (const topic of ['_schemas', 'dlq']) await new Publisher(client).publish(topic, [typed])
   own.faults.add({ api: 'Fetch', topic: '_schemas', action: { error: 'UNKNOWN_SERVER_ERROR' } })
   const visitor = visitorOf(`${own.consoleUrl}`)
