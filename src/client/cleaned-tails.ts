@@ -22,14 +22,6 @@ const BUSY_RESPONSES_PER_CHECK = 16
 
 const busyResponses = new WeakMap<BrokerConnection, number>()
 
-/** Sends a Fetch request that names its topics. */
-export async function fetchToEnd(
-  connection: BrokerConnection,
-  request: FetchRequestDraft,
-): Promise<FetchResponse> {
-  return withCleanedTails(connection, request, await connection.request('Fetch', request))
-}
-
 /**
  * Returns the response with an empty batch for each cleaned tail, such as other cleaners leave
  * there, which takes any reader to the end. Request and response must name their topics.

@@ -4,9 +4,9 @@ import { importsOf, sourcesBelow } from './sources.ts'
 
 /**
  * The layers of the modules in a folder, from the top. A module imports only from lower layers.
- * `.` stands for the files of the folder itself.
+ * `.` stands for those files of the folder itself that are not named.
  */
-const layersIn = {
+const layersIn: Record<string, string[][]> = {
   src: [
     ['cli'],
     ['embed'],
@@ -74,7 +74,8 @@ function offences(isOffence: (from: string, to: string) => boolean): string[] {
 function moduleOf(path: string, folder: string): string | undefined {
   if (!path.startsWith(`${folder}/`)) return undefined
   const parts = path.slice(folder.length + 1).split('/')
-  return parts.length === 1 ? '.' : parts[0]
+  const isNamed = layersIn[folder]?.flat().includes(parts[0]!)
+  return parts.length === 1 && !isNamed ? '.' : parts[0]
 }
 
 describe('layers', () => {

@@ -4,7 +4,7 @@ import { sourcesBelow, withoutComments } from './sources.ts'
 it('only the client and the mirror build Fetch requests outside the broker', () => {
   const builders = sourcesBelow('src')
     .filter(({ path }) => !path.startsWith('src/broker/'))
-    .filter(({ text }) => /'Fetch',\s*[\w{]|\bfetchToEnd\(/.test(withoutComments(text)))
+    .filter(({ text }) => /'Fetch',\s*[\w{]/.test(withoutComments(text)))
     .map(({ path }) => path)
   expect(builders.sort()).toEqual([
     // Proves that a tail has no batch, for both fetchers.
@@ -12,7 +12,5 @@ it('only the client and the mirror build Fetch requests outside the broker', () 
     'src/client/fetcher.ts',
     // It needs sessions and leader epochs.
     'src/mirror/fetcher.ts',
-    'src/services/connect/runtime/read-entries.ts',
-    'src/services/state/compacted-log.ts',
   ])
 })

@@ -2,7 +2,7 @@ import { ErrorCode } from '#protocol'
 import { BrokerError, errorOfLeader } from '../../client/broker-error.ts'
 import type { KafkaClient } from '../../client/kafka-client.ts'
 import { connectToLeader } from '../../client/leaders.ts'
-import { OffsetTime } from '../../client/offsets.ts'
+import { OffsetTime, offsetsOfLeader } from '../../client/offsets.ts'
 import type { Position } from '../../client/topic-partition.ts'
 import {
   TransactionAbortableError,
@@ -265,17 +265,13 @@ export class StateTopic {
     return leaderId
   }
 
-  async #offsetAt(leaderId: number, timestamp: number): Promise<number> {
+  async #offsetAt(leaderId: number, time: number): Promise<number> {
     const { client, topic } = this.#options
-    const partitions = [{ partitionIndex: 0, timestamp }]
-    const request = { replicaId: -1, isolationLevel: 1, topics: [{ name: topic, partitions }] }
-    const { topics } = await (await connectToLeader(client, leaderId)).request(
-      'ListOffsets',
-      request,
-    )
-    const found = topics[0]?.partitions[0]
-    if (found?.errorCode === ErrorCode.NONE) return found.offset
-    throw errorOfLeader(found?.errorCode ?? ErrorCode.NOT_LEADER_OR_FOLLOWER)
+    const leader = await connectToLeader(client, leaderId)
+    const asked = [{ topic, partition: 0, time }]
+    const [found] = (await offsetsOfLeader(leader, asked, 'read_committed')).values()
+    if (found === undefined) throw errorOfLeader(ErrorCode.NOT_LEADER_OR_FOLLOWER)
+    return found.offset
   }
 
   #startAgain(): void {
