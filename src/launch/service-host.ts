@@ -3,8 +3,8 @@
 import { errorText } from '../base/error-text.ts'
 import { KafkaClient, type KafkaClientOptions } from '../client/kafka-client.ts'
 import { ConfigError } from '../config/config-error.ts'
-import { NetworkError } from '../env/env.ts'
-import { startWorker } from '../env/node/worker-process.ts'
+import { NetworkError, type StartWorker } from '../env/env.ts'
+import { startWorker as startProcess } from '../env/node/worker-process.ts'
 import type {
   LocalCall,
   Metric,
@@ -43,20 +43,22 @@ export interface RunningServices {
 /** What differs in the contexts of services, with the options for clients in place of `client`. */
 type Surroundings = Omit<ServiceContext, 'client' | 'startWorker'> & {
   readonly clients: KafkaClientOptions
+  readonly startWorker?: StartWorker | undefined
 }
 
 /** Rejects with `ConfigError`. */
 export async function startBesideBroker(
   names: readonly Service['name'][],
   node: LocalNode &
+    Pick<Surroundings, 'startWorker'> &
     Required<Pick<ServiceContext, 'security' | 'userOf' | 'whyNotReady' | 'topicVersion'>>,
 ): Promise<RunningServices> {
-  const { env, config, security, userOf, whyNotReady, topicVersion } = node
+  const { env, config, security, userOf, whyNotReady, topicVersion, startWorker } = node
   const review = new StateReview(new KafkaClient(await nodeClientOptions(node)), config, env.logger)
   const running = await startAll(names, async (service) => {
     const clients = await nodeClientOptions(node, service)
     const surroundings = { env, config, security, userOf, whyNotReady, topicVersion, clients }
-    return startOne(service, surroundings).catch((error: unknown) => {
+    return startOne(service, { ...surroundings, startWorker }).catch((error: unknown) => {
       if (!(error instanceof NetworkError)) throw error
       const key = service.portKey
       const reason = `cannot be used: ${errorText(error)}`
@@ -134,7 +136,7 @@ async function startAll(
 
 async function startOne(
   { name, load }: ServiceRow,
-  { clients: options, ...context }: Surroundings,
+  { clients: options, startWorker = startProcess, ...context }: Surroundings,
 ): Promise<RunningService> {
   if (load === undefined) throw new RangeError(`${name} is served by the broker`)
   const clients: KafkaClient[] = []

@@ -5,7 +5,7 @@ import { ConfigError } from '../config/config-error.ts'
 import { EVENT_HUBS } from '../config/event-hubs.ts'
 import { hasRole } from '../config/node-roles.ts'
 import { isOpenToOthers } from '../config/open-listener.ts'
-import type { Clock, Env } from '../env/env.ts'
+import type { Clock, Env, StartWorker } from '../env/env.ts'
 import { listenerForUsers } from '../services/user-listener.ts'
 import type { RunningServices } from './service-host.ts'
 import { enabledServices, type Service } from './table.ts'
@@ -19,6 +19,8 @@ export interface NodeOfServices {
   readonly connectionClock?: Clock | undefined
   /** A function, because a test may replace the broker while its services go on. */
   readonly broker: () => Broker
+  /** Default: a child process. */
+  readonly startWorker?: StartWorker | undefined
 }
 
 const NONE: RunningServices = {
@@ -60,7 +62,7 @@ export function requireSecuredGateways(config: BrokerConfig): void {
 
 async function startLoaded(
   services: readonly Service[],
-  { env, config, connectionClock: clock = env.clock, broker }: NodeOfServices,
+  { env, config, connectionClock: clock = env.clock, broker, startWorker }: NodeOfServices,
 ): Promise<RunningServices> {
   const { BrokerSecurity } = await import('./broker-security.ts')
   const { startBesideBroker } = await import('./service-host.ts')
@@ -70,6 +72,7 @@ async function startLoaded(
     services.map(({ name }) => name),
     {
       env,
+      startWorker,
       whyNotReady: () => broker().whyNotReady(),
       topicVersion: (name) => broker().context.metadata.current.topicsByName.get(name),
       config,

@@ -1,0 +1,183 @@
+import { isUtf8 } from 'node:buffer'
+import { errorText } from '../../base/error-text.ts'
+import { InvalidSchema, type JsonForm, type ParsedSchema } from './formats/format.ts'
+import { protoTokens } from './formats/proto-text.ts'
+import { incompatibilities } from './levels.ts'
+import { SchemaParser } from './parse-schema.ts'
+import { hashOf } from './schema.ts'
+import type {
+  Description,
+  FromWorker,
+  Job,
+  JobInput,
+  JobKind,
+  JobResult,
+  ValueToEncode,
+} from './schema-jobs.ts'
+import type { SchemaSource } from './schema-source.ts'
+import { checkRecords } from './validation/check-records.ts'
+
+// Results are copied to the parent, whose memory has no such limit as that of this one.
+const MAX_PROBLEMS = 100
+const MAX_MESSAGE_CHARACTERS = 2_000
+const MAX_TEXT_CHARACTERS = 16 * 1024 * 1024
+/** The JSON of a record may be this long, and longer for each of its bytes. */
+const JSON_CHARACTERS = 256 * 1024
+const JSON_CHARACTERS_PER_BYTE = 200
+/** The data of a value may be this large, and larger for each character of its JSON. */
+const DATA_BYTES = 256 * 1024
+const DATA_BYTES_PER_CHARACTER = 16
+/** With this much JSON or data, the rest of the records is left for another job. */
+const ENOUGH_CHARACTERS = 4 * 1024 * 1024
+
+const parser = new SchemaParser()
+
+/** Does the work of a worker. Its cost is the job's, so a node never calls it. */
+export function answerTo(job: Job): FromWorker {
+  try {
+    return { kind: 'done', result: resultOf(job) }
+  } catch (error) {
+    if (error instanceof InvalidSchema) return { kind: 'invalid', message: cut(error.message) }
+    // The stack, or the length of a string or a collection.
+    if (error instanceof RangeError) {
+      return { kind: 'invalid', message: `it is too large or nested too deeply (${error.message})` }
+    }
+    return { kind: 'failed', message: cut(error instanceof Error ? `${error.stack}` : `${error}`) }
+  }
+}
+
+function resultOf(job: Job): JobResult<JobKind> {
+  switch (job.kind) {
+    case 'describe':
+      return described(job)
+    case 'compare': {
+      const [next, earlier] = [parser.parse(job.source, true), parser.parse(job.earlier, true)]
+      const problems = incompatibilities(next, earlier, job.level)
+      const more = problems.length - MAX_PROBLEMS
+      return [...problems.slice(0, MAX_PROBLEMS).map(cut), ...(more > 0 ? [`${more} more`] : [])]
+    }
+    case 'convert': {
+      const parsed = parser.parse(job.source, true)
+      return bounded((job.isSerialized ? parsed.serialized : parsed.readable) ?? parsed.text)
+    }
+    case 'decode':
+      return decoded(job)
+    case 'encode':
+      return encoded(job)
+    case 'misfits':
+      return misfits(job)
+    case 'recordTypes': {
+      const types = parser.parse(job.source, true).recordTypes()
+      bounded(types.map(({ name }) => name).join())
+      return types
+    }
+    case 'check':
+      return checkRecords(job, parser)
+  }
+}
+
+function described({ source, isNormalizing }: JobInput<'describe'>): Description {
+  const { parsed, flaw } = checked(source)
+  const { text, normalized = text } = parsed
+  // Comments do not distinguish Protobuf schemas.
+  const hash = (each: string) =>
+    hashOf(source.schemaType === 'PROTOBUF' ? protoTokens(each, source.references) : each)
+  return {
+    text: bounded(isNormalizing ? normalized : text),
+    fingerprints: { text: hash(isNormalizing ? normalized : text), normalized: hash(normalized) },
+    flaw: flaw === undefined ? undefined : cut(flaw),
+  }
+}
+
+function checked(source: SchemaSource): { parsed: ParsedSchema; flaw: string | undefined } {
+  try {
+    const parsed = parser.parse(source, false)
+    const { missing } = parsed
+    return { parsed, flaw: missing && `${JSON.stringify(missing)} leads nowhere` }
+  } catch (error) {
+    if (!(error instanceof InvalidSchema)) throw error
+    return { parsed: parser.parse(source, true), flaw: error.message }
+  }
+}
+
+function decoded({ source, data, lengths, form }: JobInput<'decode'>): JobResult<'decode'> {
+  const schema = parser.parse(source, true)
+  const texts: (string | undefined)[] = []
+  let [at, characters] = [data.byteOffset, 0]
+  for (const length of lengths) {
+    const json = jsonOf(schema, Buffer.from(data.buffer, at, length), form)
+    texts.push(json)
+    at += length
+    characters += json?.length ?? 0
+    if (characters > ENOUGH_CHARACTERS) break
+  }
+  return texts
+}
+
+function jsonOf(schema: ParsedSchema, bytes: Buffer, form?: JsonForm): string | undefined {
+  try {
+    const json = schema.toJson(bytes, form)
+    // It is embedded in a response as it is, and a record of JSON Schema may be any text.
+    if (form === 'standard') JSON.parse(json)
+    const allowed = JSON_CHARACTERS + JSON_CHARACTERS_PER_BYTE * bytes.length
+    return json.length > Math.min(allowed, MAX_TEXT_CHARACTERS) ? undefined : json
+  } catch {
+    // Any bytes may begin like the wire format.
+    return undefined
+  }
+}
+
+function encoded({ source, values, form }: JobInput<'encode'>): JobResult<'encode'> {
+  const schema = parser.parse(source, true)
+  const results: (Uint8Array | string)[] = []
+  let size = 0
+  for (const value of values) {
+    const result = dataOf(schema, value, form)
+    results.push(result)
+    size += result.length
+    if (size > ENOUGH_CHARACTERS) break
+  }
+  return results
+}
+
+function dataOf(
+  schema: ParsedSchema,
+  { json, messageName }: ValueToEncode,
+  form?: JsonForm,
+): Buffer | string {
+  try {
+    const data = schema.fromJson?.(json, messageName, form)
+    if (data === undefined) return 'schemas of this type cannot encode'
+    const allowed = DATA_BYTES + DATA_BYTES_PER_CHARACTER * json.length
+    return data.length > allowed ? `encoded, the value has more than ${allowed} bytes` : data
+  } catch (error) {
+    return cut(errorText(error))
+  }
+}
+
+function misfits({ source, data, lengths, isJson }: JobInput<'misfits'>): JobResult<'misfits'> {
+  const schema = parser.parse(source, true)
+  // No message indexes stand for the first message.
+  const indexes = Buffer.alloc(source.schemaType === 'PROTOBUF' ? 1 : 0)
+  let at = data.byteOffset
+  return lengths.map((length) => {
+    const bytes = Buffer.from(data.buffer, at, length)
+    at += length
+    if (!isJson) return schema.misfitOf(Buffer.concat([indexes, bytes]), { steps: 0 })?.message
+    if (!isUtf8(bytes)) return 'it is not UTF-8'
+    const result = dataOf(schema, { json: bytes.toString(), messageName: undefined }, 'standard')
+    return typeof result === 'string' ? result : undefined
+  })
+}
+
+function bounded(text: string): string {
+  if (text.length <= MAX_TEXT_CHARACTERS) return text
+  throw new InvalidSchema(`written out, it has more than ${MAX_TEXT_CHARACTERS} characters`)
+}
+
+function cut(message: string): string {
+  if (message.length <= MAX_MESSAGE_CHARACTERS) return message
+  // The place comes first and the cause last.
+  const half = MAX_MESSAGE_CHARACTERS / 2
+  return `${message.slice(0, half)}…${message.slice(-half)}`
+}
