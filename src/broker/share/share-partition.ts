@@ -74,6 +74,7 @@ export class SharePartition {
   #records: InFlight | undefined
   #loading: Promise<InFlight> | undefined
   #failure: KafkaError | undefined
+  #firstRefusal: ErrorCode = ErrorCode.NONE
 
   constructor(options: SharePartitionOptions) {
     this.key = options.key
@@ -104,8 +105,13 @@ export class SharePartition {
     return this.#failure !== undefined || this.#refusal !== ErrorCode.NONE
   }
 
+  /**
+   * A leader that is cut off refuses for a while, and may then go on in the same epoch. This object
+   * cannot, since it has given up its timers and dead letters meanwhile.
+   */
   get #refusal(): ErrorCode {
-    return this.#options.source.refusal(this.#leaderEpoch)
+    this.#firstRefusal ||= this.#options.source.refusal(this.#leaderEpoch)
+    return this.#firstRefusal
   }
 
   /**
@@ -437,7 +443,10 @@ export class SharePartition {
   #expiryAlarm(clock: Clock, ofLeases: boolean): Alarm {
     const expire = (nowMs: number) => {
       const records = this.#records!
-      if (this.isClosed) return Number.POSITIVE_INFINITY
+      if (this.isClosed) {
+        this.wakeNext()
+        return Number.POSITIVE_INFINITY
+      }
       if (records.expire(nowMs, ofLeases)) {
         this.#writer.changed()
         this.#afterChange(records)

@@ -60,7 +60,7 @@ function partitionWith(parts: {
     },
     watchers: new Set<() => void>(),
     consumedBytes: 0,
-    refusal: () => ErrorCode.NONE,
+    refusal: (): ErrorCode => ErrorCode.NONE,
     readableUpTo: parts.highWatermark,
   }
   const state = {
@@ -182,6 +182,17 @@ it('releases records in time after the lock duration was lowered', async () => {
   await take('b', 3, 1_000)
   await clock.advance(1_000)
   expect((await take('c')).acquired).toMatchObject([{ firstOffset: 7, lastOffset: 9 }])
+})
+
+it('is replaced if a lock has ended while its broker was not sure to lead', async () => {
+  const { partition, clock, source, take } = partitionWith({ highWatermark: () => 10, batch })
+  await take()
+  let woken = 0
+  partition.whenMore(() => woken++)
+  source.refusal = () => ErrorCode.NOT_LEADER_OR_FOLLOWER
+  await clock.advance(30_000)
+  source.refusal = () => ErrorCode.NONE
+  expect({ isClosed: partition.isClosed, woken }).toEqual({ isClosed: true, woken: 1 })
 })
 
 it('writes nothing more once another object has replaced it', async () => {
