@@ -9,6 +9,7 @@ import { defaultExclude, defineConfig } from 'vitest/config'
  */
 const SLOW = [
   'test/sim/{breakages,cluster,enumeration,metadata-damage,quorum,simulate}.test.ts',
+  'test/sim/services/simulate.test.ts',
   'test/cluster/*.test.ts',
   'test/slow/**/*.test.ts',
   'test/docs/{examples,getting-started}.test.ts',

@@ -48,6 +48,8 @@ export class SimBroker {
   pace = NORMAL_PACE
   /** Number of times the process exited by itself. */
   exits = 0
+  /** Called whenever the process has started. */
+  onUp: (broker: Broker, config: BrokerConfig) => void = () => undefined
   /** Called whenever the process ends unplanned. */
   onEnd: (kind: CrashKind) => void = () => undefined
   readonly #options: SimBrokerOptions
@@ -128,6 +130,7 @@ export class SimBroker {
         if (life !== this.#life) return
         this.#broker = broker
         world.note(`${name} is up`)
+        this.onUp(broker, config)
         void broker.failed.then((error) => this.#exit(life, error))
       },
       (error: unknown) => this.#exit(life, error),

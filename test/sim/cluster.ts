@@ -3,7 +3,7 @@ import type { ClusterImage, PartitionImage } from '../../src/broker/metadata/ima
 import type { ClusterPlan } from '../../src/config/cluster-nodes.ts'
 import { clusterSettings } from '../../src/config/cluster-nodes.ts'
 import { OFFSETS_TOPIC, TRANSACTIONS_TOPIC } from '../../src/config/internal-topics.ts'
-import { type Settings, SimBroker, type SimBrokerOptions } from './broker.ts'
+import { type CrashKind, type Settings, SimBroker, type SimBrokerOptions } from './broker.ts'
 import type { Address, Partition, Wanted } from './client.ts'
 import type { SimInternet } from './network.ts'
 import type { SeededRandom } from './seeded-random.ts'
@@ -18,9 +18,11 @@ const plan: ClusterPlan = {
   nodes: IDS.map((id) => ({ id, host: HOST, port: 9092 + id, controllerPort: 9192 + id })),
 }
 
-/** Three brokers, and the routing of client requests to them. */
+/** Three brokers, and the routing of client requests to them, and faults of their machines. */
 export class SimCluster {
   readonly brokers: readonly SimBroker[]
+  readonly #world: World
+  readonly #internet: SimInternet
   readonly #random: SeededRandom
   /**
    * The newest leader to which each producer has sent records, by producer, topic id and partition.
@@ -30,18 +32,21 @@ export class SimCluster {
   constructor(
     world: World,
     internet: SimInternet,
-    settings: Settings,
+    settings: Settings | ((nodeId: number) => Settings),
     storeFor?: SimBrokerOptions['storeFor'],
   ) {
+    this.#world = world
+    this.#internet = internet
     this.#random = world.random.fork()
     this.brokers = plan.nodes.map((node) => {
       const ofCluster = clusterSettings(plan, node).map(({ key, value }) => [key, value])
+      const own = typeof settings === 'function' ? settings(node.id) : settings
       return new SimBroker({
         world,
         internet,
         name: `node ${node.id}`,
         address: node,
-        settings: { ...Object.fromEntries(ofCluster), ...settings },
+        settings: { ...Object.fromEntries(ofCluster), ...own },
         dataDirs: LOG_DIRECTORIES,
         storeFor,
       })
@@ -106,6 +111,56 @@ export class SimCluster {
         .filter((file) => file.includes(`/${topic}-${index}/`) && file.endsWith('.log'))
       return Buffer.concat(segments.sort().flatMap((file) => disk.readWhole(file) ?? []))
     })
+  }
+
+  /**
+   * Suspends processes. When they continue, either overdue timers or received data may come first.
+   */
+  async suspend(
+    victims: readonly SimBroker[],
+    durationMs: number,
+    timersFirst: boolean,
+  ): Promise<void> {
+    for (const { name } of victims) {
+      this.#world.suspend(name)
+      this.#internet.blockAllTo(name)
+    }
+    await this.#world.sleep(durationMs)
+    for (const { name } of victims) this.#world.continue(name)
+    if (timersFirst) await this.#world.sleep(0)
+    this.#internet.unblock()
+  }
+
+  async separate(
+    victims: readonly SimBroker[],
+    blow: 'deaf' | 'mute' | 'cut off',
+    durationMs: number,
+  ): Promise<void> {
+    for (const { name } of victims) {
+      for (const { name: other } of this.brokers) {
+        if (other === name) continue
+        if (blow !== 'mute') this.#internet.block(other, name)
+        if (blow !== 'deaf') this.#internet.block(name, other)
+      }
+    }
+    await this.#world.sleep(durationMs)
+    this.#internet.unblock()
+  }
+
+  async crash(
+    victims: readonly SimBroker[],
+    kind: CrashKind,
+    downMs: number,
+    meanwhile: (broker: SimBroker) => void = () => undefined,
+  ): Promise<void> {
+    const { random } = this.#world
+    const lateMs = random.oneIn(2) ? random.below(2 * downMs) : 0
+    for (const broker of victims) {
+      broker.crash(kind, lateMs)
+      meanwhile(broker)
+    }
+    await this.#world.sleep(downMs)
+    for (const broker of victims) broker.start()
   }
 
   #newestImage(): ClusterImage | undefined {

@@ -85,7 +85,10 @@ export class SimInternet implements Ways {
   }
 
   pass(from: string, to: string, arrive: () => void): void {
-    const held = this.#blocked.get(wayOf(from, to)) ?? this.#blocked.get(wayOf(ANYBODY, to))
+    const held =
+      this.#blocked.size === 0
+        ? undefined
+        : (this.#blocked.get(wayOf(from, to)) ?? this.#blocked.get(wayOf(ANYBODY, to)))
     if (held === undefined) arrive()
     else held.push(arrive)
   }
@@ -379,4 +382,6 @@ class SimSocket implements Socket {
 }
 
 const ANYBODY = 'anybody'
-const wayOf = (from: string, to: string) => `${from} to ${to}`
+/** A second process on a machine is named `MACHINE (PROCESS)`, and is blocked together with it. */
+const machineOf = (owner: string) => owner.split(' (')[0]
+const wayOf = (from: string, to: string) => `${machineOf(from)} to ${machineOf(to)}`

@@ -1,7 +1,8 @@
 import { writeFileSync } from 'node:fs'
 import { parseArgs } from 'node:util'
 import { tryAllPoints } from './enumeration/all-points.ts'
-import { type SimulationResult, simulate } from './simulate.ts'
+import { SERVICE_NAMES, type ServicesResult, simulateServices } from './services/simulate.ts'
+import { simulate } from './simulate.ts'
 import { simulateCluster } from './simulate-cluster.ts'
 import { counters } from './workload/counters.ts'
 import { everyday } from './workload/everyday.ts'
@@ -9,7 +10,8 @@ import { groups } from './workload/groups.ts'
 import { records } from './workload/records.ts'
 import { transactions } from './workload/transactions.ts'
 
-const { values } = parseArgs({
+const { values, positionals } = parseArgs({
+  allowPositionals: true,
   options: {
     /** Number of seeds, starting with `--from`. */
     seeds: { type: 'string', default: '50' },
@@ -35,6 +37,10 @@ const { values } = parseArgs({
     crashes: { type: 'boolean', default: false },
     /** With `--cluster`, the only fault is damage to any one file or object, again and again. */
     damage: { type: 'boolean', default: false },
+    /** Runs services on three nodes: all, or those in the list that follows. A seed has one. */
+    services: { type: 'boolean', default: false },
+    /** With `--services`, each seed has all of them. */
+    together: { type: 'boolean', default: false },
     /** Tiers the topics in all seeds, not only in every fourth. */
     tiered: { type: 'boolean', default: false },
     /** Duration of work and faults per seed, in virtual milliseconds. */
@@ -66,6 +72,12 @@ if (!Number.isInteger(first) || !Number.isInteger(count) || count < 1) {
   console.error('--seed and --from take a whole number, and --seeds takes how many to run.')
   process.exit(2)
 }
+const names = positionals.flatMap((list) => list.split(','))
+const services = SERVICE_NAMES.filter((name) => names.length === 0 || names.includes(name))
+if (names.length > 0 && (!values.services || services.length < names.length)) {
+  console.error(`Only --services takes a list, of ${SERVICE_NAMES.join(',')}.`)
+  process.exit(2)
+}
 const startedMs = performance.now()
 let failures = 0
 let events = 0
@@ -75,9 +87,12 @@ const reached = { crashes: 0, powerCuts: 0, replay: 0, afterTruncation: 0, bucke
 for (let seed = first; seed < first + count; seed++) {
   const durationMs = values.duration === undefined ? {} : { durationMs: Number(values.duration) }
   const tiered = values.tiered ? { tiered: true } : {}
-  const result = values.cluster
-    ? await simulateCluster({ seed, cast, upkeep, crashes, damage, ...tiered, ...durationMs })
-    : await simulate({ seed, cast, ...tiered, ...durationMs })
+  const ofSeed = values.together ? services : [services[seed % services.length]!]
+  const result = values.services
+    ? await simulateServices({ seed, services: ofSeed, ...durationMs })
+    : values.cluster
+      ? await simulateCluster({ seed, cast, upkeep, crashes, damage, ...tiered, ...durationMs })
+      : await simulate({ seed, cast, ...tiered, ...durationMs })
   events += result.events
   virtualMs += result.virtualMs
   for (const machine of result.replays) {
@@ -104,7 +119,7 @@ console.log(
 )
 process.exit(failures === 0 ? 0 : 1)
 
-function report(result: SimulationResult): void {
+function report(result: ServicesResult): void {
   console.log(`SEED=${result.seed} trace ${result.trace}, ${result.operations} operations`)
   console.log(`  settings ${JSON.stringify(result.settings)}`)
   for (const fault of result.faults) console.log(`  fault ${fault}`)

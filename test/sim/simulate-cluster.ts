@@ -1,4 +1,4 @@
-import type { CrashKind, Settings, SimBroker } from './broker.ts'
+import type { Settings, SimBroker } from './broker.ts'
 import { checks } from './checks/all.ts'
 import { brokenPromises, type Check } from './checks/check.ts'
 import { highWatermarkNeverBack } from './checks/high-watermark-never-back.ts'
@@ -319,10 +319,13 @@ class ClusterSimulation {
         await world.sleep(random.between(100, 3_000))
         this.#internet.traits = { maxDelayMs: 2, resetOneIn: 0 }
       } else if (blow === 'process' || blow === 'power') {
-        await this.#crash(victims, blow, random.between(10, this.#isQuick ? 500 : 7_000))
+        await this.#cluster.crash(victims, blow, random.between(10, this.#isQuick ? 500 : 7_000))
       } else if (blow === 'damage') {
-        await this.#crash(victims, random.pick(['process', 'power'] as const), 500, (broker) =>
-          this.#damage.get(broker)!.strikeDerived(),
+        await this.#cluster.crash(
+          victims,
+          random.pick(['process', 'power'] as const),
+          500,
+          (broker) => this.#damage.get(broker)!.strikeDerived(),
         )
       } else if (blow === 'any file') {
         if (this.#tiering !== undefined && random.oneIn(2)) {
@@ -334,7 +337,7 @@ class ClusterSimulation {
         // More than one disk at a time would be too many.
         const [victim] = this.#cluster.isWhole ? victims : []
         if (victim !== undefined) {
-          await this.#crash([victim], 'process', 500, ({ disk }) => disk.loseMount('more'))
+          await this.#cluster.crash([victim], 'process', 500, ({ disk }) => disk.loseMount('more'))
         }
       } else if (blow === 'full') {
         for (const { disk } of victims) disk.capacityBytes = disk.usedBytes() + random.below(20_000)
@@ -342,12 +345,12 @@ class ClusterSimulation {
         for (const { disk } of victims) disk.capacityBytes = Number.MAX_SAFE_INTEGER
       } else if (blow === 'power twice') {
         const one = [random.pick(victims)]
-        await this.#separate(one, 'cut off', random.between(100, 400))
-        await this.#crash(one, 'power', 50)
+        await this.#cluster.separate(one, 'cut off', random.between(100, 400))
+        await this.#cluster.crash(one, 'power', 50)
         await world.sleep(random.between(300, 1_500))
-        await this.#crash(one, 'power', 50)
+        await this.#cluster.crash(one, 'power', 50)
       } else if (blow === 'full start') {
-        await this.#crash(victims, 'power', 100, ({ disk }) => {
+        await this.#cluster.crash(victims, 'power', 100, ({ disk }) => {
           disk.capacityBytes = disk.usedBytes() + random.below(2_000)
         })
         await world.sleep(random.between(10, 2_000))
@@ -362,8 +365,8 @@ class ClusterSimulation {
         const stepMs = random.pick([HOUR_MS, -24 * HOUR_MS, 1_000, -1_000])
         for (const broker of victims) broker.stepClock(stepMs)
       } else if (blow === 'suspended') {
-        await this.#suspend(victims, random.between(10, 20_000), random.oneIn(2))
-      } else await this.#separate(victims, blow, random.between(10, 20_000))
+        await this.#cluster.suspend(victims, random.between(10, 20_000), random.oneIn(2))
+      } else await this.#cluster.separate(victims, blow, random.between(10, 20_000))
     }
   }
 
@@ -392,41 +395,7 @@ class ClusterSimulation {
     const healed = victims.map(({ disk }) => disk.inject({ operation, path, code, times: 1 }))
     await this.world.sleep(random.between(10, this.#isQuick ? 500 : 10_000))
     for (const heal of healed) heal()
-    await this.#crash(victims, random.pick(['process', 'power'] as const), 500)
-  }
-
-  /**
-   * Suspends processes. When they continue, either overdue timers or received data may come first.
-   */
-  async #suspend(
-    victims: readonly SimBroker[],
-    durationMs: number,
-    timersFirst: boolean,
-  ): Promise<void> {
-    for (const { name } of victims) {
-      this.world.suspend(name)
-      this.#internet.blockAllTo(name)
-    }
-    await this.world.sleep(durationMs)
-    for (const { name } of victims) this.world.continue(name)
-    if (timersFirst) await this.world.sleep(0)
-    this.#internet.unblock()
-  }
-
-  async #separate(
-    victims: readonly SimBroker[],
-    blow: 'deaf' | 'mute' | 'cut off',
-    durationMs: number,
-  ): Promise<void> {
-    for (const { name } of victims) {
-      for (const { name: other } of this.#cluster.brokers) {
-        if (other === name) continue
-        if (blow !== 'mute') this.#internet.block(other, name)
-        if (blow !== 'deaf') this.#internet.block(name, other)
-      }
-    }
-    await this.world.sleep(durationMs)
-    this.#internet.unblock()
+    await this.#cluster.crash(victims, random.pick(['process', 'power'] as const), 500)
   }
 
   #victims(whom: (typeof VICTIMS)[number]): readonly SimBroker[] {
@@ -451,21 +420,5 @@ class ClusterSimulation {
       case 'nobody':
         return []
     }
-  }
-
-  async #crash(
-    victims: readonly SimBroker[],
-    kind: CrashKind,
-    downMs: number,
-    meanwhile: (broker: SimBroker) => void = () => undefined,
-  ): Promise<void> {
-    const { random } = this.world
-    const lateMs = random.oneIn(2) ? random.below(2 * downMs) : 0
-    for (const broker of victims) {
-      broker.crash(kind, lateMs)
-      meanwhile(broker)
-    }
-    await this.world.sleep(downMs)
-    for (const broker of victims) broker.start()
   }
 }

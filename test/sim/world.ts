@@ -2,6 +2,8 @@ import type { Timer } from '../../src/env/env.ts'
 import { SeededRandom } from './seeded-random.ts'
 import { TraceDigest } from './trace-digest.ts'
 
+/** Real time after which `hold` gives up. */
+const HOLD_LIMIT_MS = 100_000
 /** Events per turn of the real event loop. Microtasks run after each event. */
 const EVENTS_PER_TURN = 128
 
@@ -42,6 +44,8 @@ export class World {
   #order = 0
   #events = 0
   #failure: Error | undefined
+  /** Real work during which virtual time stands still. */
+  #held: Promise<void> | undefined
 
   constructor(seed: number) {
     this.seed = seed
@@ -82,6 +86,26 @@ export class World {
     return new Promise((resolve) => void this.schedule(delayMs, 'sleep', resolve))
   }
 
+  /**
+   * Runs no event until `work` has settled. For work that takes real time, such as `import()`. It
+   * must not wait for an event.
+   */
+  hold(work: Promise<unknown>, what: string): void {
+    this.#held = new Promise((resolve) => {
+      const release = () => {
+        clearTimeout(timer)
+        this.#held = undefined
+        resolve()
+      }
+      const fail = (error: unknown) => {
+        this.fail(error)
+        release()
+      }
+      const timer = setTimeout(fail, HOLD_LIMIT_MS, `${what} waits for virtual time`)
+      work.then(release, fail)
+    })
+  }
+
   /** Holds back all events of a machine, whose labels start with its name, until it continues. */
   suspend(machine: string): void {
     this.#suspended.set(machine, [])
@@ -106,7 +130,7 @@ export class World {
     return new Promise((resolve, reject) => {
       let ended = false
       const step = () => {
-        if (ended) return
+        if (ended || this.#held !== undefined) return
         try {
           if (this.#failure !== undefined) throw this.#failure
           ended = done()
@@ -120,6 +144,7 @@ export class World {
       // Node settles all promises between two immediates, also if both run in the same turn.
       const turn = () => {
         if (ended) return
+        if (this.#held !== undefined) return void this.#held.then(turn)
         for (let count = 0; count < EVENTS_PER_TURN; count++) setImmediate(step)
         setImmediate(turn)
       }
