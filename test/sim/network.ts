@@ -30,6 +30,7 @@ interface Ways {
   readonly traits: NetworkTraits
   /** Runs `arrive` immediately, or when the direction is unblocked. */
   pass(from: string, to: string, arrive: () => void): void
+  onArrival(from: string, write: Buffer, delayMs: number): void
 }
 
 /**
@@ -44,6 +45,8 @@ export class SimInternet implements Ways {
   /** Deliveries held back per blocked direction, oldest first. */
   readonly #blocked = new Map<string, (() => void)[]>()
   traits: NetworkTraits = { maxDelayMs: 2, resetOneIn: 0 }
+  /** Called when all of a write has reached the other machine. */
+  onArrival: Ways['onArrival'] = () => undefined
   #ports = 40_000
 
   constructor(world: World) {
@@ -271,8 +274,9 @@ class SimSocket implements Socket {
     let position = 0
     while (position < bytes.length) {
       const size = Math.min(this.#chunkBytes(), bytes.length - position)
-      this.#carry(bytes.subarray(position, position + size))
+      const chunk = bytes.subarray(position, position + size)
       position += size
+      this.#carry(chunk, position === bytes.length ? bytes : undefined)
     }
   }
 
@@ -328,12 +332,17 @@ class SimSocket implements Socket {
     this.#deliver()
   }
 
-  #carry(chunk: Buffer): void {
+  /** `write` is given with its last chunk. */
+  #carry(chunk: Buffer, write: Buffer | undefined): void {
+    const sentMs = this.#world.nowMs
     this.#queuedBytes += chunk.length
     this.#world.schedule(this.#arrivalDelayMs(), this.#bytesLabel, () => {
       this.#queuedBytes -= chunk.length
       this.#carriedBytes += chunk.length
-      this.#tell((peer) => peer.arrive(chunk))
+      this.#tell((peer) => {
+        if (write) this.#ways.onArrival(this.owner, write, this.#world.nowMs - sentMs)
+        peer.arrive(chunk)
+      })
       if (this.#queuedBytes === 0 && !this.#closed && this.#owned) this.#receiver?.drained()
     })
   }

@@ -88,12 +88,17 @@ describe('webhooks', () => {
 
 describe('mqtt', () => {
   const got = (id: string, qos = 1) => ({ receiver, id, qos, atMs: 7 })
+  const doubled = (id: string, wasHeldUp: boolean) => [
+    { id, wasHeldUp },
+    { id, wasHeldUp },
+  ]
   const { sent } = sending(receiver)
   testChecks<MqttHistory>(
     mqttChecks,
     {
       ...sending(receiver),
-      arrivals: [got('a'), got('b'), got('a')],
+      arrivals: [got('a'), got('b'), got('a'), got('unknown', 2), got('unknown', 2)],
+      records: [...doubled('a', false), ...doubled('unknown', true), { id: 'b', wasHeldUp: true }],
       resumptions: [{ client: receiver, atMs: 7, isPresent: true }],
       retained: [...sent, { id: 'later', key: 'k', sentMs: 7 }],
       listings: [
@@ -106,6 +111,7 @@ describe('mqtt', () => {
       ['only-what-was-sent', { arrivals: [got('c')] }],
       ['sessions-get-all', { arrivals: [got('a')] }],
       ['qos-2-once', { arrivals: [got('a', 2), got('b', 2), got('a', 2)] }],
+      ['qos-2-once', { arrivals: [got('a', 2), got('b', 2), got('b', 2)] }],
       ['mqtt-topic-order', { arrivals: [got('b'), got('a')] }],
       ['sessions-stay', { resumptions: [{ client: receiver, atMs: 7, isPresent: false }] }],
       ['retained-stay', { listings: [{ node: 0, ids: ['a'] }] }],

@@ -1,10 +1,12 @@
+import { ErrorCode } from '#protocol'
 import type { BrokerKey } from '../../../src/config/broker-config.ts'
 import { NetworkError, type OutgoingHttp } from '../../../src/env/env.ts'
-import { Client } from '../client.ts'
+import { Client, ResponseLost } from '../client.ts'
 import { SimClock } from '../clock.ts'
 import type { SimCluster } from '../cluster.ts'
 import type { SimInternet } from '../network.ts'
 import type { SeededRandom } from '../seeded-random.ts'
+import { readBatches } from '../workload/read-batches.ts'
 import type { World } from '../world.ts'
 import type { Sent } from './checks/messages.ts'
 import { httpClient } from './http.ts'
@@ -61,7 +63,9 @@ export class ServiceScene {
   readonly port: number
   /** True once the faults have ended, and the cluster is whole. */
   isHealed = false
-  readonly #cluster: SimCluster
+  /** The requests of services to brokers that the network has held up for seconds. */
+  readonly heldUp: string[] = []
+  readonly kafka: Client
   readonly #http: OutgoingHttp
 
   constructor(world: World, internet: SimInternet, cluster: SimCluster, port: number) {
@@ -70,25 +74,39 @@ export class ServiceScene {
     this.clock = new SimClock(world, 'clients')
     this.network = internet.networkOf('clients')
     this.port = port
-    this.#cluster = cluster
     this.#http = httpClient(this.network, this.clock)
-  }
-
-  get nowMs(): number {
-    return this.world.nowMs
-  }
-
-  kafkaClient(): Client {
-    return new Client({
+    this.kafka = new Client({
       network: this.network,
       clock: this.clock,
-      addressOf: (wanted) => this.#cluster.addressOf(wanted),
+      addressOf: (wanted) => cluster.addressOf(wanted),
       name: 'clients',
       timeoutMs: 12_000,
       generation: 'new',
       isStale: false,
       seesUncommitted: false,
     })
+  }
+
+  get nowMs(): number {
+    return this.world.nowMs
+  }
+
+  /** Returns the values in both partitions of a topic, or undefined if they cannot be read. */
+  async valuesOf(topic: string): Promise<string[] | undefined> {
+    const values: string[] = []
+    for (const index of [0, 1]) {
+      for (let offset = 0, end = 1; offset < end; ) {
+        const response = await this.kafka.fetch({ topic, index, offset }, 0).catch((error) => {
+          if (!(error instanceof ResponseLost)) throw error
+        })
+        if (response?.errorCode !== ErrorCode.NONE) return undefined
+        const { records, nextPosition } = readBatches(response.records, offset)
+        values.push(...records.map(({ value }) => value))
+        offset = nextPosition
+        end = response.highWatermark
+      }
+    }
+    return values
   }
 
   /** Sends one request. The answer becomes part of the trace. */

@@ -17,6 +17,7 @@ export type ServiceName = keyof typeof WORKLOADS
 export const SERVICE_NAMES = Object.keys(WORKLOADS) as ServiceName[]
 
 const DURATION_MS = 12_000
+const HELD_UP_MS = 2_000
 const LIMIT_MS = 240_000
 
 /** `services` ends only these, while their broker stays. The others are those of any cluster. */
@@ -71,6 +72,10 @@ export async function simulateServices(options: ServicesOptions): Promise<Servic
   for (const [id, node] of nodes.entries()) bug?.inject(node, brokers[id]!)
   const scenes = workloads.map(({ port }) => new ServiceScene(world, internet, cluster, port))
   const runs = workloads.map(({ begin }, index) => begin(scenes[index]!))
+  internet.onArrival = (from, write, delayMs) => {
+    if (delayMs < HELD_UP_MS || !from.endsWith('(services)')) return
+    for (const { heldUp } of scenes) heldUp.push(write.toString('latin1'))
+  }
   const faults: string[] = []
   const random = world.random.fork()
 

@@ -24,6 +24,16 @@ export interface MqttHistory extends Messages {
   readonly retained: Sent[]
   /** The retained messages that a new subscriber gets on each node, at the end. */
   readonly listings: { readonly node: number; readonly ids: readonly string[] }[]
+  /** The messages in the log, at the end, and whether a request with one was held up for seconds. */
+  readonly records: { readonly id: string; readonly wasHeldUp: boolean }[]
+}
+
+/**
+ * Here the promises end (docs/internals/mqtt.md): a produce request that is held up for seconds may
+ * store a message again, after its client has repeated it on another node.
+ */
+function isDoubledLate({ records }: MqttHistory, id: string): boolean {
+  return records.filter((each) => each.id === id && each.wasHeldUp).length > 1
 }
 
 export const mqttChecks: readonly Check<MqttHistory>[] = [
@@ -37,7 +47,8 @@ export const mqttChecks: readonly Check<MqttHistory>[] = [
   {
     name: 'qos-2-once',
     promise: 'no message of QoS 2 arrives twice',
-    find: ({ arrivals }) => repeated(arrivals.filter(({ qos }) => qos === 2)),
+    find: (history) =>
+      repeated(history.arrivals.filter(({ id, qos }) => qos === 2 && !isDoubledLate(history, id))),
   },
   {
     name: 'mqtt-topic-order',
@@ -55,14 +66,17 @@ export const mqttChecks: readonly Check<MqttHistory>[] = [
   {
     name: 'retained-stay',
     promise: 'a topic retains its last acknowledged message, or a later one',
-    find: ({ retained, listings }) => {
+    find: (history) => {
+      const { retained, listings } = history
       const acked = retained.filter(({ ackedMs }) => ackedMs !== undefined)
       const last = [...new Map(acked.map((each) => [each.key, each])).values()]
       return listings.flatMap(({ node, ids }) =>
         last
           .filter((each) =>
             retained
-              .slice(retained.indexOf(each))
+              .filter(
+                ({ id }, index) => index >= retained.indexOf(each) || isDoubledLate(history, id),
+              )
               .every(({ key, id }) => key !== each.key || !ids.includes(id)),
           )
           .map(({ id }) => `node ${node} lacks ${id}, and has ${ids.join(' ')}`),

@@ -20,6 +20,7 @@ export const mqtt: Workload = {
       resumptions: [],
       retained: [],
       listings: [],
+      records: [],
     }
 
     const connect = (options: MqttClientOptions) =>
@@ -43,7 +44,7 @@ export const mqtt: Workload = {
     const publisher = (name: string, qos: 1 | 2, sent: Sent[], topic: () => string) => {
       const client = connect({ name })
       const publish = async () => {
-        const message: Sent = { id: `${name}-${sent.length}`, key: topic(), sentMs: scene.nowMs }
+        const message: Sent = { id: `<${name}-${sent.length}>`, key: topic(), sentMs: scene.nowMs }
         sent.push(message)
         const isAcked = await client.publish(
           message.key,
@@ -88,6 +89,13 @@ export const mqtt: Workload = {
         ])
         await scene.arrival(() => missing(history, history.arrivals))
         await Promise.all(NODES.map(listRetained))
+        await scene.repeat(100, async () => {
+          const ids = await scene.valuesOf('mqtt')
+          for (const id of ids ?? []) {
+            history.records.push({ id, wasHeldUp: scene.heldUp.some((each) => each.includes(id)) })
+          }
+          return ids !== undefined
+        })
       },
       broken: () => brokenPromises(mqttChecks, history),
     }

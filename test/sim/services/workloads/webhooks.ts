@@ -1,8 +1,5 @@
-import { ErrorCode } from '#protocol'
 import type { HttpRequest } from '../../../../src/env/env.ts'
 import { brokenPromises } from '../../checks/check.ts'
-import { ResponseLost } from '../../client.ts'
-import { readBatches } from '../../workload/read-batches.ts'
 import { undelivered, type WebhooksHistory, webhooksChecks } from '../checks/webhooks.ts'
 import { bytesOf, serve } from '../http.ts'
 import { HOST, NODES, type Workload } from '../scene.ts'
@@ -28,9 +25,6 @@ export const webhooks: Workload = {
       deadLetters: [],
       listings: [],
     }
-    const kafka = scene.kafkaClient()
-    /** How far the dead letters of each subscription are read. */
-    const positions = new Map<string, number>()
 
     const respond = async (request: HttpRequest) => {
       const id = String(await bytesOf(request.body))
@@ -64,16 +58,11 @@ export const webhooks: Workload = {
     }
 
     const readDeadLetters = async (receiver: string) => {
-      const topic = `dead-${receiver}`
-      for (const index of [0, 1]) {
-        const offset = positions.get(`${topic} ${index}`) ?? 0
-        const response = await kafka.fetch({ topic, index, offset }, 0).catch((error) => {
-          if (!(error instanceof ResponseLost)) throw error
-        })
-        if (response?.errorCode !== ErrorCode.NONE) continue
-        const { records, nextPosition } = readBatches(response.records, offset)
-        positions.set(`${topic} ${index}`, nextPosition)
-        for (const { value } of records) history.deadLetters.push({ receiver, id: value })
+      for (const id of (await scene.valuesOf(`dead-${receiver}`)) ?? []) {
+        const isKnown = history.deadLetters.some(
+          (each) => each.id === id && each.receiver === receiver,
+        )
+        if (!isKnown) history.deadLetters.push({ receiver, id })
       }
     }
 
@@ -82,7 +71,7 @@ export const webhooks: Workload = {
       async prepare() {
         const failed = (error: unknown) => world.fail(error)
         await scene.network.listen(HOST, RECEIVER_PORT, (each) => serve(each, { respond, failed }))
-        await kafka.createTopic(TOPIC, 2)
+        await scene.kafka.createTopic(TOPIC, 2)
         for (const kind of ['ordered', 'plain']) {
           for (let attempt = 0; !(await subscribe(`${kind}-${attempt}`)); attempt++)
             await scene.pause(500)
