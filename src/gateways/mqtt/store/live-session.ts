@@ -215,6 +215,8 @@ export class LiveSession implements Session, Seat {
       const publish = () => {
         this.#host.watch(this)
         if (this.#offset !== undefined) inbound.publish(message, packetId, done)
+        // Those behind it would overtake it, and no later holder would search for their records.
+        else this.#waiting?.splice(0)
       }
       this.#holdUp(inbound.prepare().then(publish))
     }
