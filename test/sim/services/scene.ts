@@ -91,10 +91,10 @@ export class ServiceScene {
     return this.world.nowMs
   }
 
-  /** Returns the values in both partitions of a topic, or undefined if they cannot be read. */
-  async valuesOf(topic: string): Promise<string[] | undefined> {
+  /** Returns the values in a topic, or undefined if they cannot be read. */
+  async valuesOf(topic: string, partitionCount: number): Promise<string[] | undefined> {
     const values: string[] = []
-    for (const index of [0, 1]) {
+    for (let index = 0; index < partitionCount; index++) {
       for (let offset = 0, end = 1; offset < end; ) {
         const response = await this.kafka.fetch({ topic, index, offset }, 0).catch((error) => {
           if (!(error instanceof ResponseLost)) throw error

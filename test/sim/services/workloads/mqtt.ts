@@ -90,7 +90,7 @@ export const mqtt: Workload = {
         await scene.arrival(() => missing(history, history.arrivals))
         await Promise.all(NODES.map(listRetained))
         await scene.repeat(100, async () => {
-          const ids = await scene.valuesOf('mqtt')
+          const ids = await scene.valuesOf('mqtt', 2)
           for (const id of ids ?? []) {
             history.records.push({ id, wasHeldUp: scene.heldUp.some((each) => each.includes(id)) })
           }

@@ -58,7 +58,7 @@ export const webhooks: Workload = {
     }
 
     const readDeadLetters = async (receiver: string) => {
-      for (const id of (await scene.valuesOf(`dead-${receiver}`)) ?? []) {
+      for (const id of (await scene.valuesOf(`dead-${receiver}`, 1)) ?? []) {
         const isKnown = history.deadLetters.some(
           (each) => each.id === id && each.receiver === receiver,
         )
