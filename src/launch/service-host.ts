@@ -3,8 +3,8 @@
 import { errorText } from '../base/error-text.ts'
 import { KafkaClient, type KafkaClientOptions } from '../client/kafka-client.ts'
 import { ConfigError } from '../config/config-error.ts'
-import { type Clock, NetworkError } from '../env/env.ts'
-import { startWorker } from '../env/node/worker-process.ts'
+import { type Clock, NetworkError, type StartWorker } from '../env/env.ts'
+import { startWorker as startProcess } from '../env/node/worker-process.ts'
 import { SharedSchemas } from '../services/schemas/shared-schemas.ts'
 import type {
   LocalCall,
@@ -46,7 +46,7 @@ export interface RunningServices {
 }
 
 /** What differs in the contexts of services, with the options for clients in place of `client`. */
-type HostContext = Omit<ServiceContext, 'client' | 'startWorker'> & {
+type HostContext = Omit<ServiceContext, 'client'> & {
   readonly clients: KafkaClientOptions
 }
 
@@ -54,12 +54,13 @@ export interface HostingNode extends Pick<ServiceContext, 'env' | 'config'> {
   /** The clock of connections. */
   readonly clock: Clock
   readonly broker: LocalBroker
+  readonly startWorker?: StartWorker | undefined
 }
 
 /** Rejects with `ConfigError`. */
 export async function startBesideBroker(
   names: readonly Service['name'][],
-  { env, config, clock, broker }: HostingNode,
+  { env, config, clock, broker, startWorker = startProcess }: HostingNode,
 ): Promise<RunningServices> {
   const lent = new BrokerSecurity(broker, config, clock)
   for (const name of names) lent.check(serviceNamed(name).listenerKey)
@@ -69,11 +70,11 @@ export async function startBesideBroker(
   const review = new StateReview(new KafkaClient(await nodeClientOptions(node)), config, env.logger)
   // The registry writes through the shared cache, and may have a login of its own for that.
   const registry = names.includes('registry') ? serviceNamed('registry') : undefined
-  const shared = { config, clients: await nodeClientOptions(node, registry) }
+  const shared = { config, startWorker, clients: await nodeClientOptions(node, registry) }
   const running = await startAll(names, shared, async (service, schemas) => {
     const clients = await nodeClientOptions(node, service)
     const context = { env, config, security, userOf, whyNotReady, topicVersion, clients }
-    return startOne(service, { schemas, ...context }).catch((error: unknown) => {
+    return startOne(service, { schemas, startWorker, ...context }).catch((error: unknown) => {
       if (!(error instanceof NetworkError)) throw error
       const key = service.portKey
       const reason = `cannot be used: ${errorText(error)}`
@@ -98,7 +99,7 @@ export async function startStandalone(
 ): Promise<RunningServices & { readonly metricsUrl?: string }> {
   const row = serviceNamed(name)
   const { standaloneContext } = await import('./standalone.ts')
-  const context = standaloneContext(row, options)
+  const context = { ...standaloneContext(row, options), startWorker: startProcess }
   const running = await startAll([name], context, (_, schemas) =>
     startOne(row, { schemas, ...context }),
   )
@@ -116,7 +117,7 @@ export async function startStandalone(
 
 async function startAll(
   names: readonly Service['name'][],
-  { config, clients }: Pick<HostContext, 'config' | 'clients'>,
+  { config, clients, startWorker }: Pick<HostContext, 'config' | 'clients' | 'startWorker'>,
   start: (service: Service, schemas: SharedSchemas) => Promise<RunningService>,
 ): Promise<RunningServices> {
   const settings = { ...clients.settings, clientId: 'schema-registry' }
@@ -182,7 +183,7 @@ async function startOne(
     for (const each of clients) each.close()
   }
   try {
-    const service = await (await load()).start({ ...context, client, startWorker })
+    const service = await (await load()).start({ ...context, client })
     return {
       ...(service.url === undefined ? {} : { url: service.url }),
       call: service.call,

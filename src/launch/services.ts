@@ -5,7 +5,7 @@ import { ConfigError } from '../config/config-error.ts'
 import { EVENT_HUBS } from '../config/event-hubs.ts'
 import { hasRole } from '../config/node-roles.ts'
 import { isOpenToOthers } from '../config/open-listener.ts'
-import type { Clock, Env } from '../env/env.ts'
+import type { Clock, Env, StartWorker } from '../env/env.ts'
 import { listenerForUsers } from '../services/user-listener.ts'
 import type { RunningServices } from './service-host.ts'
 import type { ServiceSupervisor } from './service-process/supervisor.ts'
@@ -20,6 +20,8 @@ export interface NodeOfServices {
   readonly connectionClock?: Clock | undefined
   /** A function, because a test may replace the broker while its services go on. */
   readonly broker: () => Broker
+  /** For the simulation. Default: a child process. */
+  readonly startWorker?: StartWorker
 }
 
 const NONE: RunningServices = {
@@ -81,11 +83,11 @@ export function requireSecuredGateways(config: BrokerConfig): void {
 }
 
 async function startHere(node: NodeOfServices): Promise<RunningServices> {
-  const { env, config, connectionClock: clock = env.clock } = node
+  const { env, config, connectionClock: clock = env.clock, startWorker } = node
   const names = hostedServices(config)
   if (names.length === 0) return NONE
   const { brokerInProcess } = await import('./local-broker.ts')
   const { startBesideBroker } = await import('./service-host.ts')
   const broker = brokerInProcess(node.broker, clock, env.random)
-  return startBesideBroker(names, { env, config, clock, broker })
+  return startBesideBroker(names, { env, config, clock, broker, startWorker })
 }
