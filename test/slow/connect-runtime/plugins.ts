@@ -5,8 +5,8 @@ import { partitionKey } from '../../../src/client/topic-partition.ts'
 import type { ConnectRecord, SinkRecord } from '../../../src/services/connect/data/record.ts'
 import { ConnectError, DataError, RetriableError } from '../../../src/services/connect/errors.ts'
 import type { ConfigKey } from '../../../src/services/connect/plugins/definition.ts'
-import { PLUGINS, type Plugins } from '../../../src/services/connect/plugins/table.ts'
 import type { StartSink, StartSource } from '../../../src/services/connect/plugins/task.ts'
+import { PLUGINS, type Plugins } from '../../../src/services/connect/validation/table.ts'
 
 const keysOf = (defaults: Record<string, string>): ConfigKey[] =>
   Object.entries(defaults).map(([name, defaultValue]) => ({

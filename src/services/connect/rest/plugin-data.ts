@@ -1,9 +1,9 @@
 /** Plugins, their keys and the results of validation, in the forms of Connect's REST API. */
 import { groupBy } from '../../../base/group-by.ts'
-import { COMMON_KEYS } from '../plugins/common-keys.ts'
 import type { Config, ConfigKey, PluginDefinition } from '../plugins/definition.ts'
-import type { Validation } from '../plugins/validate.ts'
 import { HIDDEN } from '../plugins/values.ts'
+import { COMMON_KEYS } from '../validation/common-keys.ts'
+import type { Validation } from '../validation/validate.ts'
 import type { KeyData, ValidationData } from './data.ts'
 
 export function keysData({ type, keys }: PluginDefinition): KeyData[] {

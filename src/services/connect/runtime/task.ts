@@ -1,7 +1,7 @@
 /** What a node and the process of a connector exchange, all of it plain data. */
 import type { JsonObject } from '../../../base/json/json.ts'
 import type { Config } from '../plugins/definition.ts'
-import type { Settings } from '../plugins/settings.ts'
+import type { Settings } from '../validation/settings.ts'
 import type { Limits } from './limits/limits.ts'
 import type { Secrets } from './limits/redact.ts'
 

@@ -5,8 +5,8 @@ import {
   openConverter,
 } from '../../../../src/services/connect/converters/open.ts'
 import type { Config } from '../../../../src/services/connect/plugins/definition.ts'
-import { validate } from '../../../../src/services/connect/plugins/validate.ts'
 import { openTransform } from '../../../../src/services/connect/transforms/open.ts'
+import { validate } from '../../../../src/services/connect/validation/validate.ts'
 
 export const FILE_SINK: Config = {
   name: 'lake',

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest'
 import { parseProperties } from '../../../../src/config/properties.ts'
-import { validate } from '../../../../src/services/connect/plugins/validate.ts'
+import { validate } from '../../../../src/services/connect/validation/validate.ts'
 
 const POSTGRES = `
 connector.class=io.debezium.connector.postgresql.PostgresConnector

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest'
 import type { Config } from '../../../../src/services/connect/plugins/definition.ts'
-import { topicPattern } from '../../../../src/services/connect/plugins/topic-pattern.ts'
-import { validate } from '../../../../src/services/connect/plugins/validate.ts'
+import { topicPattern } from '../../../../src/services/connect/validation/topic-pattern.ts'
+import { validate } from '../../../../src/services/connect/validation/validate.ts'
 
 const LAKE = {
   name: 'lake',

@@ -1,6 +1,6 @@
 /** Counts the records that the config has the sink skip, so that none vanishes unseen. */
 import type { TaskContext } from '../../plugins/task.ts'
-import type { Sifted } from './sift.ts'
+import type { Sifted } from './bisect.ts'
 
 const WHY_SKIPPED = {
   skippedDeletes: 'deletes are skipped: set delete.enabled=true to apply them',

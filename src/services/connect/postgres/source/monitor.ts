@@ -1,8 +1,8 @@
 import { RetriableError } from '../../errors.ts'
 import { sqlStateOf } from '../failures.ts'
+import type { Source } from './context.ts'
 import { findPublication, missingPublication } from './publication.ts'
 import { gapError, gapOf, stateOf } from './slot.ts'
-import type { Source } from './source.ts'
 import { listTables, warningsOf } from './tables.ts'
 
 const INTERVAL_MS = 2_000

@@ -1,8 +1,8 @@
 import { ConnectError } from '../../errors.ts'
 import { type Catalog, type Column, type Description, nameOf } from './catalog.ts'
+import type { Source } from './context.ts'
 import type { Relation } from './pgoutput.ts'
 import { captures } from './settings.ts'
-import type { Source } from './source.ts'
 import { type Row, Table } from './table.ts'
 import { rootOf } from './types/table.ts'
 

@@ -2,9 +2,9 @@ import pg from 'pg'
 import type { Timer } from '../../../../env/env.ts'
 import { RetriableError } from '../../errors.ts'
 import type { Connection } from '../connection.ts'
+import type { Source } from './context.ts'
 import { CopyReader } from './copy-reader.ts'
 import { decode, lsnText, type Message, statusUpdate } from './pgoutput.ts'
-import type { Source } from './source.ts'
 
 const STATUS_INTERVAL_MS = 1_000
 const SHORTEST_INTERVAL_MS = 20

@@ -1,12 +1,12 @@
 import { ConnectError } from '../../errors.ts'
 import type { Catalog } from './catalog.ts'
+import type { Overlap } from './catch-up.ts'
+import type { Batch, Source } from './context.ts'
 import { type Change, Events, instantOf, type Transaction } from './events.ts'
 import type { Offset, PartOfTransaction, Snapshot } from './offset.ts'
-import type { Overlap } from './overlap.ts'
 import type { Message } from './pgoutput.ts'
 import { Relations } from './relations.ts'
 import type { Replication } from './replication.ts'
-import type { Batch, Source } from './source.ts'
 
 /** An offset without records is stored at most this often. */
 const QUIET_INTERVAL_MS = 900

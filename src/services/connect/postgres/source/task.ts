@@ -8,6 +8,7 @@ import type {
 } from '../../plugins/task.ts'
 import type { Connection } from '../connection.ts'
 import { Catalog } from './catalog.ts'
+import type { Batch, Source } from './context.ts'
 import { monitor } from './monitor.ts'
 import { sourceOffsetOf } from './offset.ts'
 import { type Plan, prepare } from './prepare.ts'
@@ -17,7 +18,6 @@ import { Sessions } from './sessions.ts'
 import { settingsOf } from './settings.ts'
 import { createSlot, dropSlot } from './slot.ts'
 import { SnapshotReader } from './snapshot.ts'
-import type { Batch, Source } from './source.ts'
 import { ChangeStream } from './stream.ts'
 
 export const startPostgresSource: StartSource = async (context, offsets) => {

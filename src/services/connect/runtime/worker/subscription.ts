@@ -4,7 +4,7 @@ import { errorIn } from '../../../../client/broker-error.ts'
 import type { TopicPartition } from '../../../../client/topic-partition.ts'
 import { JobError } from '../../../jobs/messages.ts'
 import { ConnectError } from '../../errors.ts'
-import { topicPattern } from '../../plugins/topic-pattern.ts'
+import { topicPattern } from '../../validation/topic-pattern.ts'
 import type { Run } from './run.ts'
 
 export interface InputPartition extends TopicPartition {

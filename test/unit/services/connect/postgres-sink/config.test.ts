@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest'
 import type { Config } from '../../../../../src/services/connect/plugins/definition.ts'
-import { validate } from '../../../../../src/services/connect/plugins/validate.ts'
 import { postgresSink } from '../../../../../src/services/connect/postgres/sink/definition.ts'
 import { loginOf } from '../../../../../src/services/connect/postgres/sink/jdbc-url.ts'
 import { partsOf } from '../../../../../src/services/connect/postgres/sink/names.ts'
+import { validate } from '../../../../../src/services/connect/validation/validate.ts'
 
 const BASE = {
   name: 'copy',

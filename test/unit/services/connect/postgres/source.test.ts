@@ -3,12 +3,12 @@ import { describe, expect, it } from 'vitest'
 import { NodeClock } from '../../../../../src/env/node/clock.ts'
 import { openObjectStore } from '../../../../../src/env/node/stores/open-store.ts'
 import { unscaledOf } from '../../../../../src/services/connect/data/decimals.ts'
-import { validate } from '../../../../../src/services/connect/plugins/validate.ts'
 import { connect } from '../../../../../src/services/connect/postgres/connection.ts'
 import { storedOffsetOf } from '../../../../../src/services/connect/postgres/source/offset.ts'
 import { NameFilter } from '../../../../../src/services/connect/postgres/source/patterns.ts'
 import { settingsOf } from '../../../../../src/services/connect/postgres/source/settings.ts'
 import { columnTypeOf } from '../../../../../src/services/connect/postgres/source/types/table.ts'
+import { validate } from '../../../../../src/services/connect/validation/validate.ts'
 
 const CONFIG = {
   name: 'shop',

@@ -1,7 +1,7 @@
 import { didYouMean } from '../../../base/nearest.ts'
-import type { PluginDefinition } from './definition.ts'
+import type { PluginDefinition } from '../plugins/definition.ts'
+import { shortened } from '../plugins/values.ts'
 import { simpleName } from './read-keys.ts'
-import { shortened } from './values.ts'
 
 /** As in Connect: by its class, also without the package, and then without the word for its kind. */
 export function findPlugin<Definition extends PluginDefinition>(

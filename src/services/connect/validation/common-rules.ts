@@ -1,11 +1,12 @@
 /** What Connect's common keys mean, and the rules among them. */
+
+import type { Config, Problem } from '../plugins/definition.ts'
+import { hasPlaceholder, listIn } from '../plugins/values.ts'
 import { CONNECTORS } from '../runtime/names.ts'
 import { TOPIC_CREATION } from './common-keys.ts'
-import type { Config, Problem } from './definition.ts'
 import { invalid } from './read-keys.ts'
 import type { Settings } from './settings.ts'
 import { topicPattern } from './topic-pattern.ts'
-import { hasPlaceholder, listIn } from './values.ts'
 
 const DEAD_LETTERS = 'errors.deadletterqueue.topic.name'
 const DEAD_LETTER_REPLICAS = 'errors.deadletterqueue.topic.replication.factor'

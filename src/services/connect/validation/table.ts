@@ -1,9 +1,9 @@
 import { CONVERTERS, type ConverterDefinition } from '../converters/definitions.ts'
 import { s3Sink } from '../files/definition.ts'
+import type { ConnectorDefinition, PluginDefinition } from '../plugins/definition.ts'
 import { confluentPostgresSink, postgresSink } from '../postgres/sink/definition.ts'
 import { postgresSource } from '../postgres/source/definition.ts'
 import { TRANSFORMS } from '../transforms/definitions.ts'
-import type { ConnectorDefinition, PluginDefinition } from './definition.ts'
 
 export interface Plugins {
   readonly connectors: readonly ConnectorDefinition[]

@@ -1,7 +1,13 @@
 import { didYouMean } from '../../../base/nearest.ts'
+import type {
+  Config,
+  ConfigKey,
+  PluginDefinition,
+  Problem,
+  Unsupported,
+} from '../plugins/definition.ts'
+import { hasPlaceholder, readValue, shortened } from '../plugins/values.ts'
 import type { KeySet } from './common-keys.ts'
-import type { Config, ConfigKey, PluginDefinition, Problem, Unsupported } from './definition.ts'
-import { hasPlaceholder, readValue, shortened } from './values.ts'
 
 /** The keys of one plugin in the config of a connector. */
 export interface Part {

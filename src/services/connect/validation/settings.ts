@@ -1,5 +1,5 @@
 /** The valid config of a connector, in the parts that its worker needs. */
-import type { Config, ConnectorDefinition, PluginDefinition } from './definition.ts'
+import type { Config, ConnectorDefinition, PluginDefinition } from '../plugins/definition.ts'
 
 export interface Configured<Definition extends PluginDefinition = PluginDefinition> {
   readonly definition: Definition

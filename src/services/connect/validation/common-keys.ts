@@ -1,7 +1,7 @@
 /** The keys that Kafka Connect itself reads in the config of a connector. */
 
-import type { ConfigKey, ConnectorDefinition, PluginDefinition } from './definition.ts'
-import { key } from './key.ts'
+import type { ConfigKey, ConnectorDefinition, PluginDefinition } from '../plugins/definition.ts'
+import { key } from '../plugins/key.ts'
 
 export type KeySet = Pick<PluginDefinition, 'keys' | 'unsupported' | 'ignored'>
 

@@ -1,3 +1,11 @@
+import type {
+  Config,
+  ConfigKey,
+  ConnectorDefinition,
+  PluginDefinition,
+  Problem,
+} from '../plugins/definition.ts'
+import { listIn, placeholdersIn } from '../plugins/values.ts'
 import {
   COMMON_KEYS,
   JSON_CONVERTER,
@@ -7,18 +15,10 @@ import {
   TOPIC_CREATION,
 } from './common-keys.ts'
 import { commonProblems, commonSettings } from './common-rules.ts'
-import type {
-  Config,
-  ConfigKey,
-  ConnectorDefinition,
-  PluginDefinition,
-  Problem,
-} from './definition.ts'
 import { findPlugin, unknownConnector, whatThereIs } from './find-plugin.ts'
 import { invalid, readKeys } from './read-keys.ts'
 import type { Configured, Settings } from './settings.ts'
 import { PLUGINS, type Plugins } from './table.ts'
-import { listIn, placeholdersIn } from './values.ts'
 
 export interface ValidateOptions {
   /** The worker's `key.converter`, `value.converter` and their prefixed keys. */
