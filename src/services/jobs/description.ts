@@ -20,12 +20,12 @@ const SILENT_MS = 3 * RENEWAL_MS
 export function descriptionOf(job: Job, status: Status | undefined, nowMs: number): JobDescription {
   const { name, createdAt, reads, writes, definition } = job
   const state = stateOf(job, status, nowMs)
-  const isPlaced = status !== undefined && (state === status.state || state === 'stopping')
+  const isAssigned = status !== undefined && (state === status.state || state === 'stopping')
   return {
     name,
     state,
-    node: isPlaced ? status.node : null,
-    pid: isPlaced ? status.pid : null,
+    node: isAssigned ? status.node : null,
+    pid: isAssigned ? status.pid : null,
     restarts: status?.restarts ?? 0,
     lastError: status?.lastError ?? null,
     creator: job.creator && printPrincipal(job.creator.principal),
@@ -38,10 +38,10 @@ export function descriptionOf(job: Job, status: Status | undefined, nowMs: numbe
 }
 
 function stateOf(job: Job, status: Status | undefined, nowMs: number): JobDescription['state'] {
-  const isHeard = status !== undefined && isActive(status) && nowMs - status.time < SILENT_MS
-  if (job.wanted !== 'running') return isHeard ? 'stopping' : 'stopped'
+  const isAlive = status !== undefined && isActive(status) && nowMs - status.time < SILENT_MS
+  if (job.wanted !== 'running') return isAlive ? 'stopping' : 'stopped'
   if (status?.generation === job.generation) {
-    return isHeard || !isActive(status) ? status.state : 'unassigned'
+    return isAlive || !isActive(status) ? status.state : 'unassigned'
   }
   return nowMs - job.changedAt < SILENT_MS ? 'starting' : 'unassigned'
 }

@@ -46,8 +46,8 @@ const NAMES = {
   rule: 'up to 100 letters, digits, dots, hyphens and underscores, and begins with a letter or digit',
 }
 /** How long a stop or a deletion waits for the node that has the job. */
-const PATIENCE_MS = 10_000
-const LOOK_MS = 100
+const STOP_TIMEOUT_MS = 10_000
+const POLL_INTERVAL_MS = 100
 /** All requests are small, and one to a suspended node would hold up the standby. */
 const REQUEST_TIMEOUT_MS = 5_000
 
@@ -90,22 +90,24 @@ export class Jobs {
   }
 
   /** It is no error if the same job exists already. */
-  async create(wish: NewJob): Promise<{ readonly isNew: boolean; readonly job: JobDescription }> {
-    const { name, definition, user, address } = wish
+  async create(
+    request: NewJob,
+  ): Promise<{ readonly isNew: boolean; readonly job: JobDescription }> {
+    const { name, definition, user, address } = request
     const { noun, names = NAMES } = this.#kind
     if (!names.pattern.test(name))
       throw new HttpError(400, `the name of a ${noun} has ${names.rule}`)
     await this.#catchUp()
-    const existing = this.#sameAs(wish)
+    const existing = this.#existing(request)
     if (existing !== undefined) return { isNew: false, job: this.#described(existing) }
-    this.#checkRoom(user)
-    const resources = await wish.check()
+    this.#checkLimits(user)
+    const resources = await request.check()
     await this.checkRights(user, resources)
     const { clock, random } = this.#client.world
     const created: Job = {
       id: random.bytes(8).toString('hex'),
       name,
-      wanted: wish.isStopped === true ? 'stopped' : 'running',
+      wanted: request.isStopped === true ? 'stopped' : 'running',
       generation: 1,
       creator: this.#creatorOf(user, address),
       createdAt: clock.now(),
@@ -114,8 +116,8 @@ export class Jobs {
       definition,
     }
     const job = await this.#change(() => {
-      const same = this.#sameAs(wish)
-      if (same === undefined) this.#checkRoom(user)
+      const same = this.#existing(request)
+      if (same === undefined) this.#checkLimits(user)
       return same ?? created
     })
     return { isNew: job.id === created.id, job: this.#described(job) }
@@ -223,9 +225,9 @@ export class Jobs {
 
   async #waitUntil(isDone: () => boolean): Promise<void> {
     const { clock } = this.#client.world
-    const endMs = clock.monotonicMs() + PATIENCE_MS
+    const endMs = clock.monotonicMs() + STOP_TIMEOUT_MS
     while (!isDone() && clock.monotonicMs() < endMs) {
-      await pause(clock, LOOK_MS)
+      await pause(clock, POLL_INTERVAL_MS)
       await this.#catchUp()
     }
   }
@@ -254,7 +256,7 @@ export class Jobs {
     throw new HttpError(404, missing + hint)
   }
 
-  #sameAs({ name, definition, user }: NewJob): Job | undefined {
+  #existing({ name, definition, user }: NewJob): Job | undefined {
     const job = this.#named(name)
     if (job === undefined) return undefined
     const { noun } = this.#kind
@@ -266,7 +268,7 @@ export class Jobs {
     )
   }
 
-  #checkRoom(user: EndUser): void {
+  #checkLimits(user: EndUser): void {
     const { listed } = this.#store
     const { all, ofUser } = this.#limits
     const refusal = (who: string, { max, key }: typeof all) =>

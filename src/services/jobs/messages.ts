@@ -36,7 +36,7 @@ export interface JobTypes {
 }
 
 /** Why a connection has ended: the code of a `NetworkError`, or of a `BrokerError`. */
-export interface Loss {
+export interface Disconnection {
   readonly code: string | number
   readonly message: string
 }
@@ -44,7 +44,7 @@ export interface Loss {
 export type RelayedToWorker =
   | { readonly type: 'connected'; readonly connection: number }
   | { readonly type: 'response'; readonly connection: number; readonly frame: Buffer }
-  | { readonly type: 'lost'; readonly connection: number; readonly loss: Loss }
+  | { readonly type: 'lost'; readonly connection: number; readonly cause: Disconnection }
 
 export type RelayedToParent =
   | { readonly type: 'connect'; readonly connection: number; readonly node: Destination }

@@ -9,7 +9,7 @@ import { pause } from '../../env/pause.ts'
 import type { EndUser } from '../../http/listener-security.ts'
 import type { RelayedToParent, RelayedToWorker } from './messages.ts'
 
-interface Line {
+interface RelayedConnection {
   readonly client: KafkaClient
   /** Undefined for any broker. */
   readonly nodeId: number | undefined
@@ -36,7 +36,7 @@ export class Relay {
   readonly #client: KafkaClient
   readonly #user: EndUser
   readonly #tell: (message: RelayedToWorker) => void
-  readonly #lines = new Map<number, Line>()
+  readonly #connections = new Map<number, RelayedConnection>()
 
   /** What is produced and fetched counts against the quotas of `user`. */
   constructor(client: KafkaClient, user: EndUser, tell: (message: RelayedToWorker) => void) {
@@ -56,14 +56,14 @@ export class Relay {
         ? this.#connect(id, message.node)
         : this.#forward(id, message.frame)
     work.catch((error: unknown) => {
-      if (!this.#lines.has(id)) return
+      if (!this.#connections.has(id)) return
       this.#drop(id)
       // To the worker, a cancellation here is a lost connection like any other.
       const isKnown =
         error instanceof BrokerError ||
         (error instanceof NetworkError && error.code !== 'ECANCELED')
-      const loss = { code: isKnown ? error.code : 'ECONNRESET', message: errorText(error) }
-      this.#tell({ type: 'lost', connection: id, loss })
+      const cause = { code: isKnown ? error.code : 'ECONNRESET', message: errorText(error) }
+      this.#tell({ type: 'lost', connection: id, cause })
     })
   }
 
@@ -72,7 +72,7 @@ export class Relay {
    * closes no connection, and the worker would wait for its deadline.
    */
   async dropFenced(): Promise<void> {
-    const waiting = [...this.#lines.values()].filter((line) => line.waiting > 0)
+    const waiting = [...this.#connections.values()].filter((relayed) => relayed.waiting > 0)
     if (waiting.length === 0) return
     const alive = (await this.#client.nodes()).map(({ id }) => id)
     for (const { nodeId, client } of waiting) {
@@ -81,7 +81,7 @@ export class Relay {
   }
 
   close(): void {
-    this.#lines.clear()
+    this.#connections.clear()
     this.#client.close()
   }
 
@@ -92,38 +92,38 @@ export class Relay {
         ? client.anyBroker()
         : client.connectTo({ id: nodeId, host, port, rack: null })
     const connection = open()
-    const line = { client, nodeId, waiting: 1, open, connection, turn: Promise.resolve() }
-    this.#lines.set(id, line)
+    const relayed = { client, nodeId, waiting: 1, open, connection, turn: Promise.resolve() }
+    this.#connections.set(id, relayed)
     await connection
-    line.waiting--
+    relayed.waiting--
     this.#tell({ type: 'connected', connection: id })
   }
 
   async #forward(id: number, request: Buffer): Promise<void> {
-    const line = this.#lines.get(id)
-    if (line === undefined) return
+    const relayed = this.#connections.get(id)
+    if (relayed === undefined) return
     const apiKey = request.readInt16BE(0)
     if (apiKey === clientCodecs.Fetch.apiKey) {
       const quota = this.#user.quota(this.#client.settings.clientId)
       if (quota !== undefined) limitFetch(request, quota.maxFetchedBytes * FETCH_SHARE)
     }
-    line.waiting++
+    relayed.waiting++
     // Brokers close idle connections, which the worker is not told.
-    line.connection = line.connection.then((known) => (known.isOpen ? known : line.open()))
-    const responding = line.connection.then((open) => open.forward(request, NO_DEADLINE_MS))
-    line.turn = Promise.all([responding, line.turn]).then(async ([frame]) => {
+    relayed.connection = relayed.connection.then((known) => (known.isOpen ? known : relayed.open()))
+    const responding = relayed.connection.then((open) => open.forward(request, NO_DEADLINE_MS))
+    relayed.turn = Promise.all([responding, relayed.turn]).then(async ([frame]) => {
       await this.#charge(id, apiKey, request.length, frame.length)
-      if (this.#lines.has(id)) this.#tell({ type: 'response', connection: id, frame })
+      if (this.#connections.has(id)) this.#tell({ type: 'response', connection: id, frame })
     })
-    await line.turn
-    line.waiting--
+    await relayed.turn
+    relayed.waiting--
   }
 
   async #charge(id: number, apiKey: number, sentBytes: number, receivedBytes: number) {
     const isFetch = apiKey === clientCodecs.Fetch.apiKey
     if (!isFetch && apiKey !== clientCodecs.Produce.apiKey) return
     const { settings, world } = this.#client
-    while (this.#lines.has(id)) {
+    while (this.#connections.has(id)) {
       const quota = this.#user.quota(settings.clientId)
       if (quota === undefined) return
       if (!isFetch) quota.produced(sentBytes)
@@ -136,8 +136,8 @@ export class Relay {
   }
 
   #drop(id: number): void {
-    this.#lines.get(id)?.client.close()
-    this.#lines.delete(id)
+    this.#connections.get(id)?.client.close()
+    this.#connections.delete(id)
   }
 }
 

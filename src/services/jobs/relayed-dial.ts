@@ -41,7 +41,7 @@ export class RelayedDial {
     } else if (message.type === 'connected') {
       this.#dialling.get(connection)?.(this.#opened(connection))
     } else {
-      const { code, message: text } = message.loss
+      const { code, message: text } = message.cause
       const error =
         typeof code === 'number' ? new BrokerError(code, text) : new NetworkError(code, text)
       this.#dialling.get(connection)?.(error)

@@ -16,17 +16,17 @@ export interface JobKind extends JobNames {
   /** The message for one that does not exist, where clients know another than ours. */
   missing?(name: string): string
   /** After these, a job waits for its user or for another node. Others are tried again. */
-  readonly lastingFailures?: readonly Failure['kind'][]
+  readonly permanentFailures?: readonly Failure['kind'][]
   /** Whether the first node without a broker begins before it has joined the others. */
   readonly beginsAlone?: boolean
   /** Starts the worker, which must first fence any earlier one. `last` is that one's progress. */
-  start(job: Job, rights: Rights, reported: Reported, last: JsonObject): RunningWorker
+  start(job: Job, rights: Rights, reported: ProgressListener, last: JsonObject): RunningWorker
   /** Removes what the workers have stored for themselves. May be called more than once. */
   cleanUp(job: Job): Promise<void>
 }
 
 /** A worker is `starting` while it rebuilds what an earlier one had. */
-export type Reported = (progress: JsonObject, state: 'starting' | 'running') => void
+export type ProgressListener = (progress: JsonObject, state: 'starting' | 'running') => void
 
 export type RunningWorker = Pick<Worker<never>, 'pid' | 'stop' | 'kill'> & {
   readonly result: Promise<unknown>
@@ -130,7 +130,7 @@ export class Runner {
       rights.check()
       await rights.checkMissing(client)
       if (!isWanted()) return
-      const reported: Reported = (progress, state) => {
+      const reported: ProgressListener = (progress, state) => {
         const isChanged = this.#status.state !== state
         this.#set({ state, progress })
         if (isChanged) this.#options.changed()
@@ -155,7 +155,7 @@ export class Runner {
     const fields = { [kind.noun]: this.#job.name, reason: message }
     const cause = error instanceof JobError ? error.failure.kind : 'unavailable'
     const lastError = { message, time: clock.now() }
-    if (kind.lastingFailures?.includes(cause)) {
+    if (kind.permanentFailures?.includes(cause)) {
       logger.warn(fields, 'a worker has failed, and waits for a restart')
       this.#set({ state: 'failed', lastError })
       return

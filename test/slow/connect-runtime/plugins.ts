@@ -17,14 +17,14 @@ export const plugins: Plugins = {
   ...PLUGINS,
   connectors: [
     {
-      ...{ className: 'test.Numbers', type: 'source', reaches: () => [] },
+      ...{ className: 'test.Numbers', type: 'source', locations: () => [] },
       keys: keysOf({
         ...{ topic: 'numbers', count: '10', batch: '4', 'pause.ms': '0', 'offset.every': '1' },
         ...{ 'large.at': '-1', 'fail.at': '-1', failure: 'lasting', password: '', ends: 'false' },
       }),
     },
     {
-      ...{ className: 'test.Lines', type: 'sink', reaches: () => [] },
+      ...{ className: 'test.Lines', type: 'sink', locations: () => [] },
       keys: keysOf({ file: '', 'holds.until': '' }),
     },
   ],

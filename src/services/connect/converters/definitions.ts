@@ -1,5 +1,11 @@
 import { DataError } from '../errors.ts'
-import type { Config, ConfigKey, Place, PluginDefinition, Problem } from '../plugins/definition.ts'
+import type {
+  Config,
+  ConfigKey,
+  Location,
+  PluginDefinition,
+  Problem,
+} from '../plugins/definition.ts'
 import { payloadReader } from './json/envelope-reader.ts'
 import { registryUrls } from './registry/urls.ts'
 
@@ -7,7 +13,7 @@ export interface ConverterDefinition extends PluginDefinition {
   /** It cannot write, so a source must not have it. */
   readonly isForSinksOnly?: boolean
   /** What it would open, for the operator's limits. Keys are without the converter's prefix. */
-  reaches?(config: Config): readonly Place[]
+  locations?(config: Config): readonly Location[]
 }
 
 export const JSON_CONVERTER = 'org.apache.kafka.connect.json.JsonConverter'
@@ -68,7 +74,7 @@ const OF_REGISTRY = {
     registryUrls(config) === undefined
       ? [{ key: URL_KEY, message: 'Expected URLs such as http://HOST:8081, between commas.' }]
       : [],
-  reaches: (config: Config): Place[] =>
+  locations: (config: Config): Location[] =>
     (registryUrls(config) ?? []).map(({ hostname, port, protocol }) => ({
       key: URL_KEY,
       host: hostname.replace(/^\[|\]$/g, ''),

@@ -1,5 +1,5 @@
 import { parseStoreUrl } from '../../../base/store-url.ts'
-import type { Config, ConnectorDefinition, Place, Problem } from '../plugins/definition.ts'
+import type { Config, ConnectorDefinition, Location, Problem } from '../plugins/definition.ts'
 import { textKey as key } from '../plugins/key.ts'
 import { isTimeZone } from './local-time.ts'
 import { PARTITIONERS, parsePathFormat } from './partitioner.ts'
@@ -99,7 +99,7 @@ export const s3Sink: ConnectorDefinition = {
     [...storeProblems(config), ...nameProblems(config), ...timeProblems(config)].flatMap(
       ([isWrong, key, message]): Problem[] => (isWrong ? [{ key, message }] : []),
     ),
-  reaches,
+  locations,
 }
 
 type Rule = readonly [isWrong: boolean, key: string, message: string]
@@ -164,7 +164,7 @@ function endpointOf(text: string): URL | undefined {
   return url?.username === '' && url.password === '' ? url : undefined
 }
 
-function reaches(config: Config): Place[] {
+function locations(config: Config): Location[] {
   const { 'store.url': url, 's3.bucket.name': bucket, 's3.region': region } = config
   if (url === undefined) {
     const host = `${bucket}.s3.${region ?? 'us-east-1'}.amazonaws.com`

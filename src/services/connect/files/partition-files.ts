@@ -6,7 +6,7 @@ import type { Content, StartContent } from './content.ts'
 import type { Partitioner } from './partitioner.ts'
 import type { Plan } from './plan.ts'
 
-export interface Rules {
+export interface FileRules {
   readonly flushSize: number
   /** Infinity if it is off. */
   readonly rotateMs: number
@@ -26,7 +26,7 @@ export interface EndedFile {
   readonly next: number
   readonly content: Content
   /** Its plan is stored already. */
-  readonly isRepeated: boolean
+  readonly isRecovered: boolean
 }
 
 interface OpenFile {
@@ -41,7 +41,7 @@ interface OpenFile {
 }
 
 /** A plan of an earlier run, whose range of offsets is fixed. */
-export interface Repeat {
+export interface RecoveredFile {
   readonly plan: Plan
   readonly isUploaded: boolean
 }
@@ -51,20 +51,25 @@ const RECORDS_BETWEEN_CHANGES = 1_000
 
 export class PartitionFiles {
   readonly #place: TopicPartition
-  readonly #rules: Rules
-  readonly #repeats: Repeat[]
+  readonly #rules: FileRules
+  readonly #recovered: RecoveredFile[]
   /** Of the first repeat. */
-  #repeated: Content | undefined
+  #recoveredContent: Content | undefined
   #open: OpenFile | undefined
   /** All below it has been seen. */
   #next: number | undefined
   #sinceChange = Infinity
 
-  constructor(place: TopicPartition, rules: Rules, start: number | undefined, repeats: Repeat[]) {
+  constructor(
+    place: TopicPartition,
+    rules: FileRules,
+    start: number | undefined,
+    recovered: RecoveredFile[],
+  ) {
     this.#place = place
     this.#rules = rules
     this.#next = start
-    this.#repeats = repeats
+    this.#recovered = recovered
   }
 
   /** Of the file that could be ended now. */
@@ -73,12 +78,12 @@ export class PartitionFiles {
   }
 
   get count(): number {
-    return (this.#open?.content ?? this.#repeated)?.count ?? 0
+    return (this.#open?.content ?? this.#recoveredContent)?.count ?? 0
   }
 
   /** All below it is stored, once the files that have ended are. */
   get position(): Position | undefined {
-    const offset = this.#repeats[0]?.plan.first ?? this.#open?.first ?? this.#next
+    const offset = this.#recovered[0]?.plan.first ?? this.#open?.first ?? this.#next
     return offset === undefined ? undefined : { ...this.#place, offset }
   }
 
@@ -88,26 +93,26 @@ export class PartitionFiles {
     if (offset < (this.#next ?? 0)) throw this.#wentBack(offset)
     this.advance(offset)
     this.#next = offset + 1
-    const [repeat] = this.#repeats
-    if (repeat === undefined) this.#addNew(record)
-    else if (!repeat.isUploaded) {
+    const [recovering] = this.#recovered
+    if (recovering === undefined) this.#addNew(record)
+    else if (!recovering.isUploaded) {
       // A worker that has been replaced may still upload this range, so it is never divided.
-      this.#repeated ??= this.#rules.startContent(repeat.plan.key, record.topic)
-      this.#repeated.add(record, false)
+      this.#recoveredContent ??= this.#rules.startContent(recovering.plan.key, record.topic)
+      this.#recoveredContent.add(record, false)
     }
   }
 
   /** There are no more records below this offset. */
   advance(offset: number): void {
     this.#next = Math.max(offset, this.#next ?? 0)
-    for (let repeat = this.#repeats[0]; repeat && repeat.plan.next <= offset; ) {
-      const content = this.#repeated
+    for (let recovering = this.#recovered[0]; recovering && recovering.plan.next <= offset; ) {
+      const content = this.#recoveredContent
       if (content !== undefined && content.count > 0) {
-        this.#rules.ended({ place: this.#place, content, isRepeated: true, ...repeat.plan })
+        this.#rules.ended({ place: this.#place, content, isRecovered: true, ...recovering.plan })
       }
-      this.#repeated = undefined
-      this.#repeats.shift()
-      repeat = this.#repeats[0]
+      this.#recoveredContent = undefined
+      this.#recovered.shift()
+      recovering = this.#recovered[0]
     }
   }
 
@@ -119,7 +124,7 @@ export class PartitionFiles {
     if (this.#open === undefined) return
     const { key, first, next, content } = this.#open
     this.#open = undefined
-    this.#rules.ended({ place: this.#place, key, first, next, content, isRepeated: false })
+    this.#rules.ended({ place: this.#place, key, first, next, content, isRecovered: false })
   }
 
   #addNew(record: SinkRecord): void {

@@ -18,7 +18,12 @@ import type { SinkBatch, SinkContext, SinkTask, StartSink } from '../plugins/tas
 import { jsonLines } from './json-lines.ts'
 import { DAY_MS, localTime } from './local-time.ts'
 import { parquet } from './parquet/parquet-content.ts'
-import { type EndedFile, PartitionFiles, type Repeat, type Rules } from './partition-files.ts'
+import {
+  type EndedFile,
+  type FileRules,
+  PartitionFiles,
+  type RecoveredFile,
+} from './partition-files.ts'
 import { partitionerOf } from './partitioner.ts'
 import { joined, keyOf } from './paths.ts'
 import { isUploaded, type Plan, plansIn, stateOf, wouldOverwrite } from './plan.ts'
@@ -60,7 +65,7 @@ class FileSink implements SinkTask {
   readonly #context: SinkContext
   readonly #store: ObjectStore
   readonly #maxWaitingBytes: number
-  readonly #rules: Rules
+  readonly #rules: FileRules
   readonly #topics = new Map<string, Map<number, PartitionFiles>>()
   #ended: EndedFile[] = []
   #openBytes = 0
@@ -115,14 +120,15 @@ class FileSink implements SinkTask {
   async #openOne({ topic, partition }: TopicPartition, committed: number | undefined) {
     const place = { topic, partition }
     const plans = plansIn(this.#context.state.read(place))
-    const repeats: Repeat[] = []
+    const recovered: RecoveredFile[] = []
     for (const plan of plans.filter(({ next }) => next > (committed ?? -1))) {
       const isThere = await isUploaded(this.#store, plan)
-      if (!isThere || repeats.length > 0) repeats.push({ plan, isUploaded: isThere })
+      if (!isThere || recovered.length > 0) recovered.push({ plan, isUploaded: isThere })
     }
     const last = plans.at(-1)
-    const start = repeats[0]?.plan.first ?? (last ? Math.max(last.next, committed ?? 0) : committed)
-    const files = new PartitionFiles(place, this.#rules, start, repeats)
+    const start =
+      recovered[0]?.plan.first ?? (last ? Math.max(last.next, committed ?? 0) : committed)
+    const files = new PartitionFiles(place, this.#rules, start, recovered)
     getOrMake(this.#topics, topic, () => new Map()).set(partition, files)
     return files
   }
@@ -161,21 +167,21 @@ class FileSink implements SinkTask {
     if (ended.length === 0) return
     this.#ended = []
     // New plans replace the stored ones, so the files of those come first.
-    for (const isRepeated of [true, false]) {
-      const files = ended.filter((file) => file.isRepeated === isRepeated)
-      for (const some of inChunks(files, FILES_AT_ONCE)) await this.#storeFiles(some, isRepeated)
+    for (const isRecovered of [true, false]) {
+      const files = ended.filter((file) => file.isRecovered === isRecovered)
+      for (const some of inChunks(files, FILES_AT_ONCE)) await this.#storeFiles(some, isRecovered)
     }
     this.#endedBytes = 0
     this.#openBytes = this.#all().reduce((sum, { sizeBytes }) => sum + sizeBytes, 0)
   }
 
-  async #storeFiles(files: readonly EndedFile[], areRepeated: boolean): Promise<void> {
+  async #storeFiles(files: readonly EndedFile[], areRecovered: boolean): Promise<void> {
     const encoded: EncodedFile[] = []
     for (const { place, key, first, next, content } of files) {
       const plan = { key, first, next }
       encoded.push({ place, plan, body: await content.encode(), count: content.count })
     }
-    if (!areRepeated) await this.#storePlans(encoded)
+    if (!areRecovered) await this.#storePlans(encoded)
     for (const some of inChunks(encoded, UPLOADS_AT_ONCE)) {
       const uploads = some.map(async ({ plan: { key }, body, count }) => {
         const sizeBytes = body.length
@@ -227,7 +233,7 @@ function noteWaiting({ config, logger }: SinkContext): void {
   )
 }
 
-function rulesOf({ config, clock }: SinkContext, ended: Rules['ended']): Rules {
+function rulesOf({ config, clock }: SinkContext, ended: FileRules['ended']): FileRules {
   const interval = (key: string) => (Number(config[key]) > 0 ? Number(config[key]) : Infinity)
   const scheduleMs = interval('rotate.schedule.interval.ms')
   const local = localTime(config['timezone'] ?? 'UTC')

@@ -47,11 +47,11 @@ export interface PluginDefinition {
 export interface ConnectorDefinition extends PluginDefinition {
   readonly type: 'source' | 'sink'
   /** What it would open, for the operator's limits. It gets values that have passed `check`. */
-  reaches(config: Config): readonly Place[]
+  locations(config: Config): readonly Location[]
   /** Of a source: all topics that it writes begin with one of these, before transforms. */
   topicPrefixes?(config: Config): readonly string[]
 }
 
-export type Place =
+export type Location =
   | { readonly key: string; readonly host: string; readonly port: number }
   | { readonly key: string; readonly folder: string }

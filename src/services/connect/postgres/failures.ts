@@ -7,7 +7,7 @@ import type { Server } from './server.ts'
  * Classes and codes of SQLSTATE that pass by themselves: connections, conflicts between
  * transactions, resources, shutdowns and cancelled statements, locks, a standby after a failover.
  */
-const PASSING = /^(08(?!P01)|40|53(?!400)|57(?!P04)|58030|55P03|55006|25006|25P0[34])/
+const RETRIABLE = /^(08(?!P01)|40|53(?!400)|57(?!P04)|58030|55P03|55006|25006|25P0[34])/
 const BAD_CERTIFICATE = /CERT|SELF_SIGNED|UNABLE_TO_(GET|VERIFY)|^ERR_(SSL|OSSL)_/
 /** `pg` has no codes for these. */
 export const NO_TLS = 'The server does not support SSL connections'
@@ -35,7 +35,7 @@ export function explained(error: unknown, server: Server): ConnectError {
     return new RetriableError(`No connection to ${where}: ${text}`, options)
   }
   const message = `${where}: ${text}${error.hint === undefined ? '' : `. ${error.hint}`}`
-  const Kind = PASSING.test(error.code ?? '') ? RetriableError : ConnectError
+  const Kind = RETRIABLE.test(error.code ?? '') ? RetriableError : ConnectError
   return new Kind(message, options)
 }
 

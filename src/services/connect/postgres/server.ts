@@ -1,6 +1,6 @@
 /** Which server a connector uses, and how. It loads no driver, so definitions may import it. */
 import { posix } from 'node:path'
-import type { Place, Problem } from '../plugins/definition.ts'
+import type { Location, Problem } from '../plugins/definition.ts'
 
 export const SSL_MODES = [
   'disable',
@@ -67,8 +67,8 @@ export function problemsOfServer(server: Server): Problem[] {
   return problems
 }
 
-/** For `reaches` of a definition. */
-export function placesOfServer(server: Server): Place[] {
+/** For `locations` of a definition. */
+export function locationsOfServer(server: Server): Location[] {
   const folders = CREDENTIALS.flatMap((name) => {
     const text = server[name]
     if (text === undefined || isPem(text)) return []

@@ -9,12 +9,12 @@ import type { ConnectorDescription } from '../runtime/description.ts'
 import { configIn, patchIn } from './config-json.ts'
 import { infoData, progressData, statusData } from './connector-data.ts'
 import type { ExpandedData } from './data.ts'
-import { type Answer, type Handle, jsonIn, ok, type Row } from './request.ts'
+import { type Answer, jsonIn, ok, type Route, type RouteHandler } from './request.ts'
 
 const INITIAL_STATES: readonly InitialState[] = ['RUNNING', 'PAUSED', 'STOPPED']
 const FIELDS = ['name', 'config', 'initial_state']
 
-const list: Handle = async ({ connectors, caller, query }) => {
+const list: RouteHandler = async ({ connectors, caller, query }) => {
   const all = await connectors.list(caller)
   const parts = query.getAll('expand')
   if (parts.length === 0) return ok(all.map(({ name }) => name))
@@ -26,7 +26,7 @@ const list: Handle = async ({ connectors, caller, query }) => {
   return ok(Object.fromEntries(all.map((each) => [each.name, expanded(each)])))
 }
 
-const create: Handle = async (request) => {
+const create: RouteHandler = async (request) => {
   const json = jsonIn(request)
   if (!isExactObject(json) || member(json, 'config') === undefined) {
     const flat = 'PUT /connectors/NAME/config takes a config alone'
@@ -48,7 +48,7 @@ const create: Handle = async (request) => {
   return created(await request.connectors.create(request.caller, name, config, state))
 }
 
-const put: Handle = async (request) => {
+const put: RouteHandler = async (request) => {
   const { connectors, caller, name } = request
   const { isNew, connector } = await connectors.put(
     caller,
@@ -58,18 +58,18 @@ const put: Handle = async (request) => {
   return isNew ? created(connector) : ok(infoData(connector))
 }
 
-const patch: Handle = async (request) => {
+const patch: RouteHandler = async (request) => {
   const { connectors, caller, name } = request
   return ok(infoData(await connectors.patch(caller, name, named(name, patchIn(jsonIn(request))))))
 }
 
-const remove: Handle = async ({ connectors, caller, name }) => {
+const remove: RouteHandler = async ({ connectors, caller, name }) => {
   await connectors.delete(caller, name)
   return { status: 204 }
 }
 
 const reading =
-  (show: (connector: ConnectorDescription & { config: Config }) => unknown): Handle =>
+  (show: (connector: ConnectorDescription & { config: Config }) => unknown): RouteHandler =>
   async ({ connectors, caller, name }) =>
     ok(show(await connectors.own(caller, name)))
 
@@ -77,7 +77,7 @@ const tasks = reading((connector) =>
   infoData(connector).tasks.map((id) => ({ id, config: connector.config })),
 )
 
-export const CONFIG_ROUTES: readonly Row[] = [
+export const CONFIG_ROUTES: readonly Route[] = [
   ['GET', '/connectors', list],
   ['POST', '/connectors', create, 'create a connector'],
   ['GET', '/connectors/:name', reading(infoData)],

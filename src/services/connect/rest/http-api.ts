@@ -13,7 +13,7 @@ import { ConnectError } from '../errors.ts'
 import { shortened } from '../plugins/values.ts'
 import { ConfigShapeError } from './config-json.ts'
 import { CONFIG_ROUTES } from './config-routes.ts'
-import type { Answer, Handle, Request, Row, Worker } from './request.ts'
+import type { Answer, ApiContext, Request, Route, RouteHandler } from './request.ts'
 import { STATE_ROUTES } from './state-routes.ts'
 import { health, WORKER_ROUTES } from './worker-routes.ts'
 
@@ -21,9 +21,13 @@ const ROUTES = [...WORKER_ROUTES, ...CONFIG_ROUTES, ...STATE_ROUTES]
 const STATUSES = { invalid: 400, denied: 403, limit: 429, unavailable: 503 } as const
 
 /** The REST API of Kafka Connect. What is a mistake of the client is never a 500, as it is there. */
-export function connectApi(worker: Worker, security: ListenerSecurity, logger: Logger): HttpApi {
+export function connectApi(
+  worker: ApiContext,
+  security: ListenerSecurity,
+  logger: Logger,
+): HttpApi {
   const handlerOf =
-    ([method, , handle, change]: Row): Handler =>
+    ([method, , handle, change]: Route): Handler =>
     async (request, { name = '', task = '' }) => {
       const user = await logIn(security, request, 'KafkaConnect')
       const { query, remoteAddress: address } = request
@@ -48,7 +52,7 @@ export function connectApi(worker: Worker, security: ListenerSecurity, logger: L
   }
 }
 
-export function localCall(worker: Worker): LocalCall {
+export function localCall(worker: ApiContext): LocalCall {
   const router = new Router(ROUTES.map(([method, path, handle]) => [method, path, handle] as const))
   return (method, target, json) => {
     const [path = '', search] = target.split('?')
@@ -65,7 +69,7 @@ export function localCall(worker: Worker): LocalCall {
   }
 }
 
-async function answered(handle: Handle, request: Request): Promise<Answer> {
+async function answered(handle: RouteHandler, request: Request): Promise<Answer> {
   try {
     return await handle({ ...request, name: request.name.trim() })
   } catch (error) {

@@ -7,13 +7,13 @@ import type { Method } from '../../../http/router.ts'
 import type { ServiceContext } from '../../service.ts'
 import type { Caller, Connectors } from '../runtime/connectors.ts'
 
-export interface Worker {
+export interface ApiContext {
   readonly connectors: Connectors
   readonly client: KafkaClient
   readonly whyNotReady: ServiceContext['whyNotReady']
 }
 
-export interface Request extends Worker {
+export interface Request extends ApiContext {
   readonly caller: Caller
   /** Of a connector, a plugin or a logger. */
   readonly name: string
@@ -30,10 +30,10 @@ export interface Answer {
   readonly location?: string
 }
 
-export type Handle = (request: Request) => Answer | Promise<Answer>
+export type RouteHandler = (request: Request) => Answer | Promise<Answer>
 
 /** One that changes something says what, for the log. */
-export type Row = readonly [method: Method, path: string, handle: Handle, change?: string]
+export type Route = readonly [method: Method, path: string, handle: RouteHandler, change?: string]
 
 export function ok(json: unknown): Answer {
   return { status: 200, json }

@@ -6,12 +6,12 @@ import { shortened } from '../plugins/values.ts'
 import type { OffsetChange } from '../runtime/offsets.ts'
 import { statusData } from './connector-data.ts'
 import type { StateData } from './data.ts'
-import { type Handle, isSet, jsonIn, ok, type Request, type Row } from './request.ts'
+import { isSet, jsonIn, ok, type Request, type Route, type RouteHandler } from './request.ts'
 
-const status: Handle = async ({ connectors, caller, name }) =>
+const status: RouteHandler = async ({ connectors, caller, name }) =>
   ok(statusData(await connectors.describe(caller, name)))
 
-const restart: Handle = async (request) => {
+const restart: RouteHandler = async (request) => {
   const { connectors, caller, name } = request
   const onlyFailed = isSet(request, 'onlyFailed')
   const { connector, tasks, ...rest } = statusData(
@@ -25,20 +25,20 @@ const restart: Handle = async (request) => {
   return { status: 202, json: { ...json, tasks: tasks.map(marked) } }
 }
 
-const restartTask: Handle = async (request) => {
+const restartTask: RouteHandler = async (request) => {
   await taskOf(request)
   await request.connectors.restart(request.caller, request.name)
   return { status: 204 }
 }
 
-const doing =
-  (verb: 'pause' | 'resume' | 'stop' | 'resetTopics', status: number): Handle =>
+const action =
+  (verb: 'pause' | 'resume' | 'stop' | 'resetTopics', status: number): RouteHandler =>
   async ({ connectors, caller, name }) => {
     await connectors[verb](caller, name)
     return { status }
   }
 
-const topics: Handle = async ({ connectors, caller, name }) => {
+const topics: RouteHandler = async ({ connectors, caller, name }) => {
   // As in Kafka Connect, one that does not exist has none.
   const used = await connectors.topics(caller, name).catch((error: unknown) => {
     if (error instanceof HttpError && error.status === 404) return []
@@ -47,29 +47,29 @@ const topics: Handle = async ({ connectors, caller, name }) => {
   return ok({ [name]: { topics: used } })
 }
 
-const offsets: Handle = async ({ connectors, caller, name }) =>
+const offsets: RouteHandler = async ({ connectors, caller, name }) =>
   ok({ offsets: await connectors.offsets(caller, name) })
 
-const alterOffsets: Handle = async (request) => {
+const alterOffsets: RouteHandler = async (request) => {
   await request.connectors.alterOffsets(request.caller, request.name, changesIn(request))
   return ok({ message: 'The offsets for this connector have been altered successfully' })
 }
 
-const resetOffsets: Handle = async ({ connectors, caller, name }) => {
+const resetOffsets: RouteHandler = async ({ connectors, caller, name }) => {
   await connectors.resetOffsets(caller, name)
   return ok({ message: 'The offsets for this connector have been reset successfully' })
 }
 
-export const STATE_ROUTES: readonly Row[] = [
+export const STATE_ROUTES: readonly Route[] = [
   ['GET', '/connectors/:name/status', status],
   ['GET', '/connectors/:name/tasks/:task/status', async (request) => ok(await taskOf(request))],
   ['POST', '/connectors/:name/restart', restart, 'restart a connector'],
   ['POST', '/connectors/:name/tasks/:task/restart', restartTask, 'restart a connector'],
-  ['PUT', '/connectors/:name/pause', doing('pause', 202), 'pause a connector'],
-  ['PUT', '/connectors/:name/resume', doing('resume', 202), 'resume a connector'],
-  ['PUT', '/connectors/:name/stop', doing('stop', 204), 'stop a connector'],
+  ['PUT', '/connectors/:name/pause', action('pause', 202), 'pause a connector'],
+  ['PUT', '/connectors/:name/resume', action('resume', 202), 'resume a connector'],
+  ['PUT', '/connectors/:name/stop', action('stop', 204), 'stop a connector'],
   ['GET', '/connectors/:name/topics', topics],
-  ['PUT', '/connectors/:name/topics/reset', doing('resetTopics', 202), 'reset active topics'],
+  ['PUT', '/connectors/:name/topics/reset', action('resetTopics', 202), 'reset active topics'],
   ['GET', '/connectors/:name/offsets', offsets],
   ['PATCH', '/connectors/:name/offsets', alterOffsets, 'alter offsets'],
   ['DELETE', '/connectors/:name/offsets', resetOffsets, 'reset offsets'],

@@ -10,19 +10,27 @@ import { PLUGINS } from '../validation/table.ts'
 import { configIn } from './config-json.ts'
 import type { PluginData } from './data.ts'
 import { keysData, validationData } from './plugin-data.ts'
-import { type Answer, type Handle, isSet, jsonIn, ok, type Row, type Worker } from './request.ts'
+import {
+  type Answer,
+  type ApiContext,
+  isSet,
+  jsonIn,
+  ok,
+  type Route,
+  type RouteHandler,
+} from './request.ts'
 
 /** Whose API this is. Clients enable their commands by it. */
 const KAFKA_VERSION = '4.4.0'
 const ALL_PLUGINS = [...PLUGINS.connectors, ...PLUGINS.converters, ...PLUGINS.transforms]
 
-const root: Handle = async ({ client }) => {
+const root: RouteHandler = async ({ client }) => {
   const { clusterId } = await client.withRetries(() => client.metadata([]))
   return ok({ version: KAFKA_VERSION, commit: `ottla-${version}`, kafka_cluster_id: clusterId })
 }
 
 /** KIP-1017. It tells nothing else, since probes ask without a login. */
-export async function health({ client, whyNotReady }: Worker): Promise<Answer> {
+export async function health({ client, whyNotReady }: ApiContext): Promise<Answer> {
   const answer = (code: number, status: string, message: string) => ({
     status: code,
     json: { status, message },
@@ -37,19 +45,19 @@ export async function health({ client, whyNotReady }: Worker): Promise<Answer> {
   return answer(200, 'healthy', 'Worker has completed startup and is ready to handle requests.')
 }
 
-const plugins: Handle = (request) => {
+const plugins: RouteHandler = (request) => {
   const isAll = request.query.has('connectorsOnly') && !isSet(request, 'connectorsOnly')
   const listed = isAll ? ALL_PLUGINS : PLUGINS.connectors
   return ok(listed.map(({ className, type }): PluginData => ({ class: className, type, version })))
 }
 
-const keys: Handle = ({ name }) => {
+const keys: RouteHandler = ({ name }) => {
   const plugin = findPlugin(ALL_PLUGINS, name)
   if (plugin === undefined) throw new HttpError(404, `Unknown plugin ${shortened(name)}.`)
   return ok(keysData(plugin))
 }
 
-const validate: Handle = (request) => {
+const validate: RouteHandler = (request) => {
   const { connectors, name } = request
   const config = { 'connector.class': name, ...configIn(jsonIn(request)) }
   const included = config['connector.class']
@@ -63,13 +71,13 @@ const validate: Handle = (request) => {
   return ok(validationData(included, config, connectors.validate(config)))
 }
 
-const logger: Handle = ({ connectors, name }) => {
+const logger: RouteHandler = ({ connectors, name }) => {
   const all = connectors.loggers()
   if (!Object.hasOwn(all, name)) throw new HttpError(404, `Logger ${shortened(name)} not found.`)
   return ok(all[name])
 }
 
-const setLevel: Handle = (request) => {
+const setLevel: RouteHandler = (request) => {
   const { connectors, caller, name, query } = request
   const json = jsonIn(request)
   const level = isExactObject(json) ? member(json, 'level') : undefined
@@ -82,7 +90,7 @@ const setLevel: Handle = (request) => {
   return ok(connectors.setLogLevel(caller, name, level))
 }
 
-export const WORKER_ROUTES: readonly Row[] = [
+export const WORKER_ROUTES: readonly Route[] = [
   ['GET', '/', root],
   ['GET', '/connector-plugins', plugins],
   ['GET', '/connector-plugins/:name/config', keys],

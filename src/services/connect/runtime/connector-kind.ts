@@ -4,18 +4,18 @@ import { environmentVariables } from '../../../env/node/variables.ts'
 import type { Job } from '../../jobs/job.ts'
 import { JobError } from '../../jobs/messages.ts'
 import type { Rights } from '../../jobs/rights.ts'
-import type { JobKind, Reported, RunningWorker } from '../../jobs/runner.ts'
+import type { JobKind, ProgressListener, RunningWorker } from '../../jobs/runner.ts'
 import { Worker } from '../../jobs/worker.ts'
 import type { ServiceContext } from '../../service.ts'
 import { countsIn } from './description.ts'
 import { redacting } from './limits/redact.ts'
 import type { Loggers } from './loggers.ts'
 import { CONNECTORS } from './names.ts'
-import { planOf, prepare, type Surroundings } from './prepare.ts'
+import { type PrepareContext, prepare, taskSettingsOf } from './prepare.ts'
 import { storedConnector } from './stored-connector.ts'
 import { type ConnectorTypes, LOG_LEVELS, type LogLine, type Notice } from './task.ts'
 
-export interface KindOptions extends Surroundings {
+export interface KindOptions extends PrepareContext {
   readonly client: KafkaClient
   readonly loggers: Loggers
   readonly script: string
@@ -34,7 +34,7 @@ export class ConnectorKind implements JobKind {
   readonly noun = CONNECTORS.noun
   readonly plural = CONNECTORS.plural
   readonly names = CONNECTORS.names
-  readonly lastingFailures = ['invalid', 'denied', 'limit'] as const
+  readonly permanentFailures = ['invalid', 'denied', 'limit'] as const
   readonly beginsAlone = true
   readonly #context: ServiceContext
   readonly #options: KindOptions
@@ -63,7 +63,7 @@ export class ConnectorKind implements JobKind {
     for (const notify of this.#notifiers) notify()
   }
 
-  start(job: Job, rights: Rights, reported: Reported, last: JsonObject): RunningWorker {
+  start(job: Job, rights: Rights, reported: ProgressListener, last: JsonObject): RunningWorker {
     const { client, limits, loggers, script } = this.#options
     const { env, config } = this.#context
     let stored = storedConnector(job.definition)
@@ -73,7 +73,7 @@ export class ConnectorKind implements JobKind {
       const message = [...problems.map((problem) => problem.message), ANY_WORKER].join('\n')
       throw new JobError({ kind: 'invalid', message })
     }
-    const plan = { ...planOf(settings), name: job.name }
+    const plan = { ...taskSettingsOf(settings), name: job.name }
     const notice = (): Notice => ({
       logLevel: loggers.levelOf(plan.connector.className),
       topicsVersion: stored.topicsVersion,

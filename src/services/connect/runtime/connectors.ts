@@ -17,7 +17,7 @@ import { type LoggerLevel, Loggers } from './loggers.ts'
 import { metricsOf } from './metrics.ts'
 import { groupOf } from './names.ts'
 import { alterOffsets, type OffsetChange, offsetsOf, resetOffsets, topicsIn } from './offsets.ts'
-import { defaultsOf, prepare, resourcesOf, type Surroundings } from './prepare.ts'
+import { defaultsOf, type PrepareContext, prepare, resourcesOf } from './prepare.ts'
 import { readEntriesIfAny } from './read-entries.ts'
 import { type StoredConnector, storedConnector } from './stored-connector.ts'
 
@@ -54,7 +54,7 @@ const MAX_CONFIG_BYTES = 256 * 1024
  */
 export class Connectors {
   readonly #client: KafkaClient
-  readonly #surroundings: Surroundings
+  readonly #prepareContext: PrepareContext
   readonly #loggers: Loggers
   readonly #kind: ConnectorKind
   readonly #jobs: Jobs
@@ -73,9 +73,9 @@ export class Connectors {
     })
     this.#client = client
     this.#isStandalone = isStandalone
-    this.#surroundings = { limits, defaults: defaultsOf(config), plugins }
+    this.#prepareContext = { limits, defaults: defaultsOf(config), plugins }
     this.#loggers = loggers
-    this.#kind = new ConnectorKind(context, { ...this.#surroundings, client, loggers, script })
+    this.#kind = new ConnectorKind(context, { ...this.#prepareContext, client, loggers, script })
     this.#jobs = new Jobs(context, this.#kind, {
       all: limitOf('ottla.connect.max.connectors'),
       ofUser: limitOf('ottla.connect.max.connectors.per.user'),
@@ -84,7 +84,7 @@ export class Connectors {
 
   /** With the values of references, and the operator's limits. Its settings have secrets. */
   validate(config: Config): Validation {
-    const { secrets: _, ...validation } = prepare(config, this.#surroundings)
+    const { secrets: _, ...validation } = prepare(config, this.#prepareContext)
     return validation
   }
 

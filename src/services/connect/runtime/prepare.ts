@@ -2,19 +2,19 @@
 import type { BrokerConfig } from '../../../config/broker-config.ts'
 import type { Resources } from '../../jobs/rights.ts'
 import { CONVERTERS } from '../converters/definitions.ts'
-import type { Config, Place, Problem } from '../plugins/definition.ts'
+import type { Config, Location, Problem } from '../plugins/definition.ts'
 import type { Configured, Settings } from '../validation/settings.ts'
 import type { Plugins } from '../validation/table.ts'
 import { type Validation, validate } from '../validation/validate.ts'
 import { refusePath } from './limits/folders.ts'
-import { Hosts } from './limits/hosts.ts'
+import { AllowedHosts } from './limits/hosts.ts'
 import type { Limits } from './limits/limits.ts'
 import { redacting, type Secrets } from './limits/redact.ts'
 import { resolve } from './limits/references.ts'
 import { groupOf } from './names.ts'
-import type { Plan, Plugin } from './task.ts'
+import type { Plugin, TaskSettings } from './task.ts'
 
-export interface Surroundings {
+export interface PrepareContext {
   readonly limits: Limits
   readonly defaults: Config
   readonly plugins?: Plugins | undefined
@@ -41,18 +41,18 @@ export function defaultsOf(config: BrokerConfig): Config {
   }
 }
 
-export function prepare(config: Config, { limits, defaults, plugins }: Surroundings): Prepared {
+export function prepare(config: Config, { limits, defaults, plugins }: PrepareContext): Prepared {
   const { config: values, secrets, problems: unresolved } = resolve(config, limits)
   const resolved = unresolved.length === 0 ? values : undefined
   const validation = validate(config, { defaults, plugins, resolved })
   const redact = redacting(secrets)
-  const places = resolved && validation.settings ? placesOf(validation.settings) : []
-  const refusals = places.flatMap((place): Problem[] => {
+  const locations = resolved && validation.settings ? locationsOf(validation.settings) : []
+  const refusals = locations.flatMap((location): Problem[] => {
     const [name, refusal] =
-      'host' in place
-        ? [place.host, new Hosts(limits.hosts).refuseHost(place.host)]
-        : [place.folder, refusePath(limits, place.folder)]
-    const { key } = place
+      'host' in location
+        ? [location.host, new AllowedHosts(limits.hosts).refuseHost(location.host)]
+        : [location.folder, refusePath(limits, location.folder)]
+    const { key } = location
     return refusal === undefined ? [] : [{ key, message: `${key}: ${redact(name)} ${refusal}` }]
   })
   const problems = [...unresolved, ...validation.problems, ...refusals]
@@ -71,7 +71,7 @@ export function resourcesOf(name: string, { connector, topics, errors }: Setting
   }
 }
 
-export function planOf(settings: Settings): Plan {
+export function taskSettingsOf(settings: Settings): TaskSettings {
   const { connector, keyConverter, valueConverter, transforms } = settings
   return {
     ...settings,
@@ -86,13 +86,13 @@ function pluginOf({ definition, config }: Configured): Plugin {
   return { className: definition.className, config }
 }
 
-function placesOf({ connector, keyConverter, valueConverter }: Settings): Place[] {
+function locationsOf({ connector, keyConverter, valueConverter }: Settings): Location[] {
   const converters = { 'key.converter': keyConverter, 'value.converter': valueConverter }
   const registries = Object.entries(converters).flatMap(([prefix, { definition, config }]) =>
-    (CONVERTERS.find((each) => each === definition)?.reaches?.(config) ?? []).map((place) => ({
-      ...place,
-      key: `${prefix}.${place.key}`,
+    (CONVERTERS.find((each) => each === definition)?.locations?.(config) ?? []).map((location) => ({
+      ...location,
+      key: `${prefix}.${location.key}`,
     })),
   )
-  return [...connector.definition.reaches(connector.config), ...registries]
+  return [...connector.definition.locations(connector.config), ...registries]
 }

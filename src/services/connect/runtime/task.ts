@@ -11,7 +11,7 @@ export interface Plugin {
 }
 
 /** `Settings`, with the names of classes in place of their definitions. */
-export interface Plan
+export interface TaskSettings
   extends Omit<Settings, 'connector' | 'keyConverter' | 'valueConverter' | 'transforms'> {
   readonly connector: Plugin
   readonly keyConverter: Plugin
@@ -33,7 +33,7 @@ export interface Notice {
 export interface Task extends Notice {
   /** Another connector of the same name, created later, has another one. */
   readonly jobId: string
-  readonly plan: Plan
+  readonly plan: TaskSettings
   readonly limits: Limits
   readonly secrets: Secrets
   /** As the last process has reported them. */

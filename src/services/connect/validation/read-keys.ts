@@ -10,7 +10,7 @@ import { hasPlaceholder, readValue, shortened } from '../plugins/values.ts'
 import type { KeySet } from './common-keys.ts'
 
 /** The keys of one plugin in the config of a connector. */
-export interface Part {
+export interface Section {
   /** Such as `transforms.unwrap.`. */
   readonly prefix: string
   /** Without the prefix. */
@@ -22,7 +22,7 @@ export interface Part {
   readonly isResolved: boolean
 }
 
-export interface Read {
+export interface ParsedKeys {
   /** Of the common keys and the plugin's, with defaults. */
   readonly config: Config
   /** These two with the prefix. */
@@ -33,8 +33,8 @@ export interface Read {
 /** Each compares a key with all others, in the process of the broker. */
 const MAX_HINTS = 20
 
-export function readKeys(part: Part): Read {
-  const { prefix, given, definition, common, isResolved } = part
+export function readKeys(section: Section): ParsedKeys {
+  const { prefix, given, definition, common, isResolved } = section
   const keys = new Map([...common.keys, ...(definition?.keys ?? [])].map((key) => [key.name, key]))
   const values = new Map<string, string>()
   const problems: Problem[] = []
@@ -66,7 +66,7 @@ export function readKeys(part: Part): Read {
   }
   for (const [name, text] of given) {
     const candidates = problems.length < MAX_HINTS ? [...keys.keys()] : []
-    const message = keys.has(name) ? undefined : refusalOf(part, name, text.trim(), candidates)
+    const message = keys.has(name) ? undefined : refusalOf(section, name, text.trim(), candidates)
     if (message !== undefined) problems.push({ key: prefix + name, message })
   }
   const named = [...keys.values()].map((key) => ({ ...key, name: prefix + key.name }))
@@ -80,7 +80,7 @@ export function invalid(key: string, value: string, reason: string): Problem {
 
 /** Never quotes the value: that of a misspelt key may be a password. */
 function refusalOf(
-  { prefix, definition, common }: Part,
+  { prefix, definition, common }: Section,
   name: string,
   text: string,
   candidates: readonly string[],

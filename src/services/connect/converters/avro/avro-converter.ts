@@ -12,7 +12,7 @@ import type { Converter } from '../../plugins/task.ts'
 import { type Decode, framedReader } from '../registry/framed-reader.ts'
 import type { RegisteredSchema, RegistryClient } from '../registry/registry-client.ts'
 import { Input, Output } from './binary.ts'
-import { readingOf } from './reading.ts'
+import { readerOf } from './reading.ts'
 import { avroSchemaText, recordName } from './schema-text.ts'
 import { avroWriter } from './writing.ts'
 
@@ -75,7 +75,7 @@ function typeOf({ schema, references }: Source): AvroType {
 
 function decoderOf(source: Source): Decode {
   const type = typeOf(source)
-  const { schema, read } = readingOf(type)
+  const { schema, read } = readerOf(type)
   if (type.kind === 'bytes') return (value) => ({ schema, value })
   return (bytes) => {
     const input = new Input(bytes)
@@ -105,11 +105,11 @@ async function targetOf(
 ): Promise<Source & { readonly id: number }> {
   const { setting } = registry
   const registers = config['auto.register.schemas'] !== 'false'
-  const cure = `Register it, or set ${setting}.auto.register.schemas=true.`
+  const advice = `Register it, or set ${setting}.auto.register.schemas=true.`
   if (!registers && config['use.latest.version'] === 'true') {
     const latest = await registry.latest(subject)
     if (latest !== undefined) return latest
-    throw new ConnectError(`the registry has no subject ${subject}. ${cure}`)
+    throw new ConnectError(`the registry has no subject ${subject}. ${advice}`)
   }
   const text = avroSchemaText(schema, {
     hasMetaData: config['connect.meta.data'] !== 'false',
@@ -120,6 +120,6 @@ async function targetOf(
   const id = await registry.idOf(subject, text, { registers, normalizes })
   if (id !== undefined) return { id, schema: text, references: [] }
   throw new ConnectError(
-    `the subject ${subject} lacks the schema of the records. ${cure} The schema: ${text.slice(0, 4_000)}`,
+    `the subject ${subject} lacks the schema of the records. ${advice} The schema: ${text.slice(0, 4_000)}`,
   )
 }

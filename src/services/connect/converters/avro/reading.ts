@@ -15,7 +15,7 @@ import type { Input } from './binary.ts'
 import { MAP_ENTRY, UNION, UNNAMED } from './names.ts'
 import { UNKNOWN_PRECISION } from './schema-text.ts'
 
-export interface Reading {
+export interface TypedReader {
   readonly schema: Schema
   read(input: Input): Value
 }
@@ -32,16 +32,16 @@ const NESTED_JSON: JsonStyle = {
   special: (schema) => (schema.name === JSON_TEXT.name && !schema.version ? stringOf : undefined),
 }
 
-export function readingOf(type: AvroType): Reading {
+export function readerOf(type: AvroType): TypedReader {
   return new Translation().of(type)
 }
 
 class Translation {
   readonly #count = typeCounter()
   /** The records around the current type. Each has its reading by the time that data is read. */
-  readonly #outer = new Map<AvroRecord, () => Reading>()
+  readonly #outer = new Map<AvroRecord, () => TypedReader>()
 
-  of(type: AvroType): Reading {
+  of(type: AvroType): TypedReader {
     this.#count()
     if (type.kind === 'union') return this.#union(type.branches)
     const around = type.kind === 'record' ? this.#outer.get(type) : undefined
@@ -63,7 +63,7 @@ class Translation {
     return { schema: annotated, read }
   }
 
-  #plain(type: Exclude<AvroType, { kind: 'union' }>, connectType: unknown): Reading {
+  #plain(type: Exclude<AvroType, { kind: 'union' }>, connectType: unknown): TypedReader {
     switch (type.kind) {
       case 'null':
         return { schema: { type: 'string', isOptional: true }, read: () => null }
@@ -103,7 +103,7 @@ class Translation {
     }
   }
 
-  #array(type: AvroType): Reading {
+  #array(type: AvroType): TypedReader {
     const { schema: items, read } = this.of(type)
     const [key, value, other] = items.type === 'struct' && isMapEntry(type) ? items.fields : []
     const schema: Schema =
@@ -113,11 +113,11 @@ class Translation {
     return { schema, read: (input) => input.blocks(read) }
   }
 
-  #record(type: AvroRecord): Reading {
-    this.#outer.set(type, () => reading)
+  #record(type: AvroRecord): TypedReader {
+    this.#outer.set(type, () => reader)
     const fields = type.fields.map(({ name, type }) => ({ name, ...this.of(type) }))
     this.#outer.delete(type)
-    const reading: Reading = {
+    const reader: TypedReader = {
       schema: {
         type: 'struct',
         isOptional: false,
@@ -126,15 +126,15 @@ class Translation {
       },
       read: (input) => fields.map(({ read }) => read(input)),
     }
-    return reading
+    return reader
   }
 
   /** One of several types is a struct with a field for each. */
-  #union(branches: readonly AvroType[]): Reading {
+  #union(branches: readonly AvroType[]): TypedReader {
     const types = branches.filter(({ kind }) => kind !== 'null')
     const isOptional = types.length < branches.length
-    const readings = types.map((type) => this.of(type))
-    const [only, another] = readings
+    const readers = types.map((type) => this.of(type))
+    const [only, another] = readers
     if (another === undefined) {
       const reads = branches.map(({ kind }) => (kind !== 'null' && only ? only.read : () => null))
       const schema = only?.schema ?? { type: 'string', isOptional }
@@ -142,7 +142,7 @@ class Translation {
     }
     const names = types.map((type) => ('name' in type ? type.name : type.kind))
     const areUnique = new Set(names).size === names.length
-    const fields = readings.map(({ schema }, index) => ({
+    const fields = readers.map(({ schema }, index) => ({
       name: `${names[index]}${areUnique ? '' : `_${index}`}`,
       schema: { ...schema, isOptional: true },
     }))
@@ -151,16 +151,14 @@ class Translation {
       schema: { type: 'struct', isOptional, name: UNION, fields },
       read(input) {
         const place = chosen(places, input)
-        return place < 0
-          ? null
-          : readings.map(({ read }, at) => (at === place ? read(input) : null))
+        return place < 0 ? null : readers.map(({ read }, at) => (at === place ? read(input) : null))
       },
     }
   }
 }
 
 /** A schema of Connect cannot contain itself, so a record within itself becomes JSON text. */
-function recursive(around: () => Reading): Reading {
+function recursive(around: () => TypedReader): TypedReader {
   let write: JsonWriter | undefined
   return {
     // Without a version, by which `NESTED_JSON` tells it from a field that has JSON as its text.
@@ -175,7 +173,7 @@ function recursive(around: () => Reading): Reading {
   }
 }
 
-function scalar(from: AvroType, type: PrimitiveType, read: Reading['read']): Reading {
+function scalar(from: AvroType, type: PrimitiveType, read: TypedReader['read']): TypedReader {
   const decimal = decimalTypeOf(from)
   if (decimal !== undefined) {
     const { scale, precision } = decimal

@@ -35,7 +35,7 @@ export function jsonConverter(config: Config, setting: string): Converter {
         if (!isUtf8(bytes)) throw new JsonSyntaxError('not valid JSON: the bytes are not UTF-8')
         data = read(topic, bytes)
       } catch (error) {
-        throw error instanceof JsonSyntaxError ? withCure(error, bytes, setting) : error
+        throw error instanceof JsonSyntaxError ? withAdvice(error, bytes, setting) : error
       }
       if (data !== undefined) return data
       throw new DataError(
@@ -77,7 +77,7 @@ function reader(
   }
 }
 
-function withCure(error: JsonSyntaxError, bytes: Buffer, setting: string): DataError {
+function withAdvice(error: JsonSyntaxError, bytes: Buffer, setting: string): DataError {
   const id = schemaIdOf(bytes)
   if (id !== undefined) {
     return new DataError(

@@ -100,10 +100,10 @@ function decoded(decode: Decode, id: number, bytes: Buffer): Data {
 
 function notFramed(bytes: Buffer, setting: string): DataError {
   const isJson = /^\s*[{[]/.test(bytes.toString('utf8', 0, 64))
-  const cure = isJson
+  const advice = isJson
     ? `They look like JSON: set ${setting} to ${JSON_CONVERTER}, with ${setting}.schemas.enable=false if they have no "schema".`
     : `Set ${setting} to the format that the producer writes, such as StringConverter.`
   return new DataError(
-    `Unknown magic byte: the bytes do not begin with the id of a schema. ${cure}`,
+    `Unknown magic byte: the bytes do not begin with the id of a schema. ${advice}`,
   )
 }

@@ -28,7 +28,7 @@ import type { Converter } from '../../plugins/task.ts'
 import { framedReader, refuseToWrite, typeCounter } from './framed-reader.ts'
 import type { RegistryClient } from './registry-client.ts'
 
-interface Reading<From> {
+interface TypedReader<From> {
   readonly schema: Schema
   read(from: From): Value
 }
@@ -38,12 +38,12 @@ export function protobufConverter(registry: RegistryClient): Converter {
     toBytes: () => refuseToWrite(registry.setting),
     fromBytes: framedReader(registry, 'PROTOBUF', ({ schema, references }) => {
       const compiled = compile(schema, references, true)
-      const readings = new Map<Message, Reading<Values>>()
+      const readers = new Map<Message, TypedReader<Values>>()
       return (data) => {
         const [message, bytes] = readIndexes(compiled, data)
-        const reading = getOrMake(readings, message, () => new Translation().message(message))
-        const value = reading.read(decoded(message, bytes, compiled.symbols))
-        return { schema: reading.schema, value }
+        const reader = getOrMake(readers, message, () => new Translation().message(message))
+        const value = reader.read(decoded(message, bytes, compiled.symbols))
+        return { schema: reader.schema, value }
       }
     }),
   }
@@ -53,7 +53,7 @@ class Translation {
   readonly #count = typeCounter()
   readonly #outer = new Set<Message>()
 
-  message(message: Message): Reading<Values> {
+  message(message: Message): TypedReader<Values> {
     const known = wellKnown(message)
     if (known !== undefined) return known
     const [wrapped] = WRAPPER.test(message.fullName) ? message.fields : []
@@ -77,7 +77,7 @@ class Translation {
     }
   }
 
-  #field(field: Field): Reading<Values> {
+  #field(field: Field): TypedReader<Values> {
     this.#count()
     const map = mapOf(field)
     if (map !== undefined) {
@@ -108,7 +108,7 @@ class Translation {
     }
   }
 
-  #single({ type, typeName }: Field): Reading<ProtoValue> {
+  #single({ type, typeName }: Field): TypedReader<ProtoValue> {
     if (type === undefined) return scalar(typeName)
     if (type.kind === 'enum') {
       return plain('string', (value) => enumValueOf(type, Number(value))?.name ?? String(value))
@@ -118,7 +118,7 @@ class Translation {
   }
 }
 
-function scalar(typeName: string): Reading<ProtoValue> {
+function scalar(typeName: string): TypedReader<ProtoValue> {
   switch (typeName) {
     case 'bool':
       return plain('boolean', Boolean)
@@ -142,7 +142,7 @@ function scalar(typeName: string): Reading<ProtoValue> {
   }
 }
 
-function wellKnown(message: Message): Reading<Values> | undefined {
+function wellKnown(message: Message): TypedReader<Values> | undefined {
   const { byNumber } = membersOf(message)
   const at = (values: Values, number: number) => {
     const field = byNumber.get(number)
@@ -180,7 +180,7 @@ function wellKnown(message: Message): Reading<Values> | undefined {
   }
 }
 
-function plain(type: PrimitiveType, read: (value: ProtoValue) => Value): Reading<ProtoValue> {
+function plain(type: PrimitiveType, read: (value: ProtoValue) => Value): TypedReader<ProtoValue> {
   return { schema: { type, isOptional: false }, read }
 }
 

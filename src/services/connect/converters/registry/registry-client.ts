@@ -150,8 +150,8 @@ export class RegistryClient {
           `${message}. For a CA of your own, set ${this.setting}.schema.registry.ssl.truststore.certificates.`,
         )
       }
-      const lasts = error.code === 'EACCES' || error.message.startsWith('TLS')
-      throw lasts ? new ConnectError(message) : new RetriableError(message)
+      const isPermanent = error.code === 'EACCES' || error.message.startsWith('TLS')
+      throw isPermanent ? new ConnectError(message) : new RetriableError(message)
     })
     if (bytes === undefined || status >= 500 || status === 408 || status === 429) {
       const how = bytes === undefined ? 'incompletely' : `with the status ${status}`
@@ -170,10 +170,11 @@ export class RegistryClient {
     if (status === 404 || typeof message !== 'string') {
       throw this.#noRegistry(`the status ${status}`)
     }
-    const cure = status === 409 ? " Change the subject's compatibility, or use another topic." : ''
+    const advice =
+      status === 409 ? " Change the subject's compatibility, or use another topic." : ''
     const subject = percentDecoded(/^\/subjects\/([^/?]*)/.exec(path)?.[1] ?? 'the request')
     const cause = escapeControls(message.slice(0, 2_000))
-    throw new ConnectError(`the schema registry at ${base} refuses ${subject}: ${cause}${cure}`)
+    throw new ConnectError(`the schema registry at ${base} refuses ${subject}: ${cause}${advice}`)
   }
 
   #noRegistry(answer: string): ConnectError {

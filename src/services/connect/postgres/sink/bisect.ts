@@ -4,10 +4,10 @@ import { DataError } from '../../errors.ts'
 import type { SinkContext } from '../../plugins/task.ts'
 import type { Connection } from '../connection.ts'
 import { execute, queriesOf } from './execute.ts'
-import { interpreted, Refusal } from './refusals.ts'
-import { changesOf, type Entry, isMisfit, type Misfit } from './translator.ts'
+import { classifyError, Refusal } from './refusals.ts'
+import { changesOf, type Entry, isMismatch, type RowMismatch } from './translator.ts'
 
-export interface Sifted {
+export interface Bisected {
   /** Those that are written or skipped. */
   readonly done: readonly Entry[]
   readonly unmatched: number
@@ -22,12 +22,12 @@ const CHECK = 'set constraints all immediate; set constraints all deferred'
  * Works in the open transaction. A part that is refused is halved, and one that succeeds doubled:
  * a few bad records cost a few statements each, and a batch of nothing else one each.
  */
-export async function sift(
+export async function bisect(
   context: Pick<SinkContext, 'reject'>,
   connection: Connection,
   entries: readonly Entry[],
   maxRows: number,
-): Promise<Sifted> {
+): Promise<Bisected> {
   const done: Entry[] = []
   const rejections: Promise<PromiseSettledResult<void>[]>[] = []
   let unmatched = 0
@@ -73,7 +73,7 @@ function partOf(entries: readonly Entry[], from: number, size: number): Entry[] 
     entry && part.length < size;
     entry = entries[from + part.length]
   ) {
-    if (isMisfit(entry.outcome)) break
+    if (isMismatch(entry.outcome)) break
     part.push(entry)
   }
   return part
@@ -95,14 +95,14 @@ async function attempt(
   const error =
     written.status === 'rejected'
       ? written.reason
-      : interpreted(checked.status === 'rejected' && checked.reason, undefined)
+      : classifyError(checked.status === 'rejected' && checked.reason, undefined)
   if (!(error instanceof Refusal)) throw error
   await connection.query('rollback to savepoint part')
   return error
 }
 
 function errorOf(entry: Entry, refusal: Refusal | undefined): DataError {
-  const { table, reason }: Omit<Misfit, 'kind'> = isMisfit(entry.outcome)
+  const { table, reason }: Omit<RowMismatch, 'kind'> = isMismatch(entry.outcome)
     ? entry.outcome
     : { table: changesOf([entry])[0]?.table.sql, reason: refusal?.message ?? '' }
   return new DataError(table === undefined ? `${reason}.` : `table ${table}: ${reason}.`)

@@ -24,7 +24,7 @@ type ColumnRow = Texts<
 
 /** Plain, partitioned and foreign tables, and views. */
 const WRITABLE_KINDS = 'rpfv'
-const ONE_SPELLING = new Set(['int2', 'int4', 'int8', 'text', 'varchar', 'uuid', 'bytea', 'date'])
+const CANONICAL_TEXT = new Set(['int2', 'int4', 'int8', 'text', 'varchar', 'uuid', 'bytea', 'date'])
 
 const TABLE = `
   select c.oid, n.nspname as schema, c.relname as table, c.relkind as kind,
@@ -124,6 +124,6 @@ function columnOf(row: ColumnRow, index: number): Column {
     declared: row.declared,
     isGenerated: row.is_generated === 't',
     isAlwaysIdentity: row.identity === 'a',
-    hasOneSpelling: ONE_SPELLING.has(name) && !isArray && row.is_deterministic === 't',
+    hasCanonicalText: CANONICAL_TEXT.has(name) && !isArray && row.is_deterministic === 't',
   }
 }

@@ -1,7 +1,7 @@
 /** The keys of Debezium's JDBC sink, and those of Confluent's for the same things. */
 import type { ConfigKey, ConnectorDefinition } from '../../plugins/definition.ts'
 import { INSERT_MODES, KEY_MODES, SAME_TYPES } from './options.ts'
-import { check, reaches } from './rules.ts'
+import { check, locations } from './rules.ts'
 
 function optional(name: string, type: ConfigKey['type'], documentation: string): ConfigKey {
   return { name, type, defaultValue: null, documentation }
@@ -95,7 +95,7 @@ export const postgresSink: ConnectorDefinition = {
     'auto.evolve': { advice: 'set schema.evolution=basic' },
   },
   check,
-  reaches,
+  locations,
 }
 
 export const confluentPostgresSink: ConnectorDefinition = {
@@ -125,5 +125,5 @@ export const confluentPostgresSink: ConnectorDefinition = {
     'connection.username': { advice: 'this class calls it connection.user' },
   },
   check,
-  reaches,
+  locations,
 }

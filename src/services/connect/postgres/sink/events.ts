@@ -87,7 +87,7 @@ function writeOf(
 }
 
 function keyOf(record: SinkRecord, options: Options, row: readonly Field[]): readonly Field[] {
-  const { keyMode, keyFields, words } = options
+  const { keyMode, keyFields, keyNames } = options
   if (keyMode === 'none') return NONE
   if (keyMode === 'kafka') return coordinatesOf(record, keyFields)
   const all =
@@ -100,29 +100,29 @@ function keyOf(record: SinkRecord, options: Options, row: readonly Field[]): rea
   const empty = key.find(({ value }) => value === null)
   if (key.length > 0 && empty === undefined) return key
   const what = empty ? `the field ${shown(empty.name)} of its key is null` : 'it has no key'
-  throw new DataError(`${what}. Give it one, or change ${words.keyMode}=${keyMode}`)
+  throw new DataError(`${what}. Give it one, or change ${keyNames.keyMode}=${keyMode}`)
 }
 
-function named(name: string, fields: readonly Field[], { words, keyMode }: Options): Field {
+function named(name: string, fields: readonly Field[], { keyNames, keyMode }: Options): Field {
   const field = fields.findLast((each) => each.name === name)
   if (field !== undefined) return field
   const place = keyMode.replace('record_', '').replace('header', 'headers')
   throw new DataError(
-    `it has no ${shown(name)} in its ${place}. Correct the record or ${words.keyFields}`,
+    `it has no ${shown(name)} in its ${place}. Correct the record or ${keyNames.keyFields}`,
   )
 }
 
-function fieldsOfKey(key: Data, { keyFields, words }: Options): readonly Field[] {
+function fieldsOfKey(key: Data, { keyFields, keyNames }: Options): readonly Field[] {
   if (key.value === null) {
     throw new DataError(
-      `it has no key. Send records without one, such as those of a table without a primary key, through a sink with ${words.keyMode}=none`,
+      `it has no key. Send records without one, such as those of a table without a primary key, through a sink with ${keyNames.keyMode}=none`,
     )
   }
   const fields = fieldsOf(key)
   if (fields !== undefined) return fields
   const [name, second] = keyFields
   if (name !== undefined && second === undefined) return [{ name, ...key }]
-  throw new DataError(`its key is a single value. Name its one column in ${words.keyFields}`)
+  throw new DataError(`its key is a single value. Name its one column in ${keyNames.keyFields}`)
 }
 
 /** Headers are bytes, which the column's type reads as text. */

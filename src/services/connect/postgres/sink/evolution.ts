@@ -5,7 +5,7 @@ import type { Connection } from '../connection.ts'
 import { serverErrorOf } from '../failures.ts'
 import { readTable } from './catalog.ts'
 import type { Field } from './fields.ts'
-import { flawOfName, folded, qualified, quoted, shown, type TableName } from './names.ts'
+import { folded, problemOfName, qualified, quoted, shown, type TableName } from './names.ts'
 import type { Options } from './options.ts'
 import { inTransaction } from './session.ts'
 import type { Table } from './table.ts'
@@ -41,7 +41,7 @@ export async function createTable(
     return `${names.get(field.name)} ${columnTypeOf(typed, key.includes(field))}`
   })
   if (key.length > 0) parts.push(`primary key (${key.map((field) => names.get(field.name))})`)
-  await changing(connection.query(`create table if not exists ${qualified(name)} (${parts})`))
+  await runDdl(connection.query(`create table if not exists ${qualified(name)} (${parts})`))
 }
 
 /** Rows that are there get the field's default, as they did in the source. */
@@ -74,7 +74,7 @@ export async function addColumns(
     const data: Data = { schema, value: schema.defaultValue }
     return column === undefined ? null : new Encoder(column, false).encode(data, false)
   }
-  await changing(
+  await runDdl(
     inTransaction(connection, async () => {
       for (const field of fields) await add(field)
     }),
@@ -82,15 +82,17 @@ export async function addColumns(
 }
 
 /** Maps the names of fields to those of their columns, quoted. */
-function columnNamesOf(fields: readonly Field[], { keepsCase, words }: Options) {
+function columnNamesOf(fields: readonly Field[], { keepsCase, keyNames }: Options) {
   const names = new Map<string, string>()
   const taken = new Set<string>()
   for (const { name } of fields) {
     const column = keepsCase ? name : folded(name)
-    const flaw = taken.has(column) ? 'differs from another by capital letters' : flawOfName(column)
-    if (flaw !== undefined) {
+    const problem = taken.has(column)
+      ? 'differs from another by capital letters'
+      : problemOfName(column)
+    if (problem !== undefined) {
       throw new DataError(
-        `the name of its field ${shown(name)} ${flaw}. Rename the field, or leave it out with ${words.leaveOut}`,
+        `the name of its field ${shown(name)} ${problem}. Rename the field, or leave it out with ${keyNames.leaveOut}`,
       )
     }
     taken.add(column)
@@ -99,7 +101,7 @@ function columnNamesOf(fields: readonly Field[], { keepsCase, words }: Options) 
   return names
 }
 
-async function changing(change: Promise<unknown>): Promise<void> {
+async function runDdl(change: Promise<unknown>): Promise<void> {
   try {
     await change
   } catch (error) {

@@ -1,7 +1,7 @@
 import type { Connection } from '../connection.ts'
 import { plan } from './plan.ts'
 import { type Query, queryOf } from './queries.ts'
-import { interpreted, rowIsMissing } from './refusals.ts'
+import { classifyError, rowIsMissing } from './refusals.ts'
 import { changesOf, type Entry } from './translator.ts'
 
 export function queriesOf(entries: readonly Entry[], maxRows: number): Query[] {
@@ -19,7 +19,7 @@ export async function execute(connection: Connection, queries: readonly Query[])
   let unmatched = 0
   for (const [index, { statement }] of queries.entries()) {
     const result = results[index]
-    if (result?.status !== 'fulfilled') throw interpreted(result?.reason, statement)
+    if (result?.status !== 'fulfilled') throw classifyError(result?.reason, statement)
     const missing = Math.max(0, statement.rows.length - (result.value.rowCount ?? 0))
     if (statement.kind === 'patch' && missing > 0) throw rowIsMissing(statement)
     if (statement.kind === 'update') unmatched += missing

@@ -31,7 +31,7 @@ export function withKeyChanges(
   const deletes = records.filter((record) => headerOf(record, NEW_KEY) !== undefined)
   const apart = deletes.filter(({ origin }) => !hasOnePartition(origin.topic))
   const partners = apart.length === 0 ? new Map<SinkRecord, SinkRecord>() : pairs(apart, records)
-  const ordered = partners.size === 0 ? records : meeting(records, partners)
+  const ordered = partners.size === 0 ? records : interleaved(records, partners)
   const newKeys = new Map<SinkRecord, Data>()
   for (const record of deletes) {
     const moves = partners.has(record) || hasOnePartition(record.origin.topic)
@@ -74,7 +74,7 @@ function pairs(deletes: readonly SinkRecord[], records: readonly SinkRecord[]) {
 }
 
 /** Each partition waits at a half for that of the other. Halves that cannot meet are unpaired. */
-function meeting(records: readonly SinkRecord[], partners: Map<SinkRecord, SinkRecord>) {
+function interleaved(records: readonly SinkRecord[], partners: Map<SinkRecord, SinkRecord>) {
   const partitionOf = ({ origin }: SinkRecord) => partitionKey(origin)
   const stacks = groupBy(records.toReversed(), partitionOf)
   const ordered: SinkRecord[] = []

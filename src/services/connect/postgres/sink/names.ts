@@ -42,7 +42,7 @@ export function shown(text: string): string {
 }
 
 /** Returns what keeps the text from being a name. */
-export function flawOfName(name: string): string | undefined {
+export function problemOfName(name: string): string | undefined {
   if (name === '') return 'is empty'
   if (UNSTORABLE.test(name)) return 'has a NUL character or half of a surrogate pair'
   const isLong = Buffer.byteLength(name) > MAX_NAME_BYTES
@@ -68,10 +68,10 @@ export function partsOf(format: string, key: string): NamePart[] {
 
 export function tableNameOf(names: readonly string[], key: string): TableName {
   for (const name of names) {
-    const flaw = names.length > 3 ? 'has too many dots' : flawOfName(name)
-    if (flaw === undefined) continue
+    const problem = names.length > 3 ? 'has too many dots' : problemOfName(name)
+    if (problem === undefined) continue
     throw new DataError(
-      `the name of its table, ${shown(names.join('.'))}, ${flaw}. Change ${key}, or rename the topic with RegexRouter`,
+      `the name of its table, ${shown(names.join('.'))}, ${problem}. Change ${key}, or rename the topic with RegexRouter`,
     )
   }
   return { database: names.at(-3), schema: names.at(-2), table: names.at(-1) ?? '' }

@@ -8,7 +8,7 @@ export const KEY_MODES = ['none', 'kafka', 'record_key', 'record_value', 'record
 export const SAME_TYPES = 'column.types.match.source'
 
 /** What the class calls its keys, for messages. */
-export interface Words {
+export interface KeyNames {
   readonly user: string
   readonly nameFormat: string
   readonly keyMode: string
@@ -34,11 +34,11 @@ export interface Options {
   readonly hasSourceTypes: boolean
   readonly batchSize: number
   readonly placeholder: string
-  readonly words: Words
+  readonly keyNames: KeyNames
   isWritten(topic: string, field: string): boolean
 }
 
-const CONFLUENT: Words = {
+const CONFLUENT: KeyNames = {
   user: 'connection.user',
   nameFormat: 'table.name.format',
   keyMode: 'pk.mode',
@@ -48,7 +48,7 @@ const CONFLUENT: Words = {
   leaveOut: 'fields.whitelist',
 }
 
-const DEBEZIUM: Words = {
+const DEBEZIUM: KeyNames = {
   user: 'connection.username',
   nameFormat: 'collection.name.format',
   keyMode: 'primary.key.mode',
@@ -58,7 +58,7 @@ const DEBEZIUM: Words = {
   leaveOut: 'field.exclude.list',
 }
 
-export function wordsOf(config: Config): Words {
+export function keyNamesOf(config: Config): KeyNames {
   if ('pk.mode' in config) return CONFLUENT
   const hasOlderName = 'table.name.format' in config && !('collection.name.format' in config)
   return hasOlderName ? { ...DEBEZIUM, nameFormat: 'table.name.format' } : DEBEZIUM
@@ -66,7 +66,7 @@ export function wordsOf(config: Config): Words {
 
 /** Throws `ConnectError` about the format of names. */
 export function optionsOf(config: Config): Options {
-  const words = wordsOf(config)
+  const keyNames = keyNamesOf(config)
   const evolves = config['schema.evolution'] === 'basic'
   const included = new Set(listIn(config['field.include.list'] ?? config['fields.whitelist']))
   const excluded = new Set(listIn(config['field.exclude.list']))
@@ -74,20 +74,20 @@ export function optionsOf(config: Config): Options {
     list.size > 0 && (list.has(field) || list.has(`${topic}:${field}`))
   return {
     insertMode: INSERT_MODES.find((mode) => mode === config['insert.mode']) ?? 'insert',
-    keyMode: KEY_MODES.find((mode) => mode === config[words.keyMode]) ?? 'none',
-    keyFields: listIn(config[words.keyFields]),
+    keyMode: KEY_MODES.find((mode) => mode === config[keyNames.keyMode]) ?? 'none',
+    keyFields: listIn(config[keyNames.keyFields]),
     deletes: config['delete.enabled'] === 'true',
     truncates: config['truncate.enabled'] === 'true',
     createsTables: evolves || config['auto.create'] === 'true',
     addsColumns: evolves || config['auto.evolve'] === 'true',
-    nameFormat: partsOf(config[words.nameFormat] ?? `\${topic}`, words.nameFormat),
-    splitsTopic: words === CONFLUENT,
+    nameFormat: partsOf(config[keyNames.nameFormat] ?? `\${topic}`, keyNames.nameFormat),
+    splitsTopic: keyNames === CONFLUENT,
     keepsCase:
       config['quote.identifiers'] === 'true' || config['quote.sql.identifiers'] === 'always',
     hasSourceTypes: config[SAME_TYPES] === 'true',
     batchSize: Number(config['batch.size']),
     placeholder: config['unavailable.value.placeholder'] ?? '',
-    words,
+    keyNames,
     isWritten: (topic, field) =>
       included.size > 0 ? has(included, topic, field) : !has(excluded, topic, field),
   }

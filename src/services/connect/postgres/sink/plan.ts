@@ -28,18 +28,18 @@ interface Planned extends Statement {
   readonly commutes: boolean
 }
 
-interface Place {
+interface Slot {
   readonly position: number
   readonly row: number
 }
 
-const NOWHERE: Place = { position: -1, row: 0 }
+const NOWHERE: Slot = { position: -1, row: 0 }
 
 interface TableState {
   /** The last statement of each kind and set of columns. */
   readonly latest: Map<string, Planned>
   /** Where the last change of each key is. */
-  readonly ofKey: Map<string, Place>
+  readonly ofKey: Map<string, Slot>
   previous: Planned | undefined
   /** No change of the table may go before this statement. */
   floor: number
@@ -125,13 +125,13 @@ class Planner {
   #limitOf({ kind, key, commutes }: Planned): number {
     const isUpdate = kind === 'update' || kind === 'patch' || kind === 'move'
     if (commutes || !isUpdate) return this.#maxRows
-    return key.every(({ hasOneSpelling }) => hasOneSpelling) ? this.#maxRows : 1
+    return key.every(({ hasCanonicalText }) => hasCanonicalText) ? this.#maxRows : 1
   }
 
   #begin(kind: Statement['kind'], { table, key, row }: Change): Planned {
     const isPrimary =
       key.length === table.primaryKey.length &&
-      key.every((column) => column.hasOneSpelling && table.primaryKey.includes(column))
+      key.every((column) => column.hasCanonicalText && table.primaryKey.includes(column))
     const isFree =
       kind === 'insert' ? !table.hasSequence && (isPrimary || key.length === 0) : isPrimary
     const statement: Planned = {
@@ -154,7 +154,7 @@ function newState(): TableState {
   return { latest: new Map(), ofKey: new Map(), previous: undefined, floor: 0 }
 }
 
-function placeOf({ ofKey }: TableState, key: string | undefined): Place {
+function placeOf({ ofKey }: TableState, key: string | undefined): Slot {
   return key === undefined ? NOWHERE : (ofKey.get(key) ?? NOWHERE)
 }
 

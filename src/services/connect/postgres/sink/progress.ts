@@ -1,6 +1,6 @@
 /** Counts the records that the config has the sink skip, so that none vanishes unseen. */
 import type { TaskContext } from '../../plugins/task.ts'
-import type { Sifted } from './bisect.ts'
+import type { Bisected } from './bisect.ts'
 
 const WHY_SKIPPED = {
   skippedDeletes: 'deletes are skipped: set delete.enabled=true to apply them',
@@ -20,7 +20,7 @@ export class Progress {
     this.#context = context
   }
 
-  add({ done, unmatched }: Sifted): void {
+  add({ done, unmatched }: Bisected): void {
     for (const { outcome } of done) {
       if (outcome === 'delete') this.#skip('skippedDeletes', 1)
       else if (outcome === 'truncate') this.#skip('skippedTruncates', 1)

@@ -33,7 +33,7 @@ export function rowIsMissing({ table, columns }: Statement): Refusal {
 }
 
 /** Returns a `Refusal`, an error that says what to do, or the error as it is. */
-export function interpreted(error: unknown, statement: Statement | undefined): unknown {
+export function classifyError(error: unknown, statement: Statement | undefined): unknown {
   const cause = serverErrorOf(error)
   const { code = '', message = '', detail, where = '' } = cause ?? {}
   if (code === '42P10' && statement !== undefined) {

@@ -1,23 +1,23 @@
 /** What the keys of the sink must say together. */
 import { ConnectError } from '../../errors.ts'
-import type { Config, Place, Problem } from '../../plugins/definition.ts'
+import type { Config, Location, Problem } from '../../plugins/definition.ts'
 import { hasPlaceholder } from '../../plugins/values.ts'
-import { placesOfServer, problemsOfServer } from '../server.ts'
+import { locationsOfServer, problemsOfServer } from '../server.ts'
 import { loginOf } from './jdbc-url.ts'
-import { type Options, optionsOf, wordsOf } from './options.ts'
+import { keyNamesOf, type Options, optionsOf } from './options.ts'
 
 export function check(config: Config): Problem[] {
-  const words = wordsOf(config)
+  const keyNames = keyNamesOf(config)
   return [
-    ...about('connection.url', () => problemsOfLogin(config, words.user)),
-    ...about(words.nameFormat, () => problemsOfOptions(config, optionsOf(config))),
+    ...about('connection.url', () => problemsOfLogin(config, keyNames.user)),
+    ...about(keyNames.nameFormat, () => problemsOfOptions(config, optionsOf(config))),
   ]
 }
 
-export function reaches(config: Config): Place[] {
+export function locations(config: Config): Location[] {
   if (hasPlaceholder(config['connection.url'] ?? '')) return []
-  const { server } = loginOf(config, wordsOf(config).user)
-  return placesOfServer(server).map((place) => ({ ...place, key: 'connection.url' }))
+  const { server } = loginOf(config, keyNamesOf(config).user)
+  return locationsOfServer(server).map((location) => ({ ...location, key: 'connection.url' }))
 }
 
 function about(key: string, problems: () => Problem[]): Problem[] {
@@ -39,27 +39,27 @@ function problemsOfLogin(config: Config, userKey: string): Problem[] {
 }
 
 function problemsOfOptions(config: Config, options: Options): Problem[] {
-  const { insertMode, keyMode, keyFields, words } = options
+  const { insertMode, keyMode, keyFields, keyNames } = options
   const rules: [isBroken: boolean, key: string, message: string][] = [
     [
       insertMode !== 'insert' && keyMode === 'none',
-      words.keyMode,
-      `insert.mode=${insertMode} needs a key. Set ${words.keyMode}, for example to record_key.`,
+      keyNames.keyMode,
+      `insert.mode=${insertMode} needs a key. Set ${keyNames.keyMode}, for example to record_key.`,
     ],
     [
       options.deletes && (keyMode === 'none' || keyMode === 'kafka'),
       'delete.enabled',
-      `delete.enabled needs the key of the row. Set ${words.keyMode}=record_key.`,
+      `delete.enabled needs the key of the row. Set ${keyNames.keyMode}=record_key.`,
     ],
     [
       keyMode === 'kafka' && keyFields.length !== 0 && keyFields.length !== 3,
-      words.keyFields,
-      `With ${words.keyMode}=kafka, ${words.keyFields} names three columns: for the topic, the partition and the offset.`,
+      keyNames.keyFields,
+      `With ${keyNames.keyMode}=kafka, ${keyNames.keyFields} names three columns: for the topic, the partition and the offset.`,
     ],
     [
       new Set(keyFields).size < keyFields.length,
-      words.keyFields,
-      `${words.keyFields} names a field twice.`,
+      keyNames.keyFields,
+      `${keyNames.keyFields} names a field twice.`,
     ],
     [
       'field.include.list' in config && 'field.exclude.list' in config,

@@ -3,7 +3,7 @@ import { RetriableError } from '../../errors.ts'
 import type { TaskContext } from '../../plugins/task.ts'
 import { type Connection, connect } from '../connection.ts'
 import { loginOf } from './jdbc-url.ts'
-import { wordsOf } from './options.ts'
+import { keyNamesOf } from './options.ts'
 
 const SETTINGS = {
   default_transaction_isolation: 'read committed',
@@ -15,7 +15,7 @@ const SETTINGS = {
 }
 
 export function openSession(context: TaskContext): Promise<Connection> {
-  const { server, settings } = loginOf(context.config, wordsOf(context.config).user)
+  const { server, settings } = loginOf(context.config, keyNamesOf(context.config).user)
   return connect(context, server, { isPipelined: true, settings: { ...SETTINGS, ...settings } })
 }
 

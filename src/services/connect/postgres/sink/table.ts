@@ -23,7 +23,7 @@ export interface Column {
   readonly isGenerated: boolean
   readonly isAlwaysIdentity: boolean
   /** Whether two values are equal only if the sink writes them with the same text. */
-  readonly hasOneSpelling: boolean
+  readonly hasCanonicalText: boolean
 }
 
 export interface Table {

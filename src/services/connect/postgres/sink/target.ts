@@ -26,7 +26,7 @@ export class MissingColumn extends DataError {}
 
 export const FULL_IDENTITY = "Set REPLICA IDENTITY FULL on the source's table"
 
-export class Target {
+export class TargetTable {
   readonly table: Table
   readonly #options: Options
   readonly #placeholder: Placeholder
@@ -121,7 +121,7 @@ export class Target {
     const { index, name, declared } = encoder.column
     if (row[index] !== undefined) {
       throw new DataError(
-        `two of its fields belong to the column ${shown(name)}. Quote identifiers, so that capital letters count, or leave one out with ${this.#options.words.leaveOut}`,
+        `two of its fields belong to the column ${shown(name)}. Quote identifiers, so that capital letters count, or leave one out with ${this.#options.keyNames.leaveOut}`,
       )
     }
     try {
@@ -137,7 +137,7 @@ export class Target {
   #required({ name }: Field): Encoder {
     const encoder = this.encoderOf(name)
     if (encoder !== undefined) return encoder
-    const { extend, leaveOut } = this.#options.words
+    const { extend, leaveOut } = this.#options.keyNames
     throw new MissingColumn(
       `the table has no column ${shown(name)}. Add it, set ${extend}, or leave the field out with ${leaveOut}`,
     )

@@ -11,7 +11,7 @@ import { addColumns, createTable } from './evolution.ts'
 import type { Field } from './fields.ts'
 import { folded, NAME_PLACEHOLDER, qualified, shown, type TableName, tableNameOf } from './names.ts'
 import type { Options } from './options.ts'
-import { Target } from './target.ts'
+import { TargetTable } from './target.ts'
 import { Placeholder } from './values/placeholder.ts'
 
 /** A user may change a table at any time. Errors have it read again at once. */
@@ -19,14 +19,14 @@ const MAX_AGE_MS = 5_000
 const UNTYPED =
   "Debezium's envelope has no schema, so decimals and bytes are stored as text in base64, and times as numbers: send schemas, or create the table yourself"
 
-export class Targets {
+export class TargetTables {
   readonly #context: TaskContext
   readonly #connection: Connection
   readonly #options: Options
   readonly #placeholder: Placeholder
   readonly #sourceFields: readonly string[]
   /** By what the name is made of. Null if there is no such table. */
-  readonly #known = new Map<string, Target | null>()
+  readonly #known = new Map<string, TargetTable | null>()
   #readAtMs = 0
 
   constructor(context: TaskContext, connection: Connection, options: Options) {
@@ -39,7 +39,7 @@ export class Targets {
       .flatMap(([, name = '']) => (name === 'topic' ? [] : name.slice('source.'.length)))
   }
 
-  get areOld(): boolean {
+  get areStale(): boolean {
     return this.#context.clock.monotonicMs() - this.#readAtMs > MAX_AGE_MS
   }
 
@@ -49,13 +49,13 @@ export class Targets {
   }
 
   /** Undefined if the server must be asked. */
-  known(topic: string, event: Event): Target | null | undefined {
+  known(topic: string, event: Event): TargetTable | null | undefined {
     return this.#known.get(this.#idOf(topic, event))
   }
 
   /** Resolves to null for a delete or a truncate in a table that has not been created yet. */
-  async find(topic: string, event: Event): Promise<Target | null> {
-    const { createsTables, words } = this.#options
+  async find(topic: string, event: Event): Promise<TargetTable | null> {
+    const { createsTables, keyNames } = this.#options
     let target = this.known(topic, event)
     if (target === undefined) target = await this.#read(topic, event)
     if (target !== null || (createsTables && event.action !== 'write')) return target
@@ -70,12 +70,12 @@ export class Targets {
     }
     if (target !== null) return target
     throw new ConnectError(
-      `The table ${qualified(name)} for the topic ${shown(topic)} does not exist. Create it, correct ${words.nameFormat}, or set ${words.create}.`,
+      `The table ${qualified(name)} for the topic ${shown(topic)} does not exist. Create it, correct ${keyNames.nameFormat}, or set ${keyNames.create}.`,
     )
   }
 
   /** Adds the columns that the event needs. */
-  async extend(topic: string, event: Event, target: Target): Promise<Target> {
+  async extend(topic: string, event: Event, target: TargetTable): Promise<TargetTable> {
     const missing = new Map(
       [...event.key, ...this.#typedFields(topic, event)]
         .filter(({ name }) => target.encoderOf(name) === undefined)
@@ -97,7 +97,7 @@ export class Targets {
   }
 
   /** Other topics may go to the same table. */
-  #readAgain(topic: string, event: Event): Promise<Target | null> {
+  #readAgain(topic: string, event: Event): Promise<TargetTable | null> {
     const oid = this.known(topic, event)?.table.oid
     for (const [id, target] of this.#known) {
       if (target?.table.oid === oid) this.#known.delete(id)
@@ -105,13 +105,13 @@ export class Targets {
     return this.#read(topic, event)
   }
 
-  async #read(topic: string, event: Event): Promise<Target | null> {
+  async #read(topic: string, event: Event): Promise<TargetTable | null> {
     const [usual, asWritten] = this.#namesOf(topic, event)
     let table = await readTable(this.#connection, usual)
     if (qualified(asWritten) !== qualified(usual)) {
       table ??= await readTable(this.#connection, asWritten)
     }
-    const target = table && new Target(table, this.#options, this.#placeholder)
+    const target = table && new TargetTable(table, this.#options, this.#placeholder)
     this.#known.set(this.#idOf(topic, event), target)
     return target
   }
@@ -123,7 +123,7 @@ export class Targets {
 
   /** The format is split at its dots first, so a dot from a record cannot choose a schema. */
   #namesOf(topic: string, event: Event): [usual: TableName, asWritten: TableName] {
-    const { nameFormat, splitsTopic, keepsCase, words } = this.#options
+    const { nameFormat, splitsTopic, keepsCase, keyNames } = this.#options
     const nameOf = (isFolded: boolean) => {
       const names = nameFormat.flatMap(({ text, isQuoted }) => {
         const name = text.replace(NAME_PLACEHOLDER, (_, what: string) => {
@@ -134,7 +134,7 @@ export class Targets {
         const isSplit = splitsTopic && !isQuoted && nameFormat.length === 1
         return isSplit && this.#sourceFields.length === 0 ? cased.split('.') : cased
       })
-      return tableNameOf(names, words.nameFormat)
+      return tableNameOf(names, keyNames.nameFormat)
     }
     return [nameOf(!keepsCase), nameOf(false)]
   }
@@ -144,7 +144,7 @@ export class Targets {
     if (value instanceof JsonNumber) return value.text
     if (value !== undefined && typeof value !== 'object') return String(value)
     throw new DataError(
-      `${this.#options.words.nameFormat} needs source.${name} of Debezium's envelope, which it does not have. Change that key`,
+      `${this.#options.keyNames.nameFormat} needs source.${name} of Debezium's envelope, which it does not have. Change that key`,
     )
   }
 }

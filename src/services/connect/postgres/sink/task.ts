@@ -21,7 +21,7 @@ class PostgresSink implements SinkTask {
   readonly #connection: Connection
   readonly #offsets: Offsets
   readonly #writer: Writer
-  readonly #topicsInParts = new Set<string>()
+  readonly #partitionedTopics = new Set<string>()
   /** Never rejects. */
   #writing: Promise<void> = Promise.resolve()
   /** Stored, and not yet returned. */
@@ -38,7 +38,7 @@ class PostgresSink implements SinkTask {
     await this.#writing
     if (this.#failure) throw this.#failure.error
     for (const { topic, partition } of partitions) {
-      if (partition > 0) this.#topicsInParts.add(topic)
+      if (partition > 0) this.#partitionedTopics.add(topic)
     }
     const positions = await this.#offsets.claim(partitions, committed)
     // The group may be behind the table.
@@ -47,7 +47,7 @@ class PostgresSink implements SinkTask {
   }
 
   async put({ records, positions }: SinkBatch): Promise<readonly Position[]> {
-    const ordered = withKeyChanges(records, (topic) => !this.#topicsInParts.has(topic))
+    const ordered = withKeyChanges(records, (topic) => !this.#partitionedTopics.has(topic))
     const batch = positions.length === 0 ? undefined : this.#writer.prepare(ordered, positions)
     await this.#writing
     // What was stored before a failure is returned first, so that the group shows where it is.

@@ -4,45 +4,45 @@ import { DataError } from '../../errors.ts'
 import { eventOf, type Skipped } from './events.ts'
 import type { Ordered } from './key-changes.ts'
 import type { Options } from './options.ts'
-import { type Change, MissingColumn, type Target } from './target.ts'
-import type { Targets } from './targets.ts'
+import { type Change, MissingColumn, type TargetTable } from './target.ts'
+import type { TargetTables } from './targets.ts'
 
 export interface Entry {
   readonly record: SinkRecord
-  readonly outcome: Change | Misfit | Skipped
+  readonly outcome: Change | RowMismatch | Skipped
 }
 
 /** Why a record cannot be stored. The reason says what to do, and has no full stop. */
-export interface Misfit {
-  readonly kind: 'misfit'
+export interface RowMismatch {
+  readonly kind: 'mismatch'
   readonly table: string | undefined
   readonly reason: string
 }
 
-export function isMisfit(outcome: Entry['outcome']): outcome is Misfit {
-  return typeof outcome !== 'string' && outcome.kind === 'misfit'
+export function isMismatch(outcome: Entry['outcome']): outcome is RowMismatch {
+  return typeof outcome !== 'string' && outcome.kind === 'mismatch'
 }
 
 export function changesOf(entries: readonly Entry[]): Change[] {
   const changes: Change[] = []
   for (const { outcome } of entries) {
-    if (typeof outcome !== 'string' && outcome.kind !== 'misfit') changes.push(outcome)
+    if (typeof outcome !== 'string' && outcome.kind !== 'mismatch') changes.push(outcome)
   }
   return changes
 }
 
 export class Translator {
-  readonly #targets: Targets
+  readonly #targets: TargetTables
   readonly #options: Options
 
-  constructor(targets: Targets, options: Options) {
+  constructor(targets: TargetTables, options: Options) {
     this.#targets = targets
     this.#options = options
   }
 
   /** Undefined unless all records fit what is known of their tables. It does not use the session. */
   withKnownTables({ records, newKeys }: Ordered): Entry[] | undefined {
-    if (this.#targets.areOld) return undefined
+    if (this.#targets.areStale) return undefined
     const entries: Entry[] = []
     try {
       for (const record of records) {
@@ -75,7 +75,7 @@ export class Translator {
 
   async #outcomeOf(record: SinkRecord, { newKeys }: Ordered): Promise<Entry['outcome']> {
     const { topic } = record
-    let target: Target | null = null
+    let target: TargetTable | null = null
     try {
       const event = eventOf(record, this.#options)
       if (typeof event === 'string') return event
@@ -91,7 +91,7 @@ export class Translator {
       }
     } catch (error) {
       if (!(error instanceof DataError)) throw error
-      return { kind: 'misfit', table: target?.table.sql, reason: error.message }
+      return { kind: 'mismatch', table: target?.table.sql, reason: error.message }
     }
   }
 }

@@ -5,17 +5,17 @@ import type { SinkRecord } from '../../data/record.ts'
 import type { SinkContext } from '../../plugins/task.ts'
 import type { Connection } from '../connection.ts'
 import { sqlStateOf } from '../failures.ts'
-import { sift } from './bisect.ts'
+import { bisect } from './bisect.ts'
 import { execute, queriesOf } from './execute.ts'
 import type { Ordered } from './key-changes.ts'
 import type { Offsets } from './offsets.ts'
 import type { Options } from './options.ts'
 import { Progress } from './progress.ts'
 import type { Query } from './queries.ts'
-import { interpreted, Refusal } from './refusals.ts'
+import { classifyError, Refusal } from './refusals.ts'
 import { inTransaction } from './session.ts'
-import { Targets } from './targets.ts'
-import { type Entry, isMisfit, Translator } from './translator.ts'
+import { TargetTables } from './targets.ts'
+import { type Entry, isMismatch, Translator } from './translator.ts'
 
 export interface Prepared {
   readonly ordered: Ordered
@@ -55,7 +55,7 @@ export class Writer {
     this.#context = context
     this.#connection = connection
     this.#offsets = offsets
-    this.#translator = new Translator(new Targets(context, connection, options), options)
+    this.#translator = new Translator(new TargetTables(context, connection, options), options)
     this.#progress = new Progress(context)
     this.#maxRows = options.batchSize
   }
@@ -80,15 +80,15 @@ export class Writer {
 
   async #attempt({ ordered, positions, ready }: Prepared, onSent: () => void): Promise<Written> {
     try {
-      if (ready && (await this.#whole(ready, positions, onSent))) return { positions }
+      if (ready && (await this.#writeWhole(ready, positions, onSent))) return { positions }
     } catch (error) {
       if (!OUTDATED.test(sqlStateOf(error) ?? '')) throw error
     }
     const entries = await this.#translator.withCurrentTables(ordered)
-    const mayFit = ready === undefined && !entries.some(({ outcome }) => isMisfit(outcome))
-    if (mayFit && (await this.#whole(this.#readyOf(entries), positions, onSent)))
+    const mayFit = ready === undefined && !entries.some(({ outcome }) => isMismatch(outcome))
+    if (mayFit && (await this.#writeWhole(this.#readyOf(entries), positions, onSent)))
       return { positions }
-    return this.#inParts(entries, positions)
+    return this.#writeInParts(entries, positions)
   }
 
   #readyOf(entries: readonly Entry[]): Ready {
@@ -96,7 +96,11 @@ export class Writer {
   }
 
   /** Resolves to false if the server refuses a row. */
-  async #whole(ready: Ready, positions: readonly Position[], onSent: () => void): Promise<boolean> {
+  async #writeWhole(
+    ready: Ready,
+    positions: readonly Position[],
+    onSent: () => void,
+  ): Promise<boolean> {
     try {
       const unmatched = await inTransaction(this.#connection, async () => {
         await this.#offsets.advance(positions)
@@ -109,23 +113,24 @@ export class Writer {
       return true
     } catch (error) {
       // A deferred constraint speaks at the commit.
-      if (error instanceof Refusal || interpreted(error, undefined) instanceof Refusal) return false
+      if (error instanceof Refusal || classifyError(error, undefined) instanceof Refusal)
+        return false
       throw error
     }
   }
 
-  async #inParts(entries: readonly Entry[], all: readonly Position[]): Promise<Written> {
-    const { sifted, positions } = await inTransaction(this.#connection, async () => {
+  async #writeInParts(entries: readonly Entry[], all: readonly Position[]): Promise<Written> {
+    const { bisected, positions } = await inTransaction(this.#connection, async () => {
       // Else a worker that is fenced would take the rows of its successor for duplicates.
       await this.#offsets.advance(this.#offsets.current(all))
-      const sifted = await sift(this.#context, this.#connection, entries, this.#maxRows)
-      const positions = before(sifted.stop?.left ?? [], all)
+      const bisected = await bisect(this.#context, this.#connection, entries, this.#maxRows)
+      const positions = before(bisected.stop?.left ?? [], all)
       await this.#offsets.advance(positions)
-      return { sifted, positions }
+      return { bisected, positions }
     })
     this.#offsets.committed(positions)
-    this.#progress.add(sifted)
-    return sifted.stop ? { positions, failure: sifted.stop } : { positions }
+    this.#progress.add(bisected)
+    return bisected.stop ? { positions, failure: bisected.stop } : { positions }
   }
 }
 

@@ -20,7 +20,7 @@ export interface Column {
   readonly collation?: string | undefined
 }
 
-export interface Description extends TableName {
+export interface TableDescription extends TableName {
   readonly columns: readonly Column[]
   /** The columns of the primary key, or else of a unique index. */
   readonly key: readonly string[]
@@ -103,7 +103,7 @@ export class Catalog {
   }
 
   /** A table that does not exist has no columns. */
-  async describe({ oid, schema, name }: TableName): Promise<Description> {
+  async describe({ oid, schema, name }: TableName): Promise<TableDescription> {
     const columns: Column[] = []
     for (const row of await jsonRows<ColumnRow>(this.connection, COLUMNS, [oid])) {
       const { typeOid, expression, collation, ...rest } = row

@@ -11,7 +11,7 @@ import type { ListedTable } from './tables.ts'
  * An interrupted snapshot goes on at a later moment. First the rows that are sent get their changes
  * up to that moment. This removes the changes of all other rows, which will be read with them.
  */
-export class Overlap {
+export class CatchUp {
   /** The later moment, which the catalog's transaction shows. */
   readonly lsn: number
   readonly sent: Snapshot

@@ -6,7 +6,7 @@ import type { Sessions } from './sessions.ts'
 import type { TableContext } from './table.ts'
 
 /** What the parts of a task share. */
-export interface Source extends TableContext {
+export interface SourceContext extends TableContext {
   readonly clock: Clock
   readonly sessions: Sessions
   readonly progress: Progress

@@ -1,6 +1,6 @@
 import type { Config, ConfigKey, ConnectorDefinition, Problem } from '../../plugins/definition.ts'
 import { key } from '../../plugins/key.ts'
-import { placesOfServer, problemsOfServer, SSL_MODES } from '../server.ts'
+import { locationsOfServer, problemsOfServer, SSL_MODES } from '../server.ts'
 import { keyRulesOf, patternsOf } from './patterns.ts'
 import { heartbeatTopicOf, serverOf } from './settings.ts'
 
@@ -169,7 +169,7 @@ export const postgresSource: ConnectorDefinition = {
     ...problemsOfNames(config),
     ...problemsOfPatterns(config),
   ],
-  reaches: (config) => placesOfServer(serverOf(config)),
+  locations: (config) => locationsOfServer(serverOf(config)),
   topicPrefixes: (config) => [
     `${config['topic.prefix']}.`,
     ...(Number(config['heartbeat.interval.ms']) > 0 ? [heartbeatTopicOf(config)] : []),

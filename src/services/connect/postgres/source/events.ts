@@ -41,7 +41,7 @@ export function instantOf(us: number): Instant {
 const NO_HEADERS: readonly Header[] = []
 
 /** Collects the records of one batch. */
-export class Events {
+export class EventBatch {
   readonly records: ConnectRecord[] = []
   readonly #settings: Settings
   readonly #now: Instant

@@ -1,6 +1,6 @@
 import { RetriableError } from '../../errors.ts'
 import { sqlStateOf } from '../failures.ts'
-import type { Source } from './context.ts'
+import type { SourceContext } from './context.ts'
 import { findPublication, missingPublication } from './publication.ts'
 import { gapError, gapOf, stateOf } from './slot.ts'
 import { listTables, warningsOf } from './tables.ts'
@@ -14,7 +14,7 @@ const LOCKED = '55P03'
  * Shows the lag of the slot and what is amiss with the tables, on a connection of its own. Rejects
  * when the task cannot go on, and when its sessions are closed.
  */
-export async function monitor(source: Source): Promise<never> {
+export async function monitor(source: SourceContext): Promise<never> {
   const { sessions, settings, progress, clock } = source
   const connection = await sessions.open({ settings: { lock_timeout: '1s' } })
   for (let listedMs = -Infinity; ; await sessions.pause(INTERVAL_MS)) {

@@ -10,7 +10,7 @@ import type { Settings } from './settings.ts'
 import { checkServer, dropSlot, gapError, gapOf, type ServerState, stateOf } from './slot.ts'
 import { checkReadable, snapshotTablesOf } from './tables.ts'
 
-export interface Plan {
+export interface StartPlan {
   readonly connection: Connection
   /** Undefined if no changes are wanted. */
   readonly replication: Connection | undefined
@@ -32,7 +32,7 @@ export async function prepare(
   settings: Settings,
   progress: Progress,
   offsets: readonly SourceOffset[],
-): Promise<Plan> {
+): Promise<StartPlan> {
   const { snapshotMode: mode } = settings
   let stored = storedOffsetOf(settings.prefix, offsets)
   const connection = await sessions.open()

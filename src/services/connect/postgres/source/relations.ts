@@ -1,6 +1,6 @@
 import { ConnectError } from '../../errors.ts'
-import { type Catalog, type Column, type Description, nameOf } from './catalog.ts'
-import type { Source } from './context.ts'
+import { type Catalog, type Column, nameOf, type TableDescription } from './catalog.ts'
+import type { SourceContext } from './context.ts'
 import type { Relation } from './pgoutput.ts'
 import { captures } from './settings.ts'
 import { type Row, Table } from './table.ts'
@@ -10,7 +10,7 @@ const VISIBLE_RETRY_MS = 10
 const MAX_VISIBLE_RETRIES = 200
 
 /** A captured table as the log has it at this point. */
-export class Shape {
+export class StreamedTable {
   readonly table: Table
   /** Where old rows have real values. Undefined if everywhere. */
   readonly identity: ReadonlySet<number> | undefined
@@ -41,7 +41,7 @@ export class Shape {
   }
 
   /** Takes over the labels that were found only in the log, as renamed ones are. */
-  inherit(older: Shape): void {
+  inherit(older: StreamedTable): void {
     for (const [index, labels] of this.#enums) {
       for (const label of older.#enums.find(([at]) => at === index)?.[1] ?? []) labels.add(label)
     }
@@ -50,36 +50,36 @@ export class Shape {
 
 /** The tables of the stream. Names and types come from the log, all else from today's catalog. */
 export class Relations {
-  readonly #source: Source
+  readonly #source: SourceContext
   readonly #catalog: Catalog
   readonly #relations = new Map<number, Relation>()
   /** Null for a table that is not captured. */
-  readonly #shapes = new Map<number, Shape | null>()
+  readonly #tables = new Map<number, StreamedTable | null>()
 
-  constructor(source: Source, catalog: Catalog) {
+  constructor(source: SourceContext, catalog: Catalog) {
     this.#source = source
     this.#catalog = catalog
   }
 
   announce(relation: Relation): void {
     this.#relations.set(relation.oid, relation)
-    if (captures(this.#source.settings, relation)) this.#shapes.delete(relation.oid)
-    else this.#shapes.set(relation.oid, null)
+    if (captures(this.#source.settings, relation)) this.#tables.delete(relation.oid)
+    else this.#tables.set(relation.oid, null)
   }
 
   /** Undefined if `load` must be asked. */
-  shapeOf(oid: number, row: Row | undefined): Shape | null | undefined {
-    const shape = this.#shapes.get(oid)
-    return row === undefined || shape?.fits(row) !== false ? shape : undefined
+  tableOf(oid: number, row: Row | undefined): StreamedTable | null | undefined {
+    const streamed = this.#tables.get(oid)
+    return row === undefined || streamed?.fits(row) !== false ? streamed : undefined
   }
 
   /** `row` is a new row of the transaction with this id. */
-  async load(oid: number, row: Row | undefined, transactionId: number): Promise<Shape> {
+  async load(oid: number, row: Row | undefined, transactionId: number): Promise<StreamedTable> {
     const relation = this.#relations.get(oid)
     if (relation === undefined) throw new ConnectError(`PostgreSQL has not announced table ${oid}`)
     await this.#untilVisible(transactionId)
     const today = await this.#catalog.describe(relation)
-    const older = this.#shapes.get(oid)
+    const older = this.#tables.get(oid)
     const columns: Column[] = []
     for (const [index, { name, typeOid, modifier, isIdentity }] of relation.columns.entries()) {
       const known = today.columns.find((column) => column.name === name)
@@ -96,17 +96,17 @@ export class Relations {
       })
     }
     const table = new Table({ ...today, columns, key: keyOf(relation, today) }, this.#source)
-    const shape = new Shape(relation, table, row)
-    if (older) shape.inherit(older)
-    this.#shapes.set(oid, shape)
-    const { identity } = shape
+    const streamed = new StreamedTable(relation, table, row)
+    if (older) streamed.inherit(older)
+    this.#tables.set(oid, streamed)
+    const { identity } = streamed
     if (identity?.size && table.keyIndexes.some((index) => !identity.has(index))) {
       this.#source.warn(
         `Deletes in ${nameOf(relation)} have a wrong key, as its replica identity lacks columns ` +
           'of the key. Use ALTER TABLE … REPLICA IDENTITY FULL.',
       )
     }
-    return shape
+    return streamed
   }
 
   /** The log has a commit a moment before other sessions see what it did to the catalog. */
@@ -121,7 +121,7 @@ export class Relations {
 }
 
 /** The log knows the primary key of its time, but not the order of its columns. */
-function keyOf(relation: Relation, { key }: Description): readonly string[] {
+function keyOf(relation: Relation, { key }: TableDescription): readonly string[] {
   const names = relation.columns.map(({ name }) => name)
   const flagged = relation.columns.flatMap(({ name, isIdentity }) => (isIdentity ? name : []))
   const isCurrent = key.length > 0 && key.every((name) => names.includes(name))

@@ -2,7 +2,7 @@ import pg from 'pg'
 import type { Timer } from '../../../../env/env.ts'
 import { RetriableError } from '../../errors.ts'
 import type { Connection } from '../connection.ts'
-import type { Source } from './context.ts'
+import type { SourceContext } from './context.ts'
 import { CopyReader } from './copy-reader.ts'
 import { decode, lsnText, type Message, statusUpdate } from './pgoutput.ts'
 
@@ -11,13 +11,13 @@ const SHORTEST_INTERVAL_MS = 20
 
 /** The stream of a slot. It stays alive however long nobody takes its messages. */
 export class Replication {
-  readonly #source: Source
+  readonly #source: SourceContext
   readonly #connection: Connection
   readonly #reader: CopyReader<Message>
   #storedLsn = 0
   #timer: Timer | undefined
 
-  private constructor(source: Source, connection: Connection, lsn: number) {
+  private constructor(source: SourceContext, connection: Connection, lsn: number) {
     this.#source = source
     this.#connection = connection
     const { slot, publication } = source.settings
@@ -34,7 +34,11 @@ export class Replication {
   }
 
   /** Resolves when it has the slot. Transactions that have committed before `lsn` are left out. */
-  static async start(source: Source, connection: Connection, lsn: number): Promise<Replication> {
+  static async start(
+    source: SourceContext,
+    connection: Connection,
+    lsn: number,
+  ): Promise<Replication> {
     const replication = new Replication(source, connection, lsn)
     await replication.#reader.ready()
     return replication

@@ -4,7 +4,7 @@
  */
 import pg from 'pg'
 import { ConnectError } from '../../errors.ts'
-import { type Column, type Description, nameOf } from './catalog.ts'
+import { type Column, nameOf, type TableDescription } from './catalog.ts'
 import type { Order } from './offset.ts'
 import type { Table } from './table.ts'
 import { rootOf } from './types/table.ts'
@@ -47,7 +47,7 @@ function isComparable(column: Column): boolean {
 }
 
 /** Throws if the table no longer has these columns with these types. */
-export function columnsOf(order: Order, description: Description): Column[] {
+export function columnsOf(order: Order, description: TableDescription): Column[] {
   const found = order.columns.flatMap((name, at) =>
     description.columns.filter(
       (column) => column.name === name && typeTextOf(order.by, column) === order.types[at],

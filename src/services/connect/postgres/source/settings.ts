@@ -66,7 +66,7 @@ export function settingsOf(config: Config) {
     placeholder: /^hex:/i.test(placeholder)
       ? Buffer.from(placeholder.slice(4), 'hex')
       : Buffer.from(placeholder),
-    unfitMode: text('event.converting.failure.handling.mode'),
+    conversionFailureMode: text('event.converting.failure.handling.mode'),
     adjustsSchemaNames: text('schema.name.adjustment.mode') === 'avro',
     adjustsFieldNames: text('field.name.adjustment.mode') === 'avro',
     heartbeatMs: Number(text('heartbeat.interval.ms')),

@@ -102,7 +102,7 @@ export async function dropSlot(connection: Connection, { slot }: Settings): Prom
   await connection.query(query, [slot])
 }
 
-export interface Start {
+export interface CreatedSlot {
   readonly lsn: number
   /** Shows the database at `lsn`, until the connection that has made it gets another command. */
   readonly snapshotName: string
@@ -111,7 +111,7 @@ export interface Start {
 }
 
 /** Waits for the transactions that are open. Without a name, the slot is temporary. */
-export async function createSlot(replication: Connection, name?: string): Promise<Start> {
+export async function createSlot(replication: Connection, name?: string): Promise<CreatedSlot> {
   const [session] = await replication.query('select pg_backend_pid() as pid')
   const temporary = `ottla_snapshot_${session?.['pid']}`
   const slot = name === undefined ? `${temporary} TEMPORARY` : `"${name}"`

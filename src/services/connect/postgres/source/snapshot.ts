@@ -1,16 +1,16 @@
 import pg from 'pg'
 import type { Value } from '../../data/schema.ts'
 import { type Catalog, nameOf } from './catalog.ts'
-import { Overlap } from './catch-up.ts'
-import type { Batch, Source } from './context.ts'
-import { Events, instantOf, sourceOf, type Transaction } from './events.ts'
+import { CatchUp } from './catch-up.ts'
+import type { Batch, SourceContext } from './context.ts'
+import { EventBatch, instantOf, sourceOf, type Transaction } from './events.ts'
 import type { Offset, PartOfTable, Snapshot } from './offset.ts'
 import type { ChangeStream } from './stream.ts'
 import type { Row } from './table.ts'
 import { fromOf, orChanged, readTable, rowOf } from './table-rows.ts'
 import { checkReadable, type ListedTable, listTables, snapshotTablesOf } from './tables.ts'
 
-export interface Beginning {
+export interface SnapshotStart {
   readonly lsn: number
   /** Without one, the snapshot is taken now. */
   readonly snapshotName?: string
@@ -22,41 +22,41 @@ export interface Beginning {
 
 /** Reads, at one point in time, the rows that earlier snapshots have not sent. */
 export class SnapshotReader {
-  readonly #source: Source
+  readonly #source: SourceContext
   readonly #catalog: Catalog
-  readonly #beginning: Beginning
+  readonly #start: SnapshotStart
   readonly #transaction: Transaction
   #done: readonly number[]
   #rows: number
 
-  private constructor(source: Source, catalog: Catalog, beginning: Beginning, id: number) {
+  private constructor(source: SourceContext, catalog: Catalog, start: SnapshotStart, id: number) {
     this.#source = source
     this.#catalog = catalog
-    this.#beginning = beginning
+    this.#start = start
     const time = instantOf(Math.floor(source.clock.now()) * 1000)
-    this.#transaction = { id, time, commitLsn: beginning.lsn, previousLsn: null }
-    this.#done = beginning.sent?.tables ?? []
-    this.#rows = beginning.sent?.rows ?? 0
+    this.#transaction = { id, time, commitLsn: start.lsn, previousLsn: null }
+    this.#done = start.sent?.tables ?? []
+    this.#rows = start.sent?.rows ?? 0
   }
 
   /** The catalog shows that point in time until all batches are taken. */
-  static async open(source: Source, catalog: Catalog, beginning: Beginning) {
+  static async open(source: SourceContext, catalog: Catalog, start: SnapshotStart) {
     const { connection } = catalog
-    const { snapshotName } = beginning
+    const { snapshotName } = start
     await connection.query('begin isolation level repeatable read, read only')
     if (snapshotName !== undefined) {
       await connection.query(`set transaction snapshot ${pg.escapeLiteral(snapshotName)}`)
     }
     const [row] = await connection.query('select pg_snapshot_xmax(pg_current_snapshot()) as id')
     await connection.query('savepoint unlocked')
-    return new SnapshotReader(source, catalog, beginning, Number(row?.['id']))
+    return new SnapshotReader(source, catalog, start, Number(row?.['id']))
   }
 
   /** With `stream`, the rows that are sent first get their changes up to the time of the others. */
   async *batches(stream?: ChangeStream): AsyncGenerator<Batch, void> {
     const { settings, progress } = this.#source
     const { connection } = this.#catalog
-    const { lsn, sent } = this.#beginning
+    const { lsn, sent } = this.#start
     const finished = new Set(this.#done)
     const all = snapshotTablesOf(await listTables(connection, settings), settings)
     const tables = all.filter(({ oid }) => !finished.has(oid))
@@ -73,7 +73,7 @@ export class SnapshotReader {
     tables.sort((one, other) => isBegun(other) - isBegun(one))
     let [current] = tables
     if (current) show(current)
-    if (stream && sent) yield* stream.batches(new Overlap(this.#catalog, lsn, sent, tables))
+    if (stream && sent) yield* stream.batches(new CatchUp(this.#catalog, lsn, sent, tables))
     try {
       let last: ListedTable | undefined
       for (current of tables.toReversed()) {
@@ -99,13 +99,13 @@ export class SnapshotReader {
 
   #offsetAt(part?: PartOfTable): Offset {
     const snapshot = { rows: this.#rows, tables: this.#done, ...(part && { part }) }
-    return { lsn: this.#beginning.lsn, snapshot }
+    return { lsn: this.#start.lsn, snapshot }
   }
 
   async *#read(listed: ListedTable, isLastTable: boolean): AsyncGenerator<Batch> {
     const { settings, clock } = this.#source
     const { oid } = listed
-    const { sent: { part: begun } = {}, isRepeated } = this.#beginning
+    const { sent: { part: begun } = {}, isRepeated } = this.#start
     const sent = begun?.table === oid ? begun : undefined
     const { table, order, lines, placeOf } = await readTable(this.#catalog, this.#source, listed, {
       sent,
@@ -116,10 +116,10 @@ export class SnapshotReader {
     const isFirstTable = this.#rows === 0
     const usual = marked('true')
     let source = sent ? usual : marked(isFirstTable ? 'first' : 'first_in_data_collection')
-    let events = new Events(settings, clock.now())
+    let events = new EventBatch(settings, clock.now())
     const batchAt = (through: string[] | undefined): Batch => {
       const { records } = events
-      events = new Events(settings, clock.now())
+      events = new EventBatch(settings, clock.now())
       this.#rows += records.length
       const part = order && through && { ...order, table: oid, through }
       return { records, offset: part && this.#offsetAt(part) }

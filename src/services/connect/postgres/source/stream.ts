@@ -1,8 +1,8 @@
 import { ConnectError } from '../../errors.ts'
 import type { Catalog } from './catalog.ts'
-import type { Overlap } from './catch-up.ts'
-import type { Batch, Source } from './context.ts'
-import { type Change, Events, instantOf, type Transaction } from './events.ts'
+import type { CatchUp } from './catch-up.ts'
+import type { Batch, SourceContext } from './context.ts'
+import { type Change, EventBatch, instantOf, type Transaction } from './events.ts'
 import type { Offset, PartOfTransaction, Snapshot } from './offset.ts'
 import type { Message } from './pgoutput.ts'
 import { Relations } from './relations.ts'
@@ -13,7 +13,7 @@ const QUIET_INTERVAL_MS = 900
 
 /** Turns the messages of a slot into batches, from an offset on. */
 export class ChangeStream {
-  readonly #source: Source
+  readonly #source: SourceContext
   readonly #replication: Replication
   readonly #relations: Relations
   /** Taken from the server, but beyond the end of an overlap. */
@@ -27,7 +27,7 @@ export class ChangeStream {
   #changeLsn = 0
   #changesAtLsn = 0
 
-  constructor(source: Source, catalog: Catalog, replication: Replication, from: Offset) {
+  constructor(source: SourceContext, catalog: Catalog, replication: Replication, from: Offset) {
     this.#source = source
     this.#replication = replication
     this.#relations = new Relations(source, catalog)
@@ -37,14 +37,14 @@ export class ChangeStream {
   }
 
   /** Ends only at the end of an overlap, from where the next call goes on. */
-  async *batches(overlap?: Overlap): AsyncGenerator<Batch, void> {
+  async *batches(catchUp?: CatchUp): AsyncGenerator<Batch, void> {
     const { settings, clock } = this.#source
     let [yieldedLsn, yieldedMs, heartbeatMs] = [this.#lsn, -Infinity, -Infinity]
-    this.#endLsn = overlap?.lsn ?? Infinity
+    this.#endLsn = catchUp?.lsn ?? Infinity
     while (this.#lsn < this.#endLsn) {
       const changes = await this.#changesOf(await this.#take())
-      const events = new Events(settings, clock.now())
-      for (const change of overlap ? await overlap.remove(changes) : changes)
+      const events = new EventBatch(settings, clock.now())
+      for (const change of catchUp ? await catchUp.remove(changes) : changes)
         events.addChange(change)
       const nowMs = clock.monotonicMs()
       if (settings.heartbeatMs > 0 && nowMs - heartbeatMs >= 0.9 * settings.heartbeatMs) {
@@ -54,7 +54,7 @@ export class ChangeStream {
       const isDue = this.#lsn > yieldedLsn && nowMs - yieldedMs >= QUIET_INTERVAL_MS
       if (events.records.length === 0 && !isDue) continue
       ;[yieldedLsn, yieldedMs] = [this.#lsn, nowMs]
-      yield { records: events.records, offset: this.#offset(overlap?.sent) }
+      yield { records: events.records, offset: this.#offset(catchUp?.sent) }
     }
   }
 
@@ -85,10 +85,11 @@ export class ChangeStream {
       if (!this.#isNew(transaction, lsn)) continue
       const { before, after } = operation === 't' ? NO_ROWS : message
       for (const oid of operation === 't' ? message.oids : [message.oid]) {
-        let shape = this.#relations.shapeOf(oid, after)
-        if (shape === undefined) shape = await this.#relations.load(oid, after, transaction.id)
-        if (shape === null) continue
-        const { table, identity } = shape
+        let streamed = this.#relations.tableOf(oid, after)
+        if (streamed === undefined)
+          streamed = await this.#relations.load(oid, after, transaction.id)
+        if (streamed === null) continue
+        const { table, identity } = streamed
         changes.push({ operation, table, transaction, lsn, before, after, identity })
       }
     }

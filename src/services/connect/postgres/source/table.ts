@@ -1,9 +1,9 @@
 import type { Data, Schema, StructSchema, Value } from '../../data/schema.ts'
 import { NO_DATA } from '../../data/schema.ts'
 import { ConnectError } from '../../errors.ts'
-import { type Column, type Description, nameOf } from './catalog.ts'
+import { type Column, nameOf, type TableDescription } from './catalog.ts'
 import { envelopeOf } from './envelope.ts'
-import { type ColumnType, textual, UnfitValue } from './types/column-type.ts'
+import { type ColumnType, textual, UnconvertibleValue } from './types/column-type.ts'
 import { defaultOf } from './types/defaults.ts'
 import { columnTypeOf, placeholderOf, type TypeSettings } from './types/table.ts'
 
@@ -28,7 +28,7 @@ const MAX_TOPIC_LENGTH = 249
 
 /** The topic and the schemas of a table while its columns stay the same. It converts its rows. */
 export class Table {
-  readonly description: Description
+  readonly description: TableDescription
   readonly topic: string
   readonly envelope: StructSchema
   /** Where a `Row` has the columns of the key. */
@@ -40,7 +40,7 @@ export class Table {
   readonly #keyFields: readonly Field[]
   readonly #fields: readonly Field[]
 
-  constructor(description: Description, context: TableContext) {
+  constructor(description: TableDescription, context: TableContext) {
     this.description = description
     this.#context = context
     const { settings } = context
@@ -88,7 +88,7 @@ export class Table {
         if (text === null) values[at] = field.whenNull
         else values[at] = text === undefined ? this.#unchanged(field) : field.type.read(text)
       } catch (error) {
-        if (!(error instanceof UnfitValue)) throw error
+        if (!(error instanceof UnconvertibleValue)) throw error
         values[at] = this.#insteadOf(field, error)
       }
     }
@@ -98,16 +98,19 @@ export class Table {
   #unchanged({ type }: Field): Value {
     const placeholder = placeholderOf(type, this.#context.settings.placeholder)
     if (placeholder !== undefined) return placeholder
-    throw new UnfitValue('a large value that updates leave out unless REPLICA IDENTITY is FULL')
+    throw new UnconvertibleValue(
+      'a large value that updates leave out unless REPLICA IDENTITY is FULL',
+    )
   }
 
-  #insteadOf({ index, schema }: Field, { message }: UnfitValue): null {
-    const { unfitMode } = this.#context.settings
+  #insteadOf({ index, schema }: Field, { message }: UnconvertibleValue): null {
+    const { conversionFailureMode } = this.#context.settings
     const fact = `The column ${this.#nameOf(index)} has ${message}.`
-    if (unfitMode === 'fail' || !schema.isOptional) {
+    if (conversionFailureMode === 'fail' || !schema.isOptional) {
       throw new ConnectError(`${fact} Change that, or put the column into column.exclude.list.`)
     }
-    if (unfitMode === 'warn') this.#context.warn(`${fact} Events have null in its place.`)
+    if (conversionFailureMode === 'warn')
+      this.#context.warn(`${fact} Events have null in its place.`)
     return null
   }
 
@@ -142,7 +145,7 @@ export class Table {
   }
 }
 
-function keyIndexesOf(description: Description, { keyRules }: TypeSettings): number[] {
+function keyIndexesOf(description: TableDescription, { keyRules }: TypeSettings): number[] {
   const names = description.columns.map(({ name }) => name)
   const chosen = keyRules.flatMap(({ expression }) =>
     names.filter((name) => expression.test(`${nameOf(description)}.${name}`)),

@@ -8,10 +8,10 @@ import type {
 } from '../../plugins/task.ts'
 import type { Connection } from '../connection.ts'
 import { Catalog } from './catalog.ts'
-import type { Batch, Source } from './context.ts'
+import type { Batch, SourceContext } from './context.ts'
 import { monitor } from './monitor.ts'
 import { sourceOffsetOf } from './offset.ts'
-import { type Plan, prepare } from './prepare.ts'
+import { prepare, type StartPlan } from './prepare.ts'
 import { Progress } from './progress.ts'
 import { Replication } from './replication.ts'
 import { Sessions } from './sessions.ts'
@@ -46,14 +46,14 @@ export const startPostgresSource: StartSource = async (context, offsets) => {
 
 class PostgresSource implements SourceTask {
   readonly #context: TaskContext
-  readonly #source: Source
+  readonly #source: SourceContext
   readonly #batches: AsyncGenerator<Batch, void>
   #replication: Replication | undefined
   /** Settles the poll in progress. */
   #interrupt: (() => void) | undefined
   #failure: unknown
 
-  constructor(context: TaskContext, source: Source, plan: Plan) {
+  constructor(context: TaskContext, source: SourceContext, plan: StartPlan) {
     this.#context = context
     this.#source = source
     this.#batches = this.#run(plan)
@@ -100,7 +100,7 @@ class PostgresSource implements SourceTask {
     this.#interrupt?.()
   }
 
-  async *#run(plan: Plan): AsyncGenerator<Batch, void> {
+  async *#run(plan: StartPlan): AsyncGenerator<Batch, void> {
     const source = this.#source
     const { sessions, progress } = source
     const { replication, stored, willRead } = plan
@@ -127,7 +127,11 @@ class PostgresSource implements SourceTask {
   }
 
   /** Creates the slot and the snapshot, as far as needed. Returns where the changes begin. */
-  async #begin({ stored, willRead, slotLsn }: Plan, catalog: Catalog, replication: Connection) {
+  async #begin(
+    { stored, willRead, slotLsn }: StartPlan,
+    catalog: Catalog,
+    replication: Connection,
+  ) {
     const source = this.#source
     if (!willRead && slotLsn !== undefined) return { from: stored ?? { lsn: slotLsn } }
     source.progress.enter('waiting for open transactions')

@@ -10,7 +10,7 @@ const OWN_MACHINE = new Targets(['loopback'])
 const ANY_HOST = new Targets(['loopback', 'private'])
 
 /** Decides where connectors may connect. It resolves and dials nothing. */
-export class Hosts {
+export class AllowedHosts {
   readonly #allowed: readonly string[]
   readonly #networks: readonly IpNetwork[]
 

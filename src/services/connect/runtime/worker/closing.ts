@@ -1,12 +1,12 @@
 import { within } from '../../../../env/pause.ts'
-import type { Run } from './run.ts'
+import type { RunContext } from './run.ts'
 
 /** The end of the process closes what is left. */
 const CLOSE_MS = 2_000
 
 /** Settles as `work` does, once the task of the plugin is told to end, and closed. */
 export async function closing(
-  { context, end }: Run,
+  { context, end }: RunContext,
   task: { close(): Promise<void> },
   work: () => Promise<void>,
 ): Promise<void> {

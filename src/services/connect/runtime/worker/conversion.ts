@@ -26,7 +26,7 @@ export interface Steps {
 }
 
 /** A promise only where a converter must ask its registry: one for each record would be slow. */
-type Soon<Value> = Value | Promise<Value>
+type MaybePromise<Value> = Value | Promise<Value>
 
 const BYTES: Schema = { type: 'bytes', isOptional: true }
 const NO_HEADERS: readonly Header[] = []
@@ -51,7 +51,7 @@ export class Conversion {
   }
 
   /** Undefined if a transform drops it. This and `decode` throw or reject with `DataError`. */
-  encode(given: ConnectRecord): Soon<RecordToSend | undefined> {
+  encode(given: ConnectRecord): MaybePromise<RecordToSend | undefined> {
     const record = this.#transformed(given)
     if (record === undefined) return undefined
     const key = this.#toBytes(this.#steps.key, record.topic, record.key)
@@ -59,13 +59,13 @@ export class Conversion {
     return this.#encodeValue(record, key)
   }
 
-  decode(raw: ReceivedRecord): Soon<SinkRecord | undefined> {
+  decode(raw: ReceivedRecord): MaybePromise<SinkRecord | undefined> {
     const key = this.#fromBytes(this.#steps.key, raw.topic, raw.key)
     if (key instanceof Promise) return key.then((data) => this.#decodeValue(raw, data))
     return this.#decodeValue(raw, key)
   }
 
-  #encodeValue(record: ConnectRecord, key: Buffer | null): Soon<RecordToSend> {
+  #encodeValue(record: ConnectRecord, key: Buffer | null): MaybePromise<RecordToSend> {
     const value = this.#toBytes(this.#steps.value, record.topic, record.value)
     if (value instanceof Promise) return value.then((bytes) => this.#encoded(record, key, bytes))
     return this.#encoded(record, key, value)
@@ -79,7 +79,7 @@ export class Conversion {
     return { topic, partition, key, value, headers, timestampMs }
   }
 
-  #decodeValue(raw: ReceivedRecord, key: Data): Soon<SinkRecord | undefined> {
+  #decodeValue(raw: ReceivedRecord, key: Data): MaybePromise<SinkRecord | undefined> {
     const value = this.#fromBytes(this.#steps.value, raw.topic, raw.value)
     if (value instanceof Promise) return value.then((data) => this.#decoded(raw, key, data))
     return this.#decoded(raw, key, value)
@@ -95,12 +95,12 @@ export class Conversion {
     return this.#transformed({ topic, partition, key, value, headers, timestampMs, origin })
   }
 
-  #toBytes(step: Steps['key'], topic: string, data: Data): Soon<Buffer | null> {
+  #toBytes(step: Steps['key'], topic: string, data: Data): MaybePromise<Buffer | null> {
     this.stage = step
     return step.converter.toBytes(topic, data)
   }
 
-  #fromBytes(step: Steps['key'], topic: string, bytes: Buffer | null): Soon<Data> {
+  #fromBytes(step: Steps['key'], topic: string, bytes: Buffer | null): MaybePromise<Data> {
     this.stage = step
     return step.converter.fromBytes(topic, bytes)
   }

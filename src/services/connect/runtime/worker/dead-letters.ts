@@ -6,7 +6,7 @@ import type { Settings } from '../../validation/settings.ts'
 import { possibleReplicas } from '../topics.ts'
 import type { Stage } from './conversion.ts'
 import { OutputTopics } from './output-topics.ts'
-import type { Run } from './run.ts'
+import type { RunContext } from './run.ts'
 
 type Options = NonNullable<Settings['errors']['deadLetters']>
 
@@ -17,13 +17,13 @@ const MAX_MESSAGE_CHARACTERS = 2_000
 
 /** Writes the bad records of a sink as they were read: at least once, and in the order given. */
 export class DeadLetters {
-  readonly #run: Run
+  readonly #run: RunContext
   readonly #options: Options
   readonly #topics: OutputTopics
   readonly #producer: Producer
   #queued: Promise<unknown> = Promise.resolve()
 
-  constructor(run: Run, options: Options) {
+  constructor(run: RunContext, options: Options) {
     const { client } = run
     this.#run = run
     this.#options = options

@@ -30,7 +30,7 @@ export function failureOf(error: unknown): Failure {
   if (error instanceof TransactionAbortableError) return failureOf(error.cause)
   if (error instanceof JobError) return error.failure
   const message = errorText(error)
-  if (mayPass(error)) return { kind: 'unavailable', message }
+  if (isRetriable(error)) return { kind: 'unavailable', message }
   if (!(error instanceof BrokerError)) return { kind: 'invalid', message }
   return {
     kind: 'invalid',
@@ -38,7 +38,7 @@ export function failureOf(error: unknown): Failure {
   }
 }
 
-function mayPass(error: unknown): boolean {
+function isRetriable(error: unknown): boolean {
   if (error instanceof ObjectStoreError) return error.failure !== 'settings'
   if (error instanceof BrokerError && (GONE.has(error.code) || OF_THE_CLUSTER.has(error.code)))
     return true

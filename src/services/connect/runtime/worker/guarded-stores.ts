@@ -3,12 +3,12 @@ import { parseStoreUrl } from '../../../../base/store-url.ts'
 import type { ObjectStore, OpenObjectStore } from '../../../../env/object-store.ts'
 import { ConnectError } from '../../errors.ts'
 import { refusePath } from '../limits/folders.ts'
-import { Hosts } from '../limits/hosts.ts'
+import { AllowedHosts } from '../limits/hosts.ts'
 import type { Limits } from '../limits/limits.ts'
 
 /** Opens only the stores that the operator allows. */
 export function guardedStores(open: OpenObjectStore, limits: Limits): OpenObjectStore {
-  const { refuseAddress } = new Hosts(limits.hosts)
+  const { refuseAddress } = new AllowedHosts(limits.hosts)
   const check = (path: string) => {
     const refusal = refusePath(limits, path)
     if (refusal !== undefined) throw new ConnectError(`${path} ${refusal}`)

@@ -11,7 +11,7 @@ const MAX_BYTES = 16 * MIB
 const READ_MS = 30_000
 
 /** Finds the bytes of a record that a sink rejects: among the last that it got, else in its topic. */
-export class Originals {
+export class OriginalRecords {
   readonly #client: KafkaClient
   readonly #parts: { readonly records: readonly ReceivedRecord[]; readonly bytes: number }[] = []
   #bytes = 0

@@ -10,7 +10,7 @@ import { JobError } from '../../../jobs/messages.ts'
 import { ConnectError, DataError } from '../../errors.ts'
 import { shortened } from '../../plugins/values.ts'
 import { topicConfig } from '../topics.ts'
-import type { Run } from './run.ts'
+import type { RunContext } from './run.ts'
 
 export const COMPRESSION_KEY = 'producer.override.compression.type'
 
@@ -21,13 +21,13 @@ const DEFAULT_LEVEL = -1
 
 /** The topics that a connector writes to, which it may learn of only from its records. */
 export class OutputTopics {
-  readonly #run: Run
+  readonly #run: RunContext
   readonly #shape: () => Promise<Omit<TopicToCreate, 'name'>>
   /** Their max.message.bytes. */
   readonly #maxBytes = new Map<string, number>()
 
   /** `shape` is asked when one must be created. */
-  constructor(run: Run, shape: () => Promise<Omit<TopicToCreate, 'name'>>) {
+  constructor(run: RunContext, shape: () => Promise<Omit<TopicToCreate, 'name'>>) {
     this.#run = run
     this.#shape = shape
   }

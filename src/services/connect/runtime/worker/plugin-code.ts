@@ -2,10 +2,10 @@ import { ConnectError } from '../../errors.ts'
 import { s3Sink } from '../../files/definition.ts'
 import { confluentPostgresSink, postgresSink } from '../../postgres/sink/definition.ts'
 import { postgresSource } from '../../postgres/source/definition.ts'
-import type { Toolbox } from './run.ts'
+import type { WorkerDependencies } from './run.ts'
 
 /** Loads the code of one connector, with its driver, and no other. */
-export const loadPlugin: Toolbox['load'] = async (className) => {
+export const loadPlugin: WorkerDependencies['load'] = async (className) => {
   switch (className) {
     case postgresSource.className:
       return { source: (await import('../../postgres/source/task.ts')).startPostgresSource }

@@ -11,14 +11,14 @@ import type { Reporter } from './reporter.ts'
 import type { UsedTopics } from './used-topics.ts'
 
 /** The code of the plugins, and what it opens. */
-export interface Toolbox {
+export interface WorkerDependencies {
   readonly http: Pick<Http, 'client'>
   readonly openStore: OpenObjectStore
   load(className: string): Promise<{ source: StartSource } | { sink: StartSink }>
 }
 
 /** What the parts of a connector's process share. */
-export interface Run {
+export interface RunContext {
   readonly task: Task
   readonly client: KafkaClient
   readonly context: TaskContext

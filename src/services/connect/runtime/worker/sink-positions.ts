@@ -10,7 +10,7 @@ import { ConnectError } from '../../errors.ts'
 import type { OpenedPartition, SinkTask } from '../../plugins/task.ts'
 import type { Entry } from '../entries.ts'
 import { groupOf } from '../names.ts'
-import type { Run } from './run.ts'
+import type { RunContext } from './run.ts'
 import type { InputPartition } from './subscription.ts'
 
 interface Input extends InputPartition, OpenedPartition {
@@ -31,12 +31,12 @@ export const HOW_TO_MOVE = 'stop the connector, change or reset its offsets, and
  * `offsetsVersion` and the offset again, which tells whether a tool or a restore has changed it.
  */
 export class SinkPositions {
-  readonly #run: Run
+  readonly #run: RunContext
   readonly #inputs = new Map<string, Input>()
   readonly #topics = new Set<string>()
   #renewedMs: number
 
-  constructor(run: Run) {
+  constructor(run: RunContext) {
     this.#run = run
     this.#renewedMs = run.context.clock.monotonicMs()
   }
@@ -61,7 +61,7 @@ export class SinkPositions {
     const entries: Entry[] = []
     const inputs = partitions.map((partition): Input => {
       const key = partitionKey(partition)
-      const { offsetsVersion, offset: ofGroup } = this.#recall(
+      const { offsetsVersion, offset: ofGroup } = this.#reconcile(
         partition,
         committed.get(key),
         entries,
@@ -121,7 +121,7 @@ export class SinkPositions {
   }
 
   /** Decides whether what the target knows of a partition still counts, and adds what to store. */
-  #recall(input: InputPartition, committed: CommittedOffset | undefined, entries: Entry[]) {
+  #reconcile(input: InputPartition, committed: CommittedOffset | undefined, entries: Entry[]) {
     const { writer, task, client } = this.#run
     const { topic, partition, topicId } = input
     const id = { topic, partition }

@@ -7,7 +7,7 @@ import { pause } from '../../../../env/pause.ts'
 import { ConnectError } from '../../errors.ts'
 import { HOW_TO_MOVE } from './sink-positions.ts'
 
-export interface Read {
+export interface ReadResult {
   /** Each has records of one partition. */
   readonly parts: readonly (readonly ReceivedRecord[])[]
   /** Of the partitions that have advanced, also over markers and aborted records. */
@@ -17,7 +17,7 @@ export interface Read {
 /** An offset that its log does not have. */
 export class OutOfRange extends ConnectError {}
 
-const NOTHING: Read = { parts: [], positions: [] }
+const NOTHING: ReadResult = { parts: [], positions: [] }
 const BATCH_BYTES = 2 * MIB
 const FETCH_BYTES = 8 * MIB
 const MAX_WAIT_MS = 5_000
@@ -52,7 +52,7 @@ export class SinkReader {
     this.#reader.assign([...this.#positions.values()])
   }
 
-  read(timeoutMs: number): Promise<Read> {
+  read(timeoutMs: number): Promise<ReadResult> {
     return new Promise((resolve, reject) => {
       this.#interrupt = () => resolve(NOTHING)
       this.#read(timeoutMs).then(resolve, reject)
@@ -65,7 +65,7 @@ export class SinkReader {
     this.#reader?.close()
   }
 
-  async #read(timeoutMs: number): Promise<Read> {
+  async #read(timeoutMs: number): Promise<ReadResult> {
     const reader = this.#reader
     if (reader === undefined) {
       await pause(this.#client.world.clock, timeoutMs)

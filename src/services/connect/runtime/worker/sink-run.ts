@@ -9,10 +9,10 @@ import type { Entry } from '../entries.ts'
 import { closing } from './closing.ts'
 import type { Stage } from './conversion.ts'
 import { DeadLetters } from './dead-letters.ts'
-import { Originals } from './original-records.ts'
-import type { Run } from './run.ts'
+import { OriginalRecords } from './original-records.ts'
+import type { RunContext } from './run.ts'
 import { SinkPositions } from './sink-positions.ts'
-import { OutOfRange, type Read, SinkReader } from './sink-reader.ts'
+import { OutOfRange, type ReadResult, SinkReader } from './sink-reader.ts'
 import { Subscription } from './subscription.ts'
 import { tolerate } from './tolerance.ts'
 
@@ -21,12 +21,12 @@ const IDLE_MS = 1_000
 const SETTLE_MS = 100
 const COMMIT_INTERVAL_MS = 500
 /** Topics are looked for often after a change, since more tend to follow, and seldom later. */
-const MIN_LOOK_MS = 200
-const MAX_LOOK_MS = 5_000
+const MIN_REFRESH_MS = 200
+const MAX_REFRESH_MS = 5_000
 const NOTHING: SinkBatch = { records: [], positions: [] }
 
 /** Hands the records of its topics to a sink, until it is stopped. */
-export async function runSink(run: Run, start: StartSink): Promise<void> {
+export async function runSink(run: RunContext, start: StartSink): Promise<void> {
   const sinkRun = new SinkRun(run)
   const sink = await start(sinkRun.context)
   await closing(run, sink, () => sinkRun.untilStopped(sink))
@@ -34,25 +34,27 @@ export async function runSink(run: Run, start: StartSink): Promise<void> {
 
 class SinkRun {
   readonly context: SinkContext
-  readonly #run: Run
+  readonly #run: RunContext
   readonly #subscription: Subscription
   readonly #positions: SinkPositions
   readonly #reader: SinkReader
-  readonly #bad: { readonly letters: DeadLetters; readonly originals: Originals } | undefined
+  readonly #deadLetters:
+    | { readonly letters: DeadLetters; readonly originals: OriginalRecords }
+    | undefined
   #changedMs: number
-  #lookMs = 0
+  #refreshMs = 0
   #commitMs = 0
 
-  constructor(run: Run) {
+  constructor(run: RunContext) {
     const { isTolerant, deadLetters } = run.task.plan.errors
     const { client, writer, context } = run
     this.#run = run
     this.#subscription = new Subscription(run)
     this.#positions = new SinkPositions(run)
     this.#reader = new SinkReader(client)
-    this.#bad =
+    this.#deadLetters =
       isTolerant && deadLetters
-        ? { letters: new DeadLetters(run, deadLetters), originals: new Originals(client) }
+        ? { letters: new DeadLetters(run, deadLetters), originals: new OriginalRecords(client) }
         : undefined
     this.#changedMs = context.clock.monotonicMs()
     this.context = {
@@ -80,7 +82,7 @@ class SinkRun {
     const { stopping, reporter } = this.#run
     stopping.addEventListener('abort', () => this.#reader.close())
     try {
-      await this.#look(sink)
+      await this.#refreshPartitions(sink)
       reporter.start()
       for (let isBusy = true; !stopping.aborted; ) isBusy = await this.#step(sink, isBusy)
       await this.#put(sink, NOTHING)
@@ -97,11 +99,11 @@ class SinkRun {
   async #step(sink: SinkTask, wasBusy: boolean): Promise<boolean> {
     const { context, reporter, stopping } = this.#run
     const { clock } = context
-    const waitMs = Math.min(wasBusy ? SETTLE_MS : IDLE_MS, this.#lookMs - clock.monotonicMs())
+    const waitMs = Math.min(wasBusy ? SETTLE_MS : IDLE_MS, this.#refreshMs - clock.monotonicMs())
     const read = await this.#reader.read(Math.max(1, waitMs)).catch(async (error: unknown) => {
       await this.#put(sink, NOTHING)
       // It may be the lesser news.
-      if (error instanceof OutOfRange) await this.#look(sink)
+      if (error instanceof OutOfRange) await this.#refreshPartitions(sink)
       throw error
     })
     const { batch, failure } = await this.#convert(read)
@@ -115,7 +117,8 @@ class SinkRun {
       await this.#positions.commit()
       this.#commitMs = clock.monotonicMs() + COMMIT_INTERVAL_MS
     }
-    if (clock.monotonicMs() >= this.#lookMs && !stopping.aborted) await this.#look(sink)
+    if (clock.monotonicMs() >= this.#refreshMs && !stopping.aborted)
+      await this.#refreshPartitions(sink)
     const lag = this.#positions.lag(read.positions)
     if (isBusy || lag !== reporter.lag) reporter.changed()
     reporter.lag = lag
@@ -128,7 +131,7 @@ class SinkRun {
   }
 
   /** Opens new partitions, and learns the ends of all. */
-  async #look(sink: SinkTask): Promise<void> {
+  async #refreshPartitions(sink: SinkTask): Promise<void> {
     const { client, context, reporter, stopping } = this.#run
     const partitions = await this.#subscription.partitions()
     const fresh = partitions.filter((each) => !this.#positions.isOpen(each))
@@ -140,24 +143,28 @@ class SinkRun {
     reporter.lag = this.#positions.lag(await listOffsets(client, questions, 'read_committed'))
     reporter.changed()
     const nowMs = context.clock.monotonicMs()
-    this.#lookMs = nowMs + Math.min(MAX_LOOK_MS, MIN_LOOK_MS + (nowMs - this.#changedMs) / 8)
+    this.#refreshMs =
+      nowMs + Math.min(MAX_REFRESH_MS, MIN_REFRESH_MS + (nowMs - this.#changedMs) / 8)
   }
 
   /** Resolves when the bad records are among the dead letters. A failure ends the batch there. */
-  async #convert({ parts, positions }: Read): Promise<{ batch: SinkBatch; failure?: unknown }> {
+  async #convert({
+    parts,
+    positions,
+  }: ReadResult): Promise<{ batch: SinkBatch; failure?: unknown }> {
     const { conversion, reporter } = this.#run
     const records: SinkRecord[] = []
     const letters: Promise<void>[] = []
     for (const part of parts) {
-      this.#bad?.originals.keep(part)
+      this.#deadLetters?.originals.keep(part)
       this.#positions.used(part[0]?.topic ?? '')
       for (const raw of part) {
         try {
-          const soon = conversion.decode(raw)
-          const record = soon instanceof Promise ? await soon : soon
+          const result = conversion.decode(raw)
+          const record = result instanceof Promise ? await result : result
           if (record !== undefined) records.push(record)
         } catch (error) {
-          const failure = this.#setAside(raw, error, letters)
+          const failure = this.#skip(raw, error, letters)
           if (failure !== undefined) {
             await Promise.all(letters)
             return { batch: { records, positions: positionsBefore(parts, raw) }, failure }
@@ -172,7 +179,7 @@ class SinkRun {
   }
 
   /** Returns what fails the task, if the error is not tolerated. */
-  #setAside(raw: ReceivedRecord, error: unknown, letters: Promise<void>[]): unknown {
+  #skip(raw: ReceivedRecord, error: unknown, letters: Promise<void>[]): unknown {
     const { stage } = this.#run.conversion
     if (!(error instanceof DataError)) return error
     try {
@@ -185,7 +192,7 @@ class SinkRun {
     } catch (failure) {
       return failure
     }
-    const letter = this.#bad?.letters.send(raw, stage, error)
+    const letter = this.#deadLetters?.letters.send(raw, stage, error)
     if (letter === undefined) return undefined
     letters.push(letter)
     // It may fail while a converter is awaited.
@@ -196,11 +203,15 @@ class SinkRun {
   async #reject({ origin }: SinkRecord, error: DataError): Promise<void> {
     const stage: Stage = { name: 'TASK_PUT', className: this.#run.task.plan.connector.className }
     tolerate(this.#run, origin, stage, error)
-    await this.#bad?.letters.send(await this.#bad.originals.find(origin), stage, error)
+    await this.#deadLetters?.letters.send(
+      await this.#deadLetters.originals.find(origin),
+      stage,
+      error,
+    )
   }
 }
 
-function positionsBefore(parts: Read['parts'], end: ReceivedRecord): Position[] {
+function positionsBefore(parts: ReadResult['parts'], end: ReceivedRecord): Position[] {
   const positions = new Map<string, Position>()
   for (const record of parts.flat()) {
     const { topic, partition, offset } = record

@@ -7,7 +7,7 @@ import type { Commit, Send } from '../writer.ts'
 import { closing } from './closing.ts'
 import type { Stage } from './conversion.ts'
 import { OutputTopics } from './output-topics.ts'
-import type { Run } from './run.ts'
+import type { RunContext } from './run.ts'
 import { type EncodedBatch, SourceQueue } from './source-queue.ts'
 import { tolerate } from './tolerance.ts'
 
@@ -16,7 +16,7 @@ const INTERVAL_MS = 100
 const PRODUCE: Stage = { name: 'KAFKA_PRODUCE', className: 'Producer' }
 
 /** Stores the records of a source with their offsets, until it is stopped or has no more. */
-export async function runSource(run: Run, start: StartSource): Promise<void> {
+export async function runSource(run: RunContext, start: StartSource): Promise<void> {
   const stored = run.writer.entries.all('offset')
   const offsets = stored.map(({ id, value }) => ({ partition: id, offset: value }))
   const source = await start(run.context, offsets)
@@ -28,7 +28,7 @@ export async function runSource(run: Run, start: StartSource): Promise<void> {
 class NoOffset extends RetriableError {}
 
 class SourceRun {
-  readonly #run: Run
+  readonly #run: RunContext
   readonly #source: SourceTask
   readonly #queue: SourceQueue
   readonly #topics: OutputTopics
@@ -36,7 +36,7 @@ class SourceRun {
   #failure: unknown
   #dueMs = 0
 
-  constructor(run: Run, source: SourceTask) {
+  constructor(run: RunContext, source: SourceTask) {
     const { partitions, replicationFactor, configs } = run.task.plan.topicCreation
     this.#run = run
     this.#source = source
@@ -86,8 +86,8 @@ class SourceRun {
     for (const each of given) {
       let record: RecordToSend | undefined
       try {
-        const soon = conversion.encode(each)
-        record = soon instanceof Promise ? await soon : soon
+        const result = conversion.encode(each)
+        record = result instanceof Promise ? await result : result
         if (record === undefined) continue
         conversion.stage = PRODUCE
         if (!this.#topics.takes(record)) await this.#topics.admit(record)

@@ -5,7 +5,7 @@ import type { TopicPartition } from '../../../../client/topic-partition.ts'
 import { JobError } from '../../../jobs/messages.ts'
 import { ConnectError } from '../../errors.ts'
 import { topicPattern } from '../../validation/topic-pattern.ts'
-import type { Run } from './run.ts'
+import type { RunContext } from './run.ts'
 
 export interface InputPartition extends TopicPartition {
   readonly topicId: string
@@ -16,12 +16,12 @@ const MAX_PARTITIONS = 10_000
 
 /** Finds the partitions of `topics`, or of `topics.regex`. */
 export class Subscription {
-  readonly #run: Run
+  readonly #run: RunContext
   readonly #pattern: LinearPattern | undefined
   /** The node ends the process if such a right is revoked. */
   readonly #readable = new Set<string>()
 
-  constructor(run: Run) {
+  constructor(run: RunContext) {
     const { topicsRegex } = run.task.plan
     this.#run = run
     this.#pattern = topicsRegex === undefined ? undefined : topicPattern(topicsRegex)

@@ -2,7 +2,7 @@
 import type { Origin } from '../../data/record.ts'
 import { ConnectError, type DataError } from '../../errors.ts'
 import type { Stage } from './conversion.ts'
-import type { Run } from './run.ts'
+import type { RunContext } from './run.ts'
 
 const PARTS: Readonly<Record<Stage['name'], string>> = {
   KEY_CONVERTER: 'has a key that cannot be converted',
@@ -20,7 +20,7 @@ const HOW_TO_SKIP = {
 
 /** Counts and logs a bad record, or throws `ConnectError` if it fails the task. */
 export function tolerate(
-  { task, reporter, context }: Run,
+  { task, reporter, context }: RunContext,
   place: Origin | { readonly topic: string },
   stage: Stage,
   error: DataError,

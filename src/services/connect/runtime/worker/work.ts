@@ -4,16 +4,16 @@ import type { Work, WorkerContext } from '../../../jobs/serve-parent.ts'
 import { openConverter } from '../../converters/open.ts'
 import type { TaskContext } from '../../plugins/task.ts'
 import { openTransform } from '../../transforms/open.ts'
-import { Hosts } from '../limits/hosts.ts'
+import { AllowedHosts } from '../limits/hosts.ts'
 import { type Redact, redacting } from '../limits/redact.ts'
-import type { ConnectorTypes, Plan, Plugin, Task } from '../task.ts'
+import type { ConnectorTypes, Plugin, Task, TaskSettings } from '../task.ts'
 import { Writer } from '../writer.ts'
 import { Conversion, type Steps } from './conversion.ts'
 import { failureOf } from './failures.ts'
 import { guardedStores } from './guarded-stores.ts'
 import { COMPRESSION_KEY } from './output-topics.ts'
 import { Reporter } from './reporter.ts'
-import type { Run, Toolbox } from './run.ts'
+import type { RunContext, WorkerDependencies } from './run.ts'
 import { runSink } from './sink-run.ts'
 import { runSource } from './source-run.ts'
 import { UsedTopics } from './used-topics.ts'
@@ -23,13 +23,13 @@ const STOP_MS = 2_000
 const CODECS: readonly ProducerOptions['codec'][] = ['gzip', 'snappy', 'lz4', 'zstd']
 
 /** Returns what runs a connector in its own process. */
-export function workWith(toolbox: Toolbox): Work<ConnectorTypes> {
+export function workWith(dependencies: WorkerDependencies): Work<ConnectorTypes> {
   return async (task, context) => {
     const { client, report } = context
     const redact = redacting(task.secrets)
     const reporter = new Reporter(client.world.clock, task, redact, report)
     try {
-      await runConnector({ task, reporter, redact }, context, toolbox)
+      await runConnector({ task, reporter, redact }, context, dependencies)
       return undefined
     } catch (error) {
       const { kind, message } = failureOf(error)
@@ -43,7 +43,7 @@ export function workWith(toolbox: Toolbox): Work<ConnectorTypes> {
 async function runConnector(
   given: { readonly task: Task; readonly reporter: Reporter; readonly redact: Redact },
   { client, signal: stopping, refusal, onNotice }: WorkerContext<ConnectorTypes>,
-  toolbox: Toolbox,
+  dependencies: WorkerDependencies,
 ): Promise<void> {
   const { task, reporter } = given
   const { name, connector } = task.plan
@@ -54,7 +54,7 @@ async function runConnector(
   const [writer, { clusterId }, plugin] = await Promise.all([
     Writer.takeOver(client, name, codec),
     client.withRetries(() => client.metadata([])),
-    toolbox.load(connector.className),
+    dependencies.load(connector.className),
   ])
   const used = new UsedTopics(writer.entries, task.topicsVersion)
   onNotice(({ logLevel, topicsVersion }) => {
@@ -68,29 +68,43 @@ async function runConnector(
     clock,
     logger: reporter.logger(),
     signal: ending.signal,
-    refuseAddress: new Hosts(task.limits.hosts).refuseAddress,
-    openStore: guardedStores(toolbox.openStore, task.limits),
+    refuseAddress: new AllowedHosts(task.limits.hosts).refuseAddress,
+    openStore: guardedStores(dependencies.openStore, task.limits),
     report(progress) {
       reporter.task = progress
       reporter.changed()
     },
   }
-  const steps = await stepsOf(task.plan, context, toolbox)
+  const steps = await stepsOf(task.plan, context, dependencies)
   if (stopping.aborted) return
   const conversion = new Conversion(steps, clock)
   const end = (failure?: unknown) => ending.abort(failure)
-  const run: Run = { ...given, client, context, writer, conversion, used, stopping, end, refusal }
+  const run: RunContext = {
+    ...given,
+    client,
+    context,
+    writer,
+    conversion,
+    used,
+    stopping,
+    end,
+    refusal,
+  }
   await ('source' in plugin ? runSource(run, plugin.source) : runSink(run, plugin.sink))
 }
 
-async function stepsOf(plan: Plan, context: TaskContext, toolbox: Toolbox): Promise<Steps> {
+async function stepsOf(
+  plan: TaskSettings,
+  context: TaskContext,
+  dependencies: WorkerDependencies,
+): Promise<Steps> {
   const { refuseAddress, signal } = context
   const converterOf = async ({ className, config }: Plugin, isKey: boolean) => ({
     name: isKey ? ('KEY_CONVERTER' as const) : ('VALUE_CONVERTER' as const),
     className,
     converter: await openConverter(className, config, {
       isKey,
-      http: toolbox.http,
+      http: dependencies.http,
       refuseAddress,
       signal,
     }),

@@ -33,7 +33,7 @@ describe('the config of the Postgres sink', () => {
 
   it('names the host and the folders that it would open', () => {
     const url = 'jdbc:postgresql://db:6000/shop?sslrootcert=/certs/ca.pem'
-    expect(postgresSink.reaches({ ...BASE, 'connection.url': url })).toEqual([
+    expect(postgresSink.locations({ ...BASE, 'connection.url': url })).toEqual([
       { key: 'connection.url', host: 'db', port: 6000 },
       { key: 'connection.url', folder: '/certs' },
     ])

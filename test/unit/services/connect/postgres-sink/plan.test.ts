@@ -14,7 +14,7 @@ function tableOf(name: string, traits: Partial<Table> = {}): Table {
       declared: 'text',
       isGenerated: false,
       isAlwaysIdentity: false,
-      hasOneSpelling: true,
+      hasCanonicalText: true,
     }),
   )
   return {

@@ -5,7 +5,7 @@ import { afterAll, describe, expect, it, vi } from 'vitest'
 import { BrokerConfig } from '../../../../../src/config/broker-config.ts'
 import { openObjectStore } from '../../../../../src/env/node/stores/open-store.ts'
 import { refusePath } from '../../../../../src/services/connect/runtime/limits/folders.ts'
-import { Hosts } from '../../../../../src/services/connect/runtime/limits/hosts.ts'
+import { AllowedHosts } from '../../../../../src/services/connect/runtime/limits/hosts.ts'
 import { limitsOf } from '../../../../../src/services/connect/runtime/limits/limits.ts'
 import { redacting } from '../../../../../src/services/connect/runtime/limits/redact.ts'
 import { resolve } from '../../../../../src/services/connect/runtime/limits/references.ts'
@@ -44,7 +44,13 @@ describe('the limits of connectors', () => {
   })
 
   it('allow hosts by kind, network or name, and link-local ones never', () => {
-    const hosts = new Hosts(['10.1.0.0/16', 'DB', '*.corp.example', 'public', '169.254.0.0/16'])
+    const hosts = new AllowedHosts([
+      '10.1.0.0/16',
+      'DB',
+      '*.corp.example',
+      'public',
+      '169.254.0.0/16',
+    ])
     const allows = (host: string, address: string) => !hosts.refuseAddress(host, address)
     expect([
       allows('a', '10.1.2.3'),
@@ -60,7 +66,9 @@ describe('the limits of connectors', () => {
         allows('db', '0.0.0.0'),
       ],
     ]).not.toContain(true)
-    expect(new Hosts(['private']).refuseAddress('a', '8.8.8.8')).toMatch('is a public address')
+    expect(new AllowedHosts(['private']).refuseAddress('a', '8.8.8.8')).toMatch(
+      'is a public address',
+    )
     expect(['LocalHost', '[::1]', 'other'].map((host) => hosts.refuseHost(host))).toEqual([
       expect.stringContaining('ottla.connect.allowed.hosts'),
       expect.stringContaining('is a loopback address'),

@@ -8,7 +8,7 @@ import {
   optional,
   plain,
   struct,
-  UnfitValue,
+  UnconvertibleValue,
 } from './column-type.ts'
 
 /** Returns the text between the quotes at `start`, and the index after them. */
@@ -24,7 +24,7 @@ export function arrayOf(item: ColumnType, hasNulls: boolean, delimiter: string):
     const values: Value[] = []
     // Bounds other than the usual ones come before the brace.
     let at = text.indexOf('{') + 1
-    if (text[at] === '{') throw new UnfitValue('an array of several dimensions')
+    if (text[at] === '{') throw new UnconvertibleValue('an array of several dimensions')
     while (at < text.length - 1) {
       if (text[at] === '"') {
         const [quoted, end] = quotedAt(text, at)
@@ -34,7 +34,7 @@ export function arrayOf(item: ColumnType, hasNulls: boolean, delimiter: string):
       }
       const next = text.indexOf(delimiter, at)
       const word = text.slice(at, next === -1 ? text.length - 1 : next)
-      if (word === 'NULL' && !hasNulls) throw new UnfitValue('an array with a null in it')
+      if (word === 'NULL' && !hasNulls) throw new UnconvertibleValue('an array with a null in it')
       values.push(word === 'NULL' ? null : item.read(word))
       at += word.length + 1
     }
@@ -99,7 +99,7 @@ export const SPARSE_VECTOR = columnType(
   ),
   (text) => {
     const dimensions = Number(text.slice(text.indexOf('/') + 1))
-    if (dimensions > 32_767) throw new UnfitValue('a vector of more than 32,767 dimensions')
+    if (dimensions > 32_767) throw new UnconvertibleValue('a vector of more than 32,767 dimensions')
     const entries = text.match(/\d+:[^,}]+/g) ?? []
     return [dimensions, entries.map((entry) => entry.split(':').map(Number))]
   },

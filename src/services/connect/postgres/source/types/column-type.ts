@@ -4,7 +4,7 @@ import type { PrimitiveType, Schema, StructSchema, Value } from '../../../data/s
 export interface ColumnType {
   /** That of a column with NOT NULL and no default. */
   readonly schema: Schema
-  /** Converts the server's text. Throws `UnfitValue`. */
+  /** Converts the server's text. Throws `UnconvertibleValue`. */
   read(text: string): Value
   /** What Debezium puts into a required field of an old row that the log does not have. */
   readonly zero: Value
@@ -13,7 +13,7 @@ export interface ColumnType {
 }
 
 /** The schema of its column cannot hold a value. The message has none of its text. */
-export class UnfitValue extends Error {}
+export class UnconvertibleValue extends Error {}
 
 export function plain(type: PrimitiveType): Schema {
   return { type, isOptional: false }

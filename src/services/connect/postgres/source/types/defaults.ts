@@ -1,6 +1,6 @@
 /** The defaults in Debezium's schemas: a constant itself, and a zero for what a function gives. */
 import type { Value } from '../../../data/schema.ts'
-import { type ColumnType, UnfitValue } from './column-type.ts'
+import { type ColumnType, UnconvertibleValue } from './column-type.ts'
 import { padded, precisionOf } from './numbers.ts'
 import type { SqlType } from './table.ts'
 
@@ -55,7 +55,7 @@ export function defaultOf(
   try {
     return read(text)
   } catch (error) {
-    if (error instanceof UnfitValue) return undefined
+    if (error instanceof UnconvertibleValue) return undefined
     throw error
   }
 }

@@ -1,7 +1,7 @@
 import { unscaledBytes } from '../../../data/decimals.ts'
 import { decimalSchema, VARIABLE_DECIMAL } from '../../../data/logical-types.ts'
 import type { Settings } from '../settings.ts'
-import { type ColumnType, columnType, named, plain, UnfitValue } from './column-type.ts'
+import { type ColumnType, columnType, named, plain, UnconvertibleValue } from './column-type.ts'
 
 /** Up to this many characters, an integer is exact as a number, and fits six bytes. */
 const SHORT = 14
@@ -74,7 +74,9 @@ export function padded(text: string, scale: number): string {
 /** Returns the integer part of a decimal times ten to the power of `scale`. */
 function unscaled(text: string, scale: number): string {
   if (text.charCodeAt(text.length - 1) > 0x39) {
-    throw new UnfitValue('NaN or infinity, which needs decimal.handling.mode string or double')
+    throw new UnconvertibleValue(
+      'NaN or infinity, which needs decimal.handling.mode string or double',
+    )
   }
   const point = text.indexOf('.')
   const whole = point === -1 ? text : text.slice(0, point)

@@ -2,7 +2,7 @@
 import type { Value } from '../../../data/schema.ts'
 import { dateText, daysSince1970 } from '../../../data/times.ts'
 import type { Settings } from '../settings.ts'
-import { type ColumnType, columnType, named, UnfitValue } from './column-type.ts'
+import { type ColumnType, columnType, named, UnconvertibleValue } from './column-type.ts'
 
 const DEBEZIUM = 'io.debezium.time.'
 const CONNECT = 'org.apache.kafka.connect.data.'
@@ -67,7 +67,7 @@ function fractionAt(text: string, start: number, digits: number): number {
 
 function int64(value: bigint): bigint {
   if (value >= INT64_MIN && value <= INT64_MAX) return value
-  throw new UnfitValue('a time beyond 64 bits, which needs a handling mode with strings')
+  throw new UnconvertibleValue('a time beyond 64 bits, which needs a handling mode with strings')
 }
 
 /** Returns the decimals of a second that the mode keeps. */
