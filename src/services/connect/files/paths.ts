@@ -1,10 +1,10 @@
 /** The names of objects, as Confluent's sink gives them. */
+
 import type { SinkRecord } from '../data/record.ts'
 import { DataError } from '../errors.ts'
 import type { Config } from '../plugins/definition.ts'
+import { TOPIC_NAME } from '../plugins/names.ts'
 import { extensionOf } from './settings.ts'
-
-const TOPIC = /^(?!\.\.?$)[\w.-]{1,249}$/
 
 export function isInsideFolder(path: string): boolean {
   return path.length <= 500 && !/(^|\/)\.|[\\\p{Cc}]/u.test(path)
@@ -20,7 +20,7 @@ export function joined(...paths: readonly string[]): string {
  * topics which a transform has merged do not overwrite each other's files.
  */
 export function keyOf(config: Config, { topic, origin }: SinkRecord, folder: string): string {
-  if (!TOPIC.test(topic)) {
+  if (!TOPIC_NAME.pattern.test(topic)) {
     throw new DataError(
       `a transform has made ${JSON.stringify(topic.slice(0, 250))} the topic, whose name may have only letters, digits, ".", "_" and "-"`,
     )

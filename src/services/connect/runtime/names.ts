@@ -2,18 +2,14 @@
 
 import { OWN_TOPICS } from '../../../config/own-topics.ts'
 import type { JobNames } from '../../jobs/store.ts'
+import { CONNECTOR_NAME } from '../plugins/names.ts'
 
 export const CONNECTORS = {
   noun: 'connector',
   plural: 'connectors',
-  names: {
-    pattern: /^(?!\s|\.\.?$)[^\p{Cc}\p{Cs}]{1,200}(?<!\s)$/u,
-    rule: 'up to 200 characters, no control character, and no blank at its ends',
-  },
+  names: CONNECTOR_NAME,
 } as const satisfies JobNames
 
-/** It has the configs, and so their passwords. */
-export const CONNECTORS_TOPIC = OWN_TOPICS.connectors.name
 export const OFFSETS_TOPIC = OWN_TOPICS.connectOffsets.name
 
 /** As in Kafka Connect, so that a sink can move between the two. */

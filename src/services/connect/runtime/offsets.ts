@@ -1,4 +1,5 @@
 /** The offsets of connectors, as users read and change them (KIP-875). */
+
 import { ErrorCode } from '#protocol'
 import type { Json, JsonObject } from '../../../base/json/json.ts'
 import { commitOffsets, committedOffsets } from '../../../client/committed-offsets.ts'
@@ -6,6 +7,7 @@ import { deleteGroups, deleteOffsets } from '../../../client/groups.ts'
 import type { KafkaClient } from '../../../client/kafka-client.ts'
 import { inOrder, type TopicPartition } from '../../../client/topic-partition.ts'
 import { HttpError } from '../../../http/http-error.ts'
+import { TOPIC_NAME } from '../plugins/names.ts'
 import type { SourceOffset } from '../plugins/task.ts'
 import type { ConnectorDescription } from './description.ts'
 import type { Entry } from './entries.ts'
@@ -100,7 +102,7 @@ async function alterGroup(client: KafkaClient, name: string, changes: readonly S
 
 function sinkChange({ partition: id, offset }: OffsetChange): SinkChange {
   const topic = id['kafka_topic']
-  if (typeof topic !== 'string' || !/^[\w.-]{1,249}$/.test(topic)) {
+  if (typeof topic !== 'string' || !TOPIC_NAME.pattern.test(topic)) {
     throw new HttpError(400, 'Each partition of a sink needs kafka_topic, the name of a topic')
   }
   const partition = wholeNumber(id['kafka_partition'], 'kafka_partition', 2 ** 31 - 1)

@@ -1,8 +1,8 @@
 /** What Connect's common keys mean, and the rules among them. */
 
 import type { Config, Problem } from '../plugins/definition.ts'
+import { CONNECTOR_NAME, TOPIC_NAME } from '../plugins/names.ts'
 import { hasPlaceholder, listIn } from '../plugins/values.ts'
-import { CONNECTORS } from '../runtime/names.ts'
 import { TOPIC_CREATION } from './common-keys.ts'
 import { invalid } from './read-keys.ts'
 import type { Settings } from './settings.ts'
@@ -15,8 +15,7 @@ const COUNTS = [
   `${TOPIC_CREATION}replication.factor`,
   DEAD_LETTER_REPLICAS,
 ]
-const TOPIC_RULE =
-  'The name of a topic has up to 249 letters, digits, dots, hyphens and underscores'
+const TOPIC_RULE = `The name of a topic has ${TOPIC_NAME.rule}`
 
 export function commonSettings(
   config: Config,
@@ -47,8 +46,8 @@ export function commonProblems(config: Config, isSink: boolean): Problem[] {
   const zeros = COUNTS.filter((key) => config[key] === '0')
   const problems = zeros.map((key) => invalid(key, '0', 'Expected at least 1, or -1'))
   const { name } = config
-  if (name !== undefined && !CONNECTORS.names.pattern.test(name)) {
-    problems.push(invalid('name', JSON.stringify(name), `Expected ${CONNECTORS.names.rule}`))
+  if (name !== undefined && !CONNECTOR_NAME.pattern.test(name)) {
+    problems.push(invalid('name', JSON.stringify(name), `Expected ${CONNECTOR_NAME.rule}`))
   }
   return isSink ? [...problems, ...sinkProblems(config)] : problems
 }
@@ -64,19 +63,18 @@ function sinkProblems(config: Config): Problem[] {
     return ['topics', 'topics.regex'].map((key) => ({ key, message }))
   }
   const problems: Problem[] = []
-  const wrong = hasPlaceholder(list) ? undefined : topics.find((topic) => !isTopicName(topic))
+  const wrong = hasPlaceholder(list)
+    ? undefined
+    : topics.find((topic) => !TOPIC_NAME.pattern.test(topic))
   if (wrong !== undefined) problems.push(invalid('topics', wrong, TOPIC_RULE))
   if (!hasPlaceholder(regex) && topicPattern(regex) === undefined) {
     problems.push(invalid('topics.regex', regex, 'Expected a regular expression'))
   }
   if (deadLetters === '' || hasPlaceholder(deadLetters)) return problems
-  if (!isTopicName(deadLetters)) problems.push(invalid(DEAD_LETTERS, deadLetters, TOPIC_RULE))
+  if (!TOPIC_NAME.pattern.test(deadLetters))
+    problems.push(invalid(DEAD_LETTERS, deadLetters, TOPIC_RULE))
   if (topics.includes(deadLetters)) {
     problems.push(invalid('topics', list, `A sink must not read its dead letters, ${deadLetters}`))
   }
   return problems
-}
-
-function isTopicName(text: string): boolean {
-  return /^(?!\.\.?$)[\w.-]{1,249}$/.test(text)
 }

@@ -8,6 +8,7 @@ import { codecByName } from '../../../../records/codecs/codecs.ts'
 import { recompressed } from '../../../../records/decompress.ts'
 import { JobError } from '../../../jobs/messages.ts'
 import { ConnectError, DataError } from '../../errors.ts'
+import { TOPIC_NAME } from '../../plugins/names.ts'
 import { shortened } from '../../plugins/values.ts'
 import { topicConfig } from '../topics.ts'
 import type { RunContext } from './run.ts'
@@ -16,7 +17,6 @@ export const COMPRESSION_KEY = 'producer.override.compression.type'
 
 /** A transform may take the name of a topic from the data. */
 const MAX_TOPICS = 10_000
-const NAME = /^(?!\.\.?$)[\w.-]{1,249}$/
 const DEFAULT_LEVEL = -1
 
 /** The topics that a connector writes to, which it may learn of only from its records. */
@@ -53,10 +53,9 @@ export class OutputTopics {
 
   async #open(topic: string): Promise<void> {
     const { client, refusal, context } = this.#run
-    if (!NAME.test(topic)) {
-      const rule = 'up to 249 letters, digits, dots, hyphens and underscores'
+    if (!TOPIC_NAME.pattern.test(topic)) {
       throw new DataError(
-        `${JSON.stringify(shortened(topic))} is not the name of a topic, which has ${rule}`,
+        `${JSON.stringify(shortened(topic))} is not the name of a topic, which has ${TOPIC_NAME.rule}`,
       )
     }
     if (this.#maxBytes.size >= MAX_TOPICS) {
