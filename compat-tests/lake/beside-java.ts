@@ -5,7 +5,7 @@ import {
   JSON_CONVERTER,
   STRING_CONVERTER,
 } from '../../src/services/connect/converters/definitions.ts'
-import { headerBytes } from '../../src/services/connect/converters/open.ts'
+import { headerBytes } from '../../src/services/connect/converters/java-text.ts'
 import { unscaledBytes } from '../../src/services/connect/data/decimals.ts'
 import { decimalSchema } from '../../src/services/connect/data/logical-types.ts'
 import type { ConnectRecord } from '../../src/services/connect/data/record.ts'

@@ -20,3 +20,8 @@ export function isAllInterfaces(host: string): boolean {
 export function reachableHostPort(host: string, port: number): string {
   return hostPort(isAllInterfaces(host) ? 'localhost' : host, port)
 }
+
+/** Returns a host without the brackets that an IPv6 address has in a URL. */
+export function withoutBrackets(host: string): string {
+  return host.replace(/^\[(.*)\]$/, '$1')
+}

@@ -131,8 +131,8 @@ export class Jobs {
   }
 
   /**
-   * Stores what `decide` returns, which may be called more than once. If the job is not wanted
-   * running then, resolves as `stop` does.
+   * Stores what `decide` returns, which may be called more than once. If the job is stopped or
+   * deleted by that, resolves once its worker has ended, or after `STOP_TIMEOUT_MS`.
    */
   async change(
     user: EndUser,
@@ -154,7 +154,7 @@ export class Jobs {
     })
     if (changed.wanted === 'stopped') {
       await this.#waitUntil(() => this.#described(changed).state === 'stopped')
-    }
+    } else if (changed.wanted === 'deleted') await this.#waitUntil(() => !this.#store.has(changed))
     return this.#described(changed)
   }
 
@@ -166,8 +166,11 @@ export class Jobs {
 
   /** Also ends the pause after a failure. */
   async start(user: EndUser, name: string): Promise<JobDescription> {
-    const isStarted = (job: Job) => /^(starting|running)$/.test(this.#described(job).state)
-    return this.#described(await this.#want(user, name, 'running', isStarted))
+    return this.change(user, name, (_, { state }) =>
+      state === 'starting' || state === 'running'
+        ? undefined
+        : { wanted: 'running', restarts: true },
+    )
   }
 
   /** Resolves when the worker has ended; if that takes long, with the state `stopping`. */
@@ -178,8 +181,7 @@ export class Jobs {
   }
 
   async delete(user: EndUser, name: string): Promise<void> {
-    const job = await this.#want(user, name, 'deleted', () => false)
-    await this.#waitUntil(() => !this.#store.has(job))
+    await this.change(user, name, () => ({ wanted: 'deleted', restarts: true }))
   }
 
   restored(): void {
@@ -188,15 +190,6 @@ export class Jobs {
 
   close(): Promise<void> {
     return this.#supervisor.close()
-  }
-
-  #want(user: EndUser, name: string, wanted: Job['wanted'], isSo: (job: Job) => boolean) {
-    return this.#change(() => {
-      const job = this.#changeable(user, name)
-      if (isSo(job)) return job
-      const changedAt = this.#client.world.clock.now()
-      return { ...job, wanted, changedAt, generation: job.generation + 1 }
-    })
   }
 
   #changeable(user: EndUser, name: string): Job {

@@ -90,6 +90,7 @@ export class Rights {
   }
 }
 
-function deny(message: string | undefined): void {
+/** Throws `JobError` if there is a refusal. */
+export function deny(message: string | undefined): void {
   if (message !== undefined) throw new JobError({ kind: 'denied', message })
 }

@@ -6,7 +6,7 @@ import { build } from 'esbuild'
 import { inject, vi } from 'vitest'
 import { type EmbeddedBroker, startBroker } from '../../../src/embed/index.ts'
 import { ANYBODY } from '../../../src/http/listener-security.ts'
-import type { State } from '../../../src/services/connect/runtime/description.ts'
+import type { State } from '../../../src/services/connect/runtime/states.ts'
 import { connectNode, type NodeOptions } from './node.ts'
 
 const dist = fileURLToPath(new URL('../../../dist', import.meta.url))

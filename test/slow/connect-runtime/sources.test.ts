@@ -85,9 +85,7 @@ describe.concurrent('a source', () => {
     await connectors.delete(caller, 'moved')
     await rig.source('moved', { count: '4', ends: 'true' })
     await untilNumbers('moved', [0, 1, 2, 1, 2, 3])
-    await expect
-      .poll(() => rig.describe('moved'))
-      .toMatchObject({ state: 'RUNNING', isFinished: true })
+    await expect.poll(() => rig.describe('moved')).toMatchObject({ state: 'RUNNING', pid: null })
     await connectors.stop(caller, 'moved')
     await connectors.resetOffsets(caller, 'moved')
     expect(await rig.offsets('moved')).toEqual([])

@@ -6,6 +6,8 @@ import type {
   PluginDefinition,
   Problem,
 } from '../plugins/definition.ts'
+import { choice, flag, optional } from '../plugins/key.ts'
+import { locationOfUrl } from '../plugins/values.ts'
 import { payloadReader } from './json/envelope-reader.ts'
 import { registryUrls } from './registry/urls.ts'
 
@@ -28,34 +30,23 @@ const STRATEGIES = ['TopicNameStrategy', 'RecordNameStrategy', 'TopicRecordNameS
   (name) => `io.confluent.kafka.serializers.subject.${name}`,
 )
 
-const flag = (name: string, defaultValue: boolean, documentation: string): ConfigKey => ({
-  name,
-  type: 'BOOLEAN',
-  defaultValue: String(defaultValue),
-  documentation,
-})
-
-const secret = (name: string, documentation: string): ConfigKey => ({
-  name,
-  type: 'PASSWORD',
-  defaultValue: null,
-  documentation,
-})
-
 const REGISTRY_KEYS: readonly ConfigKey[] = [
   { name: URL_KEY, type: 'LIST', documentation: 'The URLs of the registry, tried in turn.' },
-  {
-    name: 'basic.auth.credentials.source',
-    type: 'STRING',
-    defaultValue: 'URL',
-    values: ['URL', 'USER_INFO'],
-    documentation: 'Whether user and password are in the URL, or in basic.auth.user.info.',
-  },
-  secret('basic.auth.user.info', 'USER:PASSWORD for the registry.'),
-  secret('schema.registry.basic.auth.user.info', 'The older name of basic.auth.user.info.'),
-  secret('bearer.auth.token', 'A token for the registry, instead of a password.'),
-  secret(
+  choice(
+    'basic.auth.credentials.source',
+    ['URL', 'USER_INFO'],
+    'Whether user and password are in the URL, or in basic.auth.user.info.',
+  ),
+  optional('basic.auth.user.info', 'PASSWORD', 'USER:PASSWORD for the registry.'),
+  optional(
+    'schema.registry.basic.auth.user.info',
+    'PASSWORD',
+    'The older name of basic.auth.user.info.',
+  ),
+  optional('bearer.auth.token', 'PASSWORD', 'A token for the registry, instead of a password.'),
+  optional(
     'schema.registry.ssl.truststore.certificates',
+    'PASSWORD',
     'CA certificates in PEM, besides the well-known ones.',
   ),
 ]
@@ -75,11 +66,7 @@ const OF_REGISTRY = {
       ? [{ key: URL_KEY, message: 'Expected URLs such as http://HOST:8081, between commas.' }]
       : [],
   locations: (config: Config): Location[] =>
-    (registryUrls(config) ?? []).map(({ hostname, port, protocol }) => ({
-      key: URL_KEY,
-      host: hostname.replace(/^\[|\]$/g, ''),
-      port: Number(port || (protocol === 'https:' ? 443 : 80)),
-    })),
+    (registryUrls(config) ?? []).map((url) => locationOfUrl(URL_KEY, url)),
 } as const
 
 /** They change only what is written, or names within schemas. */
@@ -97,20 +84,17 @@ export const CONVERTERS: readonly ConverterDefinition[] = [
     type: 'converter',
     keys: [
       flag('schemas.enable', true, 'Whether the JSON has a "schema" and a "payload".'),
-      {
-        name: 'decimal.format',
-        type: 'STRING',
-        defaultValue: 'BASE64',
-        values: ['BASE64', 'NUMERIC'],
-        documentation: 'How decimals are written. Both forms are read.',
-      },
+      choice(
+        'decimal.format',
+        ['BASE64', 'NUMERIC'],
+        'How decimals are written. Both forms are read.',
+      ),
       flag('replace.null.with.default', true, "Whether null becomes the field's default."),
-      {
-        name: 'schema.content',
-        type: 'STRING',
-        defaultValue: null,
-        documentation: 'The schema of records that are plain JSON, for a sink.',
-      },
+      optional(
+        'schema.content',
+        'STRING',
+        'The schema of records that are plain JSON, for a sink.',
+      ),
     ],
     ignored: ['schemas.cache.size'],
     check: checkSchemaContent,
@@ -118,15 +102,7 @@ export const CONVERTERS: readonly ConverterDefinition[] = [
   {
     className: STRING_CONVERTER,
     type: 'converter',
-    keys: [
-      {
-        name: 'converter.encoding',
-        type: 'STRING',
-        defaultValue: 'UTF-8',
-        values: ['UTF-8', 'UTF8'],
-        documentation: 'The encoding of the text.',
-      },
-    ],
+    keys: [choice('converter.encoding', ['UTF-8', 'UTF8'], 'The encoding of the text.')],
   },
   { className: BYTES_CONVERTER, type: 'converter', keys: [] },
   {
@@ -141,14 +117,12 @@ export const CONVERTERS: readonly ConverterDefinition[] = [
         "Whether a source that registers nothing writes in the subject's latest schema.",
       ),
       flag('normalize.schemas', false, 'Whether the registry normalizes the schemas.'),
-      ...['key', 'value'].map(
-        (part): ConfigKey => ({
-          name: `${part}.subject.name.strategy`,
-          type: 'STRING',
-          defaultValue: STRATEGIES[0] ?? null,
-          values: STRATEGIES,
-          documentation: `What the subject of a ${part} is named after.`,
-        }),
+      ...['key', 'value'].map((part) =>
+        choice(
+          `${part}.subject.name.strategy`,
+          STRATEGIES,
+          `What the subject of a ${part} is named after.`,
+        ),
       ),
       flag('scrub.invalid.names', false, 'Whether names of fields are changed to fit Avro.'),
       flag('connect.meta.data', true, 'Whether schemas have the properties connect.*.'),

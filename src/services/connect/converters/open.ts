@@ -1,7 +1,6 @@
-import type { Http } from '../../../env/env.ts'
 import { ConnectError } from '../errors.ts'
 import type { Config } from '../plugins/definition.ts'
-import type { Converter, TaskContext } from '../plugins/task.ts'
+import type { Converter, ConverterContext } from '../plugins/task.ts'
 import {
   AVRO_CONVERTER,
   BYTES_CONVERTER,
@@ -12,14 +11,6 @@ import {
 } from './definitions.ts'
 import { jsonConverter } from './json/json-converter.ts'
 import { byteArrayConverter, stringConverter } from './plain-converters.ts'
-
-export { headerBytes } from './java-text.ts'
-
-/** Its connections to a registry end with `signal`. */
-export interface ConverterContext extends Pick<TaskContext, 'refuseAddress' | 'signal'> {
-  readonly isKey: boolean
-  readonly http: Pick<Http, 'client'>
-}
 
 /** Takes the full name of the class, and its own keys. Sends no request. */
 export async function openConverter(

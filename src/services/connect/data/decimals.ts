@@ -2,7 +2,7 @@
 import { DataError } from '../errors.ts'
 
 /** Postgres has up to 131,072 digits before the point and 16,383 after it. */
-export const MAX_DECIMAL_DIGITS = 150_000
+const MAX_DECIMAL_DIGITS = 150_000
 
 const NUMBER = /^([-+]?)(\d*)(?:\.(\d*))?(?:[eE]([-+]?\d+))?$/
 

@@ -7,7 +7,7 @@ export const DECIMAL = 'org.apache.kafka.connect.data.Decimal'
 export const DATE = 'org.apache.kafka.connect.data.Date'
 export const TIME = 'org.apache.kafka.connect.data.Time'
 export const TIMESTAMP = 'org.apache.kafka.connect.data.Timestamp'
-export const PRECISION = 'connect.decimal.precision'
+const PRECISION = 'connect.decimal.precision'
 export const MICRO_INSTANT = 'avro.timestamp-micros'
 
 export const JSON_TEXT: PrimitiveSchema = {

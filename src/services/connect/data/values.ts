@@ -1,6 +1,6 @@
 /** Gives values their types, and says so if they do not match their schema. */
 import { DataError } from '../errors.ts'
-import type { Schema, Value } from './schema.ts'
+import type { Value } from './schema.ts'
 
 export function itemsOf(value: Value | undefined): readonly Value[] {
   if (Array.isArray(value)) return value
@@ -31,11 +31,6 @@ export function integerOf(value: Value | undefined): number | bigint {
 export function int64Of(integer: bigint): number | bigint {
   const number = Number(integer)
   return Number.isSafeInteger(number) ? number : integer
-}
-
-/** -1 if the schema is no struct, or has no such field. */
-export function fieldIndex(schema: Schema, name: string): number {
-  return schema.type === 'struct' ? schema.fields.findIndex((field) => field.name === name) : -1
 }
 
 /** Puts the name of a field before the message of an error that its value has caused. */

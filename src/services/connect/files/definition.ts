@@ -1,6 +1,7 @@
 import { parseStoreUrl } from '../../../base/store-url.ts'
 import type { Config, ConnectorDefinition, Location, Problem } from '../plugins/definition.ts'
 import { textKey as key } from '../plugins/key.ts'
+import { locationOfUrl } from '../plugins/values.ts'
 import { isTimeZone } from './local-time.ts'
 import { PARTITIONERS, parsePathFormat } from './partitioner.ts'
 import { isInsideFolder } from './paths.ts'
@@ -173,7 +174,5 @@ function locations(config: Config): Location[] {
   const location = parseStoreUrl(url)
   if (location && 'folder' in location) return [{ key: 'store.url', folder: location.folder }]
   const endpoint = endpointOf(url)
-  if (endpoint === undefined) return []
-  const port = Number(endpoint.port || (endpoint.protocol === 'https:' ? 443 : 80))
-  return [{ key: 'store.url', host: endpoint.hostname.replace(/^\[|\]$/g, ''), port }]
+  return endpoint === undefined ? [] : [locationOfUrl('store.url', endpoint)]
 }

@@ -1,3 +1,4 @@
+import { getOrMake } from '../../../base/get-or-make.ts'
 import { type JsonStyle, type JsonWriter, jsonWriter, schemalessText } from '../data/json-text.ts'
 import type { Data, Schema } from '../data/schema.ts'
 
@@ -7,11 +8,6 @@ export function rowWriter(style: JsonStyle): (data: Data) => string {
   return ({ schema, value }) => {
     if (schema === null) return schemalessText(value)
     if (value === null) return 'null'
-    let write = writers.get(schema)
-    if (write === undefined) {
-      write = jsonWriter(schema, style)
-      writers.set(schema, write)
-    }
-    return write(value)
+    return getOrMake(writers, schema, () => jsonWriter(schema, style))(value)
   }
 }

@@ -29,7 +29,6 @@ export interface Unsupported {
 export interface PluginDefinition {
   /** Of the Java class that it stands for. The name without its package is accepted too. */
   readonly className: string
-  readonly aliases?: readonly string[]
   readonly type: 'source' | 'sink' | 'converter' | 'transformation'
   /** Any other key is refused by name. */
   readonly keys: readonly ConfigKey[]
@@ -48,8 +47,6 @@ export interface ConnectorDefinition extends PluginDefinition {
   readonly type: 'source' | 'sink'
   /** What it would open, for the operator's limits. It gets values that have passed `check`. */
   locations(config: Config): readonly Location[]
-  /** Of a source: all topics that it writes begin with one of these, before transforms. */
-  topicPrefixes?(config: Config): readonly string[]
 }
 
 export type Location =

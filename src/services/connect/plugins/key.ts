@@ -9,10 +9,21 @@ export const key = (
   more: Partial<ConfigKey> = {},
 ): ConfigKey => ({ name, type, defaultValue, documentation, ...more })
 
-/** The same for a string, unless `more` has another type. */
+/** A string, unless `more` has another type. */
 export const textKey = (
   name: string,
   defaultValue: string | null,
   documentation: string,
   more: Partial<ConfigKey> = {},
-): ConfigKey => ({ name, type: 'STRING', defaultValue, documentation, ...more })
+): ConfigKey => key(name, 'STRING', defaultValue, documentation, more)
+
+/** A key that takes one of `values`. The first of them is the default. */
+export const choice = (name: string, values: readonly string[], documentation: string): ConfigKey =>
+  key(name, 'STRING', values[0] ?? null, documentation, { values })
+
+export const flag = (name: string, defaultValue: boolean, documentation: string): ConfigKey =>
+  key(name, 'BOOLEAN', String(defaultValue), documentation)
+
+/** A key that has no default, and may be left out. */
+export const optional = (name: string, type: ConfigKey['type'], documentation: string): ConfigKey =>
+  key(name, type, null, documentation)

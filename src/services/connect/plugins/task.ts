@@ -2,7 +2,7 @@
 
 import type { JsonObject } from '../../../base/json/json.ts'
 import type { Position, TopicPartition } from '../../../client/topic-partition.ts'
-import type { Clock, Logger } from '../../../env/env.ts'
+import type { Clock, Http, Logger } from '../../../env/env.ts'
 import type { OpenObjectStore } from '../../../env/object-store.ts'
 import type { ConnectRecord, SinkRecord } from '../data/record.ts'
 import type { Data } from '../data/schema.ts'
@@ -106,6 +106,12 @@ export interface SinkTask {
 }
 
 export type StartSink = (context: SinkContext) => Promise<SinkTask>
+
+/** Its connections to a registry end with `signal`. */
+export interface ConverterContext extends Pick<TaskContext, 'refuseAddress' | 'signal'> {
+  readonly isKey: boolean
+  readonly http: Pick<Http, 'client'>
+}
 
 /** Both reject or throw `DataError`. They return a promise only if they must ask a registry. */
 export interface Converter {

@@ -1,5 +1,6 @@
 /** The value of one key, read as Kafka's `ConfigDef` reads it. */
-import type { ConfigKey } from './definition.ts'
+import { withoutBrackets } from '../../../base/host-port.ts'
+import type { ConfigKey, Location } from './definition.ts'
 
 /** `${provider:key}` or `${provider:path:key}`. `${topic}` is none. */
 const PLACEHOLDER = /\$\{[^{}:]+:[^{}]*\}/
@@ -47,4 +48,15 @@ function readNumber({ min, max, values }: ConfigKey, text: string, range: bigint
   if (number > most) return { expected: `at most ${most}` }
   const isListed = values?.includes(String(number)) ?? true
   return isListed ? String(number) : { expected: `one of ${values?.join(', ')}` }
+}
+
+/** The host and the port of the HTTP URL in a key. */
+export function locationOfUrl(key: string, { hostname, port, protocol }: URL): Location {
+  const usualPort = protocol === 'https:' ? 443 : 80
+  return { key, host: withoutBrackets(hostname), port: Number(port || usualPort) }
+}
+
+/** Whether a name equals the pattern, or begins like a pattern that ends with `*`. */
+export function matchesWildcard(pattern: string, name: string): boolean {
+  return pattern.endsWith('*') ? name.startsWith(pattern.slice(0, -1)) : name === pattern
 }

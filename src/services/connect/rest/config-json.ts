@@ -8,7 +8,7 @@ export class ConfigShapeError extends Error {
   override readonly name = 'ConfigShapeError'
 }
 
-export const MAX_KEYS = 1_000
+const MAX_KEYS = 1_000
 
 /** Null removes a key. Numbers and booleans become text, as in Connect. Throws `ConfigShapeError`. */
 export function patchIn(json: ExactJson | undefined): Record<string, string | null> {

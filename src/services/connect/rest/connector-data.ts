@@ -1,8 +1,9 @@
 /** A connector in the forms of the REST API. */
 
-import { isObject, type Json, type JsonObject } from '../../../base/json/json.ts'
+import { isObject, type JsonObject } from '../../../base/json/json.ts'
 import { version } from '../../../base/version.ts'
 import type { ConnectorDescription } from '../runtime/description.ts'
+import { numberIn } from '../runtime/description.ts'
 import type { InfoData, ProgressData, StatusData } from './data.ts'
 
 export function statusData({ name, connector, tasks, type }: ConnectorDescription): StatusData {
@@ -50,8 +51,4 @@ function waitsFor({ state, connector, creator }: ConnectorDescription): string[]
   if (state !== 'UNASSIGNED' || connector.worker_id !== '') return []
   const kind = creator === null ? 'of ottla connect' : 'in a broker (--with connect)'
   return [`it waits for a worker ${kind}`]
-}
-
-function numberIn(json: Json | undefined): number | null {
-  return typeof json === 'number' ? json : null
 }

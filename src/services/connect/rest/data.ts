@@ -1,15 +1,7 @@
 // What the REST API answers. The commands and the console's page have the same types.
 import type { JsonObject } from '../../../base/json/json.ts'
 import type { Config, ConfigKey, PluginDefinition } from '../plugins/definition.ts'
-
-export type State = 'UNASSIGNED' | 'RUNNING' | 'PAUSED' | 'STOPPED' | 'FAILED' | 'RESTARTING'
-
-export interface StateData {
-  readonly state: State
-  readonly worker_id: string
-  /** Why it has failed. */
-  readonly trace?: string
-}
+import type { StateData } from '../runtime/states.ts'
 
 export interface StatusData {
   readonly name: string

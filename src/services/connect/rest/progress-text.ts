@@ -1,5 +1,6 @@
 // For the commands and the console's page.
-import type { ProgressData, State, StatusData } from './data.ts'
+import type { State } from '../runtime/states.ts'
+import type { ProgressData, StatusData } from './data.ts'
 
 const counted = (number: number) => number.toLocaleString('en-US')
 

@@ -4,8 +4,8 @@ import { isObject, type Json, parsedJson } from '../../../base/json/json.ts'
 import { HttpError } from '../../../http/http-error.ts'
 import { shortened } from '../plugins/values.ts'
 import type { OffsetChange } from '../runtime/offsets.ts'
+import type { StateData } from '../runtime/states.ts'
 import { statusData } from './connector-data.ts'
-import type { StateData } from './data.ts'
 import { isSet, jsonIn, ok, type Request, type Route, type RouteHandler } from './request.ts'
 
 const status: RouteHandler = async ({ connectors, caller, name }) =>

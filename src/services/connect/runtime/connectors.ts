@@ -36,15 +36,6 @@ export interface Caller {
 
 export type InitialState = 'RUNNING' | 'PAUSED' | 'STOPPED'
 
-/** A config that `validate` refuses. */
-export class InvalidConfig extends HttpError {
-  constructor({ problems }: Validation) {
-    const messages = [...new Set(problems.map(({ message }) => message))]
-    const heading = `Connector configuration is invalid and contains the following ${messages.length} error(s):`
-    super(400, [heading, ...messages].join('\n'))
-  }
-}
-
 /** Far below the size of a record, and above a list of thousands of tables. */
 const MAX_CONFIG_BYTES = 256 * 1024
 
@@ -84,8 +75,7 @@ export class Connectors {
 
   /** With the values of references, and the operator's limits. Its settings have secrets. */
   validate(config: Config): Validation {
-    const { secrets: _, ...validation } = prepare(config, this.#prepareContext)
-    return validation
+    return prepare(config, this.#prepareContext)
   }
 
   async list({ user }: Caller): Promise<ConnectorDescription[]> {
@@ -297,9 +287,11 @@ export class Connectors {
     if (Buffer.byteLength(JSON.stringify(config)) > MAX_CONFIG_BYTES) {
       throw new HttpError(413, `the config of a connector has at most ${MAX_CONFIG_BYTES} bytes`)
     }
-    const validation = this.validate(config)
-    if (validation.settings === undefined) throw new InvalidConfig(validation)
-    return validation.settings
+    const { settings, problems } = this.validate(config)
+    if (settings !== undefined) return settings
+    const messages = [...new Set(problems.map(({ message }) => message))]
+    const heading = `Connector configuration is invalid and contains the following ${messages.length} error(s):`
+    throw new HttpError(400, [heading, ...messages].join('\n'))
   }
 
   #described(user: EndUser, job: JobDescription): ConnectorDescription {

@@ -1,26 +1,9 @@
 import { isObject, type Json, type JsonObject } from '../../../base/json/json.ts'
 import type { JobDescription } from '../../jobs/description.ts'
 import type { Config } from '../plugins/definition.ts'
+import type { State, StateData } from './states.ts'
 import { storedConnector } from './stored-connector.ts'
 import type { Counts, Progress } from './task.ts'
-
-export const STATES = [
-  'UNASSIGNED',
-  'RUNNING',
-  'RESTARTING',
-  'FAILED',
-  'PAUSED',
-  'STOPPED',
-] as const
-
-export type State = (typeof STATES)[number]
-
-/** As in Connect's REST API. */
-export interface PartStatus {
-  readonly state: State
-  readonly worker_id: string
-  readonly trace?: string
-}
 
 export interface ConnectorDescription {
   readonly name: string
@@ -28,20 +11,17 @@ export interface ConnectorDescription {
   readonly className: string
   /** Undefined for a user who may not change the connector, since it has passwords. */
   readonly config: Config | undefined
-  readonly connector: PartStatus
+  readonly connector: StateData
   /** One, or none while it is STOPPED. */
-  readonly tasks: readonly (PartStatus & { readonly id: number })[]
+  readonly tasks: readonly (StateData & { readonly id: number })[]
   /** That of the task, if there is one. */
   readonly state: State
-  /** Whether its source has no more to send. It is RUNNING then, without a process. */
-  readonly isFinished: boolean
   readonly progress: Progress
   readonly pid: number | null
   readonly restarts: number
   /** It stays when the task runs again. */
   readonly lastError: JobDescription['lastError']
   readonly creator: string | null
-  readonly createdAt: number
 }
 
 const TASK_STATES: Readonly<Record<JobDescription['state'], State>> = {
@@ -57,7 +37,7 @@ const TASK_STATES: Readonly<Record<JobDescription['state'], State>> = {
 
 /** A user who may not change it sees neither its config nor its errors, which may quote records. */
 export function describeConnector(job: JobDescription, mayChange: boolean): ConnectorDescription {
-  const { name, node, pid, restarts, creator, createdAt } = job
+  const { name, node, pid, restarts, creator } = job
   const { config, type, isPaused } = storedConnector(job.definition)
   const state = job.state === 'stopped' && isPaused ? 'PAUSED' : TASK_STATES[job.state]
   const lastError = mayChange ? job.lastError : null
@@ -73,13 +53,11 @@ export function describeConnector(job: JobDescription, mayChange: boolean): Conn
     connector: { state: isAtWork ? 'RUNNING' : state, worker_id },
     tasks: state === 'STOPPED' ? [] : [task],
     state,
-    isFinished: job.state === 'finished',
     progress: progressOf(job),
     pid,
     restarts,
     lastError,
     creator,
-    createdAt,
   }
 }
 
@@ -105,6 +83,6 @@ function progressOf({ state, progress }: JobDescription): Progress {
   }
 }
 
-function numberIn(json: Json | undefined): number | null {
+export function numberIn(json: Json | undefined): number | null {
   return typeof json === 'number' ? json : null
 }

@@ -1,6 +1,7 @@
 import { isObject, type JsonObject } from '../../../base/json/json.ts'
 import type { Metric } from '../../service.ts'
-import { type ConnectorDescription, STATES } from './description.ts'
+import type { ConnectorDescription } from './description.ts'
+import { STATES } from './states.ts'
 
 type Sample = readonly [value: number | null, labels?: Readonly<Record<string, string>>]
 

@@ -1,5 +1,6 @@
 import type { Config, PluginDefinition, Problem } from '../plugins/definition.ts'
 import { textKey as key } from '../plugins/key.ts'
+import { listIn } from '../plugins/values.ts'
 import { checkRenaming, type RenamingKeys } from './renaming.ts'
 
 export const EXTRACT_NEW_RECORD_STATE = 'io.debezium.transforms.ExtractNewRecordState'
@@ -94,12 +95,8 @@ export const TRANSFORMS: readonly PluginDefinition[] = [
   },
 ]
 
-export function entriesOf(config: Config, name: string): string[] {
-  return (config[name] ?? '').split(',').flatMap((entry) => entry.trim() || [])
-}
-
 function checkList(config: Config, name: string, pattern: RegExp, form: string): Problem[] {
-  const wrong = entriesOf(config, name).find((entry) => !pattern.test(entry))
+  const wrong = listIn(config[name]).find((entry) => !pattern.test(entry))
   if (wrong === undefined) return []
   return [{ key: name, message: `Expected ${form}, not ${JSON.stringify(wrong)}.` }]
 }

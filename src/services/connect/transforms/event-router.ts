@@ -1,4 +1,5 @@
 /** Makes of each new row of an outbox table the event that it describes. */
+
 import { getOrMake } from '../../../base/get-or-make.ts'
 import { keepNewest } from '../../../base/keep-newest.ts'
 import type { Logger } from '../../../env/env.ts'
@@ -10,7 +11,8 @@ import { type Data, NO_DATA, type Schema } from '../data/schema.ts'
 import { DataError } from '../errors.ts'
 import type { Config } from '../plugins/definition.ts'
 import type { Transform } from '../plugins/task.ts'
-import { EVENT_ROUTER_KEYS, entriesOf, PLACEMENT_KEY } from './definitions.ts'
+import { listIn } from '../plugins/values.ts'
+import { EVENT_ROUTER_KEYS, PLACEMENT_KEY } from './definitions.ts'
 import { columnOf, operationOf } from './envelope.ts'
 import { JsonExpansion } from './expanded-json.ts'
 import { renaming } from './renaming.ts'
@@ -22,7 +24,7 @@ const UPDATED = 'a row of the outbox table was updated, and only inserted rows a
 
 export function eventRouter(config: Config, logger: Logger): Transform {
   const rename = renaming(config, EVENT_ROUTER_KEYS)
-  const placements = entriesOf(config, PLACEMENT_KEY).map((entry) => {
+  const placements = listIn(config[PLACEMENT_KEY]).map((entry) => {
     const [column = '', place = '', name = column] = entry.split(':')
     return { column, place: place.toLowerCase(), name }
   })

@@ -1,4 +1,5 @@
 /** Makes of a change event the row that it leaves. */
+
 import { getOrMake } from '../../../base/get-or-make.ts'
 import { isExactObject } from '../../../base/json/exact-json.ts'
 import { javaText } from '../converters/java-text.ts'
@@ -9,7 +10,7 @@ import { itemsOf } from '../data/values.ts'
 import { DataError } from '../errors.ts'
 import type { Config } from '../plugins/definition.ts'
 import type { Transform } from '../plugins/task.ts'
-import { entriesOf } from './definitions.ts'
+import { listIn } from '../plugins/values.ts'
 import { columnOf, operationOf } from './envelope.ts'
 
 /** A field of the envelope, and its new name. */
@@ -81,7 +82,7 @@ function handlingOf(config: Config): Handling {
 }
 
 function referencesOf(config: Config, key: string): Reference[] {
-  return entriesOf(config, key).map((entry) => {
+  return listIn(config[key]).map((entry) => {
     const [path = '', alias] = entry.split(':')
     const [first = '', second] = path.split('.')
     const implied = OF_TRANSACTION.includes(first) ? 'transaction' : 'source'

@@ -5,7 +5,6 @@ import { key } from '../plugins/key.ts'
 
 export type KeySet = Pick<PluginDefinition, 'keys' | 'unsupported' | 'ignored'>
 
-export const JSON_CONVERTER = 'org.apache.kafka.connect.json.JsonConverter'
 export const TOPIC_CREATION = 'topic.creation.default.'
 
 const OF_ALL: readonly ConfigKey[] = [

@@ -11,11 +11,9 @@ export function findPlugin<Definition extends PluginDefinition>(
   return definitions.find((definition) => namesOf(definition).includes(name.trim()))
 }
 
-function namesOf({ className, aliases = [] }: PluginDefinition): string[] {
-  return [className, ...aliases].flatMap((full) => {
-    const simple = simpleName(full)
-    return [full, simple, simple.replace(/(?<=.)(Connector|Converter)$/, '')]
-  })
+function namesOf({ className }: PluginDefinition): string[] {
+  const simple = simpleName(className)
+  return [className, simple, simple.replace(/(?<=.)(Connector|Converter)$/, '')]
 }
 
 /** Says what there is in place of a class that `findPlugin` does not find. */

@@ -6,7 +6,7 @@ import type {
   Problem,
   Unsupported,
 } from '../plugins/definition.ts'
-import { hasPlaceholder, readValue, shortened } from '../plugins/values.ts'
+import { hasPlaceholder, matchesWildcard, readValue, shortened } from '../plugins/values.ts'
 import type { KeySet } from './common-keys.ts'
 
 /** The keys of one plugin in the config of a connector. */
@@ -88,7 +88,7 @@ function refusalOf(
   if (definition === undefined) return undefined
   const full = shortened(prefix + name)
   for (const { ignored = [], unsupported = {} } of [definition, common]) {
-    if (ignored.some((pattern) => fits(pattern, name))) return undefined
+    if (ignored.some((pattern) => matchesWildcard(pattern, name))) return undefined
     const rule = ruleFor(name, unsupported)
     if (rule === undefined) continue
     const { only, advice } = rule
@@ -103,11 +103,7 @@ function refusalOf(
 
 function ruleFor(name: string, rules: Readonly<Record<string, Unsupported>>) {
   if (Object.hasOwn(rules, name)) return rules[name]
-  return Object.entries(rules).find(([pattern]) => fits(pattern, name))?.[1]
-}
-
-function fits(pattern: string, name: string): boolean {
-  return pattern.endsWith('*') ? name.startsWith(pattern.slice(0, -1)) : name === pattern
+  return Object.entries(rules).find(([pattern]) => matchesWildcard(pattern, name))?.[1]
 }
 
 export function simpleName(className: string): string {

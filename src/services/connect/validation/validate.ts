@@ -1,3 +1,4 @@
+import { JSON_CONVERTER } from '../converters/definitions.ts'
 import type {
   Config,
   ConfigKey,
@@ -8,7 +9,6 @@ import type {
 import { listIn, placeholdersIn } from '../plugins/values.ts'
 import {
   COMMON_KEYS,
-  JSON_CONVERTER,
   type KeySet,
   OF_CONVERTERS,
   OF_TRANSFORMS,

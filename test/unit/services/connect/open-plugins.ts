@@ -1,10 +1,8 @@
 import { nodeHttp } from '../../../../src/env/node/http.ts'
 import { quietLogger } from '../../../../src/env/quiet-logger.ts'
-import {
-  type ConverterContext,
-  openConverter,
-} from '../../../../src/services/connect/converters/open.ts'
+import { openConverter } from '../../../../src/services/connect/converters/open.ts'
 import type { Config } from '../../../../src/services/connect/plugins/definition.ts'
+import type { ConverterContext } from '../../../../src/services/connect/plugins/task.ts'
 import { openTransform } from '../../../../src/services/connect/transforms/open.ts'
 import { validate } from '../../../../src/services/connect/validation/validate.ts'
 

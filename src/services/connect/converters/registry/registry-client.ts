@@ -1,11 +1,12 @@
 import { unescape as percentDecoded } from 'node:querystring'
 import { escapeControls } from '../../../../base/escape-controls.ts'
+import { withoutBrackets } from '../../../../base/host-port.ts'
 import { isObject, type JsonObject, parsedJson } from '../../../../base/json/json.ts'
-import { type Http, NetworkError, type OutgoingHttp } from '../../../../env/env.ts'
+import { NetworkError, type OutgoingHttp } from '../../../../env/env.ts'
 import type { ReferencedSchema } from '../../../schemas/formats/format.ts'
 import { ConnectError, DataError, RetriableError } from '../../errors.ts'
 import type { Config } from '../../plugins/definition.ts'
-import type { TaskContext } from '../../plugins/task.ts'
+import type { ConverterContext } from '../../plugins/task.ts'
 import { registryUrls } from './urls.ts'
 
 export interface RegisteredSchema {
@@ -21,8 +22,6 @@ interface Server {
   readonly http: OutgoingHttp
   readonly headers: Readonly<Record<string, string>>
 }
-
-type Context = Pick<TaskContext, 'refuseAddress' | 'signal'> & { http: Pick<Http, 'client'> }
 
 const TIMEOUT_MS = 30_000
 const MAX_ANSWER_BYTES = 32 * 1024 * 1024
@@ -40,11 +39,15 @@ export class RegistryClient {
     this.#servers = servers
   }
 
-  static async open(config: Config, setting: string, context: Context): Promise<RegistryClient> {
+  static async open(
+    config: Config,
+    setting: string,
+    context: ConverterContext,
+  ): Promise<RegistryClient> {
     const urls = registryUrls(config)
     if (urls === undefined) throw new ConnectError(`${setting}.schema.registry.url is no URL`)
     const servers = urls.map(async (url) => {
-      const host = url.hostname.replace(/^\[|\]$/g, '')
+      const host = withoutBrackets(url.hostname)
       const http = await context.http.client({
         trusted: config['schema.registry.ssl.truststore.certificates'],
         refuseAddress: (address) => context.refuseAddress(host, address),

@@ -30,7 +30,7 @@ const INFINITIES = new Map([
 const types = new WeakMap<Schema, ColumnType>()
 
 export function declaredType(schema: Schema): ColumnType {
-  return types.get(schema) ?? getOrMake(types, schema, () => typeOf(schema, 0))
+  return getOrMake(types, schema, () => typeOf(schema, 0))
 }
 
 function typeOf(schema: Schema, depth: number): ColumnType {

@@ -2,6 +2,7 @@ import { gzipSync } from 'node:zlib'
 import { ByteWriter, ParquetWriter } from 'hyparquet-writer'
 import { type ExactJson, isExactObject, isList } from '../../../../base/json/exact-json.ts'
 import type { Clock } from '../../../../env/env.ts'
+import { endOfTurn } from '../../../../env/pause.ts'
 import { zstd } from '../../../../records/codecs/zstd.ts'
 import { parseSchemaless } from '../../data/json-scanner.ts'
 import { cellCounter, GROUP_CELLS } from './cells.ts'
@@ -53,7 +54,6 @@ export async function encodeParquet(key: string, table: Table, clock: Clock): Pr
   })
   const cellsIn = cellCounter(table.types)
   let [rows, cells, groupBytes] = [0, 0, 0]
-  const turn = () => new Promise<void>((resolve) => clock.endOfTick(resolve))
   const writeGroup = async () => {
     const columnData = columns.map(({ layout, data }) => {
       while (data.length < rows) data.push(null)
@@ -64,7 +64,7 @@ export async function encodeParquet(key: string, table: Table, clock: Clock): Pr
     rows = 0
     cells = 0
     groupBytes = 0
-    await turn()
+    await endOfTurn(clock)
   }
   for (let chunk = table.chunks.shift(); chunk !== undefined; chunk = table.chunks.shift()) {
     for (const line of chunk.toString('utf8', 0, chunk.length - 1).split('\n')) {
@@ -75,7 +75,7 @@ export async function encodeParquet(key: string, table: Table, clock: Clock): Pr
       groupBytes += line.length
       if (groupBytes >= GROUP_BYTES || cells >= GROUP_CELLS) await writeGroup()
     }
-    await turn()
+    await endOfTurn(clock)
   }
   if (rows > 0) await writeGroup()
   await writer.finish()

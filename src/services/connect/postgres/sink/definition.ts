@@ -1,20 +1,9 @@
 /** The keys of Debezium's JDBC sink, and those of Confluent's for the same things. */
+
 import type { ConfigKey, ConnectorDefinition } from '../../plugins/definition.ts'
+import { choice, flag, key, optional } from '../../plugins/key.ts'
 import { INSERT_MODES, KEY_MODES, SAME_TYPES } from './options.ts'
 import { check, locations } from './rules.ts'
-
-function optional(name: string, type: ConfigKey['type'], documentation: string): ConfigKey {
-  return { name, type, defaultValue: null, documentation }
-}
-
-function flag(name: string, documentation: string): ConfigKey {
-  return { name, type: 'BOOLEAN', defaultValue: 'false', documentation }
-}
-
-/** The first value is the default. */
-function choice(name: string, values: readonly string[], documentation: string): ConfigKey {
-  return { name, type: 'STRING', defaultValue: values[0] ?? null, values, documentation }
-}
 
 const USER = 'The role that logs in, unless connection.url names one.'
 const NAME_FORMAT = `The table or schema.table, with \${topic} (the default) and \${source.FIELD}.`
@@ -32,14 +21,8 @@ const OF_BOTH: readonly ConfigKey[] = [
   },
   optional('connection.password', 'PASSWORD', 'The password of the role.'),
   choice('insert.mode', INSERT_MODES, 'How a record is written.'),
-  flag('delete.enabled', 'Whether delete events and tombstones delete rows.'),
-  {
-    name: 'batch.size',
-    type: 'INT',
-    defaultValue: '5000',
-    min: 1,
-    documentation: 'The most rows in one statement.',
-  },
+  flag('delete.enabled', false, 'Whether delete events and tombstones delete rows.'),
+  key('batch.size', 'INT', '5000', 'The most rows in one statement.', { min: 1 }),
   {
     name: 'unavailable.value.placeholder',
     type: 'STRING',
@@ -48,6 +31,7 @@ const OF_BOTH: readonly ConfigKey[] = [
   },
   flag(
     SAME_TYPES,
+    false,
     "Whether the columns have the source's scales and precisions, which Debezium's envelope without schemas needs for decimals and times.",
   ),
 ]
@@ -60,11 +44,11 @@ export const postgresSink: ConnectorDefinition = {
     optional('connection.username', 'STRING', USER),
     choice('primary.key.mode', KEY_MODES, KEY_MODE),
     optional('primary.key.fields', 'LIST', KEY_FIELDS),
-    flag('truncate.enabled', 'Whether truncate events empty tables.'),
+    flag('truncate.enabled', false, 'Whether truncate events empty tables.'),
     choice('schema.evolution', ['none', 'basic'], 'basic creates tables and adds columns.'),
     optional('collection.name.format', 'STRING', NAME_FORMAT),
     optional('table.name.format', 'STRING', 'The older name of collection.name.format.'),
-    flag('quote.identifiers', 'Whether names keep their capital letters.'),
+    flag('quote.identifiers', false, 'Whether names keep their capital letters.'),
     optional('field.include.list', 'LIST', INCLUDED),
     optional('field.exclude.list', 'LIST', 'Fields that are left out, as FIELD or TOPIC:FIELD.'),
   ],
@@ -106,8 +90,8 @@ export const confluentPostgresSink: ConnectorDefinition = {
     optional('connection.user', 'STRING', USER),
     choice('pk.mode', KEY_MODES, KEY_MODE),
     optional('pk.fields', 'LIST', KEY_FIELDS),
-    flag('auto.create', 'Whether missing tables are created.'),
-    flag('auto.evolve', 'Whether missing columns are added.'),
+    flag('auto.create', false, 'Whether missing tables are created.'),
+    flag('auto.evolve', false, 'Whether missing columns are added.'),
     optional('table.name.format', 'STRING', NAME_FORMAT),
     choice('quote.sql.identifiers', ['always', 'never'], 'always keeps capital letters in names.'),
     optional('fields.whitelist', 'LIST', INCLUDED),

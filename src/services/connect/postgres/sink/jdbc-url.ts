@@ -1,4 +1,5 @@
 /** `connection.url`, as the JDBC driver of PostgreSQL reads it. No message quotes a secret in it. */
+import { withoutBrackets } from '../../../../base/host-port.ts'
 import { ConnectError } from '../../errors.ts'
 import type { Config } from '../../plugins/definition.ts'
 import { shortened } from '../../plugins/values.ts'
@@ -40,7 +41,7 @@ export function loginOf(config: Config, userKey: string): Login {
   const name = parameters.get('user') ?? (user ? decoded(user) : (config[userKey] ?? ''))
   const inUrl = (parameter: string) => `${parameter} in ${URL_KEY}`
   const server: Server = {
-    host: host.replace(/^\[(.*)\]$/, '$1'),
+    host: withoutBrackets(host),
     port: Number(port),
     database: database ? decoded(database) : name,
     user: name,

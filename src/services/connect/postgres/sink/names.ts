@@ -4,7 +4,7 @@ import { shortened } from '../../plugins/values.ts'
 
 export const OFFSETS_TABLE = 'ottla_connect_offsets'
 /** PostgreSQL cuts longer names off without an error, so that two could become one. */
-export const MAX_NAME_BYTES = 63
+const MAX_NAME_BYTES = 63
 /** NUL, and half of a surrogate pair: text in PostgreSQL can have neither. */
 export const UNSTORABLE = /[\0\p{Surrogate}]/u
 

@@ -1,7 +1,6 @@
 /** What the keys of the sink must say together. */
 import { ConnectError } from '../../errors.ts'
 import type { Config, Location, Problem } from '../../plugins/definition.ts'
-import { hasPlaceholder } from '../../plugins/values.ts'
 import { locationsOfServer, problemsOfServer } from '../server.ts'
 import { loginOf } from './jdbc-url.ts'
 import { keyNamesOf, type Options, optionsOf } from './options.ts'
@@ -15,7 +14,6 @@ export function check(config: Config): Problem[] {
 }
 
 export function locations(config: Config): Location[] {
-  if (hasPlaceholder(config['connection.url'] ?? '')) return []
   const { server } = loginOf(config, keyNamesOf(config).user)
   return locationsOfServer(server).map((location) => ({ ...location, key: 'connection.url' }))
 }

@@ -1,18 +1,14 @@
 import type { Config, ConfigKey, ConnectorDefinition, Problem } from '../../plugins/definition.ts'
-import { key } from '../../plugins/key.ts'
+import { choice, key } from '../../plugins/key.ts'
 import { locationsOfServer, problemsOfServer, SSL_MODES } from '../server.ts'
 import { keyRulesOf, patternsOf } from './patterns.ts'
-import { heartbeatTopicOf, serverOf } from './settings.ts'
+import { serverOf } from './settings.ts'
 
 const required = (name: string, documentation: string): ConfigKey => ({
   name,
   type: 'STRING',
   documentation,
 })
-
-/** The first value is the default. */
-const choice = (name: string, values: readonly string[], documentation: string): ConfigKey =>
-  key(name, 'STRING', values[0] ?? null, documentation, { values })
 
 const FILTERED = { schema: 'schema', table: 'schema.table', column: 'schema.table.column' }
 
@@ -170,10 +166,6 @@ export const postgresSource: ConnectorDefinition = {
     ...problemsOfPatterns(config),
   ],
   locations: (config) => locationsOfServer(serverOf(config)),
-  topicPrefixes: (config) => [
-    `${config['topic.prefix']}.`,
-    ...(Number(config['heartbeat.interval.ms']) > 0 ? [heartbeatTopicOf(config)] : []),
-  ],
 }
 
 const TOPIC_PART = [/^[\w.-]{1,120}$/, 'up to 120 letters, digits, dots, hyphens and _'] as const

@@ -1,3 +1,4 @@
+import { pause } from '../../../../env/pause.ts'
 import { RetriableError } from '../../errors.ts'
 import { sqlStateOf } from '../failures.ts'
 import type { SourceContext } from './context.ts'
@@ -17,7 +18,7 @@ const LOCKED = '55P03'
 export async function monitor(source: SourceContext): Promise<never> {
   const { sessions, settings, progress, clock } = source
   const connection = await sessions.open({ settings: { lock_timeout: '1s' } })
-  for (let listedMs = -Infinity; ; await sessions.pause(INTERVAL_MS)) {
+  for (let listedMs = -Infinity; ; await pause(clock, INTERVAL_MS)) {
     const deadline = clock.after(ANSWER_TIMEOUT_MS, connection.destroy)
     try {
       const state = await stateOf(connection, settings)

@@ -1,3 +1,5 @@
+import type { Clock } from '../../../../env/env.ts'
+import { pause } from '../../../../env/pause.ts'
 import { ConnectError } from '../../errors.ts'
 import type { SourceOffset } from '../../plugins/task.ts'
 import type { Connection } from '../connection.ts'
@@ -31,6 +33,7 @@ export async function prepare(
   sessions: Sessions,
   settings: Settings,
   progress: Progress,
+  clock: Clock,
   offsets: readonly SourceOffset[],
 ): Promise<StartPlan> {
   const { snapshotMode: mode } = settings
@@ -39,7 +42,7 @@ export async function prepare(
   await sessions.endOthers(connection)
   let state = await stateOf(connection, settings)
   for (let round = 0; round < RELEASE_ROUNDS && state.slot?.pid; round++) {
-    await sessions.pause(RELEASE_ROUND_MS)
+    await pause(clock, RELEASE_ROUND_MS)
     state = await stateOf(connection, settings)
   }
   checkServer(state, settings, stored === undefined)

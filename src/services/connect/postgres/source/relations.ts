@@ -1,3 +1,4 @@
+import { pause } from '../../../../env/pause.ts'
 import { ConnectError } from '../../errors.ts'
 import { type Catalog, type Column, nameOf, type TableDescription } from './catalog.ts'
 import type { SourceContext } from './context.ts'
@@ -115,7 +116,7 @@ export class Relations {
       const [row] = await this.#catalog.connection.query('select pg_current_snapshot() as ids')
       const [, next = 0, ...running] = (row?.['ids']?.match(/\d+/g) ?? []).map((id) => +id >>> 0)
       if (((next - id) | 0) > 0 && !running.includes(id)) return
-      await this.#source.sessions.pause(VISIBLE_RETRY_MS)
+      await pause(this.#source.clock, VISIBLE_RETRY_MS)
     }
   }
 }

@@ -1,4 +1,5 @@
 import { createHash } from 'node:crypto'
+import { pause } from '../../../../env/pause.ts'
 import { RetriableError } from '../../errors.ts'
 import type { TaskContext } from '../../plugins/task.ts'
 import { type Connection, type ConnectionOptions, connect } from '../connection.ts'
@@ -66,13 +67,9 @@ export class Sessions {
     // One that is blocked in writing needs a second signal.
     for (let round = 0; round < MAX_RETRIES; round++) {
       if ((await connection.query(FORMER_SESSIONS)).length === 0) return
-      await this.pause(RETRY_MS)
+      await pause(this.#context.clock, RETRY_MS)
     }
     throw new RetriableError('Earlier sessions of this connector in PostgreSQL have not ended yet')
-  }
-
-  pause(delayMs: number): Promise<void> {
-    return new Promise((resolve) => this.#context.clock.after(delayMs, resolve))
   }
 
   /** Whatever waits for a connection rejects. */

@@ -1,10 +1,11 @@
+import { withoutBrackets } from '../../../../base/host-port.ts'
 import type { Config } from '../../plugins/definition.ts'
 import { type Server, sslModeOf } from '../server.ts'
 import { keyRulesOf, NameFilter } from './patterns.ts'
 
 export function serverOf(config: Config): Server {
   return {
-    host: (config['database.hostname'] ?? '').replace(/^\[(.*)\]$/, '$1'),
+    host: withoutBrackets(config['database.hostname'] ?? ''),
     port: Number(config['database.port']),
     database: config['database.dbname'] ?? '',
     user: config['database.user'] ?? '',
@@ -25,10 +26,6 @@ export function serverOf(config: Config): Server {
       key: 'database.sslkey',
     },
   }
-}
-
-export function heartbeatTopicOf(config: Config): string {
-  return `${config['topic.heartbeat.prefix']}.${config['topic.prefix']}`
 }
 
 export type Settings = Readonly<ReturnType<typeof settingsOf>>
@@ -70,7 +67,7 @@ export function settingsOf(config: Config) {
     adjustsSchemaNames: text('schema.name.adjustment.mode') === 'avro',
     adjustsFieldNames: text('field.name.adjustment.mode') === 'avro',
     heartbeatMs: Number(text('heartbeat.interval.ms')),
-    heartbeatTopic: heartbeatTopicOf(config),
+    heartbeatTopic: `${text('topic.heartbeat.prefix')}.${text('topic.prefix')}`,
     maxBatchSize: Number(text('max.batch.size')),
   }
 }

@@ -27,7 +27,7 @@ export const startPostgresSource: StartSource = async (context, offsets) => {
   progress.enter('connecting')
   context.signal.addEventListener('abort', sessions.destroy)
   try {
-    const plan = await prepare(sessions, settings, progress, offsets)
+    const plan = await prepare(sessions, settings, progress, context.clock, offsets)
     const source = {
       settings: { serverMoneyScale: plan.state.moneyScale, ...settings },
       clock: context.clock,

@@ -1,3 +1,4 @@
+import { withoutBrackets } from '../../../../base/host-port.ts'
 import { addressBits, contains, type IpNetwork, parseNetwork } from '../../../../base/ip-network.ts'
 import { isLocalhost } from '../../../../base/loopback.ts'
 import { Targets } from '../../../../security/targets.ts'
@@ -36,7 +37,7 @@ export class AllowedHosts {
 
   /** Refuses early what the name alone tells. Other names are checked at each connection. */
   refuseHost(host: string): string | undefined {
-    const name = plain(host).replace(/^\[|\]$/g, '')
+    const name = withoutBrackets(plain(host))
     const ofLiteral = addressBits(name) === undefined ? [] : [name]
     const refusals = (isLocalhost(name) ? LOOPBACK : ofLiteral).map((address) =>
       this.refuseAddress(name, address),

@@ -1,4 +1,5 @@
 /** The references to variables and files in a config, which stand for secrets (KIP-297). */
+
 import { errorText } from '../../../../base/error-text.ts'
 import { fileText } from '../../../../config/file-text.ts'
 import { parseProperties } from '../../../../config/properties.ts'
@@ -7,7 +8,7 @@ import { realPath } from '../../../../env/node/real-path.ts'
 import { environmentVariables } from '../../../../env/node/variables.ts'
 import { ConnectError } from '../../errors.ts'
 import type { Config, Problem } from '../../plugins/definition.ts'
-import { shortened } from '../../plugins/values.ts'
+import { matchesWildcard, shortened } from '../../plugins/values.ts'
 import { isAmong } from './folders.ts'
 import type { Limits } from './limits.ts'
 import type { Secrets } from './redact.ts'
@@ -67,9 +68,7 @@ function provided(provider: string, path: string, name: string, allowed: Allowed
 }
 
 function variable(name: string, { variables }: Allowed): string {
-  const fits = (pattern: string) =>
-    pattern.endsWith('*') ? name.startsWith(pattern.slice(0, -1)) : name === pattern
-  if (!variables.some(fits)) {
+  if (!variables.some((pattern) => matchesWildcard(pattern, name))) {
     throw new ConnectError('ottla.connect.allowed.variables of the worker does not list it')
   }
   const value = environmentVariables()[name]

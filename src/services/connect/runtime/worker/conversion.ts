@@ -1,7 +1,7 @@
 import type { RecordToSend } from '../../../../client/producer.ts'
 import type { ReceivedRecord } from '../../../../client/received-records.ts'
 import type { Clock } from '../../../../env/env.ts'
-import { headerBytes } from '../../converters/open.ts'
+import { headerBytes } from '../../converters/java-text.ts'
 import type { ConnectRecord, Header, SinkRecord } from '../../data/record.ts'
 import type { Data, Schema } from '../../data/schema.ts'
 import { DataError } from '../../errors.ts'

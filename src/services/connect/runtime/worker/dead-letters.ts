@@ -3,7 +3,6 @@ import type { ReceivedRecord } from '../../../../client/received-records.ts'
 import { MIB } from '../../../../config/keys/row.ts'
 import { ConnectError, DataError } from '../../errors.ts'
 import type { Settings } from '../../validation/settings.ts'
-import { possibleReplicas } from '../topics.ts'
 import type { Stage } from './conversion.ts'
 import { OutputTopics } from './output-topics.ts'
 import type { RunContext } from './run.ts'
@@ -27,10 +26,11 @@ export class DeadLetters {
     const { client } = run
     this.#run = run
     this.#options = options
-    this.#topics = new OutputTopics(run, async () => ({
-      partitionCount: 1,
-      replicationFactor: await possibleReplicas(client, options.replicationFactor),
-    }))
+    this.#topics = new OutputTopics(run, async () => {
+      const nodes = await client.withRetries(() => client.nodes())
+      const replicationFactor = Math.min(options.replicationFactor, nodes.length)
+      return { partitionCount: 1, replicationFactor }
+    })
     this.#producer = new Producer(client, { createsTopics: false, bufferBytes: 4 * MIB })
   }
 

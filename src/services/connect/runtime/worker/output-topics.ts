@@ -1,3 +1,5 @@
+import { BrokerError } from '../../../../client/broker-error.ts'
+import { describeConfigs, ResourceType } from '../../../../client/configs.ts'
 import type { RecordToSend } from '../../../../client/producer.ts'
 import { createAndAwait, topicExists } from '../../../../client/topic-existence.ts'
 import type { TopicToCreate } from '../../../../client/topics.ts'
@@ -6,11 +8,10 @@ import { buildBatch, recordBytes } from '../../../../records/build.ts'
 import { DEFAULT_DECOMPRESSION_LIMITS } from '../../../../records/codecs/codec.ts'
 import { codecByName } from '../../../../records/codecs/codecs.ts'
 import { recompressed } from '../../../../records/decompress.ts'
-import { JobError } from '../../../jobs/messages.ts'
+import { deny } from '../../../jobs/rights.ts'
 import { ConnectError, DataError } from '../../errors.ts'
 import { TOPIC_NAME } from '../../plugins/names.ts'
 import { shortened } from '../../plugins/values.ts'
-import { topicConfig } from '../topics.ts'
 import type { RunContext } from './run.ts'
 
 export const COMPRESSION_KEY = 'producer.override.compression.type'
@@ -72,9 +73,16 @@ export class OutputTopics {
     await this.#learnLimit(topic)
   }
 
-  /** If it cannot be seen, the broker's refusal fails the task. */
+  /** If the worker may not see the limit, there is none here, and the broker refuses the record. */
   async #learnLimit(topic: string): Promise<number> {
-    const text = await topicConfig(this.#run.client, topic, 'max.message.bytes')
+    const resource = { type: ResourceType.topic, name: topic }
+    const [entries] = await describeConfigs(this.#run.client, [resource]).catch(
+      (error: unknown) => {
+        if (error instanceof BrokerError && !error.isRetriable) return []
+        throw error
+      },
+    )
+    const text = entries?.find(({ name }) => name === 'max.message.bytes')?.value
     const maxBytes = Number(text ?? Number.POSITIVE_INFINITY)
     this.#maxBytes.set(topic, maxBytes)
     return maxBytes
@@ -91,8 +99,4 @@ export class OutputTopics {
 /** In a batch of its own. */
 function sizeOf(record: RecordToSend): number {
   return HEADER_BYTES + recordBytes(record, 0, 0)
-}
-
-function deny(message: string | undefined): void {
-  if (message !== undefined) throw new JobError({ kind: 'denied', message })
 }

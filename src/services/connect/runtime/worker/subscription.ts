@@ -2,7 +2,7 @@ import { ErrorCode } from '#protocol'
 import type { LinearPattern } from '../../../../base/linear-pattern.ts'
 import { errorIn } from '../../../../client/broker-error.ts'
 import type { TopicPartition } from '../../../../client/topic-partition.ts'
-import { JobError } from '../../../jobs/messages.ts'
+import { deny } from '../../../jobs/rights.ts'
 import { ConnectError } from '../../errors.ts'
 import { topicPattern } from '../../validation/topic-pattern.ts'
 import type { RunContext } from './run.ts'
@@ -39,8 +39,7 @@ export class Subscription {
       if (name === null || errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION) continue
       if (named === undefined && (isInternal || !(await this.#matches(name)))) continue
       // A reference in `topics` may stand for another topic here than where it was checked.
-      const message = await this.#refusal(name)
-      if (message !== undefined) throw new JobError({ kind: 'denied', message })
+      deny(await this.#refusal(name))
       const error = errorIn(topic)
       if (error?.code === ErrorCode.TOPIC_AUTHORIZATION_FAILED) {
         throw new ConnectError(`The login of the worker may not read the topic ${name}`)

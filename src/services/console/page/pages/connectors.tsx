@@ -1,5 +1,6 @@
-import type { ConnectorData, State } from '../../../connect/rest/data.ts'
+import type { ConnectorData } from '../../../connect/rest/data.ts'
 import { causeOf, phaseText, stateOf } from '../../../connect/rest/progress-text.ts'
+import type { State } from '../../../connect/runtime/states.ts'
 import { useView } from '../loading.ts'
 import { Facts, Heading, Table, Trouble, WhenLoaded } from '../parts.tsx'
 import { type Place, placeOf } from '../place.ts'

@@ -1,6 +1,6 @@
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
-import { headerBytes } from '../../../../../src/services/connect/converters/open.ts'
+import { headerBytes } from '../../../../../src/services/connect/converters/java-text.ts'
 import {
   plainDecimal,
   unscaledBytes,

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import { quietLogger } from '../../../../../src/env/quiet-logger.ts'
-import { headerBytes } from '../../../../../src/services/connect/converters/open.ts'
+import { headerBytes } from '../../../../../src/services/connect/converters/java-text.ts'
 import type { ConnectRecord } from '../../../../../src/services/connect/data/record.ts'
 import { converterOf, prefixed, problemsOf, transformOf } from '../open-plugins.ts'
 import { CHANGES, OUTBOX } from './change-events.ts'

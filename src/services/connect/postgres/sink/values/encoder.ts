@@ -1,3 +1,4 @@
+import { getOrMake } from '../../../../../base/get-or-make.ts'
 import type { Data, Schema } from '../../../data/schema.ts'
 import type { Column } from '../table.ts'
 import { type EncodeJson, type Envelope, jsonEncoder } from './from-json.ts'
@@ -19,21 +20,15 @@ export class Encoder {
   /** Throws `DataError`. */
   encode(data: Data, isDebezium: boolean): string | null {
     if (data.value === null) return null
-    if (data.schema !== null) return this.#of(data.schema)(data.value)
+    if (data.schema !== null) {
+      const { schema, value } = data
+      return getOrMake(this.#bySchema, schema, () => schemaEncoder(schema, this.column))(value)
+    }
     if (isDebezium) {
       this.#ofDebezium ??= jsonEncoder(this.column, this.#envelope)
       return this.#ofDebezium(data.value)
     }
     this.#ofJson ??= jsonEncoder(this.column, 'none')
     return this.#ofJson(data.value)
-  }
-
-  #of(schema: Schema): Encode {
-    let encode = this.#bySchema.get(schema)
-    if (encode === undefined) {
-      encode = schemaEncoder(schema, this.column)
-      this.#bySchema.set(schema, encode)
-    }
-    return encode
   }
 }

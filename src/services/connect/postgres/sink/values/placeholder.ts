@@ -1,6 +1,7 @@
 /** Recognizes what Debezium sends in place of an unchanged TOAST value, in each type. */
-import { createHash } from 'node:crypto'
+
 import { JsonNumber } from '../../../../../base/json/exact-json.ts'
+import { nameUuid } from '../../name-uuid.ts'
 
 export class Placeholder {
   readonly #bytes: Buffer
@@ -46,12 +47,4 @@ export class Placeholder {
       })
     )
   }
-}
-
-/** As Java's `UUID.nameUUIDFromBytes`. */
-function nameUuid(bytes: Buffer): string {
-  const hash = createHash('md5').update(bytes).digest()
-  hash.writeUInt8((hash.readUInt8(6) & 0x0f) | 0x30, 6)
-  hash.writeUInt8((hash.readUInt8(8) & 0x3f) | 0x80, 8)
-  return hash.toString('hex').replace(/^(.{8})(.{4})(.{4})(.{4})/, '$1-$2-$3-$4-')
 }

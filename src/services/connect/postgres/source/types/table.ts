@@ -1,6 +1,7 @@
 /** Debezium's schema and value for each type of PostgreSQL. */
-import { createHash } from 'node:crypto'
+
 import type { Value } from '../../../data/schema.ts'
+import { nameUuid } from '../../name-uuid.ts'
 import type { Settings } from '../settings.ts'
 import { arrayOf, hstore, SPARSE_VECTOR, vector } from './collections.ts'
 import { type ColumnType, columnType, named, plain, textual } from './column-type.ts'
@@ -120,17 +121,9 @@ export function placeholderOf(type: ColumnType, placeholder: Buffer): Value | un
   const schema = isArray ? type.schema.items : type.schema
   const wrapped = (value: Value) => (isArray ? [value] : value)
   if (schema.type === 'string') {
-    return wrapped(schema.name === `${DATA}Uuid` ? uuidOf(placeholder) : placeholder.toString())
+    return wrapped(schema.name === `${DATA}Uuid` ? nameUuid(placeholder) : placeholder.toString())
   }
   if (schema.type === 'bytes') return schema.name === undefined ? wrapped(placeholder) : undefined
   if (isArray && /^(int|float)/.test(schema.type)) return [...Int8Array.from(placeholder)]
   return undefined
-}
-
-/** Of version 3, as Java makes it. */
-function uuidOf(name: Buffer): string {
-  const hash = createHash('md5').update(name).digest()
-  hash.writeUInt8((hash.readUInt8(6) & 0x0f) | 0x30, 6)
-  hash.writeUInt8((hash.readUInt8(8) & 0x3f) | 0x80, 8)
-  return hash.toString('hex').replace(/^(.{8})(.{4})(.{4})(.{4})/, '$1-$2-$3-$4-')
 }
