@@ -2,7 +2,8 @@ import { progressData, statusData } from '../connect/rest/connector-data.ts'
 import type { ConnectorData } from '../connect/rest/data.ts'
 import { describeConnector } from '../connect/runtime/description.ts'
 import { CONNECTORS } from '../connect/runtime/names.ts'
-import { descriptionOf, mayChange, maySee } from '../jobs/description.ts'
+import { mayChange, maySee } from '../jobs/access.ts'
+import { descriptionOf } from '../jobs/description.ts'
 import type { ConsoleRequest } from './request.ts'
 
 export async function connectorsData(request: ConsoleRequest): Promise<ConnectorData[]> {

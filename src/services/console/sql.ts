@@ -1,4 +1,5 @@
-import { descriptionOf, maySee } from '../jobs/description.ts'
+import { maySee } from '../jobs/access.ts'
+import { descriptionOf } from '../jobs/description.ts'
 import type { QueryData } from '../sql/data.ts'
 import { QUERIES, queryDataFor } from '../sql/query-data.ts'
 import { sqlRefusalFor, whyNoSql } from '../sql/requests.ts'

@@ -4,14 +4,8 @@ import { pause } from '../../env/pause.ts'
 import { HttpError } from '../../http/http-error.ts'
 import type { EndUser } from '../../http/listener-security.ts'
 import type { ServiceContext } from '../service.ts'
-import {
-  descriptionOf,
-  isCreator,
-  type JobDescription,
-  mayChange,
-  mayChangeAll,
-  maySee,
-} from './description.ts'
+import { isCreator, mayChange, mayChangeAll, maySee } from './access.ts'
+import { descriptionOf, type JobDescription } from './description.ts'
 import { type Job, UnreadableRecord } from './job.ts'
 import { type Resources, Rights } from './rights.ts'
 import type { JobKind } from './runner.ts'

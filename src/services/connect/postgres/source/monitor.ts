@@ -3,8 +3,9 @@ import { RetriableError } from '../../errors.ts'
 import { sqlStateOf } from '../failures.ts'
 import type { SourceContext } from './context.ts'
 import { findPublication, missingPublication } from './publication.ts'
-import { gapError, gapOf, stateOf } from './slot.ts'
-import { listTables, warningsOf } from './tables.ts'
+import { gapError, gapOf, stateOf } from './server-state.ts'
+import { warningsOf } from './table-warnings.ts'
+import { listTables } from './tables.ts'
 
 const INTERVAL_MS = 2_000
 const TABLES_INTERVAL_MS = 30_000

@@ -7,9 +7,10 @@ import { sqlStateOf } from '../failures.ts'
 import { type Offset, storedOffsetOf } from './offset.ts'
 import type { Progress } from './progress.ts'
 import { preparePublication } from './publication.ts'
+import { checkServer, gapError, gapOf, type ServerState, stateOf } from './server-state.ts'
 import type { Sessions } from './sessions.ts'
 import type { Settings } from './settings.ts'
-import { checkServer, dropSlot, gapError, gapOf, type ServerState, stateOf } from './slot.ts'
+import { dropSlot } from './slot.ts'
 import { checkReadable, snapshotTablesOf } from './tables.ts'
 
 export interface StartPlan {

@@ -56,7 +56,7 @@ const TABLES = `
     and n.nspname not in ('pg_catalog', 'information_schema')
   order by n.nspname, c.relname`
 
-const MAX_NAMES = 5
+export const MAX_NAMES = 5
 
 export const IDENTITY_ADVICE =
   'Give each a primary key, or REPLICA IDENTITY FULL if it has no generated column'
@@ -91,7 +91,7 @@ export function checkReadable(tables: readonly ListedTable[], { server }: Settin
   )
 }
 
-function rootsOf(tables: readonly ListedTable[]): Set<number> {
+export function rootsOf(tables: readonly ListedTable[]): Set<number> {
   return new Set(tables.map(({ root }) => root))
 }
 
@@ -109,48 +109,6 @@ export function unpublishedOf(tables: readonly ListedTable[], all: readonly List
     (table) =>
       table.published === null && !(table.isPartitioned ? trees : wholeTrees)?.has(table.root),
   )
-}
-
-/** Returns what users should know of their tables. */
-export function warningsOf(
-  all: readonly ListedTable[],
-  publication: Publication,
-  settings: Settings,
-): string[] {
-  const captured = all.filter((table) => captures(settings, table))
-  const published = all.filter((table) => table.published !== null)
-  const unpublished = new Set(unpublishedOf(captured, all))
-  const followed = rootsOf(captured.filter((table) => table.published !== null))
-  const { pubinsert, pubupdate, pubdelete } = publication
-  const about = (tables: readonly ListedTable[], text: (names: string) => string) =>
-    tables.length === 0 ? [] : [text(namesOf(tables))]
-  const unmatched = settings.tables.included.filter(
-    ({ expression }) => !captured.some((table) => expression.test(nameOf(table))),
-  )
-  return [
-    ...about(
-      pubupdate || pubdelete ? withPartitions(published, all).filter((t) => !t.hasIdentity) : [],
-      (names) =>
-        `PostgreSQL refuses UPDATE and DELETE in ${names}, as published tables need a replica ` +
-        `identity. ${IDENTITY_ADVICE}.`,
-    ),
-    ...about(
-      [...unpublished],
-      (names) => `The publication ${settings.publication} lacks ${names}: no changes are sent.`,
-    ),
-    ...about(
-      captured.filter((table) => !unpublished.has(table) && !followed.has(table.root)),
-      (names) =>
-        `The changes of ${names} are published under names that the filters leave out. Change ` +
-        'publish_via_partition_root of the publication, or table.include.list.',
-    ),
-    ...(pubinsert && pubupdate && pubdelete
-      ? []
-      : [`The publication ${settings.publication} leaves out inserts, updates or deletes.`]),
-    ...unmatched
-      .slice(0, MAX_NAMES)
-      .map(({ text }) => `No table matches ${text} of table.include.list, as SCHEMA.TABLE.`),
-  ]
 }
 
 export function namesOf(tables: readonly TableName[]): string {

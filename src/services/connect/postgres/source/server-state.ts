@@ -1,0 +1,97 @@
+/** What the server says of itself and of the slot, and whether the connector can go on with that. */
+import { ConnectError, RetriableError } from '../../errors.ts'
+import type { Connection } from '../connection.ts'
+import { jsonRows } from './catalog.ts'
+import type { Offset } from './offset.ts'
+import { lsnText } from './pgoutput.ts'
+import type { Settings } from './settings.ts'
+
+export interface Slot {
+  readonly plugin: string | null
+  readonly database: string | null
+  readonly pid: number | null
+  readonly confirmedLsn: number | null
+  readonly restartLsn: number | null
+  readonly isLost: boolean
+}
+
+export interface ServerState {
+  readonly version: number
+  readonly walLevel: string
+  readonly moneyScale: number
+  /** The end of the log. */
+  readonly lsn: number
+  readonly slot: Slot | null
+}
+
+const STATE = `
+  select current_setting('server_version_num')::int as version,
+    current_setting('wal_level') as "walLevel", scale(0::money::numeric) as "moneyScale",
+    case when pg_is_in_recovery() then pg_last_wal_replay_lsn()
+      else pg_current_wal_insert_lsn() end - '0/0' as lsn,
+    (select json_build_object('plugin', plugin, 'database', database, 'pid', active_pid,
+        'confirmedLsn', confirmed_flush_lsn - '0/0', 'restartLsn', restart_lsn - '0/0',
+        'isLost', coalesce(to_jsonb(s)->>'wal_status' = 'lost', false))
+      from pg_replication_slots s where slot_name = $1) as slot`
+
+const OLDEST_VERSION = 130_000
+
+export async function stateOf(connection: Connection, { slot }: Settings): Promise<ServerState> {
+  const [state] = await jsonRows<ServerState>(connection, STATE, [slot])
+  if (state === undefined) throw new RetriableError('PostgreSQL has not told its state')
+  return state
+}
+
+/** Throws unless the server can send changes to this connector. */
+export function checkServer(
+  { version, walLevel, slot }: ServerState,
+  settings: Settings,
+  isNew: boolean,
+): void {
+  if (version < OLDEST_VERSION)
+    throw new ConnectError('This connector needs PostgreSQL 13 or later')
+  if (settings.snapshotMode === 'initial_only') return
+  if (walLevel !== 'logical') {
+    throw new ConnectError(
+      `wal_level is ${walLevel}, and must be logical. Run ALTER SYSTEM SET wal_level = logical ` +
+        'and restart PostgreSQL, or turn on logical replication at your provider.',
+    )
+  }
+  if (slot === null) return
+  const advice = 'Give this connector its own slot.name.'
+  if (slot.plugin !== 'pgoutput' || slot.database !== settings.server.database) {
+    const use = slot.plugin === null ? 'a standby' : `${slot.plugin} in ${slot.database}`
+    throw new ConnectError(`The slot ${settings.slot} is one for ${use}. ${advice}`)
+  }
+  if (slot.pid !== null) {
+    // A new connector that kept trying would take the slot at the next restart of its owner.
+    throw new (isNew ? ConnectError : RetriableError)(
+      `The slot ${settings.slot} is in use by process ${slot.pid} of PostgreSQL, which does not ` +
+        `serve this connector. ${advice}`,
+    )
+  }
+}
+
+/** Returns why the changes after the offset cannot be read, if so. */
+export function gapOf(state: ServerState, offset: Offset | undefined, settings: Settings) {
+  const { slot } = state
+  const name = `The slot ${settings.slot}`
+  if (slot?.isLost) {
+    return `${name} is invalid, as the server has removed log that it needs (max_slot_wal_keep_size)`
+  }
+  if (offset === undefined) return undefined
+  const stored = `the stored offset ${lsnText(offset.lsn)}`
+  if (slot === null) return `${name} no longer exists`
+  if ((slot.confirmedLsn ?? 0) > offset.lsn) {
+    return `${name} is at ${lsnText(slot.confirmedLsn ?? 0)}, ahead of ${stored}: it was created anew, or something else has read it`
+  }
+  if (offset.lsn > state.lsn) return `The server's log ends before ${stored}, as after a restore`
+  return undefined
+}
+
+export function gapError(gap: string): ConnectError {
+  return new ConnectError(
+    `${gap}. Changes may be missing. For a new snapshot, stop the connector, reset its offsets ` +
+      'and resume it, or set snapshot.mode=when_needed.',
+  )
+}

@@ -1,0 +1,26 @@
+/** Which users may see and change a job. */
+import type { EndUser } from '../../http/listener-security.ts'
+import { CLUSTER_NAME, Operation, ResourceType } from '../../security/acls/acl.ts'
+import { printPrincipal } from '../../security/principal.ts'
+import type { Job } from './job.ts'
+
+/** A job is its creator's, and a part of the configuration of the cluster. */
+export function maySee(user: EndUser, job: Job): boolean {
+  return isCreator(user, job) || mayOnCluster(user, Operation.DESCRIBE_CONFIGS)
+}
+
+export function mayChange(user: EndUser, job: Job): boolean {
+  return isCreator(user, job) || mayChangeAll(user)
+}
+
+export function mayChangeAll(user: EndUser): boolean {
+  return mayOnCluster(user, Operation.ALTER_CONFIGS)
+}
+
+export function isCreator({ principal }: EndUser, { creator }: Job): boolean {
+  return creator !== null && printPrincipal(creator.principal) === printPrincipal(principal)
+}
+
+function mayOnCluster(user: EndUser, operation: Operation): boolean {
+  return user.may(operation, ResourceType.CLUSTER, CLUSTER_NAME)
+}
