@@ -4,14 +4,17 @@ import type { Resources } from './rights.ts'
 
 /** Work that the cluster keeps running. docs/reference/query-format.md has its stored form. */
 export interface Job extends Resources {
-  /** Another job of the same name, created later, has another one. */
+  /** Tells this job from an earlier or later one of the same name. */
   readonly id: string
   readonly name: string
   /** One that is `deleted` is kept until its worker has ended and its state is removed. */
   readonly wanted: (typeof WANTED)[number]
   /** Grows with each change of `wanted`, and with each restart by a user. */
   readonly generation: number
-  /** Whose rights it has. Null if it is for workers without a broker, and has their login. */
+  /**
+   * The user whose rights it has. It is null for a job of workers without a broker, which has the
+   * rights of their login.
+   */
   readonly creator: { readonly principal: Principal; readonly address: string } | null
   readonly createdAt: number
   readonly changedAt: number
@@ -21,13 +24,13 @@ export interface Job extends Resources {
 
 /** What the node that has a job says of it. */
 export interface Status {
-  /** Of the job, as that node knew it. */
+  /** The generation of the job that this status is about. */
   readonly generation: number
   readonly state: (typeof STATES)[number]
   /** The id of the node, or the name of a worker without a broker. */
   readonly node: number | string | null
   readonly pid: number | null
-  /** After failures. */
+  /** How often its worker was started again after a failure. */
   readonly restarts: number
   readonly lastError: { readonly message: string; readonly time: number } | null
   /** The last report of a worker. */

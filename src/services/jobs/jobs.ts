@@ -16,7 +16,7 @@ export interface NewJob {
   readonly name: string
   readonly definition: Job['definition']
   readonly user: EndUser
-  /** Of the user, for ACLs that name a host. */
+  /** The user's address, for ACLs that name a host. */
   readonly address: string
   /** Finds what the definition uses, or rejects. Not called for a job that exists already. */
   readonly check: () => Promise<Resources>
@@ -26,7 +26,10 @@ export interface NewJob {
 export interface JobChange extends Partial<Pick<Job, 'wanted' | 'definition'>> {
   /** Whether its worker is ended, and another one started if that is wanted. */
   readonly restarts: boolean
-  /** What the new definition uses. The user becomes its creator, or would gain that one's rights. */
+  /**
+   * The topics and groups that the new definition uses. The user who sets it becomes the job's
+   * creator, because it would otherwise run with the rights of somebody else.
+   */
   readonly uses?: { readonly resources: Resources; readonly address: string }
 }
 
@@ -42,7 +45,7 @@ const NAMES = {
 /** How long a stop or a deletion waits for the node that has the job. */
 const STOP_TIMEOUT_MS = 10_000
 const POLL_INTERVAL_MS = 100
-/** All requests are small, and one to a suspended node would hold up the standby. */
+/** This is short because a request to a suspended node would delay the takeover of its jobs. */
 const REQUEST_TIMEOUT_MS = 5_000
 
 /**
@@ -66,7 +69,7 @@ export class Jobs {
     this.#supervisor = new Supervisor(context, kind, this.#client, this.#store)
   }
 
-  /** Those that this node has. */
+  /** The jobs that are assigned to this node. */
   get own(): JobDescription[] {
     const { own } = this.#supervisor
     const listed = own.filter(([{ wanted }]) => wanted !== 'deleted')
@@ -233,7 +236,7 @@ export class Jobs {
     }
   }
 
-  /** The answer is the same for one that the user may not see. */
+  /** A job that the user may not see gets the same 404 as one that does not exist. */
   #visible(user: EndUser, name: string): Job {
     const job = this.#named(name)
     if (job !== undefined && maySee(user, job)) return job

@@ -18,7 +18,7 @@ export interface Failure {
    */
   readonly kind: 'invalid' | 'denied' | 'limit' | 'unavailable'
   readonly message: string
-  /** In what the user has written, from 1. */
+  /** The place of the mistake in the user's text, counted from 1. */
   readonly line?: number | undefined
   readonly column?: number | undefined
 }

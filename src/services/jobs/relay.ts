@@ -13,7 +13,7 @@ interface RelayedConnection {
   readonly client: KafkaClient
   /** Undefined for any broker. */
   readonly nodeId: number | undefined
-  /** Requests without a response, and the opening. */
+  /** Counts the requests that await a response, and the opening while it lasts. */
   waiting: number
   readonly open: () => Promise<BrokerConnection>
   connection: Promise<BrokerConnection>
@@ -21,11 +21,14 @@ interface RelayedConnection {
   turn: Promise<void>
 }
 
-/** The worker has the deadlines, and disconnects when one has passed. */
+/** The relay needs no deadline: the worker has its own, and disconnects when one has passed. */
 const NO_DEADLINE_MS = 3_600_000
-/** Shorter than those deadlines. */
+/** A quota delays a response by at most this, which is less than the worker's deadlines. */
 const MAX_PAUSE_MS = 10_000
-/** Of the quota's window, for one response. More would hardly pass while the user reads elsewhere. */
+/**
+ * The share of the quota's window that one response may take. A larger one would seldom pass while
+ * the same user also reads elsewhere.
+ */
 const FETCH_SHARE = 0.25
 
 /**

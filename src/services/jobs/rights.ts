@@ -43,7 +43,9 @@ export class Rights {
     return refusal
   }
 
-  /** Whether `check` is cheap enough for every message. A query may have listed all topics. */
+  /**
+   * Whether `check` is cheap enough for every message. It is not after a query listed all topics.
+   */
   get areFew(): boolean {
     return this.#reads.size + this.#writes.size <= FEW_TOPICS
   }

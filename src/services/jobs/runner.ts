@@ -13,9 +13,9 @@ import type { Worker } from './worker.ts'
 export interface JobKind extends JobNames {
   /** Why this node cannot run any, such as a missing package. Others then take its share. */
   whyUnable(): string | undefined
-  /** The message for one that does not exist, where clients know another than ours. */
+  /** The message for a job that does not exist, if clients expect certain words. */
   missing?(name: string): string
-  /** After these, a job waits for its user or for another node. Others are tried again. */
+  /** After these failures, a job waits for a restart or another node. All others are retried. */
   readonly permanentFailures?: readonly Failure['kind'][]
   /** Whether the first node without a broker begins before it has joined the others. */
   readonly beginsAlone?: boolean
@@ -45,9 +45,9 @@ export interface RunnerOptions {
 }
 
 const FIRST_PAUSE_MS = 250
-/** Longer for what does not pass by itself. */
+/** The pauses are longer after failures that do not go away by themselves. */
 const MAX_PAUSES_MS = { unavailable: 5_000, denied: 5_000, invalid: 30_000, limit: 30_000 }
-/** After so long a run, the pauses begin anew. */
+/** After a run of this length, the next pause is the shortest again. */
 const HEALTHY_MS = 60_000
 const MAX_ERROR_CHARACTERS = 2_000
 const NEW_STATUS = { restarts: 0, lastError: null, progress: {}, time: 0 }

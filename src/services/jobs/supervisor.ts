@@ -67,7 +67,8 @@ export class Supervisor {
       this.#timer ??= client.world.clock.after(isIdle ? 2 * TICK_MS : TICK_MS, () => this.#tick())
     }
     if (!isLoaded) return
-    // A worker without a broker cannot ask for the rights of a creator, nor has a node its login.
+    // Brokers run the jobs that have a creator, since only they can check that user's rights.
+    // Workers without a broker run the others, since only they have the login for them.
     const isStandalone = this.#context.isStandalone === true
     const shared = all.filter(({ creator }) => (creator === null) === isStandalone)
     const takesPart = shared.length > 0 && kind.whyUnable() === undefined
@@ -107,7 +108,7 @@ export class Supervisor {
     )
     const nodeGroup = this.#nodeGroup
     if (nodeGroup !== undefined) this.#inBackground('look for nodes', () => nodeGroup.refresh())
-    // Also while the topic has no leader.
+    // This does not wait for the read above, which hangs while the topic has no leader.
     this.reconcile()
   }
 
@@ -138,7 +139,10 @@ export class Supervisor {
     await Promise.all(removals)
   }
 
-  /** Compares with what is stored, so it also mends what an earlier owner has written late. */
+  /**
+   * Stores the statuses that differ from the stored ones, which also corrects a status that an
+   * earlier owner has written late.
+   */
   #storeStatuses(): void {
     const due = this.own.filter(
       ([job, status]) => job.wanted !== 'deleted' && isDue(status, this.#store.statusOf(job)),

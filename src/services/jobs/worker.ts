@@ -21,7 +21,7 @@ import type { Rights } from './rights.ts'
 
 export interface WorkerOptions<Types extends JobTypes>
   extends Pick<JobProcessOptions, 'variables' | 'isLean'> {
-  /** One of the package, which calls `serveParent`. */
+  /** A script of this package that calls `serveParent`. */
   readonly script: string
   /** For the list of processes and the log. */
   readonly title: string
@@ -37,9 +37,9 @@ export interface WorkerOptions<Types extends JobTypes>
   readonly redact?: (text: string) => string
 }
 
-/** Counted, and not measured, so that the time in which this process stood still is left out. */
+/** Heartbeats are counted instead of timed, so that a pause of this process kills no worker. */
 const MAX_MISSED_HEARTBEATS = 15
-/** For a last commit. */
+/** The time that a worker gets for its last commit. */
 const STOP_MS = 3_000
 
 /** A process that does one task for a user. */

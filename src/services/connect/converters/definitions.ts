@@ -14,7 +14,7 @@ import { registryUrls } from './registry/urls.ts'
 export interface ConverterDefinition extends PluginDefinition {
   /** It cannot write, so a source must not have it. */
   readonly isForSinksOnly?: boolean
-  /** What it would open, for the operator's limits. Keys are without the converter's prefix. */
+  /** The hosts that it would connect to. The keys in the result lack the converter's prefix. */
   locations?(config: Config): readonly Location[]
 }
 
@@ -69,7 +69,7 @@ const OF_REGISTRY = {
     (registryUrls(config) ?? []).map((url) => locationOfUrl(URL_KEY, url)),
 } as const
 
-/** They change only what is written, or names within schemas. */
+/** These keys change only what is written, or names within schemas, so a sink may ignore them. */
 const WITHOUT_EFFECT_ON_SINKS = [
   ...OF_REGISTRY.ignored,
   'auto.register.schemas',

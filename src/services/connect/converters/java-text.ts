@@ -10,14 +10,14 @@ import { bytesOf, integerOf, itemsOf, numberOf } from '../data/values.ts'
 type Entry = readonly [key: string, value: string]
 
 interface Notation {
-  /** Of a string within something else. */
+  /** Writes a string that is inside a list, a map or a struct. */
   string(text: string): string
   list(items: readonly string[]): string
   map(entries: readonly Entry[]): string
   struct(fields: readonly (readonly [name: string, value: string | null])[]): string
 }
 
-/** Of `toString`, which `StringConverter` calls. */
+/** The notation of Java's `toString`, which `StringConverter` calls. */
 const TO_STRING: Notation = {
   string: (text) => text,
   list: (items) => `[${items.join(', ')}]`,
@@ -26,7 +26,7 @@ const TO_STRING: Notation = {
     `Struct{${fields.flatMap(([name, value]) => (value === null ? [] : `${name}=${value}`))}}`,
 }
 
-/** Of `SimpleHeaderConverter`. */
+/** The notation of `SimpleHeaderConverter`. */
 const HEADER: Notation = {
   string: (text) => `"${text.replace(/["\\]/g, '\\$&')}"`,
   list: (items) => `[${items.join()}]`,

@@ -1,6 +1,6 @@
 /** The numbers that Debezium has for `infinity` and `-infinity`, and their signs. */
 
-/** Of a timestamp or a duration: the ends of 64 bits, or the constants of the JDBC driver. */
+/** Timestamps and durations have the ends of 64 bits, or the constants of the JDBC driver. */
 export const INFINITE_UNITS: ReadonlyMap<number | bigint, 1 | -1> = new Map([
   [2n ** 63n - 1n, 1],
   [-(2n ** 63n), -1],

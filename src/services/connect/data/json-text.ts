@@ -8,7 +8,7 @@ import type { MapSchema, Schema, StructSchema, Value } from './schema.ts'
 import { bytesOf, inField, integerOf, itemsOf, numberOf, stringOf } from './values.ts'
 
 export interface JsonStyle {
-  /** Else in base64. */
+  /** Whether decimals are written as numbers instead of in base64. */
   readonly hasNumericDecimals: boolean
   readonly replacesNullWithDefault: boolean
   /** Returns another writer for the values of a schema that are not null. */
@@ -105,7 +105,7 @@ function mapWriter(schema: MapSchema, style: JsonStyle): JsonWriter {
   }
 }
 
-/** Bytes can be a view of all that was fetched with them, which must not be kept for each schema. */
+/** The text of bytes is not cached, as a Buffer may keep a whole fetch response in memory. */
 function hasBytes(schema: Schema): boolean {
   if (schema.type === 'struct') return schema.fields.some((field) => hasBytes(field.schema))
   if (schema.type === 'map') return hasBytes(schema.keys) || hasBytes(schema.values)

@@ -3,13 +3,13 @@ import type { SinkRecord } from '../data/record.ts'
 /** The records of one file, in one of the formats. */
 export interface Content {
   readonly count: number
-  /** Of the memory that it takes. */
+  /** The memory that it takes. */
   readonly sizeBytes: number
   /** More records would make it too costly to encode. */
   readonly isFull: boolean
   /**
-   * Returns false if it may refuse, and the record would change the type of a column. Throws
-   * `DataError`. In both cases it stays as it was.
+   * Adds a record, or throws `DataError`. With `mayRefuse`, it returns false for a record that
+   * would change the type of a column. A record that is not added changes nothing.
    */
   add(record: SinkRecord, mayRefuse: boolean): boolean
   /** Can be called once. */

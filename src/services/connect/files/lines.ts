@@ -5,7 +5,7 @@ const LINE_FEED = 0x0a
 /** Holds the records of a file as lines of JSON: compact, outside the heap, and exactly counted. */
 export class Lines {
   count = 0
-  /** Of the memory that it takes. */
+  /** The memory that it takes. */
   sizeBytes = 0
   #full: Buffer[] = []
   #chunk = Buffer.alloc(0)

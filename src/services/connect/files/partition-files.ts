@@ -25,7 +25,7 @@ export interface EndedFile {
   readonly first: number
   readonly next: number
   readonly content: Content
-  /** Its plan is stored already. */
+  /** Whether an earlier run has stored its plan already. */
   readonly isRecovered: boolean
 }
 
@@ -40,23 +40,26 @@ interface OpenFile {
   readonly content: Content
 }
 
-/** A plan of an earlier run, whose range of offsets is fixed. */
+/** A file that an earlier run has planned. It must get exactly the planned range of offsets. */
 export interface RecoveredFile {
   readonly plan: Plan
   readonly isUploaded: boolean
 }
 
-/** Types that change again within so many records share a file, as a column of text. */
+/**
+ * A change of a column's type begins a new file, unless it follows another within this many
+ * records. Then the column becomes text.
+ */
 const RECORDS_BETWEEN_CHANGES = 1_000
 
 export class PartitionFiles {
   readonly #place: TopicPartition
   readonly #rules: FileRules
   readonly #recovered: RecoveredFile[]
-  /** Of the first repeat. */
+  /** The records that have been read again for the first recovered file. */
   #recoveredContent: Content | undefined
   #open: OpenFile | undefined
-  /** All below it has been seen. */
+  /** The offset after the last one that was read. */
   #next: number | undefined
   #sinceChange = Infinity
 
@@ -72,7 +75,7 @@ export class PartitionFiles {
     this.#recovered = recovered
   }
 
-  /** Of the file that could be ended now. */
+  /** The size of the open file. */
   get sizeBytes(): number {
     return this.#open?.content.sizeBytes ?? 0
   }
@@ -81,7 +84,7 @@ export class PartitionFiles {
     return (this.#open?.content ?? this.#recoveredContent)?.count ?? 0
   }
 
-  /** All below it is stored, once the files that have ended are. */
+  /** All records below this position are stored, once the ended files are uploaded. */
   get position(): Position | undefined {
     const offset = this.#recovered[0]?.plan.first ?? this.#open?.first ?? this.#next
     return offset === undefined ? undefined : { ...this.#place, offset }

@@ -27,7 +27,7 @@ export function plansIn(state: JsonObject | undefined): Plan[] {
   )
 }
 
-/** Any object of its name counts, since no plan is made for a name that another one has. */
+/** Any object of that name is the planned file, since no plan is made for a name in use. */
 export async function isUploaded(store: ObjectStore, { key }: Plan): Promise<boolean> {
   return (await store.readRange(key, 0, 1)) !== undefined
 }

@@ -1,7 +1,7 @@
 /**
- * Each record ends in exactly one file because the range of a file is stored, where a worker that
- * has been replaced cannot, before the file is uploaded. Whoever finds that plan without the file
- * writes the same range under the same name.
+ * Each record ends up in exactly one file. Before a file is uploaded, its name and range of offsets
+ * are stored as a plan, in a transaction that a fenced worker cannot commit. A worker that finds a
+ * plan without its file writes the same range under the same name.
  */
 import { getOrMake } from '../../../base/get-or-make.ts'
 import { groupBy } from '../../../base/group-by.ts'
@@ -29,9 +29,9 @@ import { joined, keyOf } from './paths.ts'
 import { isUploaded, type Plan, plansIn, stateOf, wouldOverwrite } from './plan.ts'
 import { storeSettingsOf } from './settings.ts'
 
-/** Of the records that wait, as JSON, in all partitions. Beyond it the largest files are ended. */
+/** Limits the buffered records of all partitions, as JSON. Beyond it, the largest files end. */
 const MAX_WAITING_BYTES = 128 * 1024 * 1024
-/** Their plans are stored together. */
+/** The plans of this many files are stored in one transaction. */
 const FILES_AT_ONCE = 32
 const UPLOADS_AT_ONCE = 8
 
@@ -223,7 +223,7 @@ class FileSink implements SinkTask {
   }
 }
 
-/** Whoever tries the sink with a few records looks for their file in vain. */
+/** Tells a user who tries the sink with a few records why no file appears. */
 function noteWaiting({ config, logger }: SinkContext): void {
   const size = Number(config['flush.size'])
   if (size === 1 || Number(config['rotate.schedule.interval.ms']) > 0) return

@@ -27,7 +27,7 @@ export interface Unsupported {
 }
 
 export interface PluginDefinition {
-  /** Of the Java class that it stands for. The name without its package is accepted too. */
+  /** The name of the Java class that it stands for. It is accepted without its package too. */
   readonly className: string
   readonly type: 'source' | 'sink' | 'converter' | 'transformation'
   /** Any other key is refused by name. */
@@ -45,7 +45,7 @@ export interface PluginDefinition {
 
 export interface ConnectorDefinition extends PluginDefinition {
   readonly type: 'source' | 'sink'
-  /** What it would open, for the operator's limits. It gets values that have passed `check`. */
+  /** The hosts and folders that it would open. The config has passed `check`. */
   locations(config: Config): readonly Location[]
 }
 

@@ -39,8 +39,8 @@ export interface SourceBatch {
   /** May be empty, to move the offset alone. Limited in number and bytes. */
   readonly records: readonly ConnectRecord[]
   /**
-   * From which a new task would send exactly the records that follow these. Without one, they are
-   * committed with the next batch that has one, which must come within a minute or so.
+   * The offset from which a new task would send exactly the records after these. Records without
+   * one are committed with the next batch that has one, which must come within about a minute.
    */
   readonly offset: SourceOffset | undefined
 }
@@ -76,7 +76,7 @@ export interface SinkContext extends TaskContext {
 }
 
 export interface SinkBatch {
-  /** Committed ones, in order for each partition. */
+  /** Committed records, in order within each partition. */
   readonly records: readonly SinkRecord[]
   /** The next offset of each partition that has advanced, also over what was skipped. */
   readonly positions: readonly Position[]

@@ -17,7 +17,7 @@ export interface ConnectionOptions {
   readonly isReplication?: boolean
   /** Queries are sent without waiting for the answers to earlier ones. COPY is not possible. */
   readonly isPipelined?: boolean
-  /** Of the session, in addition to ours. Those that the server does not know are left out. */
+  /** More settings of the session. Those that the server does not know are left out. */
   readonly settings?: Readonly<Record<string, string>>
 }
 

@@ -11,7 +11,7 @@ export function statusData({ name, connector, tasks, type }: ConnectorDescriptio
   return { name, connector: versioned(connector), tasks: tasks.map(versioned), type }
 }
 
-/** Who may not see its config gets the two keys that say what it is. */
+/** A user who may not see the config gets only its name and class. */
 export function infoData({ name, className, config, tasks, type }: ConnectorDescription): InfoData {
   return {
     name,

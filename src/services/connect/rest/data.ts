@@ -17,7 +17,7 @@ export interface InfoData {
   readonly type: string
 }
 
-/** What Kafka Connect does not tell. It is apart, since strict clients refuse further fields. */
+/** What Ottla reports beyond Kafka Connect. Strict clients would refuse it within the status. */
 export interface ProgressData {
   /** Of a source until it follows the changes, such as `connecting`. */
   readonly phase: string | null
@@ -27,7 +27,7 @@ export interface ProgressData {
     readonly rows: number
     readonly estimatedRows: number | null
   } | null
-  /** That a source has written, or a sink has taken. */
+  /** The records that a source has written, or a sink has taken. */
   readonly records: number
   /** Bad records that it has tolerated. */
   readonly skipped: number

@@ -32,7 +32,7 @@ export interface Answer {
 
 export type RouteHandler = (request: Request) => Answer | Promise<Answer>
 
-/** One that changes something says what, for the log. */
+/** A route that changes something has `change`, which describes that for the log. */
 export type Route = readonly [method: Method, path: string, handle: RouteHandler, change?: string]
 
 export function ok(json: unknown): Answer {

@@ -83,7 +83,7 @@ async function taskOf({ connectors, caller, name, task }: Request) {
 }
 
 function changesIn(request: Request): OffsetChange[] {
-  // For its message, which has the place of a mistake.
+  // This parser is called only for its errors, which name the place of a mistake.
   jsonIn(request)
   const json = parsedJson(request.body)
   const listed = isObject(json) ? json['offsets'] : undefined

@@ -109,7 +109,9 @@ export class ConnectorKind implements JobKind {
     }
   }
 
-  /** The process has applied its own level. The node's `error` is for the node's own bugs. */
+  /**
+   * The process has filtered by level. An error is logged as a warning: `error` is for our bugs.
+   */
   #log({ name }: Job, { level, fields, message }: LogLine): void {
     const isWarning = LOG_LEVELS.indexOf(level) >= LOG_LEVELS.indexOf('WARN')
     this.#context.env.logger[isWarning ? 'warn' : 'info']({ ...fields, connector: name }, message)

@@ -37,7 +37,7 @@ export interface Caller {
 
 export type InitialState = 'RUNNING' | 'PAUSED' | 'STOPPED'
 
-/** Far below the size of a record, and above a list of thousands of tables. */
+/** This is far below the limit of a record, and has room for a list of thousands of tables. */
 const MAX_CONFIG_BYTES = 256 * 1024
 
 /**
@@ -74,7 +74,7 @@ export class Connectors {
     })
   }
 
-  /** With the values of references, and the operator's limits. Its settings have secrets. */
+  /** Resolves references, and checks the operator's limits too. The result contains secrets. */
   validate(config: Config): Validation {
     return prepare(config, this.#prepareContext)
   }
@@ -234,7 +234,7 @@ export class Connectors {
     return this.#jobs.close()
   }
 
-  /** With `basis`, it fails if another request has changed the config meanwhile. */
+  /** Replaces the config. With `basis`, it fails unless the stored config still equals that. */
   async #replace(caller: Caller, name: string, given: Config, basis?: Config) {
     const config = { ...given, name }
     const settings = this.#settingsOf(config)

@@ -9,7 +9,7 @@ interface Row extends Omit<Metric, 'samples'> {
   of(connector: ConnectorDescription): readonly Sample[]
 }
 
-/** Of one connector. */
+/** The most figures that one connector may report. */
 const MAX_FIGURES = 50
 
 const ROWS: readonly Row[] = [

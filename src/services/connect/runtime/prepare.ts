@@ -60,7 +60,7 @@ export function prepare(config: Config, { limits, defaults, plugins }: PrepareCo
   return { ...validation, problems, settings, secrets }
 }
 
-/** Those that are known before it runs. */
+/** The topics and groups that a connector is known to use before it runs. */
 export function resourcesOf(name: string, { connector, topics, errors }: Settings): Resources {
   const isSink = connector.definition.type === 'sink'
   return {

@@ -31,7 +31,7 @@ export interface Notice {
 }
 
 export interface Task extends Notice {
-  /** Another connector of the same name, created later, has another one. */
+  /** Tells this connector from an earlier or later one of the same name. */
   readonly jobId: string
   readonly plan: TaskSettings
   readonly limits: Limits
@@ -40,7 +40,10 @@ export interface Task extends Notice {
   readonly counts: Readonly<Counts>
 }
 
-/** Since the connector was created. A crash loses the last second, and what is read again counts. */
+/**
+ * Totals since the connector was created. A crash loses the counts of the last second, and records
+ * that are read again are counted again.
+ */
 export type Counts = {
   /** From the source, or from the topics of a sink. */
   read: number

@@ -23,14 +23,14 @@ export interface Section {
 }
 
 export interface ParsedKeys {
-  /** Of the common keys and the plugin's, with defaults. */
+  /** The values of the common keys and of the plugin's own, with defaults. */
   readonly config: Config
-  /** These two with the prefix. */
+  /** The names in `keys` and `problems` have the prefix. */
   readonly keys: readonly ConfigKey[]
   readonly problems: readonly Problem[]
 }
 
-/** Each compares a key with all others, in the process of the broker. */
+/** Hints are limited because each compares a key with all known ones, on the event loop. */
 const MAX_HINTS = 20
 
 export function readKeys(section: Section): ParsedKeys {

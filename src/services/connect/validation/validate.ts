@@ -213,7 +213,10 @@ function asShown(
   return { key, message: shown }
 }
 
-/** The password `postgres` would show in what is left of `jdbc:postgresql`. */
+/**
+ * Replaces whole words only. Otherwise the password `postgres` could be guessed from what is left
+ * of `jdbc:postgresql`.
+ */
 function replacingWords(text: string, value: string, written: string): string {
   const isInWord = (at: number) => at > 0 && /^\w\w$/.test(text.slice(at - 1, at + 1))
   return text.replaceAll(value, (_, at: number) =>

@@ -2,7 +2,10 @@
 import { int64Of } from '../../data/values.ts'
 import { DataError } from '../../errors.ts'
 
-/** Nulls and empty records take no bytes, so that a few bytes can stand for any number of them. */
+/**
+ * A record may have this many more items than bytes. Nulls and empty records take no bytes, so
+ * without a limit a few bytes could stand for any number of them.
+ */
 const FREE_ITEMS = 100_000
 const FIRST_BYTES = 16 * 1024
 const MAX_KEPT_BYTES = 1024 * 1024
@@ -10,7 +13,7 @@ const MAX_KEPT_BYTES = 1024 * 1024
 export class Input {
   readonly bytes: Buffer
   at = 0
-  /** Of records that contain themselves. */
+  /** How deep the reader is within records that contain themselves. */
   depth = 0
   #itemsLeft: number
 
@@ -51,7 +54,7 @@ export class Input {
     return this.bytes.toString('utf8', this.skip(this.integer(32)), this.at)
   }
 
-  /** Returns the position before. */
+  /** Skips bytes, and returns the position at which they begin. */
   skip(length: number): number {
     if (length < 0 || this.at + length > this.bytes.length)
       throw new DataError('they end too early')
@@ -72,7 +75,7 @@ export class Input {
   }
 }
 
-/** For one record after the other. */
+/** Writes records one after the other into a buffer that it reuses. */
 export class Output {
   #bytes = Buffer.allocUnsafeSlow(FIRST_BYTES)
   #at = 0

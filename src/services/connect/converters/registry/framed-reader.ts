@@ -13,11 +13,11 @@ import {
 } from '../definitions.ts'
 import type { RegisteredSchema, RegistryClient } from './registry-client.ts'
 
-/** Gets the bytes behind the id. */
+/** Decodes the bytes that follow the id of the schema. */
 export type Decode = (data: Buffer) => Data
 
 const MAX_SCHEMAS = 1_000
-/** With named types written out wherever they are used, which can multiply. */
+/** A named type counts wherever it is used, so a short schema can have very many. */
 const MAX_TYPES = 50_000
 const CLASSES = new Map([
   ['AVRO', AVRO_CONVERTER],

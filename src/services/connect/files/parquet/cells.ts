@@ -4,10 +4,10 @@ import { type ColumnType, leavesOf } from './column-type.ts'
 
 type Count = (json: ExactJson) => number
 
-/** Of a row group. Cells that are null count too: the event loop waits for the whole group. */
+/** The most cells of a row group, nulls included. Writing a group blocks the event loop. */
 export const GROUP_CELLS = 500_000
 
-/** Of all groups of a file together. Each has an entry in the footer, which is in the heap. */
+/** The most column chunks of a file. Each has an entry in the footer, which is in the heap. */
 const MAX_COLUMN_CHUNKS = 100_000
 const BYTES_OF_ITEM = 10
 

@@ -35,7 +35,7 @@ export const MAX_DEPTH = 30
 /** An object with more fields is JSON text: its names are probably data. Postgres has 1,600. */
 const MAX_FIELDS = 2_000
 const MAX_LEAVES = 10_000
-/** Each item of a list takes time for all of them. */
+/** This is lower because each item of a list takes time for every leaf, also for absent ones. */
 const MAX_LEAVES_IN_LIST = 500
 const DIGITS_OF_LONG = 19
 

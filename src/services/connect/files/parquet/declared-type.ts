@@ -19,7 +19,7 @@ import {
 } from './column-type.ts'
 
 const BITS = { int8: 8, int16: 16, int32: 32, int64: 64 } as const
-/** With their negatives, DuckDB's infinities. Its queries fail at those of Debezium. */
+/** DuckDB reads these and their negatives as infinities. Its queries fail on those of Debezium. */
 const MAX_LONG = 2n ** 63n - 1n
 const MAX_INT = 2n ** 31n - 1n
 const INFINITIES = new Map([
@@ -78,7 +78,7 @@ function plainType(schema: Schema, depth: number): ColumnType {
   }
 }
 
-/** Text, where readers would round. */
+/** A decimal that readers would round becomes a column of text. */
 function decimalType(logical: Extract<LogicalType, { kind: 'decimal' }>): ColumnType {
   const scale = Math.max(logical.scale, 0)
   const declared = logical.precision && logical.precision + scale - logical.scale
@@ -86,7 +86,7 @@ function decimalType(logical: Extract<LogicalType, { kind: 'decimal' }>): Column
   return precision > MAX_PRECISION ? STRING : { kind: 'decimal', precision, scale }
 }
 
-/** It refuses here, for one record, all that would fail for the whole file later. */
+/** Writes a row as JSON. It refuses a bad value at once, so that it cannot fail a whole file. */
 export const ROW_STYLE: JsonStyle = {
   hasNumericDecimals: true,
   replacesNullWithDefault: false,

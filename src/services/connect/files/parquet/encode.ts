@@ -10,7 +10,7 @@ import { type ColumnType, MIXED } from './column-type.ts'
 import { type Layout, layoutOf, layoutsOf } from './layout.ts'
 
 export interface Table {
-  /** Of lines, each a list of the value and the added columns. */
+  /** Lines of JSON. Each is a list of the record's value and the added columns. */
   readonly chunks: Buffer[]
   /** In the order of those lists. */
   readonly types: readonly ColumnType[]
@@ -24,7 +24,7 @@ interface Column {
 
 /** A row group is in the heap while it is written, at about ten times these bytes. */
 const GROUP_BYTES = 8 * 1024 * 1024
-/** As the depth of a row, it lifts the limit on nesting: the converter has had its say. */
+/** Parsing from this depth lifts the limit on nesting, which the converter has checked already. */
 const ACCEPTED = -Infinity
 const ZSTD_LEVEL = 3
 const CODECS = [

@@ -36,7 +36,7 @@ export function inferredType(json: ExactJson, depth = 0): ColumnType {
   return structOf(new Map(entries.map(([name, each]) => [name, inferredType(each, depth + 1)])))
 }
 
-/** A quick test for the usual record, which changes no type. It may say no in vain. */
+/** Quickly tests that a value changes no type. False means only that `merged` must decide. */
 export function holds(type: ColumnType, json: ExactJson): boolean {
   if (json === null || type.kind === 'mixed') return true
   if (typeof json !== 'object') return typeof json === type.kind

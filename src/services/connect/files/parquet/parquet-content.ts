@@ -35,7 +35,7 @@ class ParquetContent implements Content {
   readonly #key: string
   readonly #topic: string
   readonly #lines = new Lines()
-  /** Of the value, and of each added column. */
+  /** The types of the value and of each added column. */
   #types: readonly ColumnType[]
   /** For each of them, the declared type that was merged last. */
   #declared: readonly (ColumnType | undefined)[] = []

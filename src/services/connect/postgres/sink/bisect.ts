@@ -19,8 +19,8 @@ export interface Bisected {
 const CHECK = 'set constraints all immediate; set constraints all deferred'
 
 /**
- * Works in the open transaction. A part that is refused is halved, and one that succeeds doubled:
- * a few bad records cost a few statements each, and a batch of nothing else one each.
+ * Works in the open transaction. The size of a part is halved after a refusal and doubled after a
+ * success. So a few bad records cost a few statements each, and if all are bad, they cost one each.
  */
 export async function bisect(
   context: Pick<SinkContext, 'reject'>,
@@ -50,7 +50,7 @@ export async function bisect(
     const entry = entries[at]
     if (entry === undefined) break
     const rejection = Promise.allSettled([context.reject(entry.record, errorOf(entry, outcome))])
-    // The first tells whether errors are tolerated. The others travel together.
+    // The first rejection shows whether errors are tolerated. Later ones are awaited together.
     const [first] = rejections.length === 0 ? await rejection : []
     if (first?.status === 'rejected') {
       const left = entries.slice(at).map(({ record }) => record)

@@ -11,7 +11,9 @@ import type { Options } from './options.ts'
 export interface Event {
   readonly action: 'write' | 'delete' | 'truncate'
   readonly key: readonly Field[]
-  /** Of a write: all that it has, also those of the key and those that are left out. */
+  /**
+   * All fields of a written row, including those of the key and those that the config leaves out.
+   */
   readonly fields: readonly Field[]
   /** Debezium's, if the record is in its envelope. */
   readonly source: Data | undefined

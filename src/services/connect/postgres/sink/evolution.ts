@@ -12,7 +12,7 @@ import type { Table } from './table.ts'
 import { columnTypeOf } from './values/column-types.ts'
 import { Encoder } from './values/encoder.ts'
 
-/** Another session has just made it. */
+/** The SQLSTATEs which say that another session has just created the table or column. */
 const EXISTS = ['23505', '42P07']
 /** Too many columns, the name of a system column or of a type, a key that cannot be sorted. */
 const FAULT_OF_RECORD = ['54011', '42701', '42710', '42704']
@@ -63,7 +63,7 @@ export async function addColumns(
     await alter(`add column if not exists ${column} ${type} default ${setting}`)
     return alter(`alter column ${column} drop default`)
   }
-  /** Its text depends on the column, which is made on trial. */
+  /** The text of a default depends on its column, so the column is added and rolled back first. */
   const defaultOf = async ({ name: field, schema }: Field, type: string) => {
     if (schema?.defaultValue === undefined) return null
     await connection.query('savepoint trial')

@@ -21,8 +21,9 @@ const NEW_KEY = '__debezium.newkey'
 const OLD_KEY = '__debezium.oldkey'
 
 /**
- * With several partitions, the records of the new key may be far ahead or behind. There a row moves
- * only if the batch has both halves, which are then applied together.
+ * Finds the deletes that move their row. In a topic with several partitions, the records of the new
+ * key may be far ahead or behind, so a row moves only if this batch has both the delete and the
+ * create.
  */
 export function withKeyChanges(
   records: readonly SinkRecord[],
@@ -55,7 +56,7 @@ function parsed(text: string): Data | undefined {
   }
 }
 
-/** Maps each half to the other. */
+/** Pairs the delete and the create of each key change. The result maps each to the other. */
 function pairs(deletes: readonly SinkRecord[], records: readonly SinkRecord[]) {
   const own = (record: SinkRecord) => headerBytes(record.key)?.toString()
   const waiting = new Map<string, SinkRecord[]>()
@@ -73,7 +74,10 @@ function pairs(deletes: readonly SinkRecord[], records: readonly SinkRecord[]) {
   return partners
 }
 
-/** Each partition waits at a half for that of the other. Halves that cannot meet are unpaired. */
+/**
+ * Merges the partitions so that each delete is directly followed by its create, and each partition
+ * keeps its order. A pair for which that is impossible is removed from `partners`.
+ */
 function interleaved(records: readonly SinkRecord[], partners: Map<SinkRecord, SinkRecord>) {
   const partitionOf = ({ origin }: SinkRecord) => partitionKey(origin)
   const stacks = groupBy(records.toReversed(), partitionOf)

@@ -30,7 +30,7 @@ export interface Options {
   /** Confluent takes the dots of a topic for those between database, schema and table. */
   readonly splitsTopic: boolean
   readonly keepsCase: boolean
-  /** The user's word that a column has the scale and the precision of the source's. */
+  /** Whether the user has declared that columns have the scales and precisions of the source's. */
   readonly hasSourceTypes: boolean
   readonly batchSize: number
   readonly placeholder: string

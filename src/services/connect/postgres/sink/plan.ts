@@ -16,9 +16,9 @@ export interface Statement {
   /** Those that the rows have, with the key. */
   readonly columns: readonly Column[]
   readonly rows: Row[]
-  /** Of a move: one for each row. */
+  /** For a move: the new key of each row. */
   readonly newKeys: Row[]
-  /** Of a truncate. */
+  /** For a truncate: the tables that it empties. */
   readonly tables: Table[]
 }
 

@@ -8,8 +8,9 @@ import type { Statement } from './plan.ts'
 import { FULL_IDENTITY } from './target.ts'
 
 /**
- * Data, constraints, a key twice in one statement, the check of a view, too large for an index or
- * too deep, an exception of a trigger, an identity column.
+ * The SQLSTATEs that a row can cause: bad data, a violated constraint, a key twice in one
+ * statement, the check of a view, a value too large or too deep, a trigger's exception, an identity
+ * column.
  */
 const OF_ROWS = /^(22|23|21000|44|5400[01]|P000[14]|428C9)/
 const ADVICE: Readonly<Record<string, string>> = {
@@ -51,14 +52,14 @@ export function classifyError(error: unknown, statement: Statement | undefined):
   const place = column
     ? `column ${shown(column.name)} (${column.declared}): `
     : arraysOf(statement, code)
-  // The details of others are the whole row.
+  // Only these details are shown: those of other errors quote the whole row.
   const hasKey = detail !== undefined && /^23(503|505|P01)/.test(code)
   const more = hasKey ? ` (${shortened(detail).replace(/\.$/, '')})` : ''
   const advice = ADVICE[code] ?? 'Change the table, or correct the record'
   return new Refusal(`${place}${shortened(message)}${more}. ${advice}`)
 }
 
-/** Their items are read later than parameters are, and the server does not say of which. */
+/** Names the array columns, since the server does not say which of them has a bad item. */
 function arraysOf(statement: Statement | undefined, code: string): string {
   const arrays = statement?.columns.filter(({ isArray }) => isArray) ?? []
   if (arrays.length === 0 || !code.startsWith('22')) return ''

@@ -14,7 +14,7 @@ import type { Options } from './options.ts'
 import { TargetTable } from './target.ts'
 import { Placeholder } from './values/placeholder.ts'
 
-/** A user may change a table at any time. Errors have it read again at once. */
+/** Tables are read again after this time, as users may alter them, and at once after an error. */
 const MAX_AGE_MS = 5_000
 const UNTYPED =
   "Debezium's envelope has no schema, so decimals and bytes are stored as text in base64, and times as numbers: send schemas, or create the table yourself"

@@ -35,12 +35,12 @@ export interface Written {
   readonly failure?: { readonly error: unknown }
 }
 
-/** Then the task starts anew, after a pause. */
+/** After this many deadlocks, the task starts again. */
 const MAX_DEADLOCKS = 3
-/** For the other transaction to take the rows that it has waited for. */
+/** Gives the other transaction time to take the rows that it has waited for. */
 const DEADLOCK_PAUSE_MS = 200
 const DEADLOCK = /^40/
-/** What a table that has been changed, dropped or replaced causes. */
+/** The SQLSTATEs that a changed, dropped or replaced table causes. */
 const OUTDATED = /^(42|0A|3F)/
 
 export class Writer {
@@ -60,7 +60,7 @@ export class Writer {
     this.#maxRows = options.batchSize
   }
 
-  /** The work of this process, which is done while the server works on the batch before. */
+  /** Converts a batch. It sends nothing, so it can run while the server writes the batch before. */
   prepare(ordered: Ordered, positions: readonly Position[]): Prepared {
     const entries = this.#translator.withKnownTables(ordered)
     return { ordered, positions, ready: entries && this.#readyOf(entries) }
@@ -112,7 +112,7 @@ export class Writer {
       this.#progress.add({ done: ready.entries, unmatched })
       return true
     } catch (error) {
-      // A deferred constraint speaks at the commit.
+      // A deferred constraint is checked only by the commit.
       if (error instanceof Refusal || classifyError(error, undefined) instanceof Refusal)
         return false
       throw error

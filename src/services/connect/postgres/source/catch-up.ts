@@ -8,11 +8,12 @@ import { fromOf, orChanged } from './table-rows.ts'
 import type { ListedTable } from './tables.ts'
 
 /**
- * An interrupted snapshot goes on at a later moment. First the rows that are sent get their changes
- * up to that moment. This removes the changes of all other rows, which will be read with them.
+ * An interrupted snapshot continues at a later point in the log. Before it does, the rows that were
+ * sent already must get their changes up to that point. This class removes the changes of all other
+ * rows, since the snapshot will read those rows with the changes applied.
  */
 export class CatchUp {
-  /** The later moment, which the catalog's transaction shows. */
+  /** The later point in the log, which the catalog's transaction shows. */
   readonly lsn: number
   readonly sent: Snapshot
   readonly #catalog: Catalog

@@ -7,11 +7,11 @@ export type Offset = {
   /** All transactions that have committed before this position are sent. */
   readonly lsn: number
   readonly transaction?: PartOfTransaction
-  /** Until all tables are read. Only the rows that it names have had their changes. */
+  /** Present until all tables are read. Changes have been sent only for the rows that it covers. */
   readonly snapshot?: Snapshot
 }
 
-/** The changes that are sent of the next transaction. Several can share one position. */
+/** How much of the next transaction has been sent. Several changes can share one position. */
 export type PartOfTransaction = {
   readonly commit_lsn: number
   readonly change_lsn: number

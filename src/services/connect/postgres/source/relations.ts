@@ -18,7 +18,7 @@ export class StreamedTable {
   readonly #required: readonly number[]
   readonly #enums: readonly (readonly [number, Set<string>])[]
 
-  /** `row` is accepted, whatever the catalog says now. */
+  /** The values of `row` count as valid, even if today's catalog would not allow them. */
   constructor(relation: Relation, table: Table, row: Row | undefined) {
     this.table = table
     const { columns } = table.description
@@ -31,7 +31,7 @@ export class StreamedTable {
     })
   }
 
-  /** The log does not announce NOT NULL, nor the labels of an enum. */
+  /** Whether the schema still fits a row. The log announces no change of NOT NULL or of an enum. */
   fits(row: Row): boolean {
     for (const index of this.#required) if (row[index] === null) return false
     for (const [index, labels] of this.#enums) {

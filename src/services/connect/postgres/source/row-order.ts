@@ -33,7 +33,7 @@ export function orderOf({ description, keyIndexes, usedIndexes }: Table): Order 
   }
 }
 
-/** Has all that the place of a value depends on. */
+/** Returns the type with all that the order of its values depends on, such as the collation. */
 function typeTextOf(by: Order['by'], column: Column): string {
   const { type, modifier } = rootOf(column.type, column.modifier)
   if (by === 'key') return column.collation ? `${type.name} ${column.collation}` : type.name

@@ -28,7 +28,7 @@ const FORMER_SESSIONS = `
 const RETRY_MS = 20
 const MAX_RETRIES = 250
 
-/** The connections of one task. They do not end with its signal, as a slot is dropped then. */
+/** The connections of one task. They outlive its signal, and are ended by `close` or `destroy`. */
 export class Sessions {
   readonly #context: TaskContext
   readonly #settings: Settings

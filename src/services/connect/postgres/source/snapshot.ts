@@ -124,7 +124,7 @@ export class SnapshotReader {
       const part = order && through && { ...order, table: oid, through }
       return { records, offset: part && this.#offsetAt(part) }
     }
-    /** Waits for the next row, which tells whether it is the last, or the last of its place. */
+    /** Each row is held back until the next one shows whether it ends the table or a sort key. */
     let held: Row | undefined
     let owesOffset = false
     for (;;) {

@@ -16,7 +16,7 @@ export class ChangeStream {
   readonly #source: SourceContext
   readonly #replication: Replication
   readonly #relations: Relations
-  /** Taken from the server, but beyond the end of an overlap. */
+  /** Messages that were received, but lie beyond the end of a catch-up. */
   #ahead: Message[] | undefined
   #endLsn = Infinity
   #lsn: number
@@ -36,7 +36,7 @@ export class ChangeStream {
     this.#sent = from.transaction
   }
 
-  /** Ends only at the end of an overlap, from where the next call goes on. */
+  /** Runs without end, or to the end of `catchUp`. The next call continues from there. */
   async *batches(catchUp?: CatchUp): AsyncGenerator<Batch, void> {
     const { settings, clock } = this.#source
     let [yieldedLsn, yieldedMs, heartbeatMs] = [this.#lsn, -Infinity, -Infinity]

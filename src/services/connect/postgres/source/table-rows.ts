@@ -21,10 +21,10 @@ export interface TableRows {
 
 /** Up to this size, rows come in the order of their storage, as Debezium's do. */
 const SMALL_TABLE_BYTES = 4 << 20
-/** With a slow broker, it may be a small table that has taken too long for one transaction. */
+/** The limit after an interruption, as a small table may have been too much for one transaction. */
 const REPEATED_TABLE_BYTES = 128 << 10
 
-/** After a rewrite, an older snapshot sees a table as empty. */
+/** Finds the size, and whether the table was rewritten: an older snapshot would see it as empty. */
 const STORAGE = `
   select coalesce(sum(pg_table_size(c.oid)), 0) as bytes,
     to_regclass($2)::oid is distinct from $1::oid

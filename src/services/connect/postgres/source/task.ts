@@ -115,7 +115,7 @@ class PostgresSource implements SourceTask {
       return progress.enter('done')
     }
     const { from, reader } = await this.#begin(plan, catalog, replication)
-    // Already during the snapshot, so that no other connector takes the slot.
+    // Replication starts before the snapshot is read, so that no other connector takes the slot.
     this.#replication = await Replication.start(source, replication, from.lsn)
     if (stored !== undefined) this.#replication.acknowledge(stored.lsn)
     monitor(source).catch(this.#fail)

@@ -3,7 +3,10 @@ import type { Limits } from './limits.ts'
 
 const KEY = 'ottla.connect.allowed.folders'
 
-/** Returns why a connector must not use a path, to follow it. Links count as where they lead. */
+/**
+ * Returns why a connector must not use a path, as words that follow the path in a message. Symbolic
+ * links are resolved first.
+ */
 export function refusePath(
   { folders, dataFolders }: Pick<Limits, 'folders' | 'dataFolders'>,
   path: string,
@@ -13,7 +16,7 @@ export function refusePath(
   return undefined
 }
 
-/** A path that cannot be followed is nowhere, so that the answer tells nothing of other folders. */
+/** A path that cannot be resolved is in no folder, so that errors reveal nothing about others. */
 export function isAmong(folders: readonly string[], path: string): boolean {
   return folders.some((folder) => {
     try {

@@ -21,7 +21,7 @@ export class AllowedHosts {
     this.#networks = allowed.flatMap((each) => parseNetwork(each) ?? [])
   }
 
-  /** Returns why this address of a host must not be dialled, to follow the name of the host. */
+  /** Returns why an address must not be dialled, as words that follow the host in a message. */
   readonly refuseAddress = (host: string, address: string): string | undefined => {
     const bits = addressBits(address)
     if (bits === undefined || ANY_HOST.refuseAddress(address) !== undefined) {

@@ -5,7 +5,7 @@ export type Secrets = readonly (readonly [reference: string, value: string])[]
 
 export type Redact = (text: string) => string
 
-/** Shorter ones are parts of too many words. */
+/** Shorter values are not redacted, because they occur in too many ordinary words. */
 const MIN_CHARACTERS = 3
 
 /** Returns a function that puts the references back in place of their values. */

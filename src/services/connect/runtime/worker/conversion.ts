@@ -25,7 +25,7 @@ export interface Steps {
   readonly transforms: readonly (Stage & { readonly transform: Transform })[]
 }
 
-/** A promise only where a converter must ask its registry: one for each record would be slow. */
+/** A promise is made only when a converter asks its registry. One for each record would be slow. */
 type MaybePromise<Value> = Value | Promise<Value>
 
 const BYTES: Schema = { type: 'bytes', isOptional: true }

@@ -11,7 +11,7 @@ import { type Failure, JobError } from '../../../jobs/messages.ts'
 import { isTemporary } from '../../../jobs/temporary-errors.ts'
 import { FencedError, RetriableError } from '../../errors.ts'
 
-/** A new start finds out what has become of the topic, or of the transaction. */
+/** The topic or the transaction is gone. The next start finds out why. */
 const GONE: ReadonlySet<number> = new Set([
   ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
   ErrorCode.UNKNOWN_TOPIC_ID,
@@ -19,7 +19,7 @@ const GONE: ReadonlySet<number> = new Set([
   ErrorCode.INVALID_PRODUCER_EPOCH,
 ])
 
-/** Of the worker or a broker. No change to a connector would help, and all would need a restart. */
+/** These are faults of the worker or a broker, which no change to a connector would mend. */
 const OF_THE_CLUSTER: ReadonlySet<number> = new Set([
   ErrorCode.SASL_AUTHENTICATION_FAILED,
   ErrorCode.UNKNOWN_SERVER_ERROR,

@@ -29,7 +29,7 @@ export class OriginalRecords {
     this.#bytes += bytes
   }
 
-  /** One at a time, since a fetch brings the neighbours too. */
+  /** Searches run one at a time, since a fetch also brings the records that the next ones need. */
   find(origin: Origin): Promise<ReceivedRecord> {
     const found = this.#turn.then(() => this.#kept(origin) ?? this.#read(origin))
     this.#turn = found

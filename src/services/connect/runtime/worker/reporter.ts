@@ -6,7 +6,7 @@ import { type ConnectorTypes, type Counts, LOG_LEVELS, type LogLevel, type Task 
 type Send = (report: ConnectorTypes['report']) => void
 
 const INTERVAL_MS = 250
-/** Of a plugin's progress, which is stored every second, and of the fields of a log line. */
+/** Limits a plugin's progress, which is stored every second, and the fields of a log line. */
 const MAX_CHARACTERS = 16 * 1024
 /** So that a topic full of bad records does not fill the node's disk with its log. */
 const MAX_LINES_PER_SECOND = 100

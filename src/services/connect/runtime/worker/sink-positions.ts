@@ -69,7 +69,7 @@ export class SinkPositions {
       const offset = ofGroup ?? starts.get(key)?.offset ?? 0
       return { offsetsVersion, offset, committed: offset, end: offset, ...partition }
     })
-    // Before the target can store a version.
+    // The versions must be committed before the target can store one of them.
     await writer.commit({ entries, offsets: inputs.map(toCommit) })
     const opened = inputs.map(({ topic, partition, offsetsVersion }) => ({
       topic,
@@ -120,7 +120,11 @@ export class SinkPositions {
     return lag
   }
 
-  /** Decides whether what the target knows of a partition still counts, and adds what to store. */
+  /**
+   * Returns the `offsetsVersion` and the offset of a partition. The version stays, so that the
+   * target's own offsets and state still count, unless the group's offset was changed from outside
+   * or the topic is a new one. Adds what must be stored to `entries`.
+   */
   #reconcile(input: InputPartition, committed: CommittedOffset | undefined, entries: Entry[]) {
     const { writer, task, client } = this.#run
     const { topic, partition, topicId } = input

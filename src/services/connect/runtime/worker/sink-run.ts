@@ -17,7 +17,9 @@ import { Subscription } from './subscription.ts'
 import { tolerate } from './tolerance.ts'
 
 const IDLE_MS = 1_000
-/** After records, so that the next empty batch soon tells what has been stored. */
+/**
+ * The wait after records is short, so that an empty batch soon asks the sink what it has stored.
+ */
 const SETTLE_MS = 100
 const COMMIT_INTERVAL_MS = 500
 /** Topics are looked for often after a change, since more tend to follow, and seldom later. */
@@ -102,7 +104,7 @@ class SinkRun {
     const waitMs = Math.min(wasBusy ? SETTLE_MS : IDLE_MS, this.#refreshMs - clock.monotonicMs())
     const read = await this.#reader.read(Math.max(1, waitMs)).catch(async (error: unknown) => {
       await this.#put(sink, NOTHING)
-      // It may be the lesser news.
+      // The cause may be that the topic was created again, which has a better message.
       if (error instanceof OutOfRange) await this.#refreshPartitions(sink)
       throw error
     })
@@ -195,7 +197,7 @@ class SinkRun {
     const letter = this.#deadLetters?.letters.send(raw, stage, error)
     if (letter === undefined) return undefined
     letters.push(letter)
-    // It may fail while a converter is awaited.
+    // Avoids an unhandled rejection if it fails while a converter is awaited.
     void Promise.allSettled([letter])
     return undefined
   }

@@ -11,7 +11,7 @@ import type { RunContext } from './run.ts'
 import { type EncodedBatch, SourceQueue } from './source-queue.ts'
 import { tolerate } from './tolerance.ts'
 
-/** Between commits. The first records after a quiet time are committed at once. */
+/** The least time between commits. The first records after a quiet time are committed at once. */
 const INTERVAL_MS = 100
 const PRODUCE: Stage = { name: 'KAFKA_PRODUCE', className: 'Producer' }
 
@@ -32,7 +32,7 @@ class SourceRun {
   readonly #source: SourceTask
   readonly #queue: SourceQueue
   readonly #topics: OutputTopics
-  /** Of the source or a record. The batches before it are committed first. */
+  /** A failure of the source or of a record. The batches before it are committed first. */
   #failure: unknown
   #dueMs = 0
 
@@ -135,7 +135,7 @@ class SourceRun {
       sent.offsets.set(JSON.stringify(offset.partition), offset)
       const leftMs = this.#dueMs - context.clock.monotonicMs()
       batch = leftMs > 0 ? await this.#queue.peek(leftMs) : undefined
-      // What is safe now would share the fate of records that have no offset yet.
+      // Commit before a batch without an offset, whose abort would take these records with it.
       if (batch?.offset === undefined) break
     }
     const offsets = [...sent.offsets.values()].map(
@@ -145,7 +145,7 @@ class SourceRun {
   }
 }
 
-/** In one transaction. */
+/** What one transaction has sent. */
 interface Sent {
   records: number
   bytes: number

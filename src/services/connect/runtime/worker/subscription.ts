@@ -11,14 +11,14 @@ export interface InputPartition extends TopicPartition {
   readonly topicId: string
 }
 
-/** Each is named in every fetch. */
+/** Partitions are limited because every fetch names all of them. */
 const MAX_PARTITIONS = 10_000
 
 /** Finds the partitions of `topics`, or of `topics.regex`. */
 export class Subscription {
   readonly #run: RunContext
   readonly #pattern: LinearPattern | undefined
-  /** The node ends the process if such a right is revoked. */
+  /** These need no second question, since the node ends the process if a right is revoked. */
   readonly #readable = new Set<string>()
 
   constructor(run: RunContext) {

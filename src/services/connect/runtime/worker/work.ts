@@ -18,7 +18,7 @@ import { runSink } from './sink-run.ts'
 import { runSource } from './source-run.ts'
 import { UsedTopics } from './used-topics.ts'
 
-/** For a last commit. The node kills the process a second later. */
+/** The time for a last commit. The node kills the process a second later. */
 const STOP_MS = 2_000
 const CODECS: readonly ProducerOptions['codec'][] = ['gzip', 'snappy', 'lz4', 'zstd']
 

@@ -49,7 +49,7 @@ export function columnTypeOf({ schema, value }: Data, isKey: boolean): string {
   if (typeof value === 'string') return 'text'
   if (typeof value === 'boolean') return 'boolean'
   if (!(value instanceof JsonNumber)) return 'jsonb'
-  // A price of 10 is followed by one of 10.5.
+  // Outside a key, a whole number gets numeric too: a price of 10 may be followed by 10.5.
   return isKey && /^-?\d{1,18}$/.test(value.text) ? 'bigint' : 'numeric'
 }
 

@@ -19,7 +19,10 @@ const INFINITY = /^(?:[-+]?infinity$|[-+]5877611-06-2|\+292278994-08-16|-2922750
 const NOT_ZERO = /[1-9]/
 const MAX_DIGITS = 6
 const ALL_DIGITS = 0xffff
-/** By the bit of the smallest field of an interval, from second to year: what is smaller. */
+/**
+ * For each field that an interval type may end with, from second to year: its bit in the type's
+ * modifier, and a pattern for text that has smaller fields.
+ */
 const INTERVAL_FIELDS = [
   [12, undefined],
   [11, /[1-9]0*\.?0*S|:\d\d:0*\.?0*[1-9]|sec/i],

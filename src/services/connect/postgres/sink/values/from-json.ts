@@ -97,7 +97,10 @@ function refuseUnits(units: bigint): never {
   throw lacking(`${units} has no unit`, 'time.precision.mode=isostring')
 }
 
-/** `1234` is base64 too. With a scale all text is base64, and without one none is. */
+/**
+ * Text such as `1234` is both a number and base64. With a known scale, all text counts as base64.
+ * Without one, digits are a number, and other base64 is refused.
+ */
 function decimalWriter(scale: number | undefined) {
   return (json: ExactJson): string | undefined => {
     if (isExactObject(json)) {
