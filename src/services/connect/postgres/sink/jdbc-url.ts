@@ -89,7 +89,8 @@ function parametersOf(query: string): Map<string, string> {
     const [name = '', ...rest] = pair.split('=')
     if (!USED.includes(name) && !IGNORED.includes(name)) {
       // It may be the second half of a password with an ampersand.
-      const which = parameters.has('password') ? 'after the password' : shortened(name)
+      const followsSecret = parameters.has('password') || parameters.has('sslpassword')
+      const which = followsSecret ? 'after the password' : shortened(name)
       throw new ConnectError(
         `The parameter ${which} of ${URL_KEY} is not supported. These are: ${USED.join(', ')}`,
       )

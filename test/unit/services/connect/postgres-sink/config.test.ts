@@ -45,6 +45,7 @@ describe('the config of the Postgres sink', () => {
     ['jdbc:postgresql://a:1,b:2/shop?password=secret', /with one host/],
     ['jdbc:postgresql://db/shop?socketFactory=secret', /socketFactory .* not supported/],
     ['jdbc:postgresql://db/shop?password=a&secret', /after the password/],
+    ['jdbc:postgresql://db/shop?sslpassword=a&secret', /after the password/],
     ['jdbc:postgresql://db/shop?password=secret%', /%25/],
     ['jdbc:postgresql://db/shop?options=-c%20TimeZone=CET', /for these alone/],
     ['jdbc:postgresql://db/shop?sslmode=on', /one of disable/],
