@@ -267,6 +267,24 @@ export const interruptionChecks: Checks = {
     )
   },
 
+  async 'changes that are taken but not committed stay in the slot, and come again'(pipeline) {
+    await pipeline.sql('create table t (id int primary key)')
+    await pipeline.start()
+    await pipeline.catchUp()
+    const committed = pipeline.offset
+    for (const id of [1, 2]) await pipeline.sql(`insert into t values (${id})`)
+    while (pipeline.events.length < 2) await pipeline.step({ acknowledges: false })
+    const [{ now } = {}] = await pipeline.sql('select now()::text')
+    const replied = `select from pg_stat_replication join pg_stat_activity using (pid)
+      where datname = current_database() and reply_time > '${now}'`
+    await until('the task sends its status', async () => (await pipeline.sql(replied)).length === 1)
+    pipeline.offset = committed
+    pipeline.events.length = 0
+    await pipeline.restart()
+    await pipeline.catchUp()
+    deepEqual(pipeline.summary(), ['c 1', 'c 2'])
+  },
+
   async 'a task that takes nothing keeps its connection, until another takes over'(pipeline) {
     await pipeline.sql('create table t (id int primary key, version int, pad text)')
     await pipeline.start()

@@ -3,6 +3,7 @@ import { type EmbeddedBroker, startBroker } from '../../../../../src/embed/index
 import { ANYBODY } from '../../../../../src/http/listener-security.ts'
 import { Operation, ResourceType } from '../../../../../src/security/acls/acl.ts'
 import type { Caller } from '../../../../../src/services/connect/runtime/connectors.ts'
+import { describeConnector } from '../../../../../src/services/connect/runtime/description.ts'
 import { connectNode } from '../../../../slow/connect-runtime/node.ts'
 
 const SINK = { 'connector.class': 'Lines', topics: 'orders' }
@@ -84,6 +85,24 @@ describe('connectors that are stopped', () => {
       [200, 200],
       [403, 403],
     ])
+  })
+
+  it('show their errors, which may quote records, to no mere viewer', () => {
+    const job = {
+      ...{
+        name: 'n',
+        state: 'failed',
+        node: 1,
+        pid: null,
+        restarts: 0,
+        creator: null,
+        createdAt: 0,
+      },
+      ...{ reads: [], writes: [], progress: {}, definition: {} },
+      lastError: { message: 'a salary of 100', time: 0 },
+    } as const
+    expect(JSON.stringify(describeConnector(job, true))).toContain('salary')
+    expect(JSON.stringify(describeConnector(job, false))).not.toContain('salary')
   })
 
   it('refuse offsets that make no sense', async () => {
