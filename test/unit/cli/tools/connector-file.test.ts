@@ -2,7 +2,8 @@ import { describe, expect, it } from 'vitest'
 import { connectorIn } from '../../../../src/cli/tools/ottla/connector-file.ts'
 import { withoutSecrets } from '../../../../src/cli/tools/ottla/connector-output.ts'
 import { Changes, outcomeOf } from '../../../../src/cli/tools/ottla/connector-watch.ts'
-import type { ProgressData, State } from '../../../../src/services/connect/rest/data.ts'
+import type { ProgressData } from '../../../../src/services/connect/rest/data.ts'
+import type { State } from '../../../../src/services/connect/runtime/states.ts'
 import { ManualClock } from '../../manual-clock.ts'
 
 describe('the file of a connector', () => {

@@ -1,4 +1,4 @@
-/** What the server says of itself and of the slot, and whether the connector can go on with that. */
+/** The state of the server and of the slot, and whether the connector can go on from it. */
 import { ConnectError, RetriableError } from '../../errors.ts'
 import type { Connection } from '../connection.ts'
 import { jsonRows } from './catalog.ts'
