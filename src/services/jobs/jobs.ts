@@ -4,14 +4,8 @@ import { pause } from '../../env/pause.ts'
 import { HttpError } from '../../http/http-error.ts'
 import type { EndUser } from '../../http/listener-security.ts'
 import type { ServiceContext } from '../service.ts'
-import {
-  descriptionOf,
-  isCreator,
-  type JobDescription,
-  mayChange,
-  mayChangeAll,
-  maySee,
-} from './description.ts'
+import { isCreator, mayChange, mayChangeAll, maySee } from './access.ts'
+import { descriptionOf, type JobDescription } from './description.ts'
 import { type Job, UnreadableRecord } from './job.ts'
 import { type Resources, Rights } from './rights.ts'
 import type { JobKind } from './runner.ts'
@@ -22,7 +16,7 @@ export interface NewJob {
   readonly name: string
   readonly definition: Job['definition']
   readonly user: EndUser
-  /** Of the user, for ACLs that name a host. */
+  /** The user's address, for ACLs that name a host. */
   readonly address: string
   /** Finds what the definition uses, or rejects. Not called for a job that exists already. */
   readonly check: () => Promise<Resources>
@@ -32,7 +26,10 @@ export interface NewJob {
 export interface JobChange extends Partial<Pick<Job, 'wanted' | 'definition'>> {
   /** Whether its worker is ended, and another one started if that is wanted. */
   readonly restarts: boolean
-  /** What the new definition uses. The user becomes its creator, or would gain that one's rights. */
+  /**
+   * The topics and groups that the new definition uses. The user who sets it becomes the job's
+   * creator, because it would otherwise run with the rights of somebody else.
+   */
   readonly uses?: { readonly resources: Resources; readonly address: string }
 }
 
@@ -46,9 +43,9 @@ const NAMES = {
   rule: 'up to 100 letters, digits, dots, hyphens and underscores, and begins with a letter or digit',
 }
 /** How long a stop or a deletion waits for the node that has the job. */
-const PATIENCE_MS = 10_000
-const LOOK_MS = 100
-/** All requests are small, and one to a suspended node would hold up the standby. */
+const STOP_TIMEOUT_MS = 10_000
+const POLL_INTERVAL_MS = 100
+/** This is short because a request to a suspended node would delay the takeover of its jobs. */
 const REQUEST_TIMEOUT_MS = 5_000
 
 /**
@@ -72,7 +69,7 @@ export class Jobs {
     this.#supervisor = new Supervisor(context, kind, this.#client, this.#store)
   }
 
-  /** Those that this node has. */
+  /** The jobs that are assigned to this node. */
   get own(): JobDescription[] {
     const { own } = this.#supervisor
     const listed = own.filter(([{ wanted }]) => wanted !== 'deleted')
@@ -90,22 +87,24 @@ export class Jobs {
   }
 
   /** It is no error if the same job exists already. */
-  async create(wish: NewJob): Promise<{ readonly isNew: boolean; readonly job: JobDescription }> {
-    const { name, definition, user, address } = wish
+  async create(
+    request: NewJob,
+  ): Promise<{ readonly isNew: boolean; readonly job: JobDescription }> {
+    const { name, definition, user, address } = request
     const { noun, names = NAMES } = this.#kind
     if (!names.pattern.test(name))
       throw new HttpError(400, `the name of a ${noun} has ${names.rule}`)
     await this.#catchUp()
-    const existing = this.#sameAs(wish)
+    const existing = this.#existing(request)
     if (existing !== undefined) return { isNew: false, job: this.#described(existing) }
-    this.#checkRoom(user)
-    const resources = await wish.check()
+    this.#checkLimits(user)
+    const resources = await request.check()
     await this.checkRights(user, resources)
     const { clock, random } = this.#client.world
     const created: Job = {
       id: random.bytes(8).toString('hex'),
       name,
-      wanted: wish.isStopped === true ? 'stopped' : 'running',
+      wanted: request.isStopped === true ? 'stopped' : 'running',
       generation: 1,
       creator: this.#creatorOf(user, address),
       createdAt: clock.now(),
@@ -114,8 +113,8 @@ export class Jobs {
       definition,
     }
     const job = await this.#change(() => {
-      const same = this.#sameAs(wish)
-      if (same === undefined) this.#checkRoom(user)
+      const same = this.#existing(request)
+      if (same === undefined) this.#checkLimits(user)
       return same ?? created
     })
     return { isNew: job.id === created.id, job: this.#described(job) }
@@ -129,8 +128,8 @@ export class Jobs {
   }
 
   /**
-   * Stores what `decide` returns, which may be called more than once. If the job is not wanted
-   * running then, resolves as `stop` does.
+   * Stores what `decide` returns, which may be called more than once. If the job is stopped or
+   * deleted by that, resolves once its worker has ended, or after `STOP_TIMEOUT_MS`.
    */
   async change(
     user: EndUser,
@@ -152,7 +151,7 @@ export class Jobs {
     })
     if (changed.wanted === 'stopped') {
       await this.#waitUntil(() => this.#described(changed).state === 'stopped')
-    }
+    } else if (changed.wanted === 'deleted') await this.#waitUntil(() => !this.#store.has(changed))
     return this.#described(changed)
   }
 
@@ -164,8 +163,11 @@ export class Jobs {
 
   /** Also ends the pause after a failure. */
   async start(user: EndUser, name: string): Promise<JobDescription> {
-    const isStarted = (job: Job) => /^(starting|running)$/.test(this.#described(job).state)
-    return this.#described(await this.#want(user, name, 'running', isStarted))
+    return this.change(user, name, (_, { state }) =>
+      state === 'starting' || state === 'running'
+        ? undefined
+        : { wanted: 'running', restarts: true },
+    )
   }
 
   /** Resolves when the worker has ended; if that takes long, with the state `stopping`. */
@@ -176,8 +178,7 @@ export class Jobs {
   }
 
   async delete(user: EndUser, name: string): Promise<void> {
-    const job = await this.#want(user, name, 'deleted', () => false)
-    await this.#waitUntil(() => !this.#store.has(job))
+    await this.change(user, name, () => ({ wanted: 'deleted', restarts: true }))
   }
 
   restored(): void {
@@ -186,15 +187,6 @@ export class Jobs {
 
   close(): Promise<void> {
     return this.#supervisor.close()
-  }
-
-  #want(user: EndUser, name: string, wanted: Job['wanted'], isSo: (job: Job) => boolean) {
-    return this.#change(() => {
-      const job = this.#changeable(user, name)
-      if (isSo(job)) return job
-      const changedAt = this.#client.world.clock.now()
-      return { ...job, wanted, changedAt, generation: job.generation + 1 }
-    })
   }
 
   #changeable(user: EndUser, name: string): Job {
@@ -223,9 +215,9 @@ export class Jobs {
 
   async #waitUntil(isDone: () => boolean): Promise<void> {
     const { clock } = this.#client.world
-    const endMs = clock.monotonicMs() + PATIENCE_MS
+    const endMs = clock.monotonicMs() + STOP_TIMEOUT_MS
     while (!isDone() && clock.monotonicMs() < endMs) {
-      await pause(clock, LOOK_MS)
+      await pause(clock, POLL_INTERVAL_MS)
       await this.#catchUp()
     }
   }
@@ -244,7 +236,7 @@ export class Jobs {
     }
   }
 
-  /** The answer is the same for one that the user may not see. */
+  /** A job that the user may not see gets the same 404 as one that does not exist. */
   #visible(user: EndUser, name: string): Job {
     const job = this.#named(name)
     if (job !== undefined && maySee(user, job)) return job
@@ -254,7 +246,7 @@ export class Jobs {
     throw new HttpError(404, missing + hint)
   }
 
-  #sameAs({ name, definition, user }: NewJob): Job | undefined {
+  #existing({ name, definition, user }: NewJob): Job | undefined {
     const job = this.#named(name)
     if (job === undefined) return undefined
     const { noun } = this.#kind
@@ -266,7 +258,7 @@ export class Jobs {
     )
   }
 
-  #checkRoom(user: EndUser): void {
+  #checkLimits(user: EndUser): void {
     const { listed } = this.#store
     const { all, ofUser } = this.#limits
     const refusal = (who: string, { max, key }: typeof all) =>

@@ -43,7 +43,9 @@ export class Rights {
     return refusal
   }
 
-  /** Whether `check` is cheap enough for every message. A query may have listed all topics. */
+  /**
+   * Whether `check` is cheap enough for every message. It is not after a query listed all topics.
+   */
   get areFew(): boolean {
     return this.#reads.size + this.#writes.size <= FEW_TOPICS
   }
@@ -90,6 +92,7 @@ export class Rights {
   }
 }
 
-function deny(message: string | undefined): void {
+/** Throws `JobError` if there is a refusal. */
+export function deny(message: string | undefined): void {
   if (message !== undefined) throw new JobError({ kind: 'denied', message })
 }

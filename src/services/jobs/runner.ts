@@ -13,20 +13,20 @@ import type { Worker } from './worker.ts'
 export interface JobKind extends JobNames {
   /** Why this node cannot run any, such as a missing package. Others then take its share. */
   whyUnable(): string | undefined
-  /** The message for one that does not exist, where clients know another than ours. */
+  /** The message for a job that does not exist, if clients expect certain words. */
   missing?(name: string): string
-  /** After these, a job waits for its user or for another node. Others are tried again. */
-  readonly lastingFailures?: readonly Failure['kind'][]
+  /** After these failures, a job waits for a restart or another node. All others are retried. */
+  readonly permanentFailures?: readonly Failure['kind'][]
   /** Whether the first node without a broker begins before it has joined the others. */
   readonly beginsAlone?: boolean
   /** Starts the worker, which must first fence any earlier one. `last` is that one's progress. */
-  start(job: Job, rights: Rights, reported: Reported, last: JsonObject): RunningWorker
+  start(job: Job, rights: Rights, reported: ProgressListener, last: JsonObject): RunningWorker
   /** Removes what the workers have stored for themselves. May be called more than once. */
   cleanUp(job: Job): Promise<void>
 }
 
 /** A worker is `starting` while it rebuilds what an earlier one had. */
-export type Reported = (progress: JsonObject, state: 'starting' | 'running') => void
+export type ProgressListener = (progress: JsonObject, state: 'starting' | 'running') => void
 
 export type RunningWorker = Pick<Worker<never>, 'pid' | 'stop' | 'kill'> & {
   readonly result: Promise<unknown>
@@ -45,9 +45,9 @@ export interface RunnerOptions {
 }
 
 const FIRST_PAUSE_MS = 250
-/** Longer for what does not pass by itself. */
+/** The pauses are longer after failures that do not go away by themselves. */
 const MAX_PAUSES_MS = { unavailable: 5_000, denied: 5_000, invalid: 30_000, limit: 30_000 }
-/** After so long a run, the pauses begin anew. */
+/** After a run of this length, the next pause is the shortest again. */
 const HEALTHY_MS = 60_000
 const MAX_ERROR_CHARACTERS = 2_000
 const NEW_STATUS = { restarts: 0, lastError: null, progress: {}, time: 0 }
@@ -130,7 +130,7 @@ export class Runner {
       rights.check()
       await rights.checkMissing(client)
       if (!isWanted()) return
-      const reported: Reported = (progress, state) => {
+      const reported: ProgressListener = (progress, state) => {
         const isChanged = this.#status.state !== state
         this.#set({ state, progress })
         if (isChanged) this.#options.changed()
@@ -155,7 +155,7 @@ export class Runner {
     const fields = { [kind.noun]: this.#job.name, reason: message }
     const cause = error instanceof JobError ? error.failure.kind : 'unavailable'
     const lastError = { message, time: clock.now() }
-    if (kind.lastingFailures?.includes(cause)) {
+    if (kind.permanentFailures?.includes(cause)) {
       logger.warn(fields, 'a worker has failed, and waits for a restart')
       this.#set({ state: 'failed', lastError })
       return

@@ -5,8 +5,8 @@ import { partitionKey } from '../../../src/client/topic-partition.ts'
 import type { ConnectRecord, SinkRecord } from '../../../src/services/connect/data/record.ts'
 import { ConnectError, DataError, RetriableError } from '../../../src/services/connect/errors.ts'
 import type { ConfigKey } from '../../../src/services/connect/plugins/definition.ts'
-import { PLUGINS, type Plugins } from '../../../src/services/connect/plugins/table.ts'
 import type { StartSink, StartSource } from '../../../src/services/connect/plugins/task.ts'
+import { PLUGINS, type Plugins } from '../../../src/services/connect/validation/table.ts'
 
 const keysOf = (defaults: Record<string, string>): ConfigKey[] =>
   Object.entries(defaults).map(([name, defaultValue]) => ({
@@ -17,14 +17,14 @@ export const plugins: Plugins = {
   ...PLUGINS,
   connectors: [
     {
-      ...{ className: 'test.Numbers', type: 'source', reaches: () => [] },
+      ...{ className: 'test.Numbers', type: 'source', locations: () => [] },
       keys: keysOf({
         ...{ topic: 'numbers', count: '10', batch: '4', 'pause.ms': '0', 'offset.every': '1' },
         ...{ 'large.at': '-1', 'fail.at': '-1', failure: 'lasting', password: '', ends: 'false' },
       }),
     },
     {
-      ...{ className: 'test.Lines', type: 'sink', reaches: () => [] },
+      ...{ className: 'test.Lines', type: 'sink', locations: () => [] },
       keys: keysOf({ file: '', 'holds.until': '' }),
     },
   ],

@@ -1,6 +1,7 @@
 import { parseStoreUrl } from '../../../base/store-url.ts'
-import type { Config, ConnectorDefinition, Place, Problem } from '../plugins/definition.ts'
+import type { Config, ConnectorDefinition, Location, Problem } from '../plugins/definition.ts'
 import { textKey as key } from '../plugins/key.ts'
+import { locationOfUrl } from '../plugins/values.ts'
 import { isTimeZone } from './local-time.ts'
 import { PARTITIONERS, parsePathFormat } from './partitioner.ts'
 import { isInsideFolder } from './paths.ts'
@@ -99,7 +100,7 @@ export const s3Sink: ConnectorDefinition = {
     [...storeProblems(config), ...nameProblems(config), ...timeProblems(config)].flatMap(
       ([isWrong, key, message]): Problem[] => (isWrong ? [{ key, message }] : []),
     ),
-  reaches,
+  locations,
 }
 
 type Rule = readonly [isWrong: boolean, key: string, message: string]
@@ -164,7 +165,7 @@ function endpointOf(text: string): URL | undefined {
   return url?.username === '' && url.password === '' ? url : undefined
 }
 
-function reaches(config: Config): Place[] {
+function locations(config: Config): Location[] {
   const { 'store.url': url, 's3.bucket.name': bucket, 's3.region': region } = config
   if (url === undefined) {
     const host = `${bucket}.s3.${region ?? 'us-east-1'}.amazonaws.com`
@@ -173,7 +174,5 @@ function reaches(config: Config): Place[] {
   const location = parseStoreUrl(url)
   if (location && 'folder' in location) return [{ key: 'store.url', folder: location.folder }]
   const endpoint = endpointOf(url)
-  if (endpoint === undefined) return []
-  const port = Number(endpoint.port || (endpoint.protocol === 'https:' ? 443 : 80))
-  return [{ key: 'store.url', host: endpoint.hostname.replace(/^\[|\]$/g, ''), port }]
+  return endpoint === undefined ? [] : [locationOfUrl('store.url', endpoint)]
 }

@@ -6,7 +6,7 @@ import type { Content, StartContent } from './content.ts'
 import type { Partitioner } from './partitioner.ts'
 import type { Plan } from './plan.ts'
 
-export interface Rules {
+export interface FileRules {
   readonly flushSize: number
   /** Infinity if it is off. */
   readonly rotateMs: number
@@ -25,8 +25,8 @@ export interface EndedFile {
   readonly first: number
   readonly next: number
   readonly content: Content
-  /** Its plan is stored already. */
-  readonly isRepeated: boolean
+  /** Whether an earlier run has stored its plan already. */
+  readonly isRecovered: boolean
 }
 
 interface OpenFile {
@@ -40,45 +40,53 @@ interface OpenFile {
   readonly content: Content
 }
 
-/** A plan of an earlier run, whose range of offsets is fixed. */
-export interface Repeat {
+/** A file that an earlier run has planned. It must get exactly the planned range of offsets. */
+export interface RecoveredFile {
   readonly plan: Plan
   readonly isUploaded: boolean
 }
 
-/** Types that change again within so many records share a file, as a column of text. */
+/**
+ * A change of a column's type begins a new file, unless it follows another within this many
+ * records. Then the column becomes text.
+ */
 const RECORDS_BETWEEN_CHANGES = 1_000
 
 export class PartitionFiles {
   readonly #place: TopicPartition
-  readonly #rules: Rules
-  readonly #repeats: Repeat[]
-  /** Of the first repeat. */
-  #repeated: Content | undefined
+  readonly #rules: FileRules
+  readonly #recovered: RecoveredFile[]
+  /** The records that have been read again for the first recovered file. */
+  #recoveredContent: Content | undefined
   #open: OpenFile | undefined
-  /** All below it has been seen. */
+  /** The offset after the last one that was read. */
   #next: number | undefined
   #sinceChange = Infinity
 
-  constructor(place: TopicPartition, rules: Rules, start: number | undefined, repeats: Repeat[]) {
+  constructor(
+    place: TopicPartition,
+    rules: FileRules,
+    start: number | undefined,
+    recovered: RecoveredFile[],
+  ) {
     this.#place = place
     this.#rules = rules
     this.#next = start
-    this.#repeats = repeats
+    this.#recovered = recovered
   }
 
-  /** Of the file that could be ended now. */
+  /** The size of the open file. */
   get sizeBytes(): number {
     return this.#open?.content.sizeBytes ?? 0
   }
 
   get count(): number {
-    return (this.#open?.content ?? this.#repeated)?.count ?? 0
+    return (this.#open?.content ?? this.#recoveredContent)?.count ?? 0
   }
 
-  /** All below it is stored, once the files that have ended are. */
+  /** All records below this position are stored, once the ended files are uploaded. */
   get position(): Position | undefined {
-    const offset = this.#repeats[0]?.plan.first ?? this.#open?.first ?? this.#next
+    const offset = this.#recovered[0]?.plan.first ?? this.#open?.first ?? this.#next
     return offset === undefined ? undefined : { ...this.#place, offset }
   }
 
@@ -88,26 +96,26 @@ export class PartitionFiles {
     if (offset < (this.#next ?? 0)) throw this.#wentBack(offset)
     this.advance(offset)
     this.#next = offset + 1
-    const [repeat] = this.#repeats
-    if (repeat === undefined) this.#addNew(record)
-    else if (!repeat.isUploaded) {
+    const [recovering] = this.#recovered
+    if (recovering === undefined) this.#addNew(record)
+    else if (!recovering.isUploaded) {
       // A worker that has been replaced may still upload this range, so it is never divided.
-      this.#repeated ??= this.#rules.startContent(repeat.plan.key, record.topic)
-      this.#repeated.add(record, false)
+      this.#recoveredContent ??= this.#rules.startContent(recovering.plan.key, record.topic)
+      this.#recoveredContent.add(record, false)
     }
   }
 
   /** There are no more records below this offset. */
   advance(offset: number): void {
     this.#next = Math.max(offset, this.#next ?? 0)
-    for (let repeat = this.#repeats[0]; repeat && repeat.plan.next <= offset; ) {
-      const content = this.#repeated
+    for (let recovering = this.#recovered[0]; recovering && recovering.plan.next <= offset; ) {
+      const content = this.#recoveredContent
       if (content !== undefined && content.count > 0) {
-        this.#rules.ended({ place: this.#place, content, isRepeated: true, ...repeat.plan })
+        this.#rules.ended({ place: this.#place, content, isRecovered: true, ...recovering.plan })
       }
-      this.#repeated = undefined
-      this.#repeats.shift()
-      repeat = this.#repeats[0]
+      this.#recoveredContent = undefined
+      this.#recovered.shift()
+      recovering = this.#recovered[0]
     }
   }
 
@@ -119,7 +127,7 @@ export class PartitionFiles {
     if (this.#open === undefined) return
     const { key, first, next, content } = this.#open
     this.#open = undefined
-    this.#rules.ended({ place: this.#place, key, first, next, content, isRepeated: false })
+    this.#rules.ended({ place: this.#place, key, first, next, content, isRecovered: false })
   }
 
   #addNew(record: SinkRecord): void {

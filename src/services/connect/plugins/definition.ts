@@ -27,9 +27,8 @@ export interface Unsupported {
 }
 
 export interface PluginDefinition {
-  /** Of the Java class that it stands for. The name without its package is accepted too. */
+  /** The name of the Java class that it stands for. It is accepted without its package too. */
   readonly className: string
-  readonly aliases?: readonly string[]
   readonly type: 'source' | 'sink' | 'converter' | 'transformation'
   /** Any other key is refused by name. */
   readonly keys: readonly ConfigKey[]
@@ -46,12 +45,10 @@ export interface PluginDefinition {
 
 export interface ConnectorDefinition extends PluginDefinition {
   readonly type: 'source' | 'sink'
-  /** What it would open, for the operator's limits. It gets values that have passed `check`. */
-  reaches(config: Config): readonly Place[]
-  /** Of a source: all topics that it writes begin with one of these, before transforms. */
-  topicPrefixes?(config: Config): readonly string[]
+  /** The hosts and folders that it would open. The config has passed `check`. */
+  locations(config: Config): readonly Location[]
 }
 
-export type Place =
+export type Location =
   | { readonly key: string; readonly host: string; readonly port: number }
   | { readonly key: string; readonly folder: string }

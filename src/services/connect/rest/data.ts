@@ -1,15 +1,7 @@
 // What the REST API answers. The commands and the console's page have the same types.
 import type { JsonObject } from '../../../base/json/json.ts'
 import type { Config, ConfigKey, PluginDefinition } from '../plugins/definition.ts'
-
-export type State = 'UNASSIGNED' | 'RUNNING' | 'PAUSED' | 'STOPPED' | 'FAILED' | 'RESTARTING'
-
-export interface StateData {
-  readonly state: State
-  readonly worker_id: string
-  /** Why it has failed. */
-  readonly trace?: string
-}
+import type { StateData } from '../runtime/states.ts'
 
 export interface StatusData {
   readonly name: string
@@ -25,7 +17,7 @@ export interface InfoData {
   readonly type: string
 }
 
-/** What Kafka Connect does not tell. It is apart, since strict clients refuse further fields. */
+/** What Ottla reports beyond Kafka Connect. Strict clients would refuse it within the status. */
 export interface ProgressData {
   /** Of a source until it follows the changes, such as `connecting`. */
   readonly phase: string | null
@@ -35,7 +27,7 @@ export interface ProgressData {
     readonly rows: number
     readonly estimatedRows: number | null
   } | null
-  /** That a source has written, or a sink has taken. */
+  /** The records that a source has written, or a sink has taken. */
   readonly records: number
   /** Bad records that it has tolerated. */
   readonly skipped: number

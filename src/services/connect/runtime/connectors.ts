@@ -1,15 +1,16 @@
 import type { KafkaClient } from '../../../client/kafka-client.ts'
 import { HttpError } from '../../../http/http-error.ts'
 import type { EndUser } from '../../../http/listener-security.ts'
-import { type JobDescription, mayChangeAll } from '../../jobs/description.ts'
+import { mayChangeAll } from '../../jobs/access.ts'
+import type { JobDescription } from '../../jobs/description.ts'
 import type { Job } from '../../jobs/job.ts'
 import { type JobChange, Jobs } from '../../jobs/jobs.ts'
 import type { Metric, ServiceContext } from '../../service.ts'
 import type { Config } from '../plugins/definition.ts'
-import type { Settings } from '../plugins/settings.ts'
-import { PLUGINS, type Plugins } from '../plugins/table.ts'
 import type { SourceOffset } from '../plugins/task.ts'
-import type { Validation } from '../plugins/validate.ts'
+import type { Settings } from '../validation/settings.ts'
+import { PLUGINS, type Plugins } from '../validation/table.ts'
+import type { Validation } from '../validation/validate.ts'
 import { ConnectorKind } from './connector-kind.ts'
 import { type ConnectorDescription, describeConnector } from './description.ts'
 import { limitsOf } from './limits/limits.ts'
@@ -17,7 +18,7 @@ import { type LoggerLevel, Loggers } from './loggers.ts'
 import { metricsOf } from './metrics.ts'
 import { groupOf } from './names.ts'
 import { alterOffsets, type OffsetChange, offsetsOf, resetOffsets, topicsIn } from './offsets.ts'
-import { defaultsOf, prepare, resourcesOf, type Surroundings } from './prepare.ts'
+import { defaultsOf, type PrepareContext, prepare, resourcesOf } from './prepare.ts'
 import { readEntriesIfAny } from './read-entries.ts'
 import { type StoredConnector, storedConnector } from './stored-connector.ts'
 
@@ -36,16 +37,7 @@ export interface Caller {
 
 export type InitialState = 'RUNNING' | 'PAUSED' | 'STOPPED'
 
-/** A config that `validate` refuses. */
-export class InvalidConfig extends HttpError {
-  constructor({ problems }: Validation) {
-    const messages = [...new Set(problems.map(({ message }) => message))]
-    const heading = `Connector configuration is invalid and contains the following ${messages.length} error(s):`
-    super(400, [heading, ...messages].join('\n'))
-  }
-}
-
-/** Far below the size of a record, and above a list of thousands of tables. */
+/** This is far below the limit of a record, and has room for a list of thousands of tables. */
 const MAX_CONFIG_BYTES = 256 * 1024
 
 /**
@@ -54,7 +46,7 @@ const MAX_CONFIG_BYTES = 256 * 1024
  */
 export class Connectors {
   readonly #client: KafkaClient
-  readonly #surroundings: Surroundings
+  readonly #prepareContext: PrepareContext
   readonly #loggers: Loggers
   readonly #kind: ConnectorKind
   readonly #jobs: Jobs
@@ -73,19 +65,18 @@ export class Connectors {
     })
     this.#client = client
     this.#isStandalone = isStandalone
-    this.#surroundings = { limits, defaults: defaultsOf(config), plugins }
+    this.#prepareContext = { limits, defaults: defaultsOf(config), plugins }
     this.#loggers = loggers
-    this.#kind = new ConnectorKind(context, { ...this.#surroundings, client, loggers, script })
+    this.#kind = new ConnectorKind(context, { ...this.#prepareContext, client, loggers, script })
     this.#jobs = new Jobs(context, this.#kind, {
       all: limitOf('ottla.connect.max.connectors'),
       ofUser: limitOf('ottla.connect.max.connectors.per.user'),
     })
   }
 
-  /** With the values of references, and the operator's limits. Its settings have secrets. */
+  /** Resolves references, and checks the operator's limits too. The result contains secrets. */
   validate(config: Config): Validation {
-    const { secrets: _, ...validation } = prepare(config, this.#surroundings)
-    return validation
+    return prepare(config, this.#prepareContext)
   }
 
   async list({ user }: Caller): Promise<ConnectorDescription[]> {
@@ -243,7 +234,7 @@ export class Connectors {
     return this.#jobs.close()
   }
 
-  /** With `basis`, it fails if another request has changed the config meanwhile. */
+  /** Replaces the config. With `basis`, it fails unless the stored config still equals that. */
   async #replace(caller: Caller, name: string, given: Config, basis?: Config) {
     const config = { ...given, name }
     const settings = this.#settingsOf(config)
@@ -297,9 +288,11 @@ export class Connectors {
     if (Buffer.byteLength(JSON.stringify(config)) > MAX_CONFIG_BYTES) {
       throw new HttpError(413, `the config of a connector has at most ${MAX_CONFIG_BYTES} bytes`)
     }
-    const validation = this.validate(config)
-    if (validation.settings === undefined) throw new InvalidConfig(validation)
-    return validation.settings
+    const { settings, problems } = this.validate(config)
+    if (settings !== undefined) return settings
+    const messages = [...new Set(problems.map(({ message }) => message))]
+    const heading = `Connector configuration is invalid and contains the following ${messages.length} error(s):`
+    throw new HttpError(400, [heading, ...messages].join('\n'))
   }
 
   #described(user: EndUser, job: JobDescription): ConnectorDescription {

@@ -1,6 +1,7 @@
 import { isObject, type JsonObject } from '../../../base/json/json.ts'
 import type { Metric } from '../../service.ts'
-import { type ConnectorDescription, STATES } from './description.ts'
+import type { ConnectorDescription } from './description.ts'
+import { STATES } from './states.ts'
 
 type Sample = readonly [value: number | null, labels?: Readonly<Record<string, string>>]
 
@@ -8,7 +9,7 @@ interface Row extends Omit<Metric, 'samples'> {
   of(connector: ConnectorDescription): readonly Sample[]
 }
 
-/** Of one connector. */
+/** The most figures that one connector may report. */
 const MAX_FIGURES = 50
 
 const ROWS: readonly Row[] = [

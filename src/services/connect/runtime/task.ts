@@ -1,7 +1,7 @@
 /** What a node and the process of a connector exchange, all of it plain data. */
 import type { JsonObject } from '../../../base/json/json.ts'
 import type { Config } from '../plugins/definition.ts'
-import type { Settings } from '../plugins/settings.ts'
+import type { Settings } from '../validation/settings.ts'
 import type { Limits } from './limits/limits.ts'
 import type { Secrets } from './limits/redact.ts'
 
@@ -11,7 +11,7 @@ export interface Plugin {
 }
 
 /** `Settings`, with the names of classes in place of their definitions. */
-export interface Plan
+export interface TaskSettings
   extends Omit<Settings, 'connector' | 'keyConverter' | 'valueConverter' | 'transforms'> {
   readonly connector: Plugin
   readonly keyConverter: Plugin
@@ -31,16 +31,19 @@ export interface Notice {
 }
 
 export interface Task extends Notice {
-  /** Another connector of the same name, created later, has another one. */
+  /** Tells this connector from an earlier or later one of the same name. */
   readonly jobId: string
-  readonly plan: Plan
+  readonly plan: TaskSettings
   readonly limits: Limits
   readonly secrets: Secrets
   /** As the last process has reported them. */
   readonly counts: Readonly<Counts>
 }
 
-/** Since the connector was created. A crash loses the last second, and what is read again counts. */
+/**
+ * Totals since the connector was created. A crash loses the counts of the last second, and records
+ * that are read again are counted again.
+ */
 export type Counts = {
   /** From the source, or from the topics of a sink. */
   read: number

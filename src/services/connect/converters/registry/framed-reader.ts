@@ -13,11 +13,11 @@ import {
 } from '../definitions.ts'
 import type { RegisteredSchema, RegistryClient } from './registry-client.ts'
 
-/** Gets the bytes behind the id. */
+/** Decodes the bytes that follow the id of the schema. */
 export type Decode = (data: Buffer) => Data
 
 const MAX_SCHEMAS = 1_000
-/** With named types written out wherever they are used, which can multiply. */
+/** A named type counts wherever it is used, so a short schema can have very many. */
 const MAX_TYPES = 50_000
 const CLASSES = new Map([
   ['AVRO', AVRO_CONVERTER],
@@ -100,10 +100,10 @@ function decoded(decode: Decode, id: number, bytes: Buffer): Data {
 
 function notFramed(bytes: Buffer, setting: string): DataError {
   const isJson = /^\s*[{[]/.test(bytes.toString('utf8', 0, 64))
-  const cure = isJson
+  const advice = isJson
     ? `They look like JSON: set ${setting} to ${JSON_CONVERTER}, with ${setting}.schemas.enable=false if they have no "schema".`
     : `Set ${setting} to the format that the producer writes, such as StringConverter.`
   return new DataError(
-    `Unknown magic byte: the bytes do not begin with the id of a schema. ${cure}`,
+    `Unknown magic byte: the bytes do not begin with the id of a schema. ${advice}`,
   )
 }

@@ -2,6 +2,7 @@ import { gzipSync } from 'node:zlib'
 import { ByteWriter, ParquetWriter } from 'hyparquet-writer'
 import { type ExactJson, isExactObject, isList } from '../../../../base/json/exact-json.ts'
 import type { Clock } from '../../../../env/env.ts'
+import { endOfTurn } from '../../../../env/pause.ts'
 import { zstd } from '../../../../records/codecs/zstd.ts'
 import { parseSchemaless } from '../../data/json-scanner.ts'
 import { cellCounter, GROUP_CELLS } from './cells.ts'
@@ -9,7 +10,7 @@ import { type ColumnType, MIXED } from './column-type.ts'
 import { type Layout, layoutOf, layoutsOf } from './layout.ts'
 
 export interface Table {
-  /** Of lines, each a list of the value and the added columns. */
+  /** Lines of JSON. Each is a list of the record's value and the added columns. */
   readonly chunks: Buffer[]
   /** In the order of those lists. */
   readonly types: readonly ColumnType[]
@@ -23,7 +24,7 @@ interface Column {
 
 /** A row group is in the heap while it is written, at about ten times these bytes. */
 const GROUP_BYTES = 8 * 1024 * 1024
-/** As the depth of a row, it lifts the limit on nesting: the converter has had its say. */
+/** Parsing from this depth lifts the limit on nesting, which the converter has checked already. */
 const ACCEPTED = -Infinity
 const ZSTD_LEVEL = 3
 const CODECS = [
@@ -53,7 +54,6 @@ export async function encodeParquet(key: string, table: Table, clock: Clock): Pr
   })
   const cellsIn = cellCounter(table.types)
   let [rows, cells, groupBytes] = [0, 0, 0]
-  const turn = () => new Promise<void>((resolve) => clock.endOfTick(resolve))
   const writeGroup = async () => {
     const columnData = columns.map(({ layout, data }) => {
       while (data.length < rows) data.push(null)
@@ -64,7 +64,7 @@ export async function encodeParquet(key: string, table: Table, clock: Clock): Pr
     rows = 0
     cells = 0
     groupBytes = 0
-    await turn()
+    await endOfTurn(clock)
   }
   for (let chunk = table.chunks.shift(); chunk !== undefined; chunk = table.chunks.shift()) {
     for (const line of chunk.toString('utf8', 0, chunk.length - 1).split('\n')) {
@@ -75,7 +75,7 @@ export async function encodeParquet(key: string, table: Table, clock: Clock): Pr
       groupBytes += line.length
       if (groupBytes >= GROUP_BYTES || cells >= GROUP_CELLS) await writeGroup()
     }
-    await turn()
+    await endOfTurn(clock)
   }
   if (rows > 0) await writeGroup()
   await writer.finish()

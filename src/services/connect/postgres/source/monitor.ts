@@ -1,9 +1,11 @@
+import { pause } from '../../../../env/pause.ts'
 import { RetriableError } from '../../errors.ts'
 import { sqlStateOf } from '../failures.ts'
+import type { SourceContext } from './context.ts'
 import { findPublication, missingPublication } from './publication.ts'
-import { gapError, gapOf, stateOf } from './slot.ts'
-import type { Source } from './source.ts'
-import { listTables, warningsOf } from './tables.ts'
+import { gapError, gapOf, stateOf } from './server-state.ts'
+import { warningsOf } from './table-warnings.ts'
+import { listTables } from './tables.ts'
 
 const INTERVAL_MS = 2_000
 const TABLES_INTERVAL_MS = 30_000
@@ -14,10 +16,10 @@ const LOCKED = '55P03'
  * Shows the lag of the slot and what is amiss with the tables, on a connection of its own. Rejects
  * when the task cannot go on, and when its sessions are closed.
  */
-export async function monitor(source: Source): Promise<never> {
+export async function monitor(source: SourceContext): Promise<never> {
   const { sessions, settings, progress, clock } = source
   const connection = await sessions.open({ settings: { lock_timeout: '1s' } })
-  for (let listedMs = -Infinity; ; await sessions.pause(INTERVAL_MS)) {
+  for (let listedMs = -Infinity; ; await pause(clock, INTERVAL_MS)) {
     const deadline = clock.after(ANSWER_TIMEOUT_MS, connection.destroy)
     try {
       const state = await stateOf(connection, settings)

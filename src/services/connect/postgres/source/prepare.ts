@@ -1,3 +1,5 @@
+import type { Clock } from '../../../../env/env.ts'
+import { pause } from '../../../../env/pause.ts'
 import { ConnectError } from '../../errors.ts'
 import type { SourceOffset } from '../../plugins/task.ts'
 import type { Connection } from '../connection.ts'
@@ -5,12 +7,13 @@ import { sqlStateOf } from '../failures.ts'
 import { type Offset, storedOffsetOf } from './offset.ts'
 import type { Progress } from './progress.ts'
 import { preparePublication } from './publication.ts'
+import { checkServer, gapError, gapOf, type ServerState, stateOf } from './server-state.ts'
 import type { Sessions } from './sessions.ts'
 import type { Settings } from './settings.ts'
-import { checkServer, dropSlot, gapError, gapOf, type ServerState, stateOf } from './slot.ts'
+import { dropSlot } from './slot.ts'
 import { checkReadable, snapshotTablesOf } from './tables.ts'
 
-export interface Plan {
+export interface StartPlan {
   readonly connection: Connection
   /** Undefined if no changes are wanted. */
   readonly replication: Connection | undefined
@@ -31,15 +34,16 @@ export async function prepare(
   sessions: Sessions,
   settings: Settings,
   progress: Progress,
+  clock: Clock,
   offsets: readonly SourceOffset[],
-): Promise<Plan> {
+): Promise<StartPlan> {
   const { snapshotMode: mode } = settings
   let stored = storedOffsetOf(settings.prefix, offsets)
   const connection = await sessions.open()
   await sessions.endOthers(connection)
   let state = await stateOf(connection, settings)
   for (let round = 0; round < RELEASE_ROUNDS && state.slot?.pid; round++) {
-    await sessions.pause(RELEASE_ROUND_MS)
+    await pause(clock, RELEASE_ROUND_MS)
     state = await stateOf(connection, settings)
   }
   checkServer(state, settings, stored === undefined)

@@ -4,7 +4,7 @@
  */
 import pg from 'pg'
 import { ConnectError } from '../../errors.ts'
-import { type Column, type Description, nameOf } from './catalog.ts'
+import { type Column, nameOf, type TableDescription } from './catalog.ts'
 import type { Order } from './offset.ts'
 import type { Table } from './table.ts'
 import { rootOf } from './types/table.ts'
@@ -33,7 +33,7 @@ export function orderOf({ description, keyIndexes, usedIndexes }: Table): Order 
   }
 }
 
-/** Has all that the place of a value depends on. */
+/** Returns the type with all that the order of its values depends on, such as the collation. */
 function typeTextOf(by: Order['by'], column: Column): string {
   const { type, modifier } = rootOf(column.type, column.modifier)
   if (by === 'key') return column.collation ? `${type.name} ${column.collation}` : type.name
@@ -47,7 +47,7 @@ function isComparable(column: Column): boolean {
 }
 
 /** Throws if the table no longer has these columns with these types. */
-export function columnsOf(order: Order, description: Description): Column[] {
+export function columnsOf(order: Order, description: TableDescription): Column[] {
   const found = order.columns.flatMap((name, at) =>
     description.columns.filter(
       (column) => column.name === name && typeTextOf(order.by, column) === order.types[at],

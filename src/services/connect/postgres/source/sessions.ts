@@ -1,4 +1,5 @@
 import { createHash } from 'node:crypto'
+import { pause } from '../../../../env/pause.ts'
 import { RetriableError } from '../../errors.ts'
 import type { TaskContext } from '../../plugins/task.ts'
 import { type Connection, type ConnectionOptions, connect } from '../connection.ts'
@@ -27,7 +28,7 @@ const FORMER_SESSIONS = `
 const RETRY_MS = 20
 const MAX_RETRIES = 250
 
-/** The connections of one task. They do not end with its signal, as a slot is dropped then. */
+/** The connections of one task. They outlive its signal, and are ended by `close` or `destroy`. */
 export class Sessions {
   readonly #context: TaskContext
   readonly #settings: Settings
@@ -66,13 +67,9 @@ export class Sessions {
     // One that is blocked in writing needs a second signal.
     for (let round = 0; round < MAX_RETRIES; round++) {
       if ((await connection.query(FORMER_SESSIONS)).length === 0) return
-      await this.pause(RETRY_MS)
+      await pause(this.#context.clock, RETRY_MS)
     }
     throw new RetriableError('Earlier sessions of this connector in PostgreSQL have not ended yet')
-  }
-
-  pause(delayMs: number): Promise<void> {
-    return new Promise((resolve) => this.#context.clock.after(delayMs, resolve))
   }
 
   /** Whatever waits for a connection rejects. */

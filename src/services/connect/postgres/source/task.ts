@@ -8,16 +8,16 @@ import type {
 } from '../../plugins/task.ts'
 import type { Connection } from '../connection.ts'
 import { Catalog } from './catalog.ts'
+import type { Batch, SourceContext } from './context.ts'
 import { monitor } from './monitor.ts'
 import { sourceOffsetOf } from './offset.ts'
-import { type Plan, prepare } from './prepare.ts'
+import { prepare, type StartPlan } from './prepare.ts'
 import { Progress } from './progress.ts'
 import { Replication } from './replication.ts'
 import { Sessions } from './sessions.ts'
 import { settingsOf } from './settings.ts'
 import { createSlot, dropSlot } from './slot.ts'
 import { SnapshotReader } from './snapshot.ts'
-import type { Batch, Source } from './source.ts'
 import { ChangeStream } from './stream.ts'
 
 export const startPostgresSource: StartSource = async (context, offsets) => {
@@ -27,7 +27,7 @@ export const startPostgresSource: StartSource = async (context, offsets) => {
   progress.enter('connecting')
   context.signal.addEventListener('abort', sessions.destroy)
   try {
-    const plan = await prepare(sessions, settings, progress, offsets)
+    const plan = await prepare(sessions, settings, progress, context.clock, offsets)
     const source = {
       settings: { serverMoneyScale: plan.state.moneyScale, ...settings },
       clock: context.clock,
@@ -46,14 +46,14 @@ export const startPostgresSource: StartSource = async (context, offsets) => {
 
 class PostgresSource implements SourceTask {
   readonly #context: TaskContext
-  readonly #source: Source
+  readonly #source: SourceContext
   readonly #batches: AsyncGenerator<Batch, void>
   #replication: Replication | undefined
   /** Settles the poll in progress. */
   #interrupt: (() => void) | undefined
   #failure: unknown
 
-  constructor(context: TaskContext, source: Source, plan: Plan) {
+  constructor(context: TaskContext, source: SourceContext, plan: StartPlan) {
     this.#context = context
     this.#source = source
     this.#batches = this.#run(plan)
@@ -100,7 +100,7 @@ class PostgresSource implements SourceTask {
     this.#interrupt?.()
   }
 
-  async *#run(plan: Plan): AsyncGenerator<Batch, void> {
+  async *#run(plan: StartPlan): AsyncGenerator<Batch, void> {
     const source = this.#source
     const { sessions, progress } = source
     const { replication, stored, willRead } = plan
@@ -115,7 +115,7 @@ class PostgresSource implements SourceTask {
       return progress.enter('done')
     }
     const { from, reader } = await this.#begin(plan, catalog, replication)
-    // Already during the snapshot, so that no other connector takes the slot.
+    // Replication starts before the snapshot is read, so that no other connector takes the slot.
     this.#replication = await Replication.start(source, replication, from.lsn)
     if (stored !== undefined) this.#replication.acknowledge(stored.lsn)
     monitor(source).catch(this.#fail)
@@ -127,7 +127,11 @@ class PostgresSource implements SourceTask {
   }
 
   /** Creates the slot and the snapshot, as far as needed. Returns where the changes begin. */
-  async #begin({ stored, willRead, slotLsn }: Plan, catalog: Catalog, replication: Connection) {
+  async #begin(
+    { stored, willRead, slotLsn }: StartPlan,
+    catalog: Catalog,
+    replication: Connection,
+  ) {
     const source = this.#source
     if (!willRead && slotLsn !== undefined) return { from: stored ?? { lsn: slotLsn } }
     source.progress.enter('waiting for open transactions')

@@ -1,3 +1,4 @@
+import { withoutBrackets } from '../../../../base/host-port.ts'
 import { addressBits, contains, type IpNetwork, parseNetwork } from '../../../../base/ip-network.ts'
 import { isLocalhost } from '../../../../base/loopback.ts'
 import { Targets } from '../../../../security/targets.ts'
@@ -10,7 +11,7 @@ const OWN_MACHINE = new Targets(['loopback'])
 const ANY_HOST = new Targets(['loopback', 'private'])
 
 /** Decides where connectors may connect. It resolves and dials nothing. */
-export class Hosts {
+export class AllowedHosts {
   readonly #allowed: readonly string[]
   readonly #networks: readonly IpNetwork[]
 
@@ -20,7 +21,7 @@ export class Hosts {
     this.#networks = allowed.flatMap((each) => parseNetwork(each) ?? [])
   }
 
-  /** Returns why this address of a host must not be dialled, to follow the name of the host. */
+  /** Returns why an address must not be dialled, as words that follow the host in a message. */
   readonly refuseAddress = (host: string, address: string): string | undefined => {
     const bits = addressBits(address)
     if (bits === undefined || ANY_HOST.refuseAddress(address) !== undefined) {
@@ -36,7 +37,7 @@ export class Hosts {
 
   /** Refuses early what the name alone tells. Other names are checked at each connection. */
   refuseHost(host: string): string | undefined {
-    const name = plain(host).replace(/^\[|\]$/g, '')
+    const name = withoutBrackets(plain(host))
     const ofLiteral = addressBits(name) === undefined ? [] : [name]
     const refusals = (isLocalhost(name) ? LOOPBACK : ofLiteral).map((address) =>
       this.refuseAddress(name, address),

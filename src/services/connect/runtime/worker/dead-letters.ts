@@ -2,11 +2,10 @@ import { Producer, type RecordToSend } from '../../../../client/producer.ts'
 import type { ReceivedRecord } from '../../../../client/received-records.ts'
 import { MIB } from '../../../../config/keys/row.ts'
 import { ConnectError, DataError } from '../../errors.ts'
-import type { Settings } from '../../plugins/settings.ts'
-import { possibleReplicas } from '../topics.ts'
+import type { Settings } from '../../validation/settings.ts'
 import type { Stage } from './conversion.ts'
 import { OutputTopics } from './output-topics.ts'
-import type { Run } from './run.ts'
+import type { RunContext } from './run.ts'
 
 type Options = NonNullable<Settings['errors']['deadLetters']>
 
@@ -17,20 +16,21 @@ const MAX_MESSAGE_CHARACTERS = 2_000
 
 /** Writes the bad records of a sink as they were read: at least once, and in the order given. */
 export class DeadLetters {
-  readonly #run: Run
+  readonly #run: RunContext
   readonly #options: Options
   readonly #topics: OutputTopics
   readonly #producer: Producer
   #queued: Promise<unknown> = Promise.resolve()
 
-  constructor(run: Run, options: Options) {
+  constructor(run: RunContext, options: Options) {
     const { client } = run
     this.#run = run
     this.#options = options
-    this.#topics = new OutputTopics(run, async () => ({
-      partitionCount: 1,
-      replicationFactor: await possibleReplicas(client, options.replicationFactor),
-    }))
+    this.#topics = new OutputTopics(run, async () => {
+      const nodes = await client.withRetries(() => client.nodes())
+      const replicationFactor = Math.min(options.replicationFactor, nodes.length)
+      return { partitionCount: 1, replicationFactor }
+    })
     this.#producer = new Producer(client, { createsTopics: false, bufferBytes: 4 * MIB })
   }
 

@@ -10,7 +10,7 @@ import { ConnectError } from '../../errors.ts'
 import type { OpenedPartition, SinkTask } from '../../plugins/task.ts'
 import type { Entry } from '../entries.ts'
 import { groupOf } from '../names.ts'
-import type { Run } from './run.ts'
+import type { RunContext } from './run.ts'
 import type { InputPartition } from './subscription.ts'
 
 interface Input extends InputPartition, OpenedPartition {
@@ -31,12 +31,12 @@ export const HOW_TO_MOVE = 'stop the connector, change or reset its offsets, and
  * `offsetsVersion` and the offset again, which tells whether a tool or a restore has changed it.
  */
 export class SinkPositions {
-  readonly #run: Run
+  readonly #run: RunContext
   readonly #inputs = new Map<string, Input>()
   readonly #topics = new Set<string>()
   #renewedMs: number
 
-  constructor(run: Run) {
+  constructor(run: RunContext) {
     this.#run = run
     this.#renewedMs = run.context.clock.monotonicMs()
   }
@@ -61,7 +61,7 @@ export class SinkPositions {
     const entries: Entry[] = []
     const inputs = partitions.map((partition): Input => {
       const key = partitionKey(partition)
-      const { offsetsVersion, offset: ofGroup } = this.#recall(
+      const { offsetsVersion, offset: ofGroup } = this.#reconcile(
         partition,
         committed.get(key),
         entries,
@@ -69,7 +69,7 @@ export class SinkPositions {
       const offset = ofGroup ?? starts.get(key)?.offset ?? 0
       return { offsetsVersion, offset, committed: offset, end: offset, ...partition }
     })
-    // Before the target can store a version.
+    // The versions must be committed before the target can store one of them.
     await writer.commit({ entries, offsets: inputs.map(toCommit) })
     const opened = inputs.map(({ topic, partition, offsetsVersion }) => ({
       topic,
@@ -120,8 +120,12 @@ export class SinkPositions {
     return lag
   }
 
-  /** Decides whether what the target knows of a partition still counts, and adds what to store. */
-  #recall(input: InputPartition, committed: CommittedOffset | undefined, entries: Entry[]) {
+  /**
+   * Returns the `offsetsVersion` and the offset of a partition. The version stays, so that the
+   * target's own offsets and state still count, unless the group's offset was changed from outside
+   * or the topic is a new one. Adds what must be stored to `entries`.
+   */
+  #reconcile(input: InputPartition, committed: CommittedOffset | undefined, entries: Entry[]) {
     const { writer, task, client } = this.#run
     const { topic, partition, topicId } = input
     const id = { topic, partition }

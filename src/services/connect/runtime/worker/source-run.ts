@@ -7,16 +7,16 @@ import type { Commit, Send } from '../writer.ts'
 import { closing } from './closing.ts'
 import type { Stage } from './conversion.ts'
 import { OutputTopics } from './output-topics.ts'
-import type { Run } from './run.ts'
+import type { RunContext } from './run.ts'
 import { type EncodedBatch, SourceQueue } from './source-queue.ts'
 import { tolerate } from './tolerance.ts'
 
-/** Between commits. The first records after a quiet time are committed at once. */
+/** The least time between commits. The first records after a quiet time are committed at once. */
 const INTERVAL_MS = 100
 const PRODUCE: Stage = { name: 'KAFKA_PRODUCE', className: 'Producer' }
 
 /** Stores the records of a source with their offsets, until it is stopped or has no more. */
-export async function runSource(run: Run, start: StartSource): Promise<void> {
+export async function runSource(run: RunContext, start: StartSource): Promise<void> {
   const stored = run.writer.entries.all('offset')
   const offsets = stored.map(({ id, value }) => ({ partition: id, offset: value }))
   const source = await start(run.context, offsets)
@@ -28,15 +28,15 @@ export async function runSource(run: Run, start: StartSource): Promise<void> {
 class NoOffset extends RetriableError {}
 
 class SourceRun {
-  readonly #run: Run
+  readonly #run: RunContext
   readonly #source: SourceTask
   readonly #queue: SourceQueue
   readonly #topics: OutputTopics
-  /** Of the source or a record. The batches before it are committed first. */
+  /** A failure of the source or of a record. The batches before it are committed first. */
   #failure: unknown
   #dueMs = 0
 
-  constructor(run: Run, source: SourceTask) {
+  constructor(run: RunContext, source: SourceTask) {
     const { partitions, replicationFactor, configs } = run.task.plan.topicCreation
     this.#run = run
     this.#source = source
@@ -86,8 +86,8 @@ class SourceRun {
     for (const each of given) {
       let record: RecordToSend | undefined
       try {
-        const soon = conversion.encode(each)
-        record = soon instanceof Promise ? await soon : soon
+        const result = conversion.encode(each)
+        record = result instanceof Promise ? await result : result
         if (record === undefined) continue
         conversion.stage = PRODUCE
         if (!this.#topics.takes(record)) await this.#topics.admit(record)
@@ -135,7 +135,7 @@ class SourceRun {
       sent.offsets.set(JSON.stringify(offset.partition), offset)
       const leftMs = this.#dueMs - context.clock.monotonicMs()
       batch = leftMs > 0 ? await this.#queue.peek(leftMs) : undefined
-      // What is safe now would share the fate of records that have no offset yet.
+      // Commit before a batch without an offset, whose abort would take these records with it.
       if (batch?.offset === undefined) break
     }
     const offsets = [...sent.offsets.values()].map(
@@ -145,7 +145,7 @@ class SourceRun {
   }
 }
 
-/** In one transaction. */
+/** What one transaction has sent. */
 interface Sent {
   records: number
   bytes: number

@@ -2,26 +2,26 @@ import { ErrorCode } from '#protocol'
 import type { LinearPattern } from '../../../../base/linear-pattern.ts'
 import { errorIn } from '../../../../client/broker-error.ts'
 import type { TopicPartition } from '../../../../client/topic-partition.ts'
-import { JobError } from '../../../jobs/messages.ts'
+import { deny } from '../../../jobs/rights.ts'
 import { ConnectError } from '../../errors.ts'
-import { topicPattern } from '../../plugins/topic-pattern.ts'
-import type { Run } from './run.ts'
+import { topicPattern } from '../../validation/topic-pattern.ts'
+import type { RunContext } from './run.ts'
 
 export interface InputPartition extends TopicPartition {
   readonly topicId: string
 }
 
-/** Each is named in every fetch. */
+/** Partitions are limited because every fetch names all of them. */
 const MAX_PARTITIONS = 10_000
 
 /** Finds the partitions of `topics`, or of `topics.regex`. */
 export class Subscription {
-  readonly #run: Run
+  readonly #run: RunContext
   readonly #pattern: LinearPattern | undefined
-  /** The node ends the process if such a right is revoked. */
+  /** These need no second question, since the node ends the process if a right is revoked. */
   readonly #readable = new Set<string>()
 
-  constructor(run: Run) {
+  constructor(run: RunContext) {
     const { topicsRegex } = run.task.plan
     this.#run = run
     this.#pattern = topicsRegex === undefined ? undefined : topicPattern(topicsRegex)
@@ -39,8 +39,7 @@ export class Subscription {
       if (name === null || errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION) continue
       if (named === undefined && (isInternal || !(await this.#matches(name)))) continue
       // A reference in `topics` may stand for another topic here than where it was checked.
-      const message = await this.#refusal(name)
-      if (message !== undefined) throw new JobError({ kind: 'denied', message })
+      deny(await this.#refusal(name))
       const error = errorIn(topic)
       if (error?.code === ErrorCode.TOPIC_AUTHORIZATION_FAILED) {
         throw new ConnectError(`The login of the worker may not read the topic ${name}`)

@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest'
 import type { Config } from '../../../../../src/services/connect/plugins/definition.ts'
-import { validate } from '../../../../../src/services/connect/plugins/validate.ts'
 import { postgresSink } from '../../../../../src/services/connect/postgres/sink/definition.ts'
 import { loginOf } from '../../../../../src/services/connect/postgres/sink/jdbc-url.ts'
 import { partsOf } from '../../../../../src/services/connect/postgres/sink/names.ts'
+import { validate } from '../../../../../src/services/connect/validation/validate.ts'
 
 const BASE = {
   name: 'copy',
@@ -33,7 +33,7 @@ describe('the config of the Postgres sink', () => {
 
   it('names the host and the folders that it would open', () => {
     const url = 'jdbc:postgresql://db:6000/shop?sslrootcert=/certs/ca.pem'
-    expect(postgresSink.reaches({ ...BASE, 'connection.url': url })).toEqual([
+    expect(postgresSink.locations({ ...BASE, 'connection.url': url })).toEqual([
       { key: 'connection.url', host: 'db', port: 6000 },
       { key: 'connection.url', folder: '/certs' },
     ])
@@ -45,6 +45,7 @@ describe('the config of the Postgres sink', () => {
     ['jdbc:postgresql://a:1,b:2/shop?password=secret', /with one host/],
     ['jdbc:postgresql://db/shop?socketFactory=secret', /socketFactory .* not supported/],
     ['jdbc:postgresql://db/shop?password=a&secret', /after the password/],
+    ['jdbc:postgresql://db/shop?sslpassword=a&secret', /after the password/],
     ['jdbc:postgresql://db/shop?password=secret%', /%25/],
     ['jdbc:postgresql://db/shop?options=-c%20TimeZone=CET', /for these alone/],
     ['jdbc:postgresql://db/shop?sslmode=on', /one of disable/],

@@ -1,10 +1,16 @@
 import { didYouMean } from '../../../base/nearest.ts'
+import type {
+  Config,
+  ConfigKey,
+  PluginDefinition,
+  Problem,
+  Unsupported,
+} from '../plugins/definition.ts'
+import { hasPlaceholder, matchesWildcard, readValue, shortened } from '../plugins/values.ts'
 import type { KeySet } from './common-keys.ts'
-import type { Config, ConfigKey, PluginDefinition, Problem, Unsupported } from './definition.ts'
-import { hasPlaceholder, readValue, shortened } from './values.ts'
 
 /** The keys of one plugin in the config of a connector. */
-export interface Part {
+export interface Section {
   /** Such as `transforms.unwrap.`. */
   readonly prefix: string
   /** Without the prefix. */
@@ -16,19 +22,19 @@ export interface Part {
   readonly isResolved: boolean
 }
 
-export interface Read {
-  /** Of the common keys and the plugin's, with defaults. */
+export interface ParsedKeys {
+  /** The values of the common keys and of the plugin's own, with defaults. */
   readonly config: Config
-  /** These two with the prefix. */
+  /** The names in `keys` and `problems` have the prefix. */
   readonly keys: readonly ConfigKey[]
   readonly problems: readonly Problem[]
 }
 
-/** Each compares a key with all others, in the process of the broker. */
+/** Hints are limited because each compares a key with all known ones, on the event loop. */
 const MAX_HINTS = 20
 
-export function readKeys(part: Part): Read {
-  const { prefix, given, definition, common, isResolved } = part
+export function readKeys(section: Section): ParsedKeys {
+  const { prefix, given, definition, common, isResolved } = section
   const keys = new Map([...common.keys, ...(definition?.keys ?? [])].map((key) => [key.name, key]))
   const values = new Map<string, string>()
   const problems: Problem[] = []
@@ -60,7 +66,7 @@ export function readKeys(part: Part): Read {
   }
   for (const [name, text] of given) {
     const candidates = problems.length < MAX_HINTS ? [...keys.keys()] : []
-    const message = keys.has(name) ? undefined : refusalOf(part, name, text.trim(), candidates)
+    const message = keys.has(name) ? undefined : refusalOf(section, name, text.trim(), candidates)
     if (message !== undefined) problems.push({ key: prefix + name, message })
   }
   const named = [...keys.values()].map((key) => ({ ...key, name: prefix + key.name }))
@@ -74,7 +80,7 @@ export function invalid(key: string, value: string, reason: string): Problem {
 
 /** Never quotes the value: that of a misspelt key may be a password. */
 function refusalOf(
-  { prefix, definition, common }: Part,
+  { prefix, definition, common }: Section,
   name: string,
   text: string,
   candidates: readonly string[],
@@ -82,7 +88,7 @@ function refusalOf(
   if (definition === undefined) return undefined
   const full = shortened(prefix + name)
   for (const { ignored = [], unsupported = {} } of [definition, common]) {
-    if (ignored.some((pattern) => fits(pattern, name))) return undefined
+    if (ignored.some((pattern) => matchesWildcard(pattern, name))) return undefined
     const rule = ruleFor(name, unsupported)
     if (rule === undefined) continue
     const { only, advice } = rule
@@ -97,11 +103,7 @@ function refusalOf(
 
 function ruleFor(name: string, rules: Readonly<Record<string, Unsupported>>) {
   if (Object.hasOwn(rules, name)) return rules[name]
-  return Object.entries(rules).find(([pattern]) => fits(pattern, name))?.[1]
-}
-
-function fits(pattern: string, name: string): boolean {
-  return pattern.endsWith('*') ? name.startsWith(pattern.slice(0, -1)) : name === pattern
+  return Object.entries(rules).find(([pattern]) => matchesWildcard(pattern, name))?.[1]
 }
 
 export function simpleName(className: string): string {

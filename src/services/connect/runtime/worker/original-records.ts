@@ -11,7 +11,7 @@ const MAX_BYTES = 16 * MIB
 const READ_MS = 30_000
 
 /** Finds the bytes of a record that a sink rejects: among the last that it got, else in its topic. */
-export class Originals {
+export class OriginalRecords {
   readonly #client: KafkaClient
   readonly #parts: { readonly records: readonly ReceivedRecord[]; readonly bytes: number }[] = []
   #bytes = 0
@@ -29,7 +29,7 @@ export class Originals {
     this.#bytes += bytes
   }
 
-  /** One at a time, since a fetch brings the neighbours too. */
+  /** Searches run one at a time, since a fetch also brings the records that the next ones need. */
   find(origin: Origin): Promise<ReceivedRecord> {
     const found = this.#turn.then(() => this.#kept(origin) ?? this.#read(origin))
     this.#turn = found

@@ -1,24 +1,24 @@
-import {
-  COMMON_KEYS,
-  JSON_CONVERTER,
-  type KeySet,
-  OF_CONVERTERS,
-  OF_TRANSFORMS,
-  TOPIC_CREATION,
-} from './common-keys.ts'
-import { commonProblems, commonSettings } from './common-rules.ts'
+import { JSON_CONVERTER } from '../converters/definitions.ts'
 import type {
   Config,
   ConfigKey,
   ConnectorDefinition,
   PluginDefinition,
   Problem,
-} from './definition.ts'
+} from '../plugins/definition.ts'
+import { listIn, placeholdersIn } from '../plugins/values.ts'
+import {
+  COMMON_KEYS,
+  type KeySet,
+  OF_CONVERTERS,
+  OF_TRANSFORMS,
+  TOPIC_CREATION,
+} from './common-keys.ts'
+import { commonProblems, commonSettings } from './common-rules.ts'
 import { findPlugin, unknownConnector, whatThereIs } from './find-plugin.ts'
 import { invalid, readKeys } from './read-keys.ts'
 import type { Configured, Settings } from './settings.ts'
 import { PLUGINS, type Plugins } from './table.ts'
-import { listIn, placeholdersIn } from './values.ts'
 
 export interface ValidateOptions {
   /** The worker's `key.converter`, `value.converter` and their prefixed keys. */
@@ -213,7 +213,10 @@ function asShown(
   return { key, message: shown }
 }
 
-/** The password `postgres` would show in what is left of `jdbc:postgresql`. */
+/**
+ * Replaces whole words only. Otherwise the password `postgres` could be guessed from what is left
+ * of `jdbc:postgresql`.
+ */
 function replacingWords(text: string, value: string, written: string): string {
   const isInWord = (at: number) => at > 0 && /^\w\w$/.test(text.slice(at - 1, at + 1))
   return text.replaceAll(value, (_, at: number) =>

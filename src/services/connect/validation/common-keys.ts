@@ -1,11 +1,10 @@
 /** The keys that Kafka Connect itself reads in the config of a connector. */
 
-import type { ConfigKey, ConnectorDefinition, PluginDefinition } from './definition.ts'
-import { key } from './key.ts'
+import type { ConfigKey, ConnectorDefinition, PluginDefinition } from '../plugins/definition.ts'
+import { key } from '../plugins/key.ts'
 
 export type KeySet = Pick<PluginDefinition, 'keys' | 'unsupported' | 'ignored'>
 
-export const JSON_CONVERTER = 'org.apache.kafka.connect.json.JsonConverter'
 export const TOPIC_CREATION = 'topic.creation.default.'
 
 const OF_ALL: readonly ConfigKey[] = [
