@@ -1,7 +1,8 @@
 import { existsSync, mkdtempSync, readdirSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { afterAll, beforeAll, describe, expect, it } from 'vitest'
+import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest'
+import { Reader } from '../../../../../src/client/reader.ts'
 import { TransactionalProducer } from '../../../../../src/client/transactional-producer.ts'
 import { Asking } from './asking.ts'
 
@@ -80,6 +81,22 @@ describe('on this machine', () => {
       'Could not convert',
     )
     expect(await sql.rows('rollback; select count(*) from orders')).toEqual([[3]])
+  })
+
+  it('sees no record that comes while it reads, in any of its topics', async () => {
+    const produce = async () => {
+      for (const topic of ['first', 'second']) await sql.broker.produce(topic, ['{}'])
+    }
+    await produce()
+    const { next } = Reader.prototype
+    const reads = vi.spyOn(Reader.prototype, 'next')
+    onTestFinished(() => reads.mockRestore())
+    reads.mockImplementationOnce(async function (this: Reader, ...parameters) {
+      await produce()
+      return next.apply(this, parameters)
+    })
+    expect(await sql.rows('select count(*) from first, second')).toEqual([[1]])
+    expect(await sql.rows('select count(*) from first, second')).toEqual([[4]])
   })
 
   it('leaves out aborted records, and ends before an open transaction', async () => {
