@@ -66,7 +66,7 @@ export const FUNCTIONS = rulesOf({
     return yes && no && { sql, type: commonType([yes.type, no.type]) }
   },
 
-  'upper lower ltrim rtrim replace reverse repeat translate lpad rpad': same(STRING),
+  'upper lower replace reverse repeat translate lpad rpad': same(STRING),
   'md5 sha1 sha256 hex split_index regexp_extract json_value': same(STRING),
   'char_length character_length instr ascii': same(INT),
   'concat concat_ws': ({ name, parameters, warn }) =>
@@ -77,9 +77,9 @@ export const FUNCTIONS = rulesOf({
     ),
   'length len': (use) =>
     same(INT, use.first.type?.kind === 'array' ? 'CARDINALITY' : 'CHAR_LENGTH')(use),
-  trim: ({ parameters, separators, first }) => {
-    if (parameters.length === 1) return called('TRIM', [first], STRING)
-    return called('BTRIM', separators[0] === 'FROM' ? parameters.toReversed() : parameters, STRING)
+  'trim ltrim rtrim': ({ name, parameters, separators }) => {
+    const inOrder = separators[0] === 'FROM' ? parameters.toReversed() : parameters
+    return called(name === 'TRIM' && parameters.length > 1 ? 'BTRIM' : name, inOrder, STRING)
   },
   'substring substr': fromAtLeast(
     1,

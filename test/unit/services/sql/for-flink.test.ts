@@ -90,6 +90,10 @@ describe('a script for Flink', () => {
       'SELECT k FROM HOP(DATA => TABLE t, TIMECOL => DESCRIPTOR(TS), SIZE => INTERVAL 1 WEEK, SLIDE => INTERVAL 3600 SECOND)',
       "SELECT k FROM TABLE(HOP(TABLE t, DESCRIPTOR(ts), INTERVAL '1' HOUR, INTERVAL '7' DAY));",
     ],
+    [
+      "SELECT TRIM(LEADING 'a' FROM k), TRIM(TRAILING 'b' FROM k), TRIM('c' FROM k) FROM t",
+      "SELECT LTRIM(k, 'a'), RTRIM(k, 'b'), BTRIM(k, 'c') FROM t;",
+    ],
   ])('rewrites %s', (query, expected) => {
     expect(translated(query)).toBe(expected)
     expect(warnings(query)).toEqual([])
