@@ -1,3 +1,4 @@
+import { pushAll } from '../../../../base/push-all.ts'
 import type { KafkaClient } from '../../../../client/kafka-client.ts'
 import { listOffsets, OffsetTime } from '../../../../client/offsets.ts'
 import { QueryError } from '../contract.ts'
@@ -83,6 +84,11 @@ export class Stream {
       : (await offsetsAt(client, topic, count, start)).map(startingAt)
     const needsEnd = hasNewEnd || starts.some(({ endOffset }) => endOffset === undefined)
     const ends = end && needsEnd ? await offsetsAt(client, topic, count, end, 'latest') : undefined
+    if (ends !== undefined && starts.length < count) {
+      // `grow` adds no partitions to a bounded stream, so a new end takes in those that are new.
+      const earliest = await offsetsAt(client, topic, count, { mode: 'earliest-offset' })
+      pushAll(starts, earliest.slice(starts.length).map(startingAt))
+    }
     for (const [partition, each] of starts.entries()) {
       const endOffset = end && (ends?.[partition] ?? each.endOffset)
       this.partitions.push(new StreamPartition(this.#clock, partition, { ...each, endOffset }))

@@ -1,5 +1,6 @@
 import { readFileSync } from 'node:fs'
 import { expect, it } from 'vitest'
+import { createPartitions } from '../../../../../src/client/topics.ts'
 import { resourcesOf } from '../../../../../src/services/sql/continuous/contract.ts'
 import { shapeOfTopic } from '../../../../../src/services/sql/continuous/input/bounds.ts'
 import {
@@ -59,6 +60,17 @@ it('a state beyond the end of the input is refused, or goes on at that end', asy
   )
   await printed(client, `SET 'ottla.fail-on-data-loss' = 'false'; ${SCRIPT}`)
   expect(await rowsIn(client, 'tumbled')).toEqual([{ total: 11.25 }])
+})
+
+it('a bounded run reads the partitions that were added since the last run', async () => {
+  const client = await clusterWith({ events: 1 })
+  const script = `CREATE TABLE events (n INT) ${BOUNDED}; INSERT INTO out SELECT n FROM events`
+  await send(client, 'events', [{ n: 1 }])
+  await printed(client, script)
+  await createPartitions(client, [{ name: 'events', partitionCount: 2 }])
+  await send(client, 'events', [{ n: 2 }], 1)
+  await printed(client, script)
+  expect(await rowsIn(client, 'out')).toEqual([{ n: 1 }, { n: 2 }])
 })
 
 it('refuses a state of a later version', async () => {
