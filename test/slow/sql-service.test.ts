@@ -96,6 +96,16 @@ describe('the SQL service of a broker with users', () => {
     })
   })
 
+  it('has the notices of a result that is cut', async () => {
+    await broker.produce('hidden', [...orders(1), { value: 'no JSON' }])
+    expect(await answerOf('admin', '{"sql": "SELECT id FROM hidden", "maxRows": 1}')).toMatchObject(
+      {
+        isTruncated: true,
+        notices: [expect.stringContaining('1 record has a value that is not JSON')],
+      },
+    )
+  })
+
   it('touches neither files nor the network', async () => {
     let requests = 0
     const server = createServer((_, response) => response.end(String(++requests)))
@@ -171,6 +181,11 @@ describe('the SQL service of a broker with users', () => {
     const lastError = { message: 'User:ann may not read the topic orders' }
     await expect.poll(described).toMatchObject({ state: 'retrying', lastError, pid: null })
     expect(await copied()).toEqual([1, 2])
+    const cluster = { resourceType: ResourceType.CLUSTER, principal: 'User:bob' }
+    await createAcls(admin, [{ ...ofAnn('kafka-cluster', Operation.DESCRIBE_CONFIGS), ...cluster }])
+    await expect
+      .poll(() => as('bob').call('GET', '/queries/copy'))
+      .toMatchObject({ lastError: { message: expect.stringContaining('shown only to those') } })
     await createAcls(admin, [ofAnn('orders', Operation.READ)])
     await expect.poll(copied).toEqual([1, 2, 3])
 

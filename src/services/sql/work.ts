@@ -31,14 +31,12 @@ const DOINGS: { readonly [Name in keyof Tasks]: Doing<Name> } = {
     const notices: string[] = []
     let bytes = 0
     let isTruncated = false
-    const full = new AbortController()
     const options = {
       isSandboxed: true,
       threads: THREADS,
       memoryBytes: task.memoryBytes,
       spillBytes: task.diskBytes,
       schemasTopic: task.schemasTopic,
-      signal: full.signal,
       mayRead,
       onProgress: report,
       onNotice: (text: string) => void (notices.length < MAX_NOTICES && notices.push(text)),
@@ -52,7 +50,8 @@ const DOINGS: { readonly [Name in keyof Tasks]: Doing<Name> } = {
           const json = JSON.stringify(row)
           bytes += Buffer.byteLength(json) + 1
           isTruncated ||= rows.length === maxRows || bytes > maxBytes
-          if (isTruncated) return full.abort()
+          // This ends the query. Aborting it would lose its notices.
+          if (isTruncated) throw new RangeError('the result is full')
           rows.push(json)
         }
       },
