@@ -1,5 +1,10 @@
 import type { ColumnType } from '../continuous/script/column-type.ts'
-import type { Name, Statement, Table } from '../continuous/script/script.ts'
+import {
+  type Name,
+  type Statement,
+  type Table,
+  writtenColumns,
+} from '../continuous/script/script.ts'
 import type { SqlText } from '../engine/sql-text.ts'
 import { castAsDuckDb } from './casts.ts'
 import { declaration, keyDeclaration } from './columns.ts'
@@ -38,11 +43,7 @@ export function insertStatements(request: InsertRequest): string[] {
   if (table.columns.length === 0) {
     return [`CREATE TABLE ${name} ${options} AS\n${converted(query, undeclared(request))}`]
   }
-  const stored = table.columns.filter((column) => column.kind !== 'computed')
-  const written = stored.filter(
-    (column) =>
-      column.kind === 'physical' || (!column.isVirtual && /^(timestamp|headers)$/.test(column.key)),
-  )
+  const written = writtenColumns(table)
   const definitions = written.map((column) => declaration(column, column.type))
   const find = ({ name: wanted, at }: Name) => {
     const column = named(written, wanted)

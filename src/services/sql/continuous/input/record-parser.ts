@@ -29,7 +29,7 @@ export class RecordParser {
   readonly #source: Source
   readonly #texts: RecordTexts
   readonly #metadata: readonly MetadataColumn[]
-  readonly #headers: MetadataColumn | undefined
+  readonly #headers: readonly MetadataColumn[]
   readonly #places: string | undefined
   /** Conditions that make a record unreadable. A row has the index of the first that is true. */
   #checks: { readonly sql: string; readonly reason: string }[] = []
@@ -51,11 +51,11 @@ export class RecordParser {
     this.#source = source
     this.#texts = new RecordTexts(decoder)
     this.#metadata = table.columns.filter((column) => column.kind === 'metadata')
-    this.#headers = this.#metadata.find(({ key }) => key === 'headers')
+    this.#headers = this.#metadata.filter(({ key }) => key === 'headers')
     const hasPlaces = this.#metadata.some(({ key }) => /timestamp|partition|offset/.test(key))
     this.#places = hasPlaces ? `${name}_places` : undefined
     this.parsed = `${name}_parsed`
-    this.needsRecords = table.key.fields.length > 0 || this.#headers !== undefined
+    this.needsRecords = table.key.fields.length > 0 || this.#headers.length > 0
     const needed = [table.watermark?.column, ...table.primaryKey]
     this.#used = table.columns.filter(
       ({ name }) => needed.includes(name) || (mentioned?.has(foldName(name)) ?? true),
@@ -87,7 +87,7 @@ export class RecordParser {
     const { table } = this.#source
     const blobs = [await this.#texts.values(batch, table.value)]
     if (table.key.fields.length > 0) blobs.push(await this.#texts.keys(batch.records, table.key))
-    if (this.#headers) blobs.push(headerTexts(batch.records, this.#headers.type))
+    for (const { type } of this.#headers) blobs.push(headerTexts(batch.records, type))
     if (this.#places !== undefined) {
       await this.#workspace.fill(this.#places, [batch.timestamps, batch.partitions, batch.offsets])
     }
@@ -120,7 +120,8 @@ export class RecordParser {
     this.#checks = []
     const { table, computed } = this.#source
     const hasKey = table.key.fields.length > 0
-    const texts = [TEXT, ...(hasKey ? [KEY_TEXT] : []), ...(this.#headers ? [HEADERS] : [])]
+    const headers = this.#headers.map((_, index) => HEADERS + index)
+    const texts = [TEXT, ...(hasKey ? [KEY_TEXT] : []), ...headers]
     // The CASE keeps DuckDB from splitting the text while it plans, which is much slower.
     const split = texts.map((name, index) => {
       const text = `decode(CASE WHEN one = 0 THEN $${index + 1}::BLOB END)`
@@ -180,11 +181,13 @@ export class RecordParser {
     return valueSql(type, json, `NOT ends_with(${TEXT}, ${quoteText(DECODED)})`)
   }
 
-  #metadatum({ key, type }: MetadataColumn): string {
+  #metadatum(column: MetadataColumn): string {
+    const { key, type } = column
     if (key === 'topic') return quoteText(this.#source.table.topic)
     if (key === 'timestamp') return `try(epoch_ms(nullif(${OWN_PREFIX}_timestamp, -1)::BIGINT))`
     if (key !== 'headers') return `TRY_CAST(${OWN_PREFIX}_${key} AS ${type.sql})`
-    return valueSql(type, `from_json(${HEADERS}, '"MAP(VARCHAR, VARCHAR)"')`, 'true')
+    const text = HEADERS + this.#headers.indexOf(column)
+    return valueSql(type, `from_json(${text}, '"MAP(VARCHAR, VARCHAR)"')`, 'true')
   }
 }
 

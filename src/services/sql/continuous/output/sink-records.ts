@@ -1,6 +1,7 @@
 import type { RecordToSend } from '../../../../client/producer.ts'
 import type { Encoding, TopicTable } from '../plan/topic-table.ts'
 import { rawBytes } from '../raw-format.ts'
+import { writtenColumns } from '../script/script.ts'
 import type { Page } from './text-table.ts'
 
 /** Converts the texts of `Sink.select` to records. */
@@ -11,8 +12,9 @@ export function sinkRecords(
 ): RecordToSend[] {
   const [values = [], keys = [], timestamps = [], headerLists = []] = page
   const partition = table?.writesFirstPartition ? 0 : undefined
-  const column = table?.columns.find((each) => each.kind === 'metadata' && each.key === 'headers')
-  const hasBytes = column?.kind === 'metadata' && column.type.sql.endsWith('BLOB)')
+  const written = table === undefined ? [] : writtenColumns(table)
+  const column = written.find((each) => each.kind === 'metadata' && each.key === 'headers')
+  const hasBytes = column?.type.sql.endsWith('BLOB)')
   return values.map((text, index) => {
     const key = decoded(keys[index] ?? null, table?.key)
     const record = { topic, partition, key, value: decoded(text, table?.value) }

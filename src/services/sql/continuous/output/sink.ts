@@ -6,7 +6,7 @@ import { fieldSql } from '../input/json-fields.ts'
 import { isTopicName } from '../plan/settings.ts'
 import type { Encoding, TopicTable } from '../plan/topic-table.ts'
 import type { ColumnType, Field } from '../script/column-type.ts'
-import type { Statement, TypedColumn } from '../script/script.ts'
+import { type Statement, type TypedColumn, writtenColumns } from '../script/script.ts'
 import type { ResultColumn } from '../workspace.ts'
 
 /** Where the rows of a statement go, and how they become records. */
@@ -50,12 +50,7 @@ export function sinkOf(
       `SELECT ${value}, NULL, NULL, NULL FROM (${query}) AS result(${aliases})`
     return { topic: target?.name, table, select }
   }
-  const stored = table.columns.flatMap((column) =>
-    column.kind === 'physical' ||
-    (column.kind === 'metadata' && /^(timestamp|headers)$/.test(column.key) && !column.isVirtual)
-      ? [column]
-      : [],
-  )
+  const stored = writtenColumns(table)
   const filled = listed.map(({ name, at: place }) => {
     const column = stored.find((each) => foldName(each.name) === foldName(name))
     if (column === undefined)

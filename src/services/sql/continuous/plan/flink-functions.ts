@@ -18,7 +18,8 @@ const MACROS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   proctime: { '': 'CAST(now() AS TIMESTAMP)' },
   to_timestamp_ltz: {
     x: timestampSql(TEXT),
-    'x, digits': 'make_timestamp(CAST(x * CAST(pow(10, 6 - digits) AS BIGINT) AS BIGINT))',
+    'x, digits': `make_timestamp(CAST(x * CAST(pow(10, greatest(6 - digits, 0)) AS BIGINT) AS BIGINT)
+      // CAST(pow(10, greatest(digits - 6, 0)) AS BIGINT))`,
   },
   to_timestamp: {
     // DuckDB's takes seconds.

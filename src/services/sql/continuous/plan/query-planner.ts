@@ -148,7 +148,9 @@ export class QueryPlanner {
 
   #expressions(nodes: readonly SyntaxNode[], scope: Scope, context: Context): void {
     for (const node of nodes) {
-      const names = textsOf(node, 'column_names')
+      // In `s.upper()`, the column is in the path of the function's name.
+      const path = node['class'] === 'FUNCTION' ? childOf(node, 'qualified_name') : undefined
+      const names = [...textsOf(node, 'column_names'), ...textsOf(path, 'path').slice(0, -1)]
       for (const name of names) this.mentioned?.add(foldName(name))
       const isRow = names.length === 1 && scope.items.some(({ alias }) => isSame(alias, names[0]))
       if (isRow || /^(STAR|POSITIONAL_REFERENCE)$/.test(String(node['class']))) {

@@ -83,3 +83,12 @@ export interface Statement {
   readonly query: SqlText
   readonly at: number
 }
+
+/** The columns that an INSERT fills. */
+export function writtenColumns({ columns }: Table): (PhysicalColumn | MetadataColumn)[] {
+  const isWritten = ({ key, isVirtual }: MetadataColumn) =>
+    !isVirtual && (key === 'timestamp' || key === 'headers')
+  return columns
+    .filter((column) => column.kind !== 'computed')
+    .filter((column) => column.kind === 'physical' || isWritten(column))
+}

@@ -47,6 +47,33 @@ it('a time keeps its zone, however it is written, and a field may be called rowi
   expect([rows, status.unreadable]).toEqual([[{ ts: '2026-01-02 03:00:00', n: 6 }], 1])
 })
 
+it.each([
+  ['s.upper()', 'A'],
+  ['e.s.upper()', 'A'],
+  ['e.to_json().s', 'a'],
+])('reads the column that %s is called on', async (call, x) => {
+  const client = await clusterWith({ events: 1 })
+  await send(client, 'events', [{ s: 'a', n: 1 }])
+  const script = `CREATE TABLE events (s STRING, n INT) ${BOUNDED}; SELECT ${call} AS x, n FROM events e`
+  expect((await printed(client, script)).rows).toEqual([{ x, n: 1 }])
+})
+
+it('headers keep their bytes if a table has them as bytes and as texts', async () => {
+  const client = await clusterWith({ events: 1 })
+  const headers = [{ key: 'h', value: Buffer.from('text') }]
+  await store(client, [{ ...recordOf('events', { n: 1 }), headers }])
+  const columns = (first: string) => `n INT, b MAP<STRING, BYTES> METADATA FROM 'headers' ${first},
+    s MAP<STRING, STRING> METADATA FROM 'headers'`
+  await printed(
+    client,
+    `CREATE TABLE events (${columns('')}) ${BOUNDED}; CREATE TABLE out (${columns('VIRTUAL')});
+    INSERT INTO out SELECT n, map_concat(s, MAP {'both': (encode(s['h']) = b['h'])::VARCHAR}) FROM events`,
+  )
+  expect(await recordsIn(client, 'out')).toMatchObject([
+    { headers: [...headers, { key: 'both', value: Buffer.from('true') }] },
+  ])
+})
+
 it('unreadable records go to their topic with the reason, and the others go on', async () => {
   const client = await clusterWith({ events: 1 })
   const bad: [unknown, RegExp][] = [
@@ -97,6 +124,7 @@ it("expressions have Flink's meaning", async () => {
     "CONCAT('a', CAST(NULL AS STRING))": null,
     "CONCAT('a', CONCAT('b'), 'c')": 'abc',
     'TO_TIMESTAMP_LTZ(1500, 3)': '1970-01-01 00:00:01.5',
+    'TO_TIMESTAMP_LTZ(1500000000, 9)': '1970-01-01 00:00:01.5',
     'TO_TIMESTAMP(FROM_UNIXTIME(60))': '1970-01-01 00:01:00',
     "TO_TIMESTAMP('02.01.2026', 'dd.MM.yyyy')": '2026-01-02 00:00:00',
     [`DATE_FORMAT(${time}, 'yyyy-MM-dd''T''HH:mm:ss.SSS %')`]: '2026-01-02T03:04:05.678 %',
