@@ -16,7 +16,8 @@ function removeAll(): void {
 }
 
 /** Throws the errors of the file system. */
-export function privateFolder(prefix: string, parent = tmpdir()): PrivateFolder {
+export function privateFolder(prefix: string): PrivateFolder {
+  const parent = tmpdir()
   mkdirSync(parent, { recursive: true })
   const path = mkdtempSync(join(parent, prefix))
   const remove = () => {

@@ -1,7 +1,8 @@
+import type { Json } from '../../../base/json/json.ts'
 import type { KafkaClient } from '../../../client/kafka-client.ts'
 import { statementsOf } from '../engine/tokens.ts'
 import { typedSql } from '../engine/typed-sql.ts'
-import { type PlainJson, plainValue } from '../engine/values.ts'
+import { plainValue } from '../engine/values.ts'
 import { type ResultSink, type RunOptions, Session, type SessionOptions } from './session.ts'
 
 export type AskOptions = SessionOptions & Omit<RunOptions, 'parquetFile'>
@@ -16,7 +17,7 @@ export async function ask(
   client: KafkaClient,
   sql: string,
   options: AskOptions,
-  sink: ResultSink<PlainJson>,
+  sink: ResultSink<Json>,
 ): Promise<void> {
   const script = typedSql(sql)
   const statements = statementsOf(script)

@@ -1,11 +1,11 @@
 import { BrokerError } from '../../../client/broker-error.ts'
 import { describeConfigs, ResourceType } from '../../../client/configs.ts'
 import type { KafkaClient } from '../../../client/kafka-client.ts'
-import { listOffsets, OffsetTime } from '../../../client/offsets.ts'
+import { listOffsets, type OffsetQuestion, OffsetTime } from '../../../client/offsets.ts'
 import type { Narrowing } from './bounds.ts'
 import { type Range, scan } from './topic-scan.ts'
 
-type Question = Range & { readonly time: number }
+type Question = Range & OffsetQuestion
 
 /** How far a broker's clock may go back, or be behind that of the leader before it. */
 const CLOCK_SKEW_MS = 60_000

@@ -45,7 +45,6 @@ export function summaryOf({ sources, statements, settings }: Plan): CheckedScrip
       ),
     ],
     prints: statements.some(({ sink }) => sink.topic === undefined),
-    isBounded: streams.every(({ end }) => end !== undefined),
     name: settings.name,
   }
 }

@@ -11,8 +11,6 @@ export interface CheckedScript {
   readonly groups: readonly string[]
   /** Whether it has a bare SELECT, whose rows go to `onRows`. */
   readonly prints: boolean
-  /** Whether it ends by itself, since all its streams have `scan.bounded.mode`. */
-  readonly isBounded: boolean
   /** The setting `pipeline.name`. */
   readonly name: string | undefined
 }
@@ -22,8 +20,6 @@ export interface QueryLimits {
   readonly memoryBytes?: number | undefined
   /** The most that may spill. Beyond it, the query fails. Default: 10 GiB. */
   readonly spillBytes?: number | undefined
-  /** Default: the temporary directory. */
-  readonly spillDirectory?: string | undefined
   /** A statement of DuckDB that takes longer fails the query. Default: no limit. */
   readonly statementMs?: number | undefined
 }
@@ -41,9 +37,7 @@ export interface RunOptions extends CheckOptions {
   readonly limits?: QueryLimits | undefined
   /** Ends the run, which then resolves. */
   readonly signal?: AbortSignal | undefined
-  /** Where the Schema Registry keeps its schemas. Default: `_schemas`. */
-  readonly schemasTopic?: string | undefined
-  /** Replaces `schemasTopic`. */
+  /** Default: those in the topic `_schemas`. */
   readonly schemas?: SchemaFinder | undefined
   /** Called after each commit, and when the lag or the problem changes. */
   readonly onStatus?: ((status: QueryStatus) => void) | undefined
@@ -72,8 +66,6 @@ export interface QueryStatus extends Readonly<Counts> {
   readonly stateRows: number
   /** What DuckDB holds in memory and on disk. */
   readonly stateBytes: number
-  /** The part on disk. */
-  readonly spilledBytes: number
   /** The place of the last unreadable record of this run, and why. It may quote the record. */
   readonly lastUnreadable: string | undefined
   /** A temporary error, while the query retries. */

@@ -85,7 +85,6 @@ export class Execution {
       lag: this.#feeds.reduce((sum, { lag = 0 }) => sum + lag, 0),
       stateRows: [...windows, ...tables].reduce((sum, { rowCount }) => sum + rowCount, 0),
       stateBytes: memoryBytes + spilledBytes,
-      spilledBytes,
       lastUnreadable: this.#results.lastUnreadable,
       problem: this.#fetcher.problem?.message,
       ...this.#committed,

@@ -102,16 +102,12 @@ class Run {
 
   async #attempt(): Promise<QueryStatus> {
     const client = this.#client
-    const { limits, isSandboxed = false, schemas, schemasTopic, name } = this.#options
+    const { limits, isSandboxed = false, schemas, name } = this.#options
     const workspace = await Workspace.open(limits, client.world.clock)
     let execution: Execution | undefined
     try {
       const plan = await planScript(workspace, this.#script, isSandboxed)
-      const flow = await createDataflow(
-        workspace,
-        plan,
-        schemas ?? schemasInCluster(client, schemasTopic),
-      )
+      const flow = await createDataflow(workspace, plan, schemas ?? schemasInCluster(client))
       if (this.#writer === undefined && summaryOf(plan).writes.length > 0) {
         await prepareTopics(client, plan)
         this.#writer = await Writer.takeOver(client, name)

@@ -16,8 +16,9 @@ export interface ResultColumn {
   readonly type: DuckDBType
 }
 
+type Limits = QueryLimits & { readonly memoryBytes: number; readonly spillBytes: number }
+
 const MIB = 1024 * 1024
-export const DEFAULT_LIMITS = { memoryBytes: 256 * MIB, spillBytes: 10 * 1024 * MIB }
 const MAX_BATCH_BYTES = 8 * MIB
 /** A batch is there several times while it is parsed, and cannot spill. */
 const BATCHES_PER_MEMORY = 32
@@ -29,30 +30,29 @@ export class Workspace {
   readonly database: Database
   /** The size of the records that are processed together. */
   readonly batchBytes: number
-  readonly #limits: QueryLimits
+  readonly #limits: Limits
   readonly #clock: Pick<Clock, 'after'> | undefined
   readonly #prepared = new Map<string, DuckDBPreparedStatement>()
   readonly #chunks = new Map<string, DuckDBDataChunk>()
 
-  private constructor(database: Database, limits: QueryLimits, clock?: Pick<Clock, 'after'>) {
+  private constructor(database: Database, limits: Limits, clock?: Pick<Clock, 'after'>) {
     this.database = database
     this.#limits = limits
     this.#clock = clock
-    const { memoryBytes = DEFAULT_LIMITS.memoryBytes } = limits
-    this.batchBytes = Math.min(MAX_BATCH_BYTES, Math.ceil(memoryBytes / BATCHES_PER_MEMORY))
+    this.batchBytes = Math.min(MAX_BATCH_BYTES, Math.ceil(limits.memoryBytes / BATCHES_PER_MEMORY))
   }
 
   static async open(limits: QueryLimits = {}, clock?: Pick<Clock, 'after'>): Promise<Workspace> {
+    const { memoryBytes = 256 * MIB, spillBytes = 10 * 1024 * MIB, statementMs } = limits
     const database = await Database.open({
-      memoryBytes: limits.memoryBytes ?? DEFAULT_LIMITS.memoryBytes,
-      spillBytes: limits.spillBytes ?? DEFAULT_LIMITS.spillBytes,
-      spillDirectory: limits.spillDirectory,
+      memoryBytes,
+      spillBytes,
       // Rows keep their order, and sums of floating-point numbers are the same in each run.
       threads: 1,
       isSandboxed: true,
       settings: FLINK_SETTINGS,
     })
-    return new Workspace(database, limits, clock)
+    return new Workspace(database, { memoryBytes, spillBytes, statementMs }, clock)
   }
 
   /** Resolves to the number of rows that the last of the statements has changed. */
@@ -167,8 +167,7 @@ export class Workspace {
 
   #explained(cause: unknown): unknown {
     const { kind = '', reason = '' } = duckDbFailure(cause) ?? {}
-    const { memoryBytes = DEFAULT_LIMITS.memoryBytes, spillBytes = DEFAULT_LIMITS.spillBytes } =
-      this.#limits
+    const { memoryBytes, spillBytes } = this.#limits
     if (/^interrupt/i.test(kind)) {
       const limit = `${this.#limits.statementMs} ms, the limit`
       return new QueryError(`one step of the query took longer than ${limit}`, { cause })

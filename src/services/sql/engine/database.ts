@@ -8,9 +8,7 @@ export interface DatabaseOptions {
   readonly memoryBytes?: number | undefined
   /** Default: 1. */
   readonly threads?: number | undefined
-  /** Where the private folder for spilled data is made. Default: the temporary directory. */
-  readonly spillDirectory?: string | undefined
-  /** Default: 90 % of the free space there. */
+  /** Default: 90 % of the free space in the temporary directory. */
   readonly spillBytes?: number | undefined
   /**
    * For SQL from the network: no network, no changes of settings, and no files outside the private
@@ -40,9 +38,8 @@ const SANDBOX = { http_proxy: '', enable_external_access: 'false', lock_configur
  */
 export class Database {
   readonly duckdb: DuckDb
-  /** For more connections, which have the same settings. */
-  readonly instance: DuckDBInstance
   readonly connection: DuckDBConnection
+  readonly #instance: DuckDBInstance
   readonly #spill: PrivateFolder | undefined
 
   private constructor(
@@ -51,7 +48,7 @@ export class Database {
     spill: PrivateFolder | undefined,
   ) {
     this.duckdb = loadDuckDb()
-    this.instance = instance
+    this.#instance = instance
     this.connection = connection
     this.#spill = spill
   }
@@ -60,7 +57,7 @@ export class Database {
   static async open(options: DatabaseOptions = {}): Promise<Database> {
     const { DuckDBInstance } = loadDuckDb()
     const { memoryBytes = DEFAULT_MEMORY_BYTES, threads = 1, spillBytes } = options
-    const spill = spillFolder(options.spillDirectory)
+    const spill = spillFolder()
     let database: Database | undefined
     try {
       const instance = await DuckDBInstance.create(':memory:', {
@@ -108,17 +105,16 @@ export class Database {
   /** No statement may be running: `connection.interrupt()` ends one. Idempotent. */
   close(): void {
     this.connection.closeSync()
-    this.instance.closeSync()
+    this.#instance.closeSync()
     this.#spill?.remove()
   }
 }
 
-function spillFolder(parent: string | undefined): PrivateFolder | undefined {
+function spillFolder(): PrivateFolder | undefined {
   try {
-    return privateFolder('ottla-sql-', parent)
-  } catch (error) {
+    return privateFolder('ottla-sql-')
+  } catch {
     // A container may have no place to write. What fits in memory works without one.
-    if (parent === undefined) return undefined
-    throw error
+    return undefined
   }
 }

@@ -5,7 +5,7 @@ import { findPeerPackages } from '../../../base/packages.ts'
 export type DuckDb = typeof import('@duckdb/node-api')
 
 /** That of `peerDependencies`. */
-export const DUCKDB_VERSION = '2.0.0-r.1'
+const DUCKDB_VERSION = '2.0.0-r.1'
 export const INSTALL_LINE = `npm install @duckdb/node-api@${DUCKDB_VERSION}`
 /** The syntax tree and the errors of DuckDB change between its minor versions. */
 const FITTING = /^2\.0\./

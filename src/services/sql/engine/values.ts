@@ -7,17 +7,9 @@ import {
   JsonNumber,
   parseExactJson,
 } from '../../../base/json/exact-json.ts'
+import type { Json } from '../../../base/json/json.ts'
 import { shortestFloat } from '../../schemas/formats/proto-literals.ts'
 import { loadDuckDb } from './duckdb.ts'
-
-/** What `JSON.stringify` and `JSON.parse` leave as it is. */
-export type PlainJson =
-  | null
-  | boolean
-  | number
-  | string
-  | PlainJson[]
-  | { [name: string]: PlainJson }
 
 /**
  * Converts a value of a result without loss. Numbers keep their digits, which `exactText` writes.
@@ -68,7 +60,7 @@ export function exactValue(value: DuckDBValue, type: DuckDBType | undefined): Ex
 }
 
 /** A number that JavaScript would round becomes a string. */
-export function plainValue(json: ExactJson): PlainJson {
+export function plainValue(json: ExactJson): Json {
   if (json instanceof JsonNumber) return isExactAsDouble(json.text) ? Number(json.text) : json.text
   if (isList(json)) return json.map(plainValue)
   if (!isExactObject(json)) return json

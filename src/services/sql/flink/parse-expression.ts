@@ -103,7 +103,7 @@ export abstract class ExpressionParser extends TokenReader {
       at,
     })
     if (this.takes(':', ':'))
-      return { kind: 'cast', value: left, ...this.#type(true), at, isTry: false }
+      return { kind: 'cast', value: left, type: this.#type(true), at, isTry: false }
     if (this.takes('.')) return { kind: 'field', row: left, name: this.name('a field').name, at }
     if (this.takes('[')) return this.#closed(made('[]', this.expression()), ']')
     const postfix = level < IS ? this.oneOf(POSTFIX) : undefined
@@ -156,10 +156,13 @@ export abstract class ExpressionParser extends TokenReader {
     const cast = this.oneOf(['cast (', 'try_cast ('])
     if (cast) {
       const value = this.#closed(this.expression(), 'as')
-      return this.#closed({ kind: 'cast', value, ...this.#type(), isTry: cast[0] === 'T', at }, ')')
+      return this.#closed(
+        { kind: 'cast', value, type: this.#type(), isTry: cast[0] === 'T', at },
+        ')',
+      )
     }
     if (isOneOf(token, 'date', 'time', 'timestamp') && this.peek(1)?.kind === 'string') {
-      return { kind: 'cast', ...this.#type(), value: this.#primary(), isTry: false, at }
+      return { kind: 'cast', type: this.#type(), value: this.#primary(), isTry: false, at }
     }
     const path: Name[] = [this.name('an expression')]
     if (this.takes('(')) return { ...this.#call(path[0]!.name.toLowerCase()), at }
@@ -178,12 +181,12 @@ export abstract class ExpressionParser extends TokenReader {
   }
 
   /** After `::`, a DECIMAL without digits is DuckDB's, and in CAST it is Flink's. */
-  #type(isShort = false): { type: ColumnType } {
+  #type(isShort = false): ColumnType {
     const isBare =
       isShort && isOneOf(this.peek(), 'decimal', 'numeric') && !isOneOf(this.peek(1), '(')
     const type = isBare ? typeNamed('DECIMAL(18, 3)') : DUCKDB_TYPES.get(this.peek()?.text ?? '')
     if (type !== undefined) this.index++
-    return { type: type ?? readType(this) }
+    return type ?? readType(this)
   }
 
   #case(at: number): Expression {

@@ -10,8 +10,6 @@ import { jsonSchemaValues } from './json-schema-values.ts'
 import { protobufValues } from './protobuf-values.ts'
 import type { FoundSchema, SchemaFinder } from './schema-finder.ts'
 
-export type { Unreadable }
-
 export const NO_SCHEMA = 'no schema has the id'
 
 /**

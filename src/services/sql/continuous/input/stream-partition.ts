@@ -32,8 +32,7 @@ export class StreamPartition {
   readonly #clock: StreamClock
   readonly #start: PartitionCheckpoint
   #marks: Mark[] = []
-  /** Up to each of these offsets, times after the other number were too far in the future. */
-  #refused: (readonly [offset: number, latestMs: number])[]
+  #refused: PartitionCheckpoint['refused'][number][]
 
   /** Its feed has what must be read again, until `endReplay`. */
   constructor(clock: StreamClock, partition: number, start: PartitionCheckpoint) {

@@ -63,10 +63,7 @@ export class Results {
   }
 
   /** `batches` are those of this step, by stream. A record that is in none is fetched again. */
-  async late(
-    places: readonly RecordPlace[],
-    batches: readonly (Batch | undefined)[],
-  ): Promise<void> {
+  async late(places: readonly RecordPlace[], batches: readonly Batch[]): Promise<void> {
     const target = this.#flow.plan.settings.lateTopic
     for (const [slot, own] of groupBy(places, ([each]) => each)) {
       const offsets = new Set(own.map(([, offset]) => offset))

@@ -7,7 +7,7 @@ import { readType } from '../script/column-type.ts'
 import { TokenReader } from '../script/token-reader.ts'
 import { functionEdits } from './flink-functions.ts'
 import { endlessState } from './refusals.ts'
-import { OWN_PREFIX } from './topic-table.ts'
+import { OWN_PREFIX, refuseReservedName } from './topic-table.ts'
 import { isWindowFunction, readWindowCall, type WindowCall } from './window-call.ts'
 import { WINDOW_COLUMNS } from './window-spec.ts'
 
@@ -40,9 +40,7 @@ export class Dialect {
     for (const [index, token] of tokens.entries()) {
       skippedEnd = Math.max(skippedEnd, replaced.get(token.start) ?? 0)
       if (token.start < skippedEnd) continue
-      if (token.text.toLowerCase().startsWith(OWN_PREFIX)) {
-        throw sql.errorAt(token.start, `names that begin with ${OWN_PREFIX} are reserved`)
-      }
+      refuseReservedName(sql, { name: token.text, at: token.start })
       if (token.kind !== 'word' || isOneOf(tokens[index - 1], '.')) continue
       const found = this.#editsAt(new TokenReader(sql, tokens, index), token)
       for (const { start, end } of found) replaced.set(start, end)

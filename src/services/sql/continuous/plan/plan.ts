@@ -18,7 +18,7 @@ import {
 import { endlessState } from './refusals.ts'
 import { isBound, RECORD } from './relation.ts'
 import { type Settings, settingsOf } from './settings.ts'
-import { OWN_PREFIX, type TopicTable, topicTable } from './topic-table.ts'
+import { OWN_PREFIX, refuseReservedName, type TopicTable, topicTable } from './topic-table.ts'
 
 export interface Plan {
   readonly sql: SqlText
@@ -71,10 +71,7 @@ export async function planScript(
   if (script.statements.length === 0) {
     throw sql.errorAt(sql.text.trimEnd().length, 'the script has no INSERT and no SELECT')
   }
-  for (const { name, at } of [...tables, ...script.views]) {
-    if (!foldName(name).startsWith(OWN_PREFIX)) continue
-    throw sql.errorAt(at, `names that begin with ${OWN_PREFIX} are reserved`)
-  }
+  for (const declared of [...tables, ...script.views]) refuseReservedName(sql, declared)
   await workspace.run(CREATE_MACROS)
   aggregates ??= new Set((await workspace.database.rows(AGGREGATES)).map(([name]) => String(name)))
   const binder = new Binder(workspace, script, isSandboxed)

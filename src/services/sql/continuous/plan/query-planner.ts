@@ -16,6 +16,7 @@ import {
   equalitiesOf,
   isBound,
   isSameRole,
+  itemNamed,
   type PlannedColumn,
   RECORD,
   type Relation,
@@ -107,8 +108,9 @@ export class QueryPlanner {
   /** `outer` is the FROM around a subquery in an expression. */
   #query(node: SyntaxNode, around: Context, outer?: Scope): Relation {
     let context = around
-    for (const { key, value } of childrenOf(childOf(node, 'cte_map'), 'map').map(entryOf)) {
+    for (const entry of childrenOf(childOf(node, 'cte_map'), 'map')) {
       const { sql, visible } = context
+      const [key, value] = [String(entry['key']), childOf(entry, 'value')]
       const query = childOf(value, 'query_node') ?? {}
       const named = { node: query, sql, visible, columns: textsOf(value, 'aliases') }
       context = { ...context, visible: new Map([...visible, [foldName(key), named]]) }
@@ -152,7 +154,7 @@ export class QueryPlanner {
       const path = node['class'] === 'FUNCTION' ? childOf(node, 'qualified_name') : undefined
       const names = [...textsOf(node, 'column_names'), ...textsOf(path, 'path').slice(0, -1)]
       for (const name of names) this.mentioned?.add(foldName(name))
-      const isRow = names.length === 1 && scope.items.some(({ alias }) => isSame(alias, names[0]))
+      const isRow = names.length === 1 && itemNamed(scope, names[0] ?? '') !== undefined
       if (isRow || /^(STAR|POSITIONAL_REFERENCE)$/.test(String(node['class']))) {
         this.mentioned = undefined
       }
@@ -408,12 +410,4 @@ function markOf(node: SyntaxNode | undefined): string {
 
 function tableReference(name: string): SyntaxNode {
   return { type: 'BASE_TABLE', table_name: name, qualified_name: { path: [name] } }
-}
-
-function entryOf(entry: SyntaxNode) {
-  return { key: String(entry['key']), value: childOf(entry, 'value') }
-}
-
-function isSame(name: string, other = ''): boolean {
-  return foldName(name) === foldName(other)
 }

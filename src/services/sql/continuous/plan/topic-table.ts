@@ -1,7 +1,7 @@
 import { didYouMean } from '../../../../base/nearest.ts'
 import type { SqlText } from '../../engine/sql-text.ts'
 import type { ColumnType } from '../script/column-type.ts'
-import type { MetadataColumn, PhysicalColumn, Table } from '../script/script.ts'
+import type { MetadataColumn, Name, PhysicalColumn, Table } from '../script/script.ts'
 import { isTopicName, Options, type Settings } from './settings.ts'
 
 /** A declared table, with what its options mean. */
@@ -36,6 +36,11 @@ export type Bound =
 
 /** Begins the names of the tables and columns that a running query makes for itself. */
 export const OWN_PREFIX = '__ottla'
+
+export function refuseReservedName(sql: SqlText, { name, at }: Name): void {
+  if (!name.toLowerCase().startsWith(OWN_PREFIX)) return
+  throw sql.errorAt(at, `names that begin with ${OWN_PREFIX} are reserved`)
+}
 
 const FORMATS = ['json', 'raw', 'avro-confluent', 'protobuf'] as const
 const MODES = ['latest-offset', 'group-offsets', 'timestamp', 'specific-offsets'] as const
@@ -72,9 +77,7 @@ export function topicTable(sql: SqlText, table: Table, settings: Settings): Topi
     throw sql.errorAt(table.at, 'a table of upsert-kafka needs a PRIMARY KEY')
   }
   for (const column of table.columns) {
-    if (column.name.toLowerCase().startsWith(OWN_PREFIX)) {
-      throw sql.errorAt(column.at, `names that begin with ${OWN_PREFIX} are reserved`)
-    }
+    refuseReservedName(sql, column)
     if (column.kind === 'metadata') checkMetadata(sql, column)
   }
   const physical = table.columns.filter((column) => column.kind === 'physical')

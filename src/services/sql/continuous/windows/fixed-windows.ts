@@ -2,7 +2,6 @@ import { quoteName } from '../../engine/quoting.ts'
 import { millisSql } from '../input/json-fields.ts'
 import type { WindowPlan } from '../plan/plan.ts'
 import { RECORD } from '../plan/relation.ts'
-import { OWN_PREFIX } from '../plan/topic-table.ts'
 import {
   type FixedSpec,
   firstOpenStart,
@@ -12,19 +11,17 @@ import {
 } from '../plan/window-spec.ts'
 import type { Progress } from '../state/checkpoint.ts'
 import {
+  CLOSED_TO,
   ID,
   OFFSET,
   type RecordPlace,
   SLOT,
+  START,
   TIME,
   WATERMARK,
   WindowRows,
   type WindowSetting,
 } from './window-rows.ts'
-
-/** The watermark that decides which windows a row is too late for. */
-const CLOSED_TO = `${OWN_PREFIX}_closed_to`
-const START = `${OWN_PREFIX}_start`
 
 /** The open windows of TUMBLE or HOP. A row is kept once, for all its windows. */
 export class FixedWindows extends WindowRows {

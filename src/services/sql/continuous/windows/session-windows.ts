@@ -5,24 +5,24 @@ import { type SessionSpec, windowColumnsSql } from '../plan/window-spec.ts'
 import type { Progress } from '../state/checkpoint.ts'
 import { LATE, Sessions } from './sessions.ts'
 import {
+  CLOSED_TO,
   ID,
   OFFSET,
   type RecordPlace,
   SLOT,
+  START,
   TIME,
   WATERMARK,
   WindowRows,
   type WindowSetting,
 } from './window-rows.ts'
 
-/** With `TURN`, the place of a row in the order in which rows get their sessions. */
-const CLOSED_TO = `${OWN_PREFIX}_closed_to`
+/** With `CLOSED_TO`, the place of a row in the order in which rows get their sessions. */
 const TURN = `${OWN_PREFIX}_turn`
 /** NULL while the row waits for its turn. */
 const SESSION = `${OWN_PREFIX}_session`
 /** Whether the record has been counted as late, for other windows. */
 const IS_COUNTED = `${OWN_PREFIX}_is_counted`
-const START = `${OWN_PREFIX}_start`
 const END = `${OWN_PREFIX}_end`
 
 /** Their bounds are in the memory of JavaScript, and do not spill. */

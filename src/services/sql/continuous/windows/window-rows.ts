@@ -1,4 +1,5 @@
 import { foldName, quoteName } from '../../engine/quoting.ts'
+import { typeText } from '../../engine/values.ts'
 import { millisSql } from '../input/json-fields.ts'
 import type { TextTable } from '../output/text-table.ts'
 import type { WindowPlan } from '../plan/plan.ts'
@@ -15,6 +16,9 @@ export const SLOT = `${OWN_PREFIX}_slot`
 export const OFFSET = `${OWN_PREFIX}_offset`
 /** That of the row's partition before its record. */
 export const WATERMARK = `${OWN_PREFIX}_watermark`
+/** The watermark that decides which windows a row is too late for. */
+export const CLOSED_TO = `${OWN_PREFIX}_closed_to`
+export const START = `${OWN_PREFIX}_start`
 
 /** A record, by its slot and offset. */
 export type RecordPlace = readonly [slot: number, offset: number]
@@ -60,7 +64,7 @@ export abstract class WindowRows {
   async create(start: Progress): Promise<void> {
     const columns = (await this.workspace.columnsOf(`FROM (${this.plan.inputSql})`))
       .filter(({ name }) => name !== RECORD)
-      .map(({ name, type }) => ({ name, type: type.alias ?? String(type) }))
+      .map(({ name, type }) => ({ name, type: typeText(type) }))
     this.#kept = columns.filter(({ name }) => this.#mentioned?.has(foldName(name)) ?? true)
     this.visible = columns
       .map((column) => `${this.#kept.includes(column) ? '' : 'NULL AS '}${quoteName(column.name)}`)

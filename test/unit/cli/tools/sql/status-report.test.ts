@@ -12,7 +12,6 @@ const READY: QueryStatus = {
   lag: 0,
   stateRows: 0,
   stateBytes: 0,
-  spilledBytes: 0,
   watermarkMs: undefined,
   heldBy: undefined,
   lastUnreadable: undefined,

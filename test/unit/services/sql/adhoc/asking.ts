@@ -1,15 +1,16 @@
 import { afterAll, beforeAll } from 'vitest'
+import type { Json } from '../../../../../src/base/json/json.ts'
 import type { KafkaClient } from '../../../../../src/client/kafka-client.ts'
 import { type EmbeddedBroker, startBroker } from '../../../../../src/embed/index.ts'
 import { Session, type SessionOptions } from '../../../../../src/services/sql/adhoc/session.ts'
 import { statementsOf } from '../../../../../src/services/sql/engine/tokens.ts'
 import { typedSql } from '../../../../../src/services/sql/engine/typed-sql.ts'
-import { type PlainJson, plainValue } from '../../../../../src/services/sql/engine/values.ts'
+import { plainValue } from '../../../../../src/services/sql/engine/values.ts'
 import { clusterClient } from '../../../../cluster-client.ts'
 
 export interface Answer {
   readonly types: Record<string, string>
-  readonly rows: PlainJson[][]
+  readonly rows: Json[][]
   readonly notices: string[]
   /** How many offsets were read. */
   readonly read: number
@@ -36,7 +37,7 @@ export class Asking {
 
   /** Resolves to the answer to the last statement. */
   async ask(sql: string, signal?: AbortSignal): Promise<Answer> {
-    let answer = { types: {}, rows: [] as PlainJson[][], notices: [] as string[], read: 0 }
+    let answer = { types: {}, rows: [] as Json[][], notices: [] as string[], read: 0 }
     for (const statement of statementsOf(typedSql(sql))) {
       answer = { types: {}, rows: [], notices: [], read: 0 }
       await this.session.run(
@@ -59,7 +60,7 @@ export class Asking {
     return answer
   }
 
-  async rows(sql: string): Promise<PlainJson[][]> {
+  async rows(sql: string): Promise<Json[][]> {
     return (await this.ask(sql)).rows
   }
 }

@@ -1,6 +1,6 @@
-import { existsSync, mkdtempSync, readdirSync, rmSync } from 'node:fs'
+import { existsSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { basename, join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest'
 import { Reader } from '../../../../../src/client/reader.ts'
 import { TransactionalProducer } from '../../../../../src/client/transactional-producer.ts'
@@ -148,9 +148,8 @@ describe('on this machine', () => {
 })
 
 describe('from the network', () => {
-  const spillDirectory = join(folder, 'spill')
   const mayRead = (topic: string) => !['secret', '_schemas'].includes(topic)
-  const sql = new Asking({ isSandboxed: true, mayRead, spillDirectory, memoryBytes: 32e6 })
+  const sql = new Asking({ isSandboxed: true, mayRead, memoryBytes: 32e6 })
   beforeAll(async () => {
     for (const topic of ['orders', 'secret']) await sql.broker.produce(topic, ORDERS)
     await sql.broker.produce('typed', [{ value: 1 }], { valueSchema: { schema: '"int"' } })
@@ -167,7 +166,8 @@ describe('from the network', () => {
   })
 
   it('touches no file, not even in its own folder', async () => {
-    const own = join(spillDirectory, readdirSync(spillDirectory)[0]!)
+    const own = String(await sql.rows(`select current_setting('temp_directory')`))
+    expect(existsSync(own)).toBe(true)
     for (const statement of [
       `copy orders to '${own}/a.csv'`,
       `explain analyze copy orders to '${own}/a.csv'`,
@@ -175,7 +175,7 @@ describe('from the network', () => {
       `from "READ_TEXT"('${own}/*')`,
       `from query('from glob(''${own}/*'')')`,
       `from '${folder}/orders.csv'`,
-      `from '${own}/../../orders.csv'`,
+      `from '${own}/../${basename(folder)}/orders.csv'`,
       `set memory_limit = '1TB'`,
     ]) {
       await expect(sql.ask(statement), statement).rejects.toThrow(

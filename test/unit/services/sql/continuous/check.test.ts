@@ -29,7 +29,6 @@ it('names the topics and groups of a script', async () => {
     writes: ['a.b', 'late'],
     groups: ['readers'],
     prints: true,
-    isBounded: false,
     name: undefined,
   })
 })
