@@ -57,7 +57,7 @@ export function queryDataFor(user: EndUser, description: JobDescription): QueryD
   return { ...query, lastUnreadable: null, lastError: lastError && { ...lastError, message } }
 }
 
-/** For the queries of one node, so that a sum over all nodes has each once. */
+/** Takes the queries of this node only, so that a sum over all nodes counts each once. */
 export function metricsOf(queries: readonly QueryData[]): Metric[] {
   const metric = (name: string, help: string, of: (query: QueryData) => number | null) => ({
     name: `ottla_query_${name}`,

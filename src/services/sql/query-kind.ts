@@ -39,7 +39,7 @@ export function queryKind(context: ServiceContext, client: KafkaClient): JobKind
   }
 }
 
-/** Neither a later query of the same name nor `ottla sql -f` finds its state. */
+/** The id keeps a later query of the same name, and `ottla sql -f`, from finding this state. */
 function stateNameOf({ name, id }: Job): string {
   return `${name}-${id}`
 }

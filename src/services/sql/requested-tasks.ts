@@ -22,7 +22,7 @@ const DEFAULT_ROWS = 10_000
 const TIMEOUT_KEY = 'ottla.sql.adhoc.timeout.ms'
 const JSON_LINES = 'application/x-ndjson'
 const PROGRESS_MS = 250
-/** Both together are shorter than `ottla query` waits. */
+/** A check and its wait for a slot together take less time than `ottla query` waits. */
 const CHECK_MS = 25_000
 const QUEUE_MS = 30_000
 const MAX_CHECKS = 4
@@ -77,7 +77,7 @@ export class RequestedTasks {
     return response(200, JSON_LINES, lines())
   }
 
-  /** Checks the script of a continuous query. Waits for its turn, since scripts create several. */
+  /** Checks the script of a query. It waits for a slot, since users create several at once. */
   async check(asker: Asker, sql: string): Promise<Resources> {
     const { clock } = asker.client.world
     const endMs = clock.monotonicMs() + QUEUE_MS

@@ -42,7 +42,7 @@ export async function sqlIn(request: HttpRequest): Promise<JsonObject & { readon
   return { ...json, sql: json['sql'] }
 }
 
-/** Those who have logged in have one share, wherever they connect from. */
+/** The name that limits are counted for: the user, or the address of an anonymous client. */
 export function askerOf(user: EndUser, request: HttpRequest): string {
   const { principal } = user
   return principal.name === ANONYMOUS.name ? clientName(user, request) : printPrincipal(principal)

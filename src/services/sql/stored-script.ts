@@ -5,8 +5,8 @@ import { tokensOf } from './engine/tokens.ts'
 const MAX_SCRIPT_BYTES = 256 * 1024
 
 /**
- * A file is the same script, however its lines end. Only blanks in quotes count there, and each
- * token keeps its line and column. Throws `HttpError`.
+ * Normalizes line ends and trailing blanks outside quotes, so that a file is the same script
+ * however it was saved. Each token keeps its line and column. Throws `HttpError`.
  */
 export function storedScript(text: string): string {
   if (Buffer.byteLength(text) > MAX_SCRIPT_BYTES) {

@@ -46,7 +46,9 @@ export interface Assignment<Name extends keyof Tasks> {
 const MEMORY_KEY = 'ottla.sql.memory.bytes'
 /** What the process takes before it has any data. */
 const OWN_BYTES = 192 * 1024 * 1024
-/** Of the rest. DuckDB does not count all that it takes, and records on their way need room too. */
+/**
+ * DuckDB's share of the remaining memory. It uses more than it counts, and records need room too.
+ */
 const DUCKDB_SHARE = 0.5
 
 /** Starts a process with DuckDB, within the limits of the configuration. */

@@ -16,11 +16,11 @@ type Doing<Name extends keyof Tasks> = (
   context: WorkerContext<TypesOf<Name>>,
 ) => Promise<Tasks[Name]['result']>
 
-/** More would take the cores from the broker. */
+/** More threads would take the cores from the broker. */
 const THREADS = 1
 const MAX_NOTICES = 100
 const MAX_TEXT_CHARACTERS = 500
-/** A query is stuck then, while its process still answers. */
+/** A statement that takes longer is stuck, even if its process still answers. */
 const MAX_STATEMENT_MS = 10 * 60_000
 const HOW_TO_RESET = 'To reset a query in the cluster, delete it and create it again'
 

@@ -1,4 +1,4 @@
-/** Contains all records of a partition that a condition may accept. All ends belong to it. */
+/** Encloses all records of a partition that a condition may accept. Both ends are inclusive. */
 export interface Bounds {
   readonly fromOffset: number
   readonly toOffset: number
@@ -6,7 +6,9 @@ export interface Bounds {
   readonly toMs: number
 }
 
-/** Undefined for a partition in which it accepts none. */
+/**
+ * Returns the bounds for a partition, or undefined if the condition accepts none of its records.
+ */
 export type Narrowing = (partition: number) => Bounds | undefined
 
 export const UNBOUNDED: Bounds = {

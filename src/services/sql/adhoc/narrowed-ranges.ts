@@ -10,7 +10,7 @@ type Question = Range & OffsetQuestion
 /** How far a broker's clock may go back, or be behind that of the leader before it. */
 const CLOCK_SKEW_MS = 60_000
 
-/** Leaves out what has no wanted record. The ranges are of one topic. */
+/** Cuts the ranges, which are of one topic, down to the offsets that may have wanted records. */
 export async function narrowed(
   client: KafkaClient,
   ranges: readonly Range[],
@@ -53,7 +53,7 @@ async function firstsSince(client: KafkaClient, questions: readonly Question[]) 
   const firsts = new Map(
     found.map(({ partition, offset }) => [partition, offset < 0 ? Infinity : offset]),
   )
-  // Kafka searches one segment only, whose records of that time may be the deleted ones.
+  // Kafka searches only one segment, and finds nothing if the matching records there are deleted.
   const doubted = questions.filter(({ offset }, at) => offset > 0 && (found[at]?.offset ?? -1) < 0)
   const newest = await listOffsets(
     client,
@@ -67,8 +67,9 @@ async function firstsSince(client: KafkaClient, questions: readonly Question[]) 
 }
 
 /**
- * By partition, an offset from which on no record is much older than the time. Only times that
- * brokers have set are in order. A topic may have had others before, so the record is looked at.
+ * Finds for each partition an offset after which no record is much older than the time. Only times
+ * that brokers have set are in order. The topic's setting may have changed, so the record at that
+ * offset is checked too.
  */
 async function endsAfter(
   client: KafkaClient,

@@ -22,11 +22,11 @@ export interface Condition {
   readonly isAlone: boolean
 }
 
-/** Each costs a query. */
+/** The most constants that are evaluated, since each takes a query. */
 const MAX_CONSTANTS = 200
 
 const PLAIN_CLASSES = /^(CONSTANT|CAST|TYPE|COMPARISON|BETWEEN|CONJUNCTION|OPERATOR|CASE)$/
-/** Those that give the same result in the statement, or a later time. */
+/** Functions that give the same result when the statement runs, or else a later time. */
 const STABLE_FUNCTIONS =
   /^(to_\w+|make_\w+|epoch\w*|date_?(add|sub|trunc)|time_bucket|str[fp]time|timezone|now|today|ago|get_current_timestamp|trunc|abs|mod|least|greatest|list_value|contains|getvariable)$/
 const CLOCK_WORDS = /^(current_(date|timestamp)|localtimestamp)$/
@@ -125,7 +125,7 @@ class Analysis {
     if (!measure || constant === undefined || !this.#dependsOnlyOn(constant)) return EVERYTHING
     const [[value] = []] = (await this.#rows(constant, AS_NUMBER[measure])) ?? []
     if (typeof value !== 'number' || !(Math.abs(value) < Number.MAX_SAFE_INTEGER)) return EVERYTHING
-    // A rounded time is only never after the timestamp, and the clock moves on.
+    // A truncated time is before the timestamp, and the clock moves on, so neither gives an end.
     const isRounded = measure === 'truncated' || measure === 'date'
     const hasEnd = isUpper && !isRounded && !nodesIn(constant).some(readsClock)
     const [from, to] = [

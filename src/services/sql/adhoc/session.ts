@@ -31,7 +31,7 @@ export interface RunOptions {
   readonly onProgress?: ((progress: ReadProgress) => void) | undefined
   /** For unreadable records, and what else a user would not expect of the result. */
   readonly onNotice?: ((text: string) => void) | undefined
-  /** Gets the rows. The result is then their number. */
+  /** The rows are written to this file, and the result is their number. */
   readonly parquetFile?: string | undefined
 }
 
@@ -45,7 +45,7 @@ export interface Column {
 export interface ResultSink<Value = ExactJson> {
   /** Their names are unique. */
   columns(columns: readonly Column[]): void
-  /** The next are not computed before it resolves. */
+  /** Further rows are not computed before this resolves. */
   rows(rows: Value[][]): void | Promise<void>
 }
 
@@ -109,7 +109,7 @@ export class Session {
     } finally {
       signal?.removeEventListener('abort', interrupt)
       timer?.cancel()
-      // They may also be the cause of an error.
+      // Notices are given after an error too, since they may explain it.
       if (!signal?.aborted) for (const notice of statement.notices) onNotice?.(notice)
       await statement.close()
     }

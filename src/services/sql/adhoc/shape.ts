@@ -6,7 +6,7 @@ import { UNKNOWN } from '../topics/json-schema-values.ts'
 /** What was found at a place in the values, as bits. */
 export const Kind = {
   BOOLEAN: 1,
-  /** Of up to 15 digits, so that a DOUBLE has it too. */
+  /** An integer of up to 15 digits, which a DOUBLE holds exactly. */
   INTEGER: 2,
   BIGINT: 4,
   HUGEINT: 8,
@@ -29,7 +29,7 @@ const SCALAR_KINDS: readonly (readonly [kind: number, type: string])[] = [
   [Kind.STRING, 'VARCHAR'],
   [Kind.JSON, 'JSON'],
 ]
-/** Can be compared with anything, whereas JSON would take a text for JSON. */
+/** The type of a field with only nulls. Unlike JSON, it can be compared with any text. */
 const NULL_TYPE = '"NULL"'
 const INTEGERS = ['INTEGER', 'UINTEGER', 'BIGINT', 'UBIGINT', 'HUGEINT']
 const NUMBERS = [...INTEGERS, 'FLOAT', 'DOUBLE']

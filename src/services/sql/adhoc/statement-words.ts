@@ -62,7 +62,9 @@ export function quotedOffsets(tokens: readonly Token[]): Edit[] {
   })
 }
 
-/** May find more than tables, but leaves out functions, files and subqueries. */
+/**
+ * Finds the names in the places of tables. Some may be no tables, but none is a function or file.
+ */
 export function tablePlaces(sql: string, tokens: readonly Token[]): TablePlace[] {
   const places: TablePlace[] = []
   const outer: Level[] = []
@@ -138,7 +140,7 @@ export function definesQuery(tokens: readonly Token[]): boolean {
   return isOneOf(head[0], 'create') && head.some((token) => isOneOf(token, ...kinds))
 }
 
-/** Folded, and with its keywords. */
+/** Returns the folded names and keywords of a statement. */
 export function namesIn(sql: string, tokens: readonly Token[]): Set<string> {
   return new Set(
     tokens.flatMap(({ kind, text, start, end }) => {
@@ -148,7 +150,7 @@ export function namesIn(sql: string, tokens: readonly Token[]): Set<string> {
   )
 }
 
-/** Those of `namesIn` of which a member or an item is taken. */
+/** Returns the folded names that are followed by `.` or `[`. */
 export function openedNames(sql: string): Set<string> {
   const tokens = tokensOf(sql)
   return namesIn(

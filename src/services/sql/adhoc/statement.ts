@@ -55,7 +55,7 @@ export class Statement {
     const opened = openedNames(this.#sql.text)
     for (const plan of await this.#plans()) {
       const table = await this.#load(plan)
-      // Only the records that were left out can tell the types of its members.
+      // A field had only `{}`, so the types of its members must come from the other records.
       if (table.isNarrowed && table.hasEmptyObjectIn(opened)) {
         await this.#load({ ...plan, narrowing: EVERYTHING })
       }

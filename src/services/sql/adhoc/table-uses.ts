@@ -3,7 +3,7 @@ import { foldName } from '../engine/quoting.ts'
 import { childOf, childrenOf, nodesIn, type SyntaxNode, textsOf } from '../engine/syntax-tree.ts'
 import type { Condition } from './narrowing.ts'
 
-/** Others may read a table whose name is an argument. */
+/** Any other table function may read a table whose name is its argument. */
 const PLAIN_TABLE_FUNCTIONS = /^(unnest|range|generate_series|json_each|json_tree|read_\w+)$/
 const VOLATILE_FUNCTIONS = /random|uuid|nextval/
 
@@ -16,7 +16,7 @@ export function showsAllTables(tree: SyntaxNode): boolean {
   })
 }
 
-/** One for each place where a table of this name is read; undefined where all of it is used. */
+/** Returns the condition for each use of this table, or undefined for a use that needs all rows. */
 export function conditionsOn(tree: SyntaxNode, name: string): (Condition | undefined)[] {
   const nodes = nodesIn(tree)
   const conditions = new Map<SyntaxNode, Condition>()
@@ -52,7 +52,10 @@ export function usesUnnamedColumns(tree: SyntaxNode): boolean {
 /** A query whose result is complete as soon as it has `rows` rows. */
 export interface PlainLimit {
   readonly rows: number
-  /** Has as many rows as the query, but fails for an aggregate, which the tree cannot tell. */
+  /**
+   * The query with the column `offset` added. It has the same number of rows, but fails if the
+   * query has an aggregate, which the tree alone does not show.
+   */
   readonly probe: SyntaxNode
 }
 

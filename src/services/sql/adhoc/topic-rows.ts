@@ -29,7 +29,7 @@ export class Tally {
   }
 }
 
-/** Keys and values are stored behind one of these. Null is nothing. */
+/** A stored key or value begins with one of these letters. Null is stored as an empty text. */
 export const [AS_TEXT, AS_BASE64] = ['t', 'b']
 
 /** Converts the records of a topic to rows for DuckDB, and finds out what they have. */

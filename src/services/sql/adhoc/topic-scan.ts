@@ -15,12 +15,12 @@ export type Range = Required<Assignment>
 
 export interface ScanOptions {
   readonly signal: AbortSignal | undefined
-  /** Both count offsets, of which not each has a record. */
+  /** Both numbers count offsets, and some offsets have no record. */
   readonly onProgress?: (read: number, total: number) => void
   readonly onNotice?: (text: string) => void
 }
 
-/** Of one fetch. It may be many times as large when decompressed. */
+/** The size of one fetch, which may be many times as large when decompressed. */
 const MAX_BYTES = 8 * 1024 * 1024
 const PART_BYTES = 2 * 1024 * 1024
 const TURN_MS = 200

@@ -14,7 +14,7 @@ import { type Range, scan, sizeOf } from './topic-scan.ts'
 
 export interface ReadProgress {
   readonly topic: string
-  /** Both count offsets, of which not each has a record. */
+  /** `read` and `total` count offsets, and some offsets have no record. */
   readonly read: number
   readonly total: number
 }
@@ -90,7 +90,7 @@ export class TopicTable {
     this.isNarrowed = narrowing !== EVERYTHING
     await this.#read(isOnlyDescribed ? this.#newest(wanted) : wanted, narrowing, isEnough)
     if (this.#rows.count === 0 && this.isNarrowed) {
-      // Only for their columns: the statement leaves them out.
+      // Some records are read to learn the columns. The statement's WHERE leaves them out.
       const others = ranges.filter(({ offset, endOffset }) => offset < endOffset)
       await this.#read(others.slice(0, 1), EVERYTHING, async () => true)
     }

@@ -30,7 +30,7 @@ export interface CheckOptions {
 }
 
 export interface RunOptions extends CheckOptions {
-  /** It is not closed. */
+  /** The run does not close it. */
   readonly client: KafkaClient
   /** A run goes on where the last one of this name ended, and fences it. See `isQueryName`. */
   readonly name: string
@@ -45,7 +45,7 @@ export interface RunOptions extends CheckOptions {
   readonly onRows?: ((rows: readonly string[]) => void | Promise<void>) | undefined
 }
 
-/** Of records, in all runs of a name. */
+/** Numbers of records, summed over all runs of a query. */
 export interface Counts {
   read: number
   written: number
@@ -56,7 +56,7 @@ export interface Counts {
 export interface QueryStatus extends Readonly<Counts> {
   /** `restoring` rebuilds the open windows. `finished` is the end of a bounded input. */
   readonly phase: 'restoring' | 'running' | 'finished'
-  /** The smallest of its windowed statements. Undefined before there is one, and at the end. */
+  /** The smallest watermark of its statements. It is undefined before the first, and at the end. */
   readonly watermarkMs: number | undefined
   /** A partition without new records that keeps windows open which the others would close. */
   readonly heldBy: TopicPartition | undefined

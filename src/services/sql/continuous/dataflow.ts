@@ -60,7 +60,7 @@ export async function createDataflow(
       } else await createImmediateViews(workspace, statement)
       await workspace.columnsOf(statement.sink.select(statement.query))
     } catch (error) {
-      // Its position is one in the planned query.
+      // DuckDB's position is in the rewritten query, so the error points at the whole statement.
       throw plan.sql.slice(statement.at, statement.at).explain(error)
     }
   }
@@ -78,7 +78,10 @@ async function createImmediateViews(workspace: Workspace, { windows }: Statement
   }
 }
 
-/** The largest time of which the starts of all windows that wait for this stream are multiples. */
+/**
+ * Returns the size of a pane: the greatest common divisor of the slides and offsets of the fixed
+ * windows over this stream. Every window begins where a pane does.
+ */
 function paneMsOf({ statements }: Plan, table: TopicTable): number {
   const divisor = (left: number, right: number): number =>
     right === 0 ? left : divisor(right, left % right)

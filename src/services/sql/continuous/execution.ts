@@ -35,7 +35,7 @@ export class Execution {
   readonly #flow: Dataflow
   readonly #writer: Writer | undefined
   readonly #options: RunOptions
-  /** Undefined for a script that only prints, or reads no stream. It always begins anew. */
+  /** A script that only prints, or reads no stream, has no state and always begins anew. */
   readonly #state: StateTopic | undefined
   readonly #results: Results
   readonly #processor: Processor

@@ -4,7 +4,7 @@ import type { Batch } from './input/batch.ts'
 import type { Stream } from './input/stream.ts'
 import { valueFailure } from './workspace.ts'
 
-/** Each takes several statements to find. So many mean that the query is wrong, not its input. */
+/** Finding one takes several statements. More than this many mean that the query is wrong. */
 const MAX_FAILING_RECORDS = 1_000
 const LEAST_BATCH_BYTES = 256 * 1024
 const FEW_FAILING_RECORDS = 10

@@ -160,7 +160,9 @@ export class Processor {
     return late
   }
 
-  /** Before windows close: new partitions, and idle ones that have records again, hold them open. */
+  /**
+   * Runs before windows close, since new partitions and idle ones with new records hold them open.
+   */
   async #lookForStragglers(): Promise<void> {
     await this.findPartitions()
     for (const { partitions } of this.#flow.streams) {
@@ -182,7 +184,10 @@ export class Processor {
     await this.#results.rows(sink)
   }
 
-  /** No record is at fault if an aggregate fails, and leaving a window out would hide the fault. */
+  /**
+   * Turns a failing expression into an error of the query. No single record is at fault if an
+   * aggregate fails, and leaving the window out would hide the fault.
+   */
   async #explained({ at }: StatementPlan, work: () => Promise<void>, to?: Progress): Promise<void> {
     try {
       await work()

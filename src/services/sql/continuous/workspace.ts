@@ -20,9 +20,9 @@ type Limits = QueryLimits & { readonly memoryBytes: number; readonly spillBytes:
 
 const MIB = 1024 * 1024
 const MAX_BATCH_BYTES = 8 * MIB
-/** A batch is there several times while it is parsed, and cannot spill. */
+/** Parsing makes several copies of a batch, and these cannot spill to disk. */
 const BATCHES_PER_MEMORY = 32
-/** Of DuckDB's vectors. */
+/** The number of rows in a vector of DuckDB. */
 const CHUNK_ROWS = 2048
 
 /** The database of one run. It runs one statement at a time, and can open no file. */

@@ -29,7 +29,7 @@ const WITHOUT_EXTENSIONS = {
   allow_persistent_secrets: 'false',
 }
 
-/** In this order. The default of the proxy, which SQL can read, is from the environment. */
+/** The lock must come last. The proxy is cleared because SQL could read the environment's. */
 const SANDBOX = { http_proxy: '', enable_external_access: 'false', lock_configuration: 'true' }
 
 /**

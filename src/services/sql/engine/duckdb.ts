@@ -4,7 +4,7 @@ import { findPeerPackages } from '../../../base/packages.ts'
 /** The package `@duckdb/node-api`. Other files import only its types, so it is never bundled. */
 export type DuckDb = typeof import('@duckdb/node-api')
 
-/** That of `peerDependencies`. */
+/** The version in `peerDependencies` of package.json. */
 const DUCKDB_VERSION = '2.0.0-r.1'
 export const INSTALL_LINE = `npm install @duckdb/node-api@${DUCKDB_VERSION}`
 /** The syntax tree and the errors of DuckDB change between its minor versions. */

@@ -38,7 +38,7 @@ export interface DuckDbFailure {
   readonly reason: string
   /** In bytes of UTF-8, from the start of the text that DuckDB was given. */
   readonly position: number | undefined
-  /** Of the entry that is missing in the catalog. */
+  /** The name that DuckDB has not found in its catalog. */
   readonly name: string | undefined
 }
 
@@ -64,7 +64,7 @@ export function duckDbFailure(error: unknown): DuckDbFailure | undefined {
   return { kind, reason: cut(reason), position: undefined, name: undefined }
 }
 
-/** It may quote a value of any size. */
+/** Shortens a reason, which may quote a value of any size. */
 function cut(reason: string): string {
   const isLong = reason.length > MAX_REASON_CHARACTERS
   return isLong ? `${reason.slice(0, MAX_REASON_CHARACTERS)}…` : reason.trimEnd()

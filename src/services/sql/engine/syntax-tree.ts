@@ -6,7 +6,7 @@ export interface SyntaxNode {
   [key: string]: unknown
 }
 
-/** Stands for a missing location. As a number of JavaScript, DuckDB would not read it again. */
+/** DuckDB's mark for no location. JavaScript would round it to a number that DuckDB refuses. */
 const NO_LOCATION = /"query_location":18446744073709551615,/g
 
 /**

@@ -55,7 +55,7 @@ function textOf(kind: Token['kind'], written: string): string {
   return kind === 'word' ? written.toLowerCase() : written
 }
 
-/** No kind for what is skipped, and no end for what has none. */
+/** The kind is undefined for blanks and comments, and the end for an unfinished token. */
 function tokenAt(sql: string, at: number): [Token['kind'] | undefined, end: number | undefined] {
   const endOf = (pattern: RegExp) => {
     pattern.lastIndex = at

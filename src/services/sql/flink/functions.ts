@@ -15,7 +15,7 @@ const choice =
   (use) =>
     same('common', flinkName)({ ...use, parameters: madeAlike(use.parameters, use.warn) })
 
-/** Each value is replaced by another one if it is NULL. */
+/** GREATEST and LEAST skip NULL in DuckDB, so for Flink a NULL is replaced by another value. */
 const extreme: Rule = ({ name, parameters, warn }) => {
   warn(`${name} is NULL in Flink if any value is, so each is put in COALESCE`)
   const values = madeAlike(parameters, warn)

@@ -11,7 +11,7 @@ const MAX_DEPTH = 500
 const [OR, AND, NOT, IS, COMPARISON, PATTERN, OTHER, SUM, PRODUCT, POWER, SIGN] = [
   1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11,
 ]
-/** The longer before the shorter. */
+/** Longer operators come before those that they begin with. */
 const INFIX: readonly (readonly [level: number, spellings: readonly string[]])[] = [
   [OTHER, ['- > >', '- >', '| |', '< <', '> >', '&', '|', '~']],
   [POWER, ['* *', '^']],

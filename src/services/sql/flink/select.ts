@@ -57,7 +57,7 @@ export class SelectWriter {
     const keys = this.#keys()
     const isByBound = keys.some(({ name }) => name === 'window_start' || name === 'window_end')
     const lastMs = isByBound ? sources.windowTime : undefined
-    // This older form of window closes with the last millisecond of the user's.
+    // A group window of one millisecond over `window_time` closes when the user's window does.
     if (lastMs) keys.push({ sql: `TUMBLE(${lastMs.sql}, ${flinkInterval(1)})`, type: undefined })
     if (keys.length > 0) lines.push(clause('GROUP BY', [...new Set(keys.map(({ sql }) => sql))]))
     this.#prefersAliases = true

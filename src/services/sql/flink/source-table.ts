@@ -10,7 +10,7 @@ import { block, clause, flinkInterval, flinkName, freeName } from './spelling.ts
 import { hasTimestamp, STRING, TIMESTAMP } from './types.ts'
 import { cast, type Value } from './value.ts'
 
-/** After this time without records, a join takes a compacted topic for read to its end. */
+/** After this time without records, a join assumes that a compacted topic is read to its end. */
 const TABLE_IDLE = '5 s'
 
 export interface SourceRequest {

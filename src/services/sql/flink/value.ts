@@ -8,7 +8,7 @@ export const Level = { or: 1, and: 2, not: 3, comparison: 4, sum: 5, product: 6,
 export interface Value {
   readonly sql: string
   readonly type: Type
-  /** Of its outermost operator. Default: it has none. */
+  /** The precedence of its outermost operator, if it has one. */
   readonly level?: number
   /** What the column means to Flink's planner. Any operation on it ends that. */
   readonly role?: Role | undefined

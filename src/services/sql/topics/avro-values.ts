@@ -4,7 +4,7 @@ import type { AvroType } from '../../schemas/formats/avro-types.ts'
 import { type DataType, TypeBudget, type ValueSchema } from './data-type.ts'
 import { blobText, dateText, timestampText, timeText } from './scalar-texts.ts'
 
-/** Of DuckDB's DECIMAL. Longer ones are texts. */
+/** The most digits of a DECIMAL in DuckDB. Longer decimals become texts. */
 const MAX_PRECISION = 38
 
 const TIMES = new Map<string, readonly [type: string, text: (value: bigint) => string]>([

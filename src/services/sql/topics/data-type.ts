@@ -34,7 +34,7 @@ export class TypeBudget {
   readonly #open = new Set<object>()
   #parts = 0
 
-  /** What has no end, or is too large, stays JSON. */
+  /** Converts a record or message. One that contains itself, or is too large, stays JSON. */
   nested(type: object, size: number, convert: () => DataType): DataType {
     this.#parts += size
     const isTooMuch = this.#open.size >= MAX_DEPTH || this.#parts > MAX_PARTS

@@ -11,7 +11,7 @@ const SCALARS = new Map([
   ['string', 'VARCHAR'],
 ])
 
-/** Nothing has checked the records against the schema, so its type is only where theirs begins. */
+/** Records are not checked against the schema, so its type is only the start of inference. */
 export function jsonSchemaValues(schema: string): ValueSchema {
   const type = typeOf(parsedJson(schema))
   return { type, decode: (data) => ({ json: UTF8.decode(data), type: undefined }) }

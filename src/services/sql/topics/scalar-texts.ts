@@ -12,7 +12,7 @@ export function blobText(bytes: Uint8Array): string {
   })
 }
 
-/** `days` are counted from 1970. Those that DuckDB lacks stand for "never", and are infinite. */
+/** `days` are counted from 1970. A date beyond DuckDB's range becomes an infinite one. */
 export function dateText(days: number): string {
   if (Math.abs(days) > MAX_DAYS) return days < 0 ? '-infinity' : 'infinity'
   // In years that begin in March, so that a leap day is the last. They repeat after 400.

@@ -85,8 +85,9 @@ export function isLostSql(type: ColumnType, json: string, value: string, depth =
 }
 
 /**
- * Conditions for what is not read as a text, and is of another kind in the record `raw`. It is
- * parsed again for them, so they first look whether the field came out empty, and is there at all.
+ * Returns conditions that are true if an array, map, row or long decimal has a value of another
+ * kind in the record `raw`. They parse the record again, so they first check that the field came
+ * out empty although the record names it.
  */
 export function isMisshapenSql(
   type: ColumnType,

@@ -105,7 +105,9 @@ export class KeyedTable {
     this.counted = this.#offsets.map((offset, at) => Math.max(offset, this.counted[at] ?? 0))
   }
 
-  /** A tombstone has no value to take a time from, so it may have that of its record. */
+  /**
+   * The parsed batch as changes. A tombstone has no event time, so it gets its record's timestamp.
+   */
   get #parsedChanges(): string {
     const time = quoteName(this.table.watermark?.column ?? '')
     const from = this.#versions.length > 0 ? `coalesce(${millisSql(time)}, ${TIMESTAMP})` : ORDER
@@ -132,7 +134,7 @@ export class KeyedTable {
     const keys = this.table.primaryKey.map(quoteName)
     const key = keys.join(', ')
     if (this.#hasTombstones) {
-      // The key of a record need not spell the primary key, but it is that of the deleted row.
+      // A tombstone's key need not contain the primary key, so it takes that of the row it deletes.
       const known = (table: string) =>
         `SELECT ${key}, ${KEY_TEXT} FROM ${table} WHERE NOT ${IS_DELETED}`
       await this.#workspace.run(`

@@ -64,7 +64,7 @@ export class RecordParser {
     this.#stored = [PROBLEM, ...keyText, ...this.#used.map(({ name }) => quoteName(name))].join(
       ', ',
     )
-    // With the table, since a field may be called rowid, as a hidden column of each table is.
+    // Names are qualified, since a field may be called rowid, like DuckDB's hidden column.
     const from = (column: Column) => (this.#used.includes(column) ? `${this.parsed}.` : 'NULL AS ')
     this.columns = table.columns.map((column) => from(column) + quoteName(column.name)).join(', ')
     this.#insert = this.#insertSql()

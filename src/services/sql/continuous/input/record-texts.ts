@@ -10,7 +10,7 @@ import type { Batch } from './batch.ts'
 
 /** Stands between the texts of records. JSON cannot contain it. */
 export const SEPARATOR = 30
-/** Ends the text of a record that had a schema. To JSON it is a blank. */
+/** Marks the end of a record that had a schema. A parser of JSON takes it for blanks. */
 export const DECODED = '\r\t\r'
 /** The text of a record without a value. */
 export const TOMBSTONE = '{}\t\r\t'

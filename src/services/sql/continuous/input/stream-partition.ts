@@ -15,9 +15,9 @@ export interface StreamClock {
   readonly topic: string
   readonly delayMs: number
   readonly idleMs: number
-  /** All windows that are rebuilt from the topic begin at its multiples. 0 if there are none. */
+  /** Windows that are rebuilt from the topic begin at multiples of this. 0 if there are none. */
   readonly paneMs: number
-  /** That of partition 0. Slots tell the partitions of all streams apart, and order them. */
+  /** The slot of partition 0. A slot is a number for a partition that is unique in the script. */
   readonly firstSlot: number
 }
 
@@ -34,7 +34,7 @@ export class StreamPartition {
   #marks: Mark[] = []
   #refused: PartitionCheckpoint['refused'][number][]
 
-  /** Its feed has what must be read again, until `endReplay`. */
+  /** Until `endReplay`, the feed has the records that a restart must read again. */
   constructor(clock: StreamClock, partition: number, start: PartitionCheckpoint) {
     this.#clock = clock
     this.#start = start
@@ -54,14 +54,14 @@ export class StreamPartition {
     return idleMs > 0 && this.feed.quietMs >= idleMs && this.feed.queuedBytes === 0
   }
 
-  /** That of the next record. */
+  /** The watermark by which the next record is judged. */
   get watermark(): number {
     return this.time === NO_WATERMARK ? NO_WATERMARK : this.time - this.#clock.delayMs
   }
 
   /**
-   * Takes the time of the next record, unless it is after `latestMs`. A record that is read again
-   * is judged as it was at first.
+   * Advances the event time with the next record, or returns false if its time is after `latestMs`.
+   * A replayed record is judged by the limit that applied when it was first read.
    */
   accepts(offset: number, time: number, latestMs: number): boolean {
     if (offset < this.#start.offset) {

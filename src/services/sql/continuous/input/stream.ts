@@ -19,7 +19,7 @@ export const SLOTS_PER_STREAM = 2 ** 20
 
 const FIRST = `${OWN_PREFIX}_first`
 const END = `${OWN_PREFIX}_end`
-/** The limit of times moves in steps, so that few have to be stored. */
+/** The limit for future times moves in steps, so that a checkpoint stores few different limits. */
 const FUTURE_STEPS = 16
 
 /** A table without a key: its partitions, and the view of its current batch. */
@@ -157,7 +157,10 @@ export class Stream {
     return { topicId: this.#topicId, partitions }
   }
 
-  /** A log is shorter than it was after a restore or an unclean election. A replay would not end. */
+  /**
+   * Cuts stored positions to the ends of the logs, which are shorter after a restore or an unclean
+   * election. Otherwise the replay would never end.
+   */
   async #withinLog(
     client: KafkaClient,
     { partitionCount }: TopicShape,

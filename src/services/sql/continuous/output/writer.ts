@@ -80,7 +80,10 @@ export class Writer {
     this.#state = 'ready'
   }
 
-  /** Rejects with `ProducerFencedError`. A query that writes nothing would not notice otherwise. */
+  /**
+   * Rejects with `ProducerFencedError` if another run has taken over, even while nothing is
+   * written.
+   */
   async checkFence(): Promise<void> {
     const found = await describeTransaction(this.#client, this.#transactionalId)
     const own = this.#producer.identity

@@ -7,7 +7,7 @@ import type { TopicTable } from './topic-table.ts'
 /** A declared table that can be read. */
 export interface Source {
   readonly table: TopicTable
-  /** Of the view that queries read, and the beginning of the names of its tables. */
+  /** The name of the view that queries read, and the prefix of the tables behind it. */
   readonly name: string
   /** For DuckDB, in the order in which they can be computed. */
   readonly computed: readonly { readonly name: string; readonly sql: string }[]

@@ -48,7 +48,7 @@ export interface WindowPlan extends PlannedWindow {
   readonly inputSql: string
 }
 
-/** With the macros that call one. */
+/** Lists DuckDB's aggregate functions, and the macros that call one. */
 const AGGREGATES = String.raw`
   WITH functions AS MATERIALIZED (
     SELECT function_name AS name, function_type AS type, macro_definition AS body

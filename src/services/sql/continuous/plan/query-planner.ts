@@ -57,7 +57,7 @@ export class Reads {
 }
 
 export interface PlannedWindow {
-  /** Of the view that the query reads instead. */
+  /** The name of the view that the query reads in place of the window function. */
   readonly name: string
   readonly call: WindowCall
   readonly input: SyntaxNode
@@ -315,7 +315,10 @@ export class QueryPlanner {
     return scope
   }
 
-  /** Makes it an ASOF join with the versions of the table. Undefined if the latest will do. */
+  /**
+   * Turns FOR SYSTEM_TIME into an ASOF join with the versions of the table. Returns undefined, and
+   * changes nothing, if the join needs only the latest rows.
+   */
   #versions(join: SyntaxNode, asOf: AsOf, left: Scope, context: Context): Scope | undefined {
     const { sql, at, time } = asOf
     const right = childOf(join, 'right')

@@ -12,7 +12,7 @@ export const RECORD = `${OWN_PREFIX}_record`
 export interface Role {
   /** `time` has the watermark, `clock` is PROCTIME(), and `last` is `window_time`. */
   readonly kind: 'time' | 'clock' | 'start' | 'end' | 'last'
-  /** Of a `start`. Undefined for sessions, whose start does not tell when they close. */
+  /** The size of the window, for a `start`. A session has none, so its start is no bound. */
   readonly sizeMs?: number | undefined
   /** On the side of an outer join that may be missing. */
   readonly mayBeNull?: boolean
@@ -46,7 +46,7 @@ export interface Scope extends Relation {
   readonly items: readonly Item[]
 }
 
-/** Whether rows with the same value are complete at the same time. */
+/** Whether the column is a window bound: all rows with one value of it close together. */
 export function isBound(role: Role | undefined): boolean {
   if (role === undefined || role.mayBeNull) return false
   return role.kind === 'start' ? role.sizeMs !== undefined : /end|last/.test(role.kind)

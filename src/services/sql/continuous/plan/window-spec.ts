@@ -1,4 +1,4 @@
-/** Below all times, and beyond them. DOUBLE and JSON hold both exactly. */
+/** The first is before all times and the second after them. DOUBLE and JSON hold both exactly. */
 export const NO_WATERMARK = -9e15
 export const LAST_WATERMARK = 9e15
 
@@ -33,7 +33,7 @@ export function lastStartSql({ slideMs, offsetMs }: FixedSpec, time: string): st
   return `(${time} - ((${time} - (${offsetMs})) % ${slideMs} + ${slideMs}) % ${slideMs})`
 }
 
-/** SQL for the starts of all windows with `time` in them, as far as they are `from` and `to`. */
+/** SQL for the starts of all windows that contain `time`, limited to `from` and `to` if given. */
 export function startsSql(spec: FixedSpec, time: string, from?: string, to?: string): string {
   const last = lastStartSql(spec, time)
   if (spec.sizeMs === spec.slideMs) return last

@@ -1,7 +1,7 @@
 import { isObject, parsedJson } from '../../../../base/json/json.ts'
 import { type Counts, QueryError } from '../contract.ts'
 
-/** Of all records of a state topic: docs/reference/query-state-format.md. */
+/** The version of all records in a state topic. See docs/reference/query-state-format.md. */
 export const STATE_VERSION = 1
 export const CHECKPOINT_KEY = 'checkpoint'
 
@@ -27,7 +27,7 @@ export interface StreamCheckpoint {
 /** How far a statement with windows is. */
 export interface Progress {
   readonly watermark: number
-  /** Of the records with this very watermark, those up to this slot have their sessions. */
+  /** Breaks ties: records with exactly this watermark have their sessions up to this slot. */
   readonly turn: number
 }
 

@@ -16,7 +16,7 @@ interface Chunk {
 export type Store = (key: string, value: Buffer | null) => Promise<void>
 
 const CHUNK_BYTES = 256 * 1024
-/** A chunk of which this part is left is written again, so that a long session keeps little else. */
+/** A chunk with less than this share of live rows is rewritten, to drop the deleted ones. */
 const SPARSE = 1 / 8
 const MAX_REWRITES = 4
 /** `from_json` would not read what `to_json` writes of these. */

@@ -85,7 +85,9 @@ export class FixedWindows extends WindowRows {
   }
 }
 
-/** As in Flink, windows whose rows nothing puts together add their bounds to each row at once. */
+/**
+ * The view for a query that does not group by window. As in Flink, rows get their bounds at once.
+ */
 export function immediateViewSql({ name, call, inputSql }: WindowPlan, spec: FixedSpec): string {
   const starts = startsSql(spec, millisSql(quoteName(call.time.name)))
   return `CREATE VIEW ${name} AS

@@ -25,7 +25,7 @@ const SESSION = `${OWN_PREFIX}_session`
 const IS_COUNTED = `${OWN_PREFIX}_is_counted`
 const END = `${OWN_PREFIX}_end`
 
-/** Their bounds are in the memory of JavaScript, and do not spill. */
+/** The bounds of open sessions are in the memory of JavaScript, and cannot spill. */
 const MAX_SESSIONS = 1_000_000
 const MAX_KEY_BYTES = 64
 
@@ -62,7 +62,7 @@ export class SessionWindows extends WindowRows {
       ORDER BY ${CLOSED_TO}, ${TURN}, ${ID} OFFSET 0`)
   }
 
-  /** The ids of sessions are those of the run that stored the row. */
+  /** Stored session ids belong to an earlier run, so the next `close` assigns them again. */
   override async restore(key: string, value: Buffer): Promise<void> {
     await super.restore(key, value)
     this.#isRestored = true
@@ -74,7 +74,7 @@ export class SessionWindows extends WindowRows {
     return late
   }
 
-  /** Takes records that were counted as late. Some may still wait for their turn here. */
+  /** Marks waiting rows whose records other windows have counted as late, so none counts twice. */
   async noteCounted(late: readonly RecordPlace[]): Promise<void> {
     const { table } = this
     if (this.rowCount === 0) return

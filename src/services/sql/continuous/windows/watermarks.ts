@@ -7,8 +7,9 @@ export const NO_PROGRESS: Progress = { watermark: NO_WATERMARK, turn: 0 }
 const LAST_TURN = 2 ** 31 - 1
 
 /**
- * Returns the smallest watermark of the partitions that may have more records now, and the first of
- * them with that watermark. If all are idle it is the largest, and after their ends the last.
+ * Returns the smallest watermark of the active partitions, with the first slot that has it. If all
+ * are idle, their largest watermark counts, and after their ends `LAST_WATERMARK`. Progress never
+ * goes back.
  */
 export function progressOf(partitions: readonly StreamPartition[], before: Progress): Progress {
   if (partitions.every(({ feed }) => feed.isAtEnd))

@@ -14,7 +14,7 @@ export const ID = `${OWN_PREFIX}_id`
 export const TIME = `${OWN_PREFIX}_time`
 export const SLOT = `${OWN_PREFIX}_slot`
 export const OFFSET = `${OWN_PREFIX}_offset`
-/** That of the row's partition before its record. */
+/** The watermark that the row's partition had before its record. */
 export const WATERMARK = `${OWN_PREFIX}_watermark`
 /** The watermark that decides which windows a row is too late for. */
 export const CLOSED_TO = `${OWN_PREFIX}_closed_to`
@@ -55,7 +55,8 @@ export abstract class WindowRows {
     this.plan = plan
     this.table = `${plan.name}_rows`
     this.#mentioned = mentioned
-    // A session may outlast the retention, and a table or other windows cannot be read as they were.
+    // These cannot be replayed: a session may outlast the retention, and tables and closed windows
+    // change.
     const isStored =
       plan.call.spec.kind === 'session' || plan.isOfWindows || plan.reads.tables.size > 0
     this.stored = isStored ? new StoredRows(workspace, texts, this.table, ID, keyPrefix) : undefined
