@@ -1,11 +1,11 @@
 import type { KeyedRecord } from '../../broker/backup/batches.ts'
 import { QueryError, resourcesOf } from '../../services/sql/continuous/contract.ts'
+import type { PartitionCheckpoint } from '../../services/sql/continuous/input/stream-checkpoint.ts'
 import {
   CHECKPOINT_KEY,
   type Checkpoint,
   decodeCheckpoint,
   encodeCheckpoint,
-  type PartitionCheckpoint,
 } from '../../services/sql/continuous/state/checkpoint.ts'
 import type { RestoredEnds } from './clamped-groups.ts'
 

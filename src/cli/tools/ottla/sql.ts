@@ -1,6 +1,6 @@
 import type { KafkaClient } from '../../../client/kafka-client.ts'
 import type { SessionOptions } from '../../../services/sql/adhoc/session.ts'
-import { isContinuous } from '../../../services/sql/continuous/script/is-continuous.ts'
+import { isContinuous } from '../../../services/sql/script/is-continuous.ts'
 import type { ParsedOptions } from '../../parse-options.ts'
 import { UsageError } from '../../usage-error.ts'
 import type { ToolContext } from '../context.ts'

@@ -1,7 +1,7 @@
 import { join } from 'node:path'
 import { LineEditor } from '../../../env/node/line-editor.ts'
+import { typedSql } from '../../../services/sql/engine/normalized-sql.ts'
 import { isOneOf, statementsOf, tokensOf } from '../../../services/sql/engine/tokens.ts'
-import { typedSql } from '../../../services/sql/engine/typed-sql.ts'
 import type { ToolContext } from '../context.ts'
 import { reasonOf } from '../ottla/run-command.ts'
 import { ToolFailure } from '../tool-failure.ts'

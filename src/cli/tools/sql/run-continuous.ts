@@ -1,12 +1,12 @@
 import { createHash } from 'node:crypto'
 import type { KafkaClient } from '../../../client/kafka-client.ts'
-import { checkScript } from '../../../services/sql/continuous/check.ts'
 import {
   isQueryName,
   QueryError,
   type QueryLimits,
 } from '../../../services/sql/continuous/contract.ts'
-import { runScript } from '../../../services/sql/continuous/run.ts'
+import { checkScript } from '../../../services/sql/continuous/runtime/check.ts'
+import { runScript } from '../../../services/sql/continuous/runtime/run.ts'
 import { removeState } from '../../../services/sql/continuous/state/remove-state.ts'
 import type { SchemaFinder } from '../../../services/sql/topics/schema-finder.ts'
 import type { ParsedOptions } from '../../parse-options.ts'

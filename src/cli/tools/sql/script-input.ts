@@ -1,7 +1,7 @@
 import { errorText } from '../../../base/error-text.ts'
 import { fileText } from '../../../config/file-text.ts'
 import type { Terminal } from '../../../env/terminal.ts'
-import { MAX_SQL_CHARACTERS } from '../../../services/sql/engine/typed-sql.ts'
+import { MAX_SQL_CHARACTERS } from '../../../services/sql/engine/normalized-sql.ts'
 import { detectEncoding } from '../input/encoding.ts'
 import { ToolFailure } from '../tool-failure.ts'
 import type { Script } from './failure.ts'

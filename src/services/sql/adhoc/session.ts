@@ -12,7 +12,7 @@ import { tokensOf } from '../engine/tokens.ts'
 import { exactValue, typeText } from '../engine/values.ts'
 import { type SchemaFinder, schemasInCluster } from '../topics/schema-finder.ts'
 import { Statement } from './statement.ts'
-import { definesQuery, isQuery, refuseStatement } from './statement-words.ts'
+import { definesQuery, isQuery, refuseStatement } from './statement-tokens.ts'
 import { type MayRead, TopicNames } from './topic-names.ts'
 import type { ReadProgress } from './topic-table.ts'
 

@@ -5,7 +5,7 @@ import type { Edit, SqlText } from '../engine/sql-text.ts'
 import { parseQuery, printQuery, type SyntaxNode } from '../engine/syntax-tree.ts'
 import { isOneOf, tokensOf } from '../engine/tokens.ts'
 import { anyOf, EVERYTHING, type Narrowing } from './bounds.ts'
-import { narrowingOf } from './narrowing.ts'
+import { narrowingOf } from './pruning.ts'
 import {
   changedTable,
   innerQuery,
@@ -14,7 +14,7 @@ import {
   openedNames,
   quotedOffsets,
   tablePlaces,
-} from './statement-words.ts'
+} from './statement-tokens.ts'
 import { conditionsOn, plainLimitOf, showsAllTables, usesUnnamedColumns } from './table-uses.ts'
 import type { TopicNames } from './topic-names.ts'
 import { type Range, rangesOf } from './topic-scan.ts'

@@ -1,7 +1,7 @@
 // How a query uses its tables, from its syntax tree. What is not understood needs everything.
 import { foldName } from '../engine/quoting.ts'
 import { childOf, childrenOf, nodesIn, type SyntaxNode, textsOf } from '../engine/syntax-tree.ts'
-import type { Condition } from './narrowing.ts'
+import type { Condition } from './pruning.ts'
 
 /** Any other table function may read a table whose name is its argument. */
 const PLAIN_TABLE_FUNCTIONS = /^(unnest|range|generate_series|json_each|json_tree|read_\w+)$/

@@ -1,6 +1,6 @@
 // Flink's format `raw`: a key or a value that is one column. As a text, bytes are in base64.
 
-import type { ColumnType } from './script/column-type.ts'
+import type { ColumnType } from '../script/column-type.ts'
 
 const INTEGER_BYTES: ReadonlyMap<string, number> = new Map([
   ['TINYINT', 1],

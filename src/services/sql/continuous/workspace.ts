@@ -9,7 +9,6 @@ import { Database } from '../engine/database.ts'
 import { INSTALL_LINE } from '../engine/duckdb.ts'
 import { duckDbFailure } from '../engine/sql-error.ts'
 import { QueryError, type QueryLimits } from './contract.ts'
-import { FLINK_SETTINGS } from './plan/flink-functions.ts'
 
 export interface ResultColumn {
   readonly name: string
@@ -24,6 +23,12 @@ const MAX_BATCH_BYTES = 8 * MIB
 const BATCHES_PER_MEMORY = 32
 /** The number of rows in a vector of DuckDB. */
 const CHUNK_ROWS = 2048
+
+/** Settings of DuckDB that make it agree with Flink. */
+const FLINK_SETTINGS = {
+  integer_division: 'true',
+  default_null_order: 'nulls_first_on_asc_last_on_desc',
+}
 
 /** The database of one run. It runs one statement at a time, and can open no file. */
 export class Workspace {

@@ -1,5 +1,5 @@
-import type { ColumnType } from '../continuous/script/column-type.ts'
-import { flinkText } from './spelling.ts'
+import type { ColumnType } from '../script/column-type.ts'
+import { flinkText } from './printing.ts'
 import { flinkType, isFraction, STRING, TIMESTAMP } from './types.ts'
 import { called, cast, Level, operand, type Value, type Warn } from './value.ts'
 

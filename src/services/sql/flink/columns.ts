@@ -1,6 +1,6 @@
-import type { ColumnType } from '../continuous/script/column-type.ts'
-import type { MetadataColumn, PhysicalColumn, Table } from '../continuous/script/script.ts'
-import { flinkName, flinkText } from './spelling.ts'
+import type { ColumnType } from '../script/column-type.ts'
+import type { MetadataColumn, PhysicalColumn, Table } from '../script/script.ts'
+import { flinkName, flinkText } from './printing.ts'
 import { flinkType } from './types.ts'
 
 export function declaration(column: PhysicalColumn | MetadataColumn, type: ColumnType): string {

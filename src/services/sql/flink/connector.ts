@@ -1,5 +1,5 @@
-import type { Option, Table } from '../continuous/script/script.ts'
-import { block, flinkText } from './spelling.ts'
+import type { Option, Table } from '../script/script.ts'
+import { block, flinkText } from './printing.ts'
 
 /** The cluster that the script is for. */
 export interface Connection {

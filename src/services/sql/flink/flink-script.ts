@@ -1,8 +1,8 @@
 import { didYouMean } from '../../../base/nearest.ts'
-import { parseScript } from '../continuous/script/parse-script.ts'
-import type { Name, Script, Statement, Table, View } from '../continuous/script/script.ts'
 import type { SqlText } from '../engine/sql-text.ts'
 import { tokensOf } from '../engine/tokens.ts'
+import { parseScript } from '../script/parse-script.ts'
+import type { Name, Script, Statement, Table, View } from '../script/script.ts'
 import {
   type Connection,
   fill,
@@ -13,10 +13,10 @@ import {
   topicOptions,
 } from './connector.ts'
 import { insertStatements } from './insert.ts'
+import { flinkName, flinkText, freeName } from './printing.ts'
 import { flinkQuery } from './queries.ts'
 import { named, type Relation } from './scope.ts'
 import { type SourceRequest, SourceTable } from './source-table.ts'
-import { flinkName, flinkText, freeName } from './spelling.ts'
 
 export const MAX_WARNINGS = 200
 

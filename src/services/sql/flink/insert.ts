@@ -1,16 +1,11 @@
-import type { ColumnType } from '../continuous/script/column-type.ts'
-import {
-  type Name,
-  type Statement,
-  type Table,
-  writtenColumns,
-} from '../continuous/script/script.ts'
 import type { SqlText } from '../engine/sql-text.ts'
+import type { ColumnType } from '../script/column-type.ts'
+import { type Name, type Statement, type Table, writtenColumns } from '../script/script.ts'
 import { castAsDuckDb } from './casts.ts'
 import { declaration, keyDeclaration } from './columns.ts'
 import { formatOf, type Options, type WarnAt, withClause, without } from './connector.ts'
+import { block, clause, flinkName } from './printing.ts'
 import { type Column, named, type Relation } from './scope.ts'
-import { block, clause, flinkName } from './spelling.ts'
 import { flinkType, type Type } from './types.ts'
 import { cast, type Value } from './value.ts'
 

@@ -1,7 +1,7 @@
-import { type ColumnType, readType } from '../continuous/script/column-type.ts'
-import type { Name } from '../continuous/script/script.ts'
-import { TokenReader } from '../continuous/script/token-reader.ts'
 import { isOneOf } from '../engine/tokens.ts'
+import { type ColumnType, readType } from '../script/column-type.ts'
+import type { Name } from '../script/script.ts'
+import { TokenReader } from '../script/token-reader.ts'
 import type { Call, Expression, Ordering, Over, Query } from './tree.ts'
 import { typeNamed } from './types.ts'
 

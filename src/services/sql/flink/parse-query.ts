@@ -1,7 +1,7 @@
-import { readIntervalMs } from '../continuous/script/durations.ts'
-import type { Name } from '../continuous/script/script.ts'
 import type { SqlText } from '../engine/sql-text.ts'
 import { isOneOf, tokensOf } from '../engine/tokens.ts'
+import { readIntervalMs } from '../script/durations.ts'
+import type { Name } from '../script/script.ts'
 import { ExpressionParser } from './parse-expression.ts'
 import type { Expression, Item, Join, Query, Select, Source, SourceBody } from './tree.ts'
 

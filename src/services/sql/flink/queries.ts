@@ -1,10 +1,10 @@
 import { SqlError } from '../engine/sql-error.ts'
 import { tokensOf } from '../engine/tokens.ts'
 import { parseQuery } from './parse-query.ts'
+import { block, flinkName } from './printing.ts'
 import type { Catalog, QueryContext } from './query-context.ts'
 import { named, type Relation, type Scope } from './scope.ts'
 import { SelectWriter } from './select.ts'
-import { block, flinkName } from './spelling.ts'
 import type { Query, Select } from './tree.ts'
 
 /** Writes the query that `catalog.sql` is. Throws `SqlError` for a name that does not exist. */

@@ -1,5 +1,5 @@
-import type { Name } from '../continuous/script/script.ts'
 import type { SqlText } from '../engine/sql-text.ts'
+import type { Name } from '../script/script.ts'
 import type { Relation, Scope } from './scope.ts'
 import type { Query } from './tree.ts'
 

@@ -1,7 +1,7 @@
-import type { Name } from '../continuous/script/script.ts'
 import { foldName } from '../engine/quoting.ts'
+import type { Name } from '../script/script.ts'
 import { fieldOf } from './expressions.ts'
-import { flinkName } from './spelling.ts'
+import { flinkName } from './printing.ts'
 import type { Type } from './types.ts'
 import type { Role, Value } from './value.ts'
 

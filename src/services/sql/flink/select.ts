@@ -1,10 +1,10 @@
-import type { Name } from '../continuous/script/script.ts'
 import { foldName } from '../engine/quoting.ts'
+import type { Name } from '../script/script.ts'
 import { ExpressionWriter, fieldOf } from './expressions.ts'
 import { FromClause } from './from-clause.ts'
+import { block, clause, flinkInterval, flinkName, freeName } from './printing.ts'
 import type { QueryContext } from './query-context.ts'
 import { type Column, named, type Relation, Scope } from './scope.ts'
-import { block, clause, flinkInterval, flinkName, freeName } from './spelling.ts'
 import type { Expression, Item, Ordering, Select } from './tree.ts'
 import { hasBothBounds, type Value, withBothBounds } from './value.ts'
 

@@ -1,6 +1,6 @@
 import { timeFromText } from './columns.ts'
 import { type Rule, rulesOf, same, type Use } from './function-rule.ts'
-import { flinkText } from './spelling.ts'
+import { flinkText } from './printing.ts'
 import { BIGINT, DATE, DOUBLE, STRING, TIMESTAMP, TIMESTAMP_LTZ } from './types.ts'
 import { called, cast, Level, operand, type Value } from './value.ts'
 

@@ -1,5 +1,5 @@
-import type { ColumnType } from '../continuous/script/column-type.ts'
-import type { Name } from '../continuous/script/script.ts'
+import type { ColumnType } from '../script/column-type.ts'
+import type { Name } from '../script/script.ts'
 
 /** Each `at` is an index of the text that was parsed. */
 export type Expression = { readonly at: number } & (

@@ -1,8 +1,8 @@
-import { type ColumnType, readType } from '../continuous/script/column-type.ts'
-import { TokenReader } from '../continuous/script/token-reader.ts'
 import { SqlText } from '../engine/sql-text.ts'
 import { tokensOf } from '../engine/tokens.ts'
-import { flinkName } from './spelling.ts'
+import { type ColumnType, readType } from '../script/column-type.ts'
+import { TokenReader } from '../script/token-reader.ts'
+import { flinkName } from './printing.ts'
 
 /** Undefined for NULL, for intervals, and where the type is not known. */
 export type Type = ColumnType | undefined

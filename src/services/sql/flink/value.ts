@@ -1,4 +1,4 @@
-import type { ColumnType } from '../continuous/script/column-type.ts'
+import type { ColumnType } from '../script/column-type.ts'
 import { flinkType, type Type } from './types.ts'
 
 /** How tightly operators bind in Flink. */

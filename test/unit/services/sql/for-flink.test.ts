@@ -5,7 +5,7 @@ import { AGGREGATES } from '../../../../src/services/sql/flink/aggregates.ts'
 import type { Connection } from '../../../../src/services/sql/flink/connector.ts'
 import { flinkScript, MAX_WARNINGS } from '../../../../src/services/sql/flink/flink-script.ts'
 import { FUNCTIONS } from '../../../../src/services/sql/flink/functions.ts'
-import { flinkInterval } from '../../../../src/services/sql/flink/spelling.ts'
+import { flinkInterval } from '../../../../src/services/sql/flink/printing.ts'
 import { TIME_FUNCTIONS } from '../../../../src/services/sql/flink/time-functions.ts'
 
 const TABLE = `CREATE TABLE t (k STRING, v INT, ts TIMESTAMP(3) METADATA FROM 'timestamp', WATERMARK FOR ts AS ts);`

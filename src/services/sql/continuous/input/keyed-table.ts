@@ -1,15 +1,15 @@
 import type { KafkaClient } from '../../../../client/kafka-client.ts'
 import { quoteName } from '../../engine/quoting.ts'
 import type { Source } from '../plan/declare-table.ts'
+import { millisSql } from '../plan/json-fields.ts'
 import { OWN_PREFIX, type TopicTable } from '../plan/topic-table.ts'
 import { LAST_WATERMARK } from '../plan/window-spec.ts'
 import type { Workspace } from '../workspace.ts'
 import { Batch } from './batch.ts'
-import { offsetsAt, type TopicShape } from './bounds.ts'
 import { Feed } from './feed.ts'
 import { untilEnd } from './fetcher.ts'
-import { millisSql } from './json-fields.ts'
 import { KEY_TEXT, type RecordParser } from './record-parser.ts'
+import { offsetsAt, type TopicShape } from './topic-offsets.ts'
 
 const ORDER = `${OWN_PREFIX}_order`
 const IS_DELETED = `${OWN_PREFIX}_is_deleted`

@@ -1,11 +1,18 @@
 import { foldName, quoteName, quoteText } from '../../engine/quoting.ts'
+import type { Column, MetadataColumn, PhysicalColumn } from '../../script/script.ts'
 import type { TopicDecoder } from '../../topics/topic-decoder.ts'
 import type { Source } from '../plan/declare-table.ts'
+import {
+  fieldSql,
+  isLostSql,
+  isMisshapenSql,
+  millisSql,
+  shapeOf,
+  valueSql,
+} from '../plan/json-fields.ts'
 import { type Encoding, OWN_PREFIX } from '../plan/topic-table.ts'
-import type { Column, MetadataColumn, PhysicalColumn } from '../script/script.ts'
 import { valueFailure, type Workspace } from '../workspace.ts'
 import type { Batch } from './batch.ts'
-import { fieldSql, isLostSql, isMisshapenSql, millisSql, shapeOf, valueSql } from './json-fields.ts'
 import { DECODED, headerTexts, RecordTexts, SEPARATOR, TOMBSTONE } from './record-texts.ts'
 
 /** The text of the key, in the parsed rows of a table with a primary key. */

@@ -1,11 +1,11 @@
 import { isUtf8 } from 'node:buffer'
 import type { ReceivedRecord } from '../../../../client/received-records.ts'
 import { schemaIdOf } from '../../../schemas/wire-format.ts'
+import type { ColumnType } from '../../script/column-type.ts'
 import type { Unreadable } from '../../topics/data-type.ts'
 import type { TopicDecoder } from '../../topics/topic-decoder.ts'
 import type { Encoding } from '../plan/topic-table.ts'
 import { rawField } from '../raw-format.ts'
-import type { ColumnType } from '../script/column-type.ts'
 import type { Batch } from './batch.ts'
 
 /** Stands between the texts of records. JSON cannot contain it. */

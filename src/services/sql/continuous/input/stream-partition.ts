@@ -1,6 +1,6 @@
 import { LAST_WATERMARK, NO_WATERMARK } from '../plan/window-spec.ts'
-import type { PartitionCheckpoint } from '../state/checkpoint.ts'
 import { Feed } from './feed.ts'
+import type { PartitionCheckpoint } from './stream-checkpoint.ts'
 
 /** Where the largest time of a partition has entered a new pane. */
 interface Mark {

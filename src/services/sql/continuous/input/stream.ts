@@ -6,13 +6,13 @@ import type { Source } from '../plan/declare-table.ts'
 import { RECORD } from '../plan/relation.ts'
 import { OWN_PREFIX, type TopicTable } from '../plan/topic-table.ts'
 import { NO_WATERMARK } from '../plan/window-spec.ts'
-import type { PartitionCheckpoint, StreamCheckpoint } from '../state/checkpoint.ts'
 import type { Workspace } from '../workspace.ts'
 import type { Batch } from './batch.ts'
-import { offsetsAt, type TopicShape } from './bounds.ts'
 import type { OnGap } from './fetcher.ts'
 import type { RecordParser } from './record-parser.ts'
+import type { PartitionCheckpoint, StreamCheckpoint } from './stream-checkpoint.ts'
 import { type StreamClock, StreamPartition } from './stream-partition.ts'
+import { offsetsAt, type TopicShape } from './topic-offsets.ts'
 
 /** More than a topic has partitions. */
 export const SLOTS_PER_STREAM = 2 ** 20

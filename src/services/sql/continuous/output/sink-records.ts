@@ -1,7 +1,7 @@
 import type { RecordToSend } from '../../../../client/producer.ts'
+import { writtenColumns } from '../../script/script.ts'
 import type { Encoding, TopicTable } from '../plan/topic-table.ts'
 import { rawBytes } from '../raw-format.ts'
-import { writtenColumns } from '../script/script.ts'
 import type { Page } from './text-table.ts'
 
 /** Converts the texts of `Sink.select` to records. */

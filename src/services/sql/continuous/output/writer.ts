@@ -2,8 +2,6 @@ import { ErrorCode } from '#protocol'
 import { BrokerError } from '../../../../client/broker-error.ts'
 import type { KafkaClient } from '../../../../client/kafka-client.ts'
 import type { RecordToSend } from '../../../../client/producer.ts'
-import { createAndAwait } from '../../../../client/topic-existence.ts'
-import type { TopicToCreate } from '../../../../client/topics.ts'
 import {
   ProducerFencedError,
   TransactionAbortableError,
@@ -11,7 +9,6 @@ import {
 } from '../../../../client/transactional-producer.ts'
 import { describeTransaction } from '../../../../client/transactions.ts'
 import { resourcesOf } from '../contract.ts'
-import { shapeOfTopic } from '../input/bounds.ts'
 
 /** All rows of the windows that close together are written in one transaction. */
 const TRANSACTION_TIMEOUT_MS = 300_000
@@ -92,9 +89,4 @@ export class Writer {
       throw new ProducerFencedError(this.#transactionalId)
     }
   }
-}
-
-/** Resolves when the topic exists, and the broker that is asked knows it. */
-export async function ensureTopic(client: KafkaClient, topic: TopicToCreate): Promise<void> {
-  if (!(await shapeOfTopic(client, topic.name))) await createAndAwait(client, topic)
 }

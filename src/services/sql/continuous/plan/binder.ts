@@ -3,11 +3,10 @@ import { refuseFileAccess } from '../../engine/sandbox.ts'
 import { duckDbFailure } from '../../engine/sql-error.ts'
 import type { SqlText } from '../../engine/sql-text.ts'
 import { childOf, nodesIn, parseQuery, type SyntaxNode } from '../../engine/syntax-tree.ts'
-import type { Script } from '../script/script.ts'
+import type { Script } from '../../script/script.ts'
 import type { ResultColumn, Workspace } from '../workspace.ts'
 import { Dialect } from './dialect.ts'
-import { undeclared } from './query-planner.ts'
-import { placeOf } from './refusals.ts'
+import { placeOf, undeclared } from './refusals.ts'
 
 /** All other table functions read files, or the database itself. */
 const TABLE_FUNCTIONS = /^(unnest|range|generate_series|json_each|json_tree)$/

@@ -1,14 +1,8 @@
 import { quoteText } from '../../engine/quoting.ts'
 import type { Edit } from '../../engine/sql-text.ts'
 import { isOneOf, type Token } from '../../engine/tokens.ts'
-import { timestampSql } from '../input/json-fields.ts'
-import type { TokenReader } from '../script/token-reader.ts'
-
-/** Settings of DuckDB that make it agree with Flink. */
-export const FLINK_SETTINGS = {
-  integer_division: 'true',
-  default_null_order: 'nulls_first_on_asc_last_on_desc',
-}
+import type { TokenReader } from '../../script/token-reader.ts'
+import { timestampSql } from './json-fields.ts'
 
 const SECONDS = "'%Y-%m-%d %H:%M:%S'"
 const TEXT = 'CAST(x AS VARCHAR)'

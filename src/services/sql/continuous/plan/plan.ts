@@ -1,8 +1,7 @@
 import { foldName, quoteName } from '../../engine/quoting.ts'
 import type { SqlText } from '../../engine/sql-text.ts'
 import { nodesIn, printQuery } from '../../engine/syntax-tree.ts'
-import { type Sink, sinkOf } from '../output/sink.ts'
-import type { Script, Statement } from '../script/script.ts'
+import type { Script, Statement } from '../../script/script.ts'
 import type { Workspace } from '../workspace.ts'
 import { Binder } from './binder.ts'
 import { declareTable, type Source } from './declare-table.ts'
@@ -18,6 +17,7 @@ import {
 import { endlessState } from './refusals.ts'
 import { isBound, RECORD } from './relation.ts'
 import { type Settings, settingsOf } from './settings.ts'
+import { type Sink, sinkOf } from './sink.ts'
 import { OWN_PREFIX, refuseReservedName, type TopicTable, topicTable } from './topic-table.ts'
 
 export interface Plan {

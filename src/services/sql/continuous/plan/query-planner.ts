@@ -1,15 +1,12 @@
-import { didYouMean } from '../../../../base/nearest.ts'
 import { foldName } from '../../engine/quoting.ts'
 import type { SqlText } from '../../engine/sql-text.ts'
 import { childOf, childrenOf, nodesIn, type SyntaxNode, textsOf } from '../../engine/syntax-tree.ts'
-import type { Name } from '../script/script.ts'
 import type { AsOf, Dialect } from './dialect.ts'
 import { equatesAll, joinedScope } from './joins.ts'
-import { endlessState, placeOf } from './refusals.ts'
+import { endlessState, placeOf, undeclared } from './refusals.ts'
 import {
   areSameBound,
   columnIn,
-  columnNamed,
   columnOf,
   columnReference,
   conjunctsOf,
@@ -26,7 +23,7 @@ import {
 } from './relation.ts'
 import { checkGrouping, checkOrder, expressionsOf, hideColumns, selectedColumns } from './select.ts'
 import { OWN_PREFIX, type TopicTable } from './topic-table.ts'
-import type { WindowCall } from './window-call.ts'
+import { checkWindowInput, type WindowCall } from './window-call.ts'
 import { WINDOW_COLUMNS } from './window-spec.ts'
 
 /** A view, or a query of WITH. */
@@ -374,35 +371,6 @@ export class QueryPlanner {
     context.reads.tables.add(table)
     return scope
   }
-}
-
-export function undeclared(sql: SqlText, at: number, name: string, known: readonly string[]) {
-  const advice =
-    '; a continuous query needs CREATE TABLE, with the columns, for each topic it reads'
-  return sql.errorAt(at, `the table ${name} is not declared${didYouMean(name, known, advice)}`)
-}
-
-function checkWindowInput({ sql, at, time, keys }: WindowCall, input: Scope): void {
-  const find = ({ name, at }: Name) => {
-    const column = columnNamed(input.columns, name)
-    if (column !== undefined) return column
-    const names = input.columns.flatMap((each) => each.name ?? [])
-    throw sql.errorAt(at, `there is no column ${name}${didYouMean(name, names)}`)
-  }
-  if (input.kind === 'table') throw sql.errorAt(at, 'a table with a PRIMARY KEY has no windows')
-  for (const key of keys) find(key)
-  const { role } = find(time)
-  if (role?.kind === 'clock') {
-    const advice = "use the record's time: a TIMESTAMP_LTZ(3) METADATA FROM 'timestamp'"
-    throw endlessState(sql, time.at, `windows of processing time are not supported; ${advice}`)
-  }
-  if (role?.kind !== (input.kind === 'rows' ? 'time' : 'last') || role.mayBeNull) {
-    const example = `WATERMARK FOR ${time.name} AS ${time.name} - INTERVAL '5' SECOND`
-    const advice = input.kind === 'rows' ? `declare ${example}` : 'use the window_time of the input'
-    throw sql.errorAt(time.at, `${time.name} has no watermark; ${advice}`)
-  }
-  const taken = WINDOW_COLUMNS.find((name) => columnNamed(input.columns, name))
-  if (taken) throw sql.errorAt(at, `the input has a column ${taken} already; give it another name`)
 }
 
 /** The alias by which `Dialect` has marked a subquery. */

@@ -1,3 +1,4 @@
+import { didYouMean } from '../../../../base/nearest.ts'
 import type { SqlError } from '../../engine/sql-error.ts'
 import type { SqlText } from '../../engine/sql-text.ts'
 import { nodesIn, type SyntaxNode } from '../../engine/syntax-tree.ts'
@@ -16,4 +17,10 @@ export function placeOf(
 ): number {
   const location = nodesIn(tree).find((node) => 'query_location' in node)?.['query_location']
   return sql.indexOfByte(Number(location)) ?? 0
+}
+
+export function undeclared(sql: SqlText, at: number, name: string, known: readonly string[]) {
+  const advice =
+    '; a continuous query needs CREATE TABLE, with the columns, for each topic it reads'
+  return sql.errorAt(at, `the table ${name} is not declared${didYouMean(name, known, advice)}`)
 }

@@ -1,8 +1,9 @@
 import { didYouMean } from '../../../../base/nearest.ts'
 import type { SqlText } from '../../engine/sql-text.ts'
-import type { ColumnType } from '../script/column-type.ts'
-import type { MetadataColumn, Name, PhysicalColumn, Table } from '../script/script.ts'
-import { isTopicName, Options, type Settings } from './settings.ts'
+import type { ColumnType } from '../../script/column-type.ts'
+import type { MetadataColumn, Name, PhysicalColumn, Table } from '../../script/script.ts'
+import { isTopicName, Options } from './options.ts'
+import type { Settings } from './settings.ts'
 
 /** A declared table, with what its options mean. */
 export interface TopicTable extends Table {

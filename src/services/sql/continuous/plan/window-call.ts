@@ -1,9 +1,12 @@
+import { didYouMean } from '../../../../base/nearest.ts'
 import type { SqlText } from '../../engine/sql-text.ts'
 import { isOneOf } from '../../engine/tokens.ts'
-import { readIntervalMs } from '../script/durations.ts'
-import type { Name } from '../script/script.ts'
-import type { TokenReader } from '../script/token-reader.ts'
-import type { WindowSpec } from './window-spec.ts'
+import { readIntervalMs } from '../../script/durations.ts'
+import type { Name } from '../../script/script.ts'
+import type { TokenReader } from '../../script/token-reader.ts'
+import { endlessState } from './refusals.ts'
+import { columnNamed, type Scope } from './relation.ts'
+import { WINDOW_COLUMNS, type WindowSpec } from './window-spec.ts'
 
 /** TUMBLE, HOP or SESSION in a FROM. */
 export interface WindowCall {
@@ -100,4 +103,27 @@ function readKeys(reader: TokenReader): Name[] {
     keys.push(key())
   }
   return keys
+}
+
+export function checkWindowInput({ sql, at, time, keys }: WindowCall, input: Scope): void {
+  const find = ({ name, at }: Name) => {
+    const column = columnNamed(input.columns, name)
+    if (column !== undefined) return column
+    const names = input.columns.flatMap((each) => each.name ?? [])
+    throw sql.errorAt(at, `there is no column ${name}${didYouMean(name, names)}`)
+  }
+  if (input.kind === 'table') throw sql.errorAt(at, 'a table with a PRIMARY KEY has no windows')
+  for (const key of keys) find(key)
+  const { role } = find(time)
+  if (role?.kind === 'clock') {
+    const advice = "use the record's time: a TIMESTAMP_LTZ(3) METADATA FROM 'timestamp'"
+    throw endlessState(sql, time.at, `windows of processing time are not supported; ${advice}`)
+  }
+  if (role?.kind !== (input.kind === 'rows' ? 'time' : 'last') || role.mayBeNull) {
+    const example = `WATERMARK FOR ${time.name} AS ${time.name} - INTERVAL '5' SECOND`
+    const advice = input.kind === 'rows' ? `declare ${example}` : 'use the window_time of the input'
+    throw sql.errorAt(time.at, `${time.name} has no watermark; ${advice}`)
+  }
+  const taken = WINDOW_COLUMNS.find((name) => columnNamed(input.columns, name))
+  if (taken) throw sql.errorAt(at, `the input has a column ${taken} already; give it another name`)
 }

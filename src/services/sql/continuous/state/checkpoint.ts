@@ -1,28 +1,10 @@
 import { isObject, parsedJson } from '../../../../base/json/json.ts'
 import { type Counts, QueryError } from '../contract.ts'
+import type { StreamCheckpoint } from '../input/stream-checkpoint.ts'
 
 /** The version of all records in a state topic. See docs/reference/query-state-format.md. */
 export const STATE_VERSION = 1
 export const CHECKPOINT_KEY = 'checkpoint'
-
-export interface PartitionCheckpoint {
-  /** Of the next record. */
-  readonly offset: number
-  /** The largest event time before it. */
-  readonly time: number
-  /** The same two for the first record that may be in an open window. */
-  readonly replayOffset: number
-  readonly replayTime: number
-  /** Up to each of these offsets, times after the other number were too far in the future. */
-  readonly refused: readonly (readonly [offset: number, latestMs: number])[]
-  /** Of a bounded stream. */
-  readonly endOffset: number | undefined
-}
-
-export interface StreamCheckpoint {
-  readonly topicId: string
-  readonly partitions: readonly PartitionCheckpoint[]
-}
 
 /** How far a statement with windows is. */
 export interface Progress {

@@ -3,7 +3,7 @@ import { BrokerError } from '../../../../client/broker-error.ts'
 import type { KafkaClient } from '../../../../client/kafka-client.ts'
 import { deleteTopics } from '../../../../client/topics.ts'
 import { resourcesOf } from '../contract.ts'
-import { shapeOfTopic } from '../input/bounds.ts'
+import { shapeOfTopic } from '../input/topic-offsets.ts'
 import { Writer } from '../output/writer.ts'
 
 /**

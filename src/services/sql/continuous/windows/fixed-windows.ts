@@ -1,5 +1,5 @@
 import { quoteName } from '../../engine/quoting.ts'
-import { millisSql } from '../input/json-fields.ts'
+import { millisSql } from '../plan/json-fields.ts'
 import type { WindowPlan } from '../plan/plan.ts'
 import { RECORD } from '../plan/relation.ts'
 import {

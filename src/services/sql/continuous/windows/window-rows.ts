@@ -1,7 +1,7 @@
 import { foldName, quoteName } from '../../engine/quoting.ts'
 import { typeText } from '../../engine/values.ts'
-import { millisSql } from '../input/json-fields.ts'
 import type { TextTable } from '../output/text-table.ts'
+import { millisSql } from '../plan/json-fields.ts'
 import type { WindowPlan } from '../plan/plan.ts'
 import { RECORD } from '../plan/relation.ts'
 import { OWN_PREFIX } from '../plan/topic-table.ts'

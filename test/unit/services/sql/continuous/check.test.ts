@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest'
-import { checkScript } from '../../../../../src/services/sql/continuous/check.ts'
-import { isContinuous } from '../../../../../src/services/sql/continuous/script/is-continuous.ts'
+import { checkScript } from '../../../../../src/services/sql/continuous/runtime/check.ts'
 import { placeIn } from '../../../../../src/services/sql/engine/sql-error.ts'
+import { isContinuous } from '../../../../../src/services/sql/script/is-continuous.ts'
 
 const TABLES = `CREATE TABLE t (k STRING, n INT, ts TIMESTAMP(3), WATERMARK FOR ts AS ts);
 CREATE TABLE c (k STRING, PRIMARY KEY (k) NOT ENFORCED) WITH ('topic' = 'customers');

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { BatchSize } from '../../../../../src/services/sql/continuous/failing-records.ts'
+import { BatchSize } from '../../../../../src/services/sql/continuous/runtime/failing-records.ts'
 
 it('batches grow while they are full and few records fail, and shrink while many do', () => {
   const size = new BatchSize(8 * 1024 * 1024)

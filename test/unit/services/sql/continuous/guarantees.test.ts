@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, it, onTestFinished, vi } from 'vitest'
 import { TransactionalProducer } from '../../../../../src/client/transactional-producer.ts'
-import { checkScript } from '../../../../../src/services/sql/continuous/check.ts'
+import { checkScript } from '../../../../../src/services/sql/continuous/runtime/check.ts'
 import { BOUNDED, clusterWith, printed, recordOf, rowsIn, send, started } from './with-query.ts'
 
 const COPY = `CREATE TABLE events (n INT) ${BOUNDED}; INSERT INTO out SELECT n FROM events`

@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs'
 import { expect, it } from 'vitest'
 import { createPartitions } from '../../../../../src/client/topics.ts'
 import { resourcesOf } from '../../../../../src/services/sql/continuous/contract.ts'
-import { shapeOfTopic } from '../../../../../src/services/sql/continuous/input/bounds.ts'
+import { shapeOfTopic } from '../../../../../src/services/sql/continuous/input/topic-offsets.ts'
 import {
   BOUNDED,
   clusterWith,

@@ -8,10 +8,13 @@ import type {
   RunOptions,
 } from '../../../../../src/services/sql/continuous/contract.ts'
 import { Batch } from '../../../../../src/services/sql/continuous/input/batch.ts'
-import { offsetsAt, shapeOfTopic } from '../../../../../src/services/sql/continuous/input/bounds.ts'
 import { Feed } from '../../../../../src/services/sql/continuous/input/feed.ts'
 import { untilEnd } from '../../../../../src/services/sql/continuous/input/fetcher.ts'
-import { runScript } from '../../../../../src/services/sql/continuous/run.ts'
+import {
+  offsetsAt,
+  shapeOfTopic,
+} from '../../../../../src/services/sql/continuous/input/topic-offsets.ts'
+import { runScript } from '../../../../../src/services/sql/continuous/runtime/run.ts'
 import { clientOf } from '../../../client/with-client.ts'
 
 export const BOUNDED = "WITH ('scan.bounded.mode' = 'latest-offset')"

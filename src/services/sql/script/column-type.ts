@@ -1,5 +1,5 @@
-import { didYouMean } from '../../../../base/nearest.ts'
-import { foldName, quoteName } from '../../engine/quoting.ts'
+import { didYouMean } from '../../../base/nearest.ts'
+import { foldName, quoteName } from '../engine/quoting.ts'
 import type { Name, TokenReader } from './token-reader.ts'
 
 type PlainKind = 'string' | 'boolean' | 'bytes' | 'integer' | 'float' | 'decimal' | 'date' | 'time'

@@ -1,4 +1,4 @@
-import type { SqlText } from '../../engine/sql-text.ts'
+import type { SqlText } from '../engine/sql-text.ts'
 import type { ColumnType } from './column-type.ts'
 import type { Name } from './token-reader.ts'
 

@@ -2,7 +2,7 @@
 // value into NULL unnoticed, so scalars are first read as texts.
 
 import { quoteName, quoteText } from '../../engine/quoting.ts'
-import type { ColumnType } from '../script/column-type.ts'
+import type { ColumnType } from '../../script/column-type.ts'
 
 /** A longer decimal would lose digits on its way through a DOUBLE to a text. */
 const EXACT_DIGITS = 15

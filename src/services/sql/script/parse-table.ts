@@ -1,5 +1,5 @@
-import { didYouMean } from '../../../../base/nearest.ts'
-import { foldName } from '../../engine/quoting.ts'
+import { didYouMean } from '../../../base/nearest.ts'
+import { foldName } from '../engine/quoting.ts'
 import { readType, refuseDuplicates } from './column-type.ts'
 import { readIntervalMs } from './durations.ts'
 import type { Column, Name, Option, Table, Watermark } from './script.ts'

@@ -1,7 +1,7 @@
 import type { Json } from '../../../base/json/json.ts'
 import type { KafkaClient } from '../../../client/kafka-client.ts'
+import { typedSql } from '../engine/normalized-sql.ts'
 import { statementsOf } from '../engine/tokens.ts'
-import { typedSql } from '../engine/typed-sql.ts'
 import { plainValue } from '../engine/values.ts'
 import { type ResultSink, type RunOptions, Session, type SessionOptions } from './session.ts'
 

@@ -1,6 +1,6 @@
-import type { SqlError } from '../../engine/sql-error.ts'
-import type { SqlText } from '../../engine/sql-text.ts'
-import { isOneOf, type Token } from '../../engine/tokens.ts'
+import type { SqlError } from '../engine/sql-error.ts'
+import type { SqlText } from '../engine/sql-text.ts'
+import { isOneOf, type Token } from '../engine/tokens.ts'
 
 export interface Name {
   readonly name: string

@@ -2,12 +2,12 @@ import type { DuckDBType } from '@duckdb/node-api'
 import { loadDuckDb } from '../../engine/duckdb.ts'
 import { foldName, quoteName } from '../../engine/quoting.ts'
 import type { SqlText } from '../../engine/sql-text.ts'
-import { fieldSql } from '../input/json-fields.ts'
-import { isTopicName } from '../plan/settings.ts'
-import type { Encoding, TopicTable } from '../plan/topic-table.ts'
-import type { ColumnType, Field } from '../script/column-type.ts'
-import { type Statement, type TypedColumn, writtenColumns } from '../script/script.ts'
+import type { ColumnType, Field } from '../../script/column-type.ts'
+import { type Statement, type TypedColumn, writtenColumns } from '../../script/script.ts'
 import type { ResultColumn } from '../workspace.ts'
+import { fieldSql } from './json-fields.ts'
+import { isTopicName } from './options.ts'
+import type { Encoding, TopicTable } from './topic-table.ts'
 
 /** Where the rows of a statement go, and how they become records. */
 export interface Sink {

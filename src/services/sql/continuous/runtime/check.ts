@@ -1,9 +1,9 @@
-import type { SchemaFinder } from '../topics/schema-finder.ts'
-import type { CheckedScript, CheckOptions } from './contract.ts'
+import { parseScript } from '../../script/parse-script.ts'
+import type { SchemaFinder } from '../../topics/schema-finder.ts'
+import type { CheckedScript, CheckOptions } from '../contract.ts'
+import { type Plan, planScript } from '../plan/plan.ts'
+import { Workspace } from '../workspace.ts'
 import { createDataflow } from './dataflow.ts'
-import { type Plan, planScript } from './plan/plan.ts'
-import { parseScript } from './script/parse-script.ts'
-import { Workspace } from './workspace.ts'
 
 const NO_SCHEMAS: SchemaFinder = {
   refresh: async () => undefined,

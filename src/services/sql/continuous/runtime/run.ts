@@ -1,29 +1,31 @@
-import type { KafkaClient } from '../../../client/kafka-client.ts'
+import type { KafkaClient } from '../../../../client/kafka-client.ts'
+import { createAndAwait } from '../../../../client/topic-existence.ts'
+import type { TopicToCreate } from '../../../../client/topics.ts'
 import {
   ProducerFencedError,
   TransactionAbortableError,
-} from '../../../client/transactional-producer.ts'
-import type { Timer } from '../../../env/env.ts'
-import { pause } from '../../../env/pause.ts'
-import { isTemporary } from '../../jobs/temporary-errors.ts'
-import { duckDbFailure } from '../engine/sql-error.ts'
-import { schemasInCluster } from '../topics/schema-finder.ts'
-import { summaryOf } from './check.ts'
+} from '../../../../client/transactional-producer.ts'
+import type { Timer } from '../../../../env/env.ts'
+import { pause } from '../../../../env/pause.ts'
+import { isTemporary } from '../../../jobs/temporary-errors.ts'
+import { duckDbFailure } from '../../engine/sql-error.ts'
+import { parseScript } from '../../script/parse-script.ts'
+import type { Script } from '../../script/script.ts'
+import { schemasInCluster } from '../../topics/schema-finder.ts'
 import {
   isQueryName,
   QueryError,
   QueryFencedError,
   type QueryStatus,
   type RunOptions,
-} from './contract.ts'
+} from '../contract.ts'
+import { shapeOfTopic } from '../input/topic-offsets.ts'
+import { Writer } from '../output/writer.ts'
+import { type Plan, planScript } from '../plan/plan.ts'
+import { Workspace } from '../workspace.ts'
+import { summaryOf } from './check.ts'
 import { createDataflow } from './dataflow.ts'
 import { Execution } from './execution.ts'
-import { shapeOfTopic } from './input/bounds.ts'
-import { ensureTopic, Writer } from './output/writer.ts'
-import { type Plan, planScript } from './plan/plan.ts'
-import { parseScript } from './script/parse-script.ts'
-import type { Script } from './script/script.ts'
-import { Workspace } from './workspace.ts'
 
 const RESTART_PAUSE_MS = 500
 /** How long a stop waits for the cluster to take the last commit. */
@@ -137,6 +139,11 @@ async function prepareTopics(client: KafkaClient, plan: Plan): Promise<void> {
   for (const name of [plan.settings.lateTopic, plan.settings.unreadableTopic]) {
     if (name !== undefined) await ensureTopic(client, { name, configs: LETTER_CONFIGS })
   }
+}
+
+/** Resolves when the topic exists, and the broker that is asked knows it. */
+async function ensureTopic(client: KafkaClient, topic: TopicToCreate): Promise<void> {
+  if (!(await shapeOfTopic(client, topic.name))) await createAndAwait(client, topic)
 }
 
 function explained(cause: unknown, name: string): unknown {

@@ -1,21 +1,21 @@
-import type { KafkaClient } from '../../../client/kafka-client.ts'
-import { partitionKey } from '../../../client/topic-partition.ts'
-import { QueryError, type QueryStatus, type RunOptions } from './contract.ts'
-import type { Dataflow } from './dataflow.ts'
-import type { Feed } from './input/feed.ts'
-import { Fetcher, type OnGap, untilEnd } from './input/fetcher.ts'
-import { Results } from './output/results.ts'
-import type { Writer } from './output/writer.ts'
-import { LAST_WATERMARK, NO_WATERMARK } from './plan/window-spec.ts'
-import { Processor } from './processor.ts'
+import type { KafkaClient } from '../../../../client/kafka-client.ts'
+import { partitionKey } from '../../../../client/topic-partition.ts'
+import { QueryError, type QueryStatus, type RunOptions } from '../contract.ts'
+import type { Feed } from '../input/feed.ts'
+import { Fetcher, type OnGap, untilEnd } from '../input/fetcher.ts'
+import type { Writer } from '../output/writer.ts'
+import { LAST_WATERMARK, NO_WATERMARK } from '../plan/window-spec.ts'
 import {
   CHECKPOINT_KEY,
   type Checkpoint,
   checkLayout,
   encodeCheckpoint,
-} from './state/checkpoint.ts'
-import { StateTopic } from './state/state-topic.ts'
-import { alignWatermarks, NO_PROGRESS, slowest } from './windows/watermarks.ts'
+} from '../state/checkpoint.ts'
+import { StateTopic } from '../state/state-topic.ts'
+import { alignWatermarks, NO_PROGRESS, slowest } from '../windows/watermarks.ts'
+import type { Dataflow } from './dataflow.ts'
+import { Processor } from './processor.ts'
+import { Results } from './results.ts'
 
 /** A batch takes some milliseconds however small it is, so records are collected for this long. */
 const STEP_MS = 100

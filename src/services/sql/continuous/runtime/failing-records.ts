@@ -1,8 +1,8 @@
-import { placeIn } from '../engine/sql-error.ts'
-import type { SqlText } from '../engine/sql-text.ts'
-import type { Batch } from './input/batch.ts'
-import type { Stream } from './input/stream.ts'
-import { valueFailure } from './workspace.ts'
+import { placeIn } from '../../engine/sql-error.ts'
+import type { SqlText } from '../../engine/sql-text.ts'
+import type { Batch } from '../input/batch.ts'
+import type { Stream } from '../input/stream.ts'
+import { valueFailure } from '../workspace.ts'
 
 /** Finding one takes several statements. More than this many mean that the query is wrong. */
 const MAX_FAILING_RECORDS = 1_000
