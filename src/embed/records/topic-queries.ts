@@ -1,7 +1,7 @@
 // A bundle of its own, which the first `sql()` of a test loads.
 import { warn } from '../../env/node/warning.ts'
 import { clientInProcess, type NodesInProcess } from '../../launch/client-in-process.ts'
-import { ask } from '../../services/sql/adhoc/run-ad-hoc.ts'
+import { runAdHoc } from '../../services/sql/adhoc/run-ad-hoc.ts'
 import { SqlError } from '../../services/sql/engine/sql-error.ts'
 
 const MAX_ROWS = 1_000_000
@@ -13,7 +13,7 @@ export async function queryTopics(nodes: NodesInProcess, query: string): Promise
   const objects: object[] = []
   let names: string[] = []
   try {
-    await ask(client, query, options, {
+    await runAdHoc(client, query, options, {
       columns(columns) {
         names = columns.map(({ name }) => name)
       },

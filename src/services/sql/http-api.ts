@@ -6,7 +6,7 @@ import { jsonResponse } from '../../http/responses.ts'
 import { printPrincipal } from '../../security/principal.ts'
 import type { Jobs } from '../jobs/jobs.ts'
 import { queryDataFor } from './query-data.ts'
-import type { Asker, RequestedTasks } from './requested-tasks.ts'
+import type { Caller, RequestedTasks } from './requested-tasks.ts'
 import { errorData, sqlIn, sqlRefusalFor } from './requests.ts'
 import { storedScript } from './stored-script.ts'
 
@@ -18,7 +18,7 @@ export interface SqlApiOptions {
   readonly logger: Logger
 }
 
-type Handle = (asker: Asker, name: string) => Promise<HttpResponse>
+type Handle = (caller: Caller, name: string) => Promise<HttpResponse>
 
 export function sqlApi({ client, security, tasks, queries, logger }: SqlApiOptions): HttpApi {
   const route =
@@ -32,26 +32,26 @@ export function sqlApi({ client, security, tasks, queries, logger }: SqlApiOptio
       }
     }
   const change = (what: string, handle: Handle) =>
-    route(async (asker, query) => {
-      const response = await handle(asker, query)
-      const user = printPrincipal(asker.user.principal)
-      logger.info({ query, user, address: asker.request.remoteAddress }, `sql: ${what} a query`)
+    route(async (caller, query) => {
+      const response = await handle(caller, query)
+      const user = printPrincipal(caller.user.principal)
+      logger.info({ query, user, address: caller.request.remoteAddress }, `sql: ${what} a query`)
       return response
     })
-  const showing =
+  const describing =
     (verb: 'describe' | 'stop' | 'start'): Handle =>
     async ({ user }, name) =>
       jsonResponse(200, queryDataFor(user, await queries[verb](user, name)))
 
-  const ask: Handle = (asker) => tasks.answer(asker)
+  const ask: Handle = (caller) => tasks.answer(caller)
   const list: Handle = async ({ user }) =>
     jsonResponse(200, { queries: (await queries.list(user)).map((job) => queryDataFor(user, job)) })
-  const create: Handle = async (asker, name) => {
-    const { user, request } = asker
+  const create: Handle = async (caller, name) => {
+    const { user, request } = caller
     const sql = storedScript((await sqlIn(request)).sql)
-    const check = () => tasks.check(asker, sql)
-    const wish = { name, definition: { sql }, user, address: request.remoteAddress, check }
-    const { isNew, job } = await queries.create(wish)
+    const check = () => tasks.check(caller, sql)
+    const creation = { name, definition: { sql }, user, address: request.remoteAddress, check }
+    const { isNew, job } = await queries.create(creation)
     return jsonResponse(isNew ? 201 : 200, { ...queryDataFor(user, job), isNew })
   }
   const remove: Handle = async ({ user }, name) => {
@@ -64,10 +64,10 @@ export function sqlApi({ client, security, tasks, queries, logger }: SqlApiOptio
     routes: [
       ['POST', '/sql', route(ask)],
       ['GET', '/queries', route(list)],
-      ['GET', '/queries/:name', route(showing('describe'))],
+      ['GET', '/queries/:name', route(describing('describe'))],
       ['PUT', '/queries/:name', change('create', create)],
-      ['POST', '/queries/:name/stop', change('stop', showing('stop'))],
-      ['POST', '/queries/:name/start', change('start', showing('start'))],
+      ['POST', '/queries/:name/stop', change('stop', describing('stop'))],
+      ['POST', '/queries/:name/start', change('start', describing('start'))],
       ['DELETE', '/queries/:name', change('delete', remove)],
     ],
     errorResponse: (error) => jsonResponse(error.status, errorData(error)),

@@ -8,19 +8,19 @@ import { whyNoSql } from './requests.ts'
 import { startTask } from './tasks.ts'
 
 /** Looking for a package takes calls to the file system, and the supervisor asks all the time. */
-const LOOK_MS = 5_000
+const RECHECK_MS = 5_000
 
 /** Continuous queries as jobs. */
 export function queryKind(context: ServiceContext, client: KafkaClient): JobKind {
   const { clock } = client.world
   let reason = whyNoSql()
-  let lookedMs = clock.monotonicMs()
+  let checkedMs = clock.monotonicMs()
   return {
     ...QUERIES,
     whyUnable() {
-      if (reason !== undefined && clock.monotonicMs() - lookedMs > LOOK_MS) {
+      if (reason !== undefined && clock.monotonicMs() - checkedMs > RECHECK_MS) {
         reason = whyNoSql()
-        lookedMs = clock.monotonicMs()
+        checkedMs = clock.monotonicMs()
       }
       return reason
     },

@@ -8,11 +8,11 @@ import { Slots } from '../../http/slots.ts'
 import { type Resources, Rights } from '../jobs/rights.ts'
 import type { ServiceContext } from '../service.ts'
 import type { EventData, ReadingData } from './data.ts'
-import { askerOf, errorData, requireDuckDb, sqlIn, sqlRefusalFor } from './requests.ts'
-import { type Assignment, startTask, type Tasks } from './tasks.ts'
+import { callerName, errorData, requireDuckDb, sqlIn, sqlRefusalFor } from './requests.ts'
+import { startTask, type TaskOptions, type Tasks } from './tasks.ts'
 
 /** Who has sent SQL, and the client that acts for them. */
-export interface Asker {
+export interface Caller {
   readonly request: HttpRequest
   readonly user: EndUser
   readonly client: KafkaClient
@@ -34,14 +34,14 @@ const MAX_CHECKS_OF_ONE = 2
  */
 export class RequestedTasks {
   readonly #context: ServiceContext
-  readonly #questions: Slots
+  readonly #queries: Slots
   readonly #checks = new Slots('checks', MAX_CHECKS, MAX_CHECKS_OF_ONE)
   readonly #running = new Set<Promise<unknown>>()
 
   constructor(context: ServiceContext) {
     const { config } = context
     this.#context = context
-    this.#questions = new Slots(
+    this.#queries = new Slots(
       'queries',
       config.get('ottla.sql.adhoc.max.running'),
       config.get('ottla.sql.adhoc.max.running.per.user'),
@@ -49,9 +49,9 @@ export class RequestedTasks {
   }
 
   /** Answers an ad hoc query: with its result, or with lines of progress before it. */
-  async answer(asker: Asker): Promise<HttpResponse> {
+  async answer(caller: Caller): Promise<HttpResponse> {
     const { config } = this.#context
-    const { sql, maxRows = DEFAULT_ROWS } = await sqlIn(asker.request)
+    const { sql, maxRows = DEFAULT_ROWS } = await sqlIn(caller.request)
     if (typeof maxRows !== 'number' || !Number.isInteger(maxRows) || maxRows < 0) {
       throw new HttpError(400, 'maxRows must be a whole number')
     }
@@ -61,11 +61,11 @@ export class RequestedTasks {
     }
     const given = { maxRows, maxBytes: config.get('ottla.sql.adhoc.max.result.bytes') }
     const limit = { ms: config.get(TIMEOUT_KEY), source: ` (${TIMEOUT_KEY})` }
-    const result = this.#run(asker, this.#questions, limit, { name: 'ask', sql, given, reported })
-    if (!asker.request.header('accept')?.includes(JSON_LINES)) {
+    const result = this.#run(caller, this.#queries, limit, { name: 'ask', sql, given, reported })
+    if (!caller.request.header('accept')?.includes(JSON_LINES)) {
       return response(200, 'application/json', await result)
     }
-    const { clock } = asker.client.world
+    const { clock } = caller.client.world
     const last = result.then((json) => ['{"result":', json, '}\n'], lineOfError)
     async function* lines() {
       for (;;) {
@@ -78,13 +78,13 @@ export class RequestedTasks {
   }
 
   /** Checks the script of a query. It waits for a slot, since users create several at once. */
-  async check(asker: Asker, sql: string): Promise<Resources> {
-    const { clock } = asker.client.world
+  async check(caller: Caller, sql: string): Promise<Resources> {
+    const { clock } = caller.client.world
     const endMs = clock.monotonicMs() + QUEUE_MS
-    const name = askerOf(asker.user, asker.request)
+    const name = callerName(caller.user, caller.request)
     while (!this.#checks.hasRoom(name) && clock.monotonicMs() < endMs) await pause(clock, 50)
     const limit = { ms: CHECK_MS, source: '' }
-    return this.#run(asker, this.#checks, limit, { name: 'check', sql, given: {} })
+    return this.#run(caller, this.#checks, limit, { name: 'check', sql, given: {} })
   }
 
   /** Resolves when the processes are gone. The port must be closed before, which ends them. */
@@ -94,17 +94,17 @@ export class RequestedTasks {
 
   /** Throws `HttpError` before anything is started. */
   #run<Name extends 'ask' | 'check'>(
-    { request, user, client }: Asker,
+    { request, user, client }: Caller,
     slots: Slots,
     limit: { readonly ms: number; readonly source: string },
-    task: Omit<Assignment<Name>, 'title' | 'client' | 'rights'>,
+    task: Omit<TaskOptions<Name>, 'title' | 'client' | 'rights'>,
   ): Promise<Tasks[Name]['result']> {
     requireDuckDb()
-    const asker = askerOf(user, request)
-    slots.mustHaveRoom(asker)
+    const caller = callerName(user, request)
+    slots.mustHaveRoom(caller)
     const own = { title: task.name, client, rights: new Rights(user) }
     const worker = startTask(this.#context, { ...task, ...own })
-    const free = slots.take(asker)
+    const free = slots.take(caller)
     const deadline = client.world.clock.after(limit.ms, () => {
       const message = `it takes longer than ${limit.ms / 1_000} s${limit.source}`
       worker.kill({ kind: 'limit', message })

@@ -43,7 +43,7 @@ export async function sqlIn(request: HttpRequest): Promise<JsonObject & { readon
 }
 
 /** The name that limits are counted for: the user, or the address of an anonymous client. */
-export function askerOf(user: EndUser, request: HttpRequest): string {
+export function callerName(user: EndUser, request: HttpRequest): string {
   const { principal } = user
   return principal.name === ANONYMOUS.name ? clientName(user, request) : printPrincipal(principal)
 }

@@ -33,7 +33,7 @@ export type TypesOf<Name extends keyof Tasks> = Pick<Tasks[Name], 'report' | 're
   readonly task: Task<Name>
 }
 
-export interface Assignment<Name extends keyof Tasks> {
+export interface TaskOptions<Name extends keyof Tasks> {
   readonly name: Name
   readonly sql: string
   readonly given: Tasks[Name]['given']
@@ -54,7 +54,7 @@ const DUCKDB_SHARE = 0.5
 /** Starts a process with DuckDB, within the limits of the configuration. */
 export function startTask<Name extends keyof Tasks>(
   { env, config }: Pick<ServiceContext, 'env' | 'config'>,
-  { name, sql, given, ...more }: Assignment<Name>,
+  { name, sql, given, ...more }: TaskOptions<Name>,
 ): Worker<TypesOf<Name>> {
   const maxMemoryBytes = config.get(MEMORY_KEY)
   const task: Task<Name> = {

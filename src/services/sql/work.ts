@@ -2,7 +2,7 @@ import { ErrorCode } from '#protocol'
 import { BrokerError } from '../../client/broker-error.ts'
 import { JobError } from '../jobs/messages.ts'
 import type { WorkerContext } from '../jobs/serve-parent.ts'
-import { ask } from './adhoc/run-ad-hoc.ts'
+import { runAdHoc } from './adhoc/run-ad-hoc.ts'
 import { QueryError, QueryFencedError, type QueryStatus } from './continuous/contract.ts'
 import { checkScript } from './continuous/runtime/check.ts'
 import { runScript } from './continuous/runtime/run.ts'
@@ -11,7 +11,7 @@ import { SqlError } from './engine/sql-error.ts'
 import type { Task, Tasks, TypesOf } from './tasks.ts'
 import { type SchemaFinder, schemasInCluster } from './topics/schema-finder.ts'
 
-type Doing<Name extends keyof Tasks> = (
+type TaskHandler<Name extends keyof Tasks> = (
   task: Task<Name>,
   context: WorkerContext<TypesOf<Name>>,
 ) => Promise<Tasks[Name]['result']>
@@ -24,7 +24,7 @@ const MAX_TEXT_CHARACTERS = 500
 const MAX_STATEMENT_MS = 10 * 60_000
 const HOW_TO_RESET = 'To reset a query in the cluster, delete it and create it again'
 
-const DOINGS: { readonly [Name in keyof Tasks]: Doing<Name> } = {
+const HANDLERS: { readonly [Name in keyof Tasks]: TaskHandler<Name> } = {
   async ask({ sql, maxRows, maxBytes, ...task }, { client, mayRead, report }) {
     let columns: readonly Column[] = []
     const rows: string[] = []
@@ -41,7 +41,7 @@ const DOINGS: { readonly [Name in keyof Tasks]: Doing<Name> } = {
       onProgress: report,
       onNotice: (text: string) => void (notices.length < MAX_NOTICES && notices.push(text)),
     }
-    await ask(client, sql, options, {
+    await runAdHoc(client, sql, options, {
       columns(given) {
         columns = given
       },
@@ -84,7 +84,7 @@ const DOINGS: { readonly [Name in keyof Tasks]: Doing<Name> } = {
         statementMs: MAX_STATEMENT_MS,
       },
       signal,
-      schemas: guarded(schemasInCluster(client, schemasTopic), schemasTopic, mayRead),
+      schemas: permittedSchemas(schemasInCluster(client, schemasTopic), schemasTopic, mayRead),
       onStatus: (status) => report(progressOf(status)),
     })
     report(progressOf(last))
@@ -94,10 +94,10 @@ const DOINGS: { readonly [Name in keyof Tasks]: Doing<Name> } = {
 
 /** Does a task in the process of a worker. Rejects with `JobError` for what its user can mend. */
 export function work<Name extends keyof Tasks>(
-  ...[task, context]: Parameters<Doing<Name>>
+  ...[task, context]: Parameters<TaskHandler<Name>>
 ): Promise<Tasks[Name]['result']> {
-  const doing: Doing<Name> = DOINGS[task.name]
-  return doing(task, context).catch((error: unknown) => {
+  const handle: TaskHandler<Name> = HANDLERS[task.name]
+  return handle(task, context).catch((error: unknown) => {
     throw jobErrorOf(error) ?? error
   })
 }
@@ -106,7 +106,7 @@ export function work<Name extends keyof Tasks>(
  * Fails where a record needs a schema that the user may not read, since it would be lost as
  * unreadable. Bytes that only look like the id of a schema need no right.
  */
-function guarded(
+function permittedSchemas(
   schemas: SchemaFinder,
   topic: string,
   mayRead: (topic: string) => Promise<boolean>,

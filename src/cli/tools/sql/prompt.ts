@@ -1,6 +1,6 @@
 import { join } from 'node:path'
 import { LineEditor } from '../../../env/node/line-editor.ts'
-import { typedSql } from '../../../services/sql/engine/normalized-sql.ts'
+import { normalizedSql } from '../../../services/sql/engine/normalized-sql.ts'
 import { isOneOf, statementsOf, tokensOf } from '../../../services/sql/engine/tokens.ts'
 import type { ToolContext } from '../context.ts'
 import { reasonOf } from '../ottla/run-command.ts'
@@ -37,7 +37,7 @@ export async function runPrompt(results: Results, format: TextFormat, context: T
     editor.remember(inOneLine(script))
     running = new AbortController()
     try {
-      for (const sql of statementsOf(typedSql(script)))
+      for (const sql of statementsOf(normalizedSql(script)))
         await results.print(sql, format, running.signal)
     } catch (error) {
       const reason = reasonOf(sqlFailure(error, { text: script, file: undefined }, true))

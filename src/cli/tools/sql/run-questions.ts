@@ -2,7 +2,7 @@ import type { KafkaClient } from '../../../client/kafka-client.ts'
 import { usableCores } from '../../../env/node/cores.ts'
 import { Session, type SessionOptions } from '../../../services/sql/adhoc/session.ts'
 import { DEFAULT_MEMORY_BYTES } from '../../../services/sql/engine/database.ts'
-import { typedSql } from '../../../services/sql/engine/normalized-sql.ts'
+import { normalizedSql } from '../../../services/sql/engine/normalized-sql.ts'
 import { statementsOf } from '../../../services/sql/engine/tokens.ts'
 import type { ParsedOptions } from '../../parse-options.ts'
 import { UsageError } from '../../usage-error.ts'
@@ -36,7 +36,7 @@ export async function runQuestions(
   if (format === 'parquet' && file === undefined && context.terminal.isInteractive) {
     throw new UsageError('-o parquet needs --output-file FILE, or > FILE')
   }
-  const statements = script && statementsOf(typedSql(script.text))
+  const statements = script && statementsOf(normalizedSql(script.text))
   if (statements?.length === 0)
     throw new UsageError(`${script?.file ?? 'the SQL'} has no statement`)
   const most = Math.floor((engine.memoryBytes ?? DEFAULT_MEMORY_BYTES) / BYTES_PER_THREAD)

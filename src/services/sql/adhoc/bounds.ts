@@ -9,7 +9,7 @@ export interface Bounds {
 /**
  * Returns the bounds for a partition, or undefined if the condition accepts none of its records.
  */
-export type Narrowing = (partition: number) => Bounds | undefined
+export type Pruning = (partition: number) => Bounds | undefined
 
 export const UNBOUNDED: Bounds = {
   fromOffset: -Infinity,
@@ -18,22 +18,22 @@ export const UNBOUNDED: Bounds = {
   toMs: Infinity,
 }
 
-export const EVERYTHING: Narrowing = () => UNBOUNDED
+export const EVERYTHING: Pruning = () => UNBOUNDED
 
 /** For AND. */
-export function allOf(parts: readonly Narrowing[]): Narrowing {
-  const narrow = parts.filter((part) => part !== EVERYTHING)
-  if (narrow.length === 0) return EVERYTHING
+export function allOf(parts: readonly Pruning[]): Pruning {
+  const limiting = parts.filter((part) => part !== EVERYTHING)
+  if (limiting.length === 0) return EVERYTHING
   return (partition) => {
-    const all = narrow.flatMap((part) => part(partition) ?? [])
-    const bounds = all.length < narrow.length ? undefined : joined(all, Math.max, Math.min)
+    const all = limiting.flatMap((part) => part(partition) ?? [])
+    const bounds = all.length < limiting.length ? undefined : joined(all, Math.max, Math.min)
     const isEmpty = bounds && (bounds.fromOffset > bounds.toOffset || bounds.fromMs > bounds.toMs)
     return isEmpty ? undefined : bounds
   }
 }
 
 /** For OR. */
-export function anyOf(parts: readonly Narrowing[]): Narrowing {
+export function anyOf(parts: readonly Pruning[]): Pruning {
   if (parts.includes(EVERYTHING)) return EVERYTHING
   return (partition) => {
     const some = parts.flatMap((part) => part(partition) ?? [])

@@ -2,23 +2,23 @@ import { BrokerError } from '../../../client/broker-error.ts'
 import { describeConfigs, ResourceType } from '../../../client/configs.ts'
 import type { KafkaClient } from '../../../client/kafka-client.ts'
 import { listOffsets, type OffsetQuestion, OffsetTime } from '../../../client/offsets.ts'
-import type { Narrowing } from './bounds.ts'
+import type { Pruning } from './bounds.ts'
 import { type Range, scan } from './topic-scan.ts'
 
-type Question = Range & OffsetQuestion
+type RangeAtTime = Range & OffsetQuestion
 
 /** How far a broker's clock may go back, or be behind that of the leader before it. */
 const CLOCK_SKEW_MS = 60_000
 
 /** Cuts the ranges, which are of one topic, down to the offsets that may have wanted records. */
-export async function narrowed(
+export async function pruned(
   client: KafkaClient,
   ranges: readonly Range[],
-  narrowing: Narrowing,
+  pruning: Pruning,
   signal: AbortSignal | undefined,
 ): Promise<Range[]> {
   const wanted = ranges.flatMap((range) => {
-    const bounds = narrowing(range.partition)
+    const bounds = pruning(range.partition)
     return bounds === undefined ? [] : [{ range, bounds }]
   })
   const firsts = await firstsSince(
@@ -48,18 +48,18 @@ export async function narrowed(
 }
 
 /** By partition, an offset before which all records are older than the time. */
-async function firstsSince(client: KafkaClient, questions: readonly Question[]) {
+async function firstsSince(client: KafkaClient, questions: readonly RangeAtTime[]) {
   const found = await listOffsets(client, questions)
   const firsts = new Map(
     found.map(({ partition, offset }) => [partition, offset < 0 ? Infinity : offset]),
   )
   // Kafka searches only one segment, and finds nothing if the matching records there are deleted.
-  const doubted = questions.filter(({ offset }, at) => offset > 0 && (found[at]?.offset ?? -1) < 0)
+  const unsure = questions.filter(({ offset }, at) => offset > 0 && (found[at]?.offset ?? -1) < 0)
   const newest = await listOffsets(
     client,
-    doubted.map((each) => ({ ...each, time: OffsetTime.maxTimestamp })),
+    unsure.map((each) => ({ ...each, time: OffsetTime.maxTimestamp })),
   )
-  for (const [at, { partition, time }] of doubted.entries()) {
+  for (const [at, { partition, time }] of unsure.entries()) {
     const { timestampMs = -1 } = newest[at] ?? {}
     if (timestampMs < 0 || timestampMs >= time) firsts.delete(partition)
   }
@@ -73,7 +73,7 @@ async function firstsSince(client: KafkaClient, questions: readonly Question[]) 
  */
 async function endsAfter(
   client: KafkaClient,
-  questions: readonly Question[],
+  questions: readonly RangeAtTime[],
   signal: AbortSignal | undefined,
 ) {
   const ends = new Map<number, number>()

@@ -11,7 +11,7 @@ import {
   type SyntaxNode,
   textsOf,
 } from '../engine/syntax-tree.ts'
-import { allOf, anyOf, EVERYTHING, type Narrowing, UNBOUNDED } from './bounds.ts'
+import { allOf, anyOf, EVERYTHING, type Pruning, UNBOUNDED } from './bounds.ts'
 
 /** A WHERE that decides which records of a table are used. */
 export interface Condition {
@@ -52,11 +52,11 @@ const AS_NUMBER = {
 }
 
 /** `partitions` are all of the topic. */
-export function narrowingOf(
+export function pruningOf(
   database: Database,
   condition: Condition,
   partitions: readonly number[],
-): Promise<Narrowing> {
+): Promise<Pruning> {
   return new Analysis(database, condition, partitions).of(condition.where)
 }
 
@@ -72,7 +72,7 @@ class Analysis {
     this.#partitions = partitions
   }
 
-  async of(node: SyntaxNode): Promise<Narrowing> {
+  async of(node: SyntaxNode): Promise<Pruning> {
     if (this.#dependsOnlyOn(node, 'partition')) return this.#ofPartitions(node)
     const children = childrenOf(node, 'children')
     switch (node['type']) {
@@ -102,7 +102,7 @@ class Analysis {
     }
   }
 
-  async #ofPartitions(node: SyntaxNode): Promise<Narrowing> {
+  async #ofPartitions(node: SyntaxNode): Promise<Pruning> {
     const copy = structuredClone(node)
     for (const each of nodesIn(copy)) {
       if (this.#columnOf(each) === 'partition') each['column_names'] = ['partition']
@@ -120,7 +120,7 @@ class Analysis {
     constant: SyntaxNode | undefined,
     isLower: boolean,
     isUpper: boolean,
-  ): Promise<Narrowing> {
+  ): Promise<Pruning> {
     const measure = input && this.#measureOf(input)
     if (!measure || constant === undefined || !this.#dependsOnlyOn(constant)) return EVERYTHING
     const [[value] = []] = (await this.#rows(constant, AS_NUMBER[measure])) ?? []

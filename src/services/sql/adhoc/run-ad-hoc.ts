@@ -1,11 +1,11 @@
 import type { Json } from '../../../base/json/json.ts'
 import type { KafkaClient } from '../../../client/kafka-client.ts'
-import { typedSql } from '../engine/normalized-sql.ts'
+import { normalizedSql } from '../engine/normalized-sql.ts'
 import { statementsOf } from '../engine/tokens.ts'
 import { plainValue } from '../engine/values.ts'
 import { type ResultSink, type RunOptions, Session, type SessionOptions } from './session.ts'
 
-export type AskOptions = SessionOptions & Omit<RunOptions, 'parquetFile'>
+export type AdHocOptions = SessionOptions & Omit<RunOptions, 'parquetFile'>
 
 export const DISCARDED: ResultSink = { columns: () => undefined, rows: () => undefined }
 
@@ -13,13 +13,13 @@ export const DISCARDED: ResultSink = { columns: () => undefined, rows: () => und
  * Runs statements in a database of their own. The sink gets the result of the last. Rejects with
  * `SqlError`, `DuckDbUnavailable`, and the errors of the client.
  */
-export async function ask(
+export async function runAdHoc(
   client: KafkaClient,
   sql: string,
-  options: AskOptions,
+  options: AdHocOptions,
   sink: ResultSink<Json>,
 ): Promise<void> {
-  const script = typedSql(sql)
+  const script = normalizedSql(sql)
   const statements = statementsOf(script)
   if (statements.length === 0) throw script.errorAt(0, 'there is no statement')
   const plain: ResultSink = {

@@ -81,7 +81,7 @@ export class Session {
     signal?.throwIfAborted()
     const tokens = tokensOf(sql.text)
     refuseStatement(sql, tokens, isSandboxed)
-    const surroundings = {
+    const context = {
       client,
       database,
       signal,
@@ -93,7 +93,7 @@ export class Session {
     }
     this.#mayHaveTables ||= !isQuery(tokens)
     this.#hasHiddenUses ||= definesQuery(tokens)
-    const statement = new Statement(surroundings, sql)
+    const statement = new Statement(context, sql)
     let timer: Timer | undefined
     const interrupt = () => {
       database.connection.interrupt()

@@ -5,7 +5,7 @@ import type { Edit, SqlText } from '../engine/sql-text.ts'
 import { isOneOf, type Token, tokensOf } from '../engine/tokens.ts'
 
 /** What is written where a table may be. */
-export interface TablePlace {
+export interface TableName {
   readonly name: string
   readonly start: number
   readonly end: number
@@ -65,8 +65,8 @@ export function quotedOffsets(tokens: readonly Token[]): Edit[] {
 /**
  * Finds the names in the places of tables. Some may be no tables, but none is a function or file.
  */
-export function tablePlaces(sql: string, tokens: readonly Token[]): TablePlace[] {
-  const places: TablePlace[] = []
+export function tableNames(sql: string, tokens: readonly Token[]): TableName[] {
+  const places: TableName[] = []
   const outer: Level[] = []
   let level: Level = { isInFrom: false, isCall: false }
   let isExpected = false
@@ -106,7 +106,7 @@ interface Level {
 }
 
 /** The table that the statement changes. */
-export function changedTable(sql: string, tokens: readonly Token[]): TablePlace | undefined {
+export function changedTable(sql: string, tokens: readonly Token[]): TableName | undefined {
   const [first, second] = tokens
   if (isOneOf(first, 'update')) return nameAt(sql, second)
   const hasTable = isOneOf(first, 'insert', 'delete', 'merge') && isOneOf(second, 'into', 'from')
@@ -151,7 +151,7 @@ export function namesIn(sql: string, tokens: readonly Token[]): Set<string> {
 }
 
 /** Returns the folded names that are followed by `.` or `[`. */
-export function openedNames(sql: string): Set<string> {
+export function dereferencedNames(sql: string): Set<string> {
   const tokens = tokensOf(sql)
   return namesIn(
     sql,
@@ -163,7 +163,7 @@ function firstWord(tokens: readonly Token[]): Token | undefined {
   return tokens.find((token) => !isOneOf(token, '(', 'explain', 'analyze', 'analyse'))
 }
 
-function placeAt(sql: string, tokens: readonly Token[], index: number): TablePlace | undefined {
+function placeAt(sql: string, tokens: readonly Token[], index: number): TableName | undefined {
   const place = nameAt(sql, tokens[index])
   if (place === undefined) return undefined
   let after = index
@@ -173,7 +173,7 @@ function placeAt(sql: string, tokens: readonly Token[], index: number): TablePla
   return isKeyword || isPart || isOneOf(tokens[after], '(', '.', ':') ? undefined : place
 }
 
-function nameAt(sql: string, token: Token | undefined): TablePlace | undefined {
+function nameAt(sql: string, token: Token | undefined): TableName | undefined {
   if (token === undefined) return undefined
   const { kind, text, start, end } = token
   if (kind === 'name') return { name: text, start, end }

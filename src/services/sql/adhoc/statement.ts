@@ -4,23 +4,23 @@ import { type DuckDbFailure, duckDbFailure, OUT_OF_MEMORY, SqlError } from '../e
 import type { Edit, SqlText } from '../engine/sql-text.ts'
 import { parseQuery, printQuery, type SyntaxNode } from '../engine/syntax-tree.ts'
 import { isOneOf, tokensOf } from '../engine/tokens.ts'
-import { anyOf, EVERYTHING, type Narrowing } from './bounds.ts'
-import { narrowingOf } from './pruning.ts'
+import { anyOf, EVERYTHING, type Pruning } from './bounds.ts'
+import { pruningOf } from './pruning.ts'
 import {
   changedTable,
+  dereferencedNames,
   innerQuery,
   NO_EXTENSIONS,
   namesIn,
-  openedNames,
   quotedOffsets,
-  tablePlaces,
+  tableNames,
 } from './statement-tokens.ts'
 import { conditionsOn, plainLimitOf, showsAllTables, usesUnnamedColumns } from './table-uses.ts'
 import type { TopicNames } from './topic-names.ts'
 import { type Range, rangesOf } from './topic-scan.ts'
-import { type TablePlan, type TableSurroundings, TopicTable, viewName } from './topic-table.ts'
+import { type TableContext, type TablePlan, TopicTable, viewName } from './topic-table.ts'
 
-export interface StatementSurroundings extends TableSurroundings {
+export interface StatementContext extends TableContext {
   readonly topics: TopicNames
   /** The folded names of the user's own tables and views, which hide topics. */
   readonly ownTables: ReadonlySet<string>
@@ -33,15 +33,15 @@ const MISSING_COLUMN = /(?:Referenced (?:column|table)|a column named|^Column) "
 
 /** Runs one statement: reads the topics that it names, and drops them afterwards. */
 export class Statement {
-  readonly #surroundings: StatementSurroundings
+  readonly #context: StatementContext
   /** With the names of topics as DuckDB needs them. */
   #sql: SqlText
   /** The topics that it names, each with the schema of its view. */
   readonly #named = new Map<string, string | undefined>()
   readonly #tables = new Map<string, { table: TopicTable; plan: TablePlan }>()
 
-  constructor(surroundings: StatementSurroundings, sql: SqlText) {
-    this.#surroundings = surroundings
+  constructor(context: StatementContext, sql: SqlText) {
+    this.#context = context
     this.#sql = sql
   }
 
@@ -52,12 +52,12 @@ export class Statement {
   /** With `parquetFile`, the rows are written there, and the result is their number. */
   async start(parquetFile?: string): Promise<DuckDBResult> {
     await this.#nameTopics()
-    const opened = openedNames(this.#sql.text)
+    const dereferenced = dereferencedNames(this.#sql.text)
     for (const plan of await this.#plans()) {
       const table = await this.#load(plan)
       // A field had only `{}`, so the types of its members must come from the other records.
-      if (table.isNarrowed && table.hasEmptyObjectIn(opened)) {
-        await this.#load({ ...plan, narrowing: EVERYTHING })
+      if (table.isPruned && table.hasEmptyObjectIn(dereferenced)) {
+        await this.#load({ ...plan, pruning: EVERYTHING })
       }
     }
     if (parquetFile !== undefined) {
@@ -68,12 +68,12 @@ export class Statement {
       ])
     }
     for (;;) {
-      this.#surroundings.signal?.throwIfAborted()
+      this.#context.signal?.throwIfAborted()
       try {
-        return await this.#surroundings.database.connection.stream(this.#sql.text)
+        return await this.#context.database.connection.stream(this.#sql.text)
       } catch (error) {
         const failure = duckDbFailure(error)
-        if (failure === undefined || !(await this.#mend(failure))) throw error
+        if (failure === undefined || !(await this.#recover(failure))) throw error
       }
     }
   }
@@ -101,7 +101,7 @@ export class Statement {
   }
 
   async #nameTopics(): Promise<void> {
-    const { topics, ownTables } = this.#surroundings
+    const { topics, ownTables } = this.#context
     const sql = this.#sql
     const tokens = tokensOf(sql.text)
     const [first, second, third] = tokens
@@ -123,7 +123,7 @@ export class Statement {
     }
     const edits: Edit[] = []
     let unknown: { name: string; start: number } | undefined
-    for (const { name, start, end } of tablePlaces(sql.text, tokens)) {
+    for (const { name, start, end } of tableNames(sql.text, tokens)) {
       const alike = await like(name)
       const topic = alike.length === 1 ? alike[0] : alike.find((each) => each === name)
       if (topic !== undefined) {
@@ -148,7 +148,7 @@ export class Statement {
 
   /** The ends of all topics are taken before the first is read. */
   async #plans(): Promise<TablePlan[]> {
-    const { client, database, hasHiddenUses } = this.#surroundings
+    const { client, database, hasHiddenUses } = this.#context
     if (this.#named.size === 0) return []
     // A syntax error is found before anything is read.
     const whole = await parseQuery(database, this.#sql)
@@ -164,33 +164,33 @@ export class Statement {
     const plans: TablePlan[] = []
     for (const [topic, schema] of this.#named) {
       const ranges = await rangesOf(client, topic)
-      const narrowing = tree ? await this.#narrowing(tree, topic, ranges) : EVERYTHING
-      plans.push({ topic, schema, ranges, needs, narrowing, isEnough, isOnlyDescribed })
+      const pruning = tree ? await this.#pruning(tree, topic, ranges) : EVERYTHING
+      plans.push({ topic, schema, ranges, needs, pruning, isEnough, isOnlyDescribed })
     }
     return plans
   }
 
   async #parsed(sql: SqlText): Promise<SyntaxNode | SqlError | undefined> {
     try {
-      return await parseQuery(this.#surroundings.database, sql)
+      return await parseQuery(this.#context.database, sql)
     } catch (error) {
       if (error instanceof SqlError) return error
       throw error
     }
   }
 
-  async #narrowing(tree: SyntaxNode, topic: string, ranges: readonly Range[]): Promise<Narrowing> {
+  async #pruning(tree: SyntaxNode, topic: string, ranges: readonly Range[]): Promise<Pruning> {
     const partitions = ranges.map(({ partition }) => partition)
-    const parts: Narrowing[] = []
+    const parts: Pruning[] = []
     for (const condition of conditionsOn(tree, topic)) {
       if (condition === undefined) return EVERYTHING
-      parts.push(await narrowingOf(this.#surroundings.database, condition, partitions))
+      parts.push(await pruningOf(this.#context.database, condition, partitions))
     }
     return parts.length === 0 ? EVERYTHING : anyOf(parts)
   }
 
   async #limitCheck(tree: SyntaxNode): Promise<TablePlan['isEnough']> {
-    const { database } = this.#surroundings
+    const { database } = this.#context
     const limit = plainLimitOf(tree)
     if (limit === undefined) return undefined
     const count = `SELECT count(*) FROM (${await printQuery(database, limit.probe)})`
@@ -208,7 +208,7 @@ export class Statement {
 
   async #load(plan: TablePlan): Promise<TopicTable> {
     await this.#tables.get(plan.topic)?.table.drop()
-    const table = new TopicTable(this.#surroundings, plan)
+    const table = new TopicTable(this.#context, plan)
     this.#tables.set(plan.topic, { table, plan })
     try {
       await table.load()
@@ -224,17 +224,17 @@ export class Statement {
   }
 
   /** Resolves to true if the statement is worth another attempt. */
-  async #mend(failure: DuckDbFailure): Promise<boolean> {
+  async #recover(failure: DuckDbFailure): Promise<boolean> {
     const { kind, reason, name } = failure
     const [, missing] = /^Table with name "?(.*?)"? does not exist/.exec(reason) ?? []
     if (kind === 'Catalog' && missing !== undefined)
       return this.#loadHidden(name ?? missing, failure)
     if (kind !== 'Binder') return false
     const all = [...this.#tables.values()]
-    const narrowed = all.filter(({ table }) => table.isNarrowed)
+    const pruned = all.filter(({ table }) => table.isPruned)
     // The records that were left out may have the field, or tell its type.
-    for (const { plan } of narrowed) await this.#load({ ...plan, narrowing: EVERYTHING })
-    if (narrowed.length > 0) return true
+    for (const { plan } of pruned) await this.#load({ ...plan, pruning: EVERYTHING })
+    if (pruned.length > 0) return true
     const column = MISSING_COLUMN.exec(reason)?.[1]
     for (const { table } of all) if (column && (await table.assumeField(column))) return true
     return false
@@ -242,7 +242,7 @@ export class Statement {
 
   /** For a topic behind a view, a macro or a text. */
   async #loadHidden(name: string, failure: DuckDbFailure): Promise<boolean> {
-    const { client, topics } = this.#surroundings
+    const { client, topics } = this.#context
     const [topic, another] = await topics.like(name)
     if (topic === undefined) throw this.#errorAt(failure, await topics.whyMissing(name))
     if (another !== undefined) {
@@ -252,7 +252,7 @@ export class Statement {
     if (this.#tables.has(topic)) return false
     const needs = { names: namesIn(this.#sql.text, tokensOf(this.#sql.text)), needsAll: true }
     const ranges = await rangesOf(client, topic)
-    await this.#load({ topic, schema: undefined, ranges, needs, narrowing: EVERYTHING })
+    await this.#load({ topic, schema: undefined, ranges, needs, pruning: EVERYTHING })
     return true
   }
 

@@ -17,7 +17,7 @@ const VECTOR_ROWS = 2_048
 const VECTOR_BYTES = 8 * 1024 * 1024
 
 /** The rows of a topic in temporary tables. */
-export class StoredRows {
+export class TempTables {
   readonly #database: Database
   readonly #name: string
   readonly #rows: TopicRows

@@ -8,7 +8,7 @@ import {
   type ColumnNeeds,
   columnName,
   RECORD_COLUMNS,
-  type Tally,
+  type RecordCount,
   type TopicRows,
 } from './topic-rows.ts'
 
@@ -79,7 +79,7 @@ export class TopicColumns {
   notices(topic: string): string[] {
     const { scanner, objects, others, notJson, undecoded, repeatedHeaders } = this.#rows
     const value = `the column ${this.#valueName}`
-    const said = ({ count, first }: Tally, what: string, effect: string) => {
+    const said = ({ count, first }: RecordCount, what: string, effect: string) => {
       const records = count === 1 ? '1 record has' : `${count} records have`
       return count === 0 ? [] : [`${records} ${what} (first at ${first}); ${effect}`]
     }

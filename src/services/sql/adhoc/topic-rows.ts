@@ -19,7 +19,7 @@ export const RECORD_COLUMNS = ['key', 'partition', 'offset', 'timestamp', 'heade
 export type StoredName = (typeof RECORD_COLUMNS)[number] | 'value' | 'fields'
 
 /** How many records had something, and the first of them. */
-export class Tally {
+export class RecordCount {
   count = 0
   first = ''
 
@@ -40,11 +40,11 @@ export class TopicRows {
   count = 0
   objects = 0
   /** Values that are JSON, but no objects. */
-  readonly others = new Tally()
-  readonly notJson = new Tally()
+  readonly others = new RecordCount()
+  readonly notJson = new RecordCount()
   /** Values in the registry's format that cannot be read. */
-  readonly undecoded = new Tally()
-  readonly repeatedHeaders = new Tally()
+  readonly undecoded = new RecordCount()
+  readonly repeatedHeaders = new RecordCount()
   hasBinaryKey = false
   hasBinaryValue = false
   readonly #decoder: TopicDecoder
@@ -107,10 +107,10 @@ export class TopicRows {
     }
     let bytes = decoded === undefined ? record.value : Buffer.from(decoded.json)
     let kind = this.scanner.scan(bytes, decoded?.type)
-    const mended = kind === undefined ? withWholeCharacters(bytes) : undefined
-    if (mended !== undefined) {
-      kind = this.scanner.scan(mended, decoded?.type)
-      if (kind !== undefined) bytes = mended
+    const repaired = kind === undefined ? withWholeCharacters(bytes) : undefined
+    if (repaired !== undefined) {
+      kind = this.scanner.scan(repaired, decoded?.type)
+      if (kind !== undefined) bytes = repaired
     }
     if (kind === 'object') this.objects++
     else if (kind === 'other') this.others.add(record)

@@ -5,9 +5,9 @@ import { quoteName } from '../engine/quoting.ts'
 import { UNKNOWN } from '../topics/json-schema-values.ts'
 import type { SchemaFinder } from '../topics/schema-finder.ts'
 import { TopicDecoder } from '../topics/topic-decoder.ts'
-import { EVERYTHING, type Narrowing } from './bounds.ts'
-import { narrowed } from './pruned-ranges.ts'
-import { StoredRows } from './temp-tables.ts'
+import { EVERYTHING, type Pruning } from './bounds.ts'
+import { pruned } from './pruned-ranges.ts'
+import { TempTables } from './temp-tables.ts'
 import { TopicColumns } from './topic-columns.ts'
 import { type ColumnNeeds, TopicRows } from './topic-rows.ts'
 import { type Range, scan, sizeOf } from './topic-scan.ts'
@@ -20,7 +20,7 @@ export interface ReadProgress {
 }
 
 /** What all tables of a statement share. */
-export interface TableSurroundings {
+export interface TableContext {
   readonly client: KafkaClient
   readonly database: Database
   readonly schemas: SchemaFinder
@@ -34,7 +34,7 @@ export interface TablePlan {
   readonly schema: string | undefined
   readonly ranges: readonly Range[]
   readonly needs: ColumnNeeds
-  readonly narrowing: Narrowing
+  readonly pruning: Pruning
   /** Whether only the columns are needed, and no rows. */
   readonly isOnlyDescribed?: boolean
   /** Asked now and then, with the view in place. Reading stops if it resolves to true. */
@@ -52,25 +52,25 @@ const MAX_DESCRIBED_RECORDS = 2_000_000
 export class TopicTable {
   readonly topic: string
   /** Whether records were left out by the narrowing, which may have further fields. */
-  isNarrowed = false
-  readonly #surroundings: TableSurroundings
+  isPruned = false
+  readonly #context: TableContext
   readonly #plan: TablePlan
   readonly #decoder: TopicDecoder
   readonly #rows: TopicRows
-  readonly #stored: StoredRows
+  readonly #stored: TempTables
   readonly #view: string
   readonly #notices: string[] = []
   /** Undefined until it is known. */
   #hasSchema: boolean | undefined
 
-  constructor(surroundings: TableSurroundings, plan: TablePlan) {
+  constructor(context: TableContext, plan: TablePlan) {
     const { topic, schema, needs } = plan
     this.topic = topic
-    this.#surroundings = surroundings
+    this.#context = context
     this.#plan = plan
-    this.#decoder = new TopicDecoder(surroundings.schemas, topic)
+    this.#decoder = new TopicDecoder(context.schemas, topic)
     this.#rows = new TopicRows(this.#decoder, needs)
-    this.#stored = new StoredRows(surroundings.database, schema ?? topic, this.#rows)
+    this.#stored = new TempTables(context.database, schema ?? topic, this.#rows)
     this.#view = viewName(topic, schema)
   }
 
@@ -84,12 +84,12 @@ export class TopicTable {
   }
 
   async load(): Promise<void> {
-    const { client, signal } = this.#surroundings
-    const { ranges, narrowing, isEnough, isOnlyDescribed } = this.#plan
-    const wanted = await narrowed(client, ranges, narrowing, signal)
-    this.isNarrowed = narrowing !== EVERYTHING
-    await this.#read(isOnlyDescribed ? this.#newest(wanted) : wanted, narrowing, isEnough)
-    if (this.#rows.count === 0 && this.isNarrowed) {
+    const { client, signal } = this.#context
+    const { ranges, pruning, isEnough, isOnlyDescribed } = this.#plan
+    const wanted = await pruned(client, ranges, pruning, signal)
+    this.isPruned = pruning !== EVERYTHING
+    await this.#read(isOnlyDescribed ? this.#newest(wanted) : wanted, pruning, isEnough)
+    if (this.#rows.count === 0 && this.isPruned) {
       // Some records are read to learn the columns. The statement's WHERE leaves them out.
       const others = ranges.filter(({ offset, endOffset }) => offset < endOffset)
       await this.#read(others.slice(0, 1), EVERYTHING, async () => true)
@@ -115,7 +115,7 @@ export class TopicTable {
     const view = schema
       ? `SCHEMA IF EXISTS memory.${quoteName(schema)} CASCADE`
       : `VIEW IF EXISTS ${this.#view}`
-    await this.#surroundings.database.run(`DROP ${view}`)
+    await this.#context.database.run(`DROP ${view}`)
   }
 
   #newest(ranges: readonly Range[]): readonly Range[] {
@@ -128,8 +128,8 @@ export class TopicTable {
     return ranges.map((each) => ({ ...each, offset: Math.max(each.offset, each.endOffset - most) }))
   }
 
-  async #read(ranges: readonly Range[], narrowing: Narrowing, isEnough: TablePlan['isEnough']) {
-    const { client, signal, onProgress } = this.#surroundings
+  async #read(ranges: readonly Range[], pruning: Pruning, isEnough: TablePlan['isEnough']) {
+    const { client, signal, onProgress } = this.#context
     const { topic } = this
     const rows = this.#rows
     let askedAt = 0
@@ -138,7 +138,7 @@ export class TopicTable {
       onProgress: (read, total) => onProgress?.({ topic, read, total }),
       onNotice: (text) => this.#notices.push(text),
     })) {
-      await this.#add(records, narrowing)
+      await this.#add(records, pruning)
       if (isEnough !== undefined && rows.count > GROWTH * askedAt) {
         askedAt = rows.count
         await this.#createView()
@@ -148,8 +148,8 @@ export class TopicTable {
   }
 
   /** The records are of one partition. */
-  async #add(records: readonly ReceivedRecord[], narrowing: Narrowing): Promise<void> {
-    const { fromMs = 0, toMs = 0 } = narrowing(records[0]?.partition ?? 0) ?? {}
+  async #add(records: readonly ReceivedRecord[], pruning: Pruning): Promise<void> {
+    const { fromMs = 0, toMs = 0 } = pruning(records[0]?.partition ?? 0) ?? {}
     const encoded = this.#rows.encodedIn(records)
     if (encoded.length > 0) {
       await this.#decoder.prepare(encoded)
@@ -183,7 +183,7 @@ export class TopicTable {
     const create = schema
       ? `CREATE SCHEMA IF NOT EXISTS memory.${quoteName(schema)}; CREATE OR REPLACE`
       : 'CREATE OR REPLACE TEMP'
-    await this.#surroundings.database.run(`${create} VIEW ${this.#view} AS ${select}`)
+    await this.#context.database.run(`${create} VIEW ${this.#view} AS ${select}`)
   }
 }
 

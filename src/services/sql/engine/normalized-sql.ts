@@ -10,7 +10,7 @@ const CURLY_QUOTE = /[\u2018-\u201f]/
  * Takes SQL as people type and paste it. Outside strings and quoted names, Unicode's blanks are
  * spaces. Throws `SqlError` for what DuckDB would take for part of a name, or for the end.
  */
-export function typedSql(text: string): SqlText {
+export function normalizedSql(text: string): SqlText {
   const sql = new SqlText(text.replace(/^\ufeff/, ''))
   if (sql.text.length > MAX_SQL_CHARACTERS) {
     throw sql.errorAt(0, `the SQL has more than ${MAX_SQL_CHARACTERS} characters, the limit`)

@@ -1,4 +1,4 @@
-import { differing, type Rule, rulesOf, same } from './function-rule.ts'
+import { type Rule, rulesOf, same, withWarning } from './function-rule.ts'
 import { BIGINT, DOUBLE, INT, STRING } from './types.ts'
 import { called, cast } from './value.ts'
 
@@ -39,15 +39,15 @@ export const AGGREGATES = rulesOf({
     return called('ARRAY_AGG', [first], element && { kind: 'array', element, sql: '' })
   },
   any_value: same('first', 'FIRST_VALUE'),
-  first: differing(
+  first: withWarning(
     "Flink's FIRST_VALUE, which stands for FIRST, skips NULL",
     same('first', 'FIRST_VALUE'),
   ),
-  last: differing(
+  last: withWarning(
     "Flink's LAST_VALUE, which stands for LAST, skips NULL",
     same('first', 'LAST_VALUE'),
   ),
-  approx_count_distinct: differing(
+  approx_count_distinct: withWarning(
     'Flink has no APPROX_COUNT_DISTINCT for streams, so the count is exact',
     ({ first }) => ({ sql: `COUNT(DISTINCT ${first.sql})`, type: BIGINT }),
   ),

@@ -1,7 +1,7 @@
 import type { ColumnType } from '../script/column-type.ts'
 import { flinkText } from './printing.ts'
 import { flinkType, isFraction, STRING, TIMESTAMP } from './types.ts'
-import { called, cast, Level, operand, type Value, type Warn } from './value.ts'
+import { called, cast, operand, Precedence, type Value, type Warn } from './value.ts'
 
 const TIME_LITERAL = /^(\d{4}-\d\d-\d\d)(?:[ T](\d\d:\d\d)(:\d\d(?:\.\d+)?)?Z?)?$/
 
@@ -43,7 +43,7 @@ export function asText(value: Value, warn: Warn): Value {
 }
 
 /** Converts the values that DuckDB converts when it compares them or chooses among them. */
-export function madeAlike(values: readonly Value[], warn: Warn): Value[] {
+export function coerced(values: readonly Value[], warn: Warn): Value[] {
   const types = values.flatMap(({ type }) => (type && type.kind !== 'string' ? [type] : []))
   const wanted = types.find(({ kind }) => kind === 'timestamp') ?? types[0]
   return values.map((value) => {
@@ -57,7 +57,7 @@ export function madeAlike(values: readonly Value[], warn: Warn): Value[] {
 
 /** DuckDB casts the DOUBLE 2.5 to 2, and ROUND gives 3. */
 function roundedToEven(value: Value): Value {
-  const number = operand(value, Level.product)
+  const number = operand(value, Precedence.product)
   const isHalf = `${number} - FLOOR(${value.sql}) = 0.5`
   const sql = `CASE WHEN ${isHalf} THEN 2 * ROUND(${number} / 2) ELSE ROUND(${value.sql}) END`
   return { sql, type: value.type }

@@ -3,14 +3,21 @@ import type { SqlText } from '../engine/sql-text.ts'
 import { durationMs } from '../script/durations.ts'
 import type { Name } from '../script/script.ts'
 import { AGGREGATES, OTHER_AGGREGATES, RANKINGS } from './aggregates.ts'
-import { castAsDuckDb, madeAlike } from './casts.ts'
+import { castAsDuckDb, coerced } from './casts.ts'
 import { FUNCTIONS } from './functions.ts'
 import { operation } from './operators.ts'
 import { flinkInterval, flinkName, flinkText } from './printing.ts'
 import { TIME_FUNCTIONS } from './time-functions.ts'
 import type { Call, Case, Expression, Ordering, Over, Query } from './tree.ts'
 import * as types from './types.ts'
-import { hasBothBounds, Level, operand, type Value, type Warn, withBothBounds } from './value.ts'
+import {
+  hasBothBounds,
+  operand,
+  Precedence,
+  type Value,
+  type Warn,
+  withBothBounds,
+} from './value.ts'
 
 /** Some rules repeat their operands, so nested ones double the length. */
 const MAX_CHARACTERS = 4 * 1024 * 1024
@@ -24,7 +31,7 @@ const KEYWORD_TYPES: Readonly<Record<string, types.Type>> = {
 }
 
 /** Where expressions stand. */
-export interface Surroundings {
+export interface ExpressionContext {
   readonly sql: SqlText
   warn(at: number, reason: string): void
   column(path: readonly Name[], isInAggregate: boolean): Value
@@ -35,20 +42,20 @@ export interface Surroundings {
 export class ExpressionWriter {
   aggregates = 0
   /** Whether a ranking has no window, so that later rows change earlier ones. */
-  ranksForEver = false
-  readonly #around: Surroundings
+  hasUnboundedRanking = false
+  readonly #context: ExpressionContext
   #isInAggregate = false
 
-  constructor(around: Surroundings) {
-    this.#around = around
+  constructor(context: ExpressionContext) {
+    this.#context = context
   }
 
   /** Throws `SqlError` if the result is too long. */
   readonly write = (expression: Expression): Value => {
-    const value = this.#valueOf(expression, (reason) => this.#around.warn(expression.at, reason))
+    const value = this.#valueOf(expression, (reason) => this.#context.warn(expression.at, reason))
     if (value.sql.length <= MAX_CHARACTERS) return value
     const reason = `for Flink this expression would have over ${MAX_CHARACTERS} characters`
-    throw this.#around.sql.errorAt(expression.at, reason)
+    throw this.#context.sql.errorAt(expression.at, reason)
   }
 
   orderBy(order: readonly Ordering[]): string {
@@ -70,7 +77,7 @@ export class ExpressionWriter {
       case 'interval':
         return interval(this.write(expression.amount), expression.unit, warn)
       case 'column':
-        return this.#around.column(expression.path, this.#isInAggregate)
+        return this.#context.column(expression.path, this.#isInAggregate)
       case 'operator':
         return operation(expression.name, expression.operands.map(this.write), warn)
       case 'field':
@@ -82,7 +89,7 @@ export class ExpressionWriter {
       case 'cast':
         return castAsDuckDb(this.write(expression.value), expression.type, warn, expression.isTry)
       case 'subquery':
-        return this.#around.subquery(expression.query)
+        return this.#context.subquery(expression.query)
     }
   }
 
@@ -114,7 +121,7 @@ export class ExpressionWriter {
 
   #over(name: string, { partition, order, frame }: Over, warn: Warn): string {
     const keys = withBothBounds(partition.map(this.write))
-    if (!hasBothBounds(keys)) this.ranksForEver ||= name === 'ROW_NUMBER'
+    if (!hasBothBounds(keys)) this.hasUnboundedRanking ||= name === 'ROW_NUMBER'
     else if (name !== 'ROW_NUMBER') warn(`Flink has only ROW_NUMBER over a window, and no ${name}`)
     const parts = [
       keys.length > 0 ? `PARTITION BY ${keys.map(({ sql }) => sql).join(', ')}` : '',
@@ -130,7 +137,7 @@ export class ExpressionWriter {
       compared ? operation('=', [compared, this.write(when)], warn) : this.write(when),
     )
     const written = [...branches.map(([, result]) => result), ...(otherwise ? [otherwise] : [])]
-    const results = madeAlike(written.map(this.write), warn)
+    const results = coerced(written.map(this.write), warn)
     const parts = results.map(({ sql }, index) =>
       tests[index] ? `WHEN ${tests[index].sql} THEN ${sql}` : `ELSE ${sql}`,
     )
@@ -177,5 +184,5 @@ function interval(amount: Value, unit: string, warn: Warn): Value {
     sql = `INTERVAL '${sign}${Math.floor(months / 12)}-${months % 12}' YEAR TO MONTH`
   else warn("Flink has no such interval; write a sum of those like INTERVAL '5' SECOND")
   if (amount.literal !== undefined) return { sql, type: undefined }
-  return { sql: `${operand(amount)} * ${sql}`, type: undefined, level: Level.product }
+  return { sql: `${operand(amount)} * ${sql}`, type: undefined, level: Precedence.product }
 }

@@ -70,7 +70,7 @@ class ScriptWriter {
     const job = settings.get('pipeline.name') ?? defaultName
     for (const [index, statement] of statements.entries()) {
       this.#statements.push(
-        ...this.#running(statement, queries[index]!, `flink-${job}-${index + 1}`),
+        ...this.#statementsFor(statement, queries[index]!, `flink-${job}-${index + 1}`),
       )
     }
     const head = [...settings].map(([key, value]) => `SET ${flinkText(key)} = ${flinkText(value)};`)
@@ -193,7 +193,7 @@ class ScriptWriter {
   }
 
   /** Each INSERT gets a table of its own, since each needs its own transactional ids. */
-  #running(statement: Statement, query: Relation, id: string): string[] {
+  #statementsFor(statement: Statement, query: Relation, id: string): string[] {
     const { target } = statement
     if (target === undefined) return [query.sql]
     const undeclared = {

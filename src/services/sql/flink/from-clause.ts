@@ -7,7 +7,7 @@ import type { QueryContext } from './query-context.ts'
 import { type Column, type Member, named, type Relation, type Scope } from './scope.ts'
 import type { Expression, Join, Source, SourceBody } from './tree.ts'
 import { TIMESTAMP } from './types.ts'
-import { Level, operand, type Value } from './value.ts'
+import { operand, Precedence, type Value } from './value.ts'
 
 const WINDOW_COLUMNS: readonly Column[] = [
   { name: 'window_start', type: TIMESTAMP, role: 'window_start' },
@@ -58,7 +58,7 @@ export class FromClause {
       this.isUpdating ||= !['JOIN', 'CROSS JOIN'].includes(operator)
       this.#loseWindows(this.#scope.members)
     }
-    const all = [...conditions, ...(missing ?? [])].map((each) => operand(each, Level.not))
+    const all = [...conditions, ...(missing ?? [])].map((each) => operand(each, Precedence.not))
     const on = all.length === 0 ? '' : indented(`\nON ${all.join('\nAND ')}`)
     this.lines.push(`${operator} ${joined}${on}`)
   }

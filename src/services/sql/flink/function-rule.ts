@@ -1,7 +1,7 @@
 import { commonType, type Type } from './types.ts'
 import { called, type Value, type Warn } from './value.ts'
 
-export interface Use {
+export interface RuleCall {
   /** In capitals. */
   readonly name: string
   readonly parameters: readonly Value[]
@@ -13,7 +13,7 @@ export interface Use {
 }
 
 /** Writes a call for Flink. Undefined if Flink has no equal for such parameters. */
-export type Rule = (use: Use) => Value | undefined
+export type Rule = (use: RuleCall) => Value | undefined
 
 /** Rules by the names of their functions, with spaces between them. */
 export function rulesOf(rules: Readonly<Record<string, Rule>>): ReadonlyMap<string, Rule> {
@@ -32,7 +32,7 @@ export function same(type: Type | 'first' | 'common', flinkName?: string): Rule 
 }
 
 /** Adds a warning to a rule. */
-export function differing(reason: string, rule: Rule): Rule {
+export function withWarning(reason: string, rule: Rule): Rule {
   return (use) => {
     use.warn(reason)
     return rule(use)

@@ -1,8 +1,8 @@
-import { asText, madeAlike } from './casts.ts'
-import { differing, type Rule, rulesOf, same } from './function-rule.ts'
+import { asText, coerced } from './casts.ts'
+import { type Rule, rulesOf, same, withWarning } from './function-rule.ts'
 import { truncated } from './time-functions.ts'
 import { BIGINT, BOOLEAN, commonType, DOUBLE, INT, STRING, typeNamed } from './types.ts'
-import { called, Level, operand, type Value } from './value.ts'
+import { called, operand, Precedence, type Value } from './value.ts'
 
 const TEXTS = typeNamed('ARRAY<STRING>')
 
@@ -13,12 +13,12 @@ function position(needle: Value | undefined, text: Value | undefined): Value | u
 const choice =
   (flinkName?: string): Rule =>
   (use) =>
-    same('common', flinkName)({ ...use, parameters: madeAlike(use.parameters, use.warn) })
+    same('common', flinkName)({ ...use, parameters: coerced(use.parameters, use.warn) })
 
 /** GREATEST and LEAST skip NULL in DuckDB, so for Flink a NULL is replaced by another value. */
 const extreme: Rule = ({ name, parameters, warn }) => {
   warn(`${name} is NULL in Flink if any value is, so each is put in COALESCE`)
-  const values = madeAlike(parameters, warn)
+  const values = coerced(parameters, warn)
   const type = commonType(values.map((each) => each.type))
   const orOthers = (value: Value) =>
     value.literal === undefined && values.length > 1
@@ -61,7 +61,7 @@ export const FUNCTIONS = rulesOf({
   ifnull: choice('COALESCE'),
   // Flink's own IF takes only some types.
   if: ({ first, parameters, warn }) => {
-    const [yes, no] = madeAlike(parameters.slice(1), warn)
+    const [yes, no] = coerced(parameters.slice(1), warn)
     const sql = `CASE WHEN ${first.sql} THEN ${yes?.sql} ELSE ${no?.sql} END`
     return yes && no && { sql, type: commonType([yes.type, no.type]) }
   },
@@ -92,7 +92,7 @@ export const FUNCTIONS = rulesOf({
   contains: (use) => {
     if (use.first.type?.kind === 'array') return same(BOOLEAN, 'ARRAY_CONTAINS')(use)
     const found = position(use.parameters[1], use.first)
-    return found && { sql: `${found.sql} > 0`, type: BOOLEAN, level: Level.comparison }
+    return found && { sql: `${found.sql} > 0`, type: BOOLEAN, level: Precedence.comparison }
   },
   starts_with: same(BOOLEAN, 'STARTSWITH'),
   ends_with: same(BOOLEAN, 'ENDSWITH'),
@@ -104,19 +104,19 @@ export const FUNCTIONS = rulesOf({
     use.parameters.length === 2 ? same(BOOLEAN, 'REGEXP')(use) : undefined,
   split_part: splitPart,
   'string_split split': same(TEXTS, 'SPLIT'),
-  chr: differing("Flink's CHR knows only the codes below 256", same(STRING)),
-  'url_encode url_decode': differing('Flink takes + for a space in a URL', same(STRING)),
+  chr: withWarning("Flink's CHR knows only the codes below 256", same(STRING)),
+  'url_encode url_decode': withWarning('Flink takes + for a space in a URL', same(STRING)),
 
-  json_extract_string: differing(
+  json_extract_string: withWarning(
     'JSON_VALUE stands for JSON_EXTRACT_STRING, and gives NULL for an object or an array',
     same(STRING, 'JSON_VALUE'),
   ),
-  json_exists: differing('JSON_EXISTS is false in Flink for a field that is null', same(BOOLEAN)),
+  json_exists: withWarning('JSON_EXISTS is false in Flink for a field that is null', same(BOOLEAN)),
   'array_contains list_contains': same(BOOLEAN, 'ARRAY_CONTAINS'),
   'cardinality array_length': same(BIGINT, 'CARDINALITY'),
   'array_reverse array_slice': same('first'),
-  array_position: differing('ARRAY_POSITION gives 0 in Flink for what is missing', same(INT)),
-  'array_append array_concat': differing(
+  array_position: withWarning('ARRAY_POSITION gives 0 in Flink for what is missing', same(INT)),
+  'array_append array_concat': withWarning(
     'the result is NULL in Flink if the array is',
     same('first'),
   ),

@@ -1,6 +1,6 @@
-import { asText, madeAlike } from './casts.ts'
+import { asText, coerced } from './casts.ts'
 import { BOOLEAN, commonType, DOUBLE, isFraction, STRING, TIMESTAMP } from './types.ts'
-import { called, cast, Level, operand, type Value, type Warn } from './value.ts'
+import { called, cast, operand, Precedence, type Value, type Warn } from './value.ts'
 
 const SPELLINGS: Readonly<Record<string, string>> = { '==': '=', '!=': '<>', '//': '/' }
 const COMPARISON = /^([<>=]+|IS (NOT )?DISTINCT FROM)$/
@@ -17,16 +17,20 @@ export function operation(written: string, operands: readonly Value[], warn: War
   if (name === 'ROW') return called('ROW', operands, undefined)
   if (right === undefined && !name.endsWith('IN')) return unary(name, left)
   if (name === 'AND' || name === 'OR') {
-    return infix(name, operands, name === 'OR' ? Level.or : Level.and, BOOLEAN)
+    return infix(name, operands, name === 'OR' ? Precedence.or : Precedence.and, BOOLEAN)
   }
-  if (COMPARISON.test(name)) return comparison(name, madeAlike(operands, warn))
-  if (/(BETWEEN|IN)$/.test(name)) return range(name, madeAlike(operands, warn))
+  if (COMPARISON.test(name)) return comparison(name, coerced(operands, warn))
+  if (/(BETWEEN|IN)$/.test(name)) return range(name, coerced(operands, warn))
   if (/(LIKE|SIMILAR TO)$/.test(name)) return pattern(name, operands, warn)
   if (/^[-+*/%]$/.test(name)) return arithmetic(name, left, right!, warn)
   if (name === '**' || name === '^') return called('POWER', operands, DOUBLE)
   if (name === '||') {
     const texts = operands.map((each) => (each.type ? asText(each, warn) : each))
-    return { sql: texts.map((each) => operand(each)).join(' || '), type: STRING, level: Level.sum }
+    return {
+      sql: texts.map((each) => operand(each)).join(' || '),
+      type: STRING,
+      level: Precedence.sum,
+    }
   }
   if (name === '[]') return element(left, right!, warn)
   if (name === '->>' && right?.literal !== undefined) {
@@ -35,16 +39,20 @@ export function operation(written: string, operands: readonly Value[], warn: War
     return { sql: `JSON_VALUE(${left.sql}, ${path})`, type: STRING }
   }
   warn(`Flink has no operator ${name}`)
-  return infix(name, operands, Level.comparison, undefined)
+  return infix(name, operands, Precedence.comparison, undefined)
 }
 
 function unary(name: string, value: Value): Value {
-  if (name === 'NOT') return { sql: `NOT ${operand(value)}`, type: BOOLEAN, level: Level.not }
-  if (name === 'EXISTS') return { sql: `EXISTS ${value.sql}`, type: BOOLEAN, level: Level.not }
+  if (name === 'NOT') return { sql: `NOT ${operand(value)}`, type: BOOLEAN, level: Precedence.not }
+  if (name === 'EXISTS') return { sql: `EXISTS ${value.sql}`, type: BOOLEAN, level: Precedence.not }
   if (name.startsWith('IS')) {
-    return { sql: `${operand(value, Level.sum)} ${name}`, type: BOOLEAN, level: Level.not }
+    return {
+      sql: `${operand(value, Precedence.sum)} ${name}`,
+      type: BOOLEAN,
+      level: Precedence.not,
+    }
   }
-  const signed = { sql: `${name}${operand(value)}`, type: value.type, level: Level.product }
+  const signed = { sql: `${name}${operand(value)}`, type: value.type, level: Precedence.product }
   return value.literal === undefined ? signed : { literal: name + value.literal, ...signed }
 }
 
@@ -54,16 +62,20 @@ function infix(name: string, values: readonly Value[], level: number, type: Valu
 }
 
 function comparison(name: string, values: readonly Value[]): Value {
-  const sql = values.map((value) => operand(value, Level.sum)).join(` ${name} `)
-  return { sql, type: BOOLEAN, level: name.startsWith('IS') ? Level.not : Level.comparison }
+  const sql = values.map((value) => operand(value, Precedence.sum)).join(` ${name} `)
+  return {
+    sql,
+    type: BOOLEAN,
+    level: name.startsWith('IS') ? Precedence.not : Precedence.comparison,
+  }
 }
 
 function range(name: string, values: readonly Value[]): Value {
-  const [first, ...others] = values.map((value) => operand(value, Level.sum))
+  const [first, ...others] = values.map((value) => operand(value, Precedence.sum))
   const isQuery = others.length === 1 && /^\(\s*(SELECT|WITH)\b/.test(others.join())
   const list = isQuery ? others.join() : `(${others.join(', ')})`
   const rest = name.endsWith('IN') ? list : others.join(' AND ')
-  return { sql: `${first} ${name} ${rest}`, type: BOOLEAN, level: Level.comparison }
+  return { sql: `${first} ${name} ${rest}`, type: BOOLEAN, level: Precedence.comparison }
 }
 
 function pattern(name: string, values: readonly Value[], warn: Warn): Value {
@@ -78,7 +90,7 @@ function pattern(name: string, values: readonly Value[], warn: Warn): Value {
 
 function arithmetic(name: string, left: Value, right: Value, warn: Warn): Value {
   const types = [left.type, right.type]
-  const level = name === '+' || name === '-' ? Level.sum : Level.product
+  const level = name === '+' || name === '-' ? Precedence.sum : Precedence.product
   const kinds = types.map((type) => type?.kind)
   if (kinds.includes('timestamp') || kinds.includes('date')) {
     if (!kinds.includes(undefined)) warn('Flink adds only intervals to times; use TIMESTAMPDIFF')

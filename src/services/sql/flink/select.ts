@@ -56,27 +56,28 @@ export class SelectWriter {
     if (where) lines.push(`WHERE ${expressions.write(where).sql}`)
     const keys = this.#keys()
     const isByBound = keys.some(({ name }) => name === 'window_start' || name === 'window_end')
-    const lastMs = isByBound ? sources.windowTime : undefined
+    const windowTime = isByBound ? sources.windowTime : undefined
     // A group window of one millisecond over `window_time` closes when the user's window does.
-    if (lastMs) keys.push({ sql: `TUMBLE(${lastMs.sql}, ${flinkInterval(1)})`, type: undefined })
+    if (windowTime)
+      keys.push({ sql: `TUMBLE(${windowTime.sql}, ${flinkInterval(1)})`, type: undefined })
     if (keys.length > 0) lines.push(clause('GROUP BY', [...new Set(keys.map(({ sql }) => sql))]))
     this.#prefersAliases = true
     if (having) lines.push(`HAVING ${expressions.write(having).sql}`)
     const isGrouped = keys.length > 0 || expressions.aggregates > 0
     const sql = qualify ? this.#qualified(qualify, lines) : this.#joined(this.#outputs, lines)
-    const isEndless =
-      (isGrouped && !hasBothBounds(keys) && lastMs === undefined) ||
+    const isUnbounded =
+      (isGrouped && !hasBothBounds(keys) && windowTime === undefined) ||
       (isDistinct && !hasBothBounds(this.#outputs.map(({ value }) => value))) ||
-      expressions.ranksForEver ||
+      expressions.hasUnboundedRanking ||
       this.#hasSubquery
     const columns = this.#outputs.map(
       ({ name, value }): Column => ({
         name,
         type: value.type,
-        role: isEndless ? undefined : value.role,
+        role: isUnbounded ? undefined : value.role,
       }),
     )
-    const isUpdating = isEndless || sources.isUpdating
+    const isUpdating = isUnbounded || sources.isUpdating
     return { sql, columns: this.#outputs.includes(STAR) ? undefined : columns, isUpdating }
   }
 

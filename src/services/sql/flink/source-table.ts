@@ -102,13 +102,13 @@ export class SourceTable {
       return
     }
     this.#definitions.push(declaration(column, type))
-    this.#note(column, name, { sql: flinkName(name), type })
+    this.#addColumn(column, name, { sql: flinkName(name), type })
   }
 
   #addConverted(column: Name, value: Value): void {
     const stored = this.#freeName(`${column.name}_utc`)
     this.#definitions.push(`${flinkName(stored)} AS ${value.sql}`)
-    this.#note(column, stored, value)
+    this.#addColumn(column, stored, value)
   }
 
   #addComputed(column: ComputedColumn): void {
@@ -116,7 +116,7 @@ export class SourceTable {
     const isTime = this.#isEventTime(column) && written.type !== TIMESTAMP
     const value = isTime ? cast(written, TIMESTAMP) : written
     this.#definitions.push(`${flinkName(column.name)} AS ${value.sql}`)
-    this.#note(column, column.name, value)
+    this.#addColumn(column, column.name, value)
   }
 
   #computed(sql: SqlText): Value {
@@ -143,7 +143,7 @@ export class SourceTable {
     }
   }
 
-  #note(column: Name, stored: string, value: Value): void {
+  #addColumn(column: Name, stored: string, value: Value): void {
     const { name } = column
     const role = this.#isEventTime(column) ? 'event_time' : undefined
     this.#columns.push({ name, stored, type: value.type, role })

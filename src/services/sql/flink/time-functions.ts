@@ -1,8 +1,8 @@
 import { timeFromText } from './columns.ts'
-import { type Rule, rulesOf, same, type Use } from './function-rule.ts'
+import { type Rule, type RuleCall, rulesOf, same } from './function-rule.ts'
 import { flinkText } from './printing.ts'
 import { BIGINT, DATE, DOUBLE, STRING, TIMESTAMP, TIMESTAMP_LTZ } from './types.ts'
-import { called, cast, Level, operand, type Value } from './value.ts'
+import { called, cast, operand, Precedence, type Value } from './value.ts'
 
 const WHOLE_UNITS = ['YEAR', 'QUARTER', 'MONTH', 'DAY', 'HOUR', 'MINUTE', 'SECOND']
 const PARTS: Readonly<Record<string, string>> = {
@@ -28,34 +28,34 @@ function unitOf({ literal, sql }: Value): string {
 
 function epochMs({ sql }: Value): Value {
   const sum = `EXTRACT(EPOCH FROM ${sql}) * 1000 + EXTRACT(MILLISECOND FROM ${sql})`
-  return { sql: sum, type: BIGINT, level: Level.sum }
+  return { sql: sum, type: BIGINT, level: Precedence.sum }
 }
 
 function fromEpochMs(ms: string): Value {
   return cast({ sql: `TO_TIMESTAMP_LTZ(${ms}, 3)`, type: TIMESTAMP_LTZ }, TIMESTAMP)
 }
 
-function partOf(written: string, time: Value | undefined, { warn }: Use): Value | undefined {
+function partOf(written: string, time: Value | undefined, { warn }: RuleCall): Value | undefined {
   if (time === undefined) return undefined
   const part = PARTS[written] ?? written
   const extract = (unit: string) => `EXTRACT(${unit} FROM ${time.sql})`
   switch (part) {
     case 'DOW':
       warn('Sunday is day 1 in Flink and day 0 in Ottla, so 1 is subtracted')
-      return { sql: `${extract(part)} - 1`, type: BIGINT, level: Level.sum }
+      return { sql: `${extract(part)} - 1`, type: BIGINT, level: Precedence.sum }
     case 'MILLISECOND':
       warn("Flink's MILLISECOND leaves out the seconds, so they are added")
       return {
         sql: `${extract('SECOND')} * 1000 + ${extract(part)}`,
         type: BIGINT,
-        level: Level.sum,
+        level: Precedence.sum,
       }
     case 'EPOCH':
       warn("Flink's EPOCH has no fraction of a second, so that is added")
       return {
         sql: `${cast(epochMs(time), DOUBLE).sql} / 1000`,
         type: DOUBLE,
-        level: Level.product,
+        level: Precedence.product,
       }
     default:
       if (![...WHOLE_UNITS, 'WEEK', 'DOY', 'ISODOW'].includes(part)) return undefined
@@ -97,7 +97,7 @@ export const TIME_FUNCTIONS = rulesOf({
     if (from === undefined || to === undefined) return undefined
     if (unit !== 'MILLISECOND') return difference(unit, truncated(from, unit), truncated(to, unit))
     const sql = `${epochMs(to).sql} - ${operand(epochMs(from))}`
-    return { sql, type: BIGINT, level: Level.sum }
+    return { sql, type: BIGINT, level: Precedence.sum }
   },
   epoch_ms: ({ first }) =>
     first.type?.kind === 'integer' ? fromEpochMs(first.sql) : epochMs(first),
@@ -106,7 +106,7 @@ export const TIME_FUNCTIONS = rulesOf({
     if (parameters.length > 1 || first.type === undefined) return same(TIMESTAMP)(use)
     if (first.type.kind === 'string')
       return { sql: timeFromText(first.sql, TIMESTAMP), type: TIMESTAMP }
-    return fromEpochMs(`CAST(${operand(first, Level.product)} * 1000e0 AS BIGINT)`)
+    return fromEpochMs(`CAST(${operand(first, Precedence.product)} * 1000e0 AS BIGINT)`)
   },
   strftime,
   to_timestamp_ltz: same(TIMESTAMP_LTZ),

@@ -2,7 +2,15 @@ import type { ColumnType } from '../script/column-type.ts'
 import { flinkType, type Type } from './types.ts'
 
 /** How tightly operators bind in Flink. */
-export const Level = { or: 1, and: 2, not: 3, comparison: 4, sum: 5, product: 6, atom: 7 } as const
+export const Precedence = {
+  or: 1,
+  and: 2,
+  not: 3,
+  comparison: 4,
+  sum: 5,
+  product: 6,
+  atom: 7,
+} as const
 
 /** An expression, written for Flink. */
 export interface Value {
@@ -25,7 +33,10 @@ export type Role = 'window_start' | 'window_end' | 'event_time'
 export type Warn = (reason: string) => void
 
 /** Puts a value in parentheses, unless it binds at least as tightly as `level`. */
-export function operand({ sql, level = Level.atom }: Value, needed: number = Level.atom): string {
+export function operand(
+  { sql, level = Precedence.atom }: Value,
+  needed: number = Precedence.atom,
+): string {
   return level < needed ? `(${sql})` : sql
 }
 

@@ -1,4 +1,4 @@
-import { typedSql } from '../engine/normalized-sql.ts'
+import { normalizedSql } from '../engine/normalized-sql.ts'
 import { quoteName } from '../engine/quoting.ts'
 import { type Edit, SqlText } from '../engine/sql-text.ts'
 import { isOneOf, tokensOf } from '../engine/tokens.ts'
@@ -26,7 +26,7 @@ export function parseScript(text: string): Script {
   const views: View[] = []
   const statements: Statement[] = []
   while (!reader.isAtEnd) {
-    if (takesFiller(reader)) continue
+    if (takesStatementSet(reader)) continue
     if (tables.length + views.length + statements.length >= MAX_STATEMENTS) {
       throw sql.errorAt(reader.at, `a script can have ${MAX_STATEMENTS} statements at most`)
     }
@@ -63,13 +63,13 @@ function withDoubleQuotes(text: string): SqlText {
   }
   const quoted = original.edited(edits)
   // It replaces single characters, so the places stay.
-  const typed = typedSql(quoted.text).text
+  const typed = normalizedSql(quoted.text).text
   const blanks = [...quoted.text.matchAll(/[^ -~]/g)].filter(({ index }) => typed[index] === ' ')
   return quoted.edited(blanks.map(({ index }) => ({ start: index, end: index + 1, text: ' ' })))
 }
 
 /** All INSERTs of a script run together, so a statement set changes nothing. */
-function takesFiller(reader: TokenReader): boolean {
+function takesStatementSet(reader: TokenReader): boolean {
   return (
     reader.takes(';') ||
     reader.takes('execute', 'statement', 'set', 'begin') ||

@@ -9,7 +9,7 @@ import { Batch } from './batch.ts'
 import { Feed } from './feed.ts'
 import { untilEnd } from './fetcher.ts'
 import { KEY_TEXT, type RecordParser } from './record-parser.ts'
-import { offsetsAt, type TopicShape } from './topic-offsets.ts'
+import { offsetsAt, type TopicMetadata } from './topic-offsets.ts'
 
 const ORDER = `${OWN_PREFIX}_order`
 const IS_DELETED = `${OWN_PREFIX}_is_deleted`
@@ -74,17 +74,17 @@ export class KeyedTable {
    */
   async catchUp(
     client: KafkaClient,
-    shape: TopicShape,
+    metadata: TopicMetadata,
     keptFromMs: number,
     unreadable: (batch: Batch) => Promise<void>,
   ): Promise<void> {
     const { topic } = this.table
-    if (this.#topicId !== undefined && this.#topicId !== shape.topicId) {
+    if (this.#topicId !== undefined && this.#topicId !== metadata.topicId) {
       await this.#workspace.run(`TRUNCATE ${this.#name}_rows`)
       ;[this.#offsets, this.counted, this.rowCount] = [[], [], 0]
     }
-    this.#topicId = shape.topicId
-    const ends = await offsetsAt(client, topic, shape.partitionCount, { mode: 'latest-offset' })
+    this.#topicId = metadata.topicId
+    const ends = await offsetsAt(client, topic, metadata.partitionCount, { mode: 'latest-offset' })
     const feeds = ends.map(
       (end, partition) => new Feed({ topic, partition }, this.#offsets[partition] ?? 0, end),
     )

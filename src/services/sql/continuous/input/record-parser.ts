@@ -4,8 +4,8 @@ import type { TopicDecoder } from '../../topics/topic-decoder.ts'
 import type { Source } from '../plan/declare-table.ts'
 import {
   fieldSql,
+  hasWrongKindSql,
   isLostSql,
-  isMisshapenSql,
   millisSql,
   shapeOf,
   valueSql,
@@ -44,14 +44,14 @@ export class RecordParser {
   /** The columns of `parsed`. */
   readonly #stored: string
   #insert: string
-  #isCareful = false
+  #usesTry = false
 
-  /** `mentioned` are the folded names that the queries may use. Undefined for all. */
+  /** `usedColumns` are the folded names that the queries may use. Undefined for all. */
   constructor(
     workspace: Workspace,
     source: Source,
     decoder: TopicDecoder,
-    mentioned: ReadonlySet<string> | undefined,
+    usedColumns: ReadonlySet<string> | undefined,
   ) {
     const { table, name } = source
     this.#workspace = workspace
@@ -65,7 +65,7 @@ export class RecordParser {
     this.needsRecords = table.key.fields.length > 0 || this.#headers.length > 0
     const needed = [table.watermark?.column, ...table.primaryKey]
     this.#used = table.columns.filter(
-      ({ name }) => needed.includes(name) || (mentioned?.has(foldName(name)) ?? true),
+      ({ name }) => needed.includes(name) || (usedColumns?.has(foldName(name)) ?? true),
     )
     const keyText = table.primaryKey.length > 0 ? [KEY_TEXT] : []
     this.#stored = [PROBLEM, ...keyText, ...this.#used.map(({ name }) => quoteName(name))].join(
@@ -116,8 +116,8 @@ export class RecordParser {
     try {
       await this.#workspace.runWith(this.#insert, blobs)
     } catch (error) {
-      if (this.#isCareful || valueFailure(error) === undefined) throw error
-      this.#isCareful = true
+      if (this.#usesTry || valueFailure(error) === undefined) throw error
+      this.#usesTry = true
       this.#insert = this.#insertSql()
       await this.#workspace.runWith(this.#insert, blobs)
     }
@@ -140,14 +140,15 @@ export class RecordParser {
       sql = `(SELECT *, ${columns.join(', ')} FROM ${sql})`
     }
     add([
-      `${this.#isCareful ? 'try' : ''}(${objectSql(TEXT, table.value)}) AS ${VALUE}`,
+      `${this.#usesTry ? 'try' : ''}(${objectSql(TEXT, table.value)}) AS ${VALUE}`,
       ...(hasKey ? [`try(${objectSql(KEY_TEXT, table.key)}) AS ${KEY}`] : []),
     ])
     this.#checks.push({ sql: `${VALUE} IS NULL`, reason: 'it is not valid JSON' })
     add(
       table.columns.flatMap((column) => {
         if (column.kind === 'computed') return []
-        const value = column.kind === 'physical' ? this.#physical(column) : this.#metadatum(column)
+        const value =
+          column.kind === 'physical' ? this.#physicalSql(column) : this.#metadataSql(column)
         return `${value} AS ${quoteName(column.name)}`
       }),
     )
@@ -171,7 +172,7 @@ export class RecordParser {
   }
 
   /** The value wins over the key. */
-  #physical(column: PhysicalColumn): string {
+  #physicalSql(column: PhysicalColumn): string {
     const { value, key } = this.#source.table
     const { name, type, typeSql } = column
     const [inValue, inKey] = [value, key].map(({ fields }, index) => {
@@ -180,15 +181,15 @@ export class RecordParser {
     })
     const json = inValue && inKey ? `coalesce(${inValue}, ${inKey})` : `${inValue ?? inKey}`
     if (!(inValue ? value : key).ignoresErrors) {
-      const misshapen = inValue ? isMisshapenSql(type, inValue, TEXT, [name]) : []
-      const sql = [isLostSql(type, json, quoteName(name)), ...misshapen].join(' OR ')
+      const wrongKind = inValue ? hasWrongKindSql(type, inValue, TEXT, [name]) : []
+      const sql = [isLostSql(type, json, quoteName(name)), ...wrongKind].join(' OR ')
       const reason = `${name} is not of the type ${typeSql.text.replace(/\s+/g, ' ')}`
       if (sql !== 'false') this.#checks.push({ sql, reason })
     }
     return valueSql(type, json, `NOT ends_with(${TEXT}, ${quoteText(DECODED)})`)
   }
 
-  #metadatum(column: MetadataColumn): string {
+  #metadataSql(column: MetadataColumn): string {
     const { key, type } = column
     if (key === 'topic') return quoteText(this.#source.table.topic)
     if (key === 'timestamp') return `try(epoch_ms(nullif(${OWN_PREFIX}_timestamp, -1)::BIGINT))`

@@ -3,7 +3,7 @@ import { Feed } from './feed.ts'
 import type { PartitionCheckpoint } from './stream-checkpoint.ts'
 
 /** Where the largest time of a partition has entered a new pane. */
-interface Mark {
+interface PaneStart {
   readonly offset: number
   /** The largest time before that record. */
   readonly time: number
@@ -11,7 +11,7 @@ interface Mark {
 }
 
 /** What the partitions of a stream share. */
-export interface StreamClock {
+export interface StreamSettings {
   readonly topic: string
   readonly delayMs: number
   readonly idleMs: number
@@ -29,17 +29,17 @@ export class StreamPartition {
   time: number
   /** The watermark before its last batch. */
   earlierWatermark = NO_WATERMARK
-  readonly #clock: StreamClock
+  readonly #settings: StreamSettings
   readonly #start: PartitionCheckpoint
-  #marks: Mark[] = []
+  #paneStarts: PaneStart[] = []
   #refused: PartitionCheckpoint['refused'][number][]
 
   /** Until `endReplay`, the feed has the records that a restart must read again. */
-  constructor(clock: StreamClock, partition: number, start: PartitionCheckpoint) {
-    this.#clock = clock
+  constructor(settings: StreamSettings, partition: number, start: PartitionCheckpoint) {
+    this.#settings = settings
     this.#start = start
-    this.slot = clock.firstSlot + partition
-    this.feed = new Feed({ topic: clock.topic, partition }, start.replayOffset, start.offset)
+    this.slot = settings.firstSlot + partition
+    this.feed = new Feed({ topic: settings.topic, partition }, start.replayOffset, start.offset)
     this.time = start.replayTime
     this.#refused = [...start.refused]
   }
@@ -50,13 +50,13 @@ export class StreamPartition {
   }
 
   get isIdle(): boolean {
-    const { idleMs } = this.#clock
+    const { idleMs } = this.#settings
     return idleMs > 0 && this.feed.quietMs >= idleMs && this.feed.queuedBytes === 0
   }
 
   /** The watermark by which the next record is judged. */
   get watermark(): number {
-    return this.time === NO_WATERMARK ? NO_WATERMARK : this.time - this.#clock.delayMs
+    return this.time === NO_WATERMARK ? NO_WATERMARK : this.time - this.#settings.delayMs
   }
 
   /**
@@ -73,10 +73,10 @@ export class StreamPartition {
       return false
     }
     if (time <= this.time) return true
-    const { paneMs } = this.#clock
-    if (paneMs > 0 && time >= (this.#marks.at(-1)?.paneEnd ?? NO_WATERMARK)) {
+    const { paneMs } = this.#settings
+    if (paneMs > 0 && time >= (this.#paneStarts.at(-1)?.paneEnd ?? NO_WATERMARK)) {
       const paneEnd = (Math.floor(time / paneMs) + 1) * paneMs
-      this.#marks.push({ offset, time: this.time, paneEnd })
+      this.#paneStarts.push({ offset, time: this.time, paneEnd })
     }
     this.time = time
     return true
@@ -85,8 +85,11 @@ export class StreamPartition {
   /** `openFromMs` is the start of the first window that is open. */
   checkpoint(openFromMs: number): PartitionCheckpoint {
     const { offset } = this.feed
-    this.#marks = this.#marks.filter(({ paneEnd }) => paneEnd > openFromMs)
-    const { offset: replayOffset, time: replayTime } = this.#marks[0] ?? { offset, time: this.time }
+    this.#paneStarts = this.#paneStarts.filter(({ paneEnd }) => paneEnd > openFromMs)
+    const { offset: replayOffset, time: replayTime } = this.#paneStarts[0] ?? {
+      offset,
+      time: this.time,
+    }
     this.#refused = this.#refused.filter(([until]) => until >= replayOffset)
     const { endOffset } = this.#start
     return { offset, time: this.time, replayOffset, replayTime, refused: this.#refused, endOffset }

@@ -11,8 +11,8 @@ import type { Batch } from './batch.ts'
 import type { OnGap } from './fetcher.ts'
 import type { RecordParser } from './record-parser.ts'
 import type { PartitionCheckpoint, StreamCheckpoint } from './stream-checkpoint.ts'
-import { type StreamClock, StreamPartition } from './stream-partition.ts'
-import { offsetsAt, type TopicShape } from './topic-offsets.ts'
+import { StreamPartition, type StreamSettings } from './stream-partition.ts'
+import { offsetsAt, type TopicMetadata } from './topic-offsets.ts'
 
 /** More than a topic has partitions. */
 export const SLOTS_PER_STREAM = 2 ** 20
@@ -32,7 +32,7 @@ export class Stream {
   isDisordered = false
   readonly #workspace: Workspace
   readonly #name: string
-  readonly #clock: StreamClock
+  readonly #settings: StreamSettings
   #topicId = ''
 
   constructor(
@@ -48,7 +48,7 @@ export class Stream {
     this.#workspace = workspace
     this.#name = source.name
     const firstSlot = index * SLOTS_PER_STREAM
-    this.#clock = { topic, delayMs: watermark?.delayMs ?? 0, idleMs, paneMs, firstSlot }
+    this.#settings = { topic, delayMs: watermark?.delayMs ?? 0, idleMs, paneMs, firstSlot }
   }
 
   async create(): Promise<void> {
@@ -70,17 +70,17 @@ export class Stream {
   /** Goes on from a checkpoint, or begins where the table says. With `hasNewEnd`, looks that up. */
   async start(
     client: KafkaClient,
-    shape: TopicShape,
+    metadata: TopicMetadata,
     stored: StreamCheckpoint | undefined,
     hasNewEnd: boolean,
     onGap: OnGap,
   ) {
     const { topic, start, end } = this.table
-    this.#topicId = stored?.topicId ?? shape.topicId
-    this.#checkTopic(shape)
-    const count = shape.partitionCount
+    this.#topicId = stored?.topicId ?? metadata.topicId
+    this.#checkTopic(metadata)
+    const count = metadata.partitionCount
     const starts = stored
-      ? await this.#withinLog(client, shape, stored.partitions, onGap)
+      ? await this.#withinLog(client, metadata, stored.partitions, onGap)
       : (await offsetsAt(client, topic, count, start)).map(startingAt)
     const needsEnd = hasNewEnd || starts.some(({ endOffset }) => endOffset === undefined)
     const ends = end && needsEnd ? await offsetsAt(client, topic, count, end, 'latest') : undefined
@@ -91,19 +91,23 @@ export class Stream {
     }
     for (const [partition, each] of starts.entries()) {
       const endOffset = end && (ends?.[partition] ?? each.endOffset)
-      this.partitions.push(new StreamPartition(this.#clock, partition, { ...each, endOffset }))
+      this.partitions.push(new StreamPartition(this.#settings, partition, { ...each, endOffset }))
     }
   }
 
   /** Returns the partitions that the topic has gained. A bounded stream gains none. */
-  async grow(client: KafkaClient, shape: TopicShape): Promise<StreamPartition[]> {
-    this.#checkTopic(shape)
+  async grow(client: KafkaClient, metadata: TopicMetadata): Promise<StreamPartition[]> {
+    this.#checkTopic(metadata)
     const known = this.partitions.length
-    if (shape.partitionCount <= known || this.table.end !== undefined) return []
+    if (metadata.partitionCount <= known || this.table.end !== undefined) return []
     const bound = { mode: 'earliest-offset' } as const
-    const starts = await offsetsAt(client, this.table.topic, shape.partitionCount, bound)
+    const starts = await offsetsAt(client, this.table.topic, metadata.partitionCount, bound)
     for (const offset of starts.slice(known)) {
-      const partition = new StreamPartition(this.#clock, this.partitions.length, startingAt(offset))
+      const partition = new StreamPartition(
+        this.#settings,
+        this.partitions.length,
+        startingAt(offset),
+      )
       partition.endReplay()
       this.partitions.push(partition)
     }
@@ -163,7 +167,7 @@ export class Stream {
    */
   async #withinLog(
     client: KafkaClient,
-    { partitionCount }: TopicShape,
+    { partitionCount }: TopicMetadata,
     stored: readonly PartitionCheckpoint[],
     onGap: OnGap,
   ): Promise<PartitionCheckpoint[]> {
@@ -187,7 +191,7 @@ export class Stream {
     })
   }
 
-  #checkTopic({ topicId }: TopicShape): void {
+  #checkTopic({ topicId }: TopicMetadata): void {
     if (topicId === this.#topicId) return
     const reason = `the topic ${this.table.topic} was deleted and created again`
     throw new QueryError(`${reason}, so the query cannot go on. Reset it, or give it a new name`)

@@ -3,15 +3,18 @@ import { accepted, BrokerError } from '../../../../client/broker-error.ts'
 import { committedOffsets } from '../../../../client/committed-offsets.ts'
 import type { KafkaClient } from '../../../../client/kafka-client.ts'
 import { listOffsets, OffsetTime } from '../../../../client/offsets.ts'
-import type { Bound } from '../plan/topic-table.ts'
+import type { OffsetSpec } from '../plan/topic-table.ts'
 
-export interface TopicShape {
+export interface TopicMetadata {
   readonly topicId: string
   readonly partitionCount: number
 }
 
 /** Undefined if there is no such topic. */
-export function shapeOfTopic(client: KafkaClient, topic: string): Promise<TopicShape | undefined> {
+export function topicMetadata(
+  client: KafkaClient,
+  topic: string,
+): Promise<TopicMetadata | undefined> {
   return client.withRetries(async () => {
     const [found] = (await client.metadata([topic])).topics
     if (found === undefined) throw new BrokerError(ErrorCode.LEADER_NOT_AVAILABLE)
@@ -29,7 +32,7 @@ export async function offsetsAt(
   client: KafkaClient,
   topic: string,
   partitionCount: number,
-  bound: Bound,
+  bound: OffsetSpec,
   otherwise: 'earliest' | 'latest' = 'earliest',
 ): Promise<number[]> {
   const partitions = Array.from({ length: partitionCount }, (_, partition) => ({

@@ -6,7 +6,7 @@ import { isOneOf, type Token, tokensOf } from '../../engine/tokens.ts'
 import { readType } from '../../script/column-type.ts'
 import { TokenReader } from '../../script/token-reader.ts'
 import { functionEdits } from './flink-functions.ts'
-import { endlessState } from './refusals.ts'
+import { unboundedState } from './refusals.ts'
 import { OWN_PREFIX, refuseReservedName } from './topic-table.ts'
 import { isWindowFunction, readWindowCall, type WindowCall } from './window-call.ts'
 import { WINDOW_COLUMNS } from './window-spec.ts'
@@ -56,8 +56,8 @@ export class Dialect {
     if (text === 'interval') return withoutPrecision(reader)
     if (!isOneOf(reader.peek(1), '(')) return []
     if (text === 'match_recognize')
-      throw endlessState(sql, start, 'MATCH_RECOGNIZE is not supported')
-    if (text === 'cumulate') throw endlessState(sql, start, 'CUMULATE is not supported')
+      throw unboundedState(sql, start, 'MATCH_RECOGNIZE is not supported')
+    if (text === 'cumulate') throw unboundedState(sql, start, 'CUMULATE is not supported')
     if (text === 'cast' || text === 'try_cast') return castEdits(reader, text)
     const isInFrom = isOneOf(reader.peek(-1), 'from', 'join', ',')
     if (text === 'table' && isInFrom) return unwrapped(reader)
@@ -68,7 +68,7 @@ export class Dialect {
     if (isTable && !isOld) return this.#window(reader)
     const example = "FROM TUMBLE(TABLE t, DESCRIPTOR(ts), INTERVAL '1' MINUTE)"
     const advice = `write it as in ${example} GROUP BY window_start, window_end`
-    throw endlessState(sql, start, `a window function takes a table; ${advice}`)
+    throw unboundedState(sql, start, `a window function takes a table; ${advice}`)
   }
 
   #window(reader: TokenReader): Edit[] {

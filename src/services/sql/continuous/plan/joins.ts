@@ -1,6 +1,6 @@
 import type { SqlText } from '../../engine/sql-text.ts'
 import { childOf, type SyntaxNode, textsOf } from '../../engine/syntax-tree.ts'
-import { endlessState, placeOf } from './refusals.ts'
+import { placeOf, unboundedState } from './refusals.ts'
 import {
   areSameBound,
   columnNamed,
@@ -23,7 +23,7 @@ export function joinedScope(
   filters: readonly SyntaxNode[],
 ): Scope {
   const type = String(join['join_type'])
-  const refuse = (reason: string) => endlessState(sql, placeOf(sql, join), reason)
+  const refuse = (reason: string) => unboundedState(sql, placeOf(sql, join), reason)
   const shared =
     join['ref_type'] === 'NATURAL'
       ? left.columns.flatMap(({ name = '' }) => (columnNamed(right.columns, name) ? [name] : []))

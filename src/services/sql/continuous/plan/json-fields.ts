@@ -89,7 +89,7 @@ export function isLostSql(type: ColumnType, json: string, value: string, depth =
  * kind in the record `raw`. They parse the record again, so they first check that the field came
  * out empty although the record names it.
  */
-export function isMisshapenSql(
+export function hasWrongKindSql(
   type: ColumnType,
   json: string,
   raw: string,
@@ -110,7 +110,7 @@ export function isMisshapenSql(
   return [
     `CASE WHEN ${isEmpty.join(' AND ')} AND ${isThere} THEN ${isOther} END`,
     ...fields.flatMap(({ name, type }) =>
-      isMisshapenSql(type, fieldSql(json, name), raw, [...path, name]),
+      hasWrongKindSql(type, fieldSql(json, name), raw, [...path, name]),
     ),
   ]
 }

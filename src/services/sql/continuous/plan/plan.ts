@@ -14,7 +14,7 @@ import {
   QueryPlanner,
   Reads,
 } from './query-planner.ts'
-import { endlessState } from './refusals.ts'
+import { unboundedState } from './refusals.ts'
 import { isBound, RECORD } from './relation.ts'
 import { type Settings, settingsOf } from './settings.ts'
 import { type Sink, sinkOf } from './sink.ts'
@@ -41,7 +41,7 @@ export interface StatementPlan {
   readonly windows: readonly WindowPlan[]
   readonly versions: readonly PlannedVersions[]
   /** The folded names of the columns that it may use. Undefined for all. */
-  readonly mentioned: ReadonlySet<string> | undefined
+  readonly usedColumns: ReadonlySet<string> | undefined
 }
 
 export interface WindowPlan extends PlannedWindow {
@@ -139,7 +139,7 @@ async function planStatement(
   const tables = all.flatMap((each) => [...each.tables])
   if (streams.size === 0 && tables[0] !== undefined) {
     const reason = `${tables[0].name} has a PRIMARY KEY, so its rows change and would be taken back`
-    throw endlessState(sql, 0, `${reason}. Join it with a stream, or declare it without the key`)
+    throw unboundedState(sql, 0, `${reason}. Join it with a stream, or declare it without the key`)
   }
   for (const table of [...streams, ...tables]) used.add(table)
   const isKnown = relation.columns.length === columns.length
@@ -166,6 +166,6 @@ async function planStatement(
     streams,
     windows,
     versions: planner.versions,
-    mentioned: planner.mentioned,
+    usedColumns: planner.usedColumns,
   }
 }

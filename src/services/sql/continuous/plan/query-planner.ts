@@ -3,7 +3,7 @@ import type { SqlText } from '../../engine/sql-text.ts'
 import { childOf, childrenOf, nodesIn, type SyntaxNode, textsOf } from '../../engine/syntax-tree.ts'
 import type { AsOf, Dialect } from './dialect.ts'
 import { equatesAll, joinedScope } from './joins.ts'
-import { endlessState, placeOf, undeclared } from './refusals.ts'
+import { placeOf, unboundedState, undeclared } from './refusals.ts'
 import {
   areSameBound,
   columnIn,
@@ -88,7 +88,7 @@ export class QueryPlanner {
   /** Whether rows wait for their windows to close. Otherwise windows only add columns. */
   waits = false
   /** The folded names that the query mentions. Undefined if it may use any column. */
-  mentioned: Set<string> | undefined = new Set()
+  usedColumns: Set<string> | undefined = new Set()
   readonly #catalog: Catalog
   readonly #prefix: string
   #relations = 0
@@ -150,10 +150,10 @@ export class QueryPlanner {
       // In `s.upper()`, the column is in the path of the function's name.
       const path = node['class'] === 'FUNCTION' ? childOf(node, 'qualified_name') : undefined
       const names = [...textsOf(node, 'column_names'), ...textsOf(path, 'path').slice(0, -1)]
-      for (const name of names) this.mentioned?.add(foldName(name))
+      for (const name of names) this.usedColumns?.add(foldName(name))
       const isRow = names.length === 1 && itemNamed(scope, names[0] ?? '') !== undefined
       if (isRow || /^(STAR|POSITIONAL_REFERENCE)$/.test(String(node['class']))) {
-        this.mentioned = undefined
+        this.usedColumns = undefined
       }
       if (node['class'] === 'STAR') hideColumns(node, scope)
       const subquery = node['class'] === 'SUBQUERY' && childOf(childOf(node, 'subquery'), 'node')
@@ -162,7 +162,7 @@ export class QueryPlanner {
       if (this.#query(subquery, context, scope).kind === 'table') continue
       const reason = 'a subquery of a stream needs endless state, unless both queries read windows'
       const advice = 'and its WHERE says that they have the same window_start and window_end'
-      throw endlessState(context.sql, placeOf(context.sql, node), `${reason} ${advice}`)
+      throw unboundedState(context.sql, placeOf(context.sql, node), `${reason} ${advice}`)
     }
   }
 
@@ -173,7 +173,7 @@ export class QueryPlanner {
     const at = placeOf(sql, childrenOf(node, 'children').at(-1))
     if (parts.some((part) => part.kind !== kind)) {
       const reason = 'all parts of a UNION must be streams, or all windows, or all tables'
-      throw endlessState(sql, at, reason)
+      throw unboundedState(sql, at, reason)
     }
     const columns = names.map(({ name, role }, index) => {
       const isShared = parts.every(({ columns }) => {
@@ -186,7 +186,7 @@ export class QueryPlanner {
     if (node['setop_type'] !== 'UNION' || node['setop_all'] !== true) {
       if (node['setop_type'] === 'UNION_BY_NAME' || !columns.some(({ role }) => isBound(role))) {
         const reason = 'UNION, INTERSECT and EXCEPT without window_end need endless state'
-        throw endlessState(sql, at, `${reason}. UNION ALL needs none`)
+        throw unboundedState(sql, at, `${reason}. UNION ALL needs none`)
       }
       this.waits = true
     }
@@ -209,7 +209,7 @@ export class QueryPlanner {
     if (relation.kind !== 'table' && childOf(node, 'sample')) {
       throw sql.errorAt(placeOf(sql, node), 'a stream has no sample')
     }
-    if (relation.kind !== 'table' && renamed.length > 0) this.mentioned = undefined
+    if (relation.kind !== 'table' && renamed.length > 0) this.usedColumns = undefined
     const names = [...renamed, ...textsOf(replacement, 'column_name_alias').slice(renamed.length)]
     parent[key] = replacement === node ? node : { ...replacement, alias, column_name_alias: names }
     const count = Math.max(names.length, relation.columns.length)
@@ -250,7 +250,7 @@ export class QueryPlanner {
     if (named !== undefined) {
       const query = structuredClone(named.node)
       const relation = this.#query(query, { ...context, sql: named.sql, visible: named.visible })
-      if (named.columns.length > 0) this.mentioned = undefined
+      if (named.columns.length > 0) this.usedColumns = undefined
       const subquery = { node: query, named_param_map: [] }
       const replacement = { type: 'SUBQUERY', subquery, column_name_alias: named.columns }
       return { relation, replacement }
@@ -272,7 +272,7 @@ export class QueryPlanner {
     const reads = new Reads()
     const input = this.#from(query, 'from_table', { ...context, reads }, [])
     checkWindowInput(call, input)
-    for (const { name } of [call.time, ...call.keys]) this.mentioned?.add(foldName(name))
+    for (const { name } of [call.time, ...call.keys]) this.usedColumns?.add(foldName(name))
     query['select_list'] = childrenOf(query, 'select_list').slice(0, 1)
     const isOfWindows = input.kind === 'windows'
     if (isOfWindows || call.spec.kind === 'session') this.waits = true
@@ -306,8 +306,8 @@ export class QueryPlanner {
       (asOf && this.#versions(node, asOf, left, context)) ?? this.#from(node, 'right', context, [])
     const scope = joinedScope(context.sql, node, [left, right], filters)
     if (left.kind === 'windows' && right.kind === 'windows') this.waits = true
-    if (node['ref_type'] === 'NATURAL') this.mentioned = undefined
-    for (const name of textsOf(node, 'using_columns')) this.mentioned?.add(foldName(name))
+    if (node['ref_type'] === 'NATURAL') this.usedColumns = undefined
+    for (const name of textsOf(node, 'using_columns')) this.usedColumns?.add(foldName(name))
     this.#expressions(expressionsOf({ condition: node['condition'] }), scope, context)
     return scope
   }

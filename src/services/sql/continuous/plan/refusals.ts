@@ -6,7 +6,7 @@ import { nodesIn, type SyntaxNode } from '../../engine/syntax-tree.ts'
 const FLINK = 'Flink can run such a query: `ottla sql --for flink FILE` prints the script for it'
 
 /** Refuses what only an engine with endless state and retractions can run. */
-export function endlessState(sql: SqlText, at: number, reason: string): SqlError {
+export function unboundedState(sql: SqlText, at: number, reason: string): SqlError {
   return sql.errorAt(at, `${reason}. ${FLINK}.`)
 }
 

@@ -1,7 +1,7 @@
 import { foldName } from '../../engine/quoting.ts'
 import type { SqlText } from '../../engine/sql-text.ts'
 import { childOf, childrenOf, type SyntaxNode, textsOf } from '../../engine/syntax-tree.ts'
-import { endlessState, placeOf } from './refusals.ts'
+import { placeOf, unboundedState } from './refusals.ts'
 import {
   columnNamed,
   columnOf,
@@ -63,7 +63,7 @@ export function checkGrouping(
       scope.kind === 'rows'
         ? `${what} without a window needs endless state. ${ADVICE} ${clause}`
         : `${what} across windows needs endless state. Keep each window apart: ${clause}`
-    return endlessState(sql, placeOf(sql, node ?? select), `${reason} window_start, window_end`)
+    return unboundedState(sql, placeOf(sql, node ?? select), `${reason} window_start, window_end`)
   }
   const items = childrenOf(select, 'select_list')
   const columns = selectedColumns(select, scope)
@@ -112,7 +112,7 @@ export function checkOrder(sql: SqlText, query: SyntaxNode, { columns }: Relatio
   const advice = 'For the first rows of each window, filter by ROW_NUMBER() OVER'
   const topN = `${advice} (PARTITION BY window_start, window_end ORDER BY …)`
   if (order !== undefined && (first?.['type'] === 'DESCENDING' || !isBound(column?.role))) {
-    throw endlessState(
+    throw unboundedState(
       sql,
       placeOf(sql, order),
       `ORDER BY of a stream needs endless state. ${topN}`,
@@ -120,7 +120,7 @@ export function checkOrder(sql: SqlText, query: SyntaxNode, { columns }: Relatio
   }
   const limit = childrenOf(query, 'modifiers').find(({ type }) => /^LIMIT/.test(String(type)))
   if (limit !== undefined) {
-    throw endlessState(sql, placeOf(sql, limit), `LIMIT of a stream is not supported. ${topN}`)
+    throw unboundedState(sql, placeOf(sql, limit), `LIMIT of a stream is not supported. ${topN}`)
   }
 }
 

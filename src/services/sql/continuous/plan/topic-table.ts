@@ -9,9 +9,9 @@ import type { Settings } from './settings.ts'
 export interface TopicTable extends Table {
   readonly value: Encoding
   readonly key: Encoding
-  readonly start: Bound
+  readonly start: OffsetSpec
   /** Undefined for a stream without an end. */
-  readonly end: Bound | undefined
+  readonly end: OffsetSpec | undefined
   /** 0 if partitions never count as idle. */
   readonly idleMs: number
   /** The `fixed` partitioner of Flink, with one task. */
@@ -29,7 +29,7 @@ export interface Encoding {
   readonly ignoresErrors: boolean
 }
 
-export type Bound =
+export type OffsetSpec =
   | { readonly mode: 'earliest-offset' | 'latest-offset' }
   | { readonly mode: 'timestamp'; readonly timestampMs: number }
   | { readonly mode: 'specific-offsets'; readonly offsets: ReadonlyMap<number, number> }
@@ -98,7 +98,7 @@ export function topicTable(sql: SqlText, table: Table, settings: Settings): Topi
     value: encodingOf(sql, options, valuePrefix, valueFields),
     key: encodingOf(sql, options, 'key.', keyFields),
     start: startOf(sql, options),
-    end: boundOf(sql, options, 'scan.bounded', options.oneOf('scan.bounded.mode', ...ENDS)),
+    end: offsetSpecOf(sql, options, 'scan.bounded', options.oneOf('scan.bounded.mode', ...ENDS)),
     idleMs: options.duration('scan.watermark.idle-timeout') ?? settings.idleMs,
     writesFirstPartition: options.oneOf('sink.partitioner', 'default', 'fixed') === 'fixed',
   }
@@ -159,18 +159,18 @@ function encodingOf(
   return { format, fields, isIso: standard === 'ISO-8601', ignoresErrors }
 }
 
-function startOf(sql: SqlText, options: Options): Bound {
+function startOf(sql: SqlText, options: Options): OffsetSpec {
   const usual = options.find('properties.group.id') ? 'group-offsets' : undefined
   const mode = options.oneOf('scan.startup.mode', 'earliest-offset', ...MODES) ?? usual
-  return boundOf(sql, options, 'scan.startup', mode) ?? { mode: 'earliest-offset' }
+  return offsetSpecOf(sql, options, 'scan.startup', mode) ?? { mode: 'earliest-offset' }
 }
 
-function boundOf(
+function offsetSpecOf(
   sql: SqlText,
   options: Options,
   prefix: string,
-  mode: Bound['mode'] | 'unbounded' | undefined,
-): Bound | undefined {
+  mode: OffsetSpec['mode'] | 'unbounded' | undefined,
+): OffsetSpec | undefined {
   const needed = <Value>(key: string, expected: string, parse: (text: string) => Value) => {
     const value = options.parsed(key, expected, parse)
     if (value !== undefined) return value

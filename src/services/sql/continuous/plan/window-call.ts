@@ -4,7 +4,7 @@ import { isOneOf } from '../../engine/tokens.ts'
 import { readIntervalMs } from '../../script/durations.ts'
 import type { Name } from '../../script/script.ts'
 import type { TokenReader } from '../../script/token-reader.ts'
-import { endlessState } from './refusals.ts'
+import { unboundedState } from './refusals.ts'
 import { columnNamed, type Scope } from './relation.ts'
 import { WINDOW_COLUMNS, type WindowSpec } from './window-spec.ts'
 
@@ -117,7 +117,7 @@ export function checkWindowInput({ sql, at, time, keys }: WindowCall, input: Sco
   const { role } = find(time)
   if (role?.kind === 'clock') {
     const advice = "use the record's time: a TIMESTAMP_LTZ(3) METADATA FROM 'timestamp'"
-    throw endlessState(sql, time.at, `windows of processing time are not supported; ${advice}`)
+    throw unboundedState(sql, time.at, `windows of processing time are not supported; ${advice}`)
   }
   if (role?.kind !== (input.kind === 'rows' ? 'time' : 'last') || role.mayBeNull) {
     const example = `WATERMARK FOR ${time.name} AS ${time.name} - INTERVAL '5' SECOND`

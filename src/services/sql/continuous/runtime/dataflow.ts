@@ -30,8 +30,8 @@ export async function createDataflow(
 ): Promise<Dataflow> {
   const texts = new TextTable(workspace)
   await texts.create()
-  const mentioned = plan.statements.every((statement) => statement.mentioned)
-    ? new Set(plan.statements.flatMap((statement) => [...(statement.mentioned ?? [])]))
+  const usedColumns = plan.statements.every((statement) => statement.usedColumns)
+    ? new Set(plan.statements.flatMap((statement) => [...(statement.usedColumns ?? [])]))
     : undefined
   const streams: Stream[] = []
   const tables: KeyedTable[] = []
@@ -40,7 +40,7 @@ export async function createDataflow(
       workspace,
       source,
       new TopicDecoder(schemas, table.topic),
-      mentioned,
+      usedColumns,
     )
     const versions = plan.statements
       .flatMap((statement) => statement.versions)

@@ -22,7 +22,7 @@ const STEP_MS = 100
 /** How often a query commits while it has nothing to write. */
 const COMMIT_MS = 1_000
 /** How often it looks for new partitions, and for a run that has taken over. */
-const LOOK_MS = 2_000
+const DISCOVERY_MS = 2_000
 /** A transactional id that is not used expires. */
 const KEEP_ALIVE_MS = 3_600_000
 const MAX_WAIT_MS = 500
@@ -135,9 +135,9 @@ export class Execution {
       ]
     }
     for (const [index, stream] of streams.entries()) {
-      const shape = await this.#processor.shapeOf(stream.table)
+      const metadata = await this.#processor.metadataOf(stream.table)
       const hasNewEnd = stored?.isFinished === true && windowed.length === 0
-      await stream.start(this.#client, shape, stored?.streams[index], hasNewEnd, this.#refuseGap)
+      await stream.start(this.#client, metadata, stored?.streams[index], hasNewEnd, this.#refuseGap)
     }
     for await (const { key, value } of this.#state?.liveRecords() ?? []) {
       for (const window of windowed.flatMap(({ windows }) => windows))
@@ -167,13 +167,17 @@ export class Execution {
 
   async #follow(): Promise<void> {
     const { clock } = this.#client.world
-    let [steppedMs, committedMs, lookedMs] = [-Infinity, clock.monotonicMs(), clock.monotonicMs()]
+    let [steppedMs, committedMs, discoveredMs] = [
+      -Infinity,
+      clock.monotonicMs(),
+      clock.monotonicMs(),
+    ]
     let hasChanged = false
     while (!this.#isStopped) {
       const fetcher = this.#fetcher
       const untilStepMs = () => steppedMs + STEP_MS - clock.monotonicMs()
       if (fetcher.queuedBytes === 0 && !this.#isAtEnd())
-        await fetcher.next(hasChanged ? STEP_MS : LOOK_MS)
+        await fetcher.next(hasChanged ? STEP_MS : DISCOVERY_MS)
       while (fetcher.queuedBytes > 0 && !fetcher.isFull && untilStepMs() > 0)
         await fetcher.next(untilStepMs())
       const nowMs = clock.monotonicMs()
@@ -188,8 +192,8 @@ export class Execution {
         await this.#commit('running')
         ;[committedMs, hasChanged] = [nowMs, false]
       }
-      if (nowMs - lookedMs >= LOOK_MS && fetcher.problem === undefined) {
-        lookedMs = nowMs
+      if (nowMs - discoveredMs >= DISCOVERY_MS && fetcher.problem === undefined) {
+        discoveredMs = nowMs
         await this.#writer?.checkFence()
         await this.#processor.findPartitions()
       }

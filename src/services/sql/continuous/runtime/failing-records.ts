@@ -36,7 +36,7 @@ export class BatchSize {
  * Runs `work` over the batch of a stream. If an expression fails, it halves the batch until it has
  * the records at fault, and adds them to the problems. `at` is the statement's place in `sql`.
  */
-export async function aroundFailingRecords(
+export async function skippingFailingRecords(
   stream: Stream,
   batch: Batch,
   [sql, at]: readonly [SqlText, number],

@@ -5,18 +5,18 @@ import { timestampText } from '../../topics/scalar-texts.ts'
 import { Batch } from '../input/batch.ts'
 import type { Feed } from '../input/feed.ts'
 import type { Stream } from '../input/stream.ts'
-import { shapeOfTopic, type TopicShape } from '../input/topic-offsets.ts'
+import { type TopicMetadata, topicMetadata } from '../input/topic-offsets.ts'
 import type { StatementPlan } from '../plan/plan.ts'
 import type { TopicTable } from '../plan/topic-table.ts'
 import { LAST_WATERMARK, NO_WATERMARK } from '../plan/window-spec.ts'
 import type { Progress } from '../state/checkpoint.ts'
 import { SessionWindows } from '../windows/session-windows.ts'
 import { progressOf } from '../windows/watermarks.ts'
-import type { RecordPlace } from '../windows/window-rows.ts'
+import type { RecordPosition } from '../windows/window-rows.ts'
 import type { WindowedStatement } from '../windows/windowed-statement.ts'
 import { valueFailure } from '../workspace.ts'
 import type { Dataflow } from './dataflow.ts'
-import { aroundFailingRecords, BatchSize } from './failing-records.ts'
+import { BatchSize, skippingFailingRecords } from './failing-records.ts'
 import type { Results } from './results.ts'
 
 /** For late records: how long a replaced version of a keyed table outlasts the watermarks. */
@@ -39,15 +39,15 @@ export class Processor {
     this.#batchSize = new BatchSize(flow.workspace.batchBytes)
   }
 
-  async shapeOf({ topic, at }: TopicTable): Promise<TopicShape> {
-    const shape = await shapeOfTopic(this.#client, topic)
-    if (shape === undefined) throw this.#flow.plan.sql.errorAt(at, `there is no topic ${topic}`)
-    return shape
+  async metadataOf({ topic, at }: TopicTable): Promise<TopicMetadata> {
+    const metadata = await topicMetadata(this.#client, topic)
+    if (metadata === undefined) throw this.#flow.plan.sql.errorAt(at, `there is no topic ${topic}`)
+    return metadata
   }
 
   async findPartitions(): Promise<void> {
     for (const stream of this.#flow.streams) {
-      const added = await stream.grow(this.#client, await this.shapeOf(stream.table))
+      const added = await stream.grow(this.#client, await this.metadataOf(stream.table))
       for (const { feed } of added) this.#onFeed(feed)
     }
   }
@@ -66,7 +66,7 @@ export class Processor {
     const keptFromMs = earliest === LAST_WATERMARK ? NO_WATERMARK : earliest - KEPT_VERSIONS_MS
     for (const keyed of tables) {
       const unreadable = (batch: Batch) => this.#results.unreadable(keyed.table, batch)
-      await keyed.catchUp(this.#client, await this.shapeOf(keyed.table), keptFromMs, unreadable)
+      await keyed.catchUp(this.#client, await this.metadataOf(keyed.table), keptFromMs, unreadable)
     }
   }
 
@@ -90,12 +90,12 @@ export class Processor {
   /** Processes a batch of each stream, and closes windows. Resolves to whether anything changed. */
   async step(onTaken: () => void): Promise<boolean> {
     const { streams, windowed, plan } = this.#flow
-    const hasLetters = (plan.settings.lateTopic ?? plan.settings.unreadableTopic) !== undefined
-    const batches = streams.map((stream) => this.#take(stream, hasLetters))
+    const hasDeadLetters = (plan.settings.lateTopic ?? plan.settings.unreadableTopic) !== undefined
+    const batches = streams.map((stream) => this.#take(stream, hasDeadLetters))
     onTaken()
     const hasRecords = batches.some(({ count }) => count > 0)
     if (hasRecords) await this.readTables()
-    const late: RecordPlace[] = []
+    const late: RecordPosition[] = []
     for (const [index, stream] of streams.entries()) {
       const batch = batches[index]
       if (batch !== undefined && batch.count > 0) pushAll(late, await this.#process(stream, batch))
@@ -106,7 +106,7 @@ export class Processor {
     const moving = windowed.filter((statement) => next(statement) !== statement.progress)
     if (!hasRecords && moving.length === 0) return false
     if (moving.some((statement) => statement.changesAt(next(statement)))) {
-      await this.#lookForStragglers()
+      await this.#recheckPartitions()
       if (!hasRecords) await this.readTables()
     }
     for (const statement of windowed) {
@@ -131,13 +131,15 @@ export class Processor {
     return stream.load(batch, this.#client.world.clock.now(), this.#flow.plan.settings.maxFutureMs)
   }
 
-  async #process(stream: Stream, batch: Batch): Promise<RecordPlace[]> {
+  async #process(stream: Stream, batch: Batch): Promise<RecordPosition[]> {
     const { plan, texts } = this.#flow
     this.#results.counts.read += batch.count
     await this.#load(stream, batch)
     for (const { kind, streams, sink, query, at } of plan.statements) {
       if (kind !== 'rows' || !streams.has(stream.table)) continue
-      await aroundFailingRecords(stream, batch, [plan.sql, at], () => texts.add(sink.select(query)))
+      await skippingFailingRecords(stream, batch, [plan.sql, at], () =>
+        texts.add(sink.select(query)),
+      )
       await this.#results.rows(sink)
     }
     const late = await this.#fillWindows(stream, batch, false)
@@ -146,13 +148,13 @@ export class Processor {
     return late
   }
 
-  async #fillWindows(stream: Stream, batch: Batch, isReplay: boolean): Promise<RecordPlace[]> {
-    const late: RecordPlace[] = []
+  async #fillWindows(stream: Stream, batch: Batch, isReplay: boolean): Promise<RecordPosition[]> {
+    const late: RecordPosition[] = []
     for (const { windows, progress, plan } of this.#flow.windowed) {
       for (const window of windows) {
         if (!window.plan.reads.streams.has(stream.table) || (isReplay && window.stored)) continue
         const place = [this.#flow.plan.sql, plan.at] as const
-        await aroundFailingRecords(stream, batch, place, () => window.add(progress))
+        await skippingFailingRecords(stream, batch, place, () => window.add(progress))
         const isBehind = stream.isDisordered || stream.earliestTime <= progress.watermark
         pushAll(late, await window.takeLate(isBehind && !isReplay))
       }
@@ -163,7 +165,7 @@ export class Processor {
   /**
    * Runs before windows close, since new partitions and idle ones with new records hold them open.
    */
-  async #lookForStragglers(): Promise<void> {
+  async #recheckPartitions(): Promise<void> {
     await this.findPartitions()
     for (const { partitions } of this.#flow.streams) {
       const idle = partitions.filter(({ isIdle }) => isIdle).map(({ feed }) => feed)

@@ -10,7 +10,7 @@ import { sinkRecords } from '../output/sink-records.ts'
 import type { Writer } from '../output/writer.ts'
 import type { Sink } from '../plan/sink.ts'
 import type { TopicTable } from '../plan/topic-table.ts'
-import type { RecordPlace } from '../windows/window-rows.ts'
+import type { RecordPosition } from '../windows/window-rows.ts'
 import type { Dataflow } from './dataflow.ts'
 
 const LATE = 'it is late: its windows have closed'
@@ -63,7 +63,7 @@ export class Results {
   }
 
   /** `batches` are those of this step, by stream. A record that is in none is fetched again. */
-  async late(places: readonly RecordPlace[], batches: readonly Batch[]): Promise<void> {
+  async late(places: readonly RecordPosition[], batches: readonly Batch[]): Promise<void> {
     const target = this.#flow.plan.settings.lateTopic
     for (const [slot, own] of groupBy(places, ([each]) => each)) {
       const offsets = new Set(own.map(([, offset]) => offset))

@@ -19,7 +19,7 @@ import {
   type QueryStatus,
   type RunOptions,
 } from '../contract.ts'
-import { shapeOfTopic } from '../input/topic-offsets.ts'
+import { topicMetadata } from '../input/topic-offsets.ts'
 import { Writer } from '../output/writer.ts'
 import { type Plan, planScript } from '../plan/plan.ts'
 import { Workspace } from '../workspace.ts'
@@ -31,7 +31,7 @@ const RESTART_PAUSE_MS = 500
 /** How long a stop waits for the cluster to take the last commit. */
 const STOP_MS = 5_000
 /** A dead letter is larger than its record. */
-const LETTER_CONFIGS = new Map([['max.message.bytes', String(32 * 1024 * 1024)]])
+const DEAD_LETTER_CONFIGS = new Map([['max.message.bytes', String(32 * 1024 * 1024)]])
 
 /**
  * Runs a script until `signal` stops it, or its bounded input ends. Once it runs, it outlasts outages
@@ -129,7 +129,7 @@ class Run {
 async function prepareTopics(client: KafkaClient, plan: Plan): Promise<void> {
   const { writes } = summaryOf(plan)
   for (const { topic, at } of plan.sources.keys()) {
-    if (writes.includes(topic) || (await shapeOfTopic(client, topic))) continue
+    if (writes.includes(topic) || (await topicMetadata(client, topic))) continue
     throw plan.sql.errorAt(at, `there is no topic ${topic}`)
   }
   for (const { topic: name, table } of plan.statements.map(({ sink }) => sink)) {
@@ -137,13 +137,13 @@ async function prepareTopics(client: KafkaClient, plan: Plan): Promise<void> {
     if (name !== undefined) await ensureTopic(client, { name, configs })
   }
   for (const name of [plan.settings.lateTopic, plan.settings.unreadableTopic]) {
-    if (name !== undefined) await ensureTopic(client, { name, configs: LETTER_CONFIGS })
+    if (name !== undefined) await ensureTopic(client, { name, configs: DEAD_LETTER_CONFIGS })
   }
 }
 
 /** Resolves when the topic exists, and the broker that is asked knows it. */
 async function ensureTopic(client: KafkaClient, topic: TopicToCreate): Promise<void> {
-  if (!(await shapeOfTopic(client, topic.name))) await createAndAwait(client, topic)
+  if (!(await topicMetadata(client, topic.name))) await createAndAwait(client, topic)
 }
 
 function explained(cause: unknown, name: string): unknown {

@@ -3,7 +3,7 @@ import { BrokerError } from '../../../../client/broker-error.ts'
 import type { KafkaClient } from '../../../../client/kafka-client.ts'
 import { deleteTopics } from '../../../../client/topics.ts'
 import { resourcesOf } from '../contract.ts'
-import { shapeOfTopic } from '../input/topic-offsets.ts'
+import { topicMetadata } from '../input/topic-offsets.ts'
 import { Writer } from '../output/writer.ts'
 
 /**
@@ -12,13 +12,13 @@ import { Writer } from '../output/writer.ts'
  */
 export async function removeState(client: KafkaClient, name: string): Promise<boolean> {
   const { stateTopic } = resourcesOf(name)
-  const shape = await shapeOfTopic(client, stateTopic)
-  if (shape === undefined) return false
+  const metadata = await topicMetadata(client, stateTopic)
+  if (metadata === undefined) return false
   await Writer.takeOver(client, name)
   await deleteTopics(client, [stateTopic])
   // A run that follows must not find it in the metadata of a broker that lags.
   await client.withRetries(async () => {
-    const isThere = (await shapeOfTopic(client, stateTopic))?.topicId === shape.topicId
+    const isThere = (await topicMetadata(client, stateTopic))?.topicId === metadata.topicId
     if (isThere) throw new BrokerError(ErrorCode.REQUEST_TIMED_OUT, `${stateTopic} is still there`)
   })
   return true

@@ -14,13 +14,13 @@ import {
   CLOSED_TO,
   ID,
   OFFSET,
-  type RecordPlace,
+  type RecordPosition,
   SLOT,
   START,
   TIME,
   WATERMARK,
+  type WindowContext,
   WindowRows,
-  type WindowSetting,
 } from './window-rows.ts'
 
 /** The open windows of TUMBLE or HOP. A row is kept once, for all its windows. */
@@ -29,8 +29,8 @@ export class FixedWindows extends WindowRows {
   /** Rows before this id were looked at for late ones. */
   #checkedTo = 0
 
-  constructor(setting: WindowSetting, spec: FixedSpec) {
-    super(setting)
+  constructor(context: WindowContext, spec: FixedSpec) {
+    super(context)
     this.spec = spec
   }
 
@@ -50,7 +50,7 @@ export class FixedWindows extends WindowRows {
       OFFSET 0`)
   }
 
-  async takeLate(mayHaveAny: boolean): Promise<RecordPlace[]> {
+  async takeLate(mayHaveAny: boolean): Promise<RecordPosition[]> {
     const from = this.#checkedTo
     this.#checkedTo = this.nextId
     if (!mayHaveAny || from === this.nextId) return []

@@ -8,13 +8,13 @@ import {
   CLOSED_TO,
   ID,
   OFFSET,
-  type RecordPlace,
+  type RecordPosition,
   SLOT,
   START,
   TIME,
   WATERMARK,
+  type WindowContext,
   WindowRows,
-  type WindowSetting,
 } from './window-rows.ts'
 
 /** With `CLOSED_TO`, the place of a row in the order in which rows get their sessions. */
@@ -36,12 +36,12 @@ const MAX_KEY_BYTES = 64
 export class SessionWindows extends WindowRows {
   readonly #spec: SessionSpec
   readonly #sessions: Sessions
-  #late: RecordPlace[] = []
+  #late: RecordPosition[] = []
   #assignedTo = 0
   #isRestored = false
 
-  constructor(setting: WindowSetting, spec: SessionSpec) {
-    super(setting)
+  constructor(context: WindowContext, spec: SessionSpec) {
+    super(context)
     this.#spec = spec
     this.#sessions = new Sessions(spec.gapMs)
   }
@@ -68,14 +68,14 @@ export class SessionWindows extends WindowRows {
     this.#isRestored = true
   }
 
-  async takeLate(): Promise<RecordPlace[]> {
+  async takeLate(): Promise<RecordPosition[]> {
     const late = this.#late
     this.#late = []
     return late
   }
 
   /** Marks waiting rows whose records other windows have counted as late, so none counts twice. */
-  async noteCounted(late: readonly RecordPlace[]): Promise<void> {
+  async noteCounted(late: readonly RecordPosition[]): Promise<void> {
     const { table } = this
     if (this.rowCount === 0) return
     await this.workspace.fill(`${table}_late`, [

@@ -21,14 +21,14 @@ export const CLOSED_TO = `${OWN_PREFIX}_closed_to`
 export const START = `${OWN_PREFIX}_start`
 
 /** A record, by its slot and offset. */
-export type RecordPlace = readonly [slot: number, offset: number]
+export type RecordPosition = readonly [slot: number, offset: number]
 
-export interface WindowSetting {
+export interface WindowContext {
   readonly workspace: Workspace
   readonly texts: TextTable
   readonly plan: WindowPlan
   /** The folded names of the columns that the query may use. Undefined for all. */
-  readonly mentioned: ReadonlySet<string> | undefined
+  readonly usedColumns: ReadonlySet<string> | undefined
   /** Begins its keys in the state topic. */
   readonly keyPrefix: string
 }
@@ -47,14 +47,14 @@ export abstract class WindowRows {
   protected nextId = 0
   /** The columns of the input, for the view. Those that the query does not use are NULL. */
   protected visible = ''
-  readonly #mentioned: ReadonlySet<string> | undefined
+  readonly #usedColumns: ReadonlySet<string> | undefined
   #kept: { readonly name: string; readonly type: string }[] = []
 
-  constructor({ workspace, texts, plan, mentioned, keyPrefix }: WindowSetting) {
+  constructor({ workspace, texts, plan, usedColumns, keyPrefix }: WindowContext) {
     this.workspace = workspace
     this.plan = plan
     this.table = `${plan.name}_rows`
-    this.#mentioned = mentioned
+    this.#usedColumns = usedColumns
     // These cannot be replayed: a session may outlast the retention, and tables and closed windows
     // change.
     const isStored =
@@ -66,7 +66,7 @@ export abstract class WindowRows {
     const columns = (await this.workspace.columnsOf(`FROM (${this.plan.inputSql})`))
       .filter(({ name }) => name !== RECORD)
       .map(({ name, type }) => ({ name, type: typeText(type) }))
-    this.#kept = columns.filter(({ name }) => this.#mentioned?.has(foldName(name)) ?? true)
+    this.#kept = columns.filter(({ name }) => this.#usedColumns?.has(foldName(name)) ?? true)
     this.visible = columns
       .map((column) => `${this.#kept.includes(column) ? '' : 'NULL AS '}${quoteName(column.name)}`)
       .join(', ')
@@ -101,7 +101,7 @@ export abstract class WindowRows {
   abstract defineView(isSorted: boolean): Promise<void>
 
   /** Returns the records that have turned out to be late since the last call. */
-  abstract takeLate(mayHaveAny: boolean): Promise<RecordPlace[]>
+  abstract takeLate(mayHaveAny: boolean): Promise<RecordPosition[]>
 
   /** Lets the view show the windows that close between these two. Resolves to false for none. */
   abstract close(from: Progress, to: Progress): Promise<boolean>

@@ -30,11 +30,11 @@ export class WindowedStatement {
     this.#streams = streams.filter(({ table }) => plan.streams.has(table))
     this.windows = plan.windows.map((window, at) => {
       const keyPrefix = `rows/${index}/${at}/`
-      const setting = { workspace, texts, plan: window, mentioned: plan.mentioned, keyPrefix }
+      const context = { workspace, texts, plan: window, usedColumns: plan.usedColumns, keyPrefix }
       const { spec } = window.call
       return spec.kind === 'fixed'
-        ? new FixedWindows(setting, spec)
-        : new SessionWindows(setting, spec)
+        ? new FixedWindows(context, spec)
+        : new SessionWindows(context, spec)
     })
   }
 

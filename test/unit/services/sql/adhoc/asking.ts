@@ -3,7 +3,7 @@ import type { Json } from '../../../../../src/base/json/json.ts'
 import type { KafkaClient } from '../../../../../src/client/kafka-client.ts'
 import { type EmbeddedBroker, startBroker } from '../../../../../src/embed/index.ts'
 import { Session, type SessionOptions } from '../../../../../src/services/sql/adhoc/session.ts'
-import { typedSql } from '../../../../../src/services/sql/engine/normalized-sql.ts'
+import { normalizedSql } from '../../../../../src/services/sql/engine/normalized-sql.ts'
 import { statementsOf } from '../../../../../src/services/sql/engine/tokens.ts'
 import { plainValue } from '../../../../../src/services/sql/engine/values.ts'
 import { clusterClient } from '../../../../cluster-client.ts'
@@ -38,7 +38,7 @@ export class Asking {
   /** Resolves to the answer to the last statement. */
   async ask(sql: string, signal?: AbortSignal): Promise<Answer> {
     let answer = { types: {}, rows: [] as Json[][], notices: [] as string[], read: 0 }
-    for (const statement of statementsOf(typedSql(sql))) {
+    for (const statement of statementsOf(normalizedSql(sql))) {
       answer = { types: {}, rows: [], notices: [], read: 0 }
       await this.session.run(
         statement,

@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs'
 import { expect, it } from 'vitest'
 import { createPartitions } from '../../../../../src/client/topics.ts'
 import { resourcesOf } from '../../../../../src/services/sql/continuous/contract.ts'
-import { shapeOfTopic } from '../../../../../src/services/sql/continuous/input/topic-offsets.ts'
+import { topicMetadata } from '../../../../../src/services/sql/continuous/input/topic-offsets.ts'
 import {
   BOUNDED,
   clusterWith,
@@ -33,7 +33,7 @@ const EVENTS = [5, 11, 12, 13].map((second) => ({
 async function clusterWithState(sample: string, events = EVENTS) {
   const client = await clusterWith({ events: 1, [stateTopic]: 1 })
   await send(client, 'events', events)
-  const { topicId = '' } = (await shapeOfTopic(client, 'events')) ?? {}
+  const { topicId = '' } = (await topicMetadata(client, 'events')) ?? {}
   const lines = sample
     .replace(/(?<="topicId":")[^"]*/, topicId)
     .trim()

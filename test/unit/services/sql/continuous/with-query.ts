@@ -12,7 +12,7 @@ import { Feed } from '../../../../../src/services/sql/continuous/input/feed.ts'
 import { untilEnd } from '../../../../../src/services/sql/continuous/input/fetcher.ts'
 import {
   offsetsAt,
-  shapeOfTopic,
+  topicMetadata,
 } from '../../../../../src/services/sql/continuous/input/topic-offsets.ts'
 import { runScript } from '../../../../../src/services/sql/continuous/runtime/run.ts'
 import { clientOf } from '../../../client/with-client.ts'
@@ -50,7 +50,7 @@ export function send(
 
 /** The committed records, once no transaction is open. */
 export async function recordsIn(client: KafkaClient, topic: string): Promise<ReceivedRecord[]> {
-  const { partitionCount = 0 } = (await shapeOfTopic(client, topic)) ?? {}
+  const { partitionCount = 0 } = (await topicMetadata(client, topic)) ?? {}
   const ends = await offsetsAt(client, topic, partitionCount, { mode: 'latest-offset' })
   const feeds = ends.map((end, partition) => new Feed({ topic, partition }, 0, end))
   const records: ReceivedRecord[] = []
