@@ -44,7 +44,7 @@ describe('SQL in the installed package', { timeout: TIMEOUT_MS }, () => {
       import { startBroker } from 'ottla'
       const isLoaded = () => process.report.getReport().sharedObjects.some((it) => /duckdb/.test(it))
       process.report.excludeNetwork = true
-      const broker = await startBroker()
+      const broker = await startBroker({ sql: true, console: true })
       await broker.produce('a', [{ value: 7 }], { valueSchema: { schema: '"long"' } })
       console.log(JSON.stringify([isLoaded(), await broker.sql('select value from a'), isLoaded()]))
       await broker.close()`

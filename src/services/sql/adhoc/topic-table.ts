@@ -51,7 +51,7 @@ const MAX_DESCRIBED_RECORDS = 2_000_000
 /** The records of a topic in DuckDB for one statement, and a view with the name of the topic. */
 export class TopicTable {
   readonly topic: string
-  /** Whether records were left out by the narrowing, which may have further fields. */
+  /** Whether pruning has left out records, which may have further fields. */
   isPruned = false
   readonly #context: TableContext
   readonly #plan: TablePlan
