@@ -531,7 +531,7 @@ export const suites: readonly Suite[] = [
     guards: 'src/services/connect/{postgres,runtime}, src/services/jobs',
   },
   slow(
-    'src/services/sql/{continuous,flink}',
+    'src/services/sql/{continuous,flink,script}',
     flink('flink', "continuous queries beside Flink's, also while nodes are killed", minutes(15)),
   ),
   {
@@ -543,7 +543,7 @@ export const suites: readonly Suite[] = [
       '--kills=9',
       '--thorough',
     ),
-    guards: 'src/services/sql/{continuous,flink}',
+    guards: 'src/services/sql/{continuous,flink,script}',
   },
   {
     name: 'connect-client',

@@ -36,6 +36,27 @@ const layersIn: Record<string, string[][]> = {
     ['schemas'],
     ['state'],
   ],
+  'src/services/connect': [
+    ['service.ts'],
+    ['rest'],
+    ['runtime'],
+    ['validation'],
+    ['postgres', 'files', 'transforms'],
+    ['converters'],
+    ['plugins'],
+    ['data'],
+    ['.'],
+  ],
+  'src/services/sql': [['.'], ['adhoc', 'continuous', 'flink'], ['script'], ['engine', 'topics']],
+  'src/services/sql/continuous': [
+    ['runtime'],
+    ['windows'],
+    ['state'],
+    ['output'],
+    ['input'],
+    ['plan'],
+    ['.'],
+  ],
 }
 
 /** Imports that are forbidden, although they go to a lower layer. */

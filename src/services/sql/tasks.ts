@@ -33,7 +33,7 @@ export type TypesOf<Name extends keyof Tasks> = Pick<Tasks[Name], 'report' | 're
   readonly task: Task<Name>
 }
 
-export interface Assignment<Name extends keyof Tasks> {
+export interface TaskOptions<Name extends keyof Tasks> {
   readonly name: Name
   readonly sql: string
   readonly given: Tasks[Name]['given']
@@ -46,13 +46,15 @@ export interface Assignment<Name extends keyof Tasks> {
 const MEMORY_KEY = 'ottla.sql.memory.bytes'
 /** What the process takes before it has any data. */
 const OWN_BYTES = 192 * 1024 * 1024
-/** Of the rest. DuckDB does not count all that it takes, and records on their way need room too. */
+/**
+ * DuckDB's share of the remaining memory. It uses more than it counts, and records need room too.
+ */
 const DUCKDB_SHARE = 0.5
 
 /** Starts a process with DuckDB, within the limits of the configuration. */
 export function startTask<Name extends keyof Tasks>(
   { env, config }: Pick<ServiceContext, 'env' | 'config'>,
-  { name, sql, given, ...more }: Assignment<Name>,
+  { name, sql, given, ...more }: TaskOptions<Name>,
 ): Worker<TypesOf<Name>> {
   const maxMemoryBytes = config.get(MEMORY_KEY)
   const task: Task<Name> = {

@@ -2,48 +2,46 @@ import { ErrorCode } from '#protocol'
 import { BrokerError } from '../../client/broker-error.ts'
 import { JobError } from '../jobs/messages.ts'
 import type { WorkerContext } from '../jobs/serve-parent.ts'
-import { ask } from './adhoc/ask.ts'
-import { checkScript } from './continuous/check.ts'
+import { runAdHoc } from './adhoc/run-ad-hoc.ts'
 import { QueryError, QueryFencedError, type QueryStatus } from './continuous/contract.ts'
-import { runScript } from './continuous/run.ts'
+import { checkScript } from './continuous/runtime/check.ts'
+import { runScript } from './continuous/runtime/run.ts'
 import type { Column } from './data.ts'
 import { SqlError } from './engine/sql-error.ts'
 import type { Task, Tasks, TypesOf } from './tasks.ts'
 import { type SchemaFinder, schemasInCluster } from './topics/schema-finder.ts'
 
-type Doing<Name extends keyof Tasks> = (
+type TaskHandler<Name extends keyof Tasks> = (
   task: Task<Name>,
   context: WorkerContext<TypesOf<Name>>,
 ) => Promise<Tasks[Name]['result']>
 
-/** More would take the cores from the broker. */
+/** More threads would take the cores from the broker. */
 const THREADS = 1
 const MAX_NOTICES = 100
 const MAX_TEXT_CHARACTERS = 500
-/** A query is stuck then, while its process still answers. */
+/** A statement that takes longer is stuck, even if its process still answers. */
 const MAX_STATEMENT_MS = 10 * 60_000
 const HOW_TO_RESET = 'To reset a query in the cluster, delete it and create it again'
 
-const DOINGS: { readonly [Name in keyof Tasks]: Doing<Name> } = {
+const HANDLERS: { readonly [Name in keyof Tasks]: TaskHandler<Name> } = {
   async ask({ sql, maxRows, maxBytes, ...task }, { client, mayRead, report }) {
     let columns: readonly Column[] = []
     const rows: string[] = []
     const notices: string[] = []
     let bytes = 0
     let isTruncated = false
-    const full = new AbortController()
     const options = {
       isSandboxed: true,
       threads: THREADS,
       memoryBytes: task.memoryBytes,
       spillBytes: task.diskBytes,
       schemasTopic: task.schemasTopic,
-      signal: full.signal,
       mayRead,
       onProgress: report,
       onNotice: (text: string) => void (notices.length < MAX_NOTICES && notices.push(text)),
     }
-    await ask(client, sql, options, {
+    await runAdHoc(client, sql, options, {
       columns(given) {
         columns = given
       },
@@ -52,7 +50,8 @@ const DOINGS: { readonly [Name in keyof Tasks]: Doing<Name> } = {
           const json = JSON.stringify(row)
           bytes += Buffer.byteLength(json) + 1
           isTruncated ||= rows.length === maxRows || bytes > maxBytes
-          if (isTruncated) return full.abort()
+          // This ends the query. Aborting it would lose its notices.
+          if (isTruncated) throw new RangeError('the result is full')
           rows.push(json)
         }
       },
@@ -85,7 +84,7 @@ const DOINGS: { readonly [Name in keyof Tasks]: Doing<Name> } = {
         statementMs: MAX_STATEMENT_MS,
       },
       signal,
-      schemas: guarded(schemasInCluster(client, schemasTopic), schemasTopic, mayRead),
+      schemas: permittedSchemas(schemasInCluster(client, schemasTopic), schemasTopic, mayRead),
       onStatus: (status) => report(progressOf(status)),
     })
     report(progressOf(last))
@@ -95,10 +94,10 @@ const DOINGS: { readonly [Name in keyof Tasks]: Doing<Name> } = {
 
 /** Does a task in the process of a worker. Rejects with `JobError` for what its user can mend. */
 export function work<Name extends keyof Tasks>(
-  ...[task, context]: Parameters<Doing<Name>>
+  ...[task, context]: Parameters<TaskHandler<Name>>
 ): Promise<Tasks[Name]['result']> {
-  const doing: Doing<Name> = DOINGS[task.name]
-  return doing(task, context).catch((error: unknown) => {
+  const handle: TaskHandler<Name> = HANDLERS[task.name]
+  return handle(task, context).catch((error: unknown) => {
     throw jobErrorOf(error) ?? error
   })
 }
@@ -107,7 +106,7 @@ export function work<Name extends keyof Tasks>(
  * Fails where a record needs a schema that the user may not read, since it would be lost as
  * unreadable. Bytes that only look like the id of a schema need no right.
  */
-function guarded(
+function permittedSchemas(
   schemas: SchemaFinder,
   topic: string,
   mayRead: (topic: string) => Promise<boolean>,

@@ -12,7 +12,7 @@ import { tokensOf } from '../engine/tokens.ts'
 import { exactValue, typeText } from '../engine/values.ts'
 import { type SchemaFinder, schemasInCluster } from '../topics/schema-finder.ts'
 import { Statement } from './statement.ts'
-import { definesQuery, isQuery, refuseStatement } from './statement-words.ts'
+import { definesQuery, isQuery, refuseStatement } from './statement-tokens.ts'
 import { type MayRead, TopicNames } from './topic-names.ts'
 import type { ReadProgress } from './topic-table.ts'
 
@@ -31,7 +31,7 @@ export interface RunOptions {
   readonly onProgress?: ((progress: ReadProgress) => void) | undefined
   /** For unreadable records, and what else a user would not expect of the result. */
   readonly onNotice?: ((text: string) => void) | undefined
-  /** Gets the rows. The result is then their number. */
+  /** The rows are written to this file, and the result is their number. */
   readonly parquetFile?: string | undefined
 }
 
@@ -45,7 +45,7 @@ export interface Column {
 export interface ResultSink<Value = ExactJson> {
   /** Their names are unique. */
   columns(columns: readonly Column[]): void
-  /** The next are not computed before it resolves. */
+  /** Further rows are not computed before this resolves. */
   rows(rows: Value[][]): void | Promise<void>
 }
 
@@ -81,7 +81,7 @@ export class Session {
     signal?.throwIfAborted()
     const tokens = tokensOf(sql.text)
     refuseStatement(sql, tokens, isSandboxed)
-    const surroundings = {
+    const context = {
       client,
       database,
       signal,
@@ -93,7 +93,7 @@ export class Session {
     }
     this.#mayHaveTables ||= !isQuery(tokens)
     this.#hasHiddenUses ||= definesQuery(tokens)
-    const statement = new Statement(surroundings, sql)
+    const statement = new Statement(context, sql)
     let timer: Timer | undefined
     const interrupt = () => {
       database.connection.interrupt()
@@ -109,7 +109,7 @@ export class Session {
     } finally {
       signal?.removeEventListener('abort', interrupt)
       timer?.cancel()
-      // They may also be the cause of an error.
+      // Notices are given after an error too, since they may explain it.
       if (!signal?.aborted) for (const notice of statement.notices) onNotice?.(notice)
       await statement.close()
     }

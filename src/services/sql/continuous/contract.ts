@@ -11,8 +11,6 @@ export interface CheckedScript {
   readonly groups: readonly string[]
   /** Whether it has a bare SELECT, whose rows go to `onRows`. */
   readonly prints: boolean
-  /** Whether it ends by itself, since all its streams have `scan.bounded.mode`. */
-  readonly isBounded: boolean
   /** The setting `pipeline.name`. */
   readonly name: string | undefined
 }
@@ -22,8 +20,6 @@ export interface QueryLimits {
   readonly memoryBytes?: number | undefined
   /** The most that may spill. Beyond it, the query fails. Default: 10 GiB. */
   readonly spillBytes?: number | undefined
-  /** Default: the temporary directory. */
-  readonly spillDirectory?: string | undefined
   /** A statement of DuckDB that takes longer fails the query. Default: no limit. */
   readonly statementMs?: number | undefined
 }
@@ -34,16 +30,14 @@ export interface CheckOptions {
 }
 
 export interface RunOptions extends CheckOptions {
-  /** It is not closed. */
+  /** The run does not close it. */
   readonly client: KafkaClient
   /** A run goes on where the last one of this name ended, and fences it. See `isQueryName`. */
   readonly name: string
   readonly limits?: QueryLimits | undefined
   /** Ends the run, which then resolves. */
   readonly signal?: AbortSignal | undefined
-  /** Where the Schema Registry keeps its schemas. Default: `_schemas`. */
-  readonly schemasTopic?: string | undefined
-  /** Replaces `schemasTopic`. */
+  /** Default: those in the topic `_schemas`. */
   readonly schemas?: SchemaFinder | undefined
   /** Called after each commit, and when the lag or the problem changes. */
   readonly onStatus?: ((status: QueryStatus) => void) | undefined
@@ -51,7 +45,7 @@ export interface RunOptions extends CheckOptions {
   readonly onRows?: ((rows: readonly string[]) => void | Promise<void>) | undefined
 }
 
-/** Of records, in all runs of a name. */
+/** Numbers of records, summed over all runs of a query. */
 export interface Counts {
   read: number
   written: number
@@ -62,7 +56,7 @@ export interface Counts {
 export interface QueryStatus extends Readonly<Counts> {
   /** `restoring` rebuilds the open windows. `finished` is the end of a bounded input. */
   readonly phase: 'restoring' | 'running' | 'finished'
-  /** The smallest of its windowed statements. Undefined before there is one, and at the end. */
+  /** The smallest watermark of its statements. It is undefined before the first, and at the end. */
   readonly watermarkMs: number | undefined
   /** A partition without new records that keeps windows open which the others would close. */
   readonly heldBy: TopicPartition | undefined
@@ -72,8 +66,6 @@ export interface QueryStatus extends Readonly<Counts> {
   readonly stateRows: number
   /** What DuckDB holds in memory and on disk. */
   readonly stateBytes: number
-  /** The part on disk. */
-  readonly spilledBytes: number
   /** The place of the last unreadable record of this run, and why. It may quote the record. */
   readonly lastUnreadable: string | undefined
   /** A temporary error, while the query retries. */

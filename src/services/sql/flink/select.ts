@@ -1,10 +1,10 @@
-import type { Name } from '../continuous/script/script.ts'
 import { foldName } from '../engine/quoting.ts'
+import type { Name } from '../script/script.ts'
 import { ExpressionWriter, fieldOf } from './expressions.ts'
 import { FromClause } from './from-clause.ts'
+import { block, clause, flinkInterval, flinkName, freeName } from './printing.ts'
 import type { QueryContext } from './query-context.ts'
 import { type Column, named, type Relation, Scope } from './scope.ts'
-import { block, clause, flinkInterval, flinkName, freeName } from './spelling.ts'
 import type { Expression, Item, Ordering, Select } from './tree.ts'
 import { hasBothBounds, type Value, withBothBounds } from './value.ts'
 
@@ -56,27 +56,28 @@ export class SelectWriter {
     if (where) lines.push(`WHERE ${expressions.write(where).sql}`)
     const keys = this.#keys()
     const isByBound = keys.some(({ name }) => name === 'window_start' || name === 'window_end')
-    const lastMs = isByBound ? sources.windowTime : undefined
-    // This older form of window closes with the last millisecond of the user's.
-    if (lastMs) keys.push({ sql: `TUMBLE(${lastMs.sql}, ${flinkInterval(1)})`, type: undefined })
+    const windowTime = isByBound ? sources.windowTime : undefined
+    // A group window of one millisecond over `window_time` closes when the user's window does.
+    if (windowTime)
+      keys.push({ sql: `TUMBLE(${windowTime.sql}, ${flinkInterval(1)})`, type: undefined })
     if (keys.length > 0) lines.push(clause('GROUP BY', [...new Set(keys.map(({ sql }) => sql))]))
     this.#prefersAliases = true
     if (having) lines.push(`HAVING ${expressions.write(having).sql}`)
     const isGrouped = keys.length > 0 || expressions.aggregates > 0
     const sql = qualify ? this.#qualified(qualify, lines) : this.#joined(this.#outputs, lines)
-    const isEndless =
-      (isGrouped && !hasBothBounds(keys) && lastMs === undefined) ||
+    const isUnbounded =
+      (isGrouped && !hasBothBounds(keys) && windowTime === undefined) ||
       (isDistinct && !hasBothBounds(this.#outputs.map(({ value }) => value))) ||
-      expressions.ranksForEver ||
+      expressions.hasUnboundedRanking ||
       this.#hasSubquery
     const columns = this.#outputs.map(
       ({ name, value }): Column => ({
         name,
         type: value.type,
-        role: isEndless ? undefined : value.role,
+        role: isUnbounded ? undefined : value.role,
       }),
     )
-    const isUpdating = isEndless || sources.isUpdating
+    const isUpdating = isUnbounded || sources.isUpdating
     return { sql, columns: this.#outputs.includes(STAR) ? undefined : columns, isUpdating }
   }
 

@@ -1,16 +1,16 @@
-import type { ComputedColumn, Name, Table } from '../continuous/script/script.ts'
 import { SqlError } from '../engine/sql-error.ts'
 import type { SqlText } from '../engine/sql-text.ts'
+import type { ComputedColumn, Name, Table } from '../script/script.ts'
 import { declaration, keyDeclaration, timeFromText } from './columns.ts'
 import { fill, formatOf, type Options, withClause } from './connector.ts'
 import { ExpressionWriter, fieldOf } from './expressions.ts'
 import { parseExpression } from './parse-query.ts'
+import { block, clause, flinkInterval, flinkName, freeName } from './printing.ts'
 import { type Column, named, type Relation } from './scope.ts'
-import { block, clause, flinkInterval, flinkName, freeName } from './spelling.ts'
 import { hasTimestamp, STRING, TIMESTAMP } from './types.ts'
 import { cast, type Value } from './value.ts'
 
-/** After this time without records, a join takes a compacted topic for read to its end. */
+/** After this time without records, a join assumes that a compacted topic is read to its end. */
 const TABLE_IDLE = '5 s'
 
 export interface SourceRequest {
@@ -102,13 +102,13 @@ export class SourceTable {
       return
     }
     this.#definitions.push(declaration(column, type))
-    this.#note(column, name, { sql: flinkName(name), type })
+    this.#addColumn(column, name, { sql: flinkName(name), type })
   }
 
   #addConverted(column: Name, value: Value): void {
     const stored = this.#freeName(`${column.name}_utc`)
     this.#definitions.push(`${flinkName(stored)} AS ${value.sql}`)
-    this.#note(column, stored, value)
+    this.#addColumn(column, stored, value)
   }
 
   #addComputed(column: ComputedColumn): void {
@@ -116,7 +116,7 @@ export class SourceTable {
     const isTime = this.#isEventTime(column) && written.type !== TIMESTAMP
     const value = isTime ? cast(written, TIMESTAMP) : written
     this.#definitions.push(`${flinkName(column.name)} AS ${value.sql}`)
-    this.#note(column, column.name, value)
+    this.#addColumn(column, column.name, value)
   }
 
   #computed(sql: SqlText): Value {
@@ -143,7 +143,7 @@ export class SourceTable {
     }
   }
 
-  #note(column: Name, stored: string, value: Value): void {
+  #addColumn(column: Name, stored: string, value: Value): void {
     const { name } = column
     const role = this.#isEventTime(column) ? 'event_time' : undefined
     this.#columns.push({ name, stored, type: value.type, role })

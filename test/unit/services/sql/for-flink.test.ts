@@ -5,7 +5,7 @@ import { AGGREGATES } from '../../../../src/services/sql/flink/aggregates.ts'
 import type { Connection } from '../../../../src/services/sql/flink/connector.ts'
 import { flinkScript, MAX_WARNINGS } from '../../../../src/services/sql/flink/flink-script.ts'
 import { FUNCTIONS } from '../../../../src/services/sql/flink/functions.ts'
-import { flinkInterval } from '../../../../src/services/sql/flink/spelling.ts'
+import { flinkInterval } from '../../../../src/services/sql/flink/printing.ts'
 import { TIME_FUNCTIONS } from '../../../../src/services/sql/flink/time-functions.ts'
 
 const TABLE = `CREATE TABLE t (k STRING, v INT, ts TIMESTAMP(3) METADATA FROM 'timestamp', WATERMARK FOR ts AS ts);`
@@ -89,6 +89,10 @@ describe('a script for Flink', () => {
     [
       'SELECT k FROM HOP(DATA => TABLE t, TIMECOL => DESCRIPTOR(TS), SIZE => INTERVAL 1 WEEK, SLIDE => INTERVAL 3600 SECOND)',
       "SELECT k FROM TABLE(HOP(TABLE t, DESCRIPTOR(ts), INTERVAL '1' HOUR, INTERVAL '7' DAY));",
+    ],
+    [
+      "SELECT TRIM(LEADING 'a' FROM k), TRIM(TRAILING 'b' FROM k), TRIM('c' FROM k) FROM t",
+      "SELECT LTRIM(k, 'a'), RTRIM(k, 'b'), BTRIM(k, 'c') FROM t;",
     ],
   ])('rewrites %s', (query, expected) => {
     expect(translated(query)).toBe(expected)

@@ -1,15 +1,15 @@
 import type { KafkaClient } from '../../../../client/kafka-client.ts'
 import { quoteName } from '../../engine/quoting.ts'
 import type { Source } from '../plan/declare-table.ts'
+import { millisSql } from '../plan/json-fields.ts'
 import { OWN_PREFIX, type TopicTable } from '../plan/topic-table.ts'
 import { LAST_WATERMARK } from '../plan/window-spec.ts'
 import type { Workspace } from '../workspace.ts'
 import { Batch } from './batch.ts'
-import { offsetsAt, type TopicShape } from './bounds.ts'
 import { Feed } from './feed.ts'
 import { untilEnd } from './fetcher.ts'
-import { millisSql } from './json-fields.ts'
 import { KEY_TEXT, type RecordParser } from './record-parser.ts'
+import { offsetsAt, type TopicMetadata } from './topic-offsets.ts'
 
 const ORDER = `${OWN_PREFIX}_order`
 const IS_DELETED = `${OWN_PREFIX}_is_deleted`
@@ -74,17 +74,17 @@ export class KeyedTable {
    */
   async catchUp(
     client: KafkaClient,
-    shape: TopicShape,
+    metadata: TopicMetadata,
     keptFromMs: number,
     unreadable: (batch: Batch) => Promise<void>,
   ): Promise<void> {
     const { topic } = this.table
-    if (this.#topicId !== undefined && this.#topicId !== shape.topicId) {
+    if (this.#topicId !== undefined && this.#topicId !== metadata.topicId) {
       await this.#workspace.run(`TRUNCATE ${this.#name}_rows`)
       ;[this.#offsets, this.counted, this.rowCount] = [[], [], 0]
     }
-    this.#topicId = shape.topicId
-    const ends = await offsetsAt(client, topic, shape.partitionCount, { mode: 'latest-offset' })
+    this.#topicId = metadata.topicId
+    const ends = await offsetsAt(client, topic, metadata.partitionCount, { mode: 'latest-offset' })
     const feeds = ends.map(
       (end, partition) => new Feed({ topic, partition }, this.#offsets[partition] ?? 0, end),
     )
@@ -105,7 +105,9 @@ export class KeyedTable {
     this.counted = this.#offsets.map((offset, at) => Math.max(offset, this.counted[at] ?? 0))
   }
 
-  /** A tombstone has no value to take a time from, so it may have that of its record. */
+  /**
+   * The parsed batch as changes. A tombstone has no event time, so it gets its record's timestamp.
+   */
   get #parsedChanges(): string {
     const time = quoteName(this.table.watermark?.column ?? '')
     const from = this.#versions.length > 0 ? `coalesce(${millisSql(time)}, ${TIMESTAMP})` : ORDER
@@ -132,7 +134,7 @@ export class KeyedTable {
     const keys = this.table.primaryKey.map(quoteName)
     const key = keys.join(', ')
     if (this.#hasTombstones) {
-      // The key of a record need not spell the primary key, but it is that of the deleted row.
+      // A tombstone's key need not contain the primary key, so it takes that of the row it deletes.
       const known = (table: string) =>
         `SELECT ${key}, ${KEY_TEXT} FROM ${table} WHERE NOT ${IS_DELETED}`
       await this.#workspace.run(`

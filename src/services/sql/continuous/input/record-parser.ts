@@ -1,11 +1,18 @@
 import { foldName, quoteName, quoteText } from '../../engine/quoting.ts'
+import type { Column, MetadataColumn, PhysicalColumn } from '../../script/script.ts'
 import type { TopicDecoder } from '../../topics/topic-decoder.ts'
 import type { Source } from '../plan/declare-table.ts'
+import {
+  fieldSql,
+  hasWrongKindSql,
+  isLostSql,
+  millisSql,
+  shapeOf,
+  valueSql,
+} from '../plan/json-fields.ts'
 import { type Encoding, OWN_PREFIX } from '../plan/topic-table.ts'
-import type { Column, MetadataColumn, PhysicalColumn } from '../script/script.ts'
 import { valueFailure, type Workspace } from '../workspace.ts'
 import type { Batch } from './batch.ts'
-import { fieldSql, isLostSql, isMisshapenSql, millisSql, shapeOf, valueSql } from './json-fields.ts'
 import { DECODED, headerTexts, RecordTexts, SEPARATOR, TOMBSTONE } from './record-texts.ts'
 
 /** The text of the key, in the parsed rows of a table with a primary key. */
@@ -29,7 +36,7 @@ export class RecordParser {
   readonly #source: Source
   readonly #texts: RecordTexts
   readonly #metadata: readonly MetadataColumn[]
-  readonly #headers: MetadataColumn | undefined
+  readonly #headers: readonly MetadataColumn[]
   readonly #places: string | undefined
   /** Conditions that make a record unreadable. A row has the index of the first that is true. */
   #checks: { readonly sql: string; readonly reason: string }[] = []
@@ -37,34 +44,34 @@ export class RecordParser {
   /** The columns of `parsed`. */
   readonly #stored: string
   #insert: string
-  #isCareful = false
+  #usesTry = false
 
-  /** `mentioned` are the folded names that the queries may use. Undefined for all. */
+  /** `usedColumns` are the folded names that the queries may use. Undefined for all. */
   constructor(
     workspace: Workspace,
     source: Source,
     decoder: TopicDecoder,
-    mentioned: ReadonlySet<string> | undefined,
+    usedColumns: ReadonlySet<string> | undefined,
   ) {
     const { table, name } = source
     this.#workspace = workspace
     this.#source = source
     this.#texts = new RecordTexts(decoder)
     this.#metadata = table.columns.filter((column) => column.kind === 'metadata')
-    this.#headers = this.#metadata.find(({ key }) => key === 'headers')
+    this.#headers = this.#metadata.filter(({ key }) => key === 'headers')
     const hasPlaces = this.#metadata.some(({ key }) => /timestamp|partition|offset/.test(key))
     this.#places = hasPlaces ? `${name}_places` : undefined
     this.parsed = `${name}_parsed`
-    this.needsRecords = table.key.fields.length > 0 || this.#headers !== undefined
+    this.needsRecords = table.key.fields.length > 0 || this.#headers.length > 0
     const needed = [table.watermark?.column, ...table.primaryKey]
     this.#used = table.columns.filter(
-      ({ name }) => needed.includes(name) || (mentioned?.has(foldName(name)) ?? true),
+      ({ name }) => needed.includes(name) || (usedColumns?.has(foldName(name)) ?? true),
     )
     const keyText = table.primaryKey.length > 0 ? [KEY_TEXT] : []
     this.#stored = [PROBLEM, ...keyText, ...this.#used.map(({ name }) => quoteName(name))].join(
       ', ',
     )
-    // With the table, since a field may be called rowid, as a hidden column of each table is.
+    // Names are qualified, since a field may be called rowid, like DuckDB's hidden column.
     const from = (column: Column) => (this.#used.includes(column) ? `${this.parsed}.` : 'NULL AS ')
     this.columns = table.columns.map((column) => from(column) + quoteName(column.name)).join(', ')
     this.#insert = this.#insertSql()
@@ -87,7 +94,7 @@ export class RecordParser {
     const { table } = this.#source
     const blobs = [await this.#texts.values(batch, table.value)]
     if (table.key.fields.length > 0) blobs.push(await this.#texts.keys(batch.records, table.key))
-    if (this.#headers) blobs.push(headerTexts(batch.records, this.#headers.type))
+    for (const { type } of this.#headers) blobs.push(headerTexts(batch.records, type))
     if (this.#places !== undefined) {
       await this.#workspace.fill(this.#places, [batch.timestamps, batch.partitions, batch.offsets])
     }
@@ -109,8 +116,8 @@ export class RecordParser {
     try {
       await this.#workspace.runWith(this.#insert, blobs)
     } catch (error) {
-      if (this.#isCareful || valueFailure(error) === undefined) throw error
-      this.#isCareful = true
+      if (this.#usesTry || valueFailure(error) === undefined) throw error
+      this.#usesTry = true
       this.#insert = this.#insertSql()
       await this.#workspace.runWith(this.#insert, blobs)
     }
@@ -120,7 +127,8 @@ export class RecordParser {
     this.#checks = []
     const { table, computed } = this.#source
     const hasKey = table.key.fields.length > 0
-    const texts = [TEXT, ...(hasKey ? [KEY_TEXT] : []), ...(this.#headers ? [HEADERS] : [])]
+    const headers = this.#headers.map((_, index) => HEADERS + index)
+    const texts = [TEXT, ...(hasKey ? [KEY_TEXT] : []), ...headers]
     // The CASE keeps DuckDB from splitting the text while it plans, which is much slower.
     const split = texts.map((name, index) => {
       const text = `decode(CASE WHEN one = 0 THEN $${index + 1}::BLOB END)`
@@ -132,14 +140,15 @@ export class RecordParser {
       sql = `(SELECT *, ${columns.join(', ')} FROM ${sql})`
     }
     add([
-      `${this.#isCareful ? 'try' : ''}(${objectSql(TEXT, table.value)}) AS ${VALUE}`,
+      `${this.#usesTry ? 'try' : ''}(${objectSql(TEXT, table.value)}) AS ${VALUE}`,
       ...(hasKey ? [`try(${objectSql(KEY_TEXT, table.key)}) AS ${KEY}`] : []),
     ])
     this.#checks.push({ sql: `${VALUE} IS NULL`, reason: 'it is not valid JSON' })
     add(
       table.columns.flatMap((column) => {
         if (column.kind === 'computed') return []
-        const value = column.kind === 'physical' ? this.#physical(column) : this.#metadatum(column)
+        const value =
+          column.kind === 'physical' ? this.#physicalSql(column) : this.#metadataSql(column)
         return `${value} AS ${quoteName(column.name)}`
       }),
     )
@@ -163,7 +172,7 @@ export class RecordParser {
   }
 
   /** The value wins over the key. */
-  #physical(column: PhysicalColumn): string {
+  #physicalSql(column: PhysicalColumn): string {
     const { value, key } = this.#source.table
     const { name, type, typeSql } = column
     const [inValue, inKey] = [value, key].map(({ fields }, index) => {
@@ -172,19 +181,21 @@ export class RecordParser {
     })
     const json = inValue && inKey ? `coalesce(${inValue}, ${inKey})` : `${inValue ?? inKey}`
     if (!(inValue ? value : key).ignoresErrors) {
-      const misshapen = inValue ? isMisshapenSql(type, inValue, TEXT, [name]) : []
-      const sql = [isLostSql(type, json, quoteName(name)), ...misshapen].join(' OR ')
+      const wrongKind = inValue ? hasWrongKindSql(type, inValue, TEXT, [name]) : []
+      const sql = [isLostSql(type, json, quoteName(name)), ...wrongKind].join(' OR ')
       const reason = `${name} is not of the type ${typeSql.text.replace(/\s+/g, ' ')}`
       if (sql !== 'false') this.#checks.push({ sql, reason })
     }
     return valueSql(type, json, `NOT ends_with(${TEXT}, ${quoteText(DECODED)})`)
   }
 
-  #metadatum({ key, type }: MetadataColumn): string {
+  #metadataSql(column: MetadataColumn): string {
+    const { key, type } = column
     if (key === 'topic') return quoteText(this.#source.table.topic)
     if (key === 'timestamp') return `try(epoch_ms(nullif(${OWN_PREFIX}_timestamp, -1)::BIGINT))`
     if (key !== 'headers') return `TRY_CAST(${OWN_PREFIX}_${key} AS ${type.sql})`
-    return valueSql(type, `from_json(${HEADERS}, '"MAP(VARCHAR, VARCHAR)"')`, 'true')
+    const text = HEADERS + this.#headers.indexOf(column)
+    return valueSql(type, `from_json(${text}, '"MAP(VARCHAR, VARCHAR)"')`, 'true')
   }
 }
 

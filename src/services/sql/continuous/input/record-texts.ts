@@ -1,15 +1,16 @@
 import { isUtf8 } from 'node:buffer'
 import type { ReceivedRecord } from '../../../../client/received-records.ts'
 import { schemaIdOf } from '../../../schemas/wire-format.ts'
-import type { TopicDecoder, Unreadable } from '../../topics/topic-decoder.ts'
+import type { ColumnType } from '../../script/column-type.ts'
+import type { Unreadable } from '../../topics/data-type.ts'
+import type { TopicDecoder } from '../../topics/topic-decoder.ts'
 import type { Encoding } from '../plan/topic-table.ts'
 import { rawField } from '../raw-format.ts'
-import type { ColumnType } from '../script/column-type.ts'
 import type { Batch } from './batch.ts'
 
 /** Stands between the texts of records. JSON cannot contain it. */
 export const SEPARATOR = 30
-/** Ends the text of a record that had a schema. To JSON it is a blank. */
+/** Marks the end of a record that had a schema. A parser of JSON takes it for blanks. */
 export const DECODED = '\r\t\r'
 /** The text of a record without a value. */
 export const TOMBSTONE = '{}\t\r\t'

@@ -1,9 +1,9 @@
 import { LAST_WATERMARK, NO_WATERMARK } from '../plan/window-spec.ts'
-import type { PartitionCheckpoint } from '../state/checkpoint.ts'
 import { Feed } from './feed.ts'
+import type { PartitionCheckpoint } from './stream-checkpoint.ts'
 
 /** Where the largest time of a partition has entered a new pane. */
-interface Mark {
+interface PaneStart {
   readonly offset: number
   /** The largest time before that record. */
   readonly time: number
@@ -11,13 +11,13 @@ interface Mark {
 }
 
 /** What the partitions of a stream share. */
-export interface StreamClock {
+export interface StreamSettings {
   readonly topic: string
   readonly delayMs: number
   readonly idleMs: number
-  /** All windows that are rebuilt from the topic begin at its multiples. 0 if there are none. */
+  /** Windows that are rebuilt from the topic begin at multiples of this. 0 if there are none. */
   readonly paneMs: number
-  /** That of partition 0. Slots tell the partitions of all streams apart, and order them. */
+  /** The slot of partition 0. A slot is a number for a partition that is unique in the script. */
   readonly firstSlot: number
 }
 
@@ -29,18 +29,17 @@ export class StreamPartition {
   time: number
   /** The watermark before its last batch. */
   earlierWatermark = NO_WATERMARK
-  readonly #clock: StreamClock
+  readonly #settings: StreamSettings
   readonly #start: PartitionCheckpoint
-  #marks: Mark[] = []
-  /** Up to each of these offsets, times after the other number were too far in the future. */
-  #refused: (readonly [offset: number, latestMs: number])[]
+  #paneStarts: PaneStart[] = []
+  #refused: PartitionCheckpoint['refused'][number][]
 
-  /** Its feed has what must be read again, until `endReplay`. */
-  constructor(clock: StreamClock, partition: number, start: PartitionCheckpoint) {
-    this.#clock = clock
+  /** Until `endReplay`, the feed has the records that a restart must read again. */
+  constructor(settings: StreamSettings, partition: number, start: PartitionCheckpoint) {
+    this.#settings = settings
     this.#start = start
-    this.slot = clock.firstSlot + partition
-    this.feed = new Feed({ topic: clock.topic, partition }, start.replayOffset, start.offset)
+    this.slot = settings.firstSlot + partition
+    this.feed = new Feed({ topic: settings.topic, partition }, start.replayOffset, start.offset)
     this.time = start.replayTime
     this.#refused = [...start.refused]
   }
@@ -51,18 +50,18 @@ export class StreamPartition {
   }
 
   get isIdle(): boolean {
-    const { idleMs } = this.#clock
+    const { idleMs } = this.#settings
     return idleMs > 0 && this.feed.quietMs >= idleMs && this.feed.queuedBytes === 0
   }
 
-  /** That of the next record. */
+  /** The watermark by which the next record is judged. */
   get watermark(): number {
-    return this.time === NO_WATERMARK ? NO_WATERMARK : this.time - this.#clock.delayMs
+    return this.time === NO_WATERMARK ? NO_WATERMARK : this.time - this.#settings.delayMs
   }
 
   /**
-   * Takes the time of the next record, unless it is after `latestMs`. A record that is read again
-   * is judged as it was at first.
+   * Advances the event time with the next record, or returns false if its time is after `latestMs`.
+   * A replayed record is judged by the limit that applied when it was first read.
    */
   accepts(offset: number, time: number, latestMs: number): boolean {
     if (offset < this.#start.offset) {
@@ -74,10 +73,10 @@ export class StreamPartition {
       return false
     }
     if (time <= this.time) return true
-    const { paneMs } = this.#clock
-    if (paneMs > 0 && time >= (this.#marks.at(-1)?.paneEnd ?? NO_WATERMARK)) {
+    const { paneMs } = this.#settings
+    if (paneMs > 0 && time >= (this.#paneStarts.at(-1)?.paneEnd ?? NO_WATERMARK)) {
       const paneEnd = (Math.floor(time / paneMs) + 1) * paneMs
-      this.#marks.push({ offset, time: this.time, paneEnd })
+      this.#paneStarts.push({ offset, time: this.time, paneEnd })
     }
     this.time = time
     return true
@@ -86,8 +85,11 @@ export class StreamPartition {
   /** `openFromMs` is the start of the first window that is open. */
   checkpoint(openFromMs: number): PartitionCheckpoint {
     const { offset } = this.feed
-    this.#marks = this.#marks.filter(({ paneEnd }) => paneEnd > openFromMs)
-    const { offset: replayOffset, time: replayTime } = this.#marks[0] ?? { offset, time: this.time }
+    this.#paneStarts = this.#paneStarts.filter(({ paneEnd }) => paneEnd > openFromMs)
+    const { offset: replayOffset, time: replayTime } = this.#paneStarts[0] ?? {
+      offset,
+      time: this.time,
+    }
     this.#refused = this.#refused.filter(([until]) => until >= replayOffset)
     const { endOffset } = this.#start
     return { offset, time: this.time, replayOffset, replayTime, refused: this.#refused, endOffset }

@@ -1,8 +1,7 @@
 import { foldName, quoteName } from '../../engine/quoting.ts'
 import type { SqlText } from '../../engine/sql-text.ts'
 import { nodesIn, printQuery } from '../../engine/syntax-tree.ts'
-import { type Sink, sinkOf } from '../output/sink.ts'
-import type { Script, Statement } from '../script/script.ts'
+import type { Script, Statement } from '../../script/script.ts'
 import type { Workspace } from '../workspace.ts'
 import { Binder } from './binder.ts'
 import { declareTable, type Source } from './declare-table.ts'
@@ -15,10 +14,11 @@ import {
   QueryPlanner,
   Reads,
 } from './query-planner.ts'
-import { endlessState } from './refusals.ts'
+import { unboundedState } from './refusals.ts'
 import { isBound, RECORD } from './relation.ts'
 import { type Settings, settingsOf } from './settings.ts'
-import { OWN_PREFIX, type TopicTable, topicTable } from './topic-table.ts'
+import { type Sink, sinkOf } from './sink.ts'
+import { OWN_PREFIX, refuseReservedName, type TopicTable, topicTable } from './topic-table.ts'
 
 export interface Plan {
   readonly sql: SqlText
@@ -41,14 +41,14 @@ export interface StatementPlan {
   readonly windows: readonly WindowPlan[]
   readonly versions: readonly PlannedVersions[]
   /** The folded names of the columns that it may use. Undefined for all. */
-  readonly mentioned: ReadonlySet<string> | undefined
+  readonly usedColumns: ReadonlySet<string> | undefined
 }
 
 export interface WindowPlan extends PlannedWindow {
   readonly inputSql: string
 }
 
-/** With the macros that call one. */
+/** Lists DuckDB's aggregate functions, and the macros that call one. */
 const AGGREGATES = String.raw`
   WITH functions AS MATERIALIZED (
     SELECT function_name AS name, function_type AS type, macro_definition AS body
@@ -71,10 +71,7 @@ export async function planScript(
   if (script.statements.length === 0) {
     throw sql.errorAt(sql.text.trimEnd().length, 'the script has no INSERT and no SELECT')
   }
-  for (const { name, at } of [...tables, ...script.views]) {
-    if (!foldName(name).startsWith(OWN_PREFIX)) continue
-    throw sql.errorAt(at, `names that begin with ${OWN_PREFIX} are reserved`)
-  }
+  for (const declared of [...tables, ...script.views]) refuseReservedName(sql, declared)
   await workspace.run(CREATE_MACROS)
   aggregates ??= new Set((await workspace.database.rows(AGGREGATES)).map(([name]) => String(name)))
   const binder = new Binder(workspace, script, isSandboxed)
@@ -142,7 +139,7 @@ async function planStatement(
   const tables = all.flatMap((each) => [...each.tables])
   if (streams.size === 0 && tables[0] !== undefined) {
     const reason = `${tables[0].name} has a PRIMARY KEY, so its rows change and would be taken back`
-    throw endlessState(sql, 0, `${reason}. Join it with a stream, or declare it without the key`)
+    throw unboundedState(sql, 0, `${reason}. Join it with a stream, or declare it without the key`)
   }
   for (const table of [...streams, ...tables]) used.add(table)
   const isKnown = relation.columns.length === columns.length
@@ -169,6 +166,6 @@ async function planStatement(
     streams,
     windows,
     versions: planner.versions,
-    mentioned: planner.mentioned,
+    usedColumns: planner.usedColumns,
   }
 }

@@ -1,21 +1,19 @@
-import { didYouMean } from '../../../../base/nearest.ts'
 import { foldName } from '../../engine/quoting.ts'
 import type { SqlText } from '../../engine/sql-text.ts'
 import { childOf, childrenOf, nodesIn, type SyntaxNode, textsOf } from '../../engine/syntax-tree.ts'
-import type { Name } from '../script/script.ts'
 import type { AsOf, Dialect } from './dialect.ts'
 import { equatesAll, joinedScope } from './joins.ts'
-import { endlessState, placeOf } from './refusals.ts'
+import { placeOf, unboundedState, undeclared } from './refusals.ts'
 import {
   areSameBound,
   columnIn,
-  columnNamed,
   columnOf,
   columnReference,
   conjunctsOf,
   equalitiesOf,
   isBound,
   isSameRole,
+  itemNamed,
   type PlannedColumn,
   RECORD,
   type Relation,
@@ -25,7 +23,7 @@ import {
 } from './relation.ts'
 import { checkGrouping, checkOrder, expressionsOf, hideColumns, selectedColumns } from './select.ts'
 import { OWN_PREFIX, type TopicTable } from './topic-table.ts'
-import type { WindowCall } from './window-call.ts'
+import { checkWindowInput, type WindowCall } from './window-call.ts'
 import { WINDOW_COLUMNS } from './window-spec.ts'
 
 /** A view, or a query of WITH. */
@@ -56,7 +54,7 @@ export class Reads {
 }
 
 export interface PlannedWindow {
-  /** Of the view that the query reads instead. */
+  /** The name of the view that the query reads in place of the window function. */
   readonly name: string
   readonly call: WindowCall
   readonly input: SyntaxNode
@@ -90,7 +88,7 @@ export class QueryPlanner {
   /** Whether rows wait for their windows to close. Otherwise windows only add columns. */
   waits = false
   /** The folded names that the query mentions. Undefined if it may use any column. */
-  mentioned: Set<string> | undefined = new Set()
+  usedColumns: Set<string> | undefined = new Set()
   readonly #catalog: Catalog
   readonly #prefix: string
   #relations = 0
@@ -107,8 +105,9 @@ export class QueryPlanner {
   /** `outer` is the FROM around a subquery in an expression. */
   #query(node: SyntaxNode, around: Context, outer?: Scope): Relation {
     let context = around
-    for (const { key, value } of childrenOf(childOf(node, 'cte_map'), 'map').map(entryOf)) {
+    for (const entry of childrenOf(childOf(node, 'cte_map'), 'map')) {
       const { sql, visible } = context
+      const [key, value] = [String(entry['key']), childOf(entry, 'value')]
       const query = childOf(value, 'query_node') ?? {}
       const named = { node: query, sql, visible, columns: textsOf(value, 'aliases') }
       context = { ...context, visible: new Map([...visible, [foldName(key), named]]) }
@@ -148,11 +147,13 @@ export class QueryPlanner {
 
   #expressions(nodes: readonly SyntaxNode[], scope: Scope, context: Context): void {
     for (const node of nodes) {
-      const names = textsOf(node, 'column_names')
-      for (const name of names) this.mentioned?.add(foldName(name))
-      const isRow = names.length === 1 && scope.items.some(({ alias }) => isSame(alias, names[0]))
+      // In `s.upper()`, the column is in the path of the function's name.
+      const path = node['class'] === 'FUNCTION' ? childOf(node, 'qualified_name') : undefined
+      const names = [...textsOf(node, 'column_names'), ...textsOf(path, 'path').slice(0, -1)]
+      for (const name of names) this.usedColumns?.add(foldName(name))
+      const isRow = names.length === 1 && itemNamed(scope, names[0] ?? '') !== undefined
       if (isRow || /^(STAR|POSITIONAL_REFERENCE)$/.test(String(node['class']))) {
-        this.mentioned = undefined
+        this.usedColumns = undefined
       }
       if (node['class'] === 'STAR') hideColumns(node, scope)
       const subquery = node['class'] === 'SUBQUERY' && childOf(childOf(node, 'subquery'), 'node')
@@ -161,7 +162,7 @@ export class QueryPlanner {
       if (this.#query(subquery, context, scope).kind === 'table') continue
       const reason = 'a subquery of a stream needs endless state, unless both queries read windows'
       const advice = 'and its WHERE says that they have the same window_start and window_end'
-      throw endlessState(context.sql, placeOf(context.sql, node), `${reason} ${advice}`)
+      throw unboundedState(context.sql, placeOf(context.sql, node), `${reason} ${advice}`)
     }
   }
 
@@ -172,7 +173,7 @@ export class QueryPlanner {
     const at = placeOf(sql, childrenOf(node, 'children').at(-1))
     if (parts.some((part) => part.kind !== kind)) {
       const reason = 'all parts of a UNION must be streams, or all windows, or all tables'
-      throw endlessState(sql, at, reason)
+      throw unboundedState(sql, at, reason)
     }
     const columns = names.map(({ name, role }, index) => {
       const isShared = parts.every(({ columns }) => {
@@ -185,7 +186,7 @@ export class QueryPlanner {
     if (node['setop_type'] !== 'UNION' || node['setop_all'] !== true) {
       if (node['setop_type'] === 'UNION_BY_NAME' || !columns.some(({ role }) => isBound(role))) {
         const reason = 'UNION, INTERSECT and EXCEPT without window_end need endless state'
-        throw endlessState(sql, at, `${reason}. UNION ALL needs none`)
+        throw unboundedState(sql, at, `${reason}. UNION ALL needs none`)
       }
       this.waits = true
     }
@@ -208,7 +209,7 @@ export class QueryPlanner {
     if (relation.kind !== 'table' && childOf(node, 'sample')) {
       throw sql.errorAt(placeOf(sql, node), 'a stream has no sample')
     }
-    if (relation.kind !== 'table' && renamed.length > 0) this.mentioned = undefined
+    if (relation.kind !== 'table' && renamed.length > 0) this.usedColumns = undefined
     const names = [...renamed, ...textsOf(replacement, 'column_name_alias').slice(renamed.length)]
     parent[key] = replacement === node ? node : { ...replacement, alias, column_name_alias: names }
     const count = Math.max(names.length, relation.columns.length)
@@ -249,7 +250,7 @@ export class QueryPlanner {
     if (named !== undefined) {
       const query = structuredClone(named.node)
       const relation = this.#query(query, { ...context, sql: named.sql, visible: named.visible })
-      if (named.columns.length > 0) this.mentioned = undefined
+      if (named.columns.length > 0) this.usedColumns = undefined
       const subquery = { node: query, named_param_map: [] }
       const replacement = { type: 'SUBQUERY', subquery, column_name_alias: named.columns }
       return { relation, replacement }
@@ -271,7 +272,7 @@ export class QueryPlanner {
     const reads = new Reads()
     const input = this.#from(query, 'from_table', { ...context, reads }, [])
     checkWindowInput(call, input)
-    for (const { name } of [call.time, ...call.keys]) this.mentioned?.add(foldName(name))
+    for (const { name } of [call.time, ...call.keys]) this.usedColumns?.add(foldName(name))
     query['select_list'] = childrenOf(query, 'select_list').slice(0, 1)
     const isOfWindows = input.kind === 'windows'
     if (isOfWindows || call.spec.kind === 'session') this.waits = true
@@ -305,13 +306,16 @@ export class QueryPlanner {
       (asOf && this.#versions(node, asOf, left, context)) ?? this.#from(node, 'right', context, [])
     const scope = joinedScope(context.sql, node, [left, right], filters)
     if (left.kind === 'windows' && right.kind === 'windows') this.waits = true
-    if (node['ref_type'] === 'NATURAL') this.mentioned = undefined
-    for (const name of textsOf(node, 'using_columns')) this.mentioned?.add(foldName(name))
+    if (node['ref_type'] === 'NATURAL') this.usedColumns = undefined
+    for (const name of textsOf(node, 'using_columns')) this.usedColumns?.add(foldName(name))
     this.#expressions(expressionsOf({ condition: node['condition'] }), scope, context)
     return scope
   }
 
-  /** Makes it an ASOF join with the versions of the table. Undefined if the latest will do. */
+  /**
+   * Turns FOR SYSTEM_TIME into an ASOF join with the versions of the table. Returns undefined, and
+   * changes nothing, if the join needs only the latest rows.
+   */
   #versions(join: SyntaxNode, asOf: AsOf, left: Scope, context: Context): Scope | undefined {
     const { sql, at, time } = asOf
     const right = childOf(join, 'right')
@@ -369,35 +373,6 @@ export class QueryPlanner {
   }
 }
 
-export function undeclared(sql: SqlText, at: number, name: string, known: readonly string[]) {
-  const advice =
-    '; a continuous query needs CREATE TABLE, with the columns, for each topic it reads'
-  return sql.errorAt(at, `the table ${name} is not declared${didYouMean(name, known, advice)}`)
-}
-
-function checkWindowInput({ sql, at, time, keys }: WindowCall, input: Scope): void {
-  const find = ({ name, at }: Name) => {
-    const column = columnNamed(input.columns, name)
-    if (column !== undefined) return column
-    const names = input.columns.flatMap((each) => each.name ?? [])
-    throw sql.errorAt(at, `there is no column ${name}${didYouMean(name, names)}`)
-  }
-  if (input.kind === 'table') throw sql.errorAt(at, 'a table with a PRIMARY KEY has no windows')
-  for (const key of keys) find(key)
-  const { role } = find(time)
-  if (role?.kind === 'clock') {
-    const advice = "use the record's time: a TIMESTAMP_LTZ(3) METADATA FROM 'timestamp'"
-    throw endlessState(sql, time.at, `windows of processing time are not supported; ${advice}`)
-  }
-  if (role?.kind !== (input.kind === 'rows' ? 'time' : 'last') || role.mayBeNull) {
-    const example = `WATERMARK FOR ${time.name} AS ${time.name} - INTERVAL '5' SECOND`
-    const advice = input.kind === 'rows' ? `declare ${example}` : 'use the window_time of the input'
-    throw sql.errorAt(time.at, `${time.name} has no watermark; ${advice}`)
-  }
-  const taken = WINDOW_COLUMNS.find((name) => columnNamed(input.columns, name))
-  if (taken) throw sql.errorAt(at, `the input has a column ${taken} already; give it another name`)
-}
-
 /** The alias by which `Dialect` has marked a subquery. */
 function markOf(node: SyntaxNode | undefined): string {
   const alias = childOf(childOf(childOf(node, 'subquery'), 'node'), 'from_table')?.['alias']
@@ -406,12 +381,4 @@ function markOf(node: SyntaxNode | undefined): string {
 
 function tableReference(name: string): SyntaxNode {
   return { type: 'BASE_TABLE', table_name: name, qualified_name: { path: [name] } }
-}
-
-function entryOf(entry: SyntaxNode) {
-  return { key: String(entry['key']), value: childOf(entry, 'value') }
-}
-
-function isSame(name: string, other = ''): boolean {
-  return foldName(name) === foldName(other)
 }

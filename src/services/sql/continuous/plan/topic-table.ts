@@ -1,16 +1,17 @@
 import { didYouMean } from '../../../../base/nearest.ts'
 import type { SqlText } from '../../engine/sql-text.ts'
-import type { ColumnType } from '../script/column-type.ts'
-import type { MetadataColumn, PhysicalColumn, Table } from '../script/script.ts'
-import { isTopicName, Options, type Settings } from './settings.ts'
+import type { ColumnType } from '../../script/column-type.ts'
+import type { MetadataColumn, Name, PhysicalColumn, Table } from '../../script/script.ts'
+import { isTopicName, Options } from './options.ts'
+import type { Settings } from './settings.ts'
 
 /** A declared table, with what its options mean. */
 export interface TopicTable extends Table {
   readonly value: Encoding
   readonly key: Encoding
-  readonly start: Bound
+  readonly start: OffsetSpec
   /** Undefined for a stream without an end. */
-  readonly end: Bound | undefined
+  readonly end: OffsetSpec | undefined
   /** 0 if partitions never count as idle. */
   readonly idleMs: number
   /** The `fixed` partitioner of Flink, with one task. */
@@ -28,7 +29,7 @@ export interface Encoding {
   readonly ignoresErrors: boolean
 }
 
-export type Bound =
+export type OffsetSpec =
   | { readonly mode: 'earliest-offset' | 'latest-offset' }
   | { readonly mode: 'timestamp'; readonly timestampMs: number }
   | { readonly mode: 'specific-offsets'; readonly offsets: ReadonlyMap<number, number> }
@@ -36,6 +37,11 @@ export type Bound =
 
 /** Begins the names of the tables and columns that a running query makes for itself. */
 export const OWN_PREFIX = '__ottla'
+
+export function refuseReservedName(sql: SqlText, { name, at }: Name): void {
+  if (!name.toLowerCase().startsWith(OWN_PREFIX)) return
+  throw sql.errorAt(at, `names that begin with ${OWN_PREFIX} are reserved`)
+}
 
 const FORMATS = ['json', 'raw', 'avro-confluent', 'protobuf'] as const
 const MODES = ['latest-offset', 'group-offsets', 'timestamp', 'specific-offsets'] as const
@@ -72,9 +78,7 @@ export function topicTable(sql: SqlText, table: Table, settings: Settings): Topi
     throw sql.errorAt(table.at, 'a table of upsert-kafka needs a PRIMARY KEY')
   }
   for (const column of table.columns) {
-    if (column.name.toLowerCase().startsWith(OWN_PREFIX)) {
-      throw sql.errorAt(column.at, `names that begin with ${OWN_PREFIX} are reserved`)
-    }
+    refuseReservedName(sql, column)
     if (column.kind === 'metadata') checkMetadata(sql, column)
   }
   const physical = table.columns.filter((column) => column.kind === 'physical')
@@ -94,7 +98,7 @@ export function topicTable(sql: SqlText, table: Table, settings: Settings): Topi
     value: encodingOf(sql, options, valuePrefix, valueFields),
     key: encodingOf(sql, options, 'key.', keyFields),
     start: startOf(sql, options),
-    end: boundOf(sql, options, 'scan.bounded', options.oneOf('scan.bounded.mode', ...ENDS)),
+    end: offsetSpecOf(sql, options, 'scan.bounded', options.oneOf('scan.bounded.mode', ...ENDS)),
     idleMs: options.duration('scan.watermark.idle-timeout') ?? settings.idleMs,
     writesFirstPartition: options.oneOf('sink.partitioner', 'default', 'fixed') === 'fixed',
   }
@@ -155,18 +159,18 @@ function encodingOf(
   return { format, fields, isIso: standard === 'ISO-8601', ignoresErrors }
 }
 
-function startOf(sql: SqlText, options: Options): Bound {
+function startOf(sql: SqlText, options: Options): OffsetSpec {
   const usual = options.find('properties.group.id') ? 'group-offsets' : undefined
   const mode = options.oneOf('scan.startup.mode', 'earliest-offset', ...MODES) ?? usual
-  return boundOf(sql, options, 'scan.startup', mode) ?? { mode: 'earliest-offset' }
+  return offsetSpecOf(sql, options, 'scan.startup', mode) ?? { mode: 'earliest-offset' }
 }
 
-function boundOf(
+function offsetSpecOf(
   sql: SqlText,
   options: Options,
   prefix: string,
-  mode: Bound['mode'] | 'unbounded' | undefined,
-): Bound | undefined {
+  mode: OffsetSpec['mode'] | 'unbounded' | undefined,
+): OffsetSpec | undefined {
   const needed = <Value>(key: string, expected: string, parse: (text: string) => Value) => {
     const value = options.parsed(key, expected, parse)
     if (value !== undefined) return value

@@ -5,8 +5,13 @@ import { MIB } from '../../../../config/keys/row.ts'
 import { type OffsetRange, rangeOf, readState } from '../../../state/read-state.ts'
 import { ensureStateTopic } from '../../../state/topics.ts'
 import { QueryError, resourcesOf } from '../contract.ts'
-import type { Dataflow } from '../dataflow.ts'
 import { CHECKPOINT_KEY, type Checkpoint, decodeCheckpoint } from './checkpoint.ts'
+
+interface StateUse {
+  /** Whether windows of the query keep their rows in this topic. */
+  readonly storesRows: boolean
+  readonly failsOnDataLoss: boolean
+}
 
 /** The compacted topic with the checkpoint of a query, and with the rows that it stores. */
 export class QueryState {
@@ -24,7 +29,7 @@ export class QueryState {
    * Creates the topic if it is missing. Earlier runs must be fenced. Rejects with `QueryError` if
    * records were deleted that the query may need.
    */
-  async readCheckpoint({ plan, windowed }: Dataflow): Promise<Checkpoint | undefined> {
+  async readCheckpoint({ storesRows, failsOnDataLoss }: StateUse): Promise<Checkpoint | undefined> {
     const [client, topic] = [this.#client, this.#topic]
     await ensureStateTopic(client, topic)
     // Up to the high watermark, since the markers of the last transaction may still be on their way.
@@ -37,8 +42,7 @@ export class QueryState {
       else this.#live.set(name, offset)
     }
     // A checkpoint does not tell which records have its rows.
-    const storesRows = windowed.some(({ windows }) => windows.some(({ stored }) => stored))
-    if (range.start > 0 && (latest === null || storesRows) && plan.settings.failsOnDataLoss) {
+    if (range.start > 0 && (latest === null || storesRows) && failsOnDataLoss) {
       const reason = `the records of ${topic} before offset ${range.start} were deleted`
       const loss = latest === null ? 'its checkpoint' : 'rows of its open windows'
       const advice = "SET 'ottla.fail-on-data-loss' = 'false' to go on, or reset the query"

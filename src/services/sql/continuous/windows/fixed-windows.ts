@@ -1,8 +1,7 @@
 import { quoteName } from '../../engine/quoting.ts'
-import { millisSql } from '../input/json-fields.ts'
+import { millisSql } from '../plan/json-fields.ts'
 import type { WindowPlan } from '../plan/plan.ts'
 import { RECORD } from '../plan/relation.ts'
-import { OWN_PREFIX } from '../plan/topic-table.ts'
 import {
   type FixedSpec,
   firstOpenStart,
@@ -12,19 +11,17 @@ import {
 } from '../plan/window-spec.ts'
 import type { Progress } from '../state/checkpoint.ts'
 import {
+  CLOSED_TO,
   ID,
   OFFSET,
-  type RecordPlace,
+  type RecordPosition,
   SLOT,
+  START,
   TIME,
   WATERMARK,
+  type WindowContext,
   WindowRows,
-  type WindowSetting,
 } from './window-rows.ts'
-
-/** The watermark that decides which windows a row is too late for. */
-const CLOSED_TO = `${OWN_PREFIX}_closed_to`
-const START = `${OWN_PREFIX}_start`
 
 /** The open windows of TUMBLE or HOP. A row is kept once, for all its windows. */
 export class FixedWindows extends WindowRows {
@@ -32,8 +29,8 @@ export class FixedWindows extends WindowRows {
   /** Rows before this id were looked at for late ones. */
   #checkedTo = 0
 
-  constructor(setting: WindowSetting, spec: FixedSpec) {
-    super(setting)
+  constructor(context: WindowContext, spec: FixedSpec) {
+    super(context)
     this.spec = spec
   }
 
@@ -53,7 +50,7 @@ export class FixedWindows extends WindowRows {
       OFFSET 0`)
   }
 
-  async takeLate(mayHaveAny: boolean): Promise<RecordPlace[]> {
+  async takeLate(mayHaveAny: boolean): Promise<RecordPosition[]> {
     const from = this.#checkedTo
     this.#checkedTo = this.nextId
     if (!mayHaveAny || from === this.nextId) return []
@@ -88,7 +85,9 @@ export class FixedWindows extends WindowRows {
   }
 }
 
-/** As in Flink, windows whose rows nothing puts together add their bounds to each row at once. */
+/**
+ * The view for a query that does not group by window. As in Flink, rows get their bounds at once.
+ */
 export function immediateViewSql({ name, call, inputSql }: WindowPlan, spec: FixedSpec): string {
   const starts = startsSql(spec, millisSql(quoteName(call.time.name)))
   return `CREATE VIEW ${name} AS

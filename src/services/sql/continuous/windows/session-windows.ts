@@ -5,27 +5,27 @@ import { type SessionSpec, windowColumnsSql } from '../plan/window-spec.ts'
 import type { Progress } from '../state/checkpoint.ts'
 import { LATE, Sessions } from './sessions.ts'
 import {
+  CLOSED_TO,
   ID,
   OFFSET,
-  type RecordPlace,
+  type RecordPosition,
   SLOT,
+  START,
   TIME,
   WATERMARK,
+  type WindowContext,
   WindowRows,
-  type WindowSetting,
 } from './window-rows.ts'
 
-/** With `TURN`, the place of a row in the order in which rows get their sessions. */
-const CLOSED_TO = `${OWN_PREFIX}_closed_to`
+/** With `CLOSED_TO`, the place of a row in the order in which rows get their sessions. */
 const TURN = `${OWN_PREFIX}_turn`
 /** NULL while the row waits for its turn. */
 const SESSION = `${OWN_PREFIX}_session`
 /** Whether the record has been counted as late, for other windows. */
 const IS_COUNTED = `${OWN_PREFIX}_is_counted`
-const START = `${OWN_PREFIX}_start`
 const END = `${OWN_PREFIX}_end`
 
-/** Their bounds are in the memory of JavaScript, and do not spill. */
+/** The bounds of open sessions are in the memory of JavaScript, and cannot spill. */
 const MAX_SESSIONS = 1_000_000
 const MAX_KEY_BYTES = 64
 
@@ -36,12 +36,12 @@ const MAX_KEY_BYTES = 64
 export class SessionWindows extends WindowRows {
   readonly #spec: SessionSpec
   readonly #sessions: Sessions
-  #late: RecordPlace[] = []
+  #late: RecordPosition[] = []
   #assignedTo = 0
   #isRestored = false
 
-  constructor(setting: WindowSetting, spec: SessionSpec) {
-    super(setting)
+  constructor(context: WindowContext, spec: SessionSpec) {
+    super(context)
     this.#spec = spec
     this.#sessions = new Sessions(spec.gapMs)
   }
@@ -62,20 +62,20 @@ export class SessionWindows extends WindowRows {
       ORDER BY ${CLOSED_TO}, ${TURN}, ${ID} OFFSET 0`)
   }
 
-  /** The ids of sessions are those of the run that stored the row. */
+  /** Stored session ids belong to an earlier run, so the next `close` assigns them again. */
   override async restore(key: string, value: Buffer): Promise<void> {
     await super.restore(key, value)
     this.#isRestored = true
   }
 
-  async takeLate(): Promise<RecordPlace[]> {
+  async takeLate(): Promise<RecordPosition[]> {
     const late = this.#late
     this.#late = []
     return late
   }
 
-  /** Takes records that were counted as late. Some may still wait for their turn here. */
-  async noteCounted(late: readonly RecordPlace[]): Promise<void> {
+  /** Marks waiting rows whose records other windows have counted as late, so none counts twice. */
+  async noteCounted(late: readonly RecordPosition[]): Promise<void> {
     const { table } = this
     if (this.rowCount === 0) return
     await this.workspace.fill(`${table}_late`, [

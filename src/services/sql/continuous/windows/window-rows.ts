@@ -1,6 +1,7 @@
 import { foldName, quoteName } from '../../engine/quoting.ts'
-import { millisSql } from '../input/json-fields.ts'
+import { typeText } from '../../engine/values.ts'
 import type { TextTable } from '../output/text-table.ts'
+import { millisSql } from '../plan/json-fields.ts'
 import type { WindowPlan } from '../plan/plan.ts'
 import { RECORD } from '../plan/relation.ts'
 import { OWN_PREFIX } from '../plan/topic-table.ts'
@@ -13,18 +14,21 @@ export const ID = `${OWN_PREFIX}_id`
 export const TIME = `${OWN_PREFIX}_time`
 export const SLOT = `${OWN_PREFIX}_slot`
 export const OFFSET = `${OWN_PREFIX}_offset`
-/** That of the row's partition before its record. */
+/** The watermark that the row's partition had before its record. */
 export const WATERMARK = `${OWN_PREFIX}_watermark`
+/** The watermark that decides which windows a row is too late for. */
+export const CLOSED_TO = `${OWN_PREFIX}_closed_to`
+export const START = `${OWN_PREFIX}_start`
 
 /** A record, by its slot and offset. */
-export type RecordPlace = readonly [slot: number, offset: number]
+export type RecordPosition = readonly [slot: number, offset: number]
 
-export interface WindowSetting {
+export interface WindowContext {
   readonly workspace: Workspace
   readonly texts: TextTable
   readonly plan: WindowPlan
   /** The folded names of the columns that the query may use. Undefined for all. */
-  readonly mentioned: ReadonlySet<string> | undefined
+  readonly usedColumns: ReadonlySet<string> | undefined
   /** Begins its keys in the state topic. */
   readonly keyPrefix: string
 }
@@ -43,15 +47,16 @@ export abstract class WindowRows {
   protected nextId = 0
   /** The columns of the input, for the view. Those that the query does not use are NULL. */
   protected visible = ''
-  readonly #mentioned: ReadonlySet<string> | undefined
+  readonly #usedColumns: ReadonlySet<string> | undefined
   #kept: { readonly name: string; readonly type: string }[] = []
 
-  constructor({ workspace, texts, plan, mentioned, keyPrefix }: WindowSetting) {
+  constructor({ workspace, texts, plan, usedColumns, keyPrefix }: WindowContext) {
     this.workspace = workspace
     this.plan = plan
     this.table = `${plan.name}_rows`
-    this.#mentioned = mentioned
-    // A session may outlast the retention, and a table or other windows cannot be read as they were.
+    this.#usedColumns = usedColumns
+    // These cannot be replayed: a session may outlast the retention, and tables and closed windows
+    // change.
     const isStored =
       plan.call.spec.kind === 'session' || plan.isOfWindows || plan.reads.tables.size > 0
     this.stored = isStored ? new StoredRows(workspace, texts, this.table, ID, keyPrefix) : undefined
@@ -60,8 +65,8 @@ export abstract class WindowRows {
   async create(start: Progress): Promise<void> {
     const columns = (await this.workspace.columnsOf(`FROM (${this.plan.inputSql})`))
       .filter(({ name }) => name !== RECORD)
-      .map(({ name, type }) => ({ name, type: type.alias ?? String(type) }))
-    this.#kept = columns.filter(({ name }) => this.#mentioned?.has(foldName(name)) ?? true)
+      .map(({ name, type }) => ({ name, type: typeText(type) }))
+    this.#kept = columns.filter(({ name }) => this.#usedColumns?.has(foldName(name)) ?? true)
     this.visible = columns
       .map((column) => `${this.#kept.includes(column) ? '' : 'NULL AS '}${quoteName(column.name)}`)
       .join(', ')
@@ -96,7 +101,7 @@ export abstract class WindowRows {
   abstract defineView(isSorted: boolean): Promise<void>
 
   /** Returns the records that have turned out to be late since the last call. */
-  abstract takeLate(mayHaveAny: boolean): Promise<RecordPlace[]>
+  abstract takeLate(mayHaveAny: boolean): Promise<RecordPosition[]>
 
   /** Lets the view show the windows that close between these two. Resolves to false for none. */
   abstract close(from: Progress, to: Progress): Promise<boolean>

@@ -1,7 +1,8 @@
-import { existsSync, mkdtempSync, readdirSync, rmSync } from 'node:fs'
+import { existsSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { join } from 'node:path'
-import { afterAll, beforeAll, describe, expect, it } from 'vitest'
+import { basename, join } from 'node:path'
+import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest'
+import { Reader } from '../../../../../src/client/reader.ts'
 import { TransactionalProducer } from '../../../../../src/client/transactional-producer.ts'
 import { Asking } from './asking.ts'
 
@@ -82,6 +83,22 @@ describe('on this machine', () => {
     expect(await sql.rows('rollback; select count(*) from orders')).toEqual([[3]])
   })
 
+  it('sees no record that comes while it reads, in any of its topics', async () => {
+    const produce = async () => {
+      for (const topic of ['first', 'second']) await sql.broker.produce(topic, ['{}'])
+    }
+    await produce()
+    const { next } = Reader.prototype
+    const reads = vi.spyOn(Reader.prototype, 'next')
+    onTestFinished(() => reads.mockRestore())
+    reads.mockImplementationOnce(async function (this: Reader, ...parameters) {
+      await produce()
+      return next.apply(this, parameters)
+    })
+    expect(await sql.rows('select count(*) from first, second')).toEqual([[1]])
+    expect(await sql.rows('select count(*) from first, second')).toEqual([[4]])
+  })
+
   it('leaves out aborted records, and ends before an open transaction', async () => {
     await sql.broker.createTopics(['paid'])
     const producer = new TransactionalProducer(sql.client, {
@@ -131,9 +148,8 @@ describe('on this machine', () => {
 })
 
 describe('from the network', () => {
-  const spillDirectory = join(folder, 'spill')
   const mayRead = (topic: string) => !['secret', '_schemas'].includes(topic)
-  const sql = new Asking({ isSandboxed: true, mayRead, spillDirectory, memoryBytes: 32e6 })
+  const sql = new Asking({ isSandboxed: true, mayRead, memoryBytes: 32e6 })
   beforeAll(async () => {
     for (const topic of ['orders', 'secret']) await sql.broker.produce(topic, ORDERS)
     await sql.broker.produce('typed', [{ value: 1 }], { valueSchema: { schema: '"int"' } })
@@ -150,7 +166,8 @@ describe('from the network', () => {
   })
 
   it('touches no file, not even in its own folder', async () => {
-    const own = join(spillDirectory, readdirSync(spillDirectory)[0]!)
+    const own = String(await sql.rows(`select current_setting('temp_directory')`))
+    expect(existsSync(own)).toBe(true)
     for (const statement of [
       `copy orders to '${own}/a.csv'`,
       `explain analyze copy orders to '${own}/a.csv'`,
@@ -158,7 +175,7 @@ describe('from the network', () => {
       `from "READ_TEXT"('${own}/*')`,
       `from query('from glob(''${own}/*'')')`,
       `from '${folder}/orders.csv'`,
-      `from '${own}/../../orders.csv'`,
+      `from '${own}/../${basename(folder)}/orders.csv'`,
       `set memory_limit = '1TB'`,
     ]) {
       await expect(sql.ask(statement), statement).rejects.toThrow(

@@ -1,4 +1,4 @@
-import type { SqlText } from '../../engine/sql-text.ts'
+import type { SqlText } from '../engine/sql-text.ts'
 import type { ColumnType } from './column-type.ts'
 import type { Name } from './token-reader.ts'
 
@@ -82,4 +82,13 @@ export interface Statement {
   readonly columns: readonly Name[]
   readonly query: SqlText
   readonly at: number
+}
+
+/** The columns that an INSERT fills. */
+export function writtenColumns({ columns }: Table): (PhysicalColumn | MetadataColumn)[] {
+  const isWritten = ({ key, isVirtual }: MetadataColumn) =>
+    !isVirtual && (key === 'timestamp' || key === 'headers')
+  return columns
+    .filter((column) => column.kind !== 'computed')
+    .filter((column) => column.kind === 'physical' || isWritten(column))
 }

@@ -5,7 +5,7 @@ import type { Edit, SqlText } from '../engine/sql-text.ts'
 import { isOneOf, type Token, tokensOf } from '../engine/tokens.ts'
 
 /** What is written where a table may be. */
-export interface TablePlace {
+export interface TableName {
   readonly name: string
   readonly start: number
   readonly end: number
@@ -62,9 +62,11 @@ export function quotedOffsets(tokens: readonly Token[]): Edit[] {
   })
 }
 
-/** May find more than tables, but leaves out functions, files and subqueries. */
-export function tablePlaces(sql: string, tokens: readonly Token[]): TablePlace[] {
-  const places: TablePlace[] = []
+/**
+ * Finds the names in the places of tables. Some may be no tables, but none is a function or file.
+ */
+export function tableNames(sql: string, tokens: readonly Token[]): TableName[] {
+  const places: TableName[] = []
   const outer: Level[] = []
   let level: Level = { isInFrom: false, isCall: false }
   let isExpected = false
@@ -104,7 +106,7 @@ interface Level {
 }
 
 /** The table that the statement changes. */
-export function changedTable(sql: string, tokens: readonly Token[]): TablePlace | undefined {
+export function changedTable(sql: string, tokens: readonly Token[]): TableName | undefined {
   const [first, second] = tokens
   if (isOneOf(first, 'update')) return nameAt(sql, second)
   const hasTable = isOneOf(first, 'insert', 'delete', 'merge') && isOneOf(second, 'into', 'from')
@@ -138,7 +140,7 @@ export function definesQuery(tokens: readonly Token[]): boolean {
   return isOneOf(head[0], 'create') && head.some((token) => isOneOf(token, ...kinds))
 }
 
-/** Folded, and with its keywords. */
+/** Returns the folded names and keywords of a statement. */
 export function namesIn(sql: string, tokens: readonly Token[]): Set<string> {
   return new Set(
     tokens.flatMap(({ kind, text, start, end }) => {
@@ -148,8 +150,8 @@ export function namesIn(sql: string, tokens: readonly Token[]): Set<string> {
   )
 }
 
-/** Those of `namesIn` of which a member or an item is taken. */
-export function openedNames(sql: string): Set<string> {
+/** Returns the folded names that are followed by `.` or `[`. */
+export function dereferencedNames(sql: string): Set<string> {
   const tokens = tokensOf(sql)
   return namesIn(
     sql,
@@ -161,7 +163,7 @@ function firstWord(tokens: readonly Token[]): Token | undefined {
   return tokens.find((token) => !isOneOf(token, '(', 'explain', 'analyze', 'analyse'))
 }
 
-function placeAt(sql: string, tokens: readonly Token[], index: number): TablePlace | undefined {
+function placeAt(sql: string, tokens: readonly Token[], index: number): TableName | undefined {
   const place = nameAt(sql, tokens[index])
   if (place === undefined) return undefined
   let after = index
@@ -171,7 +173,7 @@ function placeAt(sql: string, tokens: readonly Token[], index: number): TablePla
   return isKeyword || isPart || isOneOf(tokens[after], '(', '.', ':') ? undefined : place
 }
 
-function nameAt(sql: string, token: Token | undefined): TablePlace | undefined {
+function nameAt(sql: string, token: Token | undefined): TableName | undefined {
   if (token === undefined) return undefined
   const { kind, text, start, end } = token
   if (kind === 'name') return { name: text, start, end }

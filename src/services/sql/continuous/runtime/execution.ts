@@ -1,28 +1,28 @@
-import type { KafkaClient } from '../../../client/kafka-client.ts'
-import { partitionKey } from '../../../client/topic-partition.ts'
-import { QueryError, type QueryStatus, type RunOptions } from './contract.ts'
-import type { Dataflow } from './dataflow.ts'
-import type { Feed } from './input/feed.ts'
-import { Fetcher, type OnGap, untilEnd } from './input/fetcher.ts'
-import { Results } from './output/results.ts'
-import type { Writer } from './output/writer.ts'
-import { LAST_WATERMARK, NO_WATERMARK } from './plan/window-spec.ts'
-import { Processor } from './processor.ts'
+import type { KafkaClient } from '../../../../client/kafka-client.ts'
+import { partitionKey } from '../../../../client/topic-partition.ts'
+import { QueryError, type QueryStatus, type RunOptions } from '../contract.ts'
+import type { Feed } from '../input/feed.ts'
+import { Fetcher, type OnGap, untilEnd } from '../input/fetcher.ts'
+import type { Writer } from '../output/writer.ts'
+import { LAST_WATERMARK, NO_WATERMARK } from '../plan/window-spec.ts'
 import {
   CHECKPOINT_KEY,
   type Checkpoint,
   checkLayout,
   encodeCheckpoint,
-} from './state/checkpoint.ts'
-import { QueryState } from './state/query-state.ts'
-import { alignWatermarks, NO_PROGRESS, slowest } from './windows/watermarks.ts'
+} from '../state/checkpoint.ts'
+import { QueryState } from '../state/query-state.ts'
+import { alignWatermarks, NO_PROGRESS, slowest } from '../windows/watermarks.ts'
+import type { Dataflow } from './dataflow.ts'
+import { Processor } from './processor.ts'
+import { Results } from './results.ts'
 
 /** A batch takes some milliseconds however small it is, so records are collected for this long. */
 const STEP_MS = 100
 /** How often a query commits while it has nothing to write. */
 const COMMIT_MS = 1_000
 /** How often it looks for new partitions, and for a run that has taken over. */
-const LOOK_MS = 2_000
+const DISCOVERY_MS = 2_000
 /** A transactional id that is not used expires. */
 const KEEP_ALIVE_MS = 3_600_000
 const MAX_WAIT_MS = 500
@@ -35,7 +35,7 @@ export class Execution {
   readonly #flow: Dataflow
   readonly #writer: Writer | undefined
   readonly #options: RunOptions
-  /** Undefined for a script that only prints, or reads no stream. It always begins anew. */
+  /** A script that only prints, or reads no stream, has no state and always begins anew. */
   readonly #state: QueryState | undefined
   readonly #results: Results
   readonly #processor: Processor
@@ -85,7 +85,6 @@ export class Execution {
       lag: this.#feeds.reduce((sum, { lag = 0 }) => sum + lag, 0),
       stateRows: [...windows, ...tables].reduce((sum, { rowCount }) => sum + rowCount, 0),
       stateBytes: memoryBytes + spilledBytes,
-      spilledBytes,
       lastUnreadable: this.#results.lastUnreadable,
       problem: this.#fetcher.problem?.message,
       ...this.#committed,
@@ -113,8 +112,11 @@ export class Execution {
 
   /** Resolves to false if it was stopped. */
   async #restore(): Promise<boolean> {
-    const { streams, tables, windowed, layout, workspace } = this.#flow
-    const stored = await this.#state?.readCheckpoint(this.#flow)
+    const { streams, tables, windowed, layout, workspace, plan } = this.#flow
+    const stored = await this.#state?.readCheckpoint({
+      storesRows: windowed.some(({ windows }) => windows.some((window) => window.stored)),
+      failsOnDataLoss: plan.settings.failsOnDataLoss,
+    })
     if (stored !== undefined) {
       checkLayout(stored.layout, layout)
       this.#results.counts = { ...stored.counts }
@@ -136,9 +138,9 @@ export class Execution {
       ]
     }
     for (const [index, stream] of streams.entries()) {
-      const shape = await this.#processor.shapeOf(stream.table)
+      const metadata = await this.#processor.metadataOf(stream.table)
       const hasNewEnd = stored?.isFinished === true && windowed.length === 0
-      await stream.start(this.#client, shape, stored?.streams[index], hasNewEnd, this.#refuseGap)
+      await stream.start(this.#client, metadata, stored?.streams[index], hasNewEnd, this.#refuseGap)
     }
     for await (const { key, value } of this.#state?.liveRecords() ?? []) {
       for (const window of windowed.flatMap(({ windows }) => windows))
@@ -168,13 +170,17 @@ export class Execution {
 
   async #follow(): Promise<void> {
     const { clock } = this.#client.world
-    let [steppedMs, committedMs, lookedMs] = [-Infinity, clock.monotonicMs(), clock.monotonicMs()]
+    let [steppedMs, committedMs, discoveredMs] = [
+      -Infinity,
+      clock.monotonicMs(),
+      clock.monotonicMs(),
+    ]
     let hasChanged = false
     while (!this.#isStopped) {
       const fetcher = this.#fetcher
       const untilStepMs = () => steppedMs + STEP_MS - clock.monotonicMs()
       if (fetcher.queuedBytes === 0 && !this.#isAtEnd())
-        await fetcher.next(hasChanged ? STEP_MS : LOOK_MS)
+        await fetcher.next(hasChanged ? STEP_MS : DISCOVERY_MS)
       while (fetcher.queuedBytes > 0 && !fetcher.isFull && untilStepMs() > 0)
         await fetcher.next(untilStepMs())
       const nowMs = clock.monotonicMs()
@@ -189,8 +195,8 @@ export class Execution {
         await this.#commit('running')
         ;[committedMs, hasChanged] = [nowMs, false]
       }
-      if (nowMs - lookedMs >= LOOK_MS && fetcher.problem === undefined) {
-        lookedMs = nowMs
+      if (nowMs - discoveredMs >= DISCOVERY_MS && fetcher.problem === undefined) {
+        discoveredMs = nowMs
         await this.#writer?.checkFence()
         await this.#processor.findPartitions()
       }

@@ -1,10 +1,10 @@
-import { placeIn } from '../engine/sql-error.ts'
-import type { SqlText } from '../engine/sql-text.ts'
-import type { Batch } from './input/batch.ts'
-import type { Stream } from './input/stream.ts'
-import { valueFailure } from './workspace.ts'
+import { placeIn } from '../../engine/sql-error.ts'
+import type { SqlText } from '../../engine/sql-text.ts'
+import type { Batch } from '../input/batch.ts'
+import type { Stream } from '../input/stream.ts'
+import { valueFailure } from '../workspace.ts'
 
-/** Each takes several statements to find. So many mean that the query is wrong, not its input. */
+/** Finding one takes several statements. More than this many mean that the query is wrong. */
 const MAX_FAILING_RECORDS = 1_000
 const LEAST_BATCH_BYTES = 256 * 1024
 const FEW_FAILING_RECORDS = 10
@@ -36,7 +36,7 @@ export class BatchSize {
  * Runs `work` over the batch of a stream. If an expression fails, it halves the batch until it has
  * the records at fault, and adds them to the problems. `at` is the statement's place in `sql`.
  */
-export async function aroundFailingRecords(
+export async function skippingFailingRecords(
   stream: Stream,
   batch: Batch,
   [sql, at]: readonly [SqlText, number],

@@ -3,15 +3,15 @@ import type { KafkaClient } from '../../../../client/kafka-client.ts'
 import type { ReceivedRecord } from '../../../../client/received-records.ts'
 import { partitionKey } from '../../../../client/topic-partition.ts'
 import type { Counts, RunOptions } from '../contract.ts'
-import type { Dataflow } from '../dataflow.ts'
 import type { Batch } from '../input/batch.ts'
 import { SLOTS_PER_STREAM } from '../input/stream.ts'
+import { deadLetter, recordsAt } from '../output/dead-letters.ts'
+import { sinkRecords } from '../output/sink-records.ts'
+import type { Writer } from '../output/writer.ts'
+import type { Sink } from '../plan/sink.ts'
 import type { TopicTable } from '../plan/topic-table.ts'
-import type { RecordPlace } from '../windows/window-rows.ts'
-import { deadLetter, recordsAt } from './dead-letters.ts'
-import type { Sink } from './sink.ts'
-import { sinkRecords } from './sink-records.ts'
-import type { Writer } from './writer.ts'
+import type { RecordPosition } from '../windows/window-rows.ts'
+import type { Dataflow } from './dataflow.ts'
 
 const LATE = 'it is late: its windows have closed'
 
@@ -63,10 +63,7 @@ export class Results {
   }
 
   /** `batches` are those of this step, by stream. A record that is in none is fetched again. */
-  async late(
-    places: readonly RecordPlace[],
-    batches: readonly (Batch | undefined)[],
-  ): Promise<void> {
+  async late(places: readonly RecordPosition[], batches: readonly Batch[]): Promise<void> {
     const target = this.#flow.plan.settings.lateTopic
     for (const [slot, own] of groupBy(places, ([each]) => each)) {
       const offsets = new Set(own.map(([, offset]) => offset))

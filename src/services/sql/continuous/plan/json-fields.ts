@@ -2,7 +2,7 @@
 // value into NULL unnoticed, so scalars are first read as texts.
 
 import { quoteName, quoteText } from '../../engine/quoting.ts'
-import type { ColumnType } from '../script/column-type.ts'
+import type { ColumnType } from '../../script/column-type.ts'
 
 /** A longer decimal would lose digits on its way through a DOUBLE to a text. */
 const EXACT_DIGITS = 15
@@ -85,10 +85,11 @@ export function isLostSql(type: ColumnType, json: string, value: string, depth =
 }
 
 /**
- * Conditions for what is not read as a text, and is of another kind in the record `raw`. It is
- * parsed again for them, so they first look whether the field came out empty, and is there at all.
+ * Returns conditions that are true if an array, map, row or long decimal has a value of another
+ * kind in the record `raw`. They parse the record again, so they first check that the field came
+ * out empty although the record names it.
  */
-export function isMisshapenSql(
+export function hasWrongKindSql(
   type: ColumnType,
   json: string,
   raw: string,
@@ -109,7 +110,7 @@ export function isMisshapenSql(
   return [
     `CASE WHEN ${isEmpty.join(' AND ')} AND ${isThere} THEN ${isOther} END`,
     ...fields.flatMap(({ name, type }) =>
-      isMisshapenSql(type, fieldSql(json, name), raw, [...path, name]),
+      hasWrongKindSql(type, fieldSql(json, name), raw, [...path, name]),
     ),
   ]
 }

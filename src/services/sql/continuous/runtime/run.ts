@@ -1,35 +1,37 @@
-import type { KafkaClient } from '../../../client/kafka-client.ts'
+import type { KafkaClient } from '../../../../client/kafka-client.ts'
+import { createAndAwait } from '../../../../client/topic-existence.ts'
+import type { TopicToCreate } from '../../../../client/topics.ts'
 import {
   ProducerFencedError,
   TransactionAbortableError,
-} from '../../../client/transactional-producer.ts'
-import type { Timer } from '../../../env/env.ts'
-import { pause } from '../../../env/pause.ts'
-import { isTemporary } from '../../jobs/temporary-errors.ts'
-import { duckDbFailure } from '../engine/sql-error.ts'
-import { schemasInCluster } from '../topics/schema-finder.ts'
-import { summaryOf } from './check.ts'
+} from '../../../../client/transactional-producer.ts'
+import type { Timer } from '../../../../env/env.ts'
+import { pause } from '../../../../env/pause.ts'
+import { isTemporary } from '../../../jobs/temporary-errors.ts'
+import { duckDbFailure } from '../../engine/sql-error.ts'
+import { parseScript } from '../../script/parse-script.ts'
+import type { Script } from '../../script/script.ts'
+import { schemasInCluster } from '../../topics/schema-finder.ts'
 import {
   isQueryName,
   QueryError,
   QueryFencedError,
   type QueryStatus,
   type RunOptions,
-} from './contract.ts'
+} from '../contract.ts'
+import { topicMetadata } from '../input/topic-offsets.ts'
+import { Writer } from '../output/writer.ts'
+import { type Plan, planScript } from '../plan/plan.ts'
+import { Workspace } from '../workspace.ts'
+import { summaryOf } from './check.ts'
 import { createDataflow } from './dataflow.ts'
 import { Execution } from './execution.ts'
-import { shapeOfTopic } from './input/bounds.ts'
-import { ensureTopic, Writer } from './output/writer.ts'
-import { type Plan, planScript } from './plan/plan.ts'
-import { parseScript } from './script/parse-script.ts'
-import type { Script } from './script/script.ts'
-import { Workspace } from './workspace.ts'
 
 const RESTART_PAUSE_MS = 500
 /** How long a stop waits for the cluster to take the last commit. */
 const STOP_MS = 5_000
 /** A dead letter is larger than its record. */
-const LETTER_CONFIGS = new Map([['max.message.bytes', String(32 * 1024 * 1024)]])
+const DEAD_LETTER_CONFIGS = new Map([['max.message.bytes', String(32 * 1024 * 1024)]])
 
 /**
  * Runs a script until `signal` stops it, or its bounded input ends. Once it runs, it outlasts outages
@@ -102,16 +104,12 @@ class Run {
 
   async #attempt(): Promise<QueryStatus> {
     const client = this.#client
-    const { limits, isSandboxed = false, schemas, schemasTopic, name } = this.#options
+    const { limits, isSandboxed = false, schemas, name } = this.#options
     const workspace = await Workspace.open(limits, client.world.clock)
     let execution: Execution | undefined
     try {
       const plan = await planScript(workspace, this.#script, isSandboxed)
-      const flow = await createDataflow(
-        workspace,
-        plan,
-        schemas ?? schemasInCluster(client, schemasTopic),
-      )
+      const flow = await createDataflow(workspace, plan, schemas ?? schemasInCluster(client))
       if (this.#writer === undefined && summaryOf(plan).writes.length > 0) {
         await prepareTopics(client, plan)
         this.#writer = await Writer.takeOver(client, name)
@@ -131,7 +129,7 @@ class Run {
 async function prepareTopics(client: KafkaClient, plan: Plan): Promise<void> {
   const { writes } = summaryOf(plan)
   for (const { topic, at } of plan.sources.keys()) {
-    if (writes.includes(topic) || (await shapeOfTopic(client, topic))) continue
+    if (writes.includes(topic) || (await topicMetadata(client, topic))) continue
     throw plan.sql.errorAt(at, `there is no topic ${topic}`)
   }
   for (const { topic: name, table } of plan.statements.map(({ sink }) => sink)) {
@@ -139,8 +137,13 @@ async function prepareTopics(client: KafkaClient, plan: Plan): Promise<void> {
     if (name !== undefined) await ensureTopic(client, { name, configs })
   }
   for (const name of [plan.settings.lateTopic, plan.settings.unreadableTopic]) {
-    if (name !== undefined) await ensureTopic(client, { name, configs: LETTER_CONFIGS })
+    if (name !== undefined) await ensureTopic(client, { name, configs: DEAD_LETTER_CONFIGS })
   }
+}
+
+/** Resolves when the topic exists, and the broker that is asked knows it. */
+async function ensureTopic(client: KafkaClient, topic: TopicToCreate): Promise<void> {
+  if (!(await topicMetadata(client, topic.name))) await createAndAwait(client, topic)
 }
 
 function explained(cause: unknown, name: string): unknown {

@@ -1,14 +1,14 @@
-import type { SchemaFinder } from '../topics/schema-finder.ts'
-import { TopicDecoder } from '../topics/topic-decoder.ts'
-import { KeyedTable } from './input/keyed-table.ts'
-import { RecordParser } from './input/record-parser.ts'
-import { Stream } from './input/stream.ts'
-import { TextTable } from './output/text-table.ts'
-import type { Plan, StatementPlan } from './plan/plan.ts'
-import type { TopicTable } from './plan/topic-table.ts'
-import { immediateViewSql } from './windows/fixed-windows.ts'
-import { WindowedStatement } from './windows/windowed-statement.ts'
-import type { Workspace } from './workspace.ts'
+import type { SchemaFinder } from '../../topics/schema-finder.ts'
+import { TopicDecoder } from '../../topics/topic-decoder.ts'
+import { KeyedTable } from '../input/keyed-table.ts'
+import { RecordParser } from '../input/record-parser.ts'
+import { Stream } from '../input/stream.ts'
+import { TextTable } from '../output/text-table.ts'
+import type { Plan, StatementPlan } from '../plan/plan.ts'
+import type { TopicTable } from '../plan/topic-table.ts'
+import { immediateViewSql } from '../windows/fixed-windows.ts'
+import { WindowedStatement } from '../windows/windowed-statement.ts'
+import type { Workspace } from '../workspace.ts'
 
 /** The parts of a planned script, with their tables and views in DuckDB. All are empty at first. */
 export interface Dataflow {
@@ -30,8 +30,8 @@ export async function createDataflow(
 ): Promise<Dataflow> {
   const texts = new TextTable(workspace)
   await texts.create()
-  const mentioned = plan.statements.every((statement) => statement.mentioned)
-    ? new Set(plan.statements.flatMap((statement) => [...(statement.mentioned ?? [])]))
+  const usedColumns = plan.statements.every((statement) => statement.usedColumns)
+    ? new Set(plan.statements.flatMap((statement) => [...(statement.usedColumns ?? [])]))
     : undefined
   const streams: Stream[] = []
   const tables: KeyedTable[] = []
@@ -40,7 +40,7 @@ export async function createDataflow(
       workspace,
       source,
       new TopicDecoder(schemas, table.topic),
-      mentioned,
+      usedColumns,
     )
     const versions = plan.statements
       .flatMap((statement) => statement.versions)
@@ -60,7 +60,7 @@ export async function createDataflow(
       } else await createImmediateViews(workspace, statement)
       await workspace.columnsOf(statement.sink.select(statement.query))
     } catch (error) {
-      // Its position is one in the planned query.
+      // DuckDB's position is in the rewritten query, so the error points at the whole statement.
       throw plan.sql.slice(statement.at, statement.at).explain(error)
     }
   }
@@ -78,7 +78,10 @@ async function createImmediateViews(workspace: Workspace, { windows }: Statement
   }
 }
 
-/** The largest time of which the starts of all windows that wait for this stream are multiples. */
+/**
+ * Returns the size of a pane: the greatest common divisor of the slides and offsets of the fixed
+ * windows over this stream. Every window begins where a pane does.
+ */
 function paneMsOf({ statements }: Plan, table: TopicTable): number {
   const divisor = (left: number, right: number): number =>
     right === 0 ? left : divisor(right, left % right)

@@ -11,7 +11,7 @@ import {
   type SyntaxNode,
   textsOf,
 } from '../engine/syntax-tree.ts'
-import { allOf, anyOf, EVERYTHING, type Narrowing, UNBOUNDED } from './bounds.ts'
+import { allOf, anyOf, EVERYTHING, type Pruning, UNBOUNDED } from './bounds.ts'
 
 /** A WHERE that decides which records of a table are used. */
 export interface Condition {
@@ -22,11 +22,11 @@ export interface Condition {
   readonly isAlone: boolean
 }
 
-/** Each costs a query. */
+/** The most constants that are evaluated, since each takes a query. */
 const MAX_CONSTANTS = 200
 
 const PLAIN_CLASSES = /^(CONSTANT|CAST|TYPE|COMPARISON|BETWEEN|CONJUNCTION|OPERATOR|CASE)$/
-/** Those that give the same result in the statement, or a later time. */
+/** Functions that give the same result when the statement runs, or else a later time. */
 const STABLE_FUNCTIONS =
   /^(to_\w+|make_\w+|epoch\w*|date_?(add|sub|trunc)|time_bucket|str[fp]time|timezone|now|today|ago|get_current_timestamp|trunc|abs|mod|least|greatest|list_value|contains|getvariable)$/
 const CLOCK_WORDS = /^(current_(date|timestamp)|localtimestamp)$/
@@ -52,11 +52,11 @@ const AS_NUMBER = {
 }
 
 /** `partitions` are all of the topic. */
-export function narrowingOf(
+export function pruningOf(
   database: Database,
   condition: Condition,
   partitions: readonly number[],
-): Promise<Narrowing> {
+): Promise<Pruning> {
   return new Analysis(database, condition, partitions).of(condition.where)
 }
 
@@ -72,7 +72,7 @@ class Analysis {
     this.#partitions = partitions
   }
 
-  async of(node: SyntaxNode): Promise<Narrowing> {
+  async of(node: SyntaxNode): Promise<Pruning> {
     if (this.#dependsOnlyOn(node, 'partition')) return this.#ofPartitions(node)
     const children = childrenOf(node, 'children')
     switch (node['type']) {
@@ -102,7 +102,7 @@ class Analysis {
     }
   }
 
-  async #ofPartitions(node: SyntaxNode): Promise<Narrowing> {
+  async #ofPartitions(node: SyntaxNode): Promise<Pruning> {
     const copy = structuredClone(node)
     for (const each of nodesIn(copy)) {
       if (this.#columnOf(each) === 'partition') each['column_names'] = ['partition']
@@ -120,12 +120,12 @@ class Analysis {
     constant: SyntaxNode | undefined,
     isLower: boolean,
     isUpper: boolean,
-  ): Promise<Narrowing> {
+  ): Promise<Pruning> {
     const measure = input && this.#measureOf(input)
     if (!measure || constant === undefined || !this.#dependsOnlyOn(constant)) return EVERYTHING
     const [[value] = []] = (await this.#rows(constant, AS_NUMBER[measure])) ?? []
     if (typeof value !== 'number' || !(Math.abs(value) < Number.MAX_SAFE_INTEGER)) return EVERYTHING
-    // A rounded time is only never after the timestamp, and the clock moves on.
+    // A truncated time is before the timestamp, and the clock moves on, so neither gives an end.
     const isRounded = measure === 'truncated' || measure === 'date'
     const hasEnd = isUpper && !isRounded && !nodesIn(constant).some(readsClock)
     const [from, to] = [
