@@ -1,7 +1,7 @@
 import type { KafkaClient } from '../../client/kafka-client.ts'
 import type { Publisher } from '../../client/publisher.ts'
 import type { ServiceContext } from '../../services/service.ts'
-import type { Bodies } from './api/bodies.ts'
+import type { BodyMemory } from './api/body-memory.ts'
 import type { Counts } from './metrics.ts'
 import type { DeclaredStreams } from './streams/declared.ts'
 import type { Streams } from './streams/streams.ts'
@@ -15,6 +15,6 @@ export interface Gateway {
   readonly streams: Streams
   readonly declared: DeclaredStreams
   /** The answers of GetRecords that clients have not taken yet. */
-  readonly pages: Bodies
+  readonly pages: BodyMemory
   readonly counts: Counts
 }

@@ -3,13 +3,13 @@ import { type HttpApi, openHttpPort } from '../../http/http-port.ts'
 import { allowedBy } from '../../http/origin-guard.ts'
 import type { StartService } from '../../services/service.ts'
 import { listenerForUsers } from '../../services/user-listener.ts'
-import { Bodies } from './api/bodies.ts'
-import type { GatewayPart } from './api/operation.ts'
-import { errorResponse, serve } from './api/serve.ts'
-import { consumerOperations } from './consumers/operations.ts'
+import { BodyMemory } from './api/body-memory.ts'
+import { startFanOut } from './consumers/fan-out.ts'
 import type { Gateway } from './gateway.ts'
 import { Counts } from './metrics.ts'
+import type { GatewayPart } from './operation.ts'
 import { refusedOperations, servedOperations } from './operations/table.ts'
+import { errorResponse, serve } from './serve.ts'
 import { authenticator } from './signatures/authenticate.ts'
 import { DeclaredStreams } from './streams/declared.ts'
 import { Streams } from './streams/streams.ts'
@@ -36,12 +36,9 @@ export const start: StartService = async (context) => {
   const streams = new Streams(context, client, publisher)
   const declared = new DeclaredStreams(context, client, streams.topics)
   const counts = new Counts()
-  const pages = new Bodies()
+  const pages = new BodyMemory()
   const gateway: Gateway = { context, client, publisher, streams, declared, pages, counts }
-  const parts: readonly GatewayPart[] = [
-    { operations: servedOperations },
-    consumerOperations(gateway),
-  ]
+  const parts: readonly GatewayPart[] = [{ operations: servedOperations }, startFanOut(gateway)]
   const operations = Object.assign({}, refusedOperations, ...parts.map((part) => part.operations))
   const authenticate = authenticator(security, client.world.clock)
   const api: HttpApi = {

@@ -18,7 +18,7 @@ export function labelsOf(labels: ReadonlyMap<string, string>): Labels {
   for (const [key, value] of labels) {
     if (LABEL_KEY.test(key) && LABEL_VALUE.test(value)) continue
     throw invalid(
-      `You have passed an invalid argument to the service (argument=labels, key=${shown(key)}). ` +
+      `You have passed an invalid argument to the service (argument=labels, key=${shortened(key)}). ` +
         'Keys and values have up to 63 lowercase letters, digits, underscores and hyphens, and ' +
         'keys begin with a letter.',
     )
@@ -60,7 +60,7 @@ export function outOfRange<Value extends string | number>(
 }
 
 /** Returns text of a request for a message. */
-export function shown(text: string): string {
+export function shortened(text: string): string {
   return text.length > MAX_SHOWN ? `${text.slice(0, MAX_SHOWN)}...` : text
 }
 
@@ -85,8 +85,8 @@ export function masked<Name extends MessageName>(
   let merged: unknown = current
   for (const path of new Set(mask.paths)) {
     const refusal = (reason: string) =>
-      invalid(`Invalid update_mask provided in the ${request}: '${shown(path)}' ${reason}.`)
-    const steps = shown(path)
+      invalid(`Invalid update_mask provided in the ${request}: '${shortened(path)}' ${reason}.`)
+    const steps = shortened(path)
       .replace(/_([a-z])/g, (_, letter: string) => letter.toUpperCase())
       .split('.')
     merged = copied(type, merged, given, steps)

@@ -71,16 +71,18 @@ export class Declared {
     // Kafka clients may write before this is done, and their timestamps follow the machine.
     const fromMs = Math.min(client.world.clock.now(), context.env.clock.now())
     for (const names of inChunks(this.#wantedTopics, AT_ONCE)) {
-      await Promise.all(names.map((name) => this.#insist(round, name, () => this.#topic(name))))
+      await Promise.all(
+        names.map((name) => this.#withRetries(round, name, () => this.#topic(name))),
+      )
     }
     for (const chunk of inChunks(this.#wanted, AT_ONCE)) {
       const declare = (each: Message<'Subscription'>) =>
-        this.#insist(round, each.name, () => this.#subscription(each, fromMs))
+        this.#withRetries(round, each.name, () => this.#subscription(each, fromMs))
       await Promise.all(chunk.map(declare))
     }
   }
 
-  async #insist(round: number, name: string, declare: () => Promise<void>): Promise<void> {
+  async #withRetries(round: number, name: string, declare: () => Promise<void>): Promise<void> {
     const { client, context } = this.#gateway
     for (let attempt = 1; round === this.#round; attempt++) {
       try {

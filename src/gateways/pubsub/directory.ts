@@ -4,7 +4,7 @@ import type { KafkaClient } from '../../client/kafka-client.ts'
 import { pause } from '../../env/pause.ts'
 import type { EndUser } from '../../http/listener-security.ts'
 import { type Names, parseName, type ResourceName } from './names.ts'
-import { demand } from './rights.ts'
+import { authorize } from './rights.ts'
 import { notFound } from './status.ts'
 import { MAX_AGE_MS, type Store } from './store.ts'
 import {
@@ -15,7 +15,7 @@ import {
 } from './stored.ts'
 
 /** How long a node may lag behind the one that has created a topic. */
-const LAG_LOOKS = 20
+const LAG_ATTEMPTS = 20
 const LAG_PAUSE_MS = 50
 /** At this size a cache starts anew. */
 const MAX_CACHED = 20_000
@@ -82,10 +82,10 @@ export class Directory {
 
   /** False if the topic was deleted, also if there is a new one with its name. */
   async exists({ kafkaTopic, topicId }: TopicIdentity): Promise<boolean> {
-    for (let look = 1; !this.isDeleted(topicId); look++) {
+    for (let attempt = 1; !this.isDeleted(topicId); attempt++) {
       const found = await this.inKafka(kafkaTopic)
       if (found.topicId === topicId) return true
-      if (look === LAG_LOOKS) remember(this.#missed, topicId)
+      if (attempt === LAG_ATTEMPTS) remember(this.#missed, topicId)
       if (found.isAlone || this.#missed.has(topicId)) break
       await pause(this.#client.world.clock, LAG_PAUSE_MS)
     }
@@ -124,12 +124,12 @@ export class Directory {
    * it: that takes READ on its group and on its topic. Rejects with `StatusError`.
    */
   async subscriptionToConsume(name: string, user: EndUser): Promise<StoredSubscription> {
-    demand(user, 'READ', 'GROUP', this.#names.inKafka(parseName('subscriptions', name)))
+    authorize(user, 'READ', 'GROUP', this.#names.inKafka(parseName('subscriptions', name)))
     const { subscriptions } = this.#store
     if (!this.#store.isRecent || subscriptions.get(name) === undefined) await this.#store.catchUp()
     const subscription = subscriptions.get(name)
     if (subscription === undefined) throw notFound(name)
-    demand(user, 'READ', 'TOPIC', subscription.topic.kafkaTopic)
+    authorize(user, 'READ', 'TOPIC', subscription.topic.kafkaTopic)
     return subscription
   }
 

@@ -5,13 +5,13 @@ import { timeOf } from './messages/time.ts'
 import { type Message, NO_ENTRIES, NO_ITEMS } from './messages/types.ts'
 
 type Content = Pick<Message<'PubsubMessage'>, 'data' | 'attributes' | 'orderingKey'>
-type Place = Pick<ReceivedRecord, 'partition' | 'offset'>
+type RecordPosition = Pick<ReceivedRecord, 'partition' | 'offset'>
 
 const PARTITION_DIGITS = 6
 const NO_BYTES = Buffer.alloc(0)
 
 /** Decimal digits like those of the service: the offset plus one, then the partition. */
-export function messageIdOf({ partition, offset }: Place): string {
+export function messageIdOf({ partition, offset }: RecordPosition): string {
   return `${offset + 1}${String(partition).padStart(PARTITION_DIGITS, '0')}`
 }
 
@@ -25,7 +25,7 @@ export function recordOf({ data, attributes, orderingKey }: Content): RecordToPu
 
 /** Takes any record. Of headers with the same name, the last counts. */
 export function pubsubMessageOf(
-  record: Place & Pick<ReceivedRecord, 'key' | 'value' | 'headers' | 'timestampMs'>,
+  record: RecordPosition & Pick<ReceivedRecord, 'key' | 'value' | 'headers' | 'timestampMs'>,
 ): Message<'PubsubMessage'> {
   return {
     data: record.value ?? NO_BYTES,

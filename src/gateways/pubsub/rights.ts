@@ -17,7 +17,7 @@ export function may(
 }
 
 /** Throws PERMISSION_DENIED. Ask before you say whether a resource exists. */
-export function demand(
+export function authorize(
   user: EndUser,
   right: Right,
   type: Guarded,
@@ -32,6 +32,6 @@ export function demand(
 }
 
 /** For a topic, or a schema. */
-export function demandToCreate(user: EndUser, name: string): void {
-  if (!may(user, 'CREATE', 'CLUSTER')) demand(user, 'CREATE', 'TOPIC', name)
+export function authorizeCreation(user: EndUser, name: string): void {
+  if (!may(user, 'CREATE', 'CLUSTER')) authorize(user, 'CREATE', 'TOPIC', name)
 }

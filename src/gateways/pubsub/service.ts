@@ -14,9 +14,9 @@ import { LazySchemas } from './schemas/lazy-schemas.ts'
 import { StatusError } from './status.ts'
 import { Store } from './store.ts'
 import { Subscriptions } from './subscriptions/subscriptions.ts'
-import { AnswersFirst } from './topics/answers-first.ts'
 import { Deletion } from './topics/deletion.ts'
 import { Publishing } from './topics/publishing.ts'
+import { ResponseOrder } from './topics/response-order.ts'
 import { Topics } from './topics/topics.ts'
 
 /** How long the start and a call wait for the declared resources. */
@@ -37,10 +37,10 @@ export const start: StartService = async (context) => {
   const schemas = new LazySchemas(gateway)
   const deletion = new Deletion(gateway)
   const topics = new Topics(gateway, deletion)
-  const publishing = new Publishing(gateway, schemas.conform)
+  const publishing = new Publishing(gateway, schemas.validate)
   const delivery = new Delivery(gateway)
   const subscriptions = new Subscriptions(gateway, topics, deletion, delivery)
-  const answersFirst = new AnswersFirst(clock)
+  const responseOrder = new ResponseOrder(clock)
   const closeParts = async () => {
     deletion.close()
     await delivery.close()
@@ -54,11 +54,11 @@ export const start: StartService = async (context) => {
         Promise.reject(new StatusError('UNAVAILABLE', 'The declared resources are not there yet.')),
       )
     const methods = methodsOf({
-      Publish: answersFirst.publish(publishing.publish),
+      Publish: responseOrder.publish(publishing.publish),
       ...topics.handlers,
       ...subscriptions.handlers,
       ...delivery.handlers,
-      StreamingPull: answersFirst.streamingPull(delivery.handlers.StreamingPull),
+      StreamingPull: responseOrder.streamingPull(delivery.handlers.StreamingPull),
       ...schemas.handlers,
     }).map((method) => after(whenDeclared, method))
     const { url, close } = await openPubSubPort(context, { security, clock, methods })

@@ -168,9 +168,9 @@ it('a group that no subscription has at two looks is deleted', async () => {
     await moveShareGroup(client, groupId, [{ topic: topic.id, partition: 0, offset: 0 }])
   }
   const before = await groupIds()
-  await orphans.look()
+  await orphans.check()
   expect(await groupIds()).toEqual(before)
-  await orphans.look()
+  await orphans.check()
   expect(await groupIds()).toEqual(before.filter((groupId) => groupId !== orphan))
   expect(await subscription.drain()).toEqual(['kept'])
 })

@@ -7,7 +7,7 @@ import { type Bounds, Violations } from './violations.ts'
 // Constraints that are not met are collected in one ValidationException.
 
 /** Reads a value that is not null. */
-export type Shape<Value> = (value: unknown, found: Violations, encoding: Encoding) => Value
+export type Shape<Value> = (value: unknown, violations: Violations, encoding: Encoding) => Value
 
 export interface RequiredMember<Value> {
   readonly required: Shape<Value>
@@ -32,9 +32,9 @@ export function required<Value>(shape: Shape<Value>): RequiredMember<Value> {
 /** Throws `KinesisError`. */
 export function readInput<Value>(shape: Shape<Value>, body: unknown, encoding: Encoding): Value {
   if (!isMap(body)) throw serializationError('The body is not a structure.')
-  const found = new Violations()
-  const input = shape(body, found, encoding)
-  found.throwIfAny()
+  const violations = new Violations()
+  const input = shape(body, violations, encoding)
+  violations.throwIfAny()
   return input
 }
 
@@ -44,21 +44,21 @@ export function text(
 ): Shape<string> {
   const { pattern, shownPattern = pattern } = rules
   const expression = pattern === undefined ? undefined : new RegExp(`^(?:${pattern})$`)
-  return (value, found) => {
+  return (value, violations) => {
     if (typeof value !== 'string') throw wrongType(value, 'an String')
     if (expression?.test(value) === false) {
-      found.add(value, `Member must satisfy regular expression pattern: ${shownPattern}`)
+      violations.add(value, `Member must satisfy regular expression pattern: ${shownPattern}`)
     }
-    found.checkLength(value, value.length, rules)
+    violations.checkLength(value, value.length, rules)
     return value
   }
 }
 
 export function oneOf<const Value extends string>(...values: readonly Value[]): Shape<Value> {
-  return (value, found) => {
+  return (value, violations) => {
     if (typeof value !== 'string') throw wrongType(value, 'an String')
     if (!values.some((each) => each === value)) {
-      found.add(value, `Member must satisfy enum value set: [${values.join(', ')}]`)
+      violations.add(value, `Member must satisfy enum value set: [${values.join(', ')}]`)
     }
     // With another value, the request is refused.
     return value as Value
@@ -66,14 +66,14 @@ export function oneOf<const Value extends string>(...values: readonly Value[]): 
 }
 
 export function integer({ min, max }: Bounds = {}): Shape<number> {
-  return (value, found) => {
+  return (value, violations) => {
     if (!isNumber(value)) throw wrongType(value, 'an Integer')
     const number = Math.max(-MAX_INTEGER - 1, Math.min(MAX_INTEGER, Math.trunc(Number(value))))
     if (min !== undefined && number < min) {
-      found.add(number, `Member must have value greater than or equal to ${min}`)
+      violations.add(number, `Member must have value greater than or equal to ${min}`)
     }
     if (max !== undefined && number > max) {
-      found.add(number, `Member must have value less than or equal to ${max}`)
+      violations.add(number, `Member must have value less than or equal to ${max}`)
     }
     return number
   }
@@ -85,34 +85,34 @@ export const flag: Shape<boolean> = (value) => {
 }
 
 /** In milliseconds. */
-export const timestamp: Shape<number> = (value, _found, encoding) => {
+export const timestamp: Shape<number> = (value, _violations, encoding) => {
   if (!isNumber(value)) throw wrongType(value, 'milliseconds since epoch')
   return encoding.msOf(Number(value))
 }
 
 export function blob(bounds: Bounds): Shape<Buffer> {
-  return (value, found) => {
+  return (value, violations) => {
     let bytes: Buffer
     if (typeof value === 'string') bytes = bytesOfBase64(value)
     else if (!(value instanceof Uint8Array)) throw wrongType(value, 'a Blob')
     else bytes = Buffer.from(value.buffer, value.byteOffset, value.length)
-    found.checkLength(bytes, bytes.length, bounds)
+    violations.checkLength(bytes, bytes.length, bounds)
     return bytes
   }
 }
 
 export function list<Value>(member: Shape<Value>, bounds: Bounds): Shape<readonly Value[]> {
-  return (value, found, encoding) => {
+  return (value, violations, encoding) => {
     if (!Array.isArray(value)) throw wrongCollection(value, 'Expected list or null')
-    found.checkLength(value, value.length, bounds)
+    violations.checkLength(value, value.length, bounds)
     const items: Value[] = []
     if (value.length > (bounds.max ?? Infinity)) return items
     for (let index = 0; index < value.length; index++) {
       const item: unknown = value[index]
-      found.path.push(index + 1)
-      if (item === null || item === undefined) found.add(null, 'Member must not be null')
-      else items.push(member(item, found, encoding))
-      found.path.pop()
+      violations.path.push(index + 1)
+      if (item === null || item === undefined) violations.add(null, 'Member must not be null')
+      else items.push(member(item, violations, encoding))
+      violations.path.pop()
     }
     return items
   }
@@ -123,9 +123,9 @@ const anyText = text()
 /** A list of texts, whose lengths are one constraint of the list. */
 export function texts(lengths: Required<Bounds>, bounds: Bounds): Shape<readonly string[]> {
   const shape = list(anyText, bounds)
-  return (value, found, encoding) => {
-    const items = shape(value, found, encoding)
-    found.checkLengths(value, 'Member', items, lengths)
+  return (value, violations, encoding) => {
+    const items = shape(value, violations, encoding)
+    violations.checkLengths(value, 'Member', items, lengths)
     return items
   }
 }
@@ -134,14 +134,14 @@ export function textMap(
   lengths: { readonly keys: Required<Bounds>; readonly values: Required<Bounds> },
   bounds: Bounds,
 ): Shape<ReadonlyMap<string, string>> {
-  return (value, found, encoding) => {
+  return (value, violations, encoding) => {
     if (!isMap(value)) throw wrongCollection(value, 'Expected map or null')
     const keys = Object.keys(value)
-    const values = keys.map((key) => anyText(value[key] ?? '', found, encoding))
+    const values = keys.map((key) => anyText(value[key] ?? '', violations, encoding))
     const map = new Map(keys.map((key, index) => [key, values[index] ?? '']))
-    found.checkLength(map, map.size, bounds)
-    found.checkLengths(map, 'Map keys', keys, lengths.keys)
-    found.checkLengths(map, 'Map value', values, lengths.values)
+    violations.checkLength(map, map.size, bounds)
+    violations.checkLengths(map, 'Map keys', keys, lengths.keys)
+    violations.checkLengths(map, 'Map value', values, lengths.values)
     return map
   }
 }
@@ -153,17 +153,17 @@ export function structure<Of extends Members>(members: Of): Shape<Input<Of>> {
       ? { name, shape: member.required, isRequired: true }
       : { name, shape: member, isRequired: false },
   )
-  return (value, found, encoding) => {
+  return (value, violations, encoding) => {
     if (!isMap(value)) throw wrongCollection(value, 'Expected null')
     const input: Record<string, unknown> = {}
     for (const { name, shape, isRequired } of rows) {
       const member = value[name]
       const isAbsent = member === undefined || member === null
       if (isAbsent && !isRequired) continue
-      found.path.push(name)
-      if (isAbsent) found.add(null, 'Member must not be null')
-      else input[name] = shape(member, found, encoding)
-      found.path.pop()
+      violations.path.push(name)
+      if (isAbsent) violations.add(null, 'Member must not be null')
+      else input[name] = shape(member, violations, encoding)
+      violations.path.pop()
     }
     // Each member has passed its shape, or the request is refused.
     return input as Input<Of>

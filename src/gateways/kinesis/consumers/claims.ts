@@ -8,7 +8,7 @@ export const CLAIMS_TOPIC = OWN_TOPICS.kinesisClaims.name
 export const EXCLUSIVE_MS = 5_000
 /** Longer than a subscription lasts. */
 const KEPT_MS = 600_000
-const LOOK_MS = 1_000
+const CHECK_INTERVAL_MS = 1_000
 const VERSION = 1
 
 interface Claim {
@@ -36,7 +36,7 @@ export class Claims {
   readonly #holders = new Map<string, { readonly id: string; readonly claimant: Claimant }>()
   /** Calls that share the next transaction, with the ids of their claims. */
   #waiting: { readonly claimants: Map<Claimant, string>; readonly done: Promise<void> } | undefined
-  #look: Timer | undefined
+  #timer: Timer | undefined
 
   constructor(env: Omit<Env, 'disk'>, client: KafkaClient) {
     this.#env = env
@@ -58,7 +58,7 @@ export class Claims {
     else for (const record of this.#decide(new Map([[claimant, id]]))) this.#apply(record)
     if (this.#latest.get(claimant.key)?.id !== id) return false
     this.#holders.set(claimant.key, { id, claimant })
-    if (isShared) this.#lookLater()
+    if (isShared) this.#checkLater()
     return true
   }
 
@@ -114,13 +114,13 @@ export class Claims {
   }
 
   /** Learns of the claims of other nodes, while this one has subscriptions. */
-  #lookLater(): void {
-    this.#look ??= this.#client.world.clock.after(LOOK_MS, async () => {
+  #checkLater(): void {
+    this.#timer ??= this.#client.world.clock.after(CHECK_INTERVAL_MS, async () => {
       await this.#log.catchUp().catch((err: unknown) => {
         this.#env.logger.debug({ err }, 'the subscriptions of other nodes cannot be read')
       })
-      this.#look = undefined
-      if (this.#holders.size > 0) this.#lookLater()
+      this.#timer = undefined
+      if (this.#holders.size > 0) this.#checkLater()
     })
   }
 }

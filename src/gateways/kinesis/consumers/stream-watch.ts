@@ -11,12 +11,12 @@ const LONG_POLL_MS = 5_000
 /** Partitions that are added within this time share one new poll. */
 const GATHER_MS = 10
 const RETRY_MS = 500
-const LOOK_MS = 500
+const CHECK_INTERVAL_MS = 500
 
 interface Watched {
   /** Up to which the sleepers have been told of records. */
   offset: number
-  readonly sleepers: Set<() => void>
+  readonly listeners: Set<() => void>
 }
 
 /**
@@ -31,7 +31,7 @@ export class StreamWatch {
   /** Has the connections of the polls in force. */
   #fork: KafkaClient | undefined
   #restart: Timer | undefined
-  #isLooking = false
+  #isChecking = false
 
   constructor(gateway: Gateway, topic: string) {
     this.#gateway = gateway
@@ -48,21 +48,21 @@ export class StreamWatch {
    */
   add(partition: number, offset: number, wake: () => void): void {
     if (!this.#partitions.has(partition)) this.#restartAfter(GATHER_MS)
-    const unwatched = (): Watched => ({ offset, sleepers: new Set() })
-    getOrMake(this.#partitions, partition, unwatched).sleepers.add(wake)
-    if (!this.#isLooking) void this.#lookForChanges()
+    const unwatched = (): Watched => ({ offset, listeners: new Set() })
+    getOrMake(this.#partitions, partition, unwatched).listeners.add(wake)
+    if (!this.#isChecking) void this.#checkForChanges()
   }
 
   remove(partition: number, wake: () => void): void {
     const watched = this.#partitions.get(partition)
-    watched?.sleepers.delete(wake)
-    if (watched?.sleepers.size === 0) this.#partitions.delete(partition)
+    watched?.listeners.delete(wake)
+    if (watched?.listeners.size === 0) this.#partitions.delete(partition)
     if (this.isIdle) this.#stopPolls()
   }
 
-  async #lookForChanges(): Promise<void> {
+  async #checkForChanges(): Promise<void> {
     const { streams, client } = this.#gateway
-    this.#isLooking = true
+    this.#isChecking = true
     while (!this.isIdle) {
       try {
         const stream = await streams.recent(this.#topic)
@@ -71,9 +71,9 @@ export class StreamWatch {
       } catch (error) {
         this.#failed(error)
       }
-      await pause(client.world.clock, LOOK_MS)
+      await pause(client.world.clock, CHECK_INTERVAL_MS)
     }
-    this.#isLooking = false
+    this.#isChecking = false
   }
 
   #restartAfter(delayMs: number): void {
@@ -124,7 +124,7 @@ export class StreamWatch {
       if (fetched.kind === 'records' && fetched.data.lastStableOffset <= watched.offset) continue
       watched.offset =
         fetched.kind === 'records' ? fetched.data.lastStableOffset : fetched.endOffset
-      for (const wake of watched.sleepers) wake()
+      for (const wake of watched.listeners) wake()
     }
     return true
   }
@@ -139,6 +139,6 @@ export class StreamWatch {
   }
 
   #wakeAll(): void {
-    for (const { sleepers } of this.#partitions.values()) for (const wake of sleepers) wake()
+    for (const { listeners } of this.#partitions.values()) for (const wake of listeners) wake()
   }
 }

@@ -1,8 +1,8 @@
 import type { Clock, Timer } from '../../../env/env.ts'
 import { asKinesisError, inUse, KinesisError } from '../api/errors.ts'
-import type { Call } from '../api/operation.ts'
+import type { Call } from '../operation.ts'
 import { pageBody } from '../records/page-body.ts'
-import type { Place } from '../records/positions.ts'
+import type { ShardPosition } from '../records/positions.ts'
 import { continuationOf, type Page, readShard } from '../records/shard-reader.ts'
 import type { Claimant } from './claims.ts'
 import { type ConsumerId, consumerIn } from './consumer.ts'
@@ -20,9 +20,9 @@ const MAX_UNSENT_BYTES = 64 * 1024 * 1024
 const SMALL_EVENT_BYTES = 32 * 1024
 
 /** What the subscriptions of a node share. */
-export interface Shared {
+export interface SubscriptionContext {
   unsentBytes: number
-  watchOf(place: Place): StreamWatch
+  watchOf(position: ShardPosition): StreamWatch
 }
 
 /** One call of SubscribeToShard. It has a position and at most one event, never a queue. */
@@ -30,22 +30,27 @@ export class Subscription implements Claimant {
   readonly key: string
   readonly #call: Call
   readonly #consumer: ConsumerId
-  readonly #shared: Shared
+  readonly #context: SubscriptionContext
   /** The machine's, for what the client's timeouts depend on. */
   readonly #clock: Clock
-  #place: Place
+  #position: ShardPosition
   #heartbeatAtMs = 0
   #ending: { readonly error: KinesisError | undefined } | undefined
   #unwatch: (() => void) | undefined
-  #hasNews = false
+  #wasWoken = false
   #endSleep: (() => void) | undefined
 
-  constructor(call: Call, consumer: ConsumerId, place: Place, shared: Shared) {
-    this.key = [place.topicId, consumer.name, consumer.createdSeconds, place.shard].join('/')
+  constructor(
+    call: Call,
+    consumer: ConsumerId,
+    position: ShardPosition,
+    context: SubscriptionContext,
+  ) {
+    this.key = [position.topicId, consumer.name, consumer.createdSeconds, position.shard].join('/')
     this.#call = call
     this.#consumer = consumer
-    this.#place = place
-    this.#shared = shared
+    this.#position = position
+    this.#context = context
     this.#clock = call.gateway.client.world.clock
   }
 
@@ -82,31 +87,34 @@ export class Subscription implements Claimant {
 
   /** Reads once, sends what there is, and sleeps if that was all. */
   async *#step(): AsyncGenerator<Buffer> {
-    const shared = this.#shared
-    const maxBytes = shared.unsentBytes < MAX_UNSENT_BYTES ? MAX_EVENT_BYTES : SMALL_EVENT_BYTES
-    const before = this.#place
+    const context = this.#context
+    const maxBytes = context.unsentBytes < MAX_UNSENT_BYTES ? MAX_EVENT_BYTES : SMALL_EVENT_BYTES
+    const before = this.#position
     let page: Page | undefined
-    this.#hasNews = false
-    shared.unsentBytes += maxBytes
+    this.#wasWoken = false
+    context.unsentBytes += maxBytes
     try {
       page = await this.#read(maxBytes)
       if (this.#ending !== undefined) return
       if (page !== undefined && this.#isWorthSending(page)) yield this.#eventOf(page)
     } finally {
-      shared.unsentBytes -= maxBytes
+      context.unsentBytes -= maxBytes
     }
     if (page === undefined) return this.#sleep(THROTTLED_MS)
-    this.#place = page.next
+    this.#position = page.next
     if (page.children !== undefined) return this.end()
     if (page.next.offset !== before.offset && !page.isAtTip) return
     this.#watch(page)
-    if (!this.#hasNews) await this.#sleep(this.#heartbeatAtMs - this.#clock.monotonicMs())
+    if (!this.#wasWoken) await this.#sleep(this.#heartbeatAtMs - this.#clock.monotonicMs())
   }
 
   /** Resolves to undefined if the user's quota is used up. */
   async #read(maxBytes: number): Promise<Page | undefined> {
     try {
-      const page = await readShard(this.#call, this.#place, { limit: MAX_EVENT_RECORDS, maxBytes })
+      const page = await readShard(this.#call, this.#position, {
+        limit: MAX_EVENT_RECORDS,
+        maxBytes,
+      })
       consumerIn(page.stream, this.#consumer)
       return page
     } catch (error) {
@@ -132,9 +140,9 @@ export class Subscription implements Claimant {
 
   #watch({ shard: { partition }, next }: Page): void {
     if (this.#unwatch !== undefined) return
-    const watch = this.#shared.watchOf(next)
+    const watch = this.#context.watchOf(next)
     const wake = () => {
-      this.#hasNews = true
+      this.#wasWoken = true
       this.#endSleep?.()
     }
     watch.add(partition, next.offset, wake)

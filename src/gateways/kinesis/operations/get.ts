@@ -1,7 +1,7 @@
 import type { Env } from '../../../env/env.ts'
 import { dateAt } from '../../../env/node/date-at.ts'
 import { response } from '../../../http/responses.ts'
-import { authorize } from '../api/access.ts'
+import { authorize } from '../access.ts'
 import { endDryRun, invalidArgument, KinesisError } from '../api/errors.ts'
 import {
   LIMIT,
@@ -12,11 +12,11 @@ import {
   STREAM_ARN,
   streamNameOf,
 } from '../api/members.ts'
-import { type Operations, operation, RawOutput } from '../api/operation.ts'
 import { flag, required, text, timestamp } from '../api/shapes.ts'
 import { readToken, TOKEN_LIFE_MS, writeToken } from '../api/tokens.ts'
+import { type Operations, operation, RawOutput } from '../operation.ts'
 import { pageBody } from '../records/page-body.ts'
-import { type Place, placeOf, shardOf } from '../records/positions.ts'
+import { positionOf, type ShardPosition, shardOf } from '../records/positions.ts'
 import { readShard } from '../records/shard-reader.ts'
 
 const ITERATOR = 'ShardIterator'
@@ -35,13 +35,13 @@ export const getOperations: Operations = {
     async (input, call) => {
       const name = streamNameOf(input)
       authorize(call, 'READ', name)
-      const place = await placeOf(call.gateway, name, input.ShardId, {
+      const position = await positionOf(call.gateway, name, input.ShardId, {
         type: input.ShardIteratorType,
         sequenceNumber: input.StartingSequenceNumber,
         timestampMs: input.Timestamp,
       })
       endDryRun(input)
-      return { ShardIterator: iteratorAt(place, call.gateway.context.env) }
+      return { ShardIterator: iteratorAt(position, call.gateway.context.env) }
     },
   ),
 
@@ -55,18 +55,18 @@ export const getOperations: Operations = {
     async (input, call) => {
       const { gateway, encoding } = call
       const { env } = gateway.context
-      const place = placeIn(input.ShardIterator, env.clock.now())
-      const { streamName } = place
+      const position = positionIn(input.ShardIterator, env.clock.now())
+      const { streamName } = position
       if (input.StreamARN !== undefined && streamNameOf(input) !== streamName) {
         throw invalidArgument(`The ShardIterator is not one of the stream ${input.StreamARN}.`)
       }
       if (input.DryRun === true) {
         authorize(call, 'READ', streamName)
-        await shardOf(gateway, place, gateway.streams.recent(streamName))
+        await shardOf(gateway, position, gateway.streams.recent(streamName))
         endDryRun(input)
       }
       const mayGrow = gateway.pages.add(call.request)
-      const page = await readShard(call, place, { limit: input.Limit ?? MAX_RECORDS, mayGrow })
+      const page = await readShard(call, position, { limit: input.Limit ?? MAX_RECORDS, mayGrow })
       const next = page.children === undefined ? iteratorAt(page.next, env) : undefined
       const body = pageBody(encoding, page, { NextShardIterator: next })
       return new RawOutput(response(200, encoding.contentType, body))
@@ -76,14 +76,14 @@ export const getOperations: Operations = {
 
 /** As in the service, no two are the same. */
 function iteratorAt(
-  { streamName, topicId, shard, offset }: Place,
+  { streamName, topicId, shard, offset }: ShardPosition,
   { clock, random }: Pick<Env, 'clock' | 'random'>,
 ): string {
   const fields = [streamName, topicId, shard, offset, random.below(2 ** 30)].map(String)
   return writeToken(ITERATOR, { issuedMs: clock.now(), fields })
 }
 
-function placeIn(iterator: string, nowMs: number): Place {
+function positionIn(iterator: string, nowMs: number): ShardPosition {
   // The service also takes it with the quotes that the CLI prints.
   const token = readToken(ITERATOR, iterator.replace(/^"|"$/g, ''))
   const [streamName = '', topicId = '', ...numbers] = token?.fields ?? []

@@ -1,9 +1,9 @@
-import { streamFor } from '../api/access.ts'
+import { streamFor } from '../access.ts'
 import { streamArn } from '../api/arns.ts'
 import { invalidArgument } from '../api/errors.ts'
 import { STREAM, STREAM_ARN } from '../api/members.ts'
-import { type Operation, type Operations, operation } from '../api/operation.ts'
 import { integer, list, oneOf, required, structure } from '../api/shapes.ts'
+import { type Operation, type Operations, operation } from '../operation.ts'
 import type { StreamSettings } from '../streams/stream.ts'
 import {
   RECORD_KIB,

@@ -1,5 +1,5 @@
 import { unknownOperation } from '../api/errors.ts'
-import type { Operation, Operations } from '../api/operation.ts'
+import type { Operation, Operations } from '../operation.ts'
 import { getOperations } from './get.ts'
 import { listShardsOperations } from './list-shards.ts'
 import { putOperations } from './put.ts'

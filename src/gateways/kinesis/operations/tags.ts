@@ -1,10 +1,10 @@
-import { streamFor } from '../api/access.ts'
+import { streamFor } from '../access.ts'
 import { parseArn } from '../api/arns.ts'
 import { inAccount, invalidArgument, notFound } from '../api/errors.ts'
 import { STREAM, TAG_KEY_LENGTH, TAGS } from '../api/members.ts'
-import { type Call, type Operations, operation } from '../api/operation.ts'
 import { integer, required, text, texts } from '../api/shapes.ts'
 import { consumerIn } from '../consumers/consumer.ts'
+import { type Call, type Operations, operation } from '../operation.ts'
 import type { Consumer, StoredStream, Tags } from '../streams/stream.ts'
 
 const MAX_TAGS = 50

@@ -7,7 +7,7 @@ import type { Page } from './shard-reader.ts'
 
 export const MAX_KEY_LENGTH = 256
 /** For a record without a key. Most SDKs demand one. */
-const STAND_IN_KEY = 'none'
+const PLACEHOLDER_KEY = 'none'
 const NO_DATA = Buffer.alloc(0)
 /** More than the JSON of a record has besides its key and its data. */
 const RECORD_BYTES = 200
@@ -19,14 +19,14 @@ const ALL_TO_ESCAPE = new RegExp(TO_ESCAPE, 'g')
 export function pageBody(encoding: Encoding, page: Page, more: object): string | Buffer {
   const { stream, shard, records } = page
   const numbers = SequenceNumbers.of(stream, shard.id)
-  const standIn = stream.distribution === 'AUTO' ? undefined : STAND_IN_KEY
+  const placeholder = stream.distribution === 'AUTO' ? undefined : PLACEHOLDER_KEY
   const members = { MillisBehindLatest: page.millisBehind, ChildShards: page.children, ...more }
   if (encoding !== JSON_ENCODING) {
     const Records = records.map(({ offset, timestampMs, key, value }) => ({
       SequenceNumber: numbers.ofRecord(offset),
       ApproximateArrivalTimestamp: encoding.time(Math.max(0, timestampMs)),
       Data: value ?? NO_DATA,
-      PartitionKey: partitionKeyOf(key) ?? standIn,
+      PartitionKey: partitionKeyOf(key) ?? placeholder,
     }))
     return encoding.encode({ Records, ...members })
   }
@@ -40,7 +40,7 @@ export function pageBody(encoding: Encoding, page: Page, more: object): string |
   for (const { offset, timestampMs, key, value } of records) {
     if (timestampMs !== lastTimeMs) time = String(encoding.time(Math.max(0, timestampMs)))
     lastTimeMs = timestampMs
-    const partitionKey = partitionKeyOf(key) ?? standIn
+    const partitionKey = partitionKeyOf(key) ?? placeholder
     const last = partitionKey === undefined ? '' : `,"PartitionKey":"${escaped(partitionKey)}"`
     piece += `${comma}{"SequenceNumber":"${numbers.ofRecord(offset)}","ApproximateArrivalTimestamp":${time},"Data":"${value?.toString('base64') ?? ''}"${last}}`
     comma = ','

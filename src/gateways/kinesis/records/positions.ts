@@ -14,7 +14,7 @@ import {
 import { SequenceNumbers, shardIn } from './sequence-numbers.ts'
 
 /** Where a reader is. It means the same on every node. */
-export interface Place {
+export interface ShardPosition {
   readonly streamName: string
   readonly topicId: string
   readonly shard: number
@@ -39,12 +39,12 @@ export interface ShardOfStream {
 }
 
 /** Rejects with `KinesisError`. It does not ask the ACLs. */
-export async function placeOf(
+export async function positionOf(
   gateway: Gateway,
   streamName: string,
   shardId: string,
-  position: StartingPosition,
-): Promise<Place> {
+  start: StartingPosition,
+): Promise<ShardPosition> {
   const id = parseShardId(shardId)
   if (id === undefined) throw couldNotFind(shardId, streamName)
   const found = await shardOf(
@@ -52,7 +52,7 @@ export async function placeOf(
     { streamName, shard: id },
     gateway.streams.forOneShard(streamName),
   )
-  const offset = Math.max(found.shard.startOffset, await offsetOf(gateway, found, position))
+  const offset = Math.max(found.shard.startOffset, await offsetOf(gateway, found, start))
   return { streamName, topicId: found.stream.topicId, shard: id, offset }
 }
 
@@ -67,7 +67,7 @@ export async function shardOf(
     streamName,
     topicId,
     shard: id,
-  }: Omit<Place, 'offset' | 'topicId'> & { readonly topicId?: string },
+  }: Omit<ShardPosition, 'offset' | 'topicId'> & { readonly topicId?: string },
   loading: Promise<Stream>,
 ): Promise<ShardOfStream> {
   const shardInStream = (stream: Stream) =>

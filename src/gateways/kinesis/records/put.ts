@@ -5,7 +5,7 @@ import { BrokerError } from '../../../client/broker-error.ts'
 import type { Published, RecordToPublish } from '../../../client/publisher.ts'
 import { isUnknownTopic } from '../../../client/publishing/topic-lookup.ts'
 import { isBacklogFull } from '../../../client/refused-records.ts'
-import { authorize } from '../api/access.ts'
+import { authorize } from '../access.ts'
 import {
   asKinesisError,
   endDryRun,
@@ -13,8 +13,8 @@ import {
   KinesisError,
   streamNotFound,
 } from '../api/errors.ts'
-import type { Call } from '../api/operation.ts'
 import { Violations } from '../api/violations.ts'
+import type { Call } from '../operation.ts'
 import { HASH_KEYS, hashOf, rangeWith } from '../streams/hash-keys.ts'
 import type { Shard, Stream } from '../streams/stream.ts'
 import { LEASE_MS } from '../streams/writers.ts'
@@ -101,18 +101,18 @@ async function send({ gateway, user }: Call, stream: Stream, request: PutRequest
 /** Checks what depends on the stream, and returns the size of the records. */
 function check({ topic, distribution }: Stream, { records, pathOf }: PutRequest): number {
   const max = topic.maxRecordKiB * 1_024
-  const found = new Violations()
+  const violations = new Violations()
   let bytes = 0
   for (let index = 0; index < records.length; index++) {
     const { Data, PartitionKey } = records[index]!
     bytes += Data.length + (PartitionKey?.length ?? 0)
     if (PartitionKey === undefined && distribution !== 'AUTO') {
-      found.at(...pathOf(index), 'PartitionKey').add(null, 'Member must not be null')
+      violations.at(...pathOf(index), 'PartitionKey').add(null, 'Member must not be null')
     }
     if (Data.length > max)
-      found.at(...pathOf(index), 'Data').checkLength(Data, Data.length, { max })
+      violations.at(...pathOf(index), 'Data').checkLength(Data, Data.length, { max })
   }
-  found.throwIfAny()
+  violations.throwIfAny()
   return bytes
 }
 

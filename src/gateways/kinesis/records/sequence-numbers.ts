@@ -26,7 +26,7 @@ export class SequenceNumbers {
   #printed = { slot: Infinity, high: '', low: 0 }
 
   constructor(stream: StoredStream, shard: number) {
-    const [created, topic] = marksOf(stream)
+    const [created, topic] = streamDigitsOf(stream)
     const id = shard.toString(16).padStart(8, '0')
     this.shardId = shardIdOf(shard)
     this.#base = BigInt(`0x2${created}${id}${topic}${'0'.repeat(14)}${id}2`)
@@ -70,15 +70,15 @@ export function shardIn(number: string): number | undefined {
   return digits === undefined ? undefined : Number.parseInt(digits, 16)
 }
 
-const marks = new WeakMap<StoredStream, readonly [string, string]>()
+const streamDigits = new WeakMap<StoredStream, readonly [string, string]>()
 
-function marksOf(stream: StoredStream): readonly [created: string, topic: string] {
-  let known = marks.get(stream)
+function streamDigitsOf(stream: StoredStream): readonly [created: string, topic: string] {
+  let known = streamDigits.get(stream)
   if (known === undefined) {
     const seconds = Math.max(0, Math.floor(stream.createdMs / 1_000))
     const topic = createHash('sha1').update(stream.topicId).digest('hex').slice(0, 6)
     known = [seconds.toString(16).padStart(9, '0'), topic]
-    marks.set(stream, known)
+    streamDigits.set(stream, known)
   }
   return known
 }

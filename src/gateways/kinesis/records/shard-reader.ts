@@ -4,14 +4,14 @@ import { fetchedBatches, recordsOfBatch } from '../../../client/fetched-batches.
 import { type Fetched, type FetchedPartition, fetchFrom } from '../../../client/fetcher.ts'
 import { describeUnreadable, type ReceivedRecord } from '../../../client/received-records.ts'
 import { TimeBudget } from '../../../env/time-budget.ts'
-import { authorize } from '../api/access.ts'
-import type { MayGrow } from '../api/bodies.ts'
+import { authorize } from '../access.ts'
+import type { MayGrow } from '../api/body-memory.ts'
 import { inAccount, type KinesisError, throughputExceeded } from '../api/errors.ts'
-import type { Call } from '../api/operation.ts'
 import type { Gateway } from '../gateway.ts'
+import type { Call } from '../operation.ts'
 import { hashKeyRange } from '../streams/hash-keys.ts'
 import { type Stream, shardIdOf, trimHorizonMs } from '../streams/stream.ts'
-import { firstOffsetFrom, type Place, type ShardOfStream, shardOf } from './positions.ts'
+import { firstOffsetFrom, type ShardOfStream, type ShardPosition, shardOf } from './positions.ts'
 import { SequenceNumbers } from './sequence-numbers.ts'
 
 export interface ReadOptions {
@@ -24,7 +24,7 @@ export interface ReadOptions {
 
 export interface Page extends ShardOfStream {
   readonly records: readonly ReceivedRecord[]
-  readonly next: Place
+  readonly next: ShardPosition
   /** True if there is nothing more to read now. */
   readonly isAtTip: boolean
   readonly millisBehind: number
@@ -40,37 +40,41 @@ const GUESSED_RECORD_BYTES = 256
 const MAX_FETCHES = 8
 
 /** Reads committed records, with the caller's ACLs and quota. Rejects with `KinesisError`. */
-export async function readShard(call: Call, place: Place, options: ReadOptions): Promise<Page> {
+export async function readShard(
+  call: Call,
+  position: ShardPosition,
+  options: ReadOptions,
+): Promise<Page> {
   const { gateway, user } = call
   const { streams, context } = gateway
-  const { streamName } = place
+  const { streamName } = position
   authorize(call, 'READ', streamName)
   const quota = user.quota(gateway.client.settings.clientId)
   const maxBytes = Math.min(options.maxBytes ?? MAX_PAGE_BYTES, quota?.maxFetchedBytes ?? Infinity)
-  let found = await shardOf(gateway, place, streams.recent(streamName))
-  const reading = new Reading(gateway, place, found, { ...options, maxBytes })
-  await reading.run()
-  let { records } = reading
+  let found = await shardOf(gateway, position, streams.recent(streamName))
+  const reader = new PageReader(gateway, position, found, { ...options, maxBytes })
+  await reader.run()
+  let { records } = reader
   if (records.length > 0 && found.shard.endOffset === undefined) {
     // The shard may have closed meanwhile, and some of the records be those of a child.
-    found = await shardOf(gateway, place, streams.confirmed(streamName))
+    found = await shardOf(gateway, position, streams.confirmed(streamName))
   }
   const { stream, shard } = found
   const { endOffset = Infinity } = shard
-  if (reading.offset > endOffset) records = records.filter(({ offset }) => offset < endOffset)
-  if (records.length > 0 && quota?.fetched(reading.bytes) === false) {
+  if (reader.offset > endOffset) records = records.filter(({ offset }) => offset < endOffset)
+  if (records.length > 0 && quota?.fetched(reader.bytes) === false) {
     throw rateExceeded(stream, shard.id)
   }
   gateway.counts.read += records.length
-  const offset = Math.min(reading.offset, endOffset)
-  const isBehind = offset < Math.min(reading.stableOffset, endOffset)
-  const { lastTimeMs } = reading
+  const offset = Math.min(reader.offset, endOffset)
+  const isBehind = offset < Math.min(reader.stableOffset, endOffset)
+  const { lastTimeMs } = reader
   const ageMs = lastTimeMs < 0 ? 0 : context.env.clock.now() - lastTimeMs
   return {
     stream,
     shard,
     records,
-    next: { ...place, offset },
+    next: { ...position, offset },
     isAtTip: !isBehind,
     millisBehind: isBehind ? Math.max(1, ageMs) : 0,
     children: offset === endOffset ? childrenOf(found) : undefined,
@@ -99,7 +103,7 @@ function childrenOf({ stream, shard }: ShardOfStream): readonly object[] {
 }
 
 /** The fetches for one page. */
-class Reading {
+class PageReader {
   readonly records: ReceivedRecord[] = []
   bytes = 0
   offset: number
@@ -108,22 +112,22 @@ class Reading {
   /** Of the last record that was seen; -1 for none. */
   lastTimeMs = -1
   readonly #gateway: Gateway
-  readonly #place: Place
+  readonly #position: ShardPosition
   readonly #options: ReadOptions & { readonly maxBytes: number }
   #found: ShardOfStream
   #isFull = false
 
   constructor(
     gateway: Gateway,
-    place: Place,
+    position: ShardPosition,
     found: ShardOfStream,
     options: ReadOptions & { readonly maxBytes: number },
   ) {
     this.#gateway = gateway
-    this.#place = place
+    this.#position = position
     this.#found = found
     this.#options = options
-    this.offset = Math.max(place.offset, found.shard.startOffset)
+    this.offset = Math.max(position.offset, found.shard.startOffset)
   }
 
   async run(): Promise<void> {
@@ -152,15 +156,15 @@ class Reading {
     let attempts = 0
     return client.withRetries(async () => {
       if (attempts++ > 0) {
-        const place = this.#place
-        this.#found = await shardOf(gateway, place, gateway.streams.current(place.streamName))
+        const position = this.#position
+        this.#found = await shardOf(gateway, position, gateway.streams.current(position.streamName))
       }
       const { stream, shard } = this.#found
       const { partition } = shard
       const { name: topic, topicId, leaders } = stream.topic
-      const position = { topic, topicId, partition, offset: this.offset }
+      const from = { topic, topicId, partition, offset: this.offset }
       const options = { isolation: 'read_committed', maxWaitMs: 0, maxBytes } as const
-      const [fetched] = await fetchFrom(client, leaders[partition] ?? -1, [position], options)
+      const [fetched] = await fetchFrom(client, leaders[partition] ?? -1, [from], options)
       if (fetched === undefined) throw new BrokerError(ErrorCode.THROTTLING_QUOTA_EXCEEDED)
       if ('error' in fetched) throw fetched.error
       return fetched
@@ -211,7 +215,7 @@ class Reading {
     if (length >= limit || (bytes > maxBytes && length > 0)) return false
     if (mayGrow?.(bytes) === false) {
       if (length > 0) return false
-      throw rateExceeded(this.#found.stream, this.#place.shard)
+      throw rateExceeded(this.#found.stream, this.#position.shard)
     }
     this.records.push(record)
     this.bytes = bytes

@@ -2,7 +2,7 @@ import type { Clock, HttpRequest } from '../../../env/env.ts'
 import type { ListenerAccessKeys, ListenerSecurity } from '../../../http/listener-security.ts'
 import { DEFAULT_REGION } from '../api/arns.ts'
 import { KinesisError } from '../api/errors.ts'
-import type { Authenticate } from '../api/operation.ts'
+import type { Authenticate } from '../operation.ts'
 import { ALGORITHM, authorizationOf, invalidSignature } from './authorization.ts'
 import { canonicalHash } from './canonical-request.ts'
 

@@ -75,9 +75,9 @@ export class Plan {
     const others: number[] = []
     for (const partition of partitions) {
       const hash = hashes.get(partition)
-      const heir = hash === undefined ? undefined : rangeWith(open, hash)
-      if (heir === undefined || widthOf(heir) < 2n) others.push(partition)
-      else open.splice(open.indexOf(heir), 1, ...this.#halve(heir, partition))
+      const descendant = hash === undefined ? undefined : rangeWith(open, hash)
+      if (descendant === undefined || widthOf(descendant) < 2n) others.push(partition)
+      else open.splice(open.indexOf(descendant), 1, ...this.#halve(descendant, partition))
     }
     while (others.length > 0) {
       const byWidth = open.splice(0).map((shard) => ({ shard, width: Number(widthOf(shard)) }))

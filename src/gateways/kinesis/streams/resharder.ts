@@ -16,7 +16,7 @@ import type { Writers } from './writers.ts'
 /** Returns the new shards; none if there is nothing to do. It may throw, and be called again. */
 export type Planner = (stream: StoredStream) => readonly PlannedShard[]
 
-interface Means {
+interface ResharderOptions {
   readonly nodeId: number
   /** That of the service, which tests move. */
   readonly clock: Clock
@@ -35,17 +35,17 @@ const HELP_AFTER_MS = 3_000
  * second stores where the closed shards end. Any node can make the second.
  */
 export class Resharder {
-  readonly #means: Means
+  readonly #options: ResharderOptions
   /** By the id of the resharding. */
   readonly #ending = new Map<string, Promise<void>>()
 
-  constructor(means: Means) {
-    this.#means = { ...means, client: means.client.fork() }
+  constructor(options: ResharderOptions) {
+    this.#options = { ...options, client: options.client.fork() }
   }
 
   /** Resolves when the new shards are open. */
   async reshard(topic: Topic, planner: Planner): Promise<void> {
-    const { nodeId, client, log } = this.#means
+    const { nodeId, client, log } = this.#options
     const { name, topicId } = topic
     const id = client.world.random.bytes(8).toString('hex')
     let children: readonly PlannedShard[] = []
@@ -97,7 +97,7 @@ export class Resharder {
   }
 
   async #awaitWriters(topic: Topic, resharding: Resharding): Promise<void> {
-    const { nodeId, client, log, writers } = this.#means
+    const { nodeId, client, log, writers } = this.#options
     const { clock } = client.world
     const startMs = clock.monotonicMs()
     for (;;) {
@@ -119,7 +119,7 @@ export class Resharder {
     resharding: Resharding,
     absent: readonly number[],
   ): Promise<void> {
-    const { clock, client, log } = this.#means
+    const { clock, client, log } = this.#options
     const { children } = resharding
     const store = (change: (stream: StoredStream) => StoredStream) =>
       log.change(() => {
@@ -150,7 +150,7 @@ export class Resharder {
   }
 
   async #grow({ name, leaders }: Topic, partitionCount: number): Promise<void> {
-    const { client, topics } = this.#means
+    const { client, topics } = this.#options
     if (leaders.length >= partitionCount) return
     try {
       await createPartitions(client, [{ name, partitionCount }])
@@ -161,7 +161,7 @@ export class Resharder {
   }
 
   #inProgress({ topicId }: Topic, { id }: Resharding): StoredStream | undefined {
-    const stream = this.#means.log.streams.get(topicId)
+    const stream = this.#options.log.streams.get(topicId)
     return stream?.resharding?.id === id ? stream : undefined
   }
 }

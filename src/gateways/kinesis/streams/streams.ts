@@ -19,10 +19,10 @@ import {
   withTopic,
 } from './stream.ts'
 import { HOUR_MS, isSameTopic, type Setting, type Topic, Topics } from './topics.ts'
-import { plannerForKafka } from './unserved-partitions.ts'
+import { plannerForUnserved } from './unserved-partitions.ts'
 import { Writers } from './writers.ts'
 
-interface Known {
+interface CachedStream {
   readonly stream: Stream
   readonly stored: StoredStream
   readonly version: object | undefined
@@ -34,8 +34,8 @@ const MAX_AGE_MS = 100
 const MANY_PARTITIONS = 64
 const MAX_KNOWN = 10_000
 /** How often and at which intervals to look for a topic of which this node has not heard yet. */
-const MAX_LOOKS = 10
-const LOOK_PAUSE_MS = 20
+const MAX_ATTEMPTS = 10
+const RETRY_PAUSE_MS = 20
 const SWEEP_INTERVAL_MS = 60_000
 
 /** The streams of the cluster. Methods reject with `KinesisError`, or with errors of the client. */
@@ -49,7 +49,7 @@ export class Streams {
   readonly #log: StateLog
   readonly #writers: Writers
   readonly #resharder: Resharder
-  readonly #known = new Map<string, Known>()
+  readonly #known = new Map<string, CachedStream>()
   /** By the version of the topic, or by the name of one that has none. */
   readonly #loading = new Map<object | string, Promise<Stream>>()
   /** Counts this node's changes of topics. What was loaded before one is not kept. */
@@ -105,7 +105,7 @@ export class Streams {
 
   /** Resolves to the stream with the ends of all shards that have closed before this call. */
   async confirmed(name: string): Promise<Stream> {
-    if (this.#writers.isAwaited) this.#writers.used()
+    if (this.#writers.hasLease) this.#writers.used()
     else {
       // A busy reader saves requests by being listed like a writer. It can do without.
       if (this.#nowMs() - this.#confirmedMs < MAX_AGE_MS) this.#try(this.#writers.list())
@@ -117,7 +117,7 @@ export class Streams {
 
   /** No shard of the stream closes until `put` has settled. */
   whileOpen<Value>(name: string, put: (stream: Stream) => Promise<Value>): Promise<Value> {
-    const isReady = this.#log.ageMs <= MAX_AGE_MS && this.#writers.isAwaited
+    const isReady = this.#log.ageMs <= MAX_AGE_MS && this.#writers.hasLease
     const stream = isReady ? this.#fresh(name) : undefined
     if (stream === undefined) return this.#whenOpen(name, put)
     return this.#writers.during(stream.topicId, () => put(stream))
@@ -141,7 +141,7 @@ export class Streams {
     await this.topics.create(name, shards, maxRecordKiB)
     this.#changed(name)
     const topic = await this.#find(name, () => true)
-    await this.#adopt(topic, settings)
+    await this.#storeStream(topic, settings)
   }
 
   /** `change` sees the latest state. It may throw, and be called again. */
@@ -159,7 +159,7 @@ export class Streams {
 
   async configure({ name, topic }: Stream, setting: Setting): Promise<void> {
     await this.topics.configure(name, setting)
-    await this.#spread(topic)
+    await this.#awaitPropagation(topic)
   }
 
   reshard({ topic }: Stream, planner: Planner): Promise<void> {
@@ -168,7 +168,7 @@ export class Streams {
 
   async delete({ name, topicId, topic }: Stream): Promise<void> {
     await this.topics.delete(name)
-    await this.#spread(topic)
+    await this.#awaitPropagation(topic)
     await this.#log.change(() => ({ records: [streamRecord(topicId, null)], result: undefined }))
   }
 
@@ -201,7 +201,7 @@ export class Streams {
   async #whenOpen<Value>(name: string, put: (stream: Stream) => Promise<Value>): Promise<Value> {
     for (;;) {
       const stream = await this.recent(name)
-      if (!this.#writers.isAwaited) await this.#writers.list()
+      if (!this.#writers.hasLease) await this.#writers.list()
       else if (this.#isLatest(stream))
         return this.#writers.during(stream.topicId, () => put(stream))
     }
@@ -226,7 +226,7 @@ export class Streams {
   }
 
   /** Resolves when no node goes by what the topic was before. */
-  async #spread(topic: Topic): Promise<void> {
+  async #awaitPropagation(topic: Topic): Promise<void> {
     this.#changed(topic.name)
     if (!this.topics.isOnlyBroker) await pause(this.#client.world.clock, maxAgeOf(topic))
   }
@@ -236,12 +236,12 @@ export class Streams {
     for (;;) {
       const [startMs, changes, version] = [this.#nowMs(), this.#changes, this.#versionOf(name)]
       const topic = await this.#find(name, () => !this.topics.isOnlyBroker && isExpected())
-      const stored = this.#log.streams.get(topic.topicId) ?? (await this.#adopt(topic, {}))
+      const stored = this.#log.streams.get(topic.topicId) ?? (await this.#storeStream(topic, {}))
       if (stored.resharding !== undefined) {
         await this.#resharder.ended(topic, stored.resharding)
         continue
       }
-      const planner = await plannerForKafka(this.#client, stored, topic)
+      const planner = await plannerForUnserved(this.#client, stored, topic)
       if (planner !== undefined) await this.#resharder.reshard(topic, planner)
       const latest = this.#log.streams.get(topic.topicId)
       if (latest !== stored) continue
@@ -258,22 +258,22 @@ export class Streams {
 
   /** The metadata of this node may lag behind the log, and behind the controller. */
   async #find(name: string, isExpected: () => boolean): Promise<Topic> {
-    for (let looks = 1; ; looks++) {
+    for (let attempts = 1; ; attempts++) {
       const topic = await this.topics.find(name)
       if (topic === undefined) {
-        if (looks >= MAX_LOOKS || !isExpected()) throw streamNotFound(name)
+        if (attempts >= MAX_ATTEMPTS || !isExpected()) throw streamNotFound(name)
       } else {
         const stored = this.#log.streams.get(topic.topicId)
         if (stored === undefined || partitionCountOf(stored) <= topic.leaders.length) return topic
         const reason = `this node does not know all partitions of ${name} yet`
-        if (looks >= MAX_LOOKS) throw new BrokerError(ErrorCode.LEADER_NOT_AVAILABLE, reason)
+        if (attempts >= MAX_ATTEMPTS) throw new BrokerError(ErrorCode.LEADER_NOT_AVAILABLE, reason)
       }
-      await pause(this.#client.world.clock, LOOK_PAUSE_MS)
+      await pause(this.#client.world.clock, RETRY_PAUSE_MS)
     }
   }
 
   /** Stores the shards of a topic, unless another request has. */
-  async #adopt(topic: Topic, settings: Partial<StreamSettings>): Promise<StoredStream> {
+  async #storeStream(topic: Topic, settings: Partial<StreamSettings>): Promise<StoredStream> {
     const { topicId } = topic
     const gone = await this.#sweep()
     await this.#log.change(() => {

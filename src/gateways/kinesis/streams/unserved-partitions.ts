@@ -13,7 +13,7 @@ const MAX_WAIT_MS = 500
  * Kafka's tools add partitions, and its producers write to those that a merge has left. Resolves to
  * the planner of the splits that give such partitions a shard, or to undefined if there are none.
  */
-export async function plannerForKafka(
+export async function plannerForUnserved(
   client: KafkaClient,
   stream: StoredStream,
   { name, leaders }: Topic,

@@ -36,7 +36,7 @@ export class Writers {
   }
 
   /** True if no shard can close unless this node's copy of the log says that it is about to. */
-  get isAwaited(): boolean {
+  get hasLease(): boolean {
     if (this.#log.ageMs > LEASE_MS) return false
     return this.#topics.isOnlyBroker || this.#isListed()
   }
@@ -54,7 +54,7 @@ export class Writers {
     this.#usedMs = this.#client.world.clock.monotonicMs()
   }
 
-  /** The caller has just seen `isAwaited`, and no resharding of the stream. */
+  /** The caller has just seen `hasLease`, and no resharding of the stream. */
   async during<Value>(topicId: string, put: () => Promise<Value>): Promise<Value> {
     this.#puts.set(topicId, (this.#puts.get(topicId) ?? 0) + 1)
     try {
@@ -99,7 +99,7 @@ export class Writers {
 
   async #list(): Promise<void> {
     await this.#log.catchUp()
-    if (this.isAwaited) return
+    if (this.hasLease) return
     const term = this.#client.world.random.bytes(8).toString('hex')
     this.#term = term
     void this.#follow(term)

@@ -1,13 +1,13 @@
 import { LeaseOutcome } from '#protocol'
-import { outOfRange, shown } from '../checks.ts'
+import { outOfRange, shortened } from '../checks.ts'
 import type { Call } from '../methods.ts'
 import { invalid, StatusError } from '../status.ts'
 import type { StoredSubscription } from '../stored.ts'
 import { type AckId, parseAckId } from './ack-ids.ts'
 import type { Settlement } from './backlogs.ts'
 import { refuseDetached } from './checks.ts'
-import type { Feeds } from './feeds.ts'
-import type { Surroundings } from './surroundings.ts'
+import type { DeliveryContext } from './context.ts'
+import type { Dispatchers } from './dispatchers.ts'
 
 /** The ids that had no effect. Only subscriptions with exactly-once delivery tell of them. */
 export interface Refused {
@@ -24,17 +24,17 @@ const NONE: Refused = { invalid: [], unordered: [] }
 
 /** Acknowledge and ModifyAckDeadline, as calls and on streams, for messages of any node. */
 export class Acknowledgements {
-  readonly #surroundings: Surroundings
-  readonly #feeds: Feeds
+  readonly #context: DeliveryContext
+  readonly #dispatchers: Dispatchers
 
-  constructor(surroundings: Surroundings, feeds: Feeds) {
-    this.#surroundings = surroundings
-    this.#feeds = feeds
+  constructor(context: DeliveryContext, dispatchers: Dispatchers) {
+    this.#context = context
+    this.#dispatchers = dispatchers
   }
 
   /** Acknowledges without `seconds`. */
   async call(name: string, ackIds: readonly string[], call: Call, seconds?: number): Promise<void> {
-    const subscription = await this.#feeds.find(name, call.user, refuseDetached)
+    const subscription = await this.#dispatchers.find(name, call.user, refuseDetached)
     if (ackIds.length === 0) throw invalid('You have not specified an ack ID in the request.')
     if (ackIds.reduce((sum, { length }) => sum + length + 2, 0) > MAX_REQUEST_BYTES) {
       throw invalid(`Request payload size exceeds the limit: ${MAX_REQUEST_BYTES} bytes.`)
@@ -49,7 +49,7 @@ export class Acknowledgements {
     ackIds: readonly string[],
     seconds?: number,
   ): Promise<Refused> {
-    const { store, backlogs, counts } = this.#surroundings
+    const { store, backlogs, counts } = this.#context
     const settlement = settlementOf(seconds)
     const texts = known.isExactlyOnce ? [...new Set(ackIds)] : ackIds
     const ids = texts.map((text) => parseAckId(text) ?? malformed(known, text))
@@ -62,7 +62,7 @@ export class Acknowledgements {
     const settling = backlogs.settle(subscription, leases, settlement)
     // The next messages need not wait until these are stored.
     const isEarly = settlement.type === 'accept' && !subscription.isExactlyOnce
-    if (isEarly) this.#feeds.known(subscription)?.settled(texts)
+    if (isEarly) this.#dispatchers.known(subscription)?.settled(texts)
     const outcomes = await settling
     if (settlement.type === 'accept') {
       for (const outcome of outcomes) if (outcome === LeaseOutcome.applied) counts.acknowledged++
@@ -73,11 +73,11 @@ export class Acknowledgements {
       : undefined
     if (!isEarly && settlement.type !== 'extend') {
       const ended = texts.filter((_, index) => all?.[index] !== LeaseOutcome.unordered)
-      this.#feeds.known(subscription)?.settled(ended)
+      this.#dispatchers.known(subscription)?.settled(ended)
     }
     const lastAttempt = subscription.deadLetter?.maxAttempts ?? Number.POSITIVE_INFINITY
     if (seconds === 0 && leases.some(({ deliveryCount }) => deliveryCount >= lastAttempt)) {
-      await this.#feeds.of(subscription).forwardDeadLetters()
+      await this.#dispatchers.of(subscription).forwardDeadLetters()
     }
     if (all === undefined) return NONE
     return {
@@ -98,12 +98,12 @@ function settlementOf(seconds: number | undefined): Settlement {
 /** With exactly-once delivery it counts as expired, and the other ids have their effect. */
 function malformed({ isExactlyOnce }: StoredSubscription, text: string): undefined {
   if (isExactlyOnce) return undefined
-  throw invalid(`You have passed an invalid ack ID to the service (ack_id=${shown(text)}).`)
+  throw invalid(`You have passed an invalid ack ID to the service (ack_id=${shortened(text)}).`)
 }
 
 function errorOf({ invalid, unordered }: Refused, all: readonly string[]): StatusError {
   const named = [
-    ...invalid.map((id) => [shown(id), 'PERMANENT_FAILURE_INVALID_ACK_ID'] as const),
+    ...invalid.map((id) => [shortened(id), 'PERMANENT_FAILURE_INVALID_ACK_ID'] as const),
     ...unordered.map((id) => [id, 'TRANSIENT_FAILURE_UNORDERED_ACK_ID'] as const),
   ]
   const metadata = new Map(named)

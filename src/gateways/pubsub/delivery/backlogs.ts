@@ -14,7 +14,7 @@ import { groupIdOf, isCurrent, termsOf } from './terms.ts'
 type Request = controlWire.control.SubscriptionRequest.$Properties
 type Part = controlWire.control.SubscribedPartition.$Properties
 type Result = controlWire.control.SubscribedResult.$Properties
-export type Wanted = controlWire.control.PullAction.$Properties
+export type PullAction = controlWire.control.PullAction.$Properties
 
 export type Settlement =
   /** `reject` drops a message, and `return` takes back a delivery that was not made. */
@@ -49,7 +49,7 @@ export class Backlogs {
     routes: TopicRoutes,
     leader: number,
     indexes: readonly number[],
-    pull: Wanted,
+    pull: PullAction,
     client = this.#client,
   ): Promise<readonly LeasedPartition[]> {
     // A busy partition must not starve the others.

@@ -1,10 +1,10 @@
 import type { RecordToPublish } from '../../../client/publisher.ts'
 import { parseName } from '../names.ts'
-import { demand } from '../rights.ts'
+import { authorize } from '../rights.ts'
 import { notFound } from '../status.ts'
 import type { StoredSubscription } from '../stored.ts'
+import { type DeliveryContext, ownerOf } from './context.ts'
 import { type Leased, publishTimeOf } from './leased.ts'
-import { ownerOf, type Surroundings } from './surroundings.ts'
 
 const PREFIX = 'CloudPubSubDeadLetterSource'
 const WARNING_INTERVAL_MS = 60_000
@@ -13,18 +13,18 @@ const warnedMs = new WeakMap<StoredSubscription, number>()
 
 /** Resolves to those of the messages that are stored in the dead letter topic. Never rejects. */
 export async function writeDeadLetters(
-  surroundings: Surroundings,
+  context: DeliveryContext,
   subscription: StoredSubscription,
   messages: readonly Leased[],
 ): Promise<readonly Leased[]> {
-  const { directory, publisher, clock, counts, client } = surroundings
+  const { directory, publisher, clock, counts, client } = context
   const name = subscription.deadLetter?.topic ?? ''
   try {
     const topic = await directory.recentTopic(name)
     if (topic === undefined) throw notFound(name)
-    const owner = ownerOf(surroundings, subscription)
-    demand(owner, 'READ', 'TOPIC', subscription.topic.kafkaTopic)
-    demand(owner, 'WRITE', 'TOPIC', topic.kafkaTopic)
+    const owner = ownerOf(context, subscription)
+    authorize(owner, 'READ', 'TOPIC', subscription.topic.kafkaTopic)
+    authorize(owner, 'WRITE', 'TOPIC', topic.kafkaTopic)
     const letters = messages.map((message) => letterOf(subscription, message))
     const options = { mayCreate: () => false, timestampMs: clock.now() }
     const outcomes = await publisher.publish(topic.kafkaTopic, letters, options)
@@ -34,10 +34,10 @@ export async function writeDeadLetters(
       ?.produced(stored.reduce((sum, { bytes }) => sum + bytes, 0))
     counts.dead_lettered += stored.length
     const failure = outcomes.find((outcome) => outcome instanceof Error)
-    if (failure !== undefined) warn(surroundings, subscription, failure)
+    if (failure !== undefined) warn(context, subscription, failure)
     return stored
   } catch (error) {
-    warn(surroundings, subscription, error)
+    warn(context, subscription, error)
     return []
   }
 }
@@ -56,10 +56,10 @@ function letterOf(subscription: StoredSubscription, message: Leased): RecordToPu
   return { key, value, headers: [...kept, ...added] }
 }
 
-function warn({ context, machine }: Surroundings, subscription: StoredSubscription, err: unknown) {
+function warn({ env, machine }: DeliveryContext, subscription: StoredSubscription, err: unknown) {
   const nowMs = machine.monotonicMs()
   if (nowMs - (warnedMs.get(subscription) ?? Number.NEGATIVE_INFINITY) < WARNING_INTERVAL_MS) return
   warnedMs.set(subscription, nowMs)
   const fields = { err, subscription: subscription.name }
-  context.env.logger.warn(fields, 'dead letters cannot be forwarded, and are delivered again')
+  env.logger.warn(fields, 'dead letters cannot be forwarded, and are delivered again')
 }

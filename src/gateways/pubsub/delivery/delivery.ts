@@ -9,8 +9,9 @@ import type { DeliveryHooks } from '../subscriptions/delivery-hooks.ts'
 import { Acknowledgements } from './acknowledge.ts'
 import { Backlogs } from './backlogs.ts'
 import { checkFilter, checkPushEndpoint } from './checks.ts'
+import type { DeliveryContext } from './context.ts'
+import { Dispatchers } from './dispatchers.ts'
 import { Expiry } from './expiry.ts'
-import { Feeds } from './feeds.ts'
 import { Orphans } from './orphans.ts'
 import { offsetsAt } from './progress.ts'
 import { pullOf } from './pull.ts'
@@ -18,7 +19,6 @@ import type { Pushers } from './push/pushers.ts'
 import { seekOf } from './seek.ts'
 import { snapshotHandlers } from './snapshots.ts'
 import { streamingPullOf } from './streaming-pull.ts'
-import type { Surroundings } from './surroundings.ts'
 import { type Group, isPushed } from './terms.ts'
 
 type DeliveryHandlers = ReturnType<typeof snapshotHandlers> &
@@ -30,9 +30,9 @@ const TICK_MS = 1_000
 /** Everything that happens to the messages of subscriptions. */
 export class Delivery implements DeliveryHooks {
   readonly handlers: DeliveryHandlers
-  readonly #surroundings: Surroundings
+  readonly #context: DeliveryContext
   readonly #expiry: Expiry
-  readonly #feeds: Feeds
+  readonly #dispatchers: Dispatchers
   readonly #orphans: Orphans
   readonly #background: BackgroundTasks
   /** Without other nodes, all changes pass through this one. */
@@ -47,34 +47,41 @@ export class Delivery implements DeliveryHooks {
   #isClosed = false
 
   constructor(gateway: Gateway) {
-    const { context, client, store } = gateway
-    const surroundings = {
-      clock: context.env.clock,
+    const { context: service, ...shared } = gateway
+    const { client, store } = shared
+    const { env, config } = service
+    const context: DeliveryContext = {
+      env,
+      config,
+      userOf: (principal, remoteAddress) => service.userOf(principal, remoteAddress),
+      clock: env.clock,
       machine: client.world.clock,
       backlogs: new Backlogs(gateway),
       counts: { delivered: 0, acknowledged: 0, filtered: 0, expired: 0, dead_lettered: 0 },
-      ...gateway,
+      ...shared,
     }
-    this.#surroundings = surroundings
-    this.#background = new BackgroundTasks(surroundings.machine, context.env.logger)
-    this.#orphans = new Orphans(client, store, context.env.logger)
-    this.#isAlone = isAlone(context.config)
-    this.#expiry = new Expiry(surroundings, () => feeds.noteSubscribers())
-    const feeds: Feeds = new Feeds(surroundings, this.#expiry, () => this.#tickIn(TICK_MS))
-    this.#feeds = feeds
-    const acknowledgements = new Acknowledgements(surroundings, feeds)
+    this.#context = context
+    this.#background = new BackgroundTasks(context.machine, env.logger)
+    this.#orphans = new Orphans(client, store, env.logger)
+    this.#isAlone = isAlone(config)
+    this.#expiry = new Expiry(context, () => dispatchers.noteSubscribers())
+    const dispatchers: Dispatchers = new Dispatchers(context, this.#expiry, () =>
+      this.#tickIn(TICK_MS),
+    )
+    this.#dispatchers = dispatchers
+    const acknowledgements = new Acknowledgements(context, dispatchers)
     this.handlers = {
-      Pull: pullOf(surroundings, feeds),
-      StreamingPull: streamingPullOf(surroundings, feeds, acknowledgements),
+      Pull: pullOf(context, dispatchers),
+      StreamingPull: streamingPullOf(context, dispatchers, acknowledgements),
       Acknowledge: ({ subscription, ackIds }, call) =>
         acknowledgements.call(subscription, ackIds, call).then(empty),
       ModifyAckDeadline: ({ subscription, ackIds, ackDeadlineSeconds }, call) =>
         acknowledgements.call(subscription, ackIds, call, ackDeadlineSeconds).then(empty),
-      Seek: seekOf(surroundings, feeds),
-      ...snapshotHandlers(surroundings, feeds),
+      Seek: seekOf(context, dispatchers),
+      ...snapshotHandlers(context, dispatchers),
     }
     store.subscriptions.watch((name) => {
-      if (this.#changed.size === 0) surroundings.machine.endOfTick(() => this.#follow())
+      if (this.#changed.size === 0) context.machine.endOfTick(() => this.#follow())
       this.#changed.add(name)
     })
     this.#tickIn(0)
@@ -82,23 +89,23 @@ export class Delivery implements DeliveryHooks {
 
   /** Makes the share group of a subscription that is about to be stored. */
   async begin(name: string, kafkaTopic: string, fromMs?: number): Promise<Backlog> {
-    const { client, backlogs } = this.#surroundings
+    const { client, backlogs } = this.#context
     const { topics } = await client.withRetries(() => client.metadata([kafkaTopic]))
     // Without any, the next request reports that the topic is gone.
     const count = topics[0]?.partitions.length || 1
     const start = fromMs === undefined ? 'latest' : { timeMs: fromMs }
-    const firstOffsets = await offsetsAt(this.#surroundings, kafkaTopic, count, start)
+    const firstOffsets = await offsetsAt(this.#context, kafkaTopic, count, start)
     return { id: await backlogs.groups.create(name, kafkaTopic, firstOffsets), firstOffsets }
   }
 
   /** Deletes a share group that the store does not have, or no longer uses. Never rejects. */
   discard(group: Group): Promise<void> {
-    return this.#surroundings.backlogs.groups.delete(group)
+    return this.#context.backlogs.groups.delete(group)
   }
 
   /** Throws `StatusError`. */
   checkPush({ endpoint }: Pick<PushSettings, 'endpoint'>): void {
-    checkPushEndpoint(this.#surroundings.context.config, endpoint)
+    checkPushEndpoint(this.#context.config, endpoint)
   }
 
   /** Throws `StatusError`. */
@@ -108,9 +115,9 @@ export class Delivery implements DeliveryHooks {
 
   /** Call it in the turn in which the store forgets. */
   restored(): void {
-    this.#feeds.restored()
+    this.#dispatchers.restored()
     this.#expiry.restored()
-    this.#surroundings.backlogs.routes.clear()
+    this.#context.backlogs.routes.clear()
     this.#isLoaded = false
     this.#timer?.cancel()
     this.#timer = undefined
@@ -118,8 +125,11 @@ export class Delivery implements DeliveryHooks {
   }
 
   metrics(): Metric[] {
-    const subscribers = this.#feeds.all.reduce((sum, feed) => sum + feed.subscriberCount, 0)
-    const counts = Object.entries(this.#surroundings.counts)
+    const subscribers = this.#dispatchers.all.reduce(
+      (sum, dispatcher) => sum + dispatcher.subscriberCount,
+      0,
+    )
+    const counts = Object.entries(this.#context.counts)
     return [
       {
         name: 'ottla_pubsub_subscribers',
@@ -143,17 +153,17 @@ export class Delivery implements DeliveryHooks {
     this.#expiry.close()
     this.#orphans.close()
     const closing = this.#pushers?.close()
-    this.#feeds.close()
+    this.#dispatchers.close()
     await closing
   }
 
   #follow(): void {
-    const { subscriptions } = this.#surroundings.store
+    const { subscriptions } = this.#context.store
     const names = [...this.#changed]
     this.#changed.clear()
     if (this.#isClosed) return
     for (const name of names) {
-      this.#feeds.follow(name)
+      this.#dispatchers.follow(name)
       const subscription = subscriptions.get(name)
       this.#wantsPushers ||= subscription !== undefined && isPushed(subscription)
     }
@@ -166,7 +176,7 @@ export class Delivery implements DeliveryHooks {
     this.#tickIn(TICK_MS)
     void this.#background.begin('start to push', async () => {
       const { startPushers } = await import('./push/pushers.ts')
-      const pushers = await startPushers(this.#surroundings, this.#feeds, this.#expiry)
+      const pushers = await startPushers(this.#context, this.#dispatchers, this.#expiry)
       if (this.#isClosed) return pushers.close()
       this.#pushers = pushers
       pushers.reconcile()
@@ -175,22 +185,22 @@ export class Delivery implements DeliveryHooks {
 
   #tickIn(delayMs: number): void {
     if (this.#isClosed) return
-    this.#timer ??= this.#surroundings.machine.after(delayMs, () => this.#tick())
+    this.#timer ??= this.#context.machine.after(delayMs, () => this.#tick())
   }
 
   #tick(): void {
-    const { store } = this.#surroundings
+    const { store } = this.#context
     const pushers = this.#pushers
     this.#timer = undefined
     const mustRead = !this.#isAlone || !this.#isLoaded
-    if (mustRead || this.#feeds.all.length > 0) this.#tickIn(TICK_MS)
+    if (mustRead || this.#dispatchers.all.length > 0) this.#tickIn(TICK_MS)
     if (mustRead) {
       void this.#background.begin('read subscriptions', async () => {
         await store.catchUp()
         this.#isLoaded = true
       })
     }
-    void this.#background.begin('look for leaders', () => this.#feeds.tick())
+    void this.#background.begin('look for leaders', () => this.#dispatchers.tick())
     if (pushers === undefined) this.#loadPushers()
     else void this.#background.begin('look for nodes', () => pushers.tick())
   }

@@ -1,7 +1,7 @@
 import { HOUR_MS } from '../../../config/keys/row.ts'
 import type { Timer } from '../../../env/env.ts'
 import type { StoredSubscription } from '../stored.ts'
-import type { Surroundings } from './surroundings.ts'
+import type { DeliveryContext } from './context.ts'
 
 /** How far the stored time of the last use may lag. The shortest expiration takes a day. */
 const MAX_LAG_MS = HOUR_MS
@@ -9,7 +9,7 @@ const RETRY_MS = 1_000
 
 /** Deletes snapshots at their time, and subscriptions that nobody has used for their ttl. */
 export class Expiry {
-  readonly #surroundings: Surroundings
+  readonly #context: DeliveryContext
   readonly #beforeSweep: () => void
   /** By the id of a subscription: its last use through this node. */
   readonly #usedMs = new Map<string, number>()
@@ -18,10 +18,10 @@ export class Expiry {
   #isSweeping = false
   #isClosed = false
 
-  constructor(surroundings: Surroundings, beforeSweep: () => void) {
-    this.#surroundings = surroundings
+  constructor(context: DeliveryContext, beforeSweep: () => void) {
+    this.#context = context
     this.#beforeSweep = beforeSweep
-    const { subscriptions, snapshots } = surroundings.store
+    const { subscriptions, snapshots } = context.store
     snapshots.watch((_name, now) => this.#sweepAt(now?.expireMs))
     subscriptions.watch((_name, now, before) => {
       if (before !== undefined && before.id !== now?.id) this.#usedMs.delete(before.id)
@@ -31,7 +31,7 @@ export class Expiry {
 
   used({ id, activeMs, ttlMs }: StoredSubscription): void {
     if (ttlMs === undefined) return
-    const nowMs = this.#surroundings.clock.now()
+    const nowMs = this.#context.clock.now()
     this.#usedMs.set(id, nowMs)
     if (nowMs - activeMs > MAX_LAG_MS) void this.#sweep()
   }
@@ -54,7 +54,7 @@ export class Expiry {
 
   #sweepAt(dueMs = Number.POSITIVE_INFINITY): void {
     if (dueMs >= this.#dueMs || this.#isClosed) return
-    const { clock } = this.#surroundings
+    const { clock } = this.#context
     this.#timer?.cancel()
     this.#dueMs = dueMs
     // In steps, so that a wall clock that is set meanwhile is followed.
@@ -68,13 +68,13 @@ export class Expiry {
   async #sweep(): Promise<void> {
     if (this.#isSweeping || this.#isClosed) return
     this.#isSweeping = true
-    const { store, clock, backlogs, context } = this.#surroundings
+    const { store, clock, backlogs, env } = this.#context
     let earliestMs = 0
     try {
       for (const each of await store.change(() => this.#decide()))
         await backlogs.groups.delete(each)
     } catch (err) {
-      context.env.logger.debug({ err }, 'cannot expire subscriptions and snapshots')
+      env.logger.debug({ err }, 'cannot expire subscriptions and snapshots')
       earliestMs = clock.now() + RETRY_MS
     }
     this.#isSweeping = false
@@ -85,7 +85,7 @@ export class Expiry {
   }
 
   #decide() {
-    const { store, clock } = this.#surroundings
+    const { store, clock } = this.#context
     const { subscriptions, snapshots } = store
     this.#beforeSweep()
     const nowMs = clock.now()

@@ -2,7 +2,7 @@ import { LeaseOutcome } from '#protocol'
 import type { Lease } from '../../../client/leases.ts'
 import type { Timer } from '../../../env/env.ts'
 import type { StoredSubscription } from '../stored.ts'
-import type { Surroundings } from './surroundings.ts'
+import type { DeliveryContext } from './context.ts'
 
 export interface LeaseWatchOptions<Entry> {
   readonly subscription: () => StoredSubscription
@@ -22,22 +22,22 @@ const MAX_PAUSE_MS = 400
  * those that expire or are settled through other nodes, it asks their leaders while that matters.
  */
 export class LeaseWatch<Entry extends Lease> {
-  readonly #surroundings: Surroundings
+  readonly #context: DeliveryContext
   readonly #options: LeaseWatchOptions<Entry>
   /** By ack id. */
   readonly entries = new Map<string, Entry>()
   #timer: Timer | undefined
   #pauseMs = USUAL_PAUSE_MS
 
-  constructor(surroundings: Surroundings, options: LeaseWatchOptions<Entry>) {
-    this.#surroundings = surroundings
+  constructor(context: DeliveryContext, options: LeaseWatchOptions<Entry>) {
+    this.#context = context
     this.#options = options
   }
 
   /** Call it when `isUrgent` may have become true. */
   watch(): void {
     if (this.entries.size === 0 || !this.#options.isUrgent()) return
-    this.#timer ??= this.#surroundings.machine.after(this.#pauseMs, () => void this.#check())
+    this.#timer ??= this.#context.machine.after(this.#pauseMs, () => void this.#check())
   }
 
   settled(ackIds: Iterable<string>): void {
@@ -56,7 +56,7 @@ export class LeaseWatch<Entry extends Lease> {
     const { subscription, isUrgent } = this.#options
     const ackIds = isUrgent() ? [...this.entries.keys()] : []
     const leases = ackIds.length > 0 ? [...this.entries.values()] : []
-    const { backlogs } = this.#surroundings
+    const { backlogs } = this.#context
     const outcomes = await backlogs.trySettle(subscription(), leases, { type: 'check' })
     const ended = ackIds.filter(
       (ackId, index) => outcomes?.[index] === LeaseOutcome.stale && this.entries.has(ackId),

@@ -5,7 +5,7 @@ import type { Logger, Timer } from '../../../env/env.ts'
 import type { Store } from '../store.ts'
 import { groupIdOf, isGroupId } from './terms.ts'
 
-const FIRST_LOOK_MS = 60_000
+const FIRST_CHECK_MS = 60_000
 /** Far longer than a creation or a seek has its group before the store names it. */
 const GRACE_MS = 10 * 60_000
 
@@ -15,7 +15,7 @@ export class Orphans {
   readonly #store: Store
   readonly #logger: Logger
   /** Groups that no subscription had at the last look. */
-  #suspects = new Set<string>()
+  #unclaimed = new Set<string>()
   #timer: Timer | undefined
   #isClosed = false
 
@@ -23,11 +23,11 @@ export class Orphans {
     this.#client = client
     this.#store = store
     this.#logger = logger
-    this.#lookIn(FIRST_LOOK_MS)
+    this.#checkIn(FIRST_CHECK_MS)
   }
 
   /** Deletes those that the last look has found too. */
-  async look(): Promise<void> {
+  async check(): Promise<void> {
     const listed = await listGroups(this.#client, { types: ['share'] })
     const groupIds = new Set(listed.map(({ groupId }) => groupId).filter(isGroupId))
     if (groupIds.size > 0) await this.#store.catchUp()
@@ -35,8 +35,8 @@ export class Orphans {
     // After a downgrade, they may be those of a newer release.
     if (subscriptions.hasUnreadable) groupIds.clear()
     for (const each of subscriptions.all()) if (!each.isDetached) groupIds.delete(groupIdOf(each))
-    const orphans = [...groupIds].filter((groupId) => this.#suspects.has(groupId))
-    this.#suspects = groupIds
+    const orphans = [...groupIds].filter((groupId) => this.#unclaimed.has(groupId))
+    this.#unclaimed = groupIds
     for (const [groupId, refusal] of await deleteGroups(this.#client, orphans)) {
       if (refusal === undefined)
         this.#logger.info({ groupId }, 'deleted a group without a subscription')
@@ -48,13 +48,13 @@ export class Orphans {
     this.#timer?.cancel()
   }
 
-  #lookIn(delayMs: number): void {
+  #checkIn(delayMs: number): void {
     if (this.#isClosed) return
     this.#timer = this.#client.world.clock.after(delayMs, async () => {
-      await this.look().catch((err: unknown) => {
+      await this.check().catch((err: unknown) => {
         this.#logger.debug({ err }, 'cannot look for groups without a subscription')
       })
-      this.#lookIn(this.#suspects.size > 0 ? GRACE_MS : HOUR_MS)
+      this.#checkIn(this.#unclaimed.size > 0 ? GRACE_MS : HOUR_MS)
     })
   }
 }

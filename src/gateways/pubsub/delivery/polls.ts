@@ -3,16 +3,20 @@ import { isRetriable, type KafkaClient } from '../../../client/kafka-client.ts'
 import type { Timer } from '../../../env/env.ts'
 import { LastingFailure } from '../../../services/state/lasting-failure.ts'
 import type { StoredSubscription } from '../stored.ts'
-import type { Wanted } from './backlogs.ts'
-import { type Intake, takeIn } from './intake.ts'
+import type { PullAction } from './backlogs.ts'
+import type { DeliveryContext } from './context.ts'
+import { type LeasedMessages, readLeased } from './read-leased.ts'
 import type { TopicRoutes } from './routes.ts'
-import type { Surroundings } from './surroundings.ts'
 
 export interface PollsOptions {
   readonly subscription: () => StoredSubscription
   /** Returns undefined while nobody has room. */
-  readonly wanted: () => Wanted | undefined
-  readonly onLeased: (subscription: StoredSubscription, intake: Intake, wanted: Wanted) => void
+  readonly wanted: () => PullAction | undefined
+  readonly onLeased: (
+    subscription: StoredSubscription,
+    read: LeasedMessages,
+    wanted: PullAction,
+  ) => void
 }
 
 interface Poll {
@@ -31,7 +35,7 @@ const MAX_PAUSE_MS = 1_000
  * some. Leaders that have a backlog are asked in turn, so that none starves the others.
  */
 export class Polls {
-  readonly #surroundings: Surroundings
+  readonly #context: DeliveryContext
   readonly #options: PollsOptions
   readonly #client: KafkaClient
   readonly #failure: LastingFailure
@@ -49,13 +53,13 @@ export class Polls {
   #hasAskedForRoutes = false
   #isClosed = false
 
-  constructor(surroundings: Surroundings, options: PollsOptions) {
-    const { client, machine, context } = surroundings
-    this.#surroundings = surroundings
+  constructor(context: DeliveryContext, options: PollsOptions) {
+    const { client, machine, env } = context
+    this.#context = context
     this.#options = options
     this.#client = client.fork()
     const work = `deliver the messages of ${options.subscription().name}`
-    this.#failure = new LastingFailure(machine, context.env.logger, work)
+    this.#failure = new LastingFailure(machine, env.logger, work)
   }
 
   get isIdle(): boolean {
@@ -83,7 +87,7 @@ export class Polls {
 
   /** Follows the leaders and partitions that the topic was last seen to have. */
   reroute(): void {
-    const routes = this.#surroundings.backlogs.routes.known(this.#options.subscription().topic)
+    const routes = this.#context.backlogs.routes.known(this.#options.subscription().topic)
     this.#routes = routes
     for (const leader of this.#backlogged) {
       if (routes?.byLeader.has(leader) !== true) this.#backlogged.delete(leader)
@@ -109,7 +113,7 @@ export class Polls {
   }
 
   #interrupt(leader: number, { subscription, routes }: Poll): void {
-    void this.#surroundings.backlogs.interrupt(subscription, routes, leader, this.#client)
+    void this.#context.backlogs.interrupt(subscription, routes, leader, this.#client)
   }
 
   #usable(routes: TopicRoutes | undefined, leader: number): readonly number[] {
@@ -120,7 +124,7 @@ export class Polls {
   async #route(): Promise<void> {
     this.#hasAskedForRoutes = true
     try {
-      await this.#surroundings.backlogs.routes.current(this.#options.subscription().topic)
+      await this.#context.backlogs.routes.current(this.#options.subscription().topic)
       this.#failed.clear()
       this.reroute()
     } catch (error) {
@@ -128,15 +132,20 @@ export class Polls {
     }
   }
 
-  async #ask(routes: TopicRoutes, leader: number, wanted: Wanted, isTurn: boolean): Promise<void> {
-    const surroundings = this.#surroundings
+  async #ask(
+    routes: TopicRoutes,
+    leader: number,
+    wanted: PullAction,
+    isTurn: boolean,
+  ): Promise<void> {
+    const context = this.#context
     const subscription = this.#options.subscription()
     const partitions = this.#usable(routes, leader)
     if (partitions.length === 0) return
     this.#running.set(leader, { subscription, routes, partitions })
     if (isTurn) this.#turn = leader
     try {
-      const leased = await surroundings.backlogs.acquire(
+      const leased = await context.backlogs.acquire(
         subscription,
         routes,
         leader,
@@ -147,16 +156,16 @@ export class Polls {
       const latest = this.#options.subscription()
       // Its settings may have changed during the wait.
       const settings = latest.backlog.id === subscription.backlog.id ? latest : subscription
-      const intake = await takeIn(surroundings, settings, leased)
-      for (const { partition, error } of intake.failures) this.#fail([partition], error)
+      const read = await readLeased(context, settings, leased)
+      for (const { partition, error } of read.failures) this.#fail([partition], error)
       if (this.#failed.size === 0) {
         this.#pauseMs = FIRST_PAUSE_MS
         this.#failure.succeeded()
       }
-      const hasRecords = intake.messages.length + intake.droppedCount > 0
+      const hasRecords = read.messages.length + read.droppedCount > 0
       const leaders = this.#routes?.byLeader
       if (hasRecords && leaders?.has(leader) && leaders.size > 1) this.#backlogged.add(leader)
-      if (hasRecords) this.#options.onLeased(settings, intake, wanted)
+      if (hasRecords) this.#options.onLeased(settings, read, wanted)
     } catch (error) {
       this.#fail(partitions, error)
     }
@@ -168,9 +177,9 @@ export class Polls {
   #fail(partitions: readonly number[], error: unknown): void {
     for (const partition of partitions) this.#failed.add(partition)
     if (this.#isClosed || this.#retry !== undefined) return
-    const { machine, backlogs } = this.#surroundings
-    const isPassing = error instanceof Error && isRetriable(error)
-    if (!isPassing || this.#pauseMs === MAX_PAUSE_MS) this.#failure.failed(error)
+    const { machine, backlogs } = this.#context
+    const mayRetry = error instanceof Error && isRetriable(error)
+    if (!mayRetry || this.#pauseMs === MAX_PAUSE_MS) this.#failure.failed(error)
     this.#retry = machine.after(this.#pauseMs, async () => {
       const subscription = this.#options.subscription()
       // What it needs may be away as long as a leader is, so the next attempt does not wait for it.

@@ -7,8 +7,8 @@ import { type Start, startingPoints } from '../../../client/starting-points.ts'
 import { StatusError } from '../status.ts'
 import type { StoredSubscription } from '../stored.ts'
 import type { Progress } from './backlogs.ts'
+import type { DeliveryContext } from './context.ts'
 import type { TopicRoutes } from './routes.ts'
-import type { Surroundings } from './surroundings.ts'
 import { expiredBeforeMs } from './terms.ts'
 
 // Positions in the topic of a subscription, for Seek and snapshots.
@@ -24,7 +24,7 @@ const PEEK: FetchOptions = {
 }
 
 export async function routesOf(
-  { backlogs, client }: Surroundings,
+  { backlogs, client }: DeliveryContext,
   { topic }: StoredSubscription,
 ): Promise<TopicRoutes> {
   const routes = await client.withRetries(() => backlogs.routes.current(topic))
@@ -34,7 +34,7 @@ export async function routesOf(
 
 /** By partition. */
 export async function offsetsAt(
-  { client }: Surroundings,
+  { client }: DeliveryContext,
   topic: string,
   count: number,
   start: Start,
@@ -45,28 +45,28 @@ export async function offsetsAt(
 
 /** Returns where the messages from a time on begin. */
 export function offsetsFrom(
-  surroundings: Surroundings,
+  context: DeliveryContext,
   { topic, leaders }: TopicRoutes,
   fromMs: number,
 ): Promise<number[]> {
   const timeMs = Math.max(0, Math.ceil(fromMs))
-  return offsetsAt(surroundings, topic, leaders.size, { timeMs })
+  return offsetsAt(context, topic, leaders.size, { timeMs })
 }
 
 /** Returns what is acknowledged or has expired. */
 export async function progressOf(
-  surroundings: Surroundings,
+  context: DeliveryContext,
   subscription: StoredSubscription,
   routes: TopicRoutes,
 ): Promise<Progress> {
-  const { backlogs, store, clock } = surroundings
+  const { backlogs, store, clock } = context
   const progress = await backlogs.progress(subscription, routes.leaders.size)
   if (progress === undefined) {
     throw new StatusError('UNAVAILABLE', 'The subscription was changed meanwhile. Try again.')
   }
   const expiredMs = expiredBeforeMs(store, subscription, clock.now())
   if (expiredMs === undefined) return progress
-  const kept = await offsetsFrom(surroundings, routes, expiredMs)
+  const kept = await offsetsFrom(context, routes, expiredMs)
   return progress.map((each, partition) => doneBefore(each, kept[partition] ?? 0))
 }
 
@@ -112,13 +112,13 @@ function joined(start: number, runs: readonly DoneRun[]): PartitionProgress {
 
 /** Returns the timestamp of the oldest message that is not done; infinity if there is none. */
 export async function oldestTimestampMs(
-  surroundings: Surroundings,
+  context: DeliveryContext,
   subscription: StoredSubscription,
   progress: Progress,
 ): Promise<number> {
-  const { client } = surroundings
+  const { client } = context
   const timestamps = await client.withRetries(async () => {
-    const { topic, topicId, leaders } = await routesOf(surroundings, subscription)
+    const { topic, topicId, leaders } = await routesOf(context, subscription)
     const peeks = progress.map(([offset = 0], partition) =>
       firstTimestampMs(client, leaders.get(partition) ?? -1, { topic, topicId, partition, offset }),
     )

@@ -1,22 +1,22 @@
 import type { Handlers } from '../methods.ts'
 import { invalid, type StatusError } from '../status.ts'
+import { acquireNow } from './acquire-now.ts'
+import { type Capacity, MAX_BYTES, MAX_MESSAGES, NO_CAPACITY } from './batches.ts'
 import { refusePull } from './checks.ts'
-import type { Feed, Subscriber } from './feed.ts'
-import type { Feeds } from './feeds.ts'
-import { gather } from './gather.ts'
-import { MAX_BYTES, MAX_MESSAGES, NO_ROOM, type Room } from './portions.ts'
+import type { DeliveryContext } from './context.ts'
+import type { Dispatcher, Subscriber } from './dispatcher.ts'
+import type { Dispatchers } from './dispatchers.ts'
 import { type Received, receivedOf } from './received.ts'
-import type { Surroundings } from './surroundings.ts'
 
 /** Below the shortest ack deadline, so that a call does not wait for what the last one got. */
 const MAX_WAIT_MS = 5_000
 /** The answer has to arrive before the caller gives up. */
 const MARGIN_MS = 1_000
 
-export function pullOf(surroundings: Surroundings, feeds: Feeds): Handlers['Pull'] {
-  const { machine, backlogs, client } = surroundings
+export function pullOf(context: DeliveryContext, dispatchers: Dispatchers): Handlers['Pull'] {
+  const { machine, backlogs, client } = context
   return async ({ subscription: name, maxMessages, returnImmediately }, call) => {
-    const found = await feeds.find(name, call.user, refusePull)
+    const found = await dispatchers.find(name, call.user, refusePull)
     if (maxMessages <= 0) {
       throw invalid('You have passed an invalid argument to the service (argument=max_messages).')
     }
@@ -33,33 +33,33 @@ export function pullOf(surroundings: Surroundings, feeds: Feeds): Handlers['Pull
     const isOver = () => puller.isOver || (asked++ > 0 && machine.monotonicMs() >= endMs)
     // An empty answer at once says that there is nothing, so each partition must have been asked.
     await client.withRetries(async () => {
-      const feed = feeds.of(found)
-      const { subscription } = feed
+      const dispatcher = dispatchers.of(found)
+      const { subscription } = dispatcher
       puller.changed(subscription)
       asked = 0
       // A call that waits learns of added partitions meanwhile.
       const routing = returnImmediately ? 'current' : 'recent'
-      const gathered = await gather(surroundings, subscription, { count, leaseMs }, isOver, routing)
-      const { messages, failure } = gathered
-      await feed.handOut(subscription, messages, leaseMs, [puller])
+      const acquired = await acquireNow(context, subscription, { count, leaseMs }, isOver, routing)
+      const { messages, failure } = acquired
+      await dispatcher.dispatch(subscription, messages, leaseMs, [puller])
       if (failure === undefined) return
       const repairing = backlogs.groups.repair(subscription)
       if (puller.isOver || !returnImmediately) return void Promise.allSettled([repairing])
       await repairing
       if ((await backlogs.routes.recent(subscription.topic)) !== undefined) throw failure
     })
-    if (!returnImmediately && !puller.isOver) await wait(feeds.of(found), puller, endMs)
+    if (!returnImmediately && !puller.isOver) await wait(dispatchers.of(found), puller, endMs)
     if (puller.error !== undefined) throw puller.error
     return { receivedMessages: puller.received }
   }
 
-  async function wait(feed: Feed, puller: Puller, endMs: number): Promise<void> {
+  async function wait(dispatcher: Dispatcher, puller: Puller, endMs: number): Promise<void> {
     const timer = machine.after(Math.max(0, endMs - machine.monotonicMs()), () => puller.finish())
-    puller.changed(feed.subscription)
-    feed.add(puller)
+    puller.changed(dispatcher.subscription)
+    dispatcher.add(puller)
     await puller.over
     timer.cancel()
-    feed.remove(puller)
+    dispatcher.remove(puller)
   }
 }
 
@@ -68,7 +68,7 @@ class Puller implements Subscriber {
   readonly user: Subscriber['user']
   readonly leaseMs: number
   readonly over: Promise<void>
-  room: Room
+  capacity: Capacity
   received: readonly Received[] = []
   error: StatusError | undefined
   #resolve = () => {}
@@ -76,14 +76,14 @@ class Puller implements Subscriber {
   constructor(user: Subscriber['user'], count: number, leaseMs: number) {
     this.user = user
     this.leaseMs = leaseMs
-    this.room = { messages: count, bytes: MAX_BYTES }
+    this.capacity = { messages: count, bytes: MAX_BYTES }
     this.over = new Promise((resolve) => {
       this.#resolve = resolve
     })
   }
 
   get isOver(): boolean {
-    return this.room === NO_ROOM
+    return this.capacity === NO_CAPACITY
   }
 
   readonly take: Subscriber['take'] = (messages, subscription) => {
@@ -91,7 +91,7 @@ class Puller implements Subscriber {
     this.finish()
   }
 
-  changed(subscription: Feed['subscription']): void {
+  changed(subscription: Dispatcher['subscription']): void {
     const refusal = refusePull(subscription)
     if (refusal !== undefined) this.end(refusal)
   }
@@ -102,7 +102,7 @@ class Puller implements Subscriber {
   }
 
   finish(): void {
-    this.room = NO_ROOM
+    this.capacity = NO_CAPACITY
     this.#resolve()
   }
 }

@@ -4,11 +4,11 @@ import { invalid, notFound, StatusError } from '../status.ts'
 import type { Backlog, StoredSnapshot, StoredSubscription } from '../stored.ts'
 import type { Progress } from './backlogs.ts'
 import { refuseDetached } from './checks.ts'
-import type { Feeds } from './feeds.ts'
+import type { DeliveryContext } from './context.ts'
+import type { Dispatchers } from './dispatchers.ts'
 import { doneBefore, offsetsFrom, openFrom, progressOf, routesOf } from './progress.ts'
 import type { TopicRoutes } from './routes.ts'
 import { findSnapshot } from './snapshots.ts'
-import type { Surroundings } from './surroundings.ts'
 import { topicRetentionMs } from './terms.ts'
 
 /** The years 1 to 9999. */
@@ -19,26 +19,26 @@ const MAX_SECONDS = 253_402_300_799
  * A seek prepares a new share group, and then stores that the subscription has it. So it takes
  * effect in all partitions or in none, whoever is connected, and voids all earlier ack ids.
  */
-export function seekOf(surroundings: Surroundings, feeds: Feeds): Handlers['Seek'] {
-  const { store, clock } = surroundings
+export function seekOf(context: DeliveryContext, dispatchers: Dispatchers): Handlers['Seek'] {
+  const { store, clock } = context
   return async ({ subscription: name, time, snapshot: snapshotName }, { user }) => {
     await store.catchUp()
-    const subscription = await feeds.find(name, user, refuseDetached)
+    const subscription = await dispatchers.find(name, user, refuseDetached)
     if (time !== undefined) {
       const { seconds, nanos } = time
       if (seconds < MIN_SECONDS || seconds > MAX_SECONDS || nanos < 0 || nanos >= 1e9) {
         throw invalid('The time of the SeekRequest is not a valid timestamp.')
       }
-      const progress = await progressAt(surroundings, subscription, millisecondsOf(time))
-      await replaceBacklog(surroundings, subscription, progress, subscription.backlog)
+      const progress = await progressAt(context, subscription, millisecondsOf(time))
+      await replaceBacklog(context, subscription, progress, subscription.backlog)
     } else if (snapshotName !== '') {
-      const snapshot = findSnapshot(surroundings, snapshotName, user, 'READ')
-      const progress = progressIn(snapshot, await routesOf(surroundings, subscription))
+      const snapshot = findSnapshot(context, snapshotName, user, 'READ')
+      const progress = progressIn(snapshot, await routesOf(context, subscription))
       const firstOffsets = progress.map(([start = 0], partition) =>
         Math.min(start, subscription.backlog.firstOffsets[partition] ?? 0),
       )
       const backlog = { firstOffsets, restoredMs: clock.now() }
-      await replaceBacklog(surroundings, subscription, progress, backlog)
+      await replaceBacklog(context, subscription, progress, backlog)
     } else throw invalid('No target was specified in the SeekRequest: set a time or a snapshot.')
     return {}
   }
@@ -54,18 +54,18 @@ function progressIn({ topic, progress }: StoredSnapshot, routes: TopicRoutes): P
 
 /** Acknowledged messages come back only as far as the subscription or its topic retains them. */
 async function progressAt(
-  surroundings: Surroundings,
+  context: DeliveryContext,
   subscription: StoredSubscription,
   timeMs: number,
 ): Promise<Progress> {
-  const { store, clock } = surroundings
+  const { store, clock } = context
   const { retainAcked, retentionMs, backlog } = subscription
-  const routes = await routesOf(surroundings, subscription)
+  const routes = await routesOf(context, subscription)
   const keptFor = (ms: number | undefined) =>
-    ms === undefined ? undefined : offsetsFrom(surroundings, routes, clock.now() - ms)
+    ms === undefined ? undefined : offsetsFrom(context, routes, clock.now() - ms)
   const [progress, atTime, ofSubscription, ofTopic] = await Promise.all([
-    progressOf(surroundings, subscription, routes),
-    offsetsFrom(surroundings, routes, timeMs),
+    progressOf(context, subscription, routes),
+    offsetsFrom(context, routes, timeMs),
     keptFor(retainAcked ? retentionMs : undefined),
     keptFor(topicRetentionMs(store, subscription)),
   ])
@@ -78,7 +78,7 @@ async function progressAt(
 }
 
 async function replaceBacklog(
-  { store, backlogs }: Surroundings,
+  { store, backlogs }: DeliveryContext,
   subscription: StoredSubscription,
   progress: Progress,
   rest: Omit<Backlog, 'id'>,

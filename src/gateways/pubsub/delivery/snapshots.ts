@@ -6,13 +6,13 @@ import type { Message } from '../messages/types.ts'
 import type { Handlers } from '../methods.ts'
 import { DELETED_TOPIC, nameOf, parseName, parseProject } from '../names.ts'
 import { pageOf } from '../paging.ts'
-import { demand, may } from '../rights.ts'
+import { authorize, may } from '../rights.ts'
 import { alreadyExists, invalid, notFound, StatusError } from '../status.ts'
 import type { StoredSnapshot } from '../stored.ts'
 import { refuseDetached } from './checks.ts'
-import type { Feeds } from './feeds.ts'
+import type { DeliveryContext } from './context.ts'
+import type { Dispatchers } from './dispatchers.ts'
 import { oldestTimestampMs, progressOf, routesOf } from './progress.ts'
-import type { Surroundings } from './surroundings.ts'
 import { backlogBeganMs } from './terms.ts'
 
 /** From the oldest message that it has. */
@@ -29,21 +29,24 @@ type SnapshotHandlers = Pick<
 
 /** Throws `StatusError`. For ACLs, a snapshot is a group. */
 export function findSnapshot(
-  { store, names, clock }: Surroundings,
+  { store, names, clock }: DeliveryContext,
   name: string,
   user: EndUser,
   right: 'READ' | 'DESCRIBE' | 'DELETE',
 ): StoredSnapshot {
-  demand(user, right, 'GROUP', names.inKafka(parseName('snapshots', name)))
+  authorize(user, right, 'GROUP', names.inKafka(parseName('snapshots', name)))
   const snapshot = store.snapshots.get(name)
   if (snapshot === undefined || snapshot.expireMs <= clock.now()) throw notFound(name)
   return snapshot
 }
 
-export function snapshotHandlers(surroundings: Surroundings, feeds: Feeds): SnapshotHandlers {
-  const { store, names, clock, directory, client } = surroundings
+export function snapshotHandlers(
+  context: DeliveryContext,
+  dispatchers: Dispatchers,
+): SnapshotHandlers {
+  const { store, names, clock, directory, client } = context
   const { snapshots } = store
-  const living = () => snapshots.all().filter(({ expireMs }) => expireMs > clock.now())
+  const unexpired = () => snapshots.all().filter(({ expireMs }) => expireMs > clock.now())
   const describe = async (snapshot: StoredSnapshot) =>
     messageOf(snapshot, await directory.exists(snapshot.topic))
   return {
@@ -51,13 +54,13 @@ export function snapshotHandlers(surroundings: Surroundings, feeds: Feeds): Snap
       const { project } = parseName('subscriptions', request.subscription)
       const random = `snapshot-${client.world.random.bytes(8).toString('hex')}`
       const name = request.name || nameOf(project, 'snapshots', random)
-      demand(user, 'READ', 'GROUP', names.inKafka(parseName('snapshots', name)))
+      authorize(user, 'READ', 'GROUP', names.inKafka(parseName('snapshots', name)))
       const labels = labelsOf(request.labels)
       await store.catchUp()
-      const subscription = await feeds.find(request.subscription, user, refuseDetached)
-      const routes = await routesOf(surroundings, subscription)
-      const progress = await progressOf(surroundings, subscription, routes)
-      const oldestMs = await oldestTimestampMs(surroundings, subscription, progress)
+      const subscription = await dispatchers.find(request.subscription, user, refuseDetached)
+      const routes = await routesOf(context, subscription)
+      const progress = await progressOf(context, subscription, routes)
+      const oldestMs = await oldestTimestampMs(context, subscription, progress)
       const sinceMs = Math.min(clock.now(), Math.max(oldestMs, backlogBeganMs(subscription)))
       const expireMs = sinceMs + LIFETIME_MS
       if (expireMs < clock.now() + HOUR_MS) {
@@ -68,7 +71,7 @@ export function snapshotHandlers(surroundings: Surroundings, feeds: Feeds): Snap
       const record = snapshots.put(snapshot)
       let isSent = false
       await store.write(() => {
-        const others = living()
+        const others = unexpired()
         const existing = others.find((each) => each.name === name)
         // An attempt whose outcome was unknown has succeeded.
         if (isSent && existing && snapshots.put(existing).value === record.value) return []
@@ -82,13 +85,13 @@ export function snapshotHandlers(surroundings: Surroundings, feeds: Feeds): Snap
 
     async GetSnapshot({ snapshot: name }, { user }) {
       await store.catchUp()
-      return describe(findSnapshot(surroundings, name, user, 'DESCRIBE'))
+      return describe(findSnapshot(context, name, user, 'DESCRIBE'))
     },
 
     async ListSnapshots(request, { user }) {
       const prefix = nameOf(parseProject(request.project), 'snapshots', '')
       await store.catchUp()
-      const visible = living().filter(
+      const visible = unexpired().filter(
         ({ name }) =>
           name.startsWith(prefix) &&
           may(user, 'DESCRIBE', 'GROUP', names.inKafka(parseName('snapshots', name))),
@@ -101,7 +104,7 @@ export function snapshotHandlers(surroundings: Surroundings, feeds: Feeds): Snap
       if (given === undefined)
         throw invalid('The snapshot in the UpdateSnapshotRequest must be set.')
       const updated = await store.change(() => {
-        const current = findSnapshot(surroundings, given.name, user, 'READ')
+        const current = findSnapshot(context, given.name, user, 'READ')
         const mutable = ['labels', 'expireTime'] as const
         const { merged } = masked('Snapshot', messageOf(current, true), given, updateMask, mutable)
         const expireMs = millisecondsOf(merged.expireTime ?? timeOf(0))
@@ -121,7 +124,7 @@ export function snapshotHandlers(surroundings: Surroundings, feeds: Feeds): Snap
       let isSent = false
       await store.write(() => {
         if (isSent && snapshots.get(name) === undefined) return []
-        findSnapshot(surroundings, name, user, 'DELETE')
+        findSnapshot(context, name, user, 'DELETE')
         isSent = true
         return [snapshots.remove(name)]
       })

@@ -2,13 +2,13 @@ import type { Lease } from '../../../client/leases.ts'
 import type { EndUser } from '../../../http/listener-security.ts'
 import type { Draft, Message } from '../messages/types.ts'
 import type { StoredSubscription } from '../stored.ts'
+import { type Capacity, NO_CAPACITY } from './batches.ts'
 import { refusePull } from './checks.ts'
-import type { Feed, Subscriber } from './feed.ts'
+import type { DeliveryContext } from './context.ts'
+import type { Dispatcher, Subscriber } from './dispatcher.ts'
 import { LeaseWatch } from './lease-watch.ts'
 import type { Leased } from './leased.ts'
-import { NO_ROOM, type Room } from './portions.ts'
 import { receivedOf } from './received.ts'
-import type { Surroundings } from './surroundings.ts'
 
 export type Response = Draft<'StreamingPullResponse'>
 
@@ -26,7 +26,7 @@ export class Stream implements Subscriber {
   /** Resolves when it has ended, to the error for the caller if there is one. */
   readonly ended: Promise<unknown>
   leaseMs: number
-  readonly #feed: Feed
+  readonly #dispatcher: Dispatcher
   readonly #send: (response: Response) => Promise<void>
   readonly #maxMessages: number
   readonly #maxBytes: number
@@ -37,8 +37,8 @@ export class Stream implements Subscriber {
   #resolve: (error: unknown) => void = () => {}
 
   constructor(
-    surroundings: Surroundings,
-    feed: Feed,
+    context: DeliveryContext,
+    dispatcher: Dispatcher,
     user: EndUser,
     first: Message<'StreamingPullRequest'>,
     send: (response: Response) => Promise<void>,
@@ -46,20 +46,20 @@ export class Stream implements Subscriber {
     const { maxOutstandingMessages: messages, maxOutstandingBytes: bytes } = first
     this.user = user
     this.leaseMs = first.streamAckDeadlineSeconds * 1_000
-    this.#feed = feed
+    this.#dispatcher = dispatcher
     this.#send = send
     this.#maxMessages = messages > 0 ? Math.min(messages, MAX_OUTSTANDING) : MAX_OUTSTANDING
     this.#maxBytes = bytes > 0 ? bytes : Number.POSITIVE_INFINITY
     this.ended = new Promise((resolve) => {
       this.#resolve = resolve
     })
-    this.#outstanding = new LeaseWatch(surroundings, {
-      subscription: () => feed.subscription,
+    this.#outstanding = new LeaseWatch(context, {
+      subscription: () => dispatcher.subscription,
       isUrgent: () => !this.#isOver && this.#isFull,
       ended: (entries) => {
         for (const entry of entries) this.#outstandingBytes -= entry.bytes
       },
-      checked: () => feed.poll(),
+      checked: () => dispatcher.poll(),
     })
   }
 
@@ -72,8 +72,8 @@ export class Stream implements Subscriber {
     return count >= this.#maxMessages || this.#outstandingBytes >= this.#maxBytes
   }
 
-  get room(): Room {
-    if (this.#isOver || this.#sendingCount > 0) return NO_ROOM
+  get capacity(): Capacity {
+    if (this.#isOver || this.#sendingCount > 0) return NO_CAPACITY
     return {
       messages: this.#maxMessages - this.#outstanding.entries.size,
       bytes: this.#maxBytes - this.#outstandingBytes,
@@ -96,7 +96,7 @@ export class Stream implements Subscriber {
   /** Never rejects. Clients take the properties from each response, so none may lack them. */
   async respond(response: Response): Promise<void> {
     if (this.#isOver) return
-    const { isExactlyOnce, isOrdered } = this.#feed.subscription
+    const { isExactlyOnce, isOrdered } = this.#dispatcher.subscription
     const subscriptionProperties = {
       exactlyOnceDeliveryEnabled: isExactlyOnce,
       messageOrderingEnabled: isOrdered,
@@ -108,7 +108,7 @@ export class Stream implements Subscriber {
       this.end(error)
     }
     this.#sendingCount--
-    this.#feed.poll()
+    this.#dispatcher.poll()
   }
 
   settled(ackIds: readonly string[]): void {

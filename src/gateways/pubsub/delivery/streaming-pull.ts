@@ -6,10 +6,10 @@ import { invalid, statusOf } from '../status.ts'
 import type { StoredSubscription } from '../stored.ts'
 import { type Acknowledgements, MAX_DEADLINE_SECONDS } from './acknowledge.ts'
 import { refusePull } from './checks.ts'
-import type { Feed } from './feed.ts'
-import type { Feeds } from './feeds.ts'
+import type { DeliveryContext } from './context.ts'
+import type { Dispatcher } from './dispatcher.ts'
+import type { Dispatchers } from './dispatchers.ts'
 import { Stream } from './stream.ts'
-import type { Surroundings } from './surroundings.ts'
 
 type Request = Message<'StreamingPullRequest'>
 
@@ -18,32 +18,37 @@ const MIN_DEADLINE_SECONDS = 10
 const MAX_PENDING_REQUESTS = 16
 
 export function streamingPullOf(
-  surroundings: Surroundings,
-  feeds: Feeds,
+  context: DeliveryContext,
+  dispatchers: Dispatchers,
   acknowledgements: Acknowledgements,
 ): Handlers['StreamingPull'] {
   return async (all, send, { user, signal }) => {
     const requests = all[Symbol.asyncIterator]()
     const { done, value: first } = await requests.next()
     if (done) return
-    const feed = feeds.of(await feeds.find(first.subscription, user, refusePull))
+    const dispatcher = dispatchers.of(await dispatchers.find(first.subscription, user, refusePull))
     checkDeadline(first)
     checkLists(first)
     if (signal.aborted) return
-    const stream = new Stream(surroundings, feed, user, first, send)
+    const stream = new Stream(context, dispatcher, user, first, send)
     signal.addEventListener('abort', () => stream.end(), { once: true })
-    stream.changed(feed.subscription, feed.subscription)
-    feed.add(stream)
-    read(first, requests, stream, feed).then(
+    stream.changed(dispatcher.subscription, dispatcher.subscription)
+    dispatcher.add(stream)
+    read(first, requests, stream, dispatcher).then(
       () => stream.end(),
       (error: unknown) => stream.end(error),
     )
     const error = await stream.ended
-    feed.remove(stream)
+    dispatcher.remove(stream)
     if (error !== undefined) throw error
   }
 
-  async function read(first: Request, rest: AsyncIterator<Request>, stream: Stream, feed: Feed) {
+  async function read(
+    first: Request,
+    rest: AsyncIterator<Request>,
+    stream: Stream,
+    dispatcher: Dispatcher,
+  ) {
     const pending = new Set<Promise<void>>()
     const begin = (work: Promise<void>) => {
       const caught = work
@@ -51,13 +56,13 @@ export function streamingPullOf(
         .finally(() => pending.delete(caught))
       pending.add(caught)
     }
-    if (hasIds(first)) begin(settle(first, stream, feed.subscription))
+    if (hasIds(first)) begin(settle(first, stream, dispatcher.subscription))
     for (let next = await rest.next(); !next.done && !stream.isOver; next = await rest.next()) {
       const request = next.value
-      checkLater(request, feed.subscription)
+      checkLater(request, dispatcher.subscription)
       if (request.streamAckDeadlineSeconds !== 0) stream.leaseMs = checkDeadline(request)
       // Clients drop a stream that does not answer their keep-alive.
-      begin(hasIds(request) ? settle(request, stream, feed.subscription) : stream.respond({}))
+      begin(hasIds(request) ? settle(request, stream, dispatcher.subscription) : stream.respond({}))
       if (pending.size >= MAX_PENDING_REQUESTS) await Promise.race(pending)
     }
     await Promise.all(pending)

@@ -22,7 +22,7 @@ export function frameOf(name: MessageName, message: Fields): Buffer {
 }
 
 /** What the readers of a port share. */
-export interface Shared {
+export interface FrameResources {
   readonly memory: RequestMemory
   readonly gunzip: Gunzip
 }
@@ -31,15 +31,15 @@ export interface Shared {
 export class FrameReader {
   readonly #request: HttpRequest
   readonly #chunks: AsyncIterator<Buffer>
-  readonly #shared: Shared
+  readonly #resources: FrameResources
   readonly #client: string
   #unread = NOTHING
   #heldBytes = 0
 
-  constructor(request: HttpRequest, shared: Shared, client: string) {
+  constructor(request: HttpRequest, resources: FrameResources, client: string) {
     this.#request = request
     this.#chunks = request.body[Symbol.asyncIterator]()
-    this.#shared = shared
+    this.#resources = resources
     this.#client = client
   }
 
@@ -52,7 +52,7 @@ export class FrameReader {
     if (prefix.readUInt8(0) > 1) throw internal('A message has an invalid flag for compression.')
     if (length > MAX_MESSAGE_BYTES) throw tooLarge()
     if (length > SMALL_BYTES) {
-      await this.#shared.memory.takeInTurn(this.#client, length, this.#request)
+      await this.#resources.memory.takeInTurn(this.#client, length, this.#request)
       this.#heldBytes = length
     }
     const message = this.#take(length) ?? (await this.#gather(length))
@@ -67,7 +67,7 @@ export class FrameReader {
   }
 
   release(): void {
-    if (this.#heldBytes > 0) this.#shared.memory.release(this.#client, this.#heldBytes)
+    if (this.#heldBytes > 0) this.#resources.memory.release(this.#client, this.#heldBytes)
     this.#heldBytes = 0
   }
 
@@ -108,12 +108,12 @@ export class FrameReader {
         `The encoding ${encoding} is not supported, only gzip.`,
       )
     }
-    const message = await this.#shared.gunzip.unpack(packed, this.#client).catch((error) => {
+    const message = await this.#resources.gunzip.unpack(packed, this.#client).catch((error) => {
       if (!(error instanceof HttpError)) throw error
       throw error.status === 413 ? tooLarge() : internal('A message is not valid gzip.')
     })
     if (message.length > SMALL_BYTES) {
-      this.#shared.memory.take(this.#client, message.length)
+      this.#resources.memory.take(this.#client, message.length)
       this.#heldBytes += message.length
     }
     return message

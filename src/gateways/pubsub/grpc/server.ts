@@ -21,7 +21,7 @@ export class GrpcServer {
   /** By the path. */
   readonly #methods: ReadonlyMap<string, Method>
   readonly #calls: Calls
-  readonly #shared = { memory: new RequestMemory(), gunzip: new Gunzip(MAX_MESSAGE_BYTES) }
+  readonly #resources = { memory: new RequestMemory(), gunzip: new Gunzip(MAX_MESSAGE_BYTES) }
 
   constructor(methods: readonly Method[], calls: Calls) {
     this.#methods = new Map(methods.map((method) => [`/${method.service}/${method.name}`, method]))
@@ -36,7 +36,7 @@ export class GrpcServer {
         throw new StatusError('UNIMPLEMENTED', reason)
       }
       const call = await this.#calls.begin(request, timeoutMsOf(request.header('grpc-timeout')))
-      const reader = new FrameReader(request, this.#shared, call.client)
+      const reader = new FrameReader(request, this.#resources, call.client)
       if (method.kind === 'streaming') {
         return new StreamingCall({ method, request, reader, call, calls: this.#calls }).response()
       }

@@ -8,7 +8,7 @@ import { type FrameReader, frameOf } from './frames.ts'
 import { HEADERS, OK, statusHeaders } from './status-headers.ts'
 import { deadlineExceeded } from './timeout.ts'
 
-interface Parts {
+interface StreamingCallOptions {
   readonly method: Extract<Method, { kind: 'streaming' }>
   readonly request: HttpRequest
   readonly reader: FrameReader
@@ -18,18 +18,18 @@ interface Parts {
 
 /** A call with a stream in each direction. Neither is read faster than the other side takes it. */
 export class StreamingCall {
-  readonly #parts: Parts
+  readonly #options: StreamingCallOptions
   #stream: HttpStream | undefined
   /** Of those who have sent, and wait for room. */
   #waiting: (() => void)[] = []
   #isOver = false
 
-  constructor(parts: Parts) {
-    this.#parts = parts
+  constructor(options: StreamingCallOptions) {
+    this.#options = options
   }
 
   response(): HttpResponse {
-    const { request, call } = this.#parts
+    const { request, call } = this.#options
     request.onClose(() => {
       this.#isOver = true
       this.#wake()
@@ -44,7 +44,7 @@ export class StreamingCall {
   }
 
   async #run(stream: HttpStream): Promise<void> {
-    const { method, call, calls, reader } = this.#parts
+    const { method, call, calls, reader } = this.#options
     this.#stream = stream
     call.onLate = () => this.#finish(deadlineExceeded())
     try {
@@ -59,7 +59,7 @@ export class StreamingCall {
   }
 
   async *#requests(): AsyncGenerator<Fields> {
-    const { method, reader, calls } = this.#parts
+    const { method, reader, calls } = this.#options
     try {
       for (;;) {
         const bytes = await reader.next()
@@ -75,7 +75,7 @@ export class StreamingCall {
 
   async #send(response: Fields): Promise<void> {
     if (this.#isOver) return
-    if (this.#stream?.write([frameOf(this.#parts.method.response, response)])) return
+    if (this.#stream?.write([frameOf(this.#options.method.response, response)])) return
     await new Promise<void>((resolve) => this.#waiting.push(resolve))
   }
 
@@ -88,7 +88,7 @@ export class StreamingCall {
   #finish(status?: StatusError): void {
     if (this.#isOver) return
     this.#isOver = true
-    const { request, call } = this.#parts
+    const { request, call } = this.#options
     this.#stream?.end(status === undefined ? OK : statusHeaders(status, request))
     call.abort()
     this.#wake()

@@ -27,14 +27,14 @@ export function isObject(json: unknown): json is Fields {
   return typeof json === 'object' && json !== null && !Array.isArray(json)
 }
 
-/** Reads proto3's JSON into a whole message. `place` is for errors. Throws `StatusError`. */
-export function readMessage(type: MessageType, json: Fields, place = ''): Fields {
+/** Reads proto3's JSON into a whole message. `path` is for errors. Throws `StatusError`. */
+export function readMessage(type: MessageType, json: Fields, path = ''): Fields {
   const message: Record<string, unknown> = { ...type.defaults }
   let oneofs: string[] | undefined
   for (const key in json) {
     const field = fieldNamed(type, key)
     if (field === undefined) {
-      const at = place === '' ? '' : ` at '${place}'`
+      const at = path === '' ? '' : ` at '${path}'`
       const names = type.fields.map(({ name }) => name)
       const end = didYouMean(key.slice(0, MAX_SHOWN), names, '.')
       throw invalidPayload(`Unknown name ${shown(key)}${at}: Cannot find field${end}`)
@@ -50,7 +50,7 @@ export function readMessage(type: MessageType, json: Fields, place = ''): Fields
       }
       oneofs = [field.oneof, ...(oneofs ?? [])]
     }
-    message[field.name] = readField(field, value, place)
+    message[field.name] = readField(field, value, path)
   }
   return message
 }
@@ -66,15 +66,15 @@ export function readField(field: Field, json: unknown, parent: string): unknown 
 function readValue(field: Field, json: unknown, parent: string, index?: number): unknown {
   const value =
     field.kind === 'message'
-      ? readNested(field.of, json, placeOf(field, parent, index))
+      ? readNested(field.of, json, pathOf(field, parent, index))
       : readPlain(field, json)
-  if (value === undefined) throw invalidValue(field, json, placeOf(field, parent, index))
+  if (value === undefined) throw invalidValue(field, json, pathOf(field, parent, index))
   return value
 }
 
-function readNested(type: MessageType, json: unknown, place: string): Fields | undefined {
+function readNested(type: MessageType, json: unknown, path: string): Fields | undefined {
   if (typeof json === 'string') return FROM_TEXT[type.name]?.(json)
-  return isObject(json) ? readMessage(type, json, place) : undefined
+  return isObject(json) ? readMessage(type, json, path) : undefined
 }
 
 function readPlain(field: Exclude<Field, { kind: 'message' }>, json: unknown): unknown {
@@ -124,15 +124,15 @@ function readMap(json: Fields): Map<string, string> | undefined {
   return map
 }
 
-function placeOf({ name }: Field, parent: string, index: number | undefined): string {
+function pathOf({ name }: Field, parent: string, index: number | undefined): string {
   return `${parent}${parent === '' ? '' : '.'}${snakeCase(name)}${index === undefined ? '' : `[${index}]`}`
 }
 
-function invalidValue(field: Field, json: unknown, place: string): StatusError {
+function invalidValue(field: Field, json: unknown, path: string): StatusError {
   const kind = field.kind === 'map' ? 'a map of strings' : `TYPE_${field.kind.toUpperCase()}`
   const type = field.kind === 'message' ? field.of.name : kind
   const reason = field.kind === 'bytes' ? 'Base64 decoding failed for ' : ''
-  return invalid(`Invalid value at '${place}' (${type}), ${reason}${shown(json)}`)
+  return invalid(`Invalid value at '${path}' (${type}), ${reason}${shown(json)}`)
 }
 
 function shown(json: unknown): string {

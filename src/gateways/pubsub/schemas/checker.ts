@@ -66,19 +66,19 @@ export class Checker {
   }
 
   /** Returns for each value why it does not fit, or undefined. */
-  async misfitsOf(source: SchemaSource, values: readonly Buffer[], isJson: boolean, call: Call) {
-    const misfits: (string | undefined)[] = []
-    while (misfits.length < values.length) {
+  async mismatchesOf(source: SchemaSource, values: readonly Buffer[], isJson: boolean, call: Call) {
+    const mismatches: (string | undefined)[] = []
+    while (mismatches.length < values.length) {
       const part: Buffer[] = []
-      for (let at = misfits.length, size = 0; at < values.length && size < JOB_BYTES; at++) {
+      for (let at = mismatches.length, size = 0; at < values.length && size < JOB_BYTES; at++) {
         size += values[at]!.length
         part.push(values[at]!)
       }
       const lengths = part.map(({ length }) => length)
       const job = { source, data: Buffer.concat(part), lengths, isJson }
-      misfits.push(...(await this.#run('misfits', job, call)))
+      mismatches.push(...(await this.#run('misfits', job, call)))
     }
-    return misfits
+    return mismatches
   }
 
   async #run<Kind extends JobKind>(

@@ -1,6 +1,6 @@
 import type { Gateway } from '../gateway.ts'
 import type { Handlers } from '../methods.ts'
-import type { Conform } from '../topics/publishing.ts'
+import type { Validate } from '../topics/publishing.ts'
 import type { Schemas } from './schemas.ts'
 
 type SchemaHandlers = Pick<Handlers, keyof Schemas['handlers']>
@@ -14,7 +14,7 @@ export class LazySchemas {
     this.#gateway = gateway
   }
 
-  readonly conform: Conform = this.#lazy((schemas) => schemas.conform)
+  readonly validate: Validate = this.#lazy((schemas) => schemas.validate)
 
   readonly handlers: SchemaHandlers = {
     CreateSchema: this.#lazy(({ handlers }) => handlers.CreateSchema),

@@ -1,18 +1,18 @@
 import { MIB } from '../../../config/keys/row.ts'
 import type { EndUser } from '../../../http/listener-security.ts'
-import { shown } from '../checks.ts'
+import { shortened } from '../checks.ts'
 import type { Gateway } from '../gateway.ts'
 import { timeOf } from '../messages/time.ts'
 import type { Draft, Message } from '../messages/types.ts'
 import type { Call, Handlers } from '../methods.ts'
 import { nameOf, parseName, parseProject } from '../names.ts'
 import { MAX_PAGE_SIZE, type Paging, pageOf } from '../paging.ts'
-import { demand, demandToCreate, may } from '../rights.ts'
+import { authorize, authorizeCreation, may } from '../rights.ts'
 import { alreadyExists, invalid, notFound, StatusError, tooMany } from '../status.ts'
 import type { StoredSchema } from '../stored.ts'
-import type { Conform } from '../topics/publishing.ts'
+import type { Validate } from '../topics/publishing.ts'
 import { Checker, definitionOf, sourceOf } from './checker.ts'
-import { candidatesOf, conformer, movedBounds, revisionsFitting } from './validation.ts'
+import { candidatesOf, movedBounds, revisionsFitting, validatorOf } from './validation.ts'
 
 const MAX_SCHEMAS = 10_000
 const MAX_REVISIONS = 20
@@ -21,18 +21,18 @@ const MAX_CHARACTERS = 64 * MIB
 /** Clients take responses of 4 MiB, unless they are told otherwise. */
 const PAGE_CHARACTERS = 3 * MIB
 
-type Right = Parameters<typeof demand>[1]
+type Right = Parameters<typeof authorize>[1]
 
 /** The SchemaService. For ACLs, a schema counts as a topic with its name. */
 export class Schemas {
-  readonly conform: Conform
+  readonly validate: Validate
   readonly #gateway: Gateway
   readonly #checker: Checker
 
   constructor(gateway: Gateway) {
     this.#gateway = gateway
     this.#checker = new Checker(gateway)
-    this.conform = conformer(gateway.store, this.#checker)
+    this.validate = validatorOf(gateway.store, this.#checker)
   }
 
   readonly handlers = {
@@ -40,7 +40,7 @@ export class Schemas {
     CommitSchema: (request, call) => this.#commit(request, call),
     GetSchema: async ({ name: given, view }, { user }) => {
       const { name, revisionId } = await this.#allowed(given, user, 'DESCRIBE')
-      return this.#shown(this.#stored(name), revisionId, view !== 'BASIC')
+      return this.#describe(this.#stored(name), revisionId, view !== 'BASIC')
     },
     ListSchemas: async (request, { user }) => {
       const { store } = this.#gateway
@@ -50,13 +50,15 @@ export class Schemas {
         .all()
         .filter(({ name }) => name.startsWith(prefix))
         .filter(({ name }) => may(user, 'DESCRIBE', 'TOPIC', this.#guardOf(name)))
-        .map((schema) => [schema.name, this.#shown(schema, '', request.view === 'FULL')] as const)
+        .map(
+          (schema) => [schema.name, this.#describe(schema, '', request.view === 'FULL')] as const,
+        )
       return pageOfSchemas(seen, request)
     },
     ListSchemaRevisions: async (request, { user }) => {
       const schema = this.#stored((await this.#allowed(request.name, user, 'DESCRIBE')).name)
       const newestFirst = schema.revisionIds.map((id, index) => {
-        const revision = this.#shown(schema, id, request.view === 'FULL')
+        const revision = this.#describe(schema, id, request.view === 'FULL')
         const key = String(2 * MAX_REVISIONS - index)
         return [key, revision] as const
       })
@@ -75,7 +77,7 @@ export class Schemas {
     DeleteSchema: async (request, { user }) => {
       const { store } = this.#gateway
       const { name } = parseName('schemas', request.name)
-      demand(user, 'DELETE', 'TOPIC', this.#guardOf(name))
+      authorize(user, 'DELETE', 'TOPIC', this.#guardOf(name))
       await store.write(() => [
         store.schemas.remove(name),
         ...this.#stored(name).revisionIds.map((id) => store.revisions.remove(`${name}@${id}`)),
@@ -102,7 +104,7 @@ export class Schemas {
   async #create({ parent, schemaId, schema: given }: Message<'CreateSchemaRequest'>, call: Call) {
     const { context, store } = this.#gateway
     const name = nameOf(parseProject(parent), 'schemas', schemaId)
-    demandToCreate(call.user, this.#guardOf(name))
+    authorizeCreation(call.user, this.#guardOf(name))
     const { type, definition } = definitionOf(given)
     await this.#checker.checkDefinition({ type, definition }, call)
     const id = context.env.random.bytes(8).toString('hex')
@@ -131,11 +133,11 @@ export class Schemas {
     }
     try {
       return await this.#add(() => {
-        if (this.#stored(name) !== compared) throw new Overtaken()
+        if (this.#stored(name) !== compared) throw new ConcurrentCommit()
         return { schema: compared, definition: given.definition }
       })
     } catch (error) {
-      if (error instanceof Overtaken) return this.#commit(request, call)
+      if (error instanceof ConcurrentCommit) return this.#commit(request, call)
       throw error
     }
   }
@@ -181,7 +183,7 @@ export class Schemas {
         store.revisions.remove(revision.name),
         ...movedBounds(store, before, revisionId),
       ]
-      return { records, result: this.#shown(after, '', true) }
+      return { records, result: this.#describe(after, '', true) }
     })
   }
 
@@ -203,7 +205,7 @@ export class Schemas {
   async #allowed(given: string, user: EndUser, right: Right) {
     const at = given.indexOf('@', given.lastIndexOf('/'))
     const name = at < 0 ? given : given.slice(0, at)
-    demand(user, right, 'TOPIC', this.#guardOf(name))
+    authorize(user, right, 'TOPIC', this.#guardOf(name))
     await this.#gateway.store.catchUp()
     return { name, revisionId: at < 0 ? '' : given.slice(at + 1) }
   }
@@ -220,12 +222,12 @@ export class Schemas {
 
   #revision({ name }: StoredSchema, revisionId: string) {
     const revision = this.#gateway.store.revisions.get(`${name}@${revisionId}`)
-    if (revision === undefined) throw notFound(`${name}@${shown(revisionId)}`)
+    if (revision === undefined) throw notFound(`${name}@${shortened(revisionId)}`)
     return revision
   }
 
   /** Without an id, the newest revision. */
-  #shown(schema: StoredSchema, id: string, isFull: boolean): Draft<'Schema'> {
+  #describe(schema: StoredSchema, id: string, isFull: boolean): Draft<'Schema'> {
     const revisionId = id || (schema.revisionIds.at(-1) ?? '')
     const { name, definition, createdMs } = this.#revision(schema, revisionId)
     return {
@@ -238,7 +240,7 @@ export class Schemas {
   }
 }
 
-class Overtaken extends Error {}
+class ConcurrentCommit extends Error {}
 
 function pageOfSchemas(all: readonly (readonly [string, Draft<'Schema'>])[], paging: Paging) {
   const largest = all.reduce((most, [, each]) => Math.max(most, each.definition?.length ?? 0), 1)

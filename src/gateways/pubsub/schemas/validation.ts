@@ -3,7 +3,7 @@ import type { Call } from '../methods.ts'
 import { StatusError } from '../status.ts'
 import type { Store } from '../store.ts'
 import type { SchemaBinding, SchemaType, StoredRevision, StoredSchema } from '../stored.ts'
-import type { Conform } from '../topics/publishing.ts'
+import type { Validate } from '../topics/publishing.ts'
 import { boundSchema } from '../topics/settings.ts'
 import { type Checker, sourceOf } from './checker.ts'
 
@@ -43,19 +43,19 @@ export async function revisionsFitting(
   let left = values.map((value, index) => ({ value, index, reason: '' }))
   for (const { revisionId, source } of candidates) {
     const data = left.map(({ value }) => value)
-    const misfits = await checker.misfitsOf(source, data, encoding === 'JSON', call)
+    const mismatches = await checker.mismatchesOf(source, data, encoding === 'JSON', call)
     left = left.filter((each, at) => {
       // The newest revision is the one that most publishers mean.
-      each.reason ||= misfits[at] ?? ''
+      each.reason ||= mismatches[at] ?? ''
       revisionIds[each.index] = revisionId
-      return misfits[at] !== undefined
+      return mismatches[at] !== undefined
     })
   }
-  const [misfit] = left
-  if (misfit === undefined) return revisionIds
+  const [mismatch] = left
+  if (mismatch === undefined) return revisionIds
   const message = 'Message failed schema validation'
-  const reason = misfit.reason || 'the topic allows none'
-  const revisionInfo = `Could not validate message ${misfit.index} with any revision: ${reason}`
+  const reason = mismatch.reason || 'the topic allows none'
+  const revisionInfo = `Could not validate message ${mismatch.index} with any revision: ${reason}`
   const detail = {
     reason: `INVALID_${encoding}_${type === 'AVRO' ? 'AVRO' : 'PROTO'}_MESSAGE`,
     domain: 'pubsub.googleapis.com',
@@ -65,7 +65,7 @@ export async function revisionsFitting(
   throw new StatusError('INVALID_ARGUMENT', text, [detail])
 }
 
-export function conformer(store: Store, checker: Checker): Conform {
+export function validatorOf(store: Store, checker: Checker): Validate {
   return async (binding, messages, call) => {
     const schema = boundSchema(store, binding)
     if (schema === undefined) {

@@ -1,4 +1,12 @@
-import { DAY_MS, durationIn, labelsOf, mapOf, outOfRange, retentionOf, shown } from '../checks.ts'
+import {
+  DAY_MS,
+  durationIn,
+  labelsOf,
+  mapOf,
+  outOfRange,
+  retentionOf,
+  shortened,
+} from '../checks.ts'
 import { timeOf } from '../messages/time.ts'
 import { type Message, messageOf } from '../messages/types.ts'
 import { parseName } from '../names.ts'
@@ -124,7 +132,7 @@ function pushOf(config: Message<'PushConfig'>): PushSettings | undefined {
   for (const [key, value] of attributes) {
     if (key === VERSION_ATTRIBUTE && VERSIONS.includes(value)) continue
     throw invalid(
-      `The attribute ${shown(key)} of the push_config is not valid. The only one is ` +
+      `The attribute ${shortened(key)} of the push_config is not valid. The only one is ` +
         `${VERSION_ATTRIBUTE}, with one of ${VERSIONS.join(', ')}.`,
     )
   }

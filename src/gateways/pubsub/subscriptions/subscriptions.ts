@@ -9,11 +9,11 @@ import { type Draft, type Message, messageOf } from '../messages/types.ts'
 import type { Handlers } from '../methods.ts'
 import { DELETED_TOPIC, nameOf, parseName, parseProject } from '../names.ts'
 import { pageOf } from '../paging.ts'
-import { demand, may } from '../rights.ts'
+import { authorize, may } from '../rights.ts'
 import { alreadyExists, invalid, notFound, StatusError, tooMany } from '../status.ts'
 import type { Owner, StoredSubscription, SubscriptionSettings } from '../stored.ts'
 import type { Deletion } from '../topics/deletion.ts'
-import { keepRecords } from '../topics/retention.ts'
+import { raiseRetention } from '../topics/retention.ts'
 import type { Topics } from '../topics/topics.ts'
 import type { DeliveryHooks } from './delivery-hooks.ts'
 import {
@@ -47,11 +47,11 @@ export class Subscriptions {
   get handlers() {
     const { store } = this.#gateway
     return {
-      CreateSubscription: async (given, call) => this.#shown(await this.create(given, call)),
+      CreateSubscription: async (given, call) => this.#describe(await this.create(given, call)),
       GetSubscription: async ({ subscription: name }, { user }) => {
-        demand(user, 'DESCRIBE', 'GROUP', this.#groupOf(name))
+        authorize(user, 'DESCRIBE', 'GROUP', this.#groupOf(name))
         await store.catchUp()
-        return this.#shown(this.#stored(name))
+        return this.#describe(this.#stored(name))
       },
       ListSubscriptions: async (request, { user }) => {
         const prefix = `projects/${parseProject(request.project)}/`
@@ -61,14 +61,14 @@ export class Subscriptions {
         const seen = store.subscriptions.all().filter(isSeen)
         const { items, nextPageToken } = pageOf(seen, request, ({ name }) => name)
         const exists = new Map<string, Promise<boolean>>()
-        const subscriptions = await Promise.all(items.map((each) => this.#shown(each, exists)))
+        const subscriptions = await Promise.all(items.map((each) => this.#describe(each, exists)))
         return { subscriptions, nextPageToken }
       },
       UpdateSubscription: async ({ subscription, updateMask }, call) => {
         if (subscription === undefined) {
           throw invalid('The subscription in the UpdateSubscriptionRequest must be set.')
         }
-        return this.#shown(await this.update(subscription, updateMask, call))
+        return this.#describe(await this.update(subscription, updateMask, call))
       },
       ModifyPushConfig: async ({ subscription: name, pushConfig }, call) => {
         const given = messageOf('Subscription', { name, pushConfig })
@@ -93,7 +93,7 @@ export class Subscriptions {
     const id = context.env.random.bytes(8).toString('hex')
     const { project } = parseName('topics', given.topic)
     const name = given.name || nameOf(project, 'subscriptions', `subscription-${id}`)
-    demand(user, 'READ', 'GROUP', this.#groupOf(name))
+    authorize(user, 'READ', 'GROUP', this.#groupOf(name))
     const settings = this.check(given)
     const topic = await this.#topics.find(given.topic, user, 'READ')
     const checkRoom = () => {
@@ -123,7 +123,7 @@ export class Subscriptions {
         // The answer to the commit was lost, and it has been changed since.
         if (store.subscriptions.get(name)?.id === id) return { records: [], result: undefined }
         checkRoom()
-        await keepRecords(this.#gateway, topic, settings.retentionMs, user)
+        await raiseRetention(this.#gateway, topic, settings.retentionMs, user)
         return { records: [store.subscriptions.put(subscription)], result: undefined }
       })
     } catch (error) {
@@ -149,10 +149,10 @@ export class Subscriptions {
     caller: Caller,
   ): Promise<StoredSubscription> {
     const { context, directory, store } = this.#gateway
-    demand(caller.user, 'ALTER_CONFIGS', 'GROUP', this.#groupOf(given.name))
+    authorize(caller.user, 'ALTER_CONFIGS', 'GROUP', this.#groupOf(given.name))
     return store.change(async () => {
       const before = this.#stored(given.name)
-      demand(caller.user, 'READ', 'TOPIC', before.topic.kafkaTopic)
+      authorize(caller.user, 'READ', 'TOPIC', before.topic.kafkaTopic)
       const current = subscriptionMessageOf(before)
       const { merged, fields } = masked('Subscription', current, given, mask, MUTABLE_FIELDS)
       const settings = settingsOf(keepingVersion(merged, before))
@@ -164,7 +164,7 @@ export class Subscriptions {
         if (given.messageRetentionDuration !== undefined) checkRetention(settings)
         const topic = await directory.topic(parseName('topics', before.topic.name))
         if (topic?.topicId === before.topic.topicId) {
-          await keepRecords(this.#gateway, topic, settings.retentionMs, caller.user)
+          await raiseRetention(this.#gateway, topic, settings.retentionMs, caller.user)
         }
       }
       const after = { ...before, ...settings, owner, activeMs: context.env.clock.now() }
@@ -174,7 +174,7 @@ export class Subscriptions {
 
   /** With `id`, it leaves a newer one of that name alone, and rejects with ALREADY_EXISTS. */
   async delete(name: string, user: EndUser, id?: string): Promise<void> {
-    demand(user, 'DELETE', 'GROUP', this.#groupOf(name))
+    authorize(user, 'DELETE', 'GROUP', this.#groupOf(name))
     const { subscriptions } = this.#gateway.store
     await this.#end(name, (before) => {
       if (id !== undefined && id !== before.id) throw alreadyExists(name)
@@ -187,7 +187,7 @@ export class Subscriptions {
     const { subscriptions } = this.#gateway.store
     parseName('subscriptions', name)
     return this.#end(name, (before) => {
-      demand(user, 'ALTER', 'TOPIC', before.topic.kafkaTopic)
+      authorize(user, 'ALTER', 'TOPIC', before.topic.kafkaTopic)
       return subscriptions.put({ ...before, isDetached: true })
     })
   }
@@ -209,10 +209,10 @@ export class Subscriptions {
     mustExist = true,
   ): Promise<Owner | undefined> {
     // As with webhooks: it makes brokers send requests.
-    if (push !== undefined) demand(user, 'ALTER_CONFIGS', 'CLUSTER')
+    if (push !== undefined) authorize(user, 'ALTER_CONFIGS', 'CLUSTER')
     if (deadLetter !== undefined) {
       const resource = parseName('topics', deadLetter.topic)
-      demand(user, 'WRITE', 'TOPIC', this.#gateway.directory.kafkaTopicOf(resource))
+      authorize(user, 'WRITE', 'TOPIC', this.#gateway.directory.kafkaTopicOf(resource))
       if (mustExist) await this.#topics.find(deadLetter.topic, user, 'WRITE')
     }
     return remoteAddress === undefined ? undefined : { principal: user.principal, remoteAddress }
@@ -229,7 +229,7 @@ export class Subscriptions {
   }
 
   /** `exists` has the answers for topics, by their ids. */
-  async #shown(
+  async #describe(
     stored: StoredSubscription,
     exists = new Map<string, Promise<boolean>>(),
   ): Promise<Draft<'Subscription'>> {

@@ -6,7 +6,7 @@ import type { EndUser } from '../../../http/listener-security.ts'
 import { hasCode } from '../../../services/webhooks/cluster-answers.ts'
 import type { Gateway } from '../gateway.ts'
 import { hashedName, type ResourceName } from '../names.ts'
-import { demandToCreate } from '../rights.ts'
+import { authorizeCreation } from '../rights.ts'
 import { alreadyExists, StatusError, statusOf, tooMany } from '../status.ts'
 import { NO_TOPIC_ID, type StoredTopic, type TopicSettings } from '../stored.ts'
 import { DEFAULT_RETENTION_MS } from './retention.ts'
@@ -84,7 +84,7 @@ async function createInKafka(
   }
   // Kafka refuses `a.b` beside `a_b`.
   const name = hashedName(resource)
-  demandToCreate(user, name)
+  authorizeCreation(user, name)
   await createTopic(client, { name, configs }).catch((error: unknown) => {
     // It is left from a creation that was cut off.
     if (!hasCode(error, ErrorCode.TOPIC_ALREADY_EXISTS)) throw error

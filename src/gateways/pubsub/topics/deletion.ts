@@ -56,7 +56,7 @@ export class Deletion {
   }
 
   /** Removes what is kept of an earlier topic with this name. */
-  async makeWayFor(name: string): Promise<void> {
+  async removeDeleted(name: string): Promise<void> {
     for (const { topic } of this.#gateway.store.deletedTopics.all()) {
       if (topic.name === name) await this.#remove(topic)
     }

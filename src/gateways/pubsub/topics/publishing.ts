@@ -7,7 +7,7 @@ import type { Message } from '../messages/types.ts'
 import type { Call, Handlers } from '../methods.ts'
 import { parseName } from '../names.ts'
 import { messageIdOf, recordOf } from '../records.ts'
-import { demand } from '../rights.ts'
+import { authorize } from '../rights.ts'
 import { invalid, notFound, StatusError } from '../status.ts'
 import type { SchemaBinding, StoredTopic } from '../stored.ts'
 import { checkMessages } from './message-limits.ts'
@@ -15,31 +15,31 @@ import { checkMessages } from './message-limits.ts'
 type Messages = readonly Message<'PubsubMessage'>[]
 
 /** Returns the messages with the attributes that name their schema. Rejects if one does not fit. */
-export type Conform = (schema: SchemaBinding, messages: Messages, call: Call) => Promise<Messages>
+export type Validate = (schema: SchemaBinding, messages: Messages, call: Call) => Promise<Messages>
 
 const never = () => false
 
 /** The method Publish. */
 export class Publishing {
   readonly #gateway: Gateway
-  readonly #conform: Conform
+  readonly #validate: Validate
   #messages = 0
   #bytes = 0
 
-  constructor(gateway: Gateway, conform: Conform) {
+  constructor(gateway: Gateway, validate: Validate) {
     this.#gateway = gateway
-    this.#conform = conform
+    this.#validate = validate
   }
 
   readonly publish: Handlers['Publish'] = async ({ topic: name, messages: given }, call) => {
     const { context, directory, publisher } = this.#gateway
     const topic = await directory.recentTopic(name)
     const kafkaTopic = topic?.kafkaTopic ?? directory.kafkaTopicOf(parseName('topics', name))
-    demand(call.user, 'WRITE', 'TOPIC', kafkaTopic)
+    authorize(call.user, 'WRITE', 'TOPIC', kafkaTopic)
     if (topic === undefined) throw notFound(name)
     const sizeBytes = checkMessages(given)
     this.#charge(call.user, sizeBytes)
-    const messages = topic.schema ? await this.#conform(topic.schema, given, call) : given
+    const messages = topic.schema ? await this.#validate(topic.schema, given, call) : given
     const options = { mayCreate: never, timestampMs: context.env.clock.now() }
     try {
       const outcomes = await publisher.publish(kafkaTopic, messages.map(recordOf), options)

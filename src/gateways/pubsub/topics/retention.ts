@@ -14,7 +14,7 @@ export const DEFAULT_RETENTION_MS = 7 * DAY_MS
  *
  * Call it in a decision of the store, which is made again if another node has decided meanwhile.
  */
-export async function keepRecords(
+export async function raiseRetention(
   { client, store, context }: Gateway,
   { kafkaTopic, topicId, isOwn }: StoredTopic,
   wantedMs: number,

@@ -7,12 +7,12 @@ import type { Message } from '../messages/types.ts'
 import type { Handlers } from '../methods.ts'
 import { type Collection, parseName, parseProject } from '../names.ts'
 import { type Paging, pageOf } from '../paging.ts'
-import { demand, demandToCreate, may } from '../rights.ts'
+import { authorize, authorizeCreation, may } from '../rights.ts'
 import { alreadyExists, invalid, notFound } from '../status.ts'
 import type { StoredSnapshot, StoredSubscription, StoredTopic } from '../stored.ts'
 import { createWithSettings } from './creation.ts'
 import type { Deletion } from './deletion.ts'
-import { keepRecords } from './retention.ts'
+import { raiseRetention } from './retention.ts'
 import { bindingOf, MUTABLE_FIELDS, settingsOf, topicMessageOf } from './settings.ts'
 
 /** Creates, describes, changes and deletes topics. */
@@ -27,11 +27,11 @@ export class Topics {
 
   get handlers() {
     const { store, context } = this.#gateway
-    const shown = (topic: StoredTopic) => topicMessageOf(store, topic)
+    const describe = (topic: StoredTopic) => topicMessageOf(store, topic)
     return {
-      CreateTopic: async (topic, { user }) => shown(await this.create(topic, user)),
-      GetTopic: async ({ topic }, { user }) => shown(await this.find(topic, user, 'DESCRIBE')),
-      UpdateTopic: async (request, { user }) => shown(await this.#update(request, user)),
+      CreateTopic: async (topic, { user }) => describe(await this.create(topic, user)),
+      GetTopic: async ({ topic }, { user }) => describe(await this.find(topic, user, 'DESCRIBE')),
+      UpdateTopic: async (request, { user }) => describe(await this.#update(request, user)),
       DeleteTopic: async ({ topic }, { user }) => {
         await this.#deletion.delete(await this.find(topic, user, 'DELETE'))
         return {}
@@ -40,7 +40,7 @@ export class Topics {
         const all = await this.#ofProject(parseProject(request.project))
         const seen = all.filter(({ kafkaTopic }) => may(user, 'DESCRIBE', 'TOPIC', kafkaTopic))
         const { items, nextPageToken } = pageOf(seen, request, ({ name }) => name)
-        return { topics: items.map(shown), nextPageToken }
+        return { topics: items.map(describe), nextPageToken }
       },
       ListTopicSubscriptions: async (request, { user }) => {
         const attached = () => store.subscriptions.all().filter(({ isDetached }) => !isDetached)
@@ -62,11 +62,11 @@ export class Topics {
   }
 
   /** Rejects with `StatusError` unless it exists and the user has the right. */
-  async find(name: string, user: EndUser, right: Parameters<typeof demand>[1]) {
+  async find(name: string, user: EndUser, right: Parameters<typeof authorize>[1]) {
     const { directory } = this.#gateway
     const resource = parseName('topics', name)
     const topic = await directory.topic(resource)
-    demand(user, right, 'TOPIC', topic?.kafkaTopic ?? directory.kafkaTopicOf(resource))
+    authorize(user, right, 'TOPIC', topic?.kafkaTopic ?? directory.kafkaTopicOf(resource))
     if (topic === undefined) throw notFound(name)
     return topic
   }
@@ -75,17 +75,22 @@ export class Topics {
     const { directory, names } = this.#gateway
     const resource = parseName('topics', given.name)
     const settings = settingsOf(given)
-    demandToCreate(user, names.inKafka(resource))
+    authorizeCreation(user, names.inKafka(resource))
     if ((await directory.topic(resource)) !== undefined) throw alreadyExists(given.name)
     const schema = this.#binding(given, user)
-    await this.#deletion.makeWayFor(given.name)
+    await this.#deletion.removeDeleted(given.name)
     return createWithSettings(this.#gateway, resource, { schema, ...settings }, user)
   }
 
   #binding({ schemaSettings }: Message<'Topic'>, user: EndUser) {
     const { names, store } = this.#gateway
     if (schemaSettings?.schema) {
-      demand(user, 'DESCRIBE', 'TOPIC', names.inKafka(parseName('schemas', schemaSettings.schema)))
+      authorize(
+        user,
+        'DESCRIBE',
+        'TOPIC',
+        names.inKafka(parseName('schemas', schemaSettings.schema)),
+      )
     }
     return bindingOf(store, schemaSettings)
   }
@@ -102,7 +107,7 @@ export class Topics {
       const schema = fields.has('schemaSettings') ? this.#binding(merged, user) : before.schema
       const topic: StoredTopic = { ...before, ...settingsOf(merged), schema }
       if (fields.has('messageRetentionDuration') && topic.retentionMs !== undefined) {
-        await keepRecords(this.#gateway, topic, topic.retentionMs, user)
+        await raiseRetention(this.#gateway, topic, topic.retentionMs, user)
       }
       return { records: [store.topics.put(topic)], result: topic }
     })

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import { messageOf } from '../../../../src/gateways/pubsub/messages/types.ts'
-import { AnswersFirst } from '../../../../src/gateways/pubsub/topics/answers-first.ts'
+import { ResponseOrder } from '../../../../src/gateways/pubsub/topics/response-order.ts'
 import { ANYBODY } from '../../../../src/http/listener-security.ts'
 import { ManualClock } from '../../manual-clock.ts'
 
@@ -11,13 +11,13 @@ const CALL = { user: ANYBODY, remoteAddress: '', deadlineMs: Number.POSITIVE_INF
 async function sendingTimes(publishMs?: number): Promise<number[]> {
   const clock = new ManualClock()
   const beganMs = clock.monotonicMs()
-  const answersFirst = new AnswersFirst(clock)
+  const responseOrder = new ResponseOrder(clock)
   if (publishMs !== undefined) {
     const handle = () => new Promise<object>((resolve) => clock.after(publishMs, () => resolve({})))
-    void answersFirst.publish(handle)(messageOf('PublishRequest', {}), CALL)
+    void responseOrder.publish(handle)(messageOf('PublishRequest', {}), CALL)
   }
   const times: number[] = []
-  const pull = answersFirst.streamingPull(async (_requests, send) => {
+  const pull = responseOrder.streamingPull(async (_requests, send) => {
     for (const ackId of ['first', 'second']) await send({ receivedMessages: [{ ackId }] })
   })
   const record = async () => void times.push(clock.monotonicMs() - beganMs)

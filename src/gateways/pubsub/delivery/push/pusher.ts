@@ -6,13 +6,13 @@ import type { EndUser } from '../../../../http/listener-security.ts'
 import { type Outcome, post } from '../../../../services/push/post.ts'
 import { LastingFailure } from '../../../../services/state/lasting-failure.ts'
 import type { StoredSubscription } from '../../stored.ts'
-import type { Feed, Subscriber } from '../feed.ts'
+import { type Capacity, NO_CAPACITY, orderingKeyOf } from '../batches.ts'
+import { type DeliveryContext, ownerOf } from '../context.ts'
+import type { Dispatcher, Subscriber } from '../dispatcher.ts'
 import type { Leased } from '../leased.ts'
-import { lineOf, NO_ROOM, type Room } from '../portions.ts'
-import { ownerOf, type Surroundings } from '../surroundings.ts'
 import { isPushed } from '../terms.ts'
-import { Pace } from './pace.ts'
 import { requestOf } from './request.ts'
+import { PushWindow } from './window.ts'
 
 export interface PusherOptions {
   readonly http: OutgoingHttp
@@ -29,10 +29,10 @@ const SUCCESSES: ReadonlySet<number> = new Set([PROCESSING, 200, 201, 202, 204])
 /** Sends the messages of one backlog to its endpoint, those of an ordering key one at a time. */
 export class Pusher implements Subscriber {
   readonly leaseMs = LEASE_MS
-  readonly #surroundings: Surroundings
+  readonly #context: DeliveryContext
   readonly #options: PusherOptions
-  readonly #feed: Feed
-  readonly #pace: Pace
+  readonly #dispatcher: Dispatcher
+  readonly #window: PushWindow
   readonly #failure: LastingFailure
   /** Lines of messages that wait for their turn. Without order, each has one. */
   readonly #waiting: (readonly Leased[])[] = []
@@ -46,20 +46,20 @@ export class Pusher implements Subscriber {
   #extension: Timer | undefined
   #stopped: Promise<void> | undefined
 
-  constructor(surroundings: Surroundings, feed: Feed, options: PusherOptions) {
-    const { clock, machine, context } = surroundings
-    this.#surroundings = surroundings
+  constructor(context: DeliveryContext, dispatcher: Dispatcher, options: PusherOptions) {
+    const { clock, machine, env } = context
+    this.#context = context
     this.#options = options
-    this.#feed = feed
-    this.#subscription = feed.subscription
-    this.#pace = new Pace(clock, () => this.#sendMore())
-    const work = `push the messages of ${feed.subscription.name}`
-    this.#failure = new LastingFailure(machine, context.env.logger, work)
-    feed.add(this)
+    this.#dispatcher = dispatcher
+    this.#subscription = dispatcher.subscription
+    this.#window = new PushWindow(clock, () => this.#sendMore())
+    const work = `push the messages of ${dispatcher.subscription.name}`
+    this.#failure = new LastingFailure(machine, env.logger, work)
+    dispatcher.add(this)
   }
 
   get user(): EndUser {
-    return ownerOf(this.#surroundings, this.#subscription)
+    return ownerOf(this.#context, this.#subscription)
   }
 
   get isStopped(): boolean {
@@ -67,23 +67,27 @@ export class Pusher implements Subscriber {
   }
 
   /** It reads one window ahead. */
-  get room(): Room {
-    if (this.isStopped || this.#waiting.length > 0) return NO_ROOM
-    return { messages: this.#pace.window, bytes: MAX_HELD_BYTES - this.#heldBytes }
+  get capacity(): Capacity {
+    if (this.isStopped || this.#waiting.length > 0) return NO_CAPACITY
+    return { messages: this.#window.size, bytes: MAX_HELD_BYTES - this.#heldBytes }
   }
 
   take(messages: readonly Leased[]): void {
     const { isOrdered } = this.#subscription
-    const lines = groupBy(messages, (message) => (isOrdered && lineOf(message)) || message)
+    const sequences = groupBy(
+      messages,
+      (message) => (isOrdered && orderingKeyOf(message)) || message,
+    )
     // A new leader has leased these keys again. Two lines of a key would overtake each other.
-    if (isOrdered) this.#letGo([...this.#held].filter((it) => lines.has(lineOf(it) ?? it)))
+    if (isOrdered)
+      this.#forget([...this.#held].filter((it) => sequences.has(orderingKeyOf(it) ?? it)))
     for (const message of messages) {
       this.#held.add(message)
       this.#heldBytes += message.bytes
     }
-    pushAll(this.#waiting, [...lines.values()])
+    pushAll(this.#waiting, [...sequences.values()])
     this.#keepExtending()
-    this.#startLines()
+    this.#startSequences()
   }
 
   changed(now: StoredSubscription, before: StoredSubscription): void {
@@ -93,8 +97,8 @@ export class Pusher implements Subscriber {
     }
     this.#subscription = now
     if (now.push?.endpoint === before.push?.endpoint) return
-    this.#pace.reset()
-    this.#startLines()
+    this.#window.reset()
+    this.#startSequences()
   }
 
   end(error?: Error): void {
@@ -105,25 +109,25 @@ export class Pusher implements Subscriber {
   /** Begins no more requests. Resolves when the others are answered, and all is settled. */
   stop(): Promise<void> {
     this.#stopped ??= Promise.resolve().then(async () => {
-      this.#feed.remove(this)
-      await Promise.all([this.#giveBack(this.#waiting.splice(0).flat()), ...this.#running])
+      this.#dispatcher.remove(this)
+      await Promise.all([this.#return(this.#waiting.splice(0).flat()), ...this.#running])
       await this.#accepting
-      this.#pace.reset()
+      this.#window.reset()
       this.#extension?.cancel()
     })
     return this.#stopped
   }
 
   #sendMore(): void {
-    this.#startLines()
-    this.#feed.poll()
+    this.#startSequences()
+    this.#dispatcher.poll()
   }
 
-  #startLines(): void {
-    while (this.#running.size < this.#pace.window && !this.isStopped) {
-      const line = this.#waiting.shift()
-      if (line === undefined) return
-      const running = this.#sendLine(line).finally(() => {
+  #startSequences(): void {
+    while (this.#running.size < this.#window.size && !this.isStopped) {
+      const sequence = this.#waiting.shift()
+      if (sequence === undefined) return
+      const running = this.#sendSequence(sequence).finally(() => {
         this.#running.delete(running)
         this.#sendMore()
       })
@@ -132,24 +136,24 @@ export class Pusher implements Subscriber {
   }
 
   /** Never rejects. */
-  async #sendLine(line: readonly Leased[]): Promise<void> {
-    for (const [index, message] of line.entries()) {
+  async #sendSequence(sequence: readonly Leased[]): Promise<void> {
+    for (const [index, message] of sequence.entries()) {
       if (!this.#held.has(message)) return
       const outcome = this.isStopped ? undefined : await this.#send(message)
       if (outcome?.kind === 'delivered') {
         this.#accept(message)
         continue
       }
-      const rest = line.slice(index)
-      if (outcome === undefined || outcome.kind === 'cancelled') return this.#giveBack(rest)
+      const rest = sequence.slice(index)
+      if (outcome === undefined || outcome.kind === 'cancelled') return this.#return(rest)
       // The leader takes back the later messages of its key with it.
-      this.#letGo(rest)
+      this.#forget(rest)
       return this.#release(message, outcome.endMs)
     }
   }
 
   async #send(message: Leased): Promise<Outcome> {
-    const { clock, machine } = this.#surroundings
+    const { clock, machine } = this.#context
     const subscription = this.#subscription
     const outcome = await post(
       { clock, machine, http: this.#options.http },
@@ -162,7 +166,8 @@ export class Pusher implements Subscriber {
       (status) => SUCCESSES.has(status),
     )
     // What an earlier endpoint says does not hold for the present one.
-    if (subscription.push?.endpoint === this.#subscription.push?.endpoint) this.#pace.heed(outcome)
+    if (subscription.push?.endpoint === this.#subscription.push?.endpoint)
+      this.#window.record(outcome)
     if (outcome.kind === 'delivered') this.#failure.succeeded()
     else if (outcome.kind !== 'cancelled') this.#failure.failed(new Error(outcome.reason))
     return outcome
@@ -170,8 +175,8 @@ export class Pusher implements Subscriber {
 
   /** Those of one turn of the event loop share a request. */
   #accept(message: Leased): void {
-    const { backlogs, machine, counts } = this.#surroundings
-    this.#letGo([message])
+    const { backlogs, machine, counts } = this.#context
+    this.#forget([message])
     counts.acknowledged++
     if (this.#delivered.push(message) > 1) return
     this.#accepting = new Promise<void>((resolve) => machine.endOfTick(resolve)).then(() => {
@@ -185,22 +190,22 @@ export class Pusher implements Subscriber {
   async #release(message: Leased, failedMs: number): Promise<void> {
     const subscription = this.#subscription
     const settlement = { type: 'release', failedMs } as const
-    await this.#surroundings.backlogs.trySettle(subscription, [message], settlement)
+    await this.#context.backlogs.trySettle(subscription, [message], settlement)
     const lastAttempt = subscription.deadLetter?.maxAttempts ?? Number.POSITIVE_INFINITY
-    if (message.deliveryCount >= lastAttempt) await this.#feed.forwardDeadLetters()
+    if (message.deliveryCount >= lastAttempt) await this.#dispatcher.forwardDeadLetters()
   }
 
-  async #giveBack(messages: readonly Leased[]): Promise<void> {
-    this.#letGo(messages)
-    await this.#surroundings.backlogs.trySettle(this.#subscription, messages, { type: 'return' })
+  async #return(messages: readonly Leased[]): Promise<void> {
+    this.#forget(messages)
+    await this.#context.backlogs.trySettle(this.#subscription, messages, { type: 'return' })
   }
 
-  #letGo(messages: readonly Leased[]): void {
+  #forget(messages: readonly Leased[]): void {
     for (const message of messages) if (this.#held.delete(message)) this.#heldBytes -= message.bytes
   }
 
   #keepExtending(): void {
-    const { machine, backlogs } = this.#surroundings
+    const { machine, backlogs } = this.#context
     if (this.#held.size === 0) return
     this.#extension ??= machine.after(EXTENSION_INTERVAL_MS, () => {
       this.#extension = undefined

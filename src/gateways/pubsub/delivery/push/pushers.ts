@@ -4,28 +4,28 @@ import { within } from '../../../../env/pause.ts'
 import { Targets } from '../../../../security/targets.ts'
 import { trustedIn } from '../../../../services/push/trusted.ts'
 import { HANDOVER_MS, NodeGroup } from '../../../../services/state/node-group.ts'
+import type { DeliveryContext } from '../context.ts'
+import type { Dispatchers } from '../dispatchers.ts'
 import type { Expiry } from '../expiry.ts'
-import type { Feeds } from '../feeds.ts'
-import type { Surroundings } from '../surroundings.ts'
 import { isPushed } from '../terms.ts'
 import { Pusher } from './pusher.ts'
 
 /** Rejects with `ConfigError`. */
 export async function startPushers(
-  surroundings: Surroundings,
-  feeds: Feeds,
+  context: DeliveryContext,
+  dispatchers: Dispatchers,
   expiry: Expiry,
 ): Promise<Pushers> {
-  const { env, config } = surroundings.context
+  const { env, config } = context
   const { refuseAddress } = Targets.of(config)
   const http = await env.http.client({ trusted: trustedIn(config), refuseAddress })
-  return new Pushers(surroundings, feeds, expiry, http)
+  return new Pushers(context, dispatchers, expiry, http)
 }
 
 /** Keeps a pusher running for each push subscription that is this node's. */
 export class Pushers {
-  readonly #surroundings: Surroundings
-  readonly #feeds: Feeds
+  readonly #context: DeliveryContext
+  readonly #dispatchers: Dispatchers
   readonly #expiry: Expiry
   readonly #http: OutgoingHttp
   readonly #isAlone: boolean
@@ -36,18 +36,23 @@ export class Pushers {
   #nodeGroup: NodeGroup | undefined
   #isClosed = false
 
-  constructor(surroundings: Surroundings, feeds: Feeds, expiry: Expiry, http: OutgoingHttp) {
-    this.#surroundings = surroundings
-    this.#feeds = feeds
+  constructor(
+    context: DeliveryContext,
+    dispatchers: Dispatchers,
+    expiry: Expiry,
+    http: OutgoingHttp,
+  ) {
+    this.#context = context
+    this.#dispatchers = dispatchers
     this.#expiry = expiry
     this.#http = http
-    this.#isAlone = isAlone(surroundings.context.config)
+    this.#isAlone = isAlone(context.config)
   }
 
   /** Acts on the subscriptions as the store has them now. */
   reconcile(): void {
-    if (this.#isClosed || this.#surroundings.context.config.get('ottla.rehearsal')) return
-    const all = this.#surroundings.store.subscriptions.all().filter(isPushed)
+    if (this.#isClosed || this.#context.config.get('ottla.rehearsal')) return
+    const all = this.#context.store.subscriptions.all().filter(isPushed)
     if (all.length === 0) this.#leave()
     else if (!this.#isAlone) this.#nodeGroup ??= this.#join()
     const own = all.filter(({ name }) => this.#isAlone || this.#nodeGroup?.owns(name))
@@ -59,7 +64,7 @@ export class Pushers {
     }
     for (const subscription of own) {
       if (this.#pushers.has(subscription.name)) continue
-      const pusher = new Pusher(this.#surroundings, this.#feeds.of(subscription), {
+      const pusher = new Pusher(this.#context, this.#dispatchers.of(subscription), {
         http: this.#http,
         onDelivered: (latest) => this.#expiry.used(latest),
       })
@@ -74,7 +79,7 @@ export class Pushers {
   }
 
   async close(): Promise<void> {
-    const { machine } = this.#surroundings
+    const { machine } = this.#context
     const ended = () => within(machine, HANDOVER_MS, Promise.all(this.#ending), () => undefined)
     this.#isClosed = true
     for (const pusher of this.#pushers.values()) this.#await(pusher.stop())
@@ -90,8 +95,7 @@ export class Pushers {
   }
 
   #join(): NodeGroup {
-    const { client, context, machine } = this.#surroundings
-    const { env, config } = context
+    const { client, env, config, machine } = this.#context
     return new NodeGroup({
       client,
       logger: env.logger,

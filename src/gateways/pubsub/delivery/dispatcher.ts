@@ -3,23 +3,23 @@ import { pushAll } from '../../../base/push-all.ts'
 import type { Lease } from '../../../client/leases.ts'
 import type { EndUser } from '../../../http/listener-security.ts'
 import { parseName } from '../names.ts'
-import { demand } from '../rights.ts'
+import { authorize } from '../rights.ts'
 import { StatusError } from '../status.ts'
 import type { StoredSubscription } from '../stored.ts'
 import { ackIdOf } from './ack-ids.ts'
-import type { Wanted } from './backlogs.ts'
-import { gather } from './gather.ts'
+import { acquireNow } from './acquire-now.ts'
+import type { PullAction } from './backlogs.ts'
+import { type Batch, type Capacity, divide, MAX_BYTES, MAX_MESSAGES } from './batches.ts'
+import type { DeliveryContext } from './context.ts'
 import { LeaseWatch } from './lease-watch.ts'
 import type { Leased } from './leased.ts'
 import { Polls } from './polls.ts'
-import { divide, MAX_BYTES, MAX_MESSAGES, type Portion, type Room } from './portions.ts'
-import type { Surroundings } from './surroundings.ts'
 import { isPushed, termsOf } from './terms.ts'
 
 /** A stream, a call of Pull, or the pushing to an endpoint. */
 export interface Subscriber {
   readonly user: EndUser
-  readonly room: Room
+  readonly capacity: Capacity
   readonly isStream?: boolean
   /** The first deadline of its messages. */
   readonly leaseMs: number
@@ -35,8 +35,8 @@ const MIN_THROTTLE_MS = 50
 const SWEEP_LEASE_MS = 60_000
 
 /** Brings the messages of one subscription to its subscribers on this node. */
-export class Feed {
-  readonly #surroundings: Surroundings
+export class Dispatcher {
+  readonly #context: DeliveryContext
   /** The next in turn first. */
   readonly #subscribers = new Set<Subscriber>()
   readonly #throttled = new Set<Subscriber>()
@@ -51,18 +51,18 @@ export class Feed {
   #nextSweep: Promise<void> | undefined
   #isClosed = false
 
-  constructor(surroundings: Surroundings, subscription: StoredSubscription) {
-    this.#surroundings = surroundings
+  constructor(context: DeliveryContext, subscription: StoredSubscription) {
+    this.#context = context
     this.#subscription = subscription
-    this.#polls = new Polls(surroundings, {
+    this.#polls = new Polls(context, {
       subscription: () => this.#subscription,
       wanted: () => this.#wanted(),
       onLeased: (of, { messages, droppedCount }, { leaseMs }) => {
         this.#droppedCount = droppedCount
-        void this.handOut(of, messages, leaseMs ?? 0, this.#ready())
+        void this.dispatch(of, messages, leaseMs ?? 0, this.#ready())
       },
     })
-    this.#lastAttempts = new LeaseWatch(surroundings, {
+    this.#lastAttempts = new LeaseWatch(context, {
       subscription: () => this.#subscription,
       isUrgent: () => !this.#isClosed,
       checked: () => void this.forwardDeadLetters(),
@@ -120,26 +120,28 @@ export class Feed {
   }
 
   /** Gives the messages to these subscribers. Resolves when the leaders have the others back. */
-  async handOut(
+  async dispatch(
     leasedFor: StoredSubscription,
     messages: readonly Leased[],
     leaseMs: number,
     subscribers: readonly Subscriber[],
   ): Promise<void> {
-    const { backlogs, client } = this.#surroundings
+    const { backlogs, client } = this.#context
     const subscription = this.#subscription
     if (messages.length === 0 || leasedFor.backlog.id !== subscription.backlog.id) return
     this.#usualBytes = 1 + messages.reduce((sum, { bytes }) => sum + bytes, 0) / messages.length
     const { clientId } = client.settings
     // The leases for pushing follow another clock.
     const isUsable = isPushed(leasedFor) === isPushed(subscription)
-    const rooms = isUsable ? subscribers.map((subscriber) => roomOf(subscriber, clientId)) : []
-    const { portions, left } = divide(messages, rooms, subscription.isOrdered)
-    for (const [index, portion] of portions.entries()) {
+    const capacities = isUsable
+      ? subscribers.map((subscriber) => capacityOf(subscriber, clientId))
+      : []
+    const { batches, left } = divide(messages, capacities, subscription.isOrdered)
+    for (const [index, batch] of batches.entries()) {
       const subscriber = subscribers[index]!
-      if (portion.messages.length === 0) continue
-      if (this.#admit(subscriber, portion)) this.#give(subscriber, portion.messages, leaseMs)
-      else pushAll(left, portion.messages)
+      if (batch.messages.length === 0) continue
+      if (this.#admit(subscriber, batch)) this.#give(subscriber, batch.messages, leaseMs)
+      else pushAll(left, batch.messages)
     }
     if (left.length > 0) await backlogs.trySettle(subscription, left, { type: 'return' })
   }
@@ -163,21 +165,21 @@ export class Feed {
 
   #ready(): Subscriber[] {
     return [...this.#subscribers].filter((subscriber) => {
-      const { messages, bytes } = subscriber.room
+      const { messages, bytes } = subscriber.capacity
       return messages > 0 && bytes > 0 && !this.#throttled.has(subscriber)
     })
   }
 
-  #wanted(): Wanted | undefined {
+  #wanted(): PullAction | undefined {
     const ready = this.#ready()
     const [first] = ready
     if (first === undefined) return undefined
     // A subscriber with room for one message must not go through those of a filter one by one.
     let count = 2 * this.#droppedCount
-    for (const { room } of ready) {
+    for (const { capacity } of ready) {
       count += Math.min(
-        room.messages,
-        Math.ceil(Math.min(room.bytes, MAX_BYTES) / this.#usualBytes),
+        capacity.messages,
+        Math.ceil(Math.min(capacity.bytes, MAX_BYTES) / this.#usualBytes),
       )
     }
     return {
@@ -189,13 +191,13 @@ export class Feed {
   }
 
   /** Asks the ACLs again, which may have changed since it came, and charges its quota. */
-  #admit(subscriber: Subscriber, { bytes }: Portion): boolean {
-    const { names, machine, client } = this.#surroundings
+  #admit(subscriber: Subscriber, { bytes }: Batch): boolean {
+    const { names, machine, client } = this.#context
     const { name, topic } = this.#subscription
     const { user } = subscriber
     try {
-      demand(user, 'READ', 'GROUP', names.inKafka(parseName('subscriptions', name)))
-      demand(user, 'READ', 'TOPIC', topic.kafkaTopic)
+      authorize(user, 'READ', 'GROUP', names.inKafka(parseName('subscriptions', name)))
+      authorize(user, 'READ', 'TOPIC', topic.kafkaTopic)
     } catch (error) {
       if (!(error instanceof StatusError)) throw error
       subscriber.end(error)
@@ -212,7 +214,7 @@ export class Feed {
   }
 
   #give(subscriber: Subscriber, messages: readonly Leased[], leaseMs: number): void {
-    const { backlogs, counts } = this.#surroundings
+    const { backlogs, counts } = this.#context
     const subscription = this.#subscription
     if (subscriber.leaseMs !== leaseMs) {
       void backlogs.trySettle(subscription, messages, {
@@ -235,22 +237,22 @@ export class Feed {
   }
 
   async #sweepOnce(): Promise<void> {
-    const surroundings = this.#surroundings
+    const context = this.#context
     const subscription = this.#subscription
     if (subscription.deadLetter === undefined) return
     const minDeliveryCount = subscription.deadLetter.maxAttempts
     const wanted = { count: 1, leaseMs: SWEEP_LEASE_MS, minDeliveryCount }
     try {
-      const { messages } = await gather(surroundings, subscription, wanted, () => this.#isClosed)
-      await surroundings.backlogs.settle(subscription, messages, { type: 'return' })
+      const { messages } = await acquireNow(context, subscription, wanted, () => this.#isClosed)
+      await context.backlogs.settle(subscription, messages, { type: 'return' })
     } catch (err) {
       const fields = { err, subscription: subscription.name }
-      surroundings.context.env.logger.debug(fields, 'dead letters wait for the next pull')
+      context.env.logger.debug(fields, 'dead letters wait for the next pull')
     }
   }
 }
 
-function roomOf({ room, user }: Subscriber, clientId: string): Room {
-  const maxBytes = user.quota(clientId)?.maxFetchedBytes ?? room.bytes
-  return { messages: room.messages, bytes: Math.min(room.bytes, Math.max(1, maxBytes)) }
+function capacityOf({ capacity, user }: Subscriber, clientId: string): Capacity {
+  const maxBytes = user.quota(clientId)?.maxFetchedBytes ?? capacity.bytes
+  return { messages: capacity.messages, bytes: Math.min(capacity.bytes, Math.max(1, maxBytes)) }
 }

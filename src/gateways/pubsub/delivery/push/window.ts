@@ -10,10 +10,10 @@ const MAX_PAUSE_MS = 60_000
 const PAUSE_FACTOR = 1.1
 
 /** How fast one endpoint gets requests: slow start, and a pause after failures. */
-export class Pace {
+export class PushWindow {
   readonly #clock: Clock
   readonly #resume: () => void
-  #window = MIN_WINDOW
+  #size = MIN_WINDOW
   #pauseMs = FIRST_PAUSE_MS
   #pause: Timer | undefined
 
@@ -23,20 +23,20 @@ export class Pace {
   }
 
   /** Requests at a time. It grows by one with each success. */
-  get window(): number {
-    return this.#pause === undefined ? this.#window : 0
+  get size(): number {
+    return this.#pause === undefined ? this.#size : 0
   }
 
-  heed({ kind, endMs }: Outcome): void {
+  record({ kind, endMs }: Outcome): void {
     if (kind === 'cancelled') return
     if (kind === 'delivered') {
-      this.#window = Math.min(MAX_WINDOW, this.#window + 1)
+      this.#size = Math.min(MAX_WINDOW, this.#size + 1)
       this.#endPause()
       return
     }
     // Requests that were sent together fail together, and count once.
     if (this.#pause !== undefined) return
-    this.#window = Math.max(MIN_WINDOW, Math.ceil(this.#window / 2))
+    this.#size = Math.max(MIN_WINDOW, Math.ceil(this.#size / 2))
     const waitMs = endMs + this.#pauseMs - this.#clock.now()
     this.#pauseMs = Math.min(MAX_PAUSE_MS, this.#pauseMs * PAUSE_FACTOR)
     if (waitMs <= 0) return
@@ -47,7 +47,7 @@ export class Pace {
   }
 
   reset(): void {
-    this.#window = MIN_WINDOW
+    this.#size = MIN_WINDOW
     this.#endPause()
   }
 

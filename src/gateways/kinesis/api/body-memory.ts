@@ -14,7 +14,7 @@ const MAX_TOTAL_BYTES = 256 * 1024 * 1024
 export type MayGrow = (bytes: number) => boolean
 
 /** Limits the bodies of requests, or of responses, that are in memory. One address may have half. */
-export class Bodies {
+export class BodyMemory {
   readonly #shares = new Shares(MAX_TOTAL_BYTES)
 
   /** Counts a body until the response to the request is complete. */

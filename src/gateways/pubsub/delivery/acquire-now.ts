@@ -2,13 +2,13 @@ import { pushAll } from '../../../base/push-all.ts'
 import { BrokerError } from '../../../client/broker-error.ts'
 import { NetworkError } from '../../../env/env.ts'
 import type { StoredSubscription } from '../stored.ts'
-import type { Wanted } from './backlogs.ts'
-import { takeIn } from './intake.ts'
+import type { PullAction } from './backlogs.ts'
+import { MAX_BYTES, MAX_MESSAGES } from './batches.ts'
+import type { DeliveryContext } from './context.ts'
 import type { Leased } from './leased.ts'
-import { MAX_BYTES, MAX_MESSAGES } from './portions.ts'
-import type { Surroundings } from './surroundings.ts'
+import { readLeased } from './read-leased.ts'
 
-export interface Gathered {
+export interface Acquired {
   /** They may be more than were wanted. */
   readonly messages: readonly Leased[]
   /** Why some partition could not be asked. */
@@ -16,18 +16,18 @@ export interface Gathered {
 }
 
 /** Asks each leader for what it has now, until there is enough or `isOver`. */
-export async function gather(
-  surroundings: Surroundings,
+export async function acquireNow(
+  context: DeliveryContext,
   subscription: StoredSubscription,
-  wanted: Pick<Wanted, 'leaseMs' | 'minDeliveryCount'> & { readonly count: number },
+  wanted: Pick<PullAction, 'leaseMs' | 'minDeliveryCount'> & { readonly count: number },
   isOver: () => boolean,
   routing: 'current' | 'recent' = 'current',
-): Promise<Gathered> {
-  const { backlogs, client } = surroundings
+): Promise<Acquired> {
+  const { backlogs, client } = context
   const { count, ...terms } = wanted
   const messages: Leased[] = []
   let bytes = 0
-  let failure: Gathered['failure']
+  let failure: Acquired['failure']
   const routes = await backlogs.routes[routing](subscription.topic)
   if (routes === undefined) return { messages, failure }
   const leaders = [...routes.byLeader]
@@ -38,13 +38,13 @@ export async function gather(
       const pull = { maxRecords, maxBytes: MAX_BYTES - bytes, ...terms }
       try {
         const leased = await backlogs.acquire(subscription, routes, leader, partitions, pull)
-        const intake = await takeIn(surroundings, subscription, leased)
-        pushAll(messages, intake.messages)
-        for (const message of intake.messages) bytes += message.bytes
-        failure ??= intake.failures[0]?.error
-        if (intake.messages.length + intake.droppedCount === 0) break
-        extra = 2 * intake.droppedCount
-        await intake.dropping
+        const read = await readLeased(context, subscription, leased)
+        pushAll(messages, read.messages)
+        for (const message of read.messages) bytes += message.bytes
+        failure ??= read.failures[0]?.error
+        if (read.messages.length + read.droppedCount === 0) break
+        extra = 2 * read.droppedCount
+        await read.dropping
       } catch (error) {
         if (!(error instanceof BrokerError || error instanceof NetworkError)) throw error
         failure = error

@@ -9,12 +9,12 @@ import type { Filter } from '../../../services/push/filter.ts'
 import { attributesOf } from '../records.ts'
 import type { StoredSubscription } from '../stored.ts'
 import { checkFilter } from './checks.ts'
+import type { DeliveryContext } from './context.ts'
 import { writeDeadLetters } from './dead-letters.ts'
 import type { Leased } from './leased.ts'
-import type { Surroundings } from './surroundings.ts'
 import { expiredBeforeMs } from './terms.ts'
 
-export interface Intake {
+export interface LeasedMessages {
   readonly messages: readonly Leased[]
   /** Records that were leased, and are not to be delivered. */
   readonly droppedCount: number
@@ -26,12 +26,12 @@ export interface Intake {
 const filters = new WeakMap<StoredSubscription, Filter>()
 
 /** Reads what a leader has leased, and drops what is filtered, has expired or is a dead letter. */
-export async function takeIn(
-  surroundings: Surroundings,
+export async function readLeased(
+  context: DeliveryContext,
   subscription: StoredSubscription,
   partitions: readonly LeasedPartition[],
-): Promise<Intake> {
-  const { store, clock, counts, backlogs } = surroundings
+): Promise<LeasedMessages> {
+  const { store, clock, counts, backlogs } = context
   const oldestMs = expiredBeforeMs(store, subscription, clock.now()) ?? Number.NEGATIVE_INFINITY
   const filter = filterOf(subscription)
   const maxAttempts = subscription.deadLetter?.maxAttempts ?? Number.POSITIVE_INFINITY
@@ -46,7 +46,7 @@ export async function takeIn(
       failures.push({ partition, error: errorOfLeader(leased.errorCode, leased.errorMessage) })
       continue
     }
-    const { records, missing } = recordsIn(surroundings, subscription, leased)
+    const { records, missing } = recordsIn(context, subscription, leased)
     for (const { firstOffset, lastOffset, deliveryCount } of missing) {
       for (let offset = firstOffset; offset <= lastOffset; offset++) {
         dropped.push({ partition, offset, deliveryCount, leaseEpoch })
@@ -74,7 +74,7 @@ export async function takeIn(
   }
   if (exhausted.length > 0) {
     // As in the service, a message stays with its subscribers while it cannot be forwarded.
-    const forwarded = new Set(await writeDeadLetters(surroundings, subscription, exhausted))
+    const forwarded = new Set(await writeDeadLetters(context, subscription, exhausted))
     messages = messages.filter((message) => !forwarded.has(message))
     pushAll(dropped, [...forwarded])
   }
@@ -84,7 +84,7 @@ export async function takeIn(
 }
 
 function recordsIn(
-  { context }: Surroundings,
+  { env }: DeliveryContext,
   { name, topic }: StoredSubscription,
   leased: LeasedPartition,
 ) {
@@ -96,7 +96,7 @@ function recordsIn(
   const records = leased.records ? [asBuffer(leased.records)] : []
   const fetched = { partitionIndex: leased.partitionIndex ?? 0, records, acquiredRecords }
   return acquiredRecordsFrom(topic.kafkaTopic, fetched, (batch) =>
-    context.env.logger.warn({ subscription: name }, `${describeUnreadable(batch)}, and is skipped`),
+    env.logger.warn({ subscription: name }, `${describeUnreadable(batch)}, and is skipped`),
   )
 }
 

@@ -1,6 +1,7 @@
 import type { Clock } from '../../../env/env.ts'
 import type { EndUser } from '../../../http/listener-security.ts'
 import { ANYBODY } from '../../../http/listener-security.ts'
+import type { ServiceContext } from '../../../services/service.ts'
 import type { Gateway } from '../gateway.ts'
 import type { StoredSubscription } from '../stored.ts'
 import type { Backlogs } from './backlogs.ts'
@@ -15,7 +16,9 @@ export interface Counts {
 }
 
 /** What the parts of delivery share. */
-export interface Surroundings extends Gateway {
+export interface DeliveryContext
+  extends Omit<Gateway, 'context'>,
+    Pick<ServiceContext, 'env' | 'config' | 'userOf'> {
   /** Deadlines, backoff, retention and expiry follow it. Tests may move it. */
   readonly clock: Clock
   /** For all other waits. */
@@ -25,6 +28,6 @@ export interface Surroundings extends Gateway {
 }
 
 /** With whose rights messages are pushed, and dead letters are written. */
-export function ownerOf({ context }: Gateway, { owner }: StoredSubscription): EndUser {
+export function ownerOf(context: DeliveryContext, { owner }: StoredSubscription): EndUser {
   return owner === undefined ? ANYBODY : context.userOf(owner.principal, owner.remoteAddress)
 }

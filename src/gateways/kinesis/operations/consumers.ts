@@ -1,13 +1,13 @@
-import { streamFor } from '../api/access.ts'
+import { streamFor } from '../access.ts'
 import { streamArn } from '../api/arns.ts'
 import { inAccount, inUse, invalidArgument, limitExceeded, streamNotFound } from '../api/errors.ts'
 import { LIMIT, NAME, NEXT_TOKEN, STREAM_ARN, TAGS } from '../api/members.ts'
-import { type Call, type Operations, operation } from '../api/operation.ts'
 import { required, timestamp } from '../api/shapes.ts'
 import { readNextToken, writeToken } from '../api/tokens.ts'
-import { withTags } from '../operations/tags.ts'
+import { CONSUMER_ARN, consumerArn, consumerIdOf, consumerIn } from '../consumers/consumer.ts'
+import { type Call, type Operations, operation } from '../operation.ts'
 import type { Consumer } from '../streams/stream.ts'
-import { CONSUMER_ARN, consumerArn, consumerIdOf, consumerIn } from './consumer.ts'
+import { withTags } from './tags.ts'
 
 /** Of one stream, as in AWS. */
 const MAX_CONSUMERS = 20
@@ -17,7 +17,7 @@ const TOKEN_KIND = 'consumers'
 const CONSUMER = { StreamARN: STREAM_ARN, ConsumerName: NAME, ConsumerARN: CONSUMER_ARN }
 
 /** Whoever may read a stream may register and deregister its consumers, as KCL and Flink do. */
-export const REGISTRATION: Operations = {
+export const consumerOperations: Operations = {
   RegisterStreamConsumer: operation(
     { StreamARN: required(STREAM_ARN), ConsumerName: required(NAME), Tags: TAGS },
     async (input, call) => {

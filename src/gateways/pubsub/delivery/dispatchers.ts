@@ -1,30 +1,30 @@
 import type { EndUser } from '../../../http/listener-security.ts'
 import { notFound, StatusError } from '../status.ts'
 import type { StoredSubscription } from '../stored.ts'
+import type { DeliveryContext } from './context.ts'
+import { Dispatcher } from './dispatcher.ts'
 import type { Expiry } from './expiry.ts'
-import { Feed } from './feed.ts'
-import type { Surroundings } from './surroundings.ts'
 import { isPushed } from './terms.ts'
 
 /** A feed that is not needed stays for so many ticks, since Pull is usually called in a loop. */
 const IDLE_TICKS = 5
 
 /** The feeds of the subscriptions that are in use on this node. */
-export class Feeds {
-  readonly #surroundings: Surroundings
+export class Dispatchers {
+  readonly #context: DeliveryContext
   readonly #expiry: Expiry
   readonly #onFirst: () => void
-  readonly #entries = new Map<string, { readonly feed: Feed; idleTicks: number }>()
+  readonly #entries = new Map<string, { readonly dispatcher: Dispatcher; idleTicks: number }>()
   #closed: StatusError | undefined
 
-  constructor(surroundings: Surroundings, expiry: Expiry, onFirst: () => void) {
-    this.#surroundings = surroundings
+  constructor(context: DeliveryContext, expiry: Expiry, onFirst: () => void) {
+    this.#context = context
     this.#expiry = expiry
     this.#onFirst = onFirst
   }
 
-  get all(): Feed[] {
-    return [...this.#entries.values()].map(({ feed }) => feed)
+  get all(): Dispatcher[] {
+    return [...this.#entries.values()].map(({ dispatcher }) => dispatcher)
   }
 
   /**
@@ -36,7 +36,7 @@ export class Feeds {
     user: EndUser,
     refuse: (subscription: StoredSubscription) => StatusError | undefined,
   ): Promise<StoredSubscription> {
-    const { directory, store } = this.#surroundings
+    const { directory, store } = this.#context
     let subscription = await directory.subscriptionToConsume(name, user)
     if (refuse(subscription) !== undefined) {
       await store.catchUp()
@@ -48,43 +48,45 @@ export class Feeds {
     return subscription
   }
 
-  known({ name, id }: StoredSubscription): Feed | undefined {
-    const feed = this.#entries.get(name)?.feed
-    return feed?.subscription.id === id ? feed : undefined
+  known({ name, id }: StoredSubscription): Dispatcher | undefined {
+    const dispatcher = this.#entries.get(name)?.dispatcher
+    return dispatcher?.subscription.id === id ? dispatcher : undefined
   }
 
   /** Its subscription is the latest that this node knows. Throws `StatusError`. */
-  of({ name, id }: StoredSubscription): Feed {
+  of({ name, id }: StoredSubscription): Dispatcher {
     if (this.#closed !== undefined) throw this.#closed
     this.follow(name)
-    const subscription = this.#surroundings.store.subscriptions.get(name)
+    const subscription = this.#context.store.subscriptions.get(name)
     if (subscription?.id !== id) throw notFound(name)
-    const feed = this.#entries.get(name)?.feed ?? new Feed(this.#surroundings, subscription)
-    this.#entries.set(name, { feed, idleTicks: 0 })
+    const dispatcher =
+      this.#entries.get(name)?.dispatcher ?? new Dispatcher(this.#context, subscription)
+    this.#entries.set(name, { dispatcher, idleTicks: 0 })
     if (this.#entries.size === 1) this.#onFirst()
-    return feed
+    return dispatcher
   }
 
   /** Acts on the subscription as the store has it now. */
   follow(name: string): void {
-    const feed = this.#entries.get(name)?.feed
-    if (feed === undefined) return
-    const now = this.#surroundings.store.subscriptions.get(name)
-    if (now?.id === feed.subscription.id) feed.update(now)
-    else this.#drop(feed, notFound(name))
+    const dispatcher = this.#entries.get(name)?.dispatcher
+    if (dispatcher === undefined) return
+    const now = this.#context.store.subscriptions.get(name)
+    if (now?.id === dispatcher.subscription.id) dispatcher.update(now)
+    else this.#drop(dispatcher, notFound(name))
   }
 
   /** Drops idle feeds, and finds new leaders and partitions for the others. */
   async tick(): Promise<void> {
     for (const entry of this.#entries.values()) {
-      entry.idleTicks = entry.feed.isIdle ? entry.idleTicks + 1 : 0
-      if (entry.idleTicks > IDLE_TICKS) this.#drop(entry.feed, unavailable('The call is over.'))
+      entry.idleTicks = entry.dispatcher.isIdle ? entry.idleTicks + 1 : 0
+      if (entry.idleTicks > IDLE_TICKS)
+        this.#drop(entry.dispatcher, unavailable('The call is over.'))
     }
     this.noteSubscribers()
     const topics = this.all.map(({ subscription }) => subscription.topic)
     if (topics.length === 0) return
-    await this.#surroundings.backlogs.routes.refresh(topics)
-    for (const feed of this.all) feed.reroute()
+    await this.#context.backlogs.routes.refresh(topics)
+    for (const dispatcher of this.all) dispatcher.reroute()
   }
 
   /** A subscription with an open stream is in use. */
@@ -96,17 +98,17 @@ export class Feeds {
 
   /** Their clients connect again. */
   restored(): void {
-    for (const feed of this.all) this.#drop(feed, unavailable('The data was replaced.'))
+    for (const dispatcher of this.all) this.#drop(dispatcher, unavailable('The data was replaced.'))
   }
 
   close(): void {
     this.#closed = unavailable('The server is shutting down.')
-    for (const feed of this.all) this.#drop(feed, this.#closed)
+    for (const dispatcher of this.all) this.#drop(dispatcher, this.#closed)
   }
 
-  #drop(feed: Feed, error: StatusError): void {
-    this.#entries.delete(feed.subscription.name)
-    feed.close(error)
+  #drop(dispatcher: Dispatcher, error: StatusError): void {
+    this.#entries.delete(dispatcher.subscription.name)
+    dispatcher.close(error)
   }
 }
 

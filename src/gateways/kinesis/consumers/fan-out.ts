@@ -1,20 +1,20 @@
 import { getOrMake } from '../../../base/get-or-make.ts'
 import { clientName } from '../../../http/listener-security.ts'
 import { Slots } from '../../../http/slots.ts'
-import { authorize } from '../api/access.ts'
+import { authorize } from '../access.ts'
 import { endDryRun, inUse, KinesisError, limitExceeded } from '../api/errors.ts'
 import { NAME, POSITION_TYPE, SEQUENCE_NUMBER } from '../api/members.ts'
-import type { GatewayPart } from '../api/operation.ts'
-import { operation, RawOutput } from '../api/operation.ts'
 import { flag, required, structure, timestamp } from '../api/shapes.ts'
 import type { Gateway } from '../gateway.ts'
-import { placeOf } from '../records/positions.ts'
+import type { GatewayPart } from '../operation.ts'
+import { operation, RawOutput } from '../operation.ts'
+import { consumerOperations } from '../operations/consumers.ts'
+import { positionOf } from '../records/positions.ts'
 import { Claims, EXCLUSIVE_MS } from './claims.ts'
 import { CONSUMER_ARN, consumerIdOf, consumerIn } from './consumer.ts'
 import { EVENT_STREAM } from './event-stream.ts'
-import { REGISTRATION } from './registration.ts'
 import { StreamWatch } from './stream-watch.ts'
-import { type Shared, Subscription } from './subscription.ts'
+import { Subscription, type SubscriptionContext } from './subscription.ts'
 
 const MAX_SUBSCRIPTIONS = 3_000
 const MAX_SUBSCRIPTIONS_OF_ONE = 2_000
@@ -33,13 +33,13 @@ const SUBSCRIBE_INPUT = {
 }
 
 /** Enhanced fan-out: registered consumers, and their subscriptions on this node. */
-export function consumerOperations(gateway: Gateway): GatewayPart {
+export function startFanOut(gateway: Gateway): GatewayPart {
   const claims = new Claims(gateway.context.env, gateway.client)
   const slots = new Slots('subscriptions', MAX_SUBSCRIPTIONS, MAX_SUBSCRIPTIONS_OF_ONE)
   const subscriptions = new Set<Subscription>()
   /** By topic id. */
   const watches = new Map<string, StreamWatch>()
-  const shared: Shared = {
+  const context: SubscriptionContext = {
     unsentBytes: 0,
     watchOf({ topicId, streamName }) {
       for (const [id, watch] of watches) if (watch.isIdle) watches.delete(id)
@@ -56,7 +56,7 @@ export function consumerOperations(gateway: Gateway): GatewayPart {
     authorize(call, 'READ', consumer.stream)
     // Another node may have registered or deregistered it a moment ago.
     consumerIn(await gateway.streams.caughtUp(consumer.stream), consumer)
-    const place = await placeOf(gateway, consumer.stream, ShardId, {
+    const position = await positionOf(gateway, consumer.stream, ShardId, {
       type: start.Type,
       sequenceNumber: start.SequenceNumber,
       timestampMs: start.Timestamp,
@@ -69,7 +69,7 @@ export function consumerOperations(gateway: Gateway): GatewayPart {
       )
     }
     const freeSlot = slots.take(client)
-    const subscription = new Subscription(call, consumer, place, shared)
+    const subscription = new Subscription(call, consumer, position, context)
     subscriptions.add(subscription)
     const isClaimed = await claims.claim(subscription).finally(() =>
       call.request.onClose(() => {
@@ -89,7 +89,7 @@ export function consumerOperations(gateway: Gateway): GatewayPart {
   })
 
   return {
-    operations: { ...REGISTRATION, SubscribeToShard },
+    operations: { ...consumerOperations, SubscribeToShard },
     restored() {
       claims.forget()
       watches.clear()

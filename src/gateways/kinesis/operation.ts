@@ -1,9 +1,9 @@
-import type { HttpRequest, HttpResponse } from '../../../env/env.ts'
-import type { EndUser } from '../../../http/listener-security.ts'
-import type { Metric } from '../../../services/service.ts'
-import type { Gateway } from '../gateway.ts'
-import type { Encoding } from './encoding.ts'
-import { type Input, type Members, readInput, structure } from './shapes.ts'
+import type { HttpRequest, HttpResponse } from '../../env/env.ts'
+import type { EndUser } from '../../http/listener-security.ts'
+import type { Metric } from '../../services/service.ts'
+import type { Encoding } from './api/encoding.ts'
+import { type Input, type Members, readInput, structure } from './api/shapes.ts'
+import type { Gateway } from './gateway.ts'
 
 export interface Caller {
   readonly user: EndUser

@@ -1,9 +1,9 @@
-import { Operation, ResourceType } from '../../../security/acls/acl.ts'
-import type { Stream } from '../streams/stream.ts'
-import { streamArn } from './arns.ts'
-import { accessDenied } from './errors.ts'
-import { type NamesStream, streamNameOf } from './members.ts'
+import { Operation, ResourceType } from '../../security/acls/acl.ts'
+import { streamArn } from './api/arns.ts'
+import { accessDenied } from './api/errors.ts'
+import { type NamesStream, streamNameOf } from './api/members.ts'
 import type { Call, Caller } from './operation.ts'
+import type { Stream } from './streams/stream.ts'
 
 /** An operation of Kafka's ACLs. */
 export type Right = keyof typeof Operation

@@ -14,7 +14,7 @@ const FIRST_LEAD_MS = 40
  * Keeps a message from overtaking the answer to its Publish on a quiet stream. The service does not
  * promise that, but is so slow that tests, also Google's own, look for the id in their listener.
  */
-export class AnswersFirst {
+export class ResponseOrder {
   readonly #clock: Clock
   readonly #running = new Set<Promise<unknown>>()
   #answeredMs = Number.NEGATIVE_INFINITY

@@ -1,13 +1,13 @@
-import { once } from '../../../base/once.ts'
-import type { HttpRequest, HttpResponse } from '../../../env/env.ts'
-import type { HttpError } from '../../../http/http-error.ts'
-import type { Handler } from '../../../http/http-port.ts'
-import type { Gateway } from '../gateway.ts'
-import { Bodies } from './bodies.ts'
-import { CBOR_TYPE, type Encoding, JSON_ENCODING } from './encoding.ts'
-import { asKinesisError, KinesisError, unknownOperation } from './errors.ts'
+import { once } from '../../base/once.ts'
+import type { HttpRequest, HttpResponse } from '../../env/env.ts'
+import type { HttpError } from '../../http/http-error.ts'
+import type { Handler } from '../../http/http-port.ts'
+import { BodyMemory } from './api/body-memory.ts'
+import { CBOR_TYPE, type Encoding, JSON_ENCODING } from './api/encoding.ts'
+import { asKinesisError, KinesisError, unknownOperation } from './api/errors.ts'
+import { shortened } from './api/violations.ts'
+import type { Gateway } from './gateway.ts'
 import { type Authenticate, type Operation, type Operations, RawOutput } from './operation.ts'
-import { shortened } from './violations.ts'
 
 const TARGET_PREFIX = 'Kinesis_20131202.'
 
@@ -20,7 +20,7 @@ export function serve(
   const { client, declared, counts } = gateway
   const { random, logger } = gateway.context.env
   const byName = new Map(Object.entries(operations))
-  const bodies = new Bodies()
+  const bodies = new BodyMemory()
   const nextRequestId = requestIds(random.bytes(10))
 
   const run = async (request: HttpRequest, operation: Operation, encoding: Encoding) => {
@@ -99,7 +99,7 @@ function requestIds(seed: Buffer): () => string {
   return () => prefix + String(++counter).padStart(12, '0')
 }
 
-const loadCbor = once(async () => (await import('./cbor.ts')).CBOR_ENCODING)
+const loadCbor = once(async () => (await import('./api/cbor.ts')).CBOR_ENCODING)
 
 /** Returns undefined for a content type that the service does not have. */
 function encodingOf(contentType = ''): Encoding | Promise<Encoding> | undefined {
