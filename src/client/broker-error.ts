@@ -55,6 +55,10 @@ export function errorOfLeader(errorCode: number, message?: string | null): Broke
   return new BrokerError(isNew ? ErrorCode.NOT_LEADER_OR_FOLLOWER : errorCode, message)
 }
 
+export function hasCode(error: unknown, ...codes: readonly number[]): boolean {
+  return error instanceof BrokerError && codes.includes(error.code)
+}
+
 /** A response, or a part of one, that may contain an error. */
 interface Response {
   readonly errorCode: number

@@ -1,6 +1,5 @@
 import type { HttpRequest, HttpResponse } from '../../env/env.ts'
 import type { EndUser } from '../../http/listener-security.ts'
-import type { Metric } from '../../services/service.ts'
 import type { Encoding } from './api/encoding.ts'
 import { type Input, type Members, readInput, structure } from './api/shapes.ts'
 import type { Gateway } from './gateway.ts'
@@ -46,14 +45,4 @@ export function operation<Of extends Members>(
 ): Operation {
   const shape = structure(members)
   return (body, call) => run(readInput(shape, body, call.encoding), call)
-}
-
-/** A group of operations, with what runs behind them. */
-export interface GatewayPart {
-  readonly operations: Operations
-  /** See `RunningService.restored`. */
-  restored?(): void
-  metrics?(): readonly Metric[]
-  /** Called before the port closes. */
-  close?(): void
 }

@@ -7,8 +7,7 @@ import { BodyMemory } from './api/body-memory.ts'
 import { startFanOut } from './consumers/fan-out.ts'
 import type { Gateway } from './gateway.ts'
 import { Counts } from './metrics.ts'
-import type { GatewayPart } from './operation.ts'
-import { refusedOperations, servedOperations } from './operations/table.ts'
+import { OPERATIONS } from './operations/table.ts'
 import { errorResponse, serve } from './serve.ts'
 import { authenticator } from './signatures/authenticate.ts'
 import { DeclaredStreams } from './streams/declared.ts'
@@ -38,8 +37,8 @@ export const start: StartService = async (context) => {
   const counts = new Counts()
   const pages = new BodyMemory()
   const gateway: Gateway = { context, client, publisher, streams, declared, pages, counts }
-  const parts: readonly GatewayPart[] = [{ operations: servedOperations }, startFanOut(gateway)]
-  const operations = Object.assign({}, refusedOperations, ...parts.map((part) => part.operations))
+  const fanOut = startFanOut(gateway)
+  const operations = { SubscribeToShard: fanOut.SubscribeToShard, ...OPERATIONS }
   const authenticate = authenticator(security, client.world.clock)
   const api: HttpApi = {
     name: 'the Kinesis gateway',
@@ -68,12 +67,12 @@ export const start: StartService = async (context) => {
       publisher.forget()
       streams.restored()
       declared.create()
-      for (const part of parts) part.restored?.()
+      fanOut.restored()
     },
     declaring: () => declared.creating,
-    metrics: () => [...counts.metrics(), ...parts.flatMap((part) => part.metrics?.() ?? [])],
+    metrics: () => [...counts.metrics(), ...fanOut.metrics()],
     close: () => {
-      for (const part of parts) part.close?.()
+      fanOut.close()
       return port.close().finally(stop)
     },
   }

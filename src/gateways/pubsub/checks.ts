@@ -1,3 +1,4 @@
+import { DAY_MS, MINUTE_MS } from '../../config/keys/row.ts'
 import { millisecondsOf } from './messages/time.ts'
 import { type Message, type MessageName, typeOf } from './messages/types.ts'
 import { invalid } from './status.ts'
@@ -5,9 +6,8 @@ import type { Labels } from './stored.ts'
 
 // Checks of the fields that several resources have. They throw `StatusError`.
 
-export const MINUTE_MS = 60_000
-export const DAY_MS = 24 * 60 * MINUTE_MS
-
+export const MIN_DEADLINE_SECONDS = 10
+const MAX_DEADLINE_SECONDS = 600
 const MAX_LABELS = 64
 const LABEL_KEY = /^[\p{Ll}\p{Lo}][\p{Ll}\p{Lo}\p{N}_-]{0,62}$/u
 const LABEL_VALUE = /^[\p{Ll}\p{Lo}\p{N}_-]{0,63}$/u
@@ -45,6 +45,12 @@ export function durationIn(
 
 export function retentionOf(duration: Message<'Duration'>): number {
   return durationIn('message_retention_duration', duration, 10 * MINUTE_MS, 31 * DAY_MS)
+}
+
+/** Returns the seconds of an ack deadline. */
+export function checkDeadline(field: string, seconds: number, min = MIN_DEADLINE_SECONDS): number {
+  if (seconds >= min && seconds <= MAX_DEADLINE_SECONDS) return seconds
+  throw outOfRange(field, seconds, min, MAX_DEADLINE_SECONDS)
 }
 
 export function outOfRange<Value extends string | number>(

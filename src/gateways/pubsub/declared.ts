@@ -1,10 +1,10 @@
 import { ErrorCode } from '#protocol'
 import { errorText } from '../../base/error-text.ts'
 import { inChunks } from '../../base/in-chunks.ts'
+import { hasCode } from '../../client/broker-error.ts'
 import { ConfigError } from '../../config/config-error.ts'
 import { pause } from '../../env/pause.ts'
 import { ANYBODY } from '../../http/listener-security.ts'
-import { hasCode } from '../../services/webhooks/cluster-answers.ts'
 import { declaredSubscriptions } from '../../services/webhooks/declared-subscriptions.ts'
 import type { Gateway } from './gateway.ts'
 import { type Message, messageOf, typeOf } from './messages/types.ts'
@@ -93,7 +93,7 @@ export class Declared {
         // Another node with the same configuration was faster.
         if (code === 'ALREADY_EXISTS') return
         const fields = { name, reason: errorText(error) }
-        if (code !== 'UNAVAILABLE' && !lacksBrokers(error)) {
+        if (code !== 'UNAVAILABLE' && !hasCode(error, ErrorCode.INVALID_REPLICATION_FACTOR)) {
           return context.env.logger.error(fields, 'a resource in the configuration is refused')
         }
         if (attempt === 1) {
@@ -174,8 +174,4 @@ export class Declared {
   #whole(collection: Collection, name: string, project = this.#gateway.names.defaultProject) {
     return parseName(collection, name.includes('/') ? name : nameOf(project, collection, name)).name
   }
-}
-
-function lacksBrokers(error: unknown): boolean {
-  return hasCode(error, ErrorCode.INVALID_REPLICATION_FACTOR)
 }

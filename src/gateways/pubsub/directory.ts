@@ -124,7 +124,7 @@ export class Directory {
    * it: that takes READ on its group and on its topic. Rejects with `StatusError`.
    */
   async subscriptionToConsume(name: string, user: EndUser): Promise<StoredSubscription> {
-    authorize(user, 'READ', 'GROUP', this.#names.inKafka(parseName('subscriptions', name)))
+    authorize(user, 'READ', 'GROUP', this.#names.inAcls('subscriptions', name))
     const { subscriptions } = this.#store
     if (!this.#store.isRecent || subscriptions.get(name) === undefined) await this.#store.catchUp()
     const subscription = subscriptions.get(name)

@@ -69,6 +69,11 @@ export class Names {
     return isPlain && name.length <= MAX_KAFKA_NAME ? name : hashedName(resource)
   }
 
+  /** The name by which ACLs know a subscription, a snapshot or a schema. Throws `StatusError`. */
+  inAcls(collection: Collection, name: string): string {
+    return this.inKafka(parseName(collection, name))
+  }
+
   /** Returns the topic of the project that has this name in Kafka, unless that has a hash. */
   topicIn(project: string, kafkaTopic: string): ResourceName | undefined {
     const prefix = project === this.defaultProject ? '' : `${PREFIX}${project}.`

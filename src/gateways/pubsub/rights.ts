@@ -2,15 +2,15 @@ import type { EndUser } from '../../http/listener-security.ts'
 import { CLUSTER_NAME, Operation, ResourceType } from '../../security/acls/acl.ts'
 import { StatusError } from './status.ts'
 
-type Right = keyof typeof Operation
+export type Right = keyof typeof Operation
 
-/** Subscriptions and snapshots are groups for ACLs, by `Names.inKafka`. */
-export type Guarded = 'TOPIC' | 'GROUP' | 'CLUSTER'
+/** Subscriptions and snapshots are groups for ACLs, by `Names.inAcls`. */
+type ResourceKind = 'TOPIC' | 'GROUP' | 'CLUSTER'
 
 export function may(
   user: EndUser,
   right: Right,
-  type: Guarded,
+  type: ResourceKind,
   name: string = CLUSTER_NAME,
 ): boolean {
   return user.may(Operation[right], ResourceType[type], name)
@@ -20,7 +20,7 @@ export function may(
 export function authorize(
   user: EndUser,
   right: Right,
-  type: Guarded,
+  type: ResourceKind,
   name: string = CLUSTER_NAME,
 ): void {
   if (may(user, right, type, name)) return

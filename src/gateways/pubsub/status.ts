@@ -26,6 +26,8 @@ export const CODES = {
 
 export type Code = keyof typeof CODES
 
+export const ERROR_INFO = 'type.googleapis.com/google.rpc.ErrorInfo'
+
 /** A `google.rpc.ErrorInfo`, the only detail that clients of Pub/Sub read. */
 export interface ErrorInfo {
   readonly reason: string

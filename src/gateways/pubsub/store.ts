@@ -12,7 +12,7 @@ import type {
   StoredTopic,
 } from './stored.ts'
 
-export const STATE_TOPIC = OWN_TOPICS.pubsub.name
+const STATE_TOPIC = OWN_TOPICS.pubsub.name
 /** How long a node may go on with what another has changed, when it publishes and delivers. */
 export const MAX_AGE_MS = 500
 

@@ -40,8 +40,6 @@ export function readNextToken(kind: string, text: string, nowMs: number): readon
 }
 
 function checksum(kind: string, content: Buffer): Buffer {
-  return hash('sha1', Buffer.concat([Buffer.from(kind), content]), 'buffer').subarray(
-    0,
-    CHECK_BYTES,
-  )
+  const digest = hash('sha1', Buffer.concat([Buffer.from(kind), content]), 'buffer')
+  return digest.subarray(0, CHECK_BYTES)
 }

@@ -1,5 +1,5 @@
 import { ACCOUNT, parseArn, streamArn } from '../api/arns.ts'
-import { invalidArgument, type KinesisError, notFound } from '../api/errors.ts'
+import { invalidArgument, notFound } from '../api/errors.ts'
 import { streamNameOf } from '../api/members.ts'
 import { text } from '../api/shapes.ts'
 import type { Consumer, Stream } from '../streams/stream.ts'
@@ -48,13 +48,8 @@ export function consumerIdOf(input: {
 /** Throws `KinesisError`. */
 export function consumerIn({ consumers }: Pick<Stream, 'consumers'>, id: ConsumerId): Consumer {
   const found = consumers.find(({ name }) => name === id.name)
-  if (found === undefined) throw consumerNotFound(id)
-  if ((id.createdSeconds ?? secondsOf(found)) !== secondsOf(found)) throw consumerNotFound(id)
-  return found
-}
-
-export function consumerNotFound({ stream, name }: ConsumerId): KinesisError {
-  return notFound(`Consumer ${name} under stream: ${stream}, account ${ACCOUNT} not found.`)
+  if (found && (id.createdSeconds ?? secondsOf(found)) === secondsOf(found)) return found
+  throw notFound(`Consumer ${id.name} under stream: ${id.stream}, account ${ACCOUNT} not found.`)
 }
 
 export function consumerArn(region: string, stream: string, consumer: Consumer): string {

@@ -1,14 +1,13 @@
 import { getOrMake } from '../../../base/get-or-make.ts'
 import { clientName } from '../../../http/listener-security.ts'
 import { Slots } from '../../../http/slots.ts'
+import type { Metric } from '../../../services/service.ts'
 import { authorize } from '../access.ts'
 import { endDryRun, inUse, KinesisError, limitExceeded } from '../api/errors.ts'
 import { NAME, POSITION_TYPE, SEQUENCE_NUMBER } from '../api/members.ts'
 import { flag, required, structure, timestamp } from '../api/shapes.ts'
 import type { Gateway } from '../gateway.ts'
-import type { GatewayPart } from '../operation.ts'
-import { operation, RawOutput } from '../operation.ts'
-import { consumerOperations } from '../operations/consumers.ts'
+import { type Operation, operation, RawOutput } from '../operation.ts'
 import { positionOf } from '../records/positions.ts'
 import { Claims, EXCLUSIVE_MS } from './claims.ts'
 import { CONSUMER_ARN, consumerIdOf, consumerIn } from './consumer.ts'
@@ -32,8 +31,17 @@ const SUBSCRIBE_INPUT = {
   DryRun: flag,
 }
 
-/** Enhanced fan-out: registered consumers, and their subscriptions on this node. */
-export function startFanOut(gateway: Gateway): GatewayPart {
+export interface FanOut {
+  readonly SubscribeToShard: Operation
+  /** See `RunningService.restored`. */
+  restored(): void
+  metrics(): readonly Metric[]
+  /** Ends all subscriptions. Call it before the port closes. */
+  close(): void
+}
+
+/** Enhanced fan-out: the subscriptions of registered consumers on this node. */
+export function startFanOut(gateway: Gateway): FanOut {
   const claims = new Claims(gateway.context.env, gateway.client)
   const slots = new Slots('subscriptions', MAX_SUBSCRIPTIONS, MAX_SUBSCRIPTIONS_OF_ONE)
   const subscriptions = new Set<Subscription>()
@@ -89,7 +97,7 @@ export function startFanOut(gateway: Gateway): GatewayPart {
   })
 
   return {
-    operations: { ...consumerOperations, SubscribeToShard },
+    SubscribeToShard,
     restored() {
       claims.forget()
       watches.clear()

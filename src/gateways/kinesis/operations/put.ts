@@ -1,5 +1,4 @@
-import { ACCOUNT } from '../api/arns.ts'
-import { invalidArgument, KinesisError } from '../api/errors.ts'
+import { inAccount, invalidArgument, KinesisError } from '../api/errors.ts'
 import { HASH_KEY, SEQUENCE_NUMBER, STREAM, streamNameOf } from '../api/members.ts'
 import { blob, flag, list, required, structure, text } from '../api/shapes.ts'
 import { type Operations, operation } from '../operation.ts'
@@ -24,7 +23,7 @@ export const putOperations: Operations = {
       // A later put of a key always gets a higher number, so it only has to be well-formed.
       if (earlier !== undefined && earlier !== '0' && shardIn(earlier) === undefined) {
         throw invalidArgument(
-          `ExclusiveMinimumSequenceNumber ${earlier} used in PutRecord on stream ${streamName} under account ${ACCOUNT} is invalid.`,
+          `ExclusiveMinimumSequenceNumber ${earlier} used in PutRecord on stream ${inAccount(streamName)} is invalid.`,
         )
       }
       const [result = {}] = await put(call, {

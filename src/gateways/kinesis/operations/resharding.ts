@@ -1,4 +1,3 @@
-import { once } from '../../../base/once.ts'
 import { streamFor } from '../access.ts'
 import { streamArn } from '../api/arns.ts'
 import { inAccount, invalidArgument, limitExceeded, validationError } from '../api/errors.ts'
@@ -117,7 +116,8 @@ async function reshard(
       `Request is invalid. Stream ${inAccount(before.name)} is in On-Demand mode.`,
     )
   }
-  let allow: (() => void) | undefined
+  // The planner may run again, and the quota is charged only once.
+  let isCharged = false
   await call.gateway.streams.reshard(before, (stream) => {
     const plan = new Plan(stream)
     fill(plan, stream)
@@ -128,8 +128,8 @@ async function reshard(
       )
     }
     const added = children.length - closedBy(children).size
-    allow ??= once(() => allowShards(call, stream.shards.filter(isOpen).length, added))
-    allow()
+    if (!isCharged) allowShards(call, stream.shards.filter(isOpen).length, added)
+    isCharged = true
     return children
   })
   return before

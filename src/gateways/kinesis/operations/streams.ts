@@ -57,7 +57,7 @@ export const streamOperations: Operations = {
       const shards = ShardCount ?? ON_DEMAND_SHARDS
       allowShards(call, 0, shards)
       await streams
-        .create(name, { shards, maxRecordKiB }, { mode, distribution, tags })
+        .create(name, shards, maxRecordKiB, { mode, distribution, tags })
         .catch((error: unknown) => Promise.reject(refusalOfCreation(error, name)))
       return {}
     },

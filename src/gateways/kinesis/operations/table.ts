@@ -1,5 +1,6 @@
 import { unknownOperation } from '../api/errors.ts'
 import type { Operation, Operations } from '../operation.ts'
+import { consumerOperations } from './consumers.ts'
 import { getOperations } from './get.ts'
 import { listShardsOperations } from './list-shards.ts'
 import { putOperations } from './put.ts'
@@ -43,7 +44,7 @@ const REFUSED: Readonly<Record<string, readonly string[]>> = {
   ],
 }
 
-export const refusedOperations: Operations = Object.fromEntries(
+const refusedOperations: Operations = Object.fromEntries(
   Object.entries(REFUSED).flatMap(([reason, names]) =>
     names.map((name): [string, Operation] => [
       name,
@@ -52,8 +53,10 @@ export const refusedOperations: Operations = Object.fromEntries(
   ),
 )
 
-/** All but those of registered consumers. */
-export const servedOperations: Operations = {
+/** All but SubscribeToShard, which has state of its own. */
+export const OPERATIONS: Operations = {
+  ...refusedOperations,
+  ...consumerOperations,
   ...streamOperations,
   ...settingOperations,
   ...tagOperations,

@@ -1,6 +1,5 @@
-import { ErrorCode } from '#protocol'
 import { BrokerError } from '../../../client/broker-error.ts'
-import { listOffsets, OffsetTime } from '../../../client/offsets.ts'
+import { listOffsets, OffsetTime, offsetsOfLeader } from '../../../client/offsets.ts'
 import { NetworkError } from '../../../env/env.ts'
 import { inAccount, invalidArgument, KinesisError, notFound } from '../api/errors.ts'
 import type { Gateway } from '../gateway.ts'
@@ -125,25 +124,20 @@ export async function firstOffsetFrom(
 }
 
 /** `time` may be one of `OffsetTime`. */
-export async function offsetAt(
+async function offsetAt(
   { client }: Gateway,
   { stream, shard }: ShardOfStream,
   time: number,
 ): Promise<number> {
   const question = { topic: stream.name, partition: shard.partition, time }
-  // `listOffsets` begins with a description of all partitions.
-  const asked = client.sendToBroker(stream.topic.leaders[shard.partition] ?? -1, 'ListOffsets', {
-    replicaId: -1,
-    isolationLevel: 1,
-    topics: [
-      { name: stream.name, partitions: [{ partitionIndex: shard.partition, timestamp: time }] },
-    ],
-  })
-  const reply = await asked.catch((error: unknown) => {
+  try {
+    // The known leader is asked first, since `listOffsets` describes all partitions of the topic.
+    const leader = await client.broker(stream.topic.leaders[shard.partition] ?? -1)
+    const [answer] = (await offsetsOfLeader(leader, [question], 'read_committed')).values()
+    if (answer !== undefined) return answer.offset
+  } catch (error) {
     if (!(error instanceof BrokerError || error instanceof NetworkError)) throw error
-  })
-  const ofLeader = reply?.topics[0]?.partitions[0]
-  if (ofLeader?.errorCode === ErrorCode.NONE) return ofLeader.offset
+  }
   const [answer] = await listOffsets(client, [question], 'read_committed')
   return answer?.offset ?? -1
 }

@@ -73,12 +73,9 @@ export function shardIn(number: string): number | undefined {
 const streamDigits = new WeakMap<StoredStream, readonly [string, string]>()
 
 function streamDigitsOf(stream: StoredStream): readonly [created: string, topic: string] {
-  let known = streamDigits.get(stream)
-  if (known === undefined) {
+  return getOrMake(streamDigits, stream, () => {
     const seconds = Math.max(0, Math.floor(stream.createdMs / 1_000))
     const topic = createHash('sha1').update(stream.topicId).digest('hex').slice(0, 6)
-    known = [seconds.toString(16).padStart(9, '0'), topic]
-    streamDigits.set(stream, known)
-  }
-  return known
+    return [seconds.toString(16).padStart(9, '0'), topic]
+  })
 }

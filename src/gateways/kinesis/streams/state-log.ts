@@ -4,7 +4,7 @@ import { OWN_TOPICS } from '../../../config/own-topics.ts'
 import { type Decision, type KeyAndValue, StateTopic } from '../../../services/state/state-topic.ts'
 import type { StoredStream } from './stream.ts'
 
-export const STATE_TOPIC = OWN_TOPICS.kinesis.name
+const STATE_TOPIC = OWN_TOPICS.kinesis.name
 
 /** A node that puts records. A resharding waits for it. */
 export interface StoredWriter {

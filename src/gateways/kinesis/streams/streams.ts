@@ -1,9 +1,11 @@
+import { isDeepStrictEqual } from 'node:util'
 import { ErrorCode } from '#protocol'
 import { getOrMake } from '../../../base/get-or-make.ts'
 import { keepNewest } from '../../../base/keep-newest.ts'
 import { BrokerError } from '../../../client/broker-error.ts'
 import type { KafkaClient } from '../../../client/kafka-client.ts'
 import type { Publisher } from '../../../client/publisher.ts'
+import { HOUR_MS } from '../../../config/keys/row.ts'
 import type { Clock, Logger } from '../../../env/env.ts'
 import { pause } from '../../../env/pause.ts'
 import type { ServiceContext } from '../../../services/service.ts'
@@ -18,7 +20,7 @@ import {
   type StreamSettings,
   withTopic,
 } from './stream.ts'
-import { HOUR_MS, isSameTopic, type Setting, type Topic, Topics } from './topics.ts'
+import { type Setting, type Topic, Topics } from './topics.ts'
 import { plannerForUnserved } from './unserved-partitions.ts'
 import { Writers } from './writers.ts'
 
@@ -132,10 +134,8 @@ export class Streams {
   /** Rejects with `BrokerError` if the topic exists. */
   async create(
     name: string,
-    {
-      shards,
-      maxRecordKiB,
-    }: { readonly shards: number; readonly maxRecordKiB?: number | undefined },
+    shards: number,
+    maxRecordKiB: number | undefined,
     settings: Partial<StreamSettings>,
   ): Promise<void> {
     await this.topics.create(name, shards, maxRecordKiB)
@@ -246,7 +246,7 @@ export class Streams {
       const latest = this.#log.streams.get(topic.topicId)
       if (latest !== stored) continue
       const known = this.#known.get(name)
-      const isSame = known?.stored === stored && isSameTopic(known.stream.topic, topic)
+      const isSame = known?.stored === stored && isDeepStrictEqual(known.stream.topic, topic)
       const stream = isSame ? known.stream : withTopic(stored, topic)
       if (!isSame || known.version !== version) this.#publisher.changed(name)
       const ageMs = changes === this.#changes ? maxAgeOf(topic) : 0

@@ -5,6 +5,7 @@ import type { KafkaClient } from '../../../client/kafka-client.ts'
 import { createTopic, deleteTopics, listTopics, type TopicListing } from '../../../client/topics.ts'
 import type { BrokerConfig } from '../../../config/broker-config.ts'
 import { CLUSTER_METADATA_TOPIC, isInternalTopic } from '../../../config/internal-topics.ts'
+import { HOUR_MS } from '../../../config/keys/row.ts'
 import { ownTopic } from '../../../config/own-topics.ts'
 
 /** What a stream takes from its topic. */
@@ -18,7 +19,6 @@ export interface Topic {
   readonly maxRecordKiB: number
 }
 
-export const HOUR_MS = 3_600_000
 export const RETENTION_HOURS = { min: 24, max: 8_760 }
 export const RECORD_KIB = { min: 1_024, max: 10_240 }
 /** For the key, a header and the fields of a batch. Less than a KiB, so that it rounds away. */
@@ -117,10 +117,6 @@ const NO_TOPIC: ReadonlySet<number> = new Set([
   ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
   ErrorCode.INVALID_TOPIC_EXCEPTION,
 ])
-
-export function isSameTopic(one: Topic, other: Topic): boolean {
-  return JSON.stringify(one) === JSON.stringify(other)
-}
 
 export type Setting = readonly [key: string, value: string]
 

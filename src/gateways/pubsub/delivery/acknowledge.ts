@@ -1,5 +1,5 @@
 import { LeaseOutcome } from '#protocol'
-import { outOfRange, shortened } from '../checks.ts'
+import { checkDeadline, shortened } from '../checks.ts'
 import type { Call } from '../methods.ts'
 import { invalid, StatusError } from '../status.ts'
 import type { StoredSubscription } from '../stored.ts'
@@ -16,7 +16,6 @@ export interface Refused {
   readonly unordered: readonly string[]
 }
 
-export const MAX_DEADLINE_SECONDS = 600
 const MAX_REQUEST_BYTES = 524_288
 /** So many fit into the trailer of any gRPC client. The names of more may be left out. */
 const SURELY_NAMED_IDS = 70
@@ -89,9 +88,7 @@ export class Acknowledgements {
 
 function settlementOf(seconds: number | undefined): Settlement {
   if (seconds === undefined) return { type: 'accept' }
-  if (seconds < 0 || seconds > MAX_DEADLINE_SECONDS) {
-    throw outOfRange('ack_deadline_seconds', seconds, 0, MAX_DEADLINE_SECONDS)
-  }
+  checkDeadline('ack_deadline_seconds', seconds, 0)
   return seconds === 0 ? { type: 'release' } : { type: 'extend', leaseMs: seconds * 1_000 }
 }
 

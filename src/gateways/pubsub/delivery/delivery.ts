@@ -4,11 +4,9 @@ import type { Metric } from '../../../services/service.ts'
 import { BackgroundTasks } from '../../../services/state/background-tasks.ts'
 import type { Gateway } from '../gateway.ts'
 import type { Handlers } from '../methods.ts'
-import type { Backlog, PushSettings } from '../stored.ts'
-import type { DeliveryHooks } from '../subscriptions/delivery-hooks.ts'
+import type { Backlog } from '../stored.ts'
 import { Acknowledgements } from './acknowledge.ts'
 import { Backlogs } from './backlogs.ts'
-import { checkFilter, checkPushEndpoint } from './checks.ts'
 import type { DeliveryContext } from './context.ts'
 import { Dispatchers } from './dispatchers.ts'
 import { Expiry } from './expiry.ts'
@@ -28,7 +26,7 @@ type DeliveryHandlers = ReturnType<typeof snapshotHandlers> &
 const TICK_MS = 1_000
 
 /** Everything that happens to the messages of subscriptions. */
-export class Delivery implements DeliveryHooks {
+export class Delivery {
   readonly handlers: DeliveryHandlers
   readonly #context: DeliveryContext
   readonly #expiry: Expiry
@@ -74,9 +72,9 @@ export class Delivery implements DeliveryHooks {
       Pull: pullOf(context, dispatchers),
       StreamingPull: streamingPullOf(context, dispatchers, acknowledgements),
       Acknowledge: ({ subscription, ackIds }, call) =>
-        acknowledgements.call(subscription, ackIds, call).then(empty),
+        acknowledgements.call(subscription, ackIds, call).then(() => ({})),
       ModifyAckDeadline: ({ subscription, ackIds, ackDeadlineSeconds }, call) =>
-        acknowledgements.call(subscription, ackIds, call, ackDeadlineSeconds).then(empty),
+        acknowledgements.call(subscription, ackIds, call, ackDeadlineSeconds).then(() => ({})),
       Seek: seekOf(context, dispatchers),
       ...snapshotHandlers(context, dispatchers),
     }
@@ -87,7 +85,7 @@ export class Delivery implements DeliveryHooks {
     this.#tickIn(0)
   }
 
-  /** Makes the share group of a subscription that is about to be stored. */
+  /** Makes the share group of a new subscription, at the end of the topic or at `fromMs`. */
   async begin(name: string, kafkaTopic: string, fromMs?: number): Promise<Backlog> {
     const { client, backlogs } = this.#context
     const { topics } = await client.withRetries(() => client.metadata([kafkaTopic]))
@@ -101,16 +99,6 @@ export class Delivery implements DeliveryHooks {
   /** Deletes a share group that the store does not have, or no longer uses. Never rejects. */
   discard(group: Group): Promise<void> {
     return this.#context.backlogs.groups.delete(group)
-  }
-
-  /** Throws `StatusError`. */
-  checkPush({ endpoint }: Pick<PushSettings, 'endpoint'>): void {
-    checkPushEndpoint(this.#context.config, endpoint)
-  }
-
-  /** Throws `StatusError`. */
-  checkFilter(text: string): void {
-    checkFilter(text)
   }
 
   /** Call it in the turn in which the store forgets. */
@@ -204,8 +192,4 @@ export class Delivery implements DeliveryHooks {
     if (pushers === undefined) this.#loadPushers()
     else void this.#background.begin('look for nodes', () => pushers.tick())
   }
-}
-
-function empty(): Record<string, never> {
-  return {}
 }

@@ -2,7 +2,6 @@ import { isDeepStrictEqual } from 'node:util'
 import { pushAll } from '../../../base/push-all.ts'
 import type { Lease } from '../../../client/leases.ts'
 import type { EndUser } from '../../../http/listener-security.ts'
-import { parseName } from '../names.ts'
 import { authorize } from '../rights.ts'
 import { StatusError } from '../status.ts'
 import type { StoredSubscription } from '../stored.ts'
@@ -196,7 +195,7 @@ export class Dispatcher {
     const { name, topic } = this.#subscription
     const { user } = subscriber
     try {
-      authorize(user, 'READ', 'GROUP', names.inKafka(parseName('subscriptions', name)))
+      authorize(user, 'READ', 'GROUP', names.inAcls('subscriptions', name))
       authorize(user, 'READ', 'TOPIC', topic.kafkaTopic)
     } catch (error) {
       if (!(error instanceof StatusError)) throw error
@@ -224,9 +223,8 @@ export class Dispatcher {
     }
     const { deadLetter, backlog } = subscription
     if (deadLetter !== undefined) {
-      for (const { record: _, ...lease } of messages.filter(
-        ({ deliveryCount }) => deliveryCount >= deadLetter.maxAttempts,
-      )) {
+      for (const { record: _, ...lease } of messages) {
+        if (lease.deliveryCount < deadLetter.maxAttempts) continue
         this.#lastAttempts.entries.set(ackIdOf(backlog.id, lease, subscriber.isStream), lease)
       }
       this.#lastAttempts.watch()

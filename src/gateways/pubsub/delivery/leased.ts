@@ -1,6 +1,7 @@
 import type { Lease } from '../../../client/leases.ts'
 import type { ReceivedRecord } from '../../../client/received-records.ts'
 import { dateAt } from '../../../env/node/date-at.ts'
+import { MAX_SECONDS } from '../messages/time.ts'
 
 /** A message that is leased for a delivery. */
 export interface Leased extends Lease {
@@ -9,7 +10,7 @@ export interface Leased extends Lease {
   readonly bytes: number
 }
 
-const MAX_DATE_MS = 253_402_300_799_999
+const MAX_DATE_MS = MAX_SECONDS * 1_000 + 999
 
 /** In RFC 3339, which has no years beyond 9999. */
 export function publishTimeOf({ record }: Leased): string {

@@ -178,8 +178,8 @@ export class Polls {
     for (const partition of partitions) this.#failed.add(partition)
     if (this.#isClosed || this.#retry !== undefined) return
     const { machine, backlogs } = this.#context
-    const mayRetry = error instanceof Error && isRetriable(error)
-    if (!mayRetry || this.#pauseMs === MAX_PAUSE_MS) this.#failure.failed(error)
+    const isTemporary = error instanceof Error && isRetriable(error)
+    if (!isTemporary || this.#pauseMs === MAX_PAUSE_MS) this.#failure.failed(error)
     this.#retry = machine.after(this.#pauseMs, async () => {
       const subscription = this.#options.subscription()
       // What it needs may be away as long as a leader is, so the next attempt does not wait for it.

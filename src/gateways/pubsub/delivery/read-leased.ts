@@ -1,4 +1,5 @@
 import { asBuffer, toNumber } from '#protocol'
+import { getOrMake } from '../../../base/get-or-make.ts'
 import { pushAll } from '../../../base/push-all.ts'
 import { acquiredRecordsFrom } from '../../../client/acquired-records.ts'
 import { type BrokerError, errorOfLeader } from '../../../client/broker-error.ts'
@@ -102,9 +103,7 @@ function recordsIn(
 
 function filterOf(subscription: StoredSubscription): Filter | undefined {
   if (subscription.filter === '') return undefined
-  const filter = filters.get(subscription) ?? checkFilter(subscription.filter)
-  filters.set(subscription, filter)
-  return filter
+  return getOrMake(filters, subscription, () => checkFilter(subscription.filter))
 }
 
 /** A filter sees what a subscriber would, whatever the headers are. */

@@ -1,4 +1,5 @@
 import { ErrorCode } from '#protocol'
+import { getOrMake } from '../../../base/get-or-make.ts'
 import { accepted } from '../../../client/broker-error.ts'
 import type { KafkaClient } from '../../../client/kafka-client.ts'
 import type { LeaseRoutes } from '../../../client/lease-requests.ts'
@@ -55,7 +56,7 @@ export class Routes {
       const byLeader = new Map<number, number[]>()
       for (const { partitionIndex, leaderId } of partitions) {
         leaders.set(partitionIndex, leaderId)
-        if (!byLeader.get(leaderId)?.push(partitionIndex)) byLeader.set(leaderId, [partitionIndex])
+        getOrMake(byLeader, leaderId, () => []).push(partitionIndex)
       }
       const routes = { clusterId: clusterId ?? '', topic: name ?? '', topicId, leaders, byLeader }
       this.#known.set(topicId, { routes, atMs })

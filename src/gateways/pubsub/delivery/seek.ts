@@ -1,4 +1,4 @@
-import { millisecondsOf } from '../messages/time.ts'
+import { MAX_SECONDS, MIN_SECONDS, millisecondsOf } from '../messages/time.ts'
 import type { Handlers } from '../methods.ts'
 import { invalid, notFound, StatusError } from '../status.ts'
 import type { Backlog, StoredSnapshot, StoredSubscription } from '../stored.ts'
@@ -10,10 +10,6 @@ import { doneBefore, offsetsFrom, openFrom, progressOf, routesOf } from './progr
 import type { TopicRoutes } from './routes.ts'
 import { findSnapshot } from './snapshots.ts'
 import { topicRetentionMs } from './terms.ts'
-
-/** The years 1 to 9999. */
-const MIN_SECONDS = -62_135_596_800
-const MAX_SECONDS = 253_402_300_799
 
 /**
  * A seek prepares a new share group, and then stores that the subscription has it. So it takes

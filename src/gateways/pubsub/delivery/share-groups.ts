@@ -1,6 +1,6 @@
 import { ErrorCode } from '#protocol'
 import { getOrMake } from '../../../base/get-or-make.ts'
-import { BrokerError } from '../../../client/broker-error.ts'
+import { hasCode } from '../../../client/broker-error.ts'
 import { deleteGroups } from '../../../client/groups.ts'
 import { sendToLeader } from '../../../client/lease-requests.ts'
 import { ShareMember } from '../../../client/share-member.ts'
@@ -72,7 +72,7 @@ export class ShareGroups {
     const { client, store } = this.#gateway
     const routes = await this.#routes.current(group.topic)
     const begun = await shareProgress(client, groupId).catch((error: unknown) => {
-      if (error instanceof BrokerError && error.code === ErrorCode.GROUP_ID_NOT_FOUND) return []
+      if (hasCode(error, ErrorCode.GROUP_ID_NOT_FOUND)) return []
       throw error
     })
     // After the look at the group, which is deleted only when the store has let go of it.

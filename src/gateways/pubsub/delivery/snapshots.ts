@@ -1,6 +1,6 @@
-import { HOUR_MS, MIB } from '../../../config/keys/row.ts'
+import { DAY_MS, HOUR_MS, MIB } from '../../../config/keys/row.ts'
 import type { EndUser } from '../../../http/listener-security.ts'
-import { DAY_MS, labelsOf, mapOf, masked } from '../checks.ts'
+import { labelsOf, mapOf, masked } from '../checks.ts'
 import { millisecondsOf, timeOf } from '../messages/time.ts'
 import type { Message } from '../messages/types.ts'
 import type { Handlers } from '../methods.ts'
@@ -34,7 +34,7 @@ export function findSnapshot(
   user: EndUser,
   right: 'READ' | 'DESCRIBE' | 'DELETE',
 ): StoredSnapshot {
-  authorize(user, right, 'GROUP', names.inKafka(parseName('snapshots', name)))
+  authorize(user, right, 'GROUP', names.inAcls('snapshots', name))
   const snapshot = store.snapshots.get(name)
   if (snapshot === undefined || snapshot.expireMs <= clock.now()) throw notFound(name)
   return snapshot
@@ -54,7 +54,7 @@ export function snapshotHandlers(
       const { project } = parseName('subscriptions', request.subscription)
       const random = `snapshot-${client.world.random.bytes(8).toString('hex')}`
       const name = request.name || nameOf(project, 'snapshots', random)
-      authorize(user, 'READ', 'GROUP', names.inKafka(parseName('snapshots', name)))
+      authorize(user, 'READ', 'GROUP', names.inAcls('snapshots', name))
       const labels = labelsOf(request.labels)
       await store.catchUp()
       const subscription = await dispatchers.find(request.subscription, user, refuseDetached)
@@ -69,15 +69,10 @@ export function snapshotHandlers(
       }
       const snapshot = { name, topic: subscription.topic, labels, expireMs, progress }
       const record = snapshots.put(snapshot)
-      let isSent = false
       await store.write(() => {
         const others = unexpired()
-        const existing = others.find((each) => each.name === name)
-        // An attempt whose outcome was unknown has succeeded.
-        if (isSent && existing && snapshots.put(existing).value === record.value) return []
-        if (existing !== undefined) throw alreadyExists(name)
+        if (others.some((each) => each.name === name)) throw alreadyExists(name)
         checkRoom([...others, snapshot], record.value?.length ?? 0)
-        isSent = true
         return [record]
       })
       return messageOf(snapshot, true)
@@ -94,7 +89,7 @@ export function snapshotHandlers(
       const visible = unexpired().filter(
         ({ name }) =>
           name.startsWith(prefix) &&
-          may(user, 'DESCRIBE', 'GROUP', names.inKafka(parseName('snapshots', name))),
+          may(user, 'DESCRIBE', 'GROUP', names.inAcls('snapshots', name)),
       )
       const { items, nextPageToken } = pageOf(visible, request, ({ name }) => name)
       return { snapshots: await Promise.all(items.map(describe)), nextPageToken }
@@ -121,11 +116,8 @@ export function snapshotHandlers(
     },
 
     async DeleteSnapshot({ snapshot: name }, { user }) {
-      let isSent = false
       await store.write(() => {
-        if (isSent && snapshots.get(name) === undefined) return []
         findSnapshot(context, name, user, 'DELETE')
-        isSent = true
         return [snapshots.remove(name)]
       })
       return {}

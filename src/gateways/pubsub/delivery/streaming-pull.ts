@@ -1,10 +1,10 @@
 import { groupBy } from '../../../base/group-by.ts'
-import { outOfRange } from '../checks.ts'
+import { checkDeadline } from '../checks.ts'
 import type { Message } from '../messages/types.ts'
 import type { Handlers } from '../methods.ts'
 import { invalid, statusOf } from '../status.ts'
 import type { StoredSubscription } from '../stored.ts'
-import { type Acknowledgements, MAX_DEADLINE_SECONDS } from './acknowledge.ts'
+import type { Acknowledgements } from './acknowledge.ts'
 import { refusePull } from './checks.ts'
 import type { DeliveryContext } from './context.ts'
 import type { Dispatcher } from './dispatcher.ts'
@@ -13,7 +13,6 @@ import { Stream } from './stream.ts'
 
 type Request = Message<'StreamingPullRequest'>
 
-const MIN_DEADLINE_SECONDS = 10
 /** Of a stream, that wait to be stored. Beyond that, it is not read. */
 const MAX_PENDING_REQUESTS = 16
 
@@ -27,7 +26,7 @@ export function streamingPullOf(
     const { done, value: first } = await requests.next()
     if (done) return
     const dispatcher = dispatchers.of(await dispatchers.find(first.subscription, user, refusePull))
-    checkDeadline(first)
+    leaseMsOf(first)
     checkLists(first)
     if (signal.aborted) return
     const stream = new Stream(context, dispatcher, user, first, send)
@@ -60,7 +59,7 @@ export function streamingPullOf(
     for (let next = await rest.next(); !next.done && !stream.isOver; next = await rest.next()) {
       const request = next.value
       checkLater(request, dispatcher.subscription)
-      if (request.streamAckDeadlineSeconds !== 0) stream.leaseMs = checkDeadline(request)
+      if (request.streamAckDeadlineSeconds !== 0) stream.leaseMs = leaseMsOf(request)
       // Clients drop a stream that does not answer their keep-alive.
       begin(hasIds(request) ? settle(request, stream, dispatcher.subscription) : stream.respond({}))
       if (pending.size >= MAX_PENDING_REQUESTS) await Promise.race(pending)
@@ -113,11 +112,8 @@ function hasIds({ ackIds, modifyDeadlineAckIds }: Request): boolean {
   return ackIds.length + modifyDeadlineAckIds.length > 0
 }
 
-/** Returns it in milliseconds. */
-function checkDeadline({ streamAckDeadlineSeconds: seconds }: Request): number {
-  if (seconds >= MIN_DEADLINE_SECONDS && seconds <= MAX_DEADLINE_SECONDS) return seconds * 1_000
-  const field = 'stream_ack_deadline_seconds'
-  throw outOfRange(field, seconds, MIN_DEADLINE_SECONDS, MAX_DEADLINE_SECONDS)
+function leaseMsOf(request: Request): number {
+  return checkDeadline('stream_ack_deadline_seconds', request.streamAckDeadlineSeconds) * 1_000
 }
 
 function checkLists({ modifyDeadlineAckIds, modifyDeadlineSeconds }: Request): void {

@@ -20,7 +20,7 @@ export function isGroupId(text: string): boolean {
 }
 
 export function isPushed({ push, isDetached }: StoredSubscription): boolean {
-  return !isDetached && push !== undefined && push.endpoint !== ''
+  return !isDetached && push !== undefined
 }
 
 export function termsOf(

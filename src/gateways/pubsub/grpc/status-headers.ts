@@ -1,6 +1,6 @@
 import type { HttpRequest, HttpResponse } from '../../../env/env.ts'
 import { encode } from '../messages/encode.ts'
-import { CODES, type StatusError } from '../status.ts'
+import { CODES, ERROR_INFO, type StatusError } from '../status.ts'
 
 type Headers = HttpResponse['headers']
 
@@ -9,7 +9,6 @@ export const HEADERS: Headers = {
   'grpc-accept-encoding': 'identity,gzip',
 }
 export const OK: Headers = { 'grpc-status': '0' }
-export const ERROR_INFO = 'type.googleapis.com/google.rpc.ErrorInfo'
 
 /** Clients refuse more than 8 KiB of trailers, and an escaped byte takes three. */
 const MAX_MESSAGE_BYTES = 1_500

@@ -11,16 +11,12 @@ import { DELIMITED, wireTypeOf } from './wire-types.ts'
 /** Up to this length, a loop copies a string faster than a call into Node. */
 const SHORT_STRING = 48
 
-/** Writes Protobuf's binary format. The first `headroom` bytes are left for the caller to fill. */
-export function encode<Name extends MessageName>(
-  name: Name,
-  message: Draft<Name>,
-  headroom = 0,
-): Buffer {
-  return encodeFields(typeOf(name), message, headroom)
+/** Writes Protobuf's binary format. */
+export function encode<Name extends MessageName>(name: Name, message: Draft<Name>): Buffer {
+  return encodeFields(typeOf(name), message)
 }
 
-/** The same, for a message whose type is known only at run time. */
+/** For a type that is known only at run time. The caller fills the first `headroom` bytes. */
 export function encodeFields(type: MessageType, message: Fields, headroom = 0): Buffer {
   const writer = new Writer()
   writer.message(type, message)

@@ -1,6 +1,10 @@
 import type { Message } from './types.ts'
 
-type Time = Message<'Timestamp' | 'Duration'>
+export type Time = Message<'Timestamp' | 'Duration'>
+
+/** A Timestamp lies in the years 1 to 9999. */
+export const MIN_SECONDS = -62_135_596_800
+export const MAX_SECONDS = 253_402_300_799
 
 /** Of a Timestamp or a Duration. It keeps fractions of a millisecond. */
 export function millisecondsOf({ seconds, nanos }: Time): number {

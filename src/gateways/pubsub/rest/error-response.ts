@@ -1,6 +1,5 @@
 import type { HttpResponse } from '../../../env/env.ts'
-import { ERROR_INFO } from '../grpc/status-headers.ts'
-import { CODES, type StatusError } from '../status.ts'
+import { CODES, ERROR_INFO, type StatusError } from '../status.ts'
 
 export function jsonResponse(status: number, value: unknown, isPretty = true): HttpResponse {
   const body = isPretty ? `${JSON.stringify(value, undefined, 2)}\n` : JSON.stringify(value)

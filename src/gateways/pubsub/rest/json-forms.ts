@@ -1,8 +1,7 @@
 // The values that proto3's JSON writes as strings. Each reader returns undefined for a bad text.
 import { dateAt, parseDate } from '../../../env/node/date-at.ts'
+import { MAX_SECONDS, MIN_SECONDS, type Time } from '../messages/time.ts'
 import type { Message } from '../messages/types.ts'
-
-type Time = Message<'Timestamp' | 'Duration'>
 
 const DURATION = /^(-)?(\d{1,12})(?:\.(\d{1,9}))?s$/
 const TIMESTAMP = /^(\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d)(?:\.(\d{1,9}))?(Z|[+-]\d\d:\d\d)$/i
@@ -30,19 +29,15 @@ export function readTimestamp(text: string): Time | undefined {
 
 /** A record from Kafka may have a time beyond the years 1 to 9999, which no client could read. */
 export function timestampText({ seconds = 0, nanos = 0 }: Partial<Time>): string {
-  const within = Math.min(Math.max(seconds, -62_135_596_800), 253_402_300_799)
-  return `${dateAt(within * 1_000)
-    .toISOString()
-    .slice(0, 19)}${fractionOf(nanos)}Z`
+  const within = Math.min(Math.max(seconds, MIN_SECONDS), MAX_SECONDS)
+  const text = dateAt(within * 1_000).toISOString()
+  return `${text.slice(0, 19)}${fractionOf(nanos)}Z`
 }
 
 /** With 0, 3, 6 or 9 digits. */
 function fractionOf(nanos: number): string {
-  return nanos === 0
-    ? ''
-    : `.${String(nanos)
-        .padStart(9, '0')
-        .replace(/(000)+$/, '')}`
+  const digits = String(nanos).padStart(9, '0')
+  return nanos === 0 ? '' : `.${digits.replace(/(000)+$/, '')}`
 }
 
 export function readFieldMask(text: string): Message<'FieldMask'> {

@@ -7,7 +7,7 @@ import type { Draft, Message } from '../messages/types.ts'
 import type { Call, Handlers } from '../methods.ts'
 import { nameOf, parseName, parseProject } from '../names.ts'
 import { MAX_PAGE_SIZE, type Paging, pageOf } from '../paging.ts'
-import { authorize, authorizeCreation, may } from '../rights.ts'
+import { authorize, authorizeCreation, may, type Right } from '../rights.ts'
 import { alreadyExists, invalid, notFound, StatusError, tooMany } from '../status.ts'
 import type { StoredSchema } from '../stored.ts'
 import type { Validate } from '../topics/publishing.ts'
@@ -20,8 +20,6 @@ const MAX_REVISIONS = 20
 const MAX_CHARACTERS = 64 * MIB
 /** Clients take responses of 4 MiB, unless they are told otherwise. */
 const PAGE_CHARACTERS = 3 * MIB
-
-type Right = Parameters<typeof authorize>[1]
 
 /** The SchemaService. For ACLs, a schema counts as a topic with its name. */
 export class Schemas {
@@ -49,7 +47,7 @@ export class Schemas {
       const seen = store.schemas
         .all()
         .filter(({ name }) => name.startsWith(prefix))
-        .filter(({ name }) => may(user, 'DESCRIBE', 'TOPIC', this.#guardOf(name)))
+        .filter(({ name }) => may(user, 'DESCRIBE', 'TOPIC', this.#aclNameOf(name)))
         .map(
           (schema) => [schema.name, this.#describe(schema, '', request.view === 'FULL')] as const,
         )
@@ -77,7 +75,7 @@ export class Schemas {
     DeleteSchema: async (request, { user }) => {
       const { store } = this.#gateway
       const { name } = parseName('schemas', request.name)
-      authorize(user, 'DELETE', 'TOPIC', this.#guardOf(name))
+      authorize(user, 'DELETE', 'TOPIC', this.#aclNameOf(name))
       await store.write(() => [
         store.schemas.remove(name),
         ...this.#stored(name).revisionIds.map((id) => store.revisions.remove(`${name}@${id}`)),
@@ -104,7 +102,7 @@ export class Schemas {
   async #create({ parent, schemaId, schema: given }: Message<'CreateSchemaRequest'>, call: Call) {
     const { context, store } = this.#gateway
     const name = nameOf(parseProject(parent), 'schemas', schemaId)
-    authorizeCreation(call.user, this.#guardOf(name))
+    authorizeCreation(call.user, this.#aclNameOf(name))
     const { type, definition } = definitionOf(given)
     await this.#checker.checkDefinition({ type, definition }, call)
     const id = context.env.random.bytes(8).toString('hex')
@@ -205,13 +203,13 @@ export class Schemas {
   async #allowed(given: string, user: EndUser, right: Right) {
     const at = given.indexOf('@', given.lastIndexOf('/'))
     const name = at < 0 ? given : given.slice(0, at)
-    authorize(user, right, 'TOPIC', this.#guardOf(name))
+    authorize(user, right, 'TOPIC', this.#aclNameOf(name))
     await this.#gateway.store.catchUp()
     return { name, revisionId: at < 0 ? '' : given.slice(at + 1) }
   }
 
-  #guardOf(name: string): string {
-    return this.#gateway.names.inKafka(parseName('schemas', name))
+  #aclNameOf(name: string): string {
+    return this.#gateway.names.inAcls('schemas', name)
   }
 
   #stored(name: string): StoredSchema {

@@ -1,7 +1,9 @@
+import { DAY_MS } from '../../../config/keys/row.ts'
 import {
-  DAY_MS,
+  checkDeadline,
   durationIn,
   labelsOf,
+  MIN_DEADLINE_SECONDS,
   mapOf,
   outOfRange,
   retentionOf,
@@ -14,8 +16,6 @@ import { invalid, notServed } from '../status.ts'
 import type { PushSettings, StoredSubscription, SubscriptionSettings } from '../stored.ts'
 import { DEFAULT_RETENTION_MS } from '../topics/retention.ts'
 
-const MIN_DEADLINE_SECONDS = 10
-const MAX_DEADLINE_SECONDS = 600
 const EXACTLY_ONCE_DEADLINE_SECONDS = 60
 const DEFAULT_TTL_MS = 31 * DAY_MS
 /** The longest Duration of Protobuf. */
@@ -88,11 +88,8 @@ export function checkRetention({ retentionMs, ttlMs = retentionMs }: Subscriptio
 
 function deadlineOf(given: Message<'Subscription'>): number {
   const seconds = given.ackDeadlineSeconds
-  if (seconds === 0) {
-    return given.enableExactlyOnceDelivery ? EXACTLY_ONCE_DEADLINE_SECONDS : MIN_DEADLINE_SECONDS
-  }
-  if (seconds >= MIN_DEADLINE_SECONDS && seconds <= MAX_DEADLINE_SECONDS) return seconds
-  throw outOfRange('ack_deadline_seconds', seconds, MIN_DEADLINE_SECONDS, MAX_DEADLINE_SECONDS)
+  if (seconds !== 0) return checkDeadline('ack_deadline_seconds', seconds)
+  return given.enableExactlyOnceDelivery ? EXACTLY_ONCE_DEADLINE_SECONDS : MIN_DEADLINE_SECONDS
 }
 
 function ttlOf(policy: Message<'ExpirationPolicy'> | undefined): number | undefined {

@@ -2,6 +2,8 @@ import { getOrMake } from '../../../base/get-or-make.ts'
 import type { EndUser } from '../../../http/listener-security.ts'
 import type { KeyAndValue } from '../../../services/state/state-topic.ts'
 import { masked } from '../checks.ts'
+import { checkFilter, checkPushEndpoint } from '../delivery/checks.ts'
+import type { Delivery } from '../delivery/delivery.ts'
 import { identityOf } from '../directory.ts'
 import type { Gateway } from '../gateway.ts'
 import { timeOf } from '../messages/time.ts'
@@ -15,7 +17,6 @@ import type { Owner, StoredSubscription, SubscriptionSettings } from '../stored.
 import type { Deletion } from '../topics/deletion.ts'
 import { raiseRetention } from '../topics/retention.ts'
 import type { Topics } from '../topics/topics.ts'
-import type { DeliveryHooks } from './delivery-hooks.ts'
 import {
   checkRetention,
   MUTABLE_FIELDS,
@@ -35,9 +36,9 @@ export class Subscriptions {
   readonly #gateway: Gateway
   readonly #topics: Topics
   readonly #deletion: Deletion
-  readonly #delivery: DeliveryHooks
+  readonly #delivery: Delivery
 
-  constructor(gateway: Gateway, topics: Topics, deletion: Deletion, delivery: DeliveryHooks) {
+  constructor(gateway: Gateway, topics: Topics, deletion: Deletion, delivery: Delivery) {
     this.#gateway = gateway
     this.#topics = topics
     this.#deletion = deletion
@@ -138,8 +139,9 @@ export class Subscriptions {
   check(given: Message<'Subscription'>): SubscriptionSettings {
     const settings = settingsOf(given)
     if (given.messageRetentionDuration !== undefined) checkRetention(settings)
-    this.#delivery.checkFilter(settings.filter)
-    if (settings.push !== undefined) this.#delivery.checkPush(settings.push)
+    checkFilter(settings.filter)
+    if (settings.push !== undefined)
+      checkPushEndpoint(this.#gateway.context.config, settings.push.endpoint)
     return settings
   }
 
@@ -156,7 +158,8 @@ export class Subscriptions {
       const current = subscriptionMessageOf(before)
       const { merged, fields } = masked('Subscription', current, given, mask, MUTABLE_FIELDS)
       const settings = settingsOf(keepingVersion(merged, before))
-      if (fields.has('pushConfig') && settings.push) this.#delivery.checkPush(settings.push)
+      if (fields.has('pushConfig') && settings.push)
+        checkPushEndpoint(context.config, settings.push.endpoint)
       const isRedirected = fields.has('pushConfig') || fields.has('deadLetterPolicy')
       const isNewTopic = fields.has('deadLetterPolicy')
       const owner = isRedirected ? await this.#ownerOf(settings, caller, isNewTopic) : before.owner
@@ -219,7 +222,7 @@ export class Subscriptions {
   }
 
   #groupOf(name: string): string {
-    return this.#gateway.names.inKafka(parseName('subscriptions', name))
+    return this.#gateway.names.inAcls('subscriptions', name)
   }
 
   #stored(name: string): StoredSubscription {

@@ -1,7 +1,7 @@
 import { ErrorCode } from '#protocol'
+import { hasCode } from '../../../client/broker-error.ts'
 import type { EndUser } from '../../../http/listener-security.ts'
 import type { Metric } from '../../../services/service.ts'
-import { hasCode, isUnknownTopic } from '../../../services/webhooks/cluster-answers.ts'
 import type { Gateway } from '../gateway.ts'
 import type { Message } from '../messages/types.ts'
 import type { Call, Handlers } from '../methods.ts'
@@ -16,8 +16,6 @@ type Messages = readonly Message<'PubsubMessage'>[]
 
 /** Returns the messages with the attributes that name their schema. Rejects if one does not fit. */
 export type Validate = (schema: SchemaBinding, messages: Messages, call: Call) => Promise<Messages>
-
-const never = () => false
 
 /** The method Publish. */
 export class Publishing {
@@ -40,7 +38,7 @@ export class Publishing {
     const sizeBytes = checkMessages(given)
     this.#charge(call.user, sizeBytes)
     const messages = topic.schema ? await this.#validate(topic.schema, given, call) : given
-    const options = { mayCreate: never, timestampMs: context.env.clock.now() }
+    const options = { mayCreate: () => false, timestampMs: context.env.clock.now() }
     try {
       const outcomes = await publisher.publish(kafkaTopic, messages.map(recordOf), options)
       const messageIds = outcomes.map((outcome) => {
@@ -78,7 +76,8 @@ export class Publishing {
 
   async #refusalOf(error: unknown, { name, kafkaTopic, topicId }: StoredTopic): Promise<unknown> {
     const { directory, store } = this.#gateway
-    if (isUnknownTopic(error)) return notFound(name)
+    if (hasCode(error, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, ErrorCode.UNKNOWN_TOPIC_ID))
+      return notFound(name)
     if (!hasCode(error, ErrorCode.MESSAGE_TOO_LARGE)) return error
     // So is every message for a topic that another node has just deleted.
     await store.catchUp()

@@ -1,6 +1,6 @@
 import { alterConfigs, describeConfigs, ResourceType } from '../../../client/configs.ts'
+import { DAY_MS } from '../../../config/keys/row.ts'
 import type { EndUser } from '../../../http/listener-security.ts'
-import { DAY_MS } from '../checks.ts'
 import type { Gateway } from '../gateway.ts'
 import { may } from '../rights.ts'
 import type { StoredTopic } from '../stored.ts'

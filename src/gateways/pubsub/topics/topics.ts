@@ -7,7 +7,7 @@ import type { Message } from '../messages/types.ts'
 import type { Handlers } from '../methods.ts'
 import { type Collection, parseName, parseProject } from '../names.ts'
 import { type Paging, pageOf } from '../paging.ts'
-import { authorize, authorizeCreation, may } from '../rights.ts'
+import { authorize, authorizeCreation, may, type Right } from '../rights.ts'
 import { alreadyExists, invalid, notFound } from '../status.ts'
 import type { StoredSnapshot, StoredSubscription, StoredTopic } from '../stored.ts'
 import { createWithSettings } from './creation.ts'
@@ -62,7 +62,7 @@ export class Topics {
   }
 
   /** Rejects with `StatusError` unless it exists and the user has the right. */
-  async find(name: string, user: EndUser, right: Parameters<typeof authorize>[1]) {
+  async find(name: string, user: EndUser, right: Right) {
     const { directory } = this.#gateway
     const resource = parseName('topics', name)
     const topic = await directory.topic(resource)
@@ -85,12 +85,7 @@ export class Topics {
   #binding({ schemaSettings }: Message<'Topic'>, user: EndUser) {
     const { names, store } = this.#gateway
     if (schemaSettings?.schema) {
-      authorize(
-        user,
-        'DESCRIBE',
-        'TOPIC',
-        names.inKafka(parseName('schemas', schemaSettings.schema)),
-      )
+      authorize(user, 'DESCRIBE', 'TOPIC', names.inAcls('schemas', schemaSettings.schema))
     }
     return bindingOf(store, schemaSettings)
   }
@@ -137,7 +132,7 @@ export class Topics {
     const { topicId } = await this.find(request.topic, user, 'DESCRIBE')
     const names = all().flatMap(({ name, topic }) => (topic.topicId === topicId ? name : []))
     const seen = names.filter((name) =>
-      may(user, 'DESCRIBE', 'GROUP', this.#gateway.names.inKafka(parseName(collection, name))),
+      may(user, 'DESCRIBE', 'GROUP', this.#gateway.names.inAcls(collection, name)),
     )
     return pageOf(seen, request, (name) => name)
   }
