@@ -149,11 +149,18 @@ export class Streams {
     { name, topicId, topic }: Stream,
     change: (stored: StoredStream) => Partial<StreamSettings>,
   ): Promise<Stream> {
+    let sent: string | null | undefined
     return this.#log.change(() => {
       const stored = this.#log.streams.get(topicId)
       if (stored === undefined) throw streamNotFound(name)
+      // The response to the commit was lost. Another `change` would find its work done, and fail.
+      if (sent === streamRecord(topicId, stored).value) {
+        return { records: [], result: withTopic(stored, topic) }
+      }
       const changed = { ...stored, ...change(stored) }
-      return { records: [streamRecord(topicId, changed)], result: withTopic(changed, topic) }
+      const record = streamRecord(topicId, changed)
+      sent = record.value
+      return { records: [record], result: withTopic(changed, topic) }
     })
   }
 

@@ -5,6 +5,7 @@ import { deleteTopics } from '../../../../src/client/topics.ts'
 import type { EmbeddedBroker } from '../../../../src/embed/contract.ts'
 import { startBroker } from '../../../../src/embed/index.ts'
 import { clusterClient } from '../../../cluster-client.ts'
+import { withUnknownCommit } from '../unknown-commit.ts'
 import { Api, arnOf, base64, shardId } from './api.ts'
 
 let broker: EmbeddedBroker
@@ -290,3 +291,12 @@ it.each(['a:0', 'a:b', 'a b', '..', 'a,a', '_ottla_x'])(
     )
   },
 )
+
+it('a change whose commit was stored, though its response was lost, does not fail', async () => {
+  const consumer = { StreamARN: arnOf('declared'), ConsumerName: 'once' }
+  await api.call('DescribeStream', { StreamName: 'declared' })
+  for (const operation of ['RegisterStreamConsumer', 'DeregisterStreamConsumer']) {
+    await withUnknownCommit(broker, 'ottla-kinesis', () => api.call(operation, consumer))
+  }
+  expect(await api.refusal('DescribeStreamConsumer', consumer)).toMatch(/^ResourceNotFound/)
+})

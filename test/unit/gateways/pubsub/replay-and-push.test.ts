@@ -3,6 +3,7 @@ import { TransactionalProducer } from '../../../../src/client/transactional-prod
 import { startBroker } from '../../../../src/embed/index.ts'
 import { clusterClient } from '../../../cluster-client.ts'
 import { type Receiver, startReceiver } from '../../../receiver.ts'
+import { withUnknownCommit } from '../unknown-commit.ts'
 import {
   ALREADY_EXISTS,
   type Clients,
@@ -125,6 +126,17 @@ describe('a snapshot', () => {
     await broker.clock.advance('1h')
     const { expireTime } = await takeSnapshot(subscription, 'aborted')
     expect(Number(expireTime?.seconds) - publishedSeconds).toBeCloseTo(7 * DAY_SECONDS, -2)
+  })
+
+  it('is created and deleted without an error if the response to the commit is lost', async () => {
+    const subscription = await (await clients.topic()).subscribe()
+    const { name: snapshot = null } = await withUnknownCommit(broker, 'ottla-pubsub', () =>
+      takeSnapshot(subscription, 'once'),
+    )
+    await withUnknownCommit(broker, 'ottla-pubsub', () =>
+      clients.subscriber.deleteSnapshot({ snapshot }),
+    )
+    await expect(seek(subscription, 'once')).rejects.toMatchObject({ code: NOT_FOUND })
   })
 
   it('is administered, and lives for 7 days from its oldest message', async () => {
