@@ -6,7 +6,7 @@ import type { Gateway } from './gateway.ts'
 
 export interface Caller {
   readonly user: EndUser
-  /** That of the signature. ARNs in answers have it. */
+  /** The region in the signature. ARNs in responses name it. */
   readonly region: string
 }
 

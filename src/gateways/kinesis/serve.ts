@@ -68,7 +68,7 @@ function encoded(encoding: Encoding, members: object): HttpResponse {
   }
 }
 
-/** Also for the errors of the port, whose status stays. */
+/** It also takes the errors of the HTTP port, and keeps their status. */
 export function errorResponse(error: HttpError, encoding = JSON_ENCODING): HttpResponse {
   const { status, message } = error
   const ofPort = status === 403 ? 'AccessDeniedException' : 'UnknownOperationException'

@@ -5,10 +5,10 @@ import { Shares } from '../../http/shares.ts'
 import type { Call } from './methods.ts'
 import { type Code, StatusError, statusOf } from './status.ts'
 
-/** In progress, with the streams. One client may have half. */
+/** Calls in progress, streams included. One client may have half of them. */
 const MAX_CALLS = 20_000
 
-/** For the refusals of the port and of the readers of bodies. */
+/** The code for each status with which the shared HTTP code refuses a request. */
 const OF_HTTP_STATUS: ReadonlyMap<number, Code> = new Map([
   [400, 'INVALID_ARGUMENT'],
   [403, 'PERMISSION_DENIED'],
@@ -72,7 +72,7 @@ export class OpenCall implements Call {
   readonly user: EndUser
   readonly remoteAddress: string
   readonly deadlineMs: number
-  /** For a fair share of something. */
+  /** Names the caller in limits that apply to each client. */
   readonly client: string
   /** Called when the deadline passes, before the handler learns of it. */
   onLate: (() => void) | undefined
@@ -112,7 +112,7 @@ export class OpenCall implements Call {
     this.#controller?.abort(CANCELLED)
   }
 
-  /** Once, when the handler has ended. */
+  /** Call it once, when the handler has ended. */
   end(): void {
     this.#timer?.cancel()
     this.#release()

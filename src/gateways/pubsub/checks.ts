@@ -65,7 +65,7 @@ export function outOfRange<Value extends string | number>(
   )
 }
 
-/** Returns text of a request for a message. */
+/** Cuts text from a request to a length that fits into an error message. */
 export function shortened(text: string): string {
   return text.length > MAX_SHOWN ? `${text.slice(0, MAX_SHOWN)}...` : text
 }

@@ -18,13 +18,13 @@ import type { Topics } from './topics/topics.ts'
 const TOPICS_KEY = 'ottla.pubsub.topics'
 const RETRY_PAUSE_MS = 250
 const AT_ONCE = 16
-/** A path of Windows has one letter before its colon. */
+/** NAME:TOPIC. The name has at least two characters, so that a path of Windows does not match. */
 const PAIR = /^([^\s:]{2,})\s*:\s*([^\s:]+)$/
 const NODE = { user: ANYBODY }
 
 /** The topics and subscriptions in the configuration. */
 export class Declared {
-  /** Undefined once they exist, or were refused. It never rejects. */
+  /** Resolves when each resource exists or was refused, and is undefined from then on. */
   pending: Promise<void> | undefined
   readonly #gateway: Gateway
   readonly #topics: Topics

@@ -14,7 +14,7 @@ import {
   type TopicIdentity,
 } from './stored.ts'
 
-/** How long a node may lag behind the one that has created a topic. */
+/** How long to wait for a topic that another node has created, and this one has not heard of. */
 const LAG_ATTEMPTS = 20
 const LAG_PAUSE_MS = 50
 /** At this size a cache starts anew. */
@@ -33,7 +33,7 @@ export class Directory {
   readonly #lookups = new Map<string, Lookup>()
   /** The ids of topics that were deleted, which the metadata of this node may still have. */
   readonly #deleted = new Set<string>()
-  /** Those that did not show up in time, and are not waited for again. */
+  /** The ids of topics that did not show up in time. They are not waited for again. */
   readonly #missed = new Set<string>()
 
   constructor(client: KafkaClient, store: Store, names: Names) {

@@ -93,7 +93,7 @@ interface Served {
   readonly response: MessageName
 }
 
-/** A method as gRPC and REST see it. A request must be a whole `Message` of its type. */
+/** A method as gRPC and REST see it. A request must have every field of its type. */
 export type Method = { readonly service: string; readonly name: string } & (
   | (Served & { readonly kind: 'unary'; readonly handle: Unary<Fields, Fields> })
   | (Served & { readonly kind: 'streaming'; readonly handle: Streaming<Fields, Fields> })

@@ -27,7 +27,7 @@ const LIMITS: Partial<HttpLimits> = {
 
 export interface PortOptions {
   readonly security: ListenerSecurity
-  /** Follows the machine, like that of a client. */
+  /** The machine's clock, which tests do not move, since callers set their deadlines by it. */
   readonly clock: Clock
   readonly methods: readonly Method[]
 }

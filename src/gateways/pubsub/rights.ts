@@ -31,7 +31,7 @@ export function authorize(
   )
 }
 
-/** For a topic, or a schema. */
+/** Throws PERMISSION_DENIED unless the user may create a topic or a schema with this name. */
 export function authorizeCreation(user: EndUser, name: string): void {
   if (!may(user, 'CREATE', 'CLUSTER')) authorize(user, 'CREATE', 'TOPIC', name)
 }

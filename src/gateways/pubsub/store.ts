@@ -68,7 +68,7 @@ export class Table<Value extends { readonly name: string }> {
     this.#watchers.push(watcher)
   }
 
-  /** For the store. Returns false if the value cannot be read, which then counts as deleted. */
+  /** Takes in a stored record. Returns false if it cannot be read, and so counts as deleted. */
   apply(name: string, text: string | null): boolean {
     const before = this.#values.get(name)
     // Only nodes may write to the topic, and `put` has written this version.
@@ -81,13 +81,12 @@ export class Table<Value extends { readonly name: string }> {
     return !this.#unreadable.has(name)
   }
 
-  /** For the store. */
+  /** Whether storing this text would change nothing. */
   has(name: string, text: string | null): boolean {
     const value = this.#values.get(name)
     return text === (value === undefined ? null : this.put(value).value)
   }
 
-  /** For the store. */
   clear(): void {
     for (const name of [...this.#values.keys(), ...this.#unreadable]) this.apply(name, null)
   }
@@ -161,7 +160,7 @@ export class Store {
     })
   }
 
-  /** The same, without a result. */
+  /** Like `change`, without a result. */
   write(decide: () => readonly KeyAndValue[]): Promise<void> {
     return this.change(() => ({ records: decide(), result: undefined }))
   }

@@ -13,7 +13,7 @@ export interface TopicIdentity {
   readonly topicId: string
 }
 
-/** Of settings that are stored before their Kafka topic is created. */
+/** The `topicId` of settings that are stored before their Kafka topic is created. */
 export const NO_TOPIC_ID = ''
 
 export interface TopicSettings {
@@ -27,7 +27,7 @@ export interface TopicSettings {
 
 export interface SchemaBinding {
   readonly name: string
-  /** Of the schema: another with the same name does not take its place. */
+  /** The id of the schema, so that a later one with the same name does not take its place. */
   readonly id: string
   readonly encoding: 'JSON' | 'BINARY'
   /** Empty for no bound. */

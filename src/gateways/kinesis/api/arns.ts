@@ -1,6 +1,6 @@
 /** The account in all answers. That of a request is ignored, as is its region. */
 export const ACCOUNT = '000000000000'
-/** Of a request that is not signed. */
+/** The region of a request that is not signed. */
 export const DEFAULT_REGION = 'us-east-1'
 
 export function streamArn(region: string, stream: string): string {

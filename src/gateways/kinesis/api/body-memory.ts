@@ -6,14 +6,14 @@ import { KinesisError } from './errors.ts'
 
 /** 10 MiB in base64, with 500 keys whose characters are all escaped. */
 const MAX_BODY_BYTES = 16 * 1024 * 1024
-/** Takes no more memory than the buffers of its connection, and is not counted. */
+/** A body up to this size takes no more than the buffers of its connection, and is not counted. */
 const SMALL_BODY_BYTES = 64 * 1024
 const MAX_TOTAL_BYTES = 256 * 1024 * 1024
 
 /** Is told the size of a growing body. Returns false if there is no room for that. */
 export type MayGrow = (bytes: number) => boolean
 
-/** Limits the bodies of requests, or of responses, that are in memory. One address may have half. */
+/** Limits the bodies of requests, or of responses, in memory. One address may have half. */
 export class BodyMemory {
   readonly #shares = new Shares(MAX_TOTAL_BYTES)
 

@@ -4,10 +4,10 @@ import { integer, oneOf, text, textMap } from './shapes.ts'
 
 // The shapes that several operations have.
 
-/** Of a stream, a shard or a consumer. */
+/** The name of a stream, a shard or a consumer. */
 export const NAME = text({ pattern: '[a-zA-Z0-9_.-]+', min: 1, max: 128 })
 export const STREAM_ARN = text({
-  // That of the model takes cubic time to refuse a text.
+  // The pattern in AWS's model takes cubic time to refuse a text.
   pattern: 'arn:aws[^:]*:kinesis:[^:]*:\\d{12}:stream/\\S+',
   shownPattern: 'arn:aws.*:kinesis:.*:\\d{12}:stream/\\S+',
   min: 1,

@@ -60,7 +60,7 @@ export function oneOf<const Value extends string>(...values: readonly Value[]): 
     if (!values.some((each) => each === value)) {
       violations.add(value, `Member must satisfy enum value set: [${values.join(', ')}]`)
     }
-    // With another value, the request is refused.
+    // Any other value has added a violation, for which the request is refused.
     return value as Value
   }
 }

@@ -62,7 +62,7 @@ export class Claims {
     return true
   }
 
-  /** Its claim stays, as in AWS. */
+  /** The claim still keeps other calls out for `EXCLUSIVE_MS`, as in AWS. */
   release(claimant: Claimant): void {
     if (this.#holders.get(claimant.key)?.claimant === claimant) this.#holders.delete(claimant.key)
   }

@@ -5,7 +5,7 @@ import { text } from '../api/shapes.ts'
 import type { Consumer, Stream } from '../streams/stream.ts'
 
 export const CONSUMER_ARN = text({
-  // That of the model takes very long to refuse a text.
+  // The pattern in AWS's model takes very long to refuse a text.
   pattern: 'arn:aws[^:]*:kinesis:[^:]*:\\d{12}:stream/[\\w.-]+/consumer/[\\w.-]+:\\d+',
   shownPattern:
     '^(arn):aws.*:kinesis:.*:\\d{12}:.*stream\\/[a-zA-Z0-9_.-]+\\/consumer\\/[a-zA-Z0-9_.-]+:[0-9]+',
@@ -17,7 +17,7 @@ export const CONSUMER_ARN = text({
 export interface ConsumerId {
   readonly stream: string
   readonly name: string
-  /** From an ARN, which does not name a later consumer of the same name. */
+  /** Set if an ARN was given, which must not match a later consumer of the same name. */
   readonly createdSeconds?: number
 }
 

@@ -14,7 +14,7 @@ const RETRY_MS = 500
 const CHECK_INTERVAL_MS = 500
 
 interface Watched {
-  /** Up to which the sleepers have been told of records. */
+  /** The listeners have been told of the records before this offset. */
   offset: number
   readonly listeners: Set<() => void>
 }
@@ -28,7 +28,7 @@ export class StreamWatch {
   readonly #topic: string
   readonly #partitions = new Map<number, Watched>()
   #stream: Stream | undefined
-  /** Has the connections of the polls in force. */
+  /** The client of the running polls. Closing it ends them. */
   #fork: KafkaClient | undefined
   #restart: Timer | undefined
   #isChecking = false
@@ -129,7 +129,7 @@ export class StreamWatch {
     return true
   }
 
-  /** Those who are woken meet the error themselves, if it lasts. */
+  /** Wakes all subscriptions. If the error lasts, their own reads fail with it. */
   #failed(err: unknown): void {
     this.#gateway.context.env.logger.debug(
       { err, topic: this.#topic },

@@ -15,7 +15,7 @@ const HEARTBEAT_MS = 5_000
 const THROTTLED_MS = 250
 const MAX_EVENT_RECORDS = 10_000
 const MAX_EVENT_BYTES = 1024 * 1024
-/** While the events of a node that are being read or sent may have more, new ones are small. */
+/** While this much is reserved for events that are being read or sent, new events are small. */
 const MAX_UNSENT_BYTES = 64 * 1024 * 1024
 const SMALL_EVENT_BYTES = 32 * 1024
 
@@ -31,7 +31,7 @@ export class Subscription implements Claimant {
   readonly #call: Call
   readonly #consumer: ConsumerId
   readonly #context: SubscriptionContext
-  /** The machine's, for what the client's timeouts depend on. */
+  /** The machine's clock, since the client's timeouts follow it. */
   readonly #clock: Clock
   #position: ShardPosition
   #heartbeatAtMs = 0
@@ -54,7 +54,9 @@ export class Subscription implements Claimant {
     this.#clock = call.gateway.client.world.clock
   }
 
-  /** Ends the stream after the event in progress, if given with an exception. */
+  /**
+   * Ends the stream after the event in progress. An error is sent to the client as an exception.
+   */
   end(error?: KinesisError): void {
     this.#ending ??= { error }
     this.#endSleep?.()

@@ -9,7 +9,7 @@ import { type Call, type Operations, operation } from '../operation.ts'
 import type { Consumer } from '../streams/stream.ts'
 import { withTags } from './tags.ts'
 
-/** Of one stream, as in AWS. */
+/** The limits for one stream, as in AWS. */
 const MAX_CONSUMERS = 20
 const MAX_CONSUMERS_ON_DEMAND = 50
 const TOKEN_KIND = 'consumers'

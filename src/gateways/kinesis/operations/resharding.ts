@@ -18,7 +18,7 @@ import {
 } from '../streams/stream.ts'
 import { unexpiredShards } from './list-shards.ts'
 
-/** With closed ones that have not expired. */
+/** This includes closed shards that have not expired. */
 const MAX_SHARDS = 50_000
 
 export const reshardingOperations: Operations = {

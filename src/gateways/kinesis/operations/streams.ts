@@ -15,7 +15,7 @@ import { allowShards } from './resharding.ts'
 import { checkDistribution, DISTRIBUTION, MODE_DETAILS, RECORD_SIZE } from './settings.ts'
 import { withTags } from './tags.ts'
 
-/** Of streams, and of the shards in a description. */
+/** The most streams in a listing, and the most shards in a description. */
 const MAX_PAGE = 100
 const MAX_NAME_LENGTH = 128
 const ON_DEMAND_SHARDS = 4

@@ -32,7 +32,9 @@ export class SequenceNumbers {
     this.#base = BigInt(`0x2${created}${id}${topic}${'0'.repeat(14)}${id}2`)
   }
 
-  /** Returns the same object for the same two, which has printed numbers near those to come. */
+  /**
+   * Returns a shared instance, which is faster since it remembers the digits that it last printed.
+   */
   static of(stream: StoredStream, shard: number): SequenceNumbers {
     const own = getOrMake(kept, stream, () => new Map<number, SequenceNumbers>())
     return getOrMake(own, shard, () => new SequenceNumbers(stream, shard))

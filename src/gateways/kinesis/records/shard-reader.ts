@@ -16,7 +16,7 @@ import { SequenceNumbers } from './sequence-numbers.ts'
 
 export interface ReadOptions {
   readonly limit: number
-  /** Of keys and values. A first record that is larger comes alone. */
+  /** The limit for keys and values together. A first record that is larger comes alone. */
   readonly maxBytes?: number
   /** If it refuses even the first record, the read fails. */
   readonly mayGrow?: MayGrow
@@ -34,7 +34,7 @@ export interface Page extends ShardOfStream {
 
 const MAX_PAGE_BYTES = 10 * 1024 * 1024
 const MIN_FETCH_BYTES = 16 * 1024
-/** Before the first record is seen. */
+/** The size of a record that is assumed until one is seen. */
 const GUESSED_RECORD_BYTES = 256
 /** Many records may be aborted or expired. The caller asks again. */
 const MAX_FETCHES = 8

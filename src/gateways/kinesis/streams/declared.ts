@@ -13,7 +13,7 @@ const RETRY_PAUSE_MS = 500
 
 /** Creates the streams in the configuration, unless their topics exist. */
 export class DeclaredStreams {
-  /** Undefined once they exist, or were refused. It never rejects. */
+  /** Resolves when each stream exists or was refused, and is undefined from then on. */
   creating: Promise<void> | undefined
   readonly #context: ServiceContext
   readonly #client: KafkaClient
@@ -43,7 +43,7 @@ export class DeclaredStreams {
     }
   }
 
-  /** Goes on until the cluster is able to. */
+  /** Begins to create the streams, and retries until the cluster is able to. */
   create(): void {
     const round = ++this.#round
     if (this.#streams.size === 0) return

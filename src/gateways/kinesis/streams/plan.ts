@@ -20,7 +20,7 @@ import {
 /** Splits and merges, of the open shards of a stream and of their results. */
 export class Plan {
   readonly #stream: StoredStream
-  /** Each has the partition that it would like. Several may have the same. */
+  /** Each has its preferred partition, which others may prefer too. `children` settles that. */
   readonly #children: PlannedShard[] = []
   #nextId: number
 

@@ -18,7 +18,7 @@ export type Planner = (stream: StoredStream) => readonly PlannedShard[]
 
 interface ResharderOptions {
   readonly nodeId: number
-  /** That of the service, which tests move. */
+  /** The broker's clock, which tests move. */
   readonly clock: Clock
   readonly client: KafkaClient
   readonly log: StateLog

@@ -47,7 +47,7 @@ export class StateLog {
     return this.#writers
   }
 
-  /** It has all that was stored before that long ago. */
+  /** The age of this copy: it has everything that was stored longer ago than this. */
   get ageMs(): number {
     return this.#client.world.clock.monotonicMs() - this.#readMs
   }

@@ -33,7 +33,7 @@ export interface SparePartition {
   readonly partition: number
   /** The end of its last shard. */
   readonly offset: number
-  /** One that its last shard had. */
+  /** The first hash of its last shard. */
   readonly hash: Hash
 }
 
@@ -109,7 +109,7 @@ export function openShardsOf({ shards }: StoredStream): Shard[] {
   return shards.filter(isOpen).sort((left, right) => (left.firstHash < right.firstHash ? -1 : 1))
 }
 
-/** Of the partitions that it knows. Kafka's tools may have added more. */
+/** Counts the partitions that the stored stream knows. Kafka's tools may have added more. */
 export function partitionCountOf({ shards, spare }: StoredStream): number {
   return shards.filter(isOpen).length + spare.length
 }

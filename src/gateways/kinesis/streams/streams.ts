@@ -99,7 +99,7 @@ export class Streams {
     return this.recent(name)
   }
 
-  /** For a call that readers make for each shard: `current` costs as much as there are shards. */
+  /** For calls that readers make for each shard. The cost of `current` grows with the shards. */
   forOneShard(name: string): Promise<Stream> {
     const partitions = this.#known.get(name)?.stream.topic.leaders.length ?? 0
     return partitions > MANY_PARTITIONS ? this.confirmed(name) : this.current(name)
@@ -109,7 +109,7 @@ export class Streams {
   async confirmed(name: string): Promise<Stream> {
     if (this.#writers.hasLease) this.#writers.used()
     else {
-      // A busy reader saves requests by being listed like a writer. It can do without.
+      // A busy reader saves requests by being listed as a writer. If that fails, it only is slower.
       if (this.#nowMs() - this.#confirmedMs < MAX_AGE_MS) this.#try(this.#writers.list())
       await this.#log.catchUp()
       this.#confirmedMs = this.#nowMs()
@@ -310,7 +310,7 @@ export class Streams {
   }
 }
 
-/** The description of many partitions takes long. */
+/** A topic with many partitions is cached for longer, since describing it takes long. */
 function maxAgeOf({ leaders }: Topic): number {
   return Math.max(MAX_AGE_MS, Math.ceil(leaders.length / 4))
 }

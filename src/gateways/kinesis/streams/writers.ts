@@ -54,7 +54,7 @@ export class Writers {
     this.#usedMs = this.#client.world.clock.monotonicMs()
   }
 
-  /** The caller has just seen `hasLease`, and no resharding of the stream. */
+  /** Runs a put. The caller must just have seen `hasLease`, and no resharding of the stream. */
   async during<Value>(topicId: string, put: () => Promise<Value>): Promise<Value> {
     this.#puts.set(topicId, (this.#puts.get(topicId) ?? 0) + 1)
     try {

@@ -1,7 +1,7 @@
 import type { Lease } from '../../../client/leases.ts'
 
 export interface AckId extends Lease {
-  /** That of the subscription's backlog at the delivery, so that a seek voids it. */
+  /** The backlog from which the message came. A seek makes a new one, and so voids the id. */
   readonly backlogId: string
   /** Whether its message came on a stream, as those of the client libraries do. */
   readonly isStreamed: boolean

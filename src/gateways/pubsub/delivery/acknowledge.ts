@@ -17,7 +17,7 @@ export interface Refused {
 }
 
 const MAX_REQUEST_BYTES = 524_288
-/** So many fit into the trailer of any gRPC client. The names of more may be left out. */
+/** This many ids fit into the trailers of any gRPC client. Further ones may be left out. */
 const SURELY_NAMED_IDS = 70
 const NONE: Refused = { invalid: [], unordered: [] }
 
@@ -31,7 +31,7 @@ export class Acknowledgements {
     this.#dispatchers = dispatchers
   }
 
-  /** Acknowledges without `seconds`. */
+  /** Serves ModifyAckDeadline if `seconds` is given, and otherwise Acknowledge. */
   async call(name: string, ackIds: readonly string[], call: Call, seconds?: number): Promise<void> {
     const subscription = await this.#dispatchers.find(name, call.user, refuseDetached)
     if (ackIds.length === 0) throw invalid('You have not specified an ack ID in the request.')
@@ -105,8 +105,8 @@ function errorOf({ invalid, unordered }: Refused, all: readonly string[]): Statu
   ]
   const metadata = new Map(named)
   const info = { reason: 'EXACTLY_ONCE_ACKID_FAILURE', domain: 'pubsub.googleapis.com', metadata }
-  // The libraries go by the code for ids that are not named. After INVALID_ARGUMENT they would report
-  // a stored acknowledgement as failed, or drop a message whose deadline was moved.
+  // The libraries go by the code for ids that are not named. After INVALID_ARGUMENT they would
+  // report a stored acknowledgement as failed, or drop a message whose deadline was moved.
   const hasSuccess = all.some((id) => !metadata.has(id) && parseAckId(id)?.isStreamed)
   const isToRepeat = hasSuccess || (named.length > SURELY_NAMED_IDS && unordered.length > 0)
   const code = isToRepeat ? 'ABORTED' : 'INVALID_ARGUMENT'

@@ -26,7 +26,7 @@ export type Settlement =
 /** By partition: the start offset, then the lengths of open and of done runs, in turn. */
 export type Progress = readonly (readonly number[])[]
 
-/** Of requests that do not wait: a silent leader has a successor by then. */
+/** For requests that do not wait. By then, a leader that does not answer has been replaced. */
 const REQUEST_TIMEOUT_MS = 10_000
 
 /** Asks the leaders of partitions, who keep the state of each message of a subscription. */
@@ -43,7 +43,7 @@ export class Backlogs {
     this.groups = new ShareGroups(gateway, this.routes)
   }
 
-  /** One request. If it may wait, `client` must have connections of its own. */
+  /** Leases messages from one leader. If `pull` waits, `client` needs connections of its own. */
   async acquire(
     subscription: StoredSubscription,
     routes: TopicRoutes,

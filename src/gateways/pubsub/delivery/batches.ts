@@ -2,7 +2,7 @@ import { MIB } from '../../../config/keys/row.ts'
 import type { Leased } from './leased.ts'
 
 export const MAX_MESSAGES = 1_000
-/** Of a response with several messages. gRPC clients take 4 MiB unless they are told otherwise. */
+/** The limit for a response with several messages. By default, gRPC clients take 4 MiB. */
 export const MAX_BYTES = 3 * MIB
 
 /** What a subscriber can take now. The last message may go beyond the bytes. */
@@ -18,14 +18,14 @@ export interface Batch {
   bytes: number
 }
 
-/** Returns what messages of one line have in common; undefined for one that has no order. */
+/** Returns the partition and the key, within which order is kept; undefined without a key. */
 export function orderingKeyOf({ partition, record }: Leased): string | undefined {
   return record.key === null ? undefined : `${partition} ${record.key.toString('latin1')}`
 }
 
 /**
- * Divides messages evenly, one portion for each room. With order, those of a key go to one
- * subscriber, and what follows one that does not fit is left too.
+ * Divides messages evenly, into one batch for each capacity. With ordering, the messages of a key
+ * go into one batch, and if one does not fit, the later ones of its key are left over too.
  */
 export function divide(
   messages: readonly Leased[],

@@ -21,7 +21,7 @@ export interface DeliveryContext
     Pick<ServiceContext, 'env' | 'config' | 'userOf'> {
   /** Deadlines, backoff, retention and expiry follow it. Tests may move it. */
   readonly clock: Clock
-  /** For all other waits. */
+  /** The machine's clock, for all other waits. */
   readonly machine: Clock
   readonly backlogs: Backlogs
   readonly counts: Counts

@@ -40,10 +40,10 @@ export class Dispatcher {
   readonly #subscribers = new Set<Subscriber>()
   readonly #throttled = new Set<Subscriber>()
   readonly #polls: Polls
-  /** Their end makes a dead letter, also if nobody pulls any more. */
+  /** The leases of last attempts. When one ends, it makes a dead letter even if nobody pulls. */
   readonly #lastAttempts: LeaseWatch<Lease>
   #subscription: StoredSubscription
-  /** From the last messages, to ask for about as many as will fit. */
+  /** The average size of the last messages, by which it asks for about as many as will fit. */
   #usualBytes = 1
   #droppedCount = 0
   #sweep: Promise<void> = Promise.resolve()
@@ -173,7 +173,7 @@ export class Dispatcher {
     const ready = this.#ready()
     const [first] = ready
     if (first === undefined) return undefined
-    // A subscriber with room for one message must not go through those of a filter one by one.
+    // Asks for more if many were dropped, or a filter would be applied to one message at a time.
     let count = 2 * this.#droppedCount
     for (const { capacity } of ready) {
       count += Math.min(
@@ -189,7 +189,7 @@ export class Dispatcher {
     }
   }
 
-  /** Asks the ACLs again, which may have changed since it came, and charges its quota. */
+  /** Checks the subscriber's ACLs again, since they may have changed, and charges its quota. */
   #admit(subscriber: Subscriber, { bytes }: Batch): boolean {
     const { names, machine, client } = this.#context
     const { name, topic } = this.#subscription

@@ -6,10 +6,10 @@ import { Dispatcher } from './dispatcher.ts'
 import type { Expiry } from './expiry.ts'
 import { isPushed } from './terms.ts'
 
-/** A feed that is not needed stays for so many ticks, since Pull is usually called in a loop. */
+/** An idle dispatcher stays for this many ticks, since Pull is usually called in a loop. */
 const IDLE_TICKS = 5
 
-/** The feeds of the subscriptions that are in use on this node. */
+/** The dispatchers of the subscriptions that are in use on this node. */
 export class Dispatchers {
   readonly #context: DeliveryContext
   readonly #expiry: Expiry
@@ -75,7 +75,7 @@ export class Dispatchers {
     else this.#drop(dispatcher, notFound(name))
   }
 
-  /** Drops idle feeds, and finds new leaders and partitions for the others. */
+  /** Drops idle dispatchers, and finds new leaders and partitions for the others. */
   async tick(): Promise<void> {
     for (const entry of this.#entries.values()) {
       entry.idleTicks = entry.dispatcher.isIdle ? entry.idleTicks + 1 : 0
@@ -96,7 +96,7 @@ export class Dispatchers {
     }
   }
 
-  /** Their clients connect again. */
+  /** Ends all calls with UNAVAILABLE, so that their clients connect again. */
   restored(): void {
     for (const dispatcher of this.all) this.#drop(dispatcher, unavailable('The data was replaced.'))
   }

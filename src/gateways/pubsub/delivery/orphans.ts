@@ -6,15 +6,15 @@ import type { Store } from '../store.ts'
 import { groupIdOf, isGroupId } from './terms.ts'
 
 const FIRST_CHECK_MS = 60_000
-/** Far longer than a creation or a seek has its group before the store names it. */
+/** Far more than the time between the creation of a group and its record in the store. */
 const GRACE_MS = 10 * 60_000
 
-/** Deletes the share groups that a node has left when it died in a creation, a seek or a deletion. */
+/** Deletes the share groups that a node left when it died in a creation, a seek or a deletion. */
 export class Orphans {
   readonly #client: KafkaClient
   readonly #store: Store
   readonly #logger: Logger
-  /** Groups that no subscription had at the last look. */
+  /** Groups that no subscription had at the last check. */
   #unclaimed = new Set<string>()
   #timer: Timer | undefined
   #isClosed = false
@@ -26,7 +26,7 @@ export class Orphans {
     this.#checkIn(FIRST_CHECK_MS)
   }
 
-  /** Deletes those that the last look has found too. */
+  /** Deletes the groups that no subscription has, if the last check has found them too. */
   async check(): Promise<void> {
     const listed = await listGroups(this.#client, { types: ['share'] })
     const groupIds = new Set(listed.map(({ groupId }) => groupId).filter(isGroupId))

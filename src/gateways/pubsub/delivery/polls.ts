@@ -101,7 +101,7 @@ export class Polls {
     this.poll()
   }
 
-  /** Ends the waiting of the requests. Closing their connection could lose what they have leased. */
+  /** Makes waiting requests return. Closing their connection could lose what they have leased. */
   interrupt(): void {
     for (const [leader, poll] of this.#running) this.#interrupt(leader, poll)
   }

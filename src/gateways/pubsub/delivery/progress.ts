@@ -15,7 +15,7 @@ import { expiredBeforeMs } from './terms.ts'
 
 type PartitionProgress = Progress[number]
 
-/** A shared connection must not wait for the bucket. */
+/** Reads one record without waiting, even for tiered storage, since the connection is shared. */
 const PEEK: FetchOptions = {
   isolation: 'read_committed',
   maxWaitMs: 0,

@@ -8,7 +8,7 @@ import type { Dispatcher, Subscriber } from './dispatcher.ts'
 import type { Dispatchers } from './dispatchers.ts'
 import { type Received, receivedOf } from './received.ts'
 
-/** Below the shortest ack deadline, so that a call does not wait for what the last one got. */
+/** Less than the shortest ack deadline, or a call would get the messages of the last one again. */
 const MAX_WAIT_MS = 5_000
 /** The answer has to arrive before the caller gives up. */
 const MARGIN_MS = 1_000

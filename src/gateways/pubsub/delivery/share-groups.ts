@@ -75,7 +75,7 @@ export class ShareGroups {
       if (hasCode(error, ErrorCode.GROUP_ID_NOT_FOUND)) return []
       throw error
     })
-    // After the look at the group, which is deleted only when the store has let go of it.
+    // The store is read after the group, since a deletion changes the store first.
     await store.catchUp()
     if (!isCurrent(store, group) || begun.length >= (routes?.leaders.size ?? 0)) return
     // For a member, the coordinator begins new partitions at their start, and only once.

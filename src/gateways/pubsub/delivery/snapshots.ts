@@ -15,10 +15,10 @@ import type { Dispatchers } from './dispatchers.ts'
 import { oldestTimestampMs, progressOf, routesOf } from './progress.ts'
 import { backlogBeganMs } from './terms.ts'
 
-/** From the oldest message that it has. */
+/** The life of a snapshot counts from its oldest message. */
 const LIFETIME_MS = 7 * DAY_MS
 const MAX_SNAPSHOTS = 5_000
-/** Of one, and of all, which each node has in memory. A gap between acks takes about 4 bytes. */
+/** Limits for one snapshot and for all, which are in memory. A gap between acks takes 4 bytes. */
 const MAX_BYTES = 4 * MIB
 const MAX_NUMBERS_OF_ALL = 16_000_000
 
@@ -103,7 +103,7 @@ export function snapshotHandlers(
         const mutable = ['labels', 'expireTime'] as const
         const { merged } = masked('Snapshot', messageOf(current, true), given, updateMask, mutable)
         const expireMs = millisecondsOf(merged.expireTime ?? timeOf(0))
-        // Its messages are not kept any longer.
+        // It cannot be raised, since the topic may not keep the messages for longer.
         if (expireMs <= clock.now() || expireMs > current.expireMs) {
           throw invalid(
             'The expire_time of a snapshot must be in the future, and cannot be raised.',

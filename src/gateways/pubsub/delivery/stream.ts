@@ -16,7 +16,7 @@ interface Outstanding extends Lease {
   readonly bytes: number
 }
 
-/** Also for a client that sets no limit, since each takes memory until its end is known. */
+/** This applies even if the client sets no limit, since each outstanding message takes memory. */
 const MAX_OUTSTANDING = 50_000
 
 /** The sending side of one StreamingPull, with its flow control. */

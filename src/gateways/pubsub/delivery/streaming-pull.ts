@@ -13,7 +13,7 @@ import { Stream } from './stream.ts'
 
 type Request = Message<'StreamingPullRequest'>
 
-/** Of a stream, that wait to be stored. Beyond that, it is not read. */
+/** A stream is not read while this many of its requests wait to be stored. */
 const MAX_PENDING_REQUESTS = 16
 
 export function streamingPullOf(

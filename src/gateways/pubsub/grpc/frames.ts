@@ -8,9 +8,9 @@ import type { RequestMemory } from './request-memory.ts'
 
 /** A flag for compression, and the length. */
 const PREFIX_BYTES = 5
-/** Above the 10 MB of a Publish, which has its own refusal. */
+/** More than the 10 MB of a Publish, so that Publish can refuse with its own message. */
 export const MAX_MESSAGE_BYTES = 11 * 1024 * 1024
-/** Smaller ones count only as calls, so that acknowledgements pass beside large requests. */
+/** Smaller messages need no share of the memory, so acknowledgements never wait for large ones. */
 const SMALL_BYTES = 16 * 1024
 const NOTHING: Buffer = Buffer.alloc(0)
 
@@ -120,7 +120,7 @@ export class FrameReader {
   }
 }
 
-/** As the service has it. Clients would repeat a request after RESOURCE_EXHAUSTED. */
+/** Google answers with this code too. After RESOURCE_EXHAUSTED, clients would send it again. */
 function tooLarge(): StatusError {
   return invalid(`Request payload size exceeds the limit: ${MAX_MESSAGE_BYTES} bytes.`)
 }

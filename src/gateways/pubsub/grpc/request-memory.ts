@@ -3,7 +3,7 @@ import { Shares } from '../../../http/shares.ts'
 import { StatusError } from '../status.ts'
 
 const MAX_BYTES = 256 * 1024 * 1024
-/** Each has filled the window of its stream. */
+/** Each waiting request holds a full HTTP/2 window of its stream in memory. */
 const MAX_WAITING = 700
 
 interface Waiter {

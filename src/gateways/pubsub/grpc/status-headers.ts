@@ -24,7 +24,7 @@ export function statusResponse(status: StatusError, request: HttpRequest): HttpR
   return { status: 200, headers: { ...HEADERS, ...statusHeaders(status, request) }, body: '' }
 }
 
-/** Details lose the entries that the client has no room for. For those, it goes by the code. */
+/** Leaves out entries of the details that exceed the client's limit on trailers. */
 export function statusHeaders(status: StatusError, request: HttpRequest): Headers {
   const code = CODES[status.code].number
   const message = Buffer.from(status.message).toString('utf8', 0, MAX_MESSAGE_BYTES)

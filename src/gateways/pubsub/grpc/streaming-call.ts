@@ -20,7 +20,7 @@ interface StreamingCallOptions {
 export class StreamingCall {
   readonly #options: StreamingCallOptions
   #stream: HttpStream | undefined
-  /** Of those who have sent, and wait for room. */
+  /** Resolves the calls of `send` that wait until the stream takes more. */
   #waiting: (() => void)[] = []
   #isOver = false
 

@@ -3,7 +3,7 @@ import { errorText } from '../../../base/error-text.ts'
 import { MAX_FIELDS } from '../messages/decode.ts'
 import { invalid, type StatusError } from '../status.ts'
 
-/** What people type is short. */
+/** Only a body that is short enough to be typed by hand is parsed leniently. */
 const MAX_LENIENT_LENGTH = 64 * 1024
 /** A string in either quotes, a word with the colon that may follow, or a comma before an end. */
 const LOOSE = /"(?:[^"\\]|\\.)*"?|'((?:[^'\\]|\\.)*)(')?|([\w$]+)(\s*:)?|,(?=\s*[}\]])/gs

@@ -55,7 +55,7 @@ export function readMessage(type: MessageType, json: Fields, path = ''): Fields 
   return message
 }
 
-/** `parent` is the place of the field's message. Throws `StatusError`. */
+/** `parent` is the path of the message that has the field. Throws `StatusError`. */
 export function readField(field: Field, json: unknown, parent: string): unknown {
   if (!field.isRepeated) return readValue(field, json, parent)
   // Google takes a single value for a list of one.

@@ -16,7 +16,7 @@ export interface Definition {
 }
 
 const MAX_DEFINITION_BYTES = 300 * 1024
-/** Messages are copied to a worker on the event loop. */
+/** The size of one job. It is small because copying it to a worker blocks the event loop. */
 const JOB_BYTES = 512 * 1024
 const IMPORT = /(?:^|;)[ \t]*import[ \t]*(?:(?:public|weak)[ \t]*)?["']/m
 

@@ -16,7 +16,7 @@ import { candidatesOf, movedBounds, revisionsFitting, validatorOf } from './vali
 
 const MAX_SCHEMAS = 10_000
 const MAX_REVISIONS = 20
-/** Of all revisions, which each node has in memory. */
+/** The limit for all revisions together, which each node has in memory. */
 const MAX_CHARACTERS = 64 * MIB
 /** Clients take responses of 4 MiB, unless they are told otherwise. */
 const PAGE_CHARACTERS = 3 * MIB

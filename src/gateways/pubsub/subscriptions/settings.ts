@@ -29,7 +29,7 @@ const MAX_PUSH_CHARACTERS = 4_096
 export const VERSION_ATTRIBUTE = 'x-goog-version'
 const VERSIONS = ['v1', 'v1beta1', 'v1beta2']
 
-/** Those that are refused count too, since an update may clear them. */
+/** Fields of unsupported features are listed too, since an update may clear them. */
 export const MUTABLE_FIELDS = [
   'labels',
   'ackDeadlineSeconds',
@@ -80,7 +80,7 @@ export function settingsOf(given: Message<'Subscription'>): SubscriptionSettings
   }
 }
 
-/** For a retention that was asked for. Throws `StatusError`. */
+/** Call it only if the request names a retention. Throws `StatusError`. */
 export function checkRetention({ retentionMs, ttlMs = retentionMs }: SubscriptionSettings): void {
   if (retentionMs <= ttlMs) return
   throw invalid('The message_retention_duration cannot be greater than expiration_policy.ttl.')

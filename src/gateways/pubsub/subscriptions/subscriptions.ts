@@ -25,7 +25,7 @@ import {
   VERSION_ATTRIBUTE,
 } from './settings.ts'
 
-/** Without an address, it is the configuration of a node. */
+/** Who asks for a change. For the configuration of a node there is no address. */
 export interface Caller {
   readonly user: EndUser
   readonly remoteAddress?: string
@@ -211,7 +211,7 @@ export class Subscriptions {
     { user, remoteAddress }: Caller,
     mustExist = true,
   ): Promise<Owner | undefined> {
-    // As with webhooks: it makes brokers send requests.
+    // Pushing makes brokers send requests, so it takes the same right as a webhook.
     if (push !== undefined) authorize(user, 'ALTER_CONFIGS', 'CLUSTER')
     if (deadLetter !== undefined) {
       const resource = parseName('topics', deadLetter.topic)

@@ -28,7 +28,7 @@ export async function createWithSettings(
     throw new StatusError('RESOURCE_EXHAUSTED', 'Your quota for creating partitions is used up.')
   }
   const planned = { name, kafkaTopic: names.inKafka(resource), isOwn: true, ...settings }
-  // They come first, so that the topic has them also if this node dies.
+  // The settings are stored first, so that the topic has them even if this node dies.
   if (hasAny(settings)) {
     await store.change(async () => {
       const stored = store.topics.get(name)
@@ -39,7 +39,7 @@ export async function createWithSettings(
     })
   }
   const kafkaTopic = await createInKafka(gateway, resource, settings, user).catch(async (error) => {
-    // After these two the topic may be there, from this call.
+    // After these two errors, this call may have created the topic, which needs its settings.
     const { code } = statusOf(error) ?? {}
     if (code === 'ALREADY_EXISTS' || code === 'UNAVAILABLE') throw error
     await store.write(() =>
@@ -61,7 +61,7 @@ function hasAny({ labels, retentionMs, storagePolicy, schema }: TopicSettings): 
   return Object.keys(labels).length > 0 || (retentionMs ?? storagePolicy ?? schema) !== undefined
 }
 
-/** Returns its name there. */
+/** Returns the name that the topic has got in Kafka. */
 async function createInKafka(
   { client, names }: Gateway,
   resource: ResourceName,

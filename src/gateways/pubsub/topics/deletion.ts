@@ -37,7 +37,7 @@ export class Deletion {
   async delete(topic: TopicIdentity): Promise<void> {
     const { client, context, store } = this.#gateway
     const { name, kafkaTopic, topicId } = topic
-    // Kafka words the refusal.
+    // If deletion is disabled, Kafka is asked anyway, so that the caller gets its refusal.
     const isKept = context.config.get('delete.topic.enable') && (await this.#hasMessages(topic))
     if (!isKept) {
       if (!(await this.#remove(topic))) throw notFound(name)

@@ -79,7 +79,7 @@ export class Publishing {
     if (hasCode(error, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, ErrorCode.UNKNOWN_TOPIC_ID))
       return notFound(name)
     if (!hasCode(error, ErrorCode.MESSAGE_TOO_LARGE)) return error
-    // So is every message for a topic that another node has just deleted.
+    // A deleted topic that is kept for its subscriptions refuses every message as too large.
     await store.catchUp()
     if (directory.isDeleted(topicId)) return notFound(name)
     return invalid(`A message is larger than max.message.bytes of the Kafka topic ${kafkaTopic}.`)

@@ -5,7 +5,7 @@ import type { Gateway } from '../gateway.ts'
 import { may } from '../rights.ts'
 import type { StoredTopic } from '../stored.ts'
 
-/** Of subscriptions by default, and of snapshots. */
+/** The default retention of subscriptions, and the least that a new Kafka topic gets. */
 export const DEFAULT_RETENTION_MS = 7 * DAY_MS
 
 /**

@@ -9,7 +9,7 @@ import type { SchemaBinding, StoredSchema, StoredTopic, TopicSettings } from '..
 const MAX_REGIONS = 200
 const REGION = /^[a-z][a-z0-9-]{0,62}$/
 
-/** Those that are refused count too, since an update may clear them. */
+/** Fields of unsupported features are listed too, since an update may clear them. */
 export const MUTABLE_FIELDS = [
   'labels',
   'messageRetentionDuration',
@@ -20,7 +20,7 @@ export const MUTABLE_FIELDS = [
   'messageTransforms',
 ] as const
 
-/** All but the schema. Throws `StatusError`. */
+/** Returns all settings but the schema. Throws `StatusError`. */
 export function settingsOf(topic: Message<'Topic'>): TopicSettings {
   if (topic.kmsKeyName !== '') throw notServed('encryption with Cloud KMS (kms_key_name)')
   if (topic.ingestionDataSourceSettings) {

@@ -34,10 +34,10 @@ export class Pusher implements Subscriber {
   readonly #dispatcher: Dispatcher
   readonly #window: PushWindow
   readonly #failure: LastingFailure
-  /** Lines of messages that wait for their turn. Without order, each has one. */
+  /** The messages of a key form a sequence. Without ordering, each message is one by itself. */
   readonly #waiting: (readonly Leased[])[] = []
   readonly #running = new Set<Promise<void>>()
-  /** Their leases are extended. */
+  /** The messages that are waiting or being sent. Their leases are extended. */
   readonly #held = new Set<Leased>()
   #heldBytes = 0
   #delivered: Leased[] = []
@@ -78,7 +78,7 @@ export class Pusher implements Subscriber {
       messages,
       (message) => (isOrdered && orderingKeyOf(message)) || message,
     )
-    // A new leader has leased these keys again. Two lines of a key would overtake each other.
+    // A new leader has leased these keys again. Two sequences of a key could overtake each other.
     if (isOrdered)
       this.#forget([...this.#held].filter((it) => sequences.has(orderingKeyOf(it) ?? it)))
     for (const message of messages) {
@@ -173,7 +173,7 @@ export class Pusher implements Subscriber {
     return outcome
   }
 
-  /** Those of one turn of the event loop share a request. */
+  /** Acknowledges a message. All those of one turn of the event loop share a request. */
   #accept(message: Leased): void {
     const { backlogs, machine, counts } = this.#context
     this.#forget([message])

@@ -6,7 +6,7 @@ const MIN_WINDOW = 8
 const MAX_WINDOW = 256
 const FIRST_PAUSE_MS = 100
 const MAX_PAUSE_MS = 60_000
-/** Slow, since failures in a row may be those of a few messages: the limit takes ten minutes. */
+/** The pause takes ten minutes to reach its limit, since a few bad messages may cause it. */
 const PAUSE_FACTOR = 1.1
 
 /** How fast one endpoint gets requests: slow start, and a pause after failures. */
