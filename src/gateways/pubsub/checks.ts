@@ -1,3 +1,4 @@
+import { DAY_MS, MINUTE_MS } from '../../config/keys/row.ts'
 import { millisecondsOf } from './messages/time.ts'
 import { type Message, type MessageName, typeOf } from './messages/types.ts'
 import { invalid } from './status.ts'
@@ -5,9 +6,8 @@ import type { Labels } from './stored.ts'
 
 // Checks of the fields that several resources have. They throw `StatusError`.
 
-export const MINUTE_MS = 60_000
-export const DAY_MS = 24 * 60 * MINUTE_MS
-
+export const MIN_DEADLINE_SECONDS = 10
+const MAX_DEADLINE_SECONDS = 600
 const MAX_LABELS = 64
 const LABEL_KEY = /^[\p{Ll}\p{Lo}][\p{Ll}\p{Lo}\p{N}_-]{0,62}$/u
 const LABEL_VALUE = /^[\p{Ll}\p{Lo}\p{N}_-]{0,63}$/u
@@ -18,7 +18,7 @@ export function labelsOf(labels: ReadonlyMap<string, string>): Labels {
   for (const [key, value] of labels) {
     if (LABEL_KEY.test(key) && LABEL_VALUE.test(value)) continue
     throw invalid(
-      `You have passed an invalid argument to the service (argument=labels, key=${shown(key)}). ` +
+      `You have passed an invalid argument to the service (argument=labels, key=${shortened(key)}). ` +
         'Keys and values have up to 63 lowercase letters, digits, underscores and hyphens, and ' +
         'keys begin with a letter.',
     )
@@ -47,6 +47,12 @@ export function retentionOf(duration: Message<'Duration'>): number {
   return durationIn('message_retention_duration', duration, 10 * MINUTE_MS, 31 * DAY_MS)
 }
 
+/** Returns the seconds of an ack deadline. */
+export function checkDeadline(field: string, seconds: number, min = MIN_DEADLINE_SECONDS): number {
+  if (seconds >= min && seconds <= MAX_DEADLINE_SECONDS) return seconds
+  throw outOfRange(field, seconds, min, MAX_DEADLINE_SECONDS)
+}
+
 export function outOfRange<Value extends string | number>(
   field: string,
   value: Value,
@@ -59,8 +65,8 @@ export function outOfRange<Value extends string | number>(
   )
 }
 
-/** Returns text of a request for a message. */
-export function shown(text: string): string {
+/** Cuts text from a request to a length that fits into an error message. */
+export function shortened(text: string): string {
   return text.length > MAX_SHOWN ? `${text.slice(0, MAX_SHOWN)}...` : text
 }
 
@@ -85,8 +91,8 @@ export function masked<Name extends MessageName>(
   let merged: unknown = current
   for (const path of new Set(mask.paths)) {
     const refusal = (reason: string) =>
-      invalid(`Invalid update_mask provided in the ${request}: '${shown(path)}' ${reason}.`)
-    const steps = shown(path)
+      invalid(`Invalid update_mask provided in the ${request}: '${shortened(path)}' ${reason}.`)
+    const steps = shortened(path)
       .replace(/_([a-z])/g, (_, letter: string) => letter.toUpperCase())
       .split('.')
     merged = copied(type, merged, given, steps)

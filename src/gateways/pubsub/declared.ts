@@ -1,10 +1,10 @@
 import { ErrorCode } from '#protocol'
 import { errorText } from '../../base/error-text.ts'
 import { inChunks } from '../../base/in-chunks.ts'
+import { hasCode } from '../../client/broker-error.ts'
 import { ConfigError } from '../../config/config-error.ts'
 import { pause } from '../../env/pause.ts'
 import { ANYBODY } from '../../http/listener-security.ts'
-import { hasCode } from '../../services/webhooks/cluster-answers.ts'
 import { declaredSubscriptions } from '../../services/webhooks/declared-subscriptions.ts'
 import type { Gateway } from './gateway.ts'
 import { type Message, messageOf, typeOf } from './messages/types.ts'
@@ -18,13 +18,13 @@ import type { Topics } from './topics/topics.ts'
 const TOPICS_KEY = 'ottla.pubsub.topics'
 const RETRY_PAUSE_MS = 250
 const AT_ONCE = 16
-/** A path of Windows has one letter before its colon. */
+/** NAME:TOPIC. The name has at least two characters, so that a path of Windows does not match. */
 const PAIR = /^([^\s:]{2,})\s*:\s*([^\s:]+)$/
 const NODE = { user: ANYBODY }
 
 /** The topics and subscriptions in the configuration. */
 export class Declared {
-  /** Undefined once they exist, or were refused. It never rejects. */
+  /** Resolves when each resource exists or was refused, and is undefined from then on. */
   pending: Promise<void> | undefined
   readonly #gateway: Gateway
   readonly #topics: Topics
@@ -71,16 +71,18 @@ export class Declared {
     // Kafka clients may write before this is done, and their timestamps follow the machine.
     const fromMs = Math.min(client.world.clock.now(), context.env.clock.now())
     for (const names of inChunks(this.#wantedTopics, AT_ONCE)) {
-      await Promise.all(names.map((name) => this.#insist(round, name, () => this.#topic(name))))
+      await Promise.all(
+        names.map((name) => this.#withRetries(round, name, () => this.#topic(name))),
+      )
     }
     for (const chunk of inChunks(this.#wanted, AT_ONCE)) {
       const declare = (each: Message<'Subscription'>) =>
-        this.#insist(round, each.name, () => this.#subscription(each, fromMs))
+        this.#withRetries(round, each.name, () => this.#subscription(each, fromMs))
       await Promise.all(chunk.map(declare))
     }
   }
 
-  async #insist(round: number, name: string, declare: () => Promise<void>): Promise<void> {
+  async #withRetries(round: number, name: string, declare: () => Promise<void>): Promise<void> {
     const { client, context } = this.#gateway
     for (let attempt = 1; round === this.#round; attempt++) {
       try {
@@ -91,7 +93,7 @@ export class Declared {
         // Another node with the same configuration was faster.
         if (code === 'ALREADY_EXISTS') return
         const fields = { name, reason: errorText(error) }
-        if (code !== 'UNAVAILABLE' && !lacksBrokers(error)) {
+        if (code !== 'UNAVAILABLE' && !hasCode(error, ErrorCode.INVALID_REPLICATION_FACTOR)) {
           return context.env.logger.error(fields, 'a resource in the configuration is refused')
         }
         if (attempt === 1) {
@@ -172,8 +174,4 @@ export class Declared {
   #whole(collection: Collection, name: string, project = this.#gateway.names.defaultProject) {
     return parseName(collection, name.includes('/') ? name : nameOf(project, collection, name)).name
   }
-}
-
-function lacksBrokers(error: unknown): boolean {
-  return hasCode(error, ErrorCode.INVALID_REPLICATION_FACTOR)
 }

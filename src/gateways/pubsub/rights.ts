@@ -2,25 +2,25 @@ import type { EndUser } from '../../http/listener-security.ts'
 import { CLUSTER_NAME, Operation, ResourceType } from '../../security/acls/acl.ts'
 import { StatusError } from './status.ts'
 
-type Right = keyof typeof Operation
+export type Right = keyof typeof Operation
 
-/** Subscriptions and snapshots are groups for ACLs, by `Names.inKafka`. */
-export type Guarded = 'TOPIC' | 'GROUP' | 'CLUSTER'
+/** Subscriptions and snapshots are groups for ACLs, by `Names.inAcls`. */
+type ResourceKind = 'TOPIC' | 'GROUP' | 'CLUSTER'
 
 export function may(
   user: EndUser,
   right: Right,
-  type: Guarded,
+  type: ResourceKind,
   name: string = CLUSTER_NAME,
 ): boolean {
   return user.may(Operation[right], ResourceType[type], name)
 }
 
 /** Throws PERMISSION_DENIED. Ask before you say whether a resource exists. */
-export function demand(
+export function authorize(
   user: EndUser,
   right: Right,
-  type: Guarded,
+  type: ResourceKind,
   name: string = CLUSTER_NAME,
 ): void {
   if (may(user, right, type, name)) return
@@ -31,7 +31,7 @@ export function demand(
   )
 }
 
-/** For a topic, or a schema. */
-export function demandToCreate(user: EndUser, name: string): void {
-  if (!may(user, 'CREATE', 'CLUSTER')) demand(user, 'CREATE', 'TOPIC', name)
+/** Throws PERMISSION_DENIED unless the user may create a topic or a schema with this name. */
+export function authorizeCreation(user: EndUser, name: string): void {
+  if (!may(user, 'CREATE', 'CLUSTER')) authorize(user, 'CREATE', 'TOPIC', name)
 }

@@ -1,11 +1,11 @@
 import { ACCOUNT, parseArn, streamArn } from '../api/arns.ts'
-import { invalidArgument, type KinesisError, notFound } from '../api/errors.ts'
+import { invalidArgument, notFound } from '../api/errors.ts'
 import { streamNameOf } from '../api/members.ts'
 import { text } from '../api/shapes.ts'
 import type { Consumer, Stream } from '../streams/stream.ts'
 
 export const CONSUMER_ARN = text({
-  // That of the model takes very long to refuse a text.
+  // The pattern in AWS's model takes very long to refuse a text.
   pattern: 'arn:aws[^:]*:kinesis:[^:]*:\\d{12}:stream/[\\w.-]+/consumer/[\\w.-]+:\\d+',
   shownPattern:
     '^(arn):aws.*:kinesis:.*:\\d{12}:.*stream\\/[a-zA-Z0-9_.-]+\\/consumer\\/[a-zA-Z0-9_.-]+:[0-9]+',
@@ -17,7 +17,7 @@ export const CONSUMER_ARN = text({
 export interface ConsumerId {
   readonly stream: string
   readonly name: string
-  /** From an ARN, which does not name a later consumer of the same name. */
+  /** Set if an ARN was given, which must not match a later consumer of the same name. */
   readonly createdSeconds?: number
 }
 
@@ -48,13 +48,8 @@ export function consumerIdOf(input: {
 /** Throws `KinesisError`. */
 export function consumerIn({ consumers }: Pick<Stream, 'consumers'>, id: ConsumerId): Consumer {
   const found = consumers.find(({ name }) => name === id.name)
-  if (found === undefined) throw consumerNotFound(id)
-  if ((id.createdSeconds ?? secondsOf(found)) !== secondsOf(found)) throw consumerNotFound(id)
-  return found
-}
-
-export function consumerNotFound({ stream, name }: ConsumerId): KinesisError {
-  return notFound(`Consumer ${name} under stream: ${stream}, account ${ACCOUNT} not found.`)
+  if (found && (id.createdSeconds ?? secondsOf(found)) === secondsOf(found)) return found
+  throw notFound(`Consumer ${id.name} under stream: ${id.stream}, account ${ACCOUNT} not found.`)
 }
 
 export function consumerArn(region: string, stream: string, consumer: Consumer): string {

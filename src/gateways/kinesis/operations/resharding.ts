@@ -1,10 +1,9 @@
-import { once } from '../../../base/once.ts'
-import { streamFor } from '../api/access.ts'
+import { streamFor } from '../access.ts'
 import { streamArn } from '../api/arns.ts'
 import { inAccount, invalidArgument, limitExceeded, validationError } from '../api/errors.ts'
 import { HASH_KEY, NAME, type NamesStream, STREAM } from '../api/members.ts'
-import { type Call, type Operations, operation } from '../api/operation.ts'
 import { integer, oneOf, required } from '../api/shapes.ts'
+import { type Call, type Operations, operation } from '../operation.ts'
 import { couldNotFind } from '../records/positions.ts'
 import { hashOf, numberOf } from '../streams/hash-keys.ts'
 import { closedBy, Plan } from '../streams/plan.ts'
@@ -19,7 +18,7 @@ import {
 } from '../streams/stream.ts'
 import { unexpiredShards } from './list-shards.ts'
 
-/** With closed ones that have not expired. */
+/** This includes closed shards that have not expired. */
 const MAX_SHARDS = 50_000
 
 export const reshardingOperations: Operations = {
@@ -117,7 +116,8 @@ async function reshard(
       `Request is invalid. Stream ${inAccount(before.name)} is in On-Demand mode.`,
     )
   }
-  let allow: (() => void) | undefined
+  // The planner may run again, and the quota is charged only once.
+  let isCharged = false
   await call.gateway.streams.reshard(before, (stream) => {
     const plan = new Plan(stream)
     fill(plan, stream)
@@ -128,8 +128,8 @@ async function reshard(
       )
     }
     const added = children.length - closedBy(children).size
-    allow ??= once(() => allowShards(call, stream.shards.filter(isOpen).length, added))
-    allow()
+    if (!isCharged) allowShards(call, stream.shards.filter(isOpen).length, added)
+    isCharged = true
     return children
   })
   return before

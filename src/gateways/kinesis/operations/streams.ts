@@ -1,13 +1,13 @@
 import { ErrorCode } from '#protocol'
 import { BrokerError } from '../../../client/broker-error.ts'
 import { CLUSTER_NAME, Operation, ResourceType } from '../../../security/acls/acl.ts'
-import { authorize, may, streamFor } from '../api/access.ts'
+import { authorize, may, streamFor } from '../access.ts'
 import { streamArn } from '../api/arns.ts'
 import { inAccount, inUse, invalidArgument, limitExceeded } from '../api/errors.ts'
 import { LIMIT, NAME, NEXT_TOKEN, STREAM, TAGS } from '../api/members.ts'
-import { type Call, type Operations, operation } from '../api/operation.ts'
 import { flag, integer, required } from '../api/shapes.ts'
 import { readNextToken, writeToken } from '../api/tokens.ts'
+import { type Call, type Operations, operation } from '../operation.ts'
 import { isOpen, MAX_OPEN_SHARDS, type Stream } from '../streams/stream.ts'
 import { retentionHoursOf } from '../streams/topics.ts'
 import { describedShard, shardsAfter, unexpiredShards } from './list-shards.ts'
@@ -15,7 +15,7 @@ import { allowShards } from './resharding.ts'
 import { checkDistribution, DISTRIBUTION, MODE_DETAILS, RECORD_SIZE } from './settings.ts'
 import { withTags } from './tags.ts'
 
-/** Of streams, and of the shards in a description. */
+/** The most streams in a listing, and the most shards in a description. */
 const MAX_PAGE = 100
 const MAX_NAME_LENGTH = 128
 const ON_DEMAND_SHARDS = 4
@@ -57,7 +57,7 @@ export const streamOperations: Operations = {
       const shards = ShardCount ?? ON_DEMAND_SHARDS
       allowShards(call, 0, shards)
       await streams
-        .create(name, { shards, maxRecordKiB }, { mode, distribution, tags })
+        .create(name, shards, maxRecordKiB, { mode, distribution, tags })
         .catch((error: unknown) => Promise.reject(refusalOfCreation(error, name)))
       return {}
     },

@@ -1,6 +1,5 @@
-import { ErrorCode } from '#protocol'
 import { BrokerError } from '../../../client/broker-error.ts'
-import { listOffsets, OffsetTime } from '../../../client/offsets.ts'
+import { listOffsets, OffsetTime, offsetsOfLeader } from '../../../client/offsets.ts'
 import { NetworkError } from '../../../env/env.ts'
 import { inAccount, invalidArgument, KinesisError, notFound } from '../api/errors.ts'
 import type { Gateway } from '../gateway.ts'
@@ -14,7 +13,7 @@ import {
 import { SequenceNumbers, shardIn } from './sequence-numbers.ts'
 
 /** Where a reader is. It means the same on every node. */
-export interface Place {
+export interface ShardPosition {
   readonly streamName: string
   readonly topicId: string
   readonly shard: number
@@ -39,12 +38,12 @@ export interface ShardOfStream {
 }
 
 /** Rejects with `KinesisError`. It does not ask the ACLs. */
-export async function placeOf(
+export async function positionOf(
   gateway: Gateway,
   streamName: string,
   shardId: string,
-  position: StartingPosition,
-): Promise<Place> {
+  start: StartingPosition,
+): Promise<ShardPosition> {
   const id = parseShardId(shardId)
   if (id === undefined) throw couldNotFind(shardId, streamName)
   const found = await shardOf(
@@ -52,7 +51,7 @@ export async function placeOf(
     { streamName, shard: id },
     gateway.streams.forOneShard(streamName),
   )
-  const offset = Math.max(found.shard.startOffset, await offsetOf(gateway, found, position))
+  const offset = Math.max(found.shard.startOffset, await offsetOf(gateway, found, start))
   return { streamName, topicId: found.stream.topicId, shard: id, offset }
 }
 
@@ -67,7 +66,7 @@ export async function shardOf(
     streamName,
     topicId,
     shard: id,
-  }: Omit<Place, 'offset' | 'topicId'> & { readonly topicId?: string },
+  }: Omit<ShardPosition, 'offset' | 'topicId'> & { readonly topicId?: string },
   loading: Promise<Stream>,
 ): Promise<ShardOfStream> {
   const shardInStream = (stream: Stream) =>
@@ -125,25 +124,20 @@ export async function firstOffsetFrom(
 }
 
 /** `time` may be one of `OffsetTime`. */
-export async function offsetAt(
+async function offsetAt(
   { client }: Gateway,
   { stream, shard }: ShardOfStream,
   time: number,
 ): Promise<number> {
   const question = { topic: stream.name, partition: shard.partition, time }
-  // `listOffsets` begins with a description of all partitions.
-  const asked = client.sendToBroker(stream.topic.leaders[shard.partition] ?? -1, 'ListOffsets', {
-    replicaId: -1,
-    isolationLevel: 1,
-    topics: [
-      { name: stream.name, partitions: [{ partitionIndex: shard.partition, timestamp: time }] },
-    ],
-  })
-  const reply = await asked.catch((error: unknown) => {
+  try {
+    // The known leader is asked first, since `listOffsets` describes all partitions of the topic.
+    const leader = await client.broker(stream.topic.leaders[shard.partition] ?? -1)
+    const [answer] = (await offsetsOfLeader(leader, [question], 'read_committed')).values()
+    if (answer !== undefined) return answer.offset
+  } catch (error) {
     if (!(error instanceof BrokerError || error instanceof NetworkError)) throw error
-  })
-  const ofLeader = reply?.topics[0]?.partitions[0]
-  if (ofLeader?.errorCode === ErrorCode.NONE) return ofLeader.offset
+  }
   const [answer] = await listOffsets(client, [question], 'read_committed')
   return answer?.offset ?? -1
 }

@@ -4,7 +4,7 @@ import { OWN_TOPICS } from '../../../config/own-topics.ts'
 import { type Decision, type KeyAndValue, StateTopic } from '../../../services/state/state-topic.ts'
 import type { StoredStream } from './stream.ts'
 
-export const STATE_TOPIC = OWN_TOPICS.kinesis.name
+const STATE_TOPIC = OWN_TOPICS.kinesis.name
 
 /** A node that puts records. A resharding waits for it. */
 export interface StoredWriter {
@@ -47,7 +47,7 @@ export class StateLog {
     return this.#writers
   }
 
-  /** It has all that was stored before that long ago. */
+  /** The age of this copy: it has everything that was stored longer ago than this. */
   get ageMs(): number {
     return this.#client.world.clock.monotonicMs() - this.#readMs
   }

@@ -1,9 +1,11 @@
+import { isDeepStrictEqual } from 'node:util'
 import { ErrorCode } from '#protocol'
 import { getOrMake } from '../../../base/get-or-make.ts'
 import { keepNewest } from '../../../base/keep-newest.ts'
 import { BrokerError } from '../../../client/broker-error.ts'
 import type { KafkaClient } from '../../../client/kafka-client.ts'
 import type { Publisher } from '../../../client/publisher.ts'
+import { HOUR_MS } from '../../../config/keys/row.ts'
 import type { Clock, Logger } from '../../../env/env.ts'
 import { pause } from '../../../env/pause.ts'
 import type { ServiceContext } from '../../../services/service.ts'
@@ -18,11 +20,11 @@ import {
   type StreamSettings,
   withTopic,
 } from './stream.ts'
-import { HOUR_MS, isSameTopic, type Setting, type Topic, Topics } from './topics.ts'
-import { plannerForKafka } from './unserved-partitions.ts'
+import { type Setting, type Topic, Topics } from './topics.ts'
+import { plannerForUnserved } from './unserved-partitions.ts'
 import { Writers } from './writers.ts'
 
-interface Known {
+interface CachedStream {
   readonly stream: Stream
   readonly stored: StoredStream
   readonly version: object | undefined
@@ -34,8 +36,8 @@ const MAX_AGE_MS = 100
 const MANY_PARTITIONS = 64
 const MAX_KNOWN = 10_000
 /** How often and at which intervals to look for a topic of which this node has not heard yet. */
-const MAX_LOOKS = 10
-const LOOK_PAUSE_MS = 20
+const MAX_ATTEMPTS = 10
+const RETRY_PAUSE_MS = 20
 const SWEEP_INTERVAL_MS = 60_000
 
 /** The streams of the cluster. Methods reject with `KinesisError`, or with errors of the client. */
@@ -49,7 +51,7 @@ export class Streams {
   readonly #log: StateLog
   readonly #writers: Writers
   readonly #resharder: Resharder
-  readonly #known = new Map<string, Known>()
+  readonly #known = new Map<string, CachedStream>()
   /** By the version of the topic, or by the name of one that has none. */
   readonly #loading = new Map<object | string, Promise<Stream>>()
   /** Counts this node's changes of topics. What was loaded before one is not kept. */
@@ -97,7 +99,7 @@ export class Streams {
     return this.recent(name)
   }
 
-  /** For a call that readers make for each shard: `current` costs as much as there are shards. */
+  /** For calls that readers make for each shard. The cost of `current` grows with the shards. */
   forOneShard(name: string): Promise<Stream> {
     const partitions = this.#known.get(name)?.stream.topic.leaders.length ?? 0
     return partitions > MANY_PARTITIONS ? this.confirmed(name) : this.current(name)
@@ -105,9 +107,9 @@ export class Streams {
 
   /** Resolves to the stream with the ends of all shards that have closed before this call. */
   async confirmed(name: string): Promise<Stream> {
-    if (this.#writers.isAwaited) this.#writers.used()
+    if (this.#writers.hasLease) this.#writers.used()
     else {
-      // A busy reader saves requests by being listed like a writer. It can do without.
+      // A busy reader saves requests by being listed as a writer. If that fails, it only is slower.
       if (this.#nowMs() - this.#confirmedMs < MAX_AGE_MS) this.#try(this.#writers.list())
       await this.#log.catchUp()
       this.#confirmedMs = this.#nowMs()
@@ -117,7 +119,7 @@ export class Streams {
 
   /** No shard of the stream closes until `put` has settled. */
   whileOpen<Value>(name: string, put: (stream: Stream) => Promise<Value>): Promise<Value> {
-    const isReady = this.#log.ageMs <= MAX_AGE_MS && this.#writers.isAwaited
+    const isReady = this.#log.ageMs <= MAX_AGE_MS && this.#writers.hasLease
     const stream = isReady ? this.#fresh(name) : undefined
     if (stream === undefined) return this.#whenOpen(name, put)
     return this.#writers.during(stream.topicId, () => put(stream))
@@ -132,16 +134,14 @@ export class Streams {
   /** Rejects with `BrokerError` if the topic exists. */
   async create(
     name: string,
-    {
-      shards,
-      maxRecordKiB,
-    }: { readonly shards: number; readonly maxRecordKiB?: number | undefined },
+    shards: number,
+    maxRecordKiB: number | undefined,
     settings: Partial<StreamSettings>,
   ): Promise<void> {
     await this.topics.create(name, shards, maxRecordKiB)
     this.#changed(name)
     const topic = await this.#find(name, () => true)
-    await this.#adopt(topic, settings)
+    await this.#storeStream(topic, settings)
   }
 
   /** `change` sees the latest state. It may throw, and be called again. */
@@ -149,17 +149,24 @@ export class Streams {
     { name, topicId, topic }: Stream,
     change: (stored: StoredStream) => Partial<StreamSettings>,
   ): Promise<Stream> {
+    let sent: string | null | undefined
     return this.#log.change(() => {
       const stored = this.#log.streams.get(topicId)
       if (stored === undefined) throw streamNotFound(name)
+      // The response to the commit was lost. Another `change` would find its work done, and fail.
+      if (sent === streamRecord(topicId, stored).value) {
+        return { records: [], result: withTopic(stored, topic) }
+      }
       const changed = { ...stored, ...change(stored) }
-      return { records: [streamRecord(topicId, changed)], result: withTopic(changed, topic) }
+      const record = streamRecord(topicId, changed)
+      sent = record.value
+      return { records: [record], result: withTopic(changed, topic) }
     })
   }
 
   async configure({ name, topic }: Stream, setting: Setting): Promise<void> {
     await this.topics.configure(name, setting)
-    await this.#spread(topic)
+    await this.#awaitPropagation(topic)
   }
 
   reshard({ topic }: Stream, planner: Planner): Promise<void> {
@@ -168,7 +175,7 @@ export class Streams {
 
   async delete({ name, topicId, topic }: Stream): Promise<void> {
     await this.topics.delete(name)
-    await this.#spread(topic)
+    await this.#awaitPropagation(topic)
     await this.#log.change(() => ({ records: [streamRecord(topicId, null)], result: undefined }))
   }
 
@@ -201,7 +208,7 @@ export class Streams {
   async #whenOpen<Value>(name: string, put: (stream: Stream) => Promise<Value>): Promise<Value> {
     for (;;) {
       const stream = await this.recent(name)
-      if (!this.#writers.isAwaited) await this.#writers.list()
+      if (!this.#writers.hasLease) await this.#writers.list()
       else if (this.#isLatest(stream))
         return this.#writers.during(stream.topicId, () => put(stream))
     }
@@ -226,7 +233,7 @@ export class Streams {
   }
 
   /** Resolves when no node goes by what the topic was before. */
-  async #spread(topic: Topic): Promise<void> {
+  async #awaitPropagation(topic: Topic): Promise<void> {
     this.#changed(topic.name)
     if (!this.topics.isOnlyBroker) await pause(this.#client.world.clock, maxAgeOf(topic))
   }
@@ -236,17 +243,17 @@ export class Streams {
     for (;;) {
       const [startMs, changes, version] = [this.#nowMs(), this.#changes, this.#versionOf(name)]
       const topic = await this.#find(name, () => !this.topics.isOnlyBroker && isExpected())
-      const stored = this.#log.streams.get(topic.topicId) ?? (await this.#adopt(topic, {}))
+      const stored = this.#log.streams.get(topic.topicId) ?? (await this.#storeStream(topic, {}))
       if (stored.resharding !== undefined) {
         await this.#resharder.ended(topic, stored.resharding)
         continue
       }
-      const planner = await plannerForKafka(this.#client, stored, topic)
+      const planner = await plannerForUnserved(this.#client, stored, topic)
       if (planner !== undefined) await this.#resharder.reshard(topic, planner)
       const latest = this.#log.streams.get(topic.topicId)
       if (latest !== stored) continue
       const known = this.#known.get(name)
-      const isSame = known?.stored === stored && isSameTopic(known.stream.topic, topic)
+      const isSame = known?.stored === stored && isDeepStrictEqual(known.stream.topic, topic)
       const stream = isSame ? known.stream : withTopic(stored, topic)
       if (!isSame || known.version !== version) this.#publisher.changed(name)
       const ageMs = changes === this.#changes ? maxAgeOf(topic) : 0
@@ -258,22 +265,22 @@ export class Streams {
 
   /** The metadata of this node may lag behind the log, and behind the controller. */
   async #find(name: string, isExpected: () => boolean): Promise<Topic> {
-    for (let looks = 1; ; looks++) {
+    for (let attempts = 1; ; attempts++) {
       const topic = await this.topics.find(name)
       if (topic === undefined) {
-        if (looks >= MAX_LOOKS || !isExpected()) throw streamNotFound(name)
+        if (attempts >= MAX_ATTEMPTS || !isExpected()) throw streamNotFound(name)
       } else {
         const stored = this.#log.streams.get(topic.topicId)
         if (stored === undefined || partitionCountOf(stored) <= topic.leaders.length) return topic
         const reason = `this node does not know all partitions of ${name} yet`
-        if (looks >= MAX_LOOKS) throw new BrokerError(ErrorCode.LEADER_NOT_AVAILABLE, reason)
+        if (attempts >= MAX_ATTEMPTS) throw new BrokerError(ErrorCode.LEADER_NOT_AVAILABLE, reason)
       }
-      await pause(this.#client.world.clock, LOOK_PAUSE_MS)
+      await pause(this.#client.world.clock, RETRY_PAUSE_MS)
     }
   }
 
   /** Stores the shards of a topic, unless another request has. */
-  async #adopt(topic: Topic, settings: Partial<StreamSettings>): Promise<StoredStream> {
+  async #storeStream(topic: Topic, settings: Partial<StreamSettings>): Promise<StoredStream> {
     const { topicId } = topic
     const gone = await this.#sweep()
     await this.#log.change(() => {
@@ -303,7 +310,7 @@ export class Streams {
   }
 }
 
-/** The description of many partitions takes long. */
+/** A topic with many partitions is cached for longer, since describing it takes long. */
 function maxAgeOf({ leaders }: Topic): number {
   return Math.max(MAX_AGE_MS, Math.ceil(leaders.length / 4))
 }

@@ -1,13 +1,13 @@
 import { LeaseOutcome } from '#protocol'
-import { outOfRange, shown } from '../checks.ts'
+import { checkDeadline, shortened } from '../checks.ts'
 import type { Call } from '../methods.ts'
 import { invalid, StatusError } from '../status.ts'
 import type { StoredSubscription } from '../stored.ts'
 import { type AckId, parseAckId } from './ack-ids.ts'
 import type { Settlement } from './backlogs.ts'
 import { refuseDetached } from './checks.ts'
-import type { Feeds } from './feeds.ts'
-import type { Surroundings } from './surroundings.ts'
+import type { DeliveryContext } from './context.ts'
+import type { Dispatchers } from './dispatchers.ts'
 
 /** The ids that had no effect. Only subscriptions with exactly-once delivery tell of them. */
 export interface Refused {
@@ -16,25 +16,24 @@ export interface Refused {
   readonly unordered: readonly string[]
 }
 
-export const MAX_DEADLINE_SECONDS = 600
 const MAX_REQUEST_BYTES = 524_288
-/** So many fit into the trailer of any gRPC client. The names of more may be left out. */
+/** This many ids fit into the trailers of any gRPC client. Further ones may be left out. */
 const SURELY_NAMED_IDS = 70
 const NONE: Refused = { invalid: [], unordered: [] }
 
 /** Acknowledge and ModifyAckDeadline, as calls and on streams, for messages of any node. */
 export class Acknowledgements {
-  readonly #surroundings: Surroundings
-  readonly #feeds: Feeds
+  readonly #context: DeliveryContext
+  readonly #dispatchers: Dispatchers
 
-  constructor(surroundings: Surroundings, feeds: Feeds) {
-    this.#surroundings = surroundings
-    this.#feeds = feeds
+  constructor(context: DeliveryContext, dispatchers: Dispatchers) {
+    this.#context = context
+    this.#dispatchers = dispatchers
   }
 
-  /** Acknowledges without `seconds`. */
+  /** Serves ModifyAckDeadline if `seconds` is given, and otherwise Acknowledge. */
   async call(name: string, ackIds: readonly string[], call: Call, seconds?: number): Promise<void> {
-    const subscription = await this.#feeds.find(name, call.user, refuseDetached)
+    const subscription = await this.#dispatchers.find(name, call.user, refuseDetached)
     if (ackIds.length === 0) throw invalid('You have not specified an ack ID in the request.')
     if (ackIds.reduce((sum, { length }) => sum + length + 2, 0) > MAX_REQUEST_BYTES) {
       throw invalid(`Request payload size exceeds the limit: ${MAX_REQUEST_BYTES} bytes.`)
@@ -49,7 +48,7 @@ export class Acknowledgements {
     ackIds: readonly string[],
     seconds?: number,
   ): Promise<Refused> {
-    const { store, backlogs, counts } = this.#surroundings
+    const { store, backlogs, counts } = this.#context
     const settlement = settlementOf(seconds)
     const texts = known.isExactlyOnce ? [...new Set(ackIds)] : ackIds
     const ids = texts.map((text) => parseAckId(text) ?? malformed(known, text))
@@ -62,7 +61,7 @@ export class Acknowledgements {
     const settling = backlogs.settle(subscription, leases, settlement)
     // The next messages need not wait until these are stored.
     const isEarly = settlement.type === 'accept' && !subscription.isExactlyOnce
-    if (isEarly) this.#feeds.known(subscription)?.settled(texts)
+    if (isEarly) this.#dispatchers.known(subscription)?.settled(texts)
     const outcomes = await settling
     if (settlement.type === 'accept') {
       for (const outcome of outcomes) if (outcome === LeaseOutcome.applied) counts.acknowledged++
@@ -73,11 +72,11 @@ export class Acknowledgements {
       : undefined
     if (!isEarly && settlement.type !== 'extend') {
       const ended = texts.filter((_, index) => all?.[index] !== LeaseOutcome.unordered)
-      this.#feeds.known(subscription)?.settled(ended)
+      this.#dispatchers.known(subscription)?.settled(ended)
     }
     const lastAttempt = subscription.deadLetter?.maxAttempts ?? Number.POSITIVE_INFINITY
     if (seconds === 0 && leases.some(({ deliveryCount }) => deliveryCount >= lastAttempt)) {
-      await this.#feeds.of(subscription).forwardDeadLetters()
+      await this.#dispatchers.of(subscription).forwardDeadLetters()
     }
     if (all === undefined) return NONE
     return {
@@ -89,27 +88,25 @@ export class Acknowledgements {
 
 function settlementOf(seconds: number | undefined): Settlement {
   if (seconds === undefined) return { type: 'accept' }
-  if (seconds < 0 || seconds > MAX_DEADLINE_SECONDS) {
-    throw outOfRange('ack_deadline_seconds', seconds, 0, MAX_DEADLINE_SECONDS)
-  }
+  checkDeadline('ack_deadline_seconds', seconds, 0)
   return seconds === 0 ? { type: 'release' } : { type: 'extend', leaseMs: seconds * 1_000 }
 }
 
 /** With exactly-once delivery it counts as expired, and the other ids have their effect. */
 function malformed({ isExactlyOnce }: StoredSubscription, text: string): undefined {
   if (isExactlyOnce) return undefined
-  throw invalid(`You have passed an invalid ack ID to the service (ack_id=${shown(text)}).`)
+  throw invalid(`You have passed an invalid ack ID to the service (ack_id=${shortened(text)}).`)
 }
 
 function errorOf({ invalid, unordered }: Refused, all: readonly string[]): StatusError {
   const named = [
-    ...invalid.map((id) => [shown(id), 'PERMANENT_FAILURE_INVALID_ACK_ID'] as const),
+    ...invalid.map((id) => [shortened(id), 'PERMANENT_FAILURE_INVALID_ACK_ID'] as const),
     ...unordered.map((id) => [id, 'TRANSIENT_FAILURE_UNORDERED_ACK_ID'] as const),
   ]
   const metadata = new Map(named)
   const info = { reason: 'EXACTLY_ONCE_ACKID_FAILURE', domain: 'pubsub.googleapis.com', metadata }
-  // The libraries go by the code for ids that are not named. After INVALID_ARGUMENT they would report
-  // a stored acknowledgement as failed, or drop a message whose deadline was moved.
+  // The libraries go by the code for ids that are not named. After INVALID_ARGUMENT they would
+  // report a stored acknowledgement as failed, or drop a message whose deadline was moved.
   const hasSuccess = all.some((id) => !metadata.has(id) && parseAckId(id)?.isStreamed)
   const isToRepeat = hasSuccess || (named.length > SURELY_NAMED_IDS && unordered.length > 0)
   const code = isToRepeat ? 'ABORTED' : 'INVALID_ARGUMENT'

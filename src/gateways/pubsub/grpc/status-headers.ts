@@ -1,6 +1,6 @@
 import type { HttpRequest, HttpResponse } from '../../../env/env.ts'
 import { encode } from '../messages/encode.ts'
-import { CODES, type StatusError } from '../status.ts'
+import { CODES, ERROR_INFO, type StatusError } from '../status.ts'
 
 type Headers = HttpResponse['headers']
 
@@ -9,7 +9,6 @@ export const HEADERS: Headers = {
   'grpc-accept-encoding': 'identity,gzip',
 }
 export const OK: Headers = { 'grpc-status': '0' }
-export const ERROR_INFO = 'type.googleapis.com/google.rpc.ErrorInfo'
 
 /** Clients refuse more than 8 KiB of trailers, and an escaped byte takes three. */
 const MAX_MESSAGE_BYTES = 1_500
@@ -25,7 +24,7 @@ export function statusResponse(status: StatusError, request: HttpRequest): HttpR
   return { status: 200, headers: { ...HEADERS, ...statusHeaders(status, request) }, body: '' }
 }
 
-/** Details lose the entries that the client has no room for. For those, it goes by the code. */
+/** Leaves out entries of the details that exceed the client's limit on trailers. */
 export function statusHeaders(status: StatusError, request: HttpRequest): Headers {
   const code = CODES[status.code].number
   const message = Buffer.from(status.message).toString('utf8', 0, MAX_MESSAGE_BYTES)

@@ -1,4 +1,14 @@
-import { DAY_MS, durationIn, labelsOf, mapOf, outOfRange, retentionOf, shown } from '../checks.ts'
+import { DAY_MS } from '../../../config/keys/row.ts'
+import {
+  checkDeadline,
+  durationIn,
+  labelsOf,
+  MIN_DEADLINE_SECONDS,
+  mapOf,
+  outOfRange,
+  retentionOf,
+  shortened,
+} from '../checks.ts'
 import { timeOf } from '../messages/time.ts'
 import { type Message, messageOf } from '../messages/types.ts'
 import { parseName } from '../names.ts'
@@ -6,8 +16,6 @@ import { invalid, notServed } from '../status.ts'
 import type { PushSettings, StoredSubscription, SubscriptionSettings } from '../stored.ts'
 import { DEFAULT_RETENTION_MS } from '../topics/retention.ts'
 
-const MIN_DEADLINE_SECONDS = 10
-const MAX_DEADLINE_SECONDS = 600
 const EXACTLY_ONCE_DEADLINE_SECONDS = 60
 const DEFAULT_TTL_MS = 31 * DAY_MS
 /** The longest Duration of Protobuf. */
@@ -21,7 +29,7 @@ const MAX_PUSH_CHARACTERS = 4_096
 export const VERSION_ATTRIBUTE = 'x-goog-version'
 const VERSIONS = ['v1', 'v1beta1', 'v1beta2']
 
-/** Those that are refused count too, since an update may clear them. */
+/** Fields of unsupported features are listed too, since an update may clear them. */
 export const MUTABLE_FIELDS = [
   'labels',
   'ackDeadlineSeconds',
@@ -72,7 +80,7 @@ export function settingsOf(given: Message<'Subscription'>): SubscriptionSettings
   }
 }
 
-/** For a retention that was asked for. Throws `StatusError`. */
+/** Call it only if the request names a retention. Throws `StatusError`. */
 export function checkRetention({ retentionMs, ttlMs = retentionMs }: SubscriptionSettings): void {
   if (retentionMs <= ttlMs) return
   throw invalid('The message_retention_duration cannot be greater than expiration_policy.ttl.')
@@ -80,11 +88,8 @@ export function checkRetention({ retentionMs, ttlMs = retentionMs }: Subscriptio
 
 function deadlineOf(given: Message<'Subscription'>): number {
   const seconds = given.ackDeadlineSeconds
-  if (seconds === 0) {
-    return given.enableExactlyOnceDelivery ? EXACTLY_ONCE_DEADLINE_SECONDS : MIN_DEADLINE_SECONDS
-  }
-  if (seconds >= MIN_DEADLINE_SECONDS && seconds <= MAX_DEADLINE_SECONDS) return seconds
-  throw outOfRange('ack_deadline_seconds', seconds, MIN_DEADLINE_SECONDS, MAX_DEADLINE_SECONDS)
+  if (seconds !== 0) return checkDeadline('ack_deadline_seconds', seconds)
+  return given.enableExactlyOnceDelivery ? EXACTLY_ONCE_DEADLINE_SECONDS : MIN_DEADLINE_SECONDS
 }
 
 function ttlOf(policy: Message<'ExpirationPolicy'> | undefined): number | undefined {
@@ -124,7 +129,7 @@ function pushOf(config: Message<'PushConfig'>): PushSettings | undefined {
   for (const [key, value] of attributes) {
     if (key === VERSION_ATTRIBUTE && VERSIONS.includes(value)) continue
     throw invalid(
-      `The attribute ${shown(key)} of the push_config is not valid. The only one is ` +
+      `The attribute ${shortened(key)} of the push_config is not valid. The only one is ` +
         `${VERSION_ATTRIBUTE}, with one of ${VERSIONS.join(', ')}.`,
     )
   }

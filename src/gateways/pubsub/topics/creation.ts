@@ -1,12 +1,11 @@
 import { ErrorCode } from '#protocol'
-import { BrokerError } from '../../../client/broker-error.ts'
+import { BrokerError, hasCode } from '../../../client/broker-error.ts'
 import { createTopic, listTopics } from '../../../client/topics.ts'
 import { MIB } from '../../../config/keys/row.ts'
 import type { EndUser } from '../../../http/listener-security.ts'
-import { hasCode } from '../../../services/webhooks/cluster-answers.ts'
 import type { Gateway } from '../gateway.ts'
 import { hashedName, type ResourceName } from '../names.ts'
-import { demandToCreate } from '../rights.ts'
+import { authorizeCreation } from '../rights.ts'
 import { alreadyExists, StatusError, statusOf, tooMany } from '../status.ts'
 import { NO_TOPIC_ID, type StoredTopic, type TopicSettings } from '../stored.ts'
 import { DEFAULT_RETENTION_MS } from './retention.ts'
@@ -29,7 +28,7 @@ export async function createWithSettings(
     throw new StatusError('RESOURCE_EXHAUSTED', 'Your quota for creating partitions is used up.')
   }
   const planned = { name, kafkaTopic: names.inKafka(resource), isOwn: true, ...settings }
-  // They come first, so that the topic has them also if this node dies.
+  // The settings are stored first, so that the topic has them even if this node dies.
   if (hasAny(settings)) {
     await store.change(async () => {
       const stored = store.topics.get(name)
@@ -40,7 +39,7 @@ export async function createWithSettings(
     })
   }
   const kafkaTopic = await createInKafka(gateway, resource, settings, user).catch(async (error) => {
-    // After these two the topic may be there, from this call.
+    // After these two errors, this call may have created the topic, which needs its settings.
     const { code } = statusOf(error) ?? {}
     if (code === 'ALREADY_EXISTS' || code === 'UNAVAILABLE') throw error
     await store.write(() =>
@@ -62,7 +61,7 @@ function hasAny({ labels, retentionMs, storagePolicy, schema }: TopicSettings): 
   return Object.keys(labels).length > 0 || (retentionMs ?? storagePolicy ?? schema) !== undefined
 }
 
-/** Returns its name there. */
+/** Returns the name that the topic has got in Kafka. */
 async function createInKafka(
   { client, names }: Gateway,
   resource: ResourceName,
@@ -84,7 +83,7 @@ async function createInKafka(
   }
   // Kafka refuses `a.b` beside `a_b`.
   const name = hashedName(resource)
-  demandToCreate(user, name)
+  authorizeCreation(user, name)
   await createTopic(client, { name, configs }).catch((error: unknown) => {
     // It is left from a creation that was cut off.
     if (!hasCode(error, ErrorCode.TOPIC_ALREADY_EXISTS)) throw error

@@ -1,10 +1,10 @@
 import { ErrorCode } from '#protocol'
 import { inChunks } from '../../../base/in-chunks.ts'
+import { hasCode } from '../../../client/broker-error.ts'
 import { alterConfigs, ResourceType } from '../../../client/configs.ts'
 import { shareProgress } from '../../../client/share-offsets.ts'
 import { deleteTopicById } from '../../../client/topics.ts'
 import type { Timer } from '../../../env/env.ts'
-import { hasCode } from '../../../services/webhooks/cluster-answers.ts'
 import { groupIdOf } from '../delivery/terms.ts'
 import { identityOf } from '../directory.ts'
 import type { Gateway } from '../gateway.ts'
@@ -37,7 +37,7 @@ export class Deletion {
   async delete(topic: TopicIdentity): Promise<void> {
     const { client, context, store } = this.#gateway
     const { name, kafkaTopic, topicId } = topic
-    // Kafka words the refusal.
+    // If deletion is disabled, Kafka is asked anyway, so that the caller gets its refusal.
     const isKept = context.config.get('delete.topic.enable') && (await this.#hasMessages(topic))
     if (!isKept) {
       if (!(await this.#remove(topic))) throw notFound(name)
@@ -56,7 +56,7 @@ export class Deletion {
   }
 
   /** Removes what is kept of an earlier topic with this name. */
-  async makeWayFor(name: string): Promise<void> {
+  async removeDeleted(name: string): Promise<void> {
     for (const { topic } of this.#gateway.store.deletedTopics.all()) {
       if (topic.name === name) await this.#remove(topic)
     }

@@ -1,11 +1,11 @@
 import { alterConfigs, describeConfigs, ResourceType } from '../../../client/configs.ts'
+import { DAY_MS } from '../../../config/keys/row.ts'
 import type { EndUser } from '../../../http/listener-security.ts'
-import { DAY_MS } from '../checks.ts'
 import type { Gateway } from '../gateway.ts'
 import { may } from '../rights.ts'
 import type { StoredTopic } from '../stored.ts'
 
-/** Of subscriptions by default, and of snapshots. */
+/** The default retention of subscriptions, and the least that a new Kafka topic gets. */
 export const DEFAULT_RETENTION_MS = 7 * DAY_MS
 
 /**
@@ -14,7 +14,7 @@ export const DEFAULT_RETENTION_MS = 7 * DAY_MS
  *
  * Call it in a decision of the store, which is made again if another node has decided meanwhile.
  */
-export async function keepRecords(
+export async function raiseRetention(
   { client, store, context }: Gateway,
   { kafkaTopic, topicId, isOwn }: StoredTopic,
   wantedMs: number,

@@ -1,13 +1,12 @@
-import type { HttpRequest, HttpResponse } from '../../../env/env.ts'
-import type { EndUser } from '../../../http/listener-security.ts'
-import type { Metric } from '../../../services/service.ts'
-import type { Gateway } from '../gateway.ts'
-import type { Encoding } from './encoding.ts'
-import { type Input, type Members, readInput, structure } from './shapes.ts'
+import type { HttpRequest, HttpResponse } from '../../env/env.ts'
+import type { EndUser } from '../../http/listener-security.ts'
+import type { Encoding } from './api/encoding.ts'
+import { type Input, type Members, readInput, structure } from './api/shapes.ts'
+import type { Gateway } from './gateway.ts'
 
 export interface Caller {
   readonly user: EndUser
-  /** That of the signature. ARNs in answers have it. */
+  /** The region in the signature. ARNs in responses name it. */
   readonly region: string
 }
 
@@ -46,14 +45,4 @@ export function operation<Of extends Members>(
 ): Operation {
   const shape = structure(members)
   return (body, call) => run(readInput(shape, body, call.encoding), call)
-}
-
-/** A group of operations, with what runs behind them. */
-export interface GatewayPart {
-  readonly operations: Operations
-  /** See `RunningService.restored`. */
-  restored?(): void
-  metrics?(): readonly Metric[]
-  /** Called before the port closes. */
-  close?(): void
 }
