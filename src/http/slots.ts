@@ -5,7 +5,7 @@ export class Slots {
   readonly #kind: string
   readonly #max: number
   readonly #maxOfOne: number
-  readonly #askers: string[] = []
+  readonly #clients: string[] = []
 
   /** `kind` is a plural, such as `exports`. */
   constructor(kind: string, max: number, maxOfOne: number) {
@@ -14,22 +14,22 @@ export class Slots {
     this.#maxOfOne = maxOfOne
   }
 
-  hasRoom(asker: string): boolean {
-    const own = this.#askers.filter((each) => each === asker)
-    return this.#askers.length < this.#max && own.length < this.#maxOfOne
+  hasRoom(client: string): boolean {
+    const own = this.#clients.filter((each) => each === client)
+    return this.#clients.length < this.#max && own.length < this.#maxOfOne
   }
 
   /** Throws `HttpError`. */
-  mustHaveRoom(asker: string): void {
-    if (this.hasRoom(asker)) return
+  mustHaveRoom(client: string): void {
+    if (this.hasRoom(client)) return
     const limit = `${this.#max} ${this.#kind} run at a time, ${this.#maxOfOne} for each visitor`
     throw new HttpError(429, `at most ${limit}; try again when one has ended`)
   }
 
   /** Returns the function that frees the slot. Throws `HttpError`. */
-  take(asker: string): () => void {
-    this.mustHaveRoom(asker)
-    this.#askers.push(asker)
-    return () => this.#askers.splice(this.#askers.indexOf(asker), 1)
+  take(client: string): () => void {
+    this.mustHaveRoom(client)
+    this.#clients.push(client)
+    return () => this.#clients.splice(this.#clients.indexOf(client), 1)
   }
 }

@@ -4,14 +4,14 @@ import { accepted } from '../client/broker-error.ts'
 import type { TrackedCopy } from './tracked-copy.ts'
 
 /** A partition as the source's session has it. */
-export interface Told {
+export interface SessionPartition {
   readonly tracked: TrackedCopy
   readonly fetchOffset: number
   readonly sourceEpoch: number
   /** The number of the last request that still wanted it. */
   wantedIn: number
   /** Set if its last answer could not be used. Only a partition that is added anew gets another. */
-  isSpoiled: boolean
+  needsReset: boolean
 }
 
 export const FIRST_VERSION_WITH_EPOCHS = 12
@@ -34,9 +34,9 @@ const SESSION_ERRORS: ReadonlySet<number> = new Set([
 export class FetchSession {
   readonly version: number
   /** True if the next request leaves out a partition, to add it anew with the one after. */
-  hasSpoiled = false
-  readonly #byCopy = new Map<TrackedCopy, Told>()
-  readonly #byKey = new Map<string, Told>()
+  hasResets = false
+  readonly #byCopy = new Map<TrackedCopy, SessionPartition>()
+  readonly #byKey = new Map<string, SessionPartition>()
   #id = NO_SESSION
   #epoch = INITIAL_EPOCH
   #requestCount = 0
@@ -45,17 +45,17 @@ export class FetchSession {
     this.version = version
   }
 
-  get all(): Iterable<Told> {
+  get all(): Iterable<SessionPartition> {
     return this.#byCopy.values()
   }
 
-  find(topic: string, topicId: string, partition: number): Told | undefined {
+  find(topic: string, topicId: string, partition: number): SessionPartition | undefined {
     return this.#byKey.get(this.#keyOf({ topic, sourceTopicId: topicId, partition }))
   }
 
-  spoil(told: Told): void {
-    told.isSpoiled = true
-    this.hasSpoiled = true
+  reset(entry: SessionPartition): void {
+    entry.needsReset = true
+    this.hasResets = true
   }
 
   #keyOf(one: Pick<TrackedCopy, 'topic' | 'sourceTopicId' | 'partition'>): string {
@@ -71,15 +71,15 @@ export class FetchSession {
       this.#byCopy.clear()
       this.#byKey.clear()
     }
-    this.hasSpoiled = false
+    this.hasResets = false
     const count = ++this.#requestCount
     const news: TrackedCopy[] = []
     for (const tracked of wanted) {
-      const told = this.#byCopy.get(tracked)
-      if (told?.isSpoiled) continue
+      const entry = this.#byCopy.get(tracked)
+      if (entry?.needsReset) continue
       const isSame =
-        told?.fetchOffset === tracked.copy.fetchOffset && told.sourceEpoch === tracked.sourceEpoch
-      if (told !== undefined) told.wantedIn = count
+        entry?.fetchOffset === tracked.copy.fetchOffset && entry.sourceEpoch === tracked.sourceEpoch
+      if (entry !== undefined) entry.wantedIn = count
       if (!isSame) news.push(tracked)
     }
     const forgotten = this.#forgetUnwanted()
@@ -89,7 +89,7 @@ export class FetchSession {
     return {
       sessionId: this.#id,
       sessionEpoch: this.#epoch,
-      topics: byTopic(added, (tracked) => this.#tell(tracked)),
+      topics: byTopic(added, (tracked) => this.#add(tracked)),
       forgottenTopicsData: byTopic(forgotten, ({ partition }) => partition),
     }
   }
@@ -105,18 +105,18 @@ export class FetchSession {
     return forgotten
   }
 
-  #tell(tracked: TrackedCopy) {
+  #add(tracked: TrackedCopy) {
     const { partition, sourceEpoch, copy } = tracked
     const { fetchOffset } = copy
-    const told = {
+    const entry = {
       tracked,
       fetchOffset,
       sourceEpoch,
       wantedIn: this.#requestCount,
-      isSpoiled: false,
+      needsReset: false,
     }
-    this.#byCopy.set(tracked, told)
-    this.#byKey.set(this.#keyOf(tracked), told)
+    this.#byCopy.set(tracked, entry)
+    this.#byKey.set(this.#keyOf(tracked), entry)
     return {
       partition,
       currentLeaderEpoch: sourceEpoch,

@@ -15,7 +15,7 @@ import {
   FetchSession,
   FIRST_VERSION_WITH_EPOCHS,
   FIRST_VERSION_WITH_IDS,
-  type Told,
+  type SessionPartition,
 } from './fetch-session.ts'
 import { lacksPermission, problemOf } from './problems.ts'
 import { emptyBatchesFor } from './tails.ts'
@@ -98,12 +98,12 @@ export class Fetcher {
       if (tracked.isDropped) this.copies.delete(tracked)
       else if (tracked.resumeMs <= nowMs) {
         const { hindrance } = tracked.copy
-        if (hindrance !== undefined) tracked.hinder(hindrance, RETRY_MS)
+        if (hindrance !== undefined) tracked.backOff(hindrance, RETRY_MS)
         else if (tracked.copy.isReplicated) due.push(tracked)
         else replicating.push(tracked.copy.whenReplicated())
       }
     }
-    const isAll = due.length === this.copies.size && !this.#session?.hasSpoiled
+    const isAll = due.length === this.copies.size && !this.#session?.hasResets
     const waitMs = isAll ? MAX_WAIT_MS : BRIEF_WAIT_MS
     if (due.length > 0 && (await this.#fetch(connection, due, waitMs))) return
     // A source may answer at once although it has nothing to send.
@@ -129,10 +129,10 @@ export class Fetcher {
     let hasAdvanced = false
     for (const { topic, topicId, partitions } of response.responses) {
       for (const fetched of partitions) {
-        const told = session.find(topic, topicId, fetched.partitionIndex)
-        if (told === undefined || told.tracked.isDropped) continue
-        if (!(await this.#accept(told, fetched))) session.spoil(told)
-        hasAdvanced ||= told.tracked.copy.fetchOffset > told.fetchOffset
+        const entry = session.find(topic, topicId, fetched.partitionIndex)
+        if (entry === undefined || entry.tracked.isDropped) continue
+        if (!(await this.#accept(entry, fetched))) session.reset(entry)
+        hasAdvanced ||= entry.tracked.copy.fetchOffset > entry.fetchOffset
         if (budget.isOver(hasBatches(fetched))) await budget.pause()
       }
     }
@@ -162,16 +162,16 @@ export class Fetcher {
     const nowMs = this.#client.world.clock.monotonicMs()
     if (nowMs - this.#reviewedMs < REVIEW_MS) return
     this.#reviewedMs = nowMs
-    for (const { tracked, isSpoiled } of session.all) {
-      if (isSpoiled || tracked.isDropped) continue
-      tracked.sightedAgain()
+    for (const { tracked, needsReset } of session.all) {
+      if (needsReset || tracked.isDropped) continue
+      tracked.repeatSample()
       tracked.copy.followStart(tracked.sourceStart)
     }
   }
 
   /** Resolves to false if the answer could not be used. */
   async #accept(
-    { tracked, fetchOffset }: Told,
+    { tracked, fetchOffset }: SessionPartition,
     fetched: FetchResponsePartitionData,
   ): Promise<boolean> {
     const { errorCode, divergingEpoch, logStartOffset } = fetched
@@ -184,7 +184,7 @@ export class Fetcher {
       this.#owner.failed(tracked, truncated(tracked, offset))
       return false
     }
-    tracked.sighted(logStartOffset, fetched.highWatermark)
+    tracked.addSample(logStartOffset, fetched.highWatermark)
     // If it diverges, the logs have no record in common, and soon none is left here to compare.
     const obstacle = diverges ? START_MOVES : await copy.append(fetchOffset, fetched)
     copy.followStart(logStartOffset)
@@ -201,7 +201,7 @@ export class Fetcher {
     if ('sourceEpoch' in obstacle) this.#owner.needsEpoch(tracked, obstacle.sourceEpoch)
     else if ('lasting' in obstacle) {
       this.#owner.failed(tracked, `partition ${tracked.partition}: ${obstacle.lasting}`)
-    } else tracked.hinder(obstacle.passing, RETRY_MS)
+    } else tracked.backOff(obstacle.passing, RETRY_MS)
   }
 
   #refused(tracked: TrackedCopy, errorCode: number): void {
@@ -209,13 +209,13 @@ export class Fetcher {
     if (errorCode === ErrorCode.OFFSET_OUT_OF_RANGE) this.#owner.outOfRange(tracked)
     else if (MOVED.has(errorCode)) this.#lose(tracked, problem)
     else if (errorCode === ErrorCode.TOPIC_AUTHORIZATION_FAILED) {
-      tracked.hinder(lacksPermission('Read'), RETRY_MS)
-    } else tracked.hinder(problem, RETRY_MS)
+      tracked.backOff(lacksPermission('Read'), RETRY_MS)
+    } else tracked.backOff(problem, RETRY_MS)
   }
 
   #lose(tracked: TrackedCopy, problem: string): void {
     this.copies.delete(tracked)
-    tracked.hinder(problem)
+    tracked.backOff(problem)
     this.#owner.lost(tracked)
   }
 }

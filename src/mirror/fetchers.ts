@@ -18,7 +18,7 @@ export interface LedPartition {
 }
 
 /** A copy that ends before the start of the source's log. */
-interface Passed {
+interface BelowStart {
   readonly tracked: TrackedCopy
   readonly start: number
 }
@@ -42,7 +42,7 @@ export class Fetchers implements FetcherOwner {
   readonly #own = new Set<Fetcher>()
   #tracked = new Map<Copy, TrackedCopy>()
   readonly #outOfRange = new Queue((copies: TrackedCopy[]) => this.#findRanges(copies))
-  readonly #belowSource = new Queue((copies: TrackedCopy[]) => this.#raiseEpochs(copies))
+  readonly #epochsToRaise = new Queue((copies: TrackedCopy[]) => this.#raiseEpochs(copies))
   #isRouting = false
 
   constructor(cluster: Cluster, mirror: MirrorImage, source: KafkaClient, all: AllFetchers) {
@@ -92,16 +92,16 @@ export class Fetchers implements FetcherOwner {
 
   needsEpoch(tracked: TrackedCopy, sourceEpoch: number): void {
     tracked.sourceEpoch = Math.max(tracked.sourceEpoch, sourceEpoch)
-    tracked.hinder('its leader epoch here must be raised', NEVER)
-    this.#belowSource.add(tracked)
+    tracked.backOff('its leader epoch here must be raised', NEVER)
+    this.#epochsToRaise.add(tracked)
   }
 
   /** Until that is stored, it is found again with each attempt. */
   failed(tracked: TrackedCopy, reason: string): void {
-    tracked.hinder(reason, NEVER)
+    tracked.backOff(reason, NEVER)
     const change = { type: 'fail', topicId: tracked.topicId, reason } as const
     this.#cluster.alter(this.#mirror.name, change).catch((error: unknown) => {
-      tracked.hinder(`${reason}; ${problemOf(error)}`, MAX_PAUSE_MS)
+      tracked.backOff(`${reason}; ${problemOf(error)}`, MAX_PAUSE_MS)
     })
   }
 
@@ -119,7 +119,7 @@ export class Fetchers implements FetcherOwner {
         this.#place(waiting, found)
       } catch (error) {
         const problem = problemOf(error)
-        for (const tracked of waiting) tracked.hinder(problem)
+        for (const tracked of waiting) tracked.backOff(problem)
       }
       await pause(clock, pauseMs)
     }
@@ -140,12 +140,12 @@ export class Fetchers implements FetcherOwner {
         partitions.get(`${tracked.topic}/${tracked.partition}`) ?? {}
       const leader = brokers.find(({ nodeId }) => nodeId === leaderId)
       const knownEpoch = Math.max(tracked.sourceEpoch, tracked.copy.lastEpoch)
-      if (topic?.errorCode !== ErrorCode.NONE) tracked.hinder(topicProblem(topic?.errorCode))
+      if (topic?.errorCode !== ErrorCode.NONE) tracked.backOff(topicProblem(topic?.errorCode))
       else if (topic.topicId !== tracked.sourceTopicId) this.failed(tracked, RECREATED)
-      else if (leader === undefined) tracked.hinder('it has no leader at the source')
+      else if (leader === undefined) tracked.backOff('it has no leader at the source')
       else if (leaderEpoch >= 0 && leaderEpoch < knownEpoch) {
         // A deposed leader may lack records, which would look like a truncation.
-        tracked.hinder(`the source's leader epoch has fallen from ${knownEpoch} to ${leaderEpoch}`)
+        tracked.backOff(`the source's leader epoch has fallen from ${knownEpoch} to ${leaderEpoch}`)
       } else {
         tracked.sourceEpoch = leaderEpoch
         this.#give(tracked, { id: leader.nodeId, host: leader.host, port: leader.port, rack: null })
@@ -192,22 +192,22 @@ export class Fetchers implements FetcherOwner {
     const names = [...new Set(copies.map(({ topic }) => topic))]
     const { topics } = await sourceMetadata(this.#source, this.#mirror.sourceClusterId, names)
     const ids = new Map(topics.map(({ name, topicId }) => [name, topicId]))
-    const passed: Passed[] = []
+    const belowStart: BelowStart[] = []
     for (const [index, tracked] of copies.entries()) {
       const [start = -1, end = -1] = [starts[index]?.offset, ends[index]?.offset]
       const { fetchOffset } = tracked.copy
       const isSame = ids.get(tracked.topic) === tracked.sourceTopicId
-      if (isSame && start > fetchOffset) passed.push({ tracked, start })
+      if (isSame && start > fetchOffset) belowStart.push({ tracked, start })
       else if (isSame && end >= 0 && end < fetchOffset)
         this.failed(tracked, truncated(tracked, end))
-      else tracked.hinder(`the source does not serve offset ${fetchOffset}`, MAX_PAUSE_MS)
+      else tracked.backOff(`the source does not serve offset ${fetchOffset}`, MAX_PAUSE_MS)
     }
-    await this.#skip(passed)
+    await this.#skip(belowStart)
   }
 
   /** The gaps are stored first, so that no crash can hide one. */
-  async #skip(passed: readonly Passed[]): Promise<void> {
-    const gaps = passed.filter(({ tracked }) => tracked.hasBegun)
+  async #skip(belowStart: readonly BelowStart[]): Promise<void> {
+    const gaps = belowStart.filter(({ tracked }) => tracked.hasBegun)
     const partitions = gaps.map(({ tracked: { topicId, partition, copy }, start }) => {
       return { topicId, partition, startOffset: copy.endOffset, endOffset: start }
     })
@@ -218,10 +218,10 @@ export class Fetchers implements FetcherOwner {
       const fields = { mirror, topic, partition, endOffset: copy.endOffset, sourceStart: start }
       this.#cluster.logger.warn(fields, 'the source deleted records before they were copied')
     }
-    for (const { tracked, start } of passed) {
+    for (const { tracked, start } of belowStart) {
       void tracked.copy.skipTo(start).then((hasSkipped) => {
         if (hasSkipped) tracked.resumeMs = 0
-        else tracked.hinder('the start of its log here cannot be moved', MAX_PAUSE_MS)
+        else tracked.backOff('the start of its log here cannot be moved', MAX_PAUSE_MS)
       })
     }
   }
@@ -253,7 +253,7 @@ class Queue {
     while (this.#waiting.length > 0) {
       for (const copies of inChunks(this.#waiting.splice(0), PARTITIONS_PER_FETCHER)) {
         await this.#work(copies).catch((error: unknown) => {
-          for (const tracked of copies) tracked.hinder(problemOf(error), MAX_PAUSE_MS)
+          for (const tracked of copies) tracked.backOff(problemOf(error), MAX_PAUSE_MS)
         })
       }
     }

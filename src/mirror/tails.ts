@@ -2,7 +2,7 @@ import { ErrorCode } from '#protocol'
 import type { BrokerConnection } from '../client/broker-connection.ts'
 import { cleanedTails } from '../client/cleaned-tails.ts'
 import { buildEmptyBatch } from '../records/build.ts'
-import type { Told } from './fetch-session.ts'
+import type { SessionPartition } from './fetch-session.ts'
 
 /**
  * Yields an empty batch for each copy that lacks only offsets without a batch at the source. With
@@ -10,17 +10,17 @@ import type { Told } from './fetch-session.ts'
  */
 export async function* emptyBatchesFor(
   connection: BrokerConnection,
-  all: Iterable<Told>,
-): AsyncGenerator<[Told, Buffer]> {
-  const stuck = [...all].flatMap((told) => {
-    const { tracked, fetchOffset: offset, isSpoiled } = told
+  all: Iterable<SessionPartition>,
+): AsyncGenerator<[SessionPartition, Buffer]> {
+  const stuck = [...all].flatMap((entry) => {
+    const { tracked, fetchOffset: offset, needsReset } = entry
     const { topic, partition, sourceEnd: endOffset, isDropped, copy } = tracked
-    const isStuck = !isSpoiled && !isDropped && offset === copy.fetchOffset && offset < endOffset
-    return isStuck ? { topic, partition, offset, endOffset, told } : []
+    const isStuck = !needsReset && !isDropped && offset === copy.fetchOffset && offset < endOffset
+    return isStuck ? { topic, partition, offset, endOffset, entry } : []
   })
-  for (const { told, offset, endOffset } of await cleanedTails(connection, stuck)) {
-    const leaderEpoch = await epochBefore(connection, told, endOffset)
-    if (leaderEpoch !== undefined) yield [told, buildEmptyBatch(offset, endOffset, leaderEpoch)]
+  for (const { entry, offset, endOffset } of await cleanedTails(connection, stuck)) {
+    const leaderEpoch = await epochBefore(connection, entry, endOffset)
+    if (leaderEpoch !== undefined) yield [entry, buildEmptyBatch(offset, endOffset, leaderEpoch)]
   }
 }
 
@@ -30,7 +30,7 @@ export async function* emptyBatchesFor(
  */
 async function epochBefore(
   connection: BrokerConnection,
-  { tracked: { topic, partition }, sourceEpoch: currentLeaderEpoch }: Told,
+  { tracked: { topic, partition }, sourceEpoch: currentLeaderEpoch }: SessionPartition,
   endOffset: number,
 ): Promise<number | undefined> {
   let epoch = currentLeaderEpoch

@@ -4,12 +4,12 @@ import type { Clock } from '../env/env.ts'
 import type { MirroredTopic } from './cluster.ts'
 
 /** Trouble that is over sooner, such as an election, is not reported. */
-const PATIENCE_MS = 2_000
+const REPORT_AFTER_MS = 2_000
 /** An idle source answers four times as often. */
 const FRESH_MS = 2_000
 
 /** The end of the source's log at one time. */
-interface Sighting {
+interface EndOffsetSample {
   readonly endOffset: number
   readonly atMs: number
 }
@@ -30,10 +30,10 @@ export class TrackedCopy {
   /** It is not fetched before this time, which is infinite while something else is being done. */
   resumeMs = 0
   readonly #clock: Clock
-  #trouble: { readonly text: string; readonly sinceMs: number } | undefined
-  #latest: Sighting | undefined
+  #problem: { readonly text: string; readonly sinceMs: number } | undefined
+  #latest: EndOffsetSample | undefined
   /** The oldest that the copy had not reached when last looked at. */
-  #awaited: Sighting | undefined
+  #awaited: EndOffsetSample | undefined
   /** The copy has all that the source had at this time. */
   #completeAtMs: number | undefined
 
@@ -56,11 +56,11 @@ export class TrackedCopy {
     return this.#latest?.endOffset ?? 0
   }
 
-  sightedAgain(): void {
-    if (this.#latest !== undefined) this.sighted(this.sourceStart, this.#latest.endOffset)
+  repeatSample(): void {
+    if (this.#latest !== undefined) this.addSample(this.sourceStart, this.#latest.endOffset)
   }
 
-  sighted(startOffset: number, endOffset: number): void {
+  addSample(startOffset: number, endOffset: number): void {
     this.sourceStart = startOffset
     this.#catchUp()
     this.#latest = { endOffset, atMs: this.#clock.now() }
@@ -77,20 +77,20 @@ export class TrackedCopy {
   }
 
   /** Notes why it cannot be fetched or stored, and pauses it. */
-  hinder(text: string, pauseMs = 0): void {
+  backOff(text: string, pauseMs = 0): void {
     const nowMs = this.#clock.monotonicMs()
-    this.#trouble = { text, sinceMs: this.#trouble?.sinceMs ?? nowMs }
+    this.#problem = { text, sinceMs: this.#problem?.sinceMs ?? nowMs }
     this.resumeMs = nowMs + pauseMs
   }
 
   succeeded(): void {
-    this.#trouble = undefined
+    this.#problem = undefined
   }
 
   get problem(): string | null {
-    const trouble = this.#trouble
-    const lasts = trouble && this.#clock.monotonicMs() - trouble.sinceMs >= PATIENCE_MS
-    return lasts ? trouble.text : null
+    const problem = this.#problem
+    const lasts = problem && this.#clock.monotonicMs() - problem.sinceMs >= REPORT_AFTER_MS
+    return lasts ? problem.text : null
   }
 
   get status(): CopyStatus {

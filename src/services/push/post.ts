@@ -53,8 +53,9 @@ export async function post(
   const realEndMs = machine.monotonicMs()
   const durationMs = realEndMs - realStartMs
   // A test may move the clock as soon as its receiver has the request, and then expects the retry.
-  const isSteered = Math.abs(clock.monotonicMs() - realEndMs - aheadMs) > MAX_DRIFT_MS
-  const endMs = isSteered || clock.now() === startMs ? startMs : startMs + Math.floor(durationMs)
+  const wasClockMoved = Math.abs(clock.monotonicMs() - realEndMs - aheadMs) > MAX_DRIFT_MS
+  const endMs =
+    wasClockMoved || clock.now() === startMs ? startMs : startMs + Math.floor(durationMs)
   return { kind, reason, retryAfterMs, durationMs, endMs }
 }
 

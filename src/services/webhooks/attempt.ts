@@ -5,9 +5,9 @@ import { KIB } from '../../config/keys/row.ts'
 import type { OutgoingHttp } from '../../env/env.ts'
 import { eventJson } from '../push/event-json.ts'
 import { type Outcome, post } from '../push/post.ts'
+import type { WebhookContext } from './context.ts'
 import { signatures, signingKey } from './signature.ts'
 import { type Subscription, webhookIdOf } from './subscription.ts'
-import type { Surroundings } from './surroundings.ts'
 
 export interface Message {
   readonly record: ReceivedRecord
@@ -34,7 +34,7 @@ const NOTHING = Buffer.alloc(0)
 
 /** Sends one request. Never rejects for what the receiver does. */
 export function attempt(
-  { env, client }: Surroundings,
+  { env, client }: WebhookContext,
   http: OutgoingHttp,
   receiver: Receiver,
   message: Message,

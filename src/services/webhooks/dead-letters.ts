@@ -7,8 +7,8 @@ import { createTopic } from '../../client/topics.ts'
 import { MIB } from '../../config/keys/row.ts'
 import type { Message } from './attempt.ts'
 import { hasCode, isUnknownTopic } from './cluster-answers.ts'
+import type { WebhookContext } from './context.ts'
 import { groupOf, type Subscription, type TopicOffsets } from './subscription.ts'
-import type { Surroundings } from './surroundings.ts'
 
 /** A record that is given up. */
 export interface DeadLetter extends Message {
@@ -62,12 +62,12 @@ export async function waitingLetters(
 
 /** Resolves when it is on all in-sync replicas. After a rejection, another call may succeed. */
 export async function writeDeadLetter(
-  surroundings: Surroundings,
+  context: WebhookContext,
   subscription: Subscription,
   letter: DeadLetter,
   isAbandoned: () => boolean,
 ): Promise<void> {
-  const { env, client, publisher } = surroundings
+  const { env, client, publisher } = context
   const topic = subscription.deadLetterTopic
   try {
     const record = recordOf(subscription, letter, env.clock.now())
@@ -78,7 +78,7 @@ export async function writeDeadLetter(
     if (isUnknownTopic(error)) await createDeadLetterTopic(client, topic)
     const isTooLarge = hasCode(error, ErrorCode.MESSAGE_TOO_LARGE, ErrorCode.RECORD_LIST_TOO_LARGE)
     if (!isTooLarge || letter.isOmitted) throw error
-    await writeDeadLetter(surroundings, subscription, { ...letter, isOmitted: true }, isAbandoned)
+    await writeDeadLetter(context, subscription, { ...letter, isOmitted: true }, isAbandoned)
   }
 }
 

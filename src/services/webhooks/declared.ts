@@ -1,24 +1,24 @@
 import { errorText } from '../../base/error-text.ts'
 import { isRetriable } from '../../client/kafka-client.ts'
 import { pause } from '../../env/pause.ts'
+import type { WebhookContext } from './context.ts'
 import { declaredSubscriptions } from './declared-subscriptions.ts'
 import { type Creation, readCreation, settingsOfNew } from './settings.ts'
 import { invalid, SubscriptionError } from './subscription-error.ts'
-import type { Surroundings } from './surroundings.ts'
 import { refuseLoops, refuseTarget, type Webhooks } from './webhooks.ts'
 
 const KEY = 'ottla.webhooks.subscriptions'
 const RETRY_PAUSE_MS = 1_000
 
 /** Returns the subscriptions in the configuration. Throws `ConfigError`, which has no secret. */
-export function declaredIn(surroundings: Surroundings): readonly Creation[] {
-  const read = (json: unknown) => checked(surroundings, readCreation(json))
-  return declaredSubscriptions(surroundings.config, KEY, read)
+export function declaredIn(context: WebhookContext): readonly Creation[] {
+  const read = (json: unknown) => checked(context, readCreation(json))
+  return declaredSubscriptions(context.config, KEY, read)
 }
 
-function checked(surroundings: Surroundings, creation: Creation): Creation {
+function checked(context: WebhookContext, creation: Creation): Creation {
   refuseLoops({ topic: creation.topic, ...settingsOfNew(creation) })
-  refuseTarget(surroundings, creation.url)
+  refuseTarget(context, creation.url)
   return creation
 }
 
@@ -27,7 +27,7 @@ function checked(surroundings: Surroundings, creation: Creation): Creation {
  * up when `isAbandoned`.
  */
 export async function declare(
-  { env, client }: Surroundings,
+  { env, client }: WebhookContext,
   webhooks: Webhooks,
   creations: readonly Creation[],
   isAbandoned: () => boolean,

@@ -8,13 +8,13 @@ import { type Filter, parseFilter } from '../push/filter.ts'
 import type { Outcome } from '../push/post.ts'
 import type { Message } from './attempt.ts'
 import { isUnknownTopic } from './cluster-answers.ts'
-import { bytesOf, Courier } from './courier.ts'
+import type { WebhookContext } from './context.ts'
 import { type DeadLetter, MAX_RECORD_BYTES } from './dead-letters.ts'
 import { ReadAhead } from './read-ahead.ts'
 import { redrive } from './redrive.ts'
 import { Settlements } from './settlements.ts'
 import { groupOf, lettersToRedrive, type Subscription } from './subscription.ts'
-import type { Surroundings } from './surroundings.ts'
+import { bytesOf, WebhookSender } from './webhook-sender.ts'
 
 const ACCEPT: Settlement = { type: 'accept' }
 const RETURN: Settlement = { type: 'return' }
@@ -33,8 +33,8 @@ interface Stopping {
 
 /** Delivers the records of one subscription, on the node whose turn it is. */
 export class Delivery {
-  readonly #surroundings: Surroundings
-  readonly #courier: Courier
+  readonly #context: WebhookContext
+  readonly #sender: WebhookSender
   readonly #consumer: LeaseConsumer
   readonly #settlements: Settlements
   readonly #ahead = new ReadAhead()
@@ -49,13 +49,13 @@ export class Delivery {
   #stopping: Stopping | undefined
 
   /** `onEnd` is called when it has stopped and left its share group. Begins with `update`. */
-  constructor(surroundings: Surroundings, subscription: Subscription, onEnd: () => void) {
-    this.#surroundings = surroundings
-    this.#courier = new Courier(surroundings, subscription)
+  constructor(context: WebhookContext, subscription: Subscription, onEnd: () => void) {
+    this.#context = context
+    this.#sender = new WebhookSender(context, subscription)
     this.#isOrderedByKey = subscription.orderedByKey
     this.#onEnd = onEnd
     this.#filter = parseFilter(subscription.filter)
-    this.#consumer = new LeaseConsumer(surroundings.client, {
+    this.#consumer = new LeaseConsumer(context.client, {
       groupId: groupOf(subscription),
       topic: subscription.topic,
       // Partitions that existed at its creation have their offsets.
@@ -63,25 +63,25 @@ export class Delivery {
       isOrderedByKey: subscription.orderedByKey,
       onError: (error) => this.#cannotRead(error),
     })
-    this.#settlements = new Settlements(surroundings.client.world.clock, this.#consumer)
+    this.#settlements = new Settlements(context.client.world.clock, this.#consumer)
     this.#lease().catch((error: unknown) => this.#crashed(error))
   }
 
   /** Reports whether `update` is enough for the subscription as it is now. */
   fits({ orderedByKey }: Subscription): boolean {
-    return !this.#courier.isStopped && orderedByKey === this.#isOrderedByKey
+    return !this.#sender.isStopped && orderedByKey === this.#isOrderedByKey
   }
 
   /** `maxBytes` is its share of the memory for records. */
   update(subscription: Subscription, maxBytes: number): void {
     const { filter } = subscription
-    if (filter !== this.#courier.subscription.filter) this.#filter = parseFilter(filter)
-    this.#courier.update(subscription)
+    if (filter !== this.#sender.subscription.filter) this.#filter = parseFilter(filter)
+    this.#sender.update(subscription)
     this.#maxBytes = maxBytes
     this.#wake()
     if (this.#isRedriving || lettersToRedrive(subscription) === 0) return
     this.#isRedriving = true
-    void this.#track(redrive(this.#surroundings, this.#courier)).then(() => {
+    void this.#track(redrive(this.#context, this.#sender)).then(() => {
       this.#isRedriving = false
     })
   }
@@ -91,10 +91,10 @@ export class Delivery {
    * shorten that. Resolves after `onEnd`.
    */
   stop(graceMs: number): Promise<void> {
-    this.#courier.stop()
+    this.#sender.stop()
     this.#wake()
     this.#stopping ??= this.#beginToStop()
-    const { clock } = this.#surroundings.client.world
+    const { clock } = this.#context.client.world
     const stopping = this.#stopping
     const deadlineMs = clock.monotonicMs() + graceMs
     if (deadlineMs < stopping.deadlineMs) {
@@ -106,7 +106,7 @@ export class Delivery {
 
   /** Stops at once and reports nothing: the data of the cluster was replaced. */
   abandon(): void {
-    this.#courier.reporter.close()
+    this.#sender.reporter.close()
     void this.stop(0)
   }
 
@@ -117,8 +117,8 @@ export class Delivery {
       cutShort = resolve
     })
     const ended = Promise.race([idle, late]).then(async () => {
-      await this.#courier.close()
-      await within(this.#surroundings.client.world.clock, CLOSING_MS, idle, () => undefined)
+      await this.#sender.close()
+      await within(this.#context.client.world.clock, CLOSING_MS, idle, () => undefined)
       this.#settlements.flush()
       await this.#consumer.close()
       this.#onEnd()
@@ -128,7 +128,7 @@ export class Delivery {
 
   /** What is leased after the stop goes back when the consumer closes. */
   async #lease(): Promise<void> {
-    while (!this.#courier.isStopped) {
+    while (!this.#sender.isStopped) {
       const room = this.#room
       if (room > 0) await this.#take(await this.#consumer.next(room))
       else {
@@ -140,13 +140,13 @@ export class Delivery {
   }
 
   get #room(): number {
-    return this.#ahead.room(this.#courier.subscription.concurrency, this.#maxBytes)
+    return this.#ahead.room(this.#sender.subscription.concurrency, this.#maxBytes)
   }
 
   async #take(records: readonly LeasedRecord[]): Promise<void> {
-    const budget = new TimeBudget(this.#surroundings.client.world.clock)
+    const budget = new TimeBudget(this.#context.client.world.clock)
     for (const record of records) {
-      if (this.#courier.isStopped) return
+      if (this.#sender.isStopped) return
       const bytes = bytesOf(record)
       this.#ahead.add(bytes)
       if (this.#filter(record)) void this.#track(this.#deliver(record, bytes))
@@ -156,17 +156,17 @@ export class Delivery {
   }
 
   async #deliver(record: LeasedRecord, bytes: number): Promise<void> {
-    const courier = this.#courier
+    const sender = this.#sender
     const message = { record, attempt: record.deliveryCount }
     if (bytes > MAX_RECORD_BYTES) {
       const reason = `the record has more than ${MAX_RECORD_BYTES} bytes`
-      courier.reporter.failed(message, reason)
+      sender.reporter.failed(message, reason)
       this.#settle(record, bytes, await this.#giveUp({ reason, isOmitted: true, ...message }), 0)
       return
     }
-    const outcome = await courier.send(message)
+    const outcome = await sender.send(message)
     const settlement = outcome.kind === 'delivered' ? ACCEPT : await this.#after(message, outcome)
-    const gapsMs = courier.gapMs * courier.subscription.concurrency
+    const gapsMs = sender.gapMs * sender.subscription.concurrency
     this.#settle(record, bytes, settlement, outcome.durationMs + gapsMs)
   }
 
@@ -177,23 +177,23 @@ export class Delivery {
   async #after(message: Message, outcome: Outcome): Promise<Settlement> {
     const { kind, reason, endMs, retryAfterMs } = outcome
     if (kind === 'cancelled') return RETURN
-    const { maxAttempts, retryDelaysMs } = this.#courier.subscription
+    const { maxAttempts, retryDelaysMs } = this.#sender.subscription
     if (maxAttempts !== 'unlimited' && message.attempt >= maxAttempts) {
       return this.#giveUp({ reason, isOmitted: false, ...message })
     }
     const delayMs = retryDelaysMs[Math.min(message.attempt, retryDelaysMs.length) - 1] ?? 0
-    const jitterMs = this.#surroundings.env.random.below(Math.floor(delayMs * JITTER) + 1)
+    const jitterMs = this.#context.env.random.below(Math.floor(delayMs * JITTER) + 1)
     return { type: 'release', notBeforeMs: endMs + Math.max(delayMs - jitterMs, retryAfterMs) }
   }
 
   async #giveUp(letter: DeadLetter): Promise<Settlement> {
-    return (await this.#courier.giveUp(letter)) ? ACCEPT : RETURN
+    return (await this.#sender.giveUp(letter)) ? ACCEPT : RETURN
   }
 
   #settle(record: LeasedRecord, bytes: number, settlement: Settlement, durationMs: number): void {
     this.#ahead.remove(bytes, durationMs)
     // The next record of a key waits for it, which does no harm while all requests have work.
-    const isBusy = this.#ahead.count >= this.#courier.subscription.concurrency
+    const isBusy = this.#ahead.count >= this.#sender.subscription.concurrency
     this.#settlements.add(record, settlement, isBusy)
     if (this.#room > 0) this.#wake()
   }
@@ -209,17 +209,17 @@ export class Delivery {
   }
 
   #cannotRead(error: Error): void {
-    const { reporter } = this.#courier
-    const isOfCluster = error instanceof BrokerError || error instanceof NetworkError
-    if (!isOfCluster) reporter.unreadable(error.message)
+    const { reporter } = this.#sender
+    const isClusterError = error instanceof BrokerError || error instanceof NetworkError
+    if (!isClusterError) reporter.unreadable(error.message)
     else if (isUnknownTopic(error)) reporter.waitsForTopic()
     else reporter.problem('records cannot be read', error)
   }
 
   /** A bug. Another delivery takes the place of this one. */
   #crashed(error: unknown): void {
-    const { name } = this.#courier.subscription
-    this.#surroundings.env.logger.error({ subscription: name, err: error }, 'a delivery failed')
-    this.#courier.stop()
+    const { name } = this.#sender.subscription
+    this.#context.env.logger.error({ subscription: name, err: error }, 'a delivery failed')
+    this.#sender.stop()
   }
 }

@@ -6,9 +6,9 @@ import type { Timer } from '../../env/env.ts'
 import { within } from '../../env/pause.ts'
 import { BackgroundTasks } from '../state/background-tasks.ts'
 import { HANDOVER_MS, NodeGroup } from '../state/node-group.ts'
+import type { WebhookContext } from './context.ts'
 import { Delivery } from './delivery.ts'
 import { groupOf, type Subscription } from './subscription.ts'
-import type { Surroundings } from './surroundings.ts'
 
 /** How often the changes that other nodes have made are read. */
 const TICK_MS = 500
@@ -18,7 +18,7 @@ const MAX_BYTES_OF_ONE = 32 * MIB
 
 /** Keeps a delivery running for each active subscription that is this node's. */
 export class Dispatcher {
-  readonly #surroundings: Surroundings
+  readonly #context: WebhookContext
   /** Without other nodes, all subscriptions are its own and all changes pass through it. */
   readonly #isAlone: boolean
   /** By share group. */
@@ -30,20 +30,20 @@ export class Dispatcher {
   #reportedMs = Number.NEGATIVE_INFINITY
   #isClosed = false
 
-  constructor(surroundings: Surroundings) {
-    this.#surroundings = surroundings
-    this.#background = new BackgroundTasks(surroundings.client.world.clock, surroundings.env.logger)
-    this.#isAlone = isAlone(surroundings.config)
+  constructor(context: WebhookContext) {
+    this.#context = context
+    this.#background = new BackgroundTasks(context.client.world.clock, context.env.logger)
+    this.#isAlone = isAlone(context.config)
     this.#tick()
   }
 
   /** Acts on the subscriptions as the store has them now. */
   reconcile(): void {
-    const { store, client, config } = this.#surroundings
+    const { store, client, config } = this.#context
     if (this.#isClosed || config.get('ottla.rehearsal')) return
     const { all } = store
     const isIdle =
-      store.isLoaded && all.length + store.leftGroups.size + this.#deliveries.size === 0
+      store.isLoaded && all.length + store.groupsToDelete.size + this.#deliveries.size === 0
     if (!(isIdle && this.#isAlone)) {
       this.#timer ??= client.world.clock.after(isIdle ? 2 * TICK_MS : TICK_MS, () => this.#tick())
     }
@@ -51,18 +51,18 @@ export class Dispatcher {
     if (isIdle) this.#leave()
     else if (!this.#isAlone) this.#nodeGroup ??= this.#join()
     this.#assign(all.filter((subscription) => this.#owns(groupOf(subscription))))
-    if (store.leftGroups.size > 0)
-      this.#inBackground('delete groups', () => this.#deleteLeftGroups())
+    if (store.groupsToDelete.size > 0)
+      this.#inBackground('delete groups', () => this.#deleteGroups())
   }
 
   restored(): void {
     for (const delivery of this.#deliveries.values()) delivery.abandon()
-    this.#surroundings.store.forget()
+    this.#context.store.forget()
     this.#tick()
   }
 
   async close(): Promise<void> {
-    const { store, client } = this.#surroundings
+    const { store, client } = this.#context
     this.#isClosed = true
     this.#timer?.cancel()
     await Promise.all([...this.#deliveries.values()].map((each) => each.stop(HANDOVER_MS)))
@@ -73,7 +73,7 @@ export class Dispatcher {
   }
 
   #tick(): void {
-    const { store, client } = this.#surroundings
+    const { store, client } = this.#context
     this.#timer?.cancel()
     this.#timer = undefined
     this.#inBackground('read subscriptions', () => store.catchUp().then(() => this.reconcile()))
@@ -104,7 +104,7 @@ export class Dispatcher {
       )
     }
     const active = [...byGroup].filter(([, { state }]) => state === 'active')
-    const bufferBytes = this.#surroundings.config.get('ottla.webhooks.buffer.bytes')
+    const bufferBytes = this.#context.config.get('ottla.webhooks.buffer.bytes')
     const maxBytes = Math.min(MAX_BYTES_OF_ONE, bufferBytes / active.length)
     for (const [groupId, subscription] of active) {
       const delivery = this.#deliveries.get(groupId) ?? this.#begin(groupId, subscription)
@@ -113,7 +113,7 @@ export class Dispatcher {
   }
 
   #begin(groupId: string, subscription: Subscription): Delivery {
-    const delivery = new Delivery(this.#surroundings, subscription, () => {
+    const delivery = new Delivery(this.#context, subscription, () => {
       this.#deliveries.delete(groupId)
       this.reconcile()
     })
@@ -122,10 +122,10 @@ export class Dispatcher {
   }
 
   /** A group keeps a dead member until its session ends, and cannot be deleted before that. */
-  async #deleteLeftGroups(): Promise<void> {
-    const { store, client } = this.#surroundings
+  async #deleteGroups(): Promise<void> {
+    const { store, client } = this.#context
     // The loop also visits what is added meanwhile.
-    for (const groupId of store.leftGroups) {
+    for (const groupId of store.groupsToDelete) {
       if (!this.#owns(groupId) || this.#deliveries.has(groupId)) continue
       const refusal = (await deleteGroups(client, [groupId])).get(groupId)
       const isGone = refusal === undefined || refusal.code === ErrorCode.GROUP_ID_NOT_FOUND
@@ -134,7 +134,7 @@ export class Dispatcher {
   }
 
   #join(): NodeGroup {
-    const { client, env, config } = this.#surroundings
+    const { client, env, config } = this.#context
     return new NodeGroup({
       client,
       logger: env.logger,

@@ -2,10 +2,10 @@ import { groupBy } from '../../base/group-by.ts'
 import { Reader } from '../../client/reader.ts'
 import { describeUnreadable, type ReceivedRecord } from '../../client/received-records.ts'
 import { pause } from '../../env/pause.ts'
-import type { Courier } from './courier.ts'
+import type { WebhookContext } from './context.ts'
 import { type DeadLetter, readDeadLetter, waitingLetters } from './dead-letters.ts'
 import { distance, type Subscription } from './subscription.ts'
-import type { Surroundings } from './surroundings.ts'
+import type { WebhookSender } from './webhook-sender.ts'
 
 const WAIT_MS = 200
 const RETRY_PAUSE_MS = 1_000
@@ -14,34 +14,34 @@ const LETTERS_PER_REQUEST = 4
 
 /**
  * Sends each dead letter of the subscription's redrive once more. One that fails again becomes a
- * new dead letter, behind the end of this redrive. Resolves at the end, or when the courier stops.
+ * new dead letter, behind the end of this redrive. Resolves at the end, or when the sender stops.
  */
-export async function redrive(surroundings: Surroundings, courier: Courier): Promise<void> {
-  const run = new Run(surroundings, courier)
+export async function redrive(context: WebhookContext, sender: WebhookSender): Promise<void> {
+  const run = new Run(context, sender)
   while (run.goesOn) {
     try {
       await run.nextPartition()
     } catch (error) {
       if (!run.goesOn) return
-      courier.reporter.problem('dead letters cannot be read', error)
-      await pause(surroundings.client.world.clock, RETRY_PAUSE_MS)
+      sender.reporter.problem('dead letters cannot be read', error)
+      await pause(context.client.world.clock, RETRY_PAUSE_MS)
     }
   }
 }
 
 class Run {
-  readonly #surroundings: Surroundings
-  readonly #courier: Courier
+  readonly #context: WebhookContext
+  readonly #sender: WebhookSender
   /** As it was at the start. */
   readonly #subscription: Subscription
   readonly #until: readonly number[]
   readonly #offsets: number[]
   #failed: number
 
-  constructor(surroundings: Surroundings, courier: Courier) {
-    const { subscription } = courier
-    this.#surroundings = surroundings
-    this.#courier = courier
+  constructor(context: WebhookContext, sender: WebhookSender) {
+    const { subscription } = sender
+    this.#context = context
+    this.#sender = sender
     this.#subscription = subscription
     this.#until = subscription.redrive?.until ?? []
     this.#offsets = this.#until.map((_, index) => subscription.deadLetters.offsets[index] ?? 0)
@@ -49,19 +49,19 @@ class Run {
   }
 
   get goesOn(): boolean {
-    const isCurrent = this.#isOf(this.#courier.subscription) && !this.#courier.isStopped
+    const isCurrent = this.#isOf(this.#sender.subscription) && !this.#sender.isStopped
     return isCurrent && distance(this.#offsets, this.#until) > 0
   }
 
   async nextPartition(): Promise<void> {
-    const { client } = this.#surroundings
+    const { client } = this.#context
     const { deadLetterTopic: topic, deadLetters } = this.#subscription
     const partition = this.#until.findIndex((end, index) => (this.#offsets[index] ?? 0) < end)
     const end = this.#until[partition] ?? 0
     const reader = new Reader(client, {
       isolation: 'read_committed',
       reset: 'earliest',
-      onUnreadable: (batch) => this.#courier.reporter.unreadable(describeUnreadable(batch)),
+      onUnreadable: (batch) => this.#sender.reporter.unreadable(describeUnreadable(batch)),
     })
     try {
       reader.assign([{ topic, partition, offset: this.#offsets[partition] ?? 0 }])
@@ -81,7 +81,7 @@ class Run {
   /** Resolves to false if it was stopped. */
   async #sendAll(records: readonly ReceivedRecord[]): Promise<boolean> {
     for (let at = 0; at < records.length; ) {
-      const count = this.#courier.subscription.concurrency * LETTERS_PER_REQUEST
+      const count = this.#sender.subscription.concurrency * LETTERS_PER_REQUEST
       const some = records.slice(at, at + count)
       const letters = some.flatMap((record) => readDeadLetter(this.#subscription, record) ?? [])
       const queues = [...groupBy(letters, (letter) => this.#queueOf(letter)).values()]
@@ -103,11 +103,11 @@ class Run {
   async #sendInOrder(letters: readonly DeadLetter[]): Promise<boolean> {
     for (const letter of letters) {
       const again = letter.isOmitted ? letter : { ...letter, attempt: letter.attempt + 1 }
-      const outcome = letter.isOmitted ? undefined : await this.#courier.send(again)
+      const outcome = letter.isOmitted ? undefined : await this.#sender.send(again)
       if (outcome?.kind === 'delivered') continue
       if (outcome?.kind === 'cancelled') return false
       const reason = outcome?.reason ?? letter.reason
-      if (!(await this.#courier.giveUp({ ...again, reason }))) return false
+      if (!(await this.#sender.giveUp({ ...again, reason }))) return false
       this.#failed++
     }
     return true
@@ -121,7 +121,7 @@ class Run {
     this.#offsets[partition] = offset
     const offsets = [...this.#offsets]
     const failed = this.#failed
-    this.#courier.reporter.update('redrive', (now) => {
+    this.#sender.reporter.update('redrive', (now) => {
       // The node that has taken over may be further.
       const isPast = distance(offsets, now.deadLetters.offsets) > 0
       if (now.redrive === null || !this.#isOf(now) || isPast) return now

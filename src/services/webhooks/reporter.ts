@@ -1,9 +1,9 @@
 import { errorText } from '../../base/error-text.ts'
 import type { Logger, Timer } from '../../env/env.ts'
 import type { Message } from './attempt.ts'
+import type { WebhookContext } from './context.ts'
 import type { Update } from './store.ts'
 import type { Failure, Subscription } from './subscription.ts'
-import type { Surroundings } from './surroundings.ts'
 
 /** A problem that lasts is met again sooner. */
 const PROBLEM_MS = 8_000
@@ -12,7 +12,7 @@ const MAX_PROBLEM_CHARACTERS = 500
 
 /** Tells the log and whoever describes a subscription what goes wrong with its delivery. */
 export class Reporter {
-  readonly #surroundings: Surroundings
+  readonly #context: WebhookContext
   readonly #subscription: Subscription
   readonly #logger: Logger
   /** When each message was last logged. */
@@ -21,10 +21,10 @@ export class Reporter {
   #problemEnd: Timer | undefined
   #isClosed = false
 
-  constructor(surroundings: Surroundings, subscription: Subscription) {
-    this.#surroundings = surroundings
+  constructor(context: WebhookContext, subscription: Subscription) {
+    this.#context = context
     this.#subscription = subscription
-    this.#logger = surroundings.env.logger.child({ subscription: subscription.name })
+    this.#logger = context.env.logger.child({ subscription: subscription.name })
     this.#problem = subscription.problem
     this.#setProblem(null)
   }
@@ -56,13 +56,13 @@ export class Reporter {
     this.#setProblem(reason)
     this.#warn({ reason }, 'a subscription is held up')
     this.#problemEnd?.cancel()
-    const { clock } = this.#surroundings.client.world
+    const { clock } = this.#context.client.world
     this.#problemEnd = clock.after(PROBLEM_MS, () => this.#setProblem(null))
   }
 
   /** See `Store.report`. */
   update(subject: string, update: Update): void {
-    if (!this.#isClosed) this.#surroundings.store.report(this.#subscription, subject, update)
+    if (!this.#isClosed) this.#context.store.report(this.#subscription, subject, update)
   }
 
   /** Reports nothing from now on. */
@@ -72,7 +72,7 @@ export class Reporter {
   }
 
   #failure(reason: string, record: Failure['record']): void {
-    const time = this.#surroundings.env.clock.now()
+    const time = this.#context.env.clock.now()
     this.#report('failure', { lastFailure: { time, reason, record } })
   }
 
@@ -86,7 +86,7 @@ export class Reporter {
   }
 
   #warn(fields: object, message: string): void {
-    const nowMs = this.#surroundings.client.world.clock.monotonicMs()
+    const nowMs = this.#context.client.world.clock.monotonicMs()
     const lastMs = this.#loggedMs.get(message) ?? Number.NEGATIVE_INFINITY
     if (this.#isClosed || nowMs - lastMs < LOG_INTERVAL_MS) return
     this.#loggedMs.set(message, nowMs)

@@ -27,7 +27,7 @@ export class Store {
   readonly #logger: Logger
   readonly #log: StateTopic
   readonly #stored = new Map<string, Subscription>()
-  readonly #leftGroups = new Set<string>()
+  readonly #groupsToDelete = new Set<string>()
   /** What deliveries on this node have to tell and is not stored yet, by id and by subject. */
   readonly #reports = new Map<string, Map<string, Update>>()
   #isLoaded = false
@@ -53,8 +53,8 @@ export class Store {
   }
 
   /** The share groups of deleted subscriptions, until they are deleted too. */
-  get leftGroups(): ReadonlySet<string> {
-    return this.#leftGroups
+  get groupsToDelete(): ReadonlySet<string> {
+    return this.#groupsToDelete
   }
 
   get(name: string): Subscription | undefined {
@@ -102,7 +102,7 @@ export class Store {
 
   async groupIsDeleted(groupId: string): Promise<void> {
     const records = [{ key: GROUP_KEY + groupId, value: null }]
-    await this.#write(() => (this.#leftGroups.has(groupId) ? records : []))
+    await this.#write(() => (this.#groupsToDelete.has(groupId) ? records : []))
   }
 
   /** This node sees the update at once. It replaces an earlier one about the same subject. */
@@ -141,7 +141,7 @@ export class Store {
 
   #apply({ key, value }: KeyAndValue): void {
     if (key.startsWith(GROUP_KEY + GROUP_PREFIX)) {
-      this.#leftGroups[value === null ? 'delete' : 'add'](key.slice(GROUP_KEY.length))
+      this.#groupsToDelete[value === null ? 'delete' : 'add'](key.slice(GROUP_KEY.length))
     } else if (key.startsWith(SUBSCRIPTION_KEY)) {
       const name = key.slice(SUBSCRIPTION_KEY.length)
       const subscription = value === null ? undefined : this.#read(name, value)
@@ -164,7 +164,7 @@ export class Store {
   #clear(): void {
     this.#isLoaded = false
     this.#stored.clear()
-    this.#leftGroups.clear()
+    this.#groupsToDelete.clear()
     this.#reports.clear()
   }
 }

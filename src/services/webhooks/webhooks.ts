@@ -7,6 +7,7 @@ import { type Start, startingPoints } from '../../client/starting-points.ts'
 import { DAY_MS } from '../../config/keys/row.ts'
 import { pause } from '../../env/pause.ts'
 import { topicExists, whenTopicIsKnown } from './cluster-answers.ts'
+import type { WebhookContext } from './context.ts'
 import { createDeadLetterTopic, waitingLetters } from './dead-letters.ts'
 import { Dispatcher } from './dispatcher.ts'
 import { type Change, type Creation, type Rotation, settingsOfNew } from './settings.ts'
@@ -20,7 +21,6 @@ import {
   type TopicOffsets,
 } from './subscription.ts'
 import { invalid, SubscriptionError, unknownSubscription } from './subscription-error.ts'
-import type { Surroundings } from './surroundings.ts'
 
 type LimitKey = 'ottla.webhooks.max.subscriptions' | 'ottla.webhooks.max.concurrency'
 
@@ -35,33 +35,33 @@ const DELETION_LOOK_MS = 20
  * Operations reject with `SubscriptionError`, or with an error of the client.
  */
 export class Webhooks {
-  readonly #surroundings: Surroundings
+  readonly #context: WebhookContext
   readonly #dispatcher: Dispatcher
 
   /** Begins to deliver. */
-  constructor(surroundings: Surroundings) {
-    this.#surroundings = surroundings
-    this.#dispatcher = new Dispatcher(surroundings)
+  constructor(context: WebhookContext) {
+    this.#context = context
+    this.#dispatcher = new Dispatcher(context)
   }
 
   /** Sorted by name. */
   async list(): Promise<Subscription[]> {
-    const { store } = this.#surroundings
+    const { store } = this.#context
     await store.catchUp()
     return store.all.sort((left, right) => (left.name < right.name ? -1 : 1))
   }
 
   async find(name: string): Promise<Subscription | undefined> {
-    await this.#surroundings.store.catchUp()
-    return this.#surroundings.store.get(name)
+    await this.#context.store.catchUp()
+    return this.#context.store.get(name)
   }
 
   /** A topic that does not exist yet is read from its start. */
   async create(creation: Creation): Promise<Subscription> {
-    const { client, store } = this.#surroundings
+    const { client, store } = this.#context
     const draft = this.#draftOf(creation)
     refuseLoops(draft)
-    refuseTarget(this.#surroundings, draft.url)
+    refuseTarget(this.#context, draft.url)
     const checkRoom = () => {
       const known = store.get(draft.name)
       // A change is decided again if the outcome of its commit was not known.
@@ -91,7 +91,7 @@ export class Webhooks {
     const { secret, ...settings } = change
     const { url, deadLetterTopic: topic = subscription.deadLetterTopic } = settings
     refuseLoops({ ...subscription, ...settings })
-    if (url !== undefined) refuseTarget(this.#surroundings, url)
+    if (url !== undefined) refuseTarget(this.#context, url)
     const isMoved = topic !== subscription.deadLetterTopic
     const moved = isMoved ? { deadLetters: await this.#endOfDeadLetters(topic), redrive: null } : {}
     return this.#update(subscription, (now) => {
@@ -102,7 +102,7 @@ export class Webhooks {
   }
 
   rotate(subscription: Subscription, rotation: Rotation): Promise<Subscription> {
-    const { secret = newSecret(this.#surroundings.env.random), overlapMs = OVERLAP_MS } = rotation
+    const { secret = newSecret(this.#context.env.random), overlapMs = OVERLAP_MS } = rotation
     return this.#update(subscription, (now) => this.#withSecret(now, secret, overlapMs))
   }
 
@@ -116,7 +116,7 @@ export class Webhooks {
 
   /** Begins to send the present dead letters again, unless a redrive is under way. */
   async redrive(subscription: Subscription): Promise<Subscription> {
-    const { env, client } = this.#surroundings
+    const { env, client } = this.#context
     const { deadLetterTopic, deadLetters } = subscription
     const waiting = await waitingLetters(client, deadLetterTopic, deadLetters)
     const { from = deadLetters, until = [] } = waiting ?? {}
@@ -132,12 +132,12 @@ export class Webhooks {
 
   /** Its dead letter topic stays. */
   async delete(subscription: Subscription): Promise<void> {
-    const { client, store } = this.#surroundings
+    const { client, store } = this.#context
     const { clock } = client.world
     await store.delete(subscription)
     this.#dispatcher.reconcile()
     const endMs = clock.monotonicMs() + DELETION_MS
-    while (store.leftGroups.has(groupOf(subscription)) && clock.monotonicMs() < endMs) {
+    while (store.groupsToDelete.has(groupOf(subscription)) && clock.monotonicMs() < endMs) {
       await pause(clock, DELETION_LOOK_MS)
     }
   }
@@ -152,7 +152,7 @@ export class Webhooks {
   }
 
   #draftOf(creation: Creation): Subscription {
-    const { clock, random } = this.#surroundings.env
+    const { clock, random } = this.#context.env
     return {
       name: creation.name,
       id: this.#newId(),
@@ -170,12 +170,12 @@ export class Webhooks {
   }
 
   #newId(): string {
-    return this.#surroundings.env.random.bytes(ID_BYTES).toString('hex')
+    return this.#context.env.random.bytes(ID_BYTES).toString('hex')
   }
 
   /** Now, and not when a node begins to deliver, so that no later record is missed. */
   async #setStart(subscription: Subscription, from: Start): Promise<void> {
-    const { client } = this.#surroundings
+    const { client } = this.#context
     const { topic } = subscription
     if (!(await topicExists(client, topic))) return
     await whenTopicIsKnown(client, async () => {
@@ -187,7 +187,7 @@ export class Webhooks {
 
   /** What the topic has by now is of other subscriptions. */
   async #endOfDeadLetters(topic: string): Promise<TopicOffsets> {
-    const { client } = this.#surroundings
+    const { client } = this.#context
     await createDeadLetterTopic(client, topic).catch((error: unknown) => {
       if (!(error instanceof BrokerError) || error.isRetriable) throw error
       const what = `the dead letter topic ${topic} cannot be created`
@@ -201,7 +201,7 @@ export class Webhooks {
   }
 
   #checkLimits({ name, concurrency }: Subscription): void {
-    const { config, store } = this.#surroundings
+    const { config, store } = this.#context
     const others = store.all.filter((other) => other.name !== name)
     const check = (key: LimitKey, wanted: number, what: string) => {
       const limit = config.get(key)
@@ -217,7 +217,7 @@ export class Webhooks {
 
   #withSecret(subscription: Subscription, secret: string, overlapMs: number): Subscription {
     if (secret === subscription.secret) return subscription
-    const until = this.#surroundings.env.clock.now() + overlapMs
+    const until = this.#context.env.clock.now() + overlapMs
     const previousSecret = overlapMs === 0 ? null : { secret: subscription.secret, until }
     return { ...subscription, secret, previousSecret }
   }
@@ -225,7 +225,7 @@ export class Webhooks {
   /** The caller's rights were checked for this subscription, and not for another of its name. */
   #update({ name, id }: Subscription, update: Update): Promise<Subscription> {
     return this.#put(() => {
-      const now = this.#surroundings.store.get(name)
+      const now = this.#context.store.get(name)
       if (now?.id !== id) throw unknownSubscription(name)
       return update(now)
     })
@@ -233,7 +233,7 @@ export class Webhooks {
 
   async #put(decide: () => Subscription): Promise<Subscription> {
     try {
-      return await this.#surroundings.store.put(decide)
+      return await this.#context.store.put(decide)
     } finally {
       this.#dispatcher.reconcile()
     }
@@ -247,7 +247,7 @@ export function refuseLoops({
   if (topic === deadLetterTopic) throw invalid('deadLetterTopic must differ from topic')
 }
 
-export function refuseTarget({ targets }: Surroundings, url: string): void {
+export function refuseTarget({ targets }: WebhookContext, url: string): void {
   const refusal = targets.refuseUrl(url)
   if (refusal !== undefined) throw invalid(`url is refused: ${refusal}`)
 }

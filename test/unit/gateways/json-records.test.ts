@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { recordFromJson } from '../../../src/gateways/http/native/json-records.ts'
+import { recordFromJson } from '../../../src/gateways/http/events/json-records.ts'
 import { eventJson } from '../../../src/services/push/event-json.ts'
 
 const bytes = (text: string | null) => (text === null ? null : Buffer.from(text, 'latin1'))

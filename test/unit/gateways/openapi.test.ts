@@ -5,8 +5,8 @@ import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'v
 import { describeConsumerGroups } from '../../../src/client/group-descriptions.ts'
 import { Publisher } from '../../../src/client/publisher.ts'
 import { startWorker } from '../../../src/env/node/worker-process.ts'
+import { DESCRIPTIONS } from '../../../src/gateways/http/document.ts'
 import { eventRoutes } from '../../../src/gateways/http/events/routes.ts'
-import { DESCRIPTIONS } from '../../../src/gateways/http/native/document.ts'
 import { nativeRoutes } from '../../../src/gateways/http/native/routes.ts'
 import { restProxy } from '../../../src/gateways/http/rest-proxy/routes.ts'
 import { subscriptionRoutes } from '../../../src/gateways/http/subscriptions/routes.ts'
@@ -26,9 +26,9 @@ afterAll(() => gateway.close())
 function routes(): string[] {
   const client = gateway.client.fork()
   const options = { host: '127.0.0.1', port: 0, client: client.settings, settings: [] }
-  const surroundings = standaloneContext(SERVICES[2], { ...options, failed: expect.unreachable })
+  const standalone = standaloneContext(SERVICES[2], { ...options, failed: expect.unreachable })
   const schemas = new SharedSchemas(client, startWorker)
-  const context = { ...surroundings, startWorker, schemas, client: () => client.fork() }
+  const context = { ...standalone, startWorker, schemas, client: () => client.fork() }
   const shared = {
     context,
     client,

@@ -1,6 +1,6 @@
 import { Ajv2020 } from 'ajv/dist/2020.js'
 import { expect } from 'vitest'
-import { openApiDocument } from '../../../src/gateways/http/native/document.ts'
+import { openApiDocument } from '../../../src/gateways/http/document.ts'
 import type { Answer } from './gateway.ts'
 
 export interface DescribedOperation {

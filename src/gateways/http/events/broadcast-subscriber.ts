@@ -1,13 +1,13 @@
 import { Cursor } from './cursor.ts'
 import { type Event, Events, notice } from './events.ts'
+import type { Caller } from './fair-limit.ts'
 import type { Feed } from './feed.ts'
-import type { History, Lack } from './history.ts'
+import type { History, Lag } from './history.ts'
 import type { BroadcastOptions } from './options.ts'
 import { PAGE_BYTES, type Page } from './pages.ts'
-import type { Caller } from './places.ts'
-import type { Start, Starts } from './starts.ts'
+import type { Start, StartFinder } from './start-finder.ts'
 import { type Step, sharedAdvanceOver } from './step.ts'
-import { type Destination, Subscriber, type SubscriberSurroundings } from './subscriber.ts'
+import { type Destination, Subscriber, type SubscriberContext } from './subscriber.ts'
 
 /**
  * More than the one step that a feed adds in a round, so that a subscriber can make up for a stall.
@@ -15,8 +15,8 @@ import { type Destination, Subscriber, type SubscriberSurroundings } from './sub
 const STEPS_PER_TURN = 4
 const NOWHERE = new Cursor('', [])
 
-export interface BroadcastSurroundings extends SubscriberSurroundings {
-  readonly starts: Starts
+export interface BroadcastContext extends SubscriberContext {
+  readonly startFinder: StartFinder
   readonly history: History
   /** Throws `HttpError`. */
   joinFeed(subscriber: Subscriber, caller: Caller, start: Start): Feed
@@ -28,7 +28,7 @@ export interface BroadcastSurroundings extends SubscriberSurroundings {
  * steps of its feed, or pages of the history when the feed has left it behind.
  */
 export class BroadcastSubscriber extends Subscriber<BroadcastOptions> {
-  readonly #surroundings: BroadcastSurroundings
+  readonly #context: BroadcastContext
   readonly #sinceMs: number
   #feed: Feed | undefined
   #cursor = NOWHERE
@@ -38,25 +38,25 @@ export class BroadcastSubscriber extends Subscriber<BroadcastOptions> {
   /** Where it last read from the history. */
   #partition = 0
 
-  constructor(surroundings: BroadcastSurroundings, options: BroadcastOptions, to: Destination) {
-    super(surroundings, options, to)
-    this.#surroundings = surroundings
-    this.#sinceMs = surroundings.clock.monotonicMs()
+  constructor(context: BroadcastContext, options: BroadcastOptions, to: Destination) {
+    super(context, options, to)
+    this.#context = context
+    this.#sinceMs = context.clock.monotonicMs()
   }
 
   /** Tells how far a filter has come, so that the client does not resume long before that. */
   override tick(): void {
     super.tick()
-    if (this.isClosed || !this.isGreeted || this.destination.outlet.isBusy) return
+    if (this.isClosed || !this.isGreeted || this.destination.writer.isBusy) return
     const { id } = this.#cursor
     if (id !== this.#lastId) this.write(new Events([notice('position', id, {})]))
   }
 
   protected async join(more: object): Promise<readonly Event[]> {
-    const start = await this.#surroundings.starts.of(this.options)
+    const start = await this.#context.startFinder.of(this.options)
     if (this.isClosed) return []
     const { cursor, gaps, layout } = start
-    this.#feed = this.#surroundings.joinFeed(this, this.destination.caller, start)
+    this.#feed = this.#context.joinFeed(this, this.destination.caller, start)
     this.#cursor = cursor
     const { topic } = this.options
     const fields = { topic, partitions: layout.leaders.length, ...more }
@@ -69,8 +69,8 @@ export class BroadcastSubscriber extends Subscriber<BroadcastOptions> {
   }
 
   protected leave(): void {
-    this.#surroundings.history.forget(this)
-    if (this.#feed !== undefined) this.#surroundings.leaveFeed(this, this.#feed)
+    this.#context.history.forget(this)
+    if (this.#feed !== undefined) this.#context.leaveFeed(this, this.#feed)
   }
 
   protected override write(events: Events): void {
@@ -90,7 +90,7 @@ export class BroadcastSubscriber extends Subscriber<BroadcastOptions> {
       const step = feed.step(this.#stepNumber)
       if (step === undefined || !this.#take(step)) return
     }
-    this.#surroundings.scheduler.add(this)
+    this.#context.scheduler.add(this)
   }
 
   #isWithFeed(feed: Feed): boolean {
@@ -114,7 +114,7 @@ export class BroadcastSubscriber extends Subscriber<BroadcastOptions> {
   }
 
   #catchUp(feed: Feed): void {
-    const { history, scheduler } = this.#surroundings
+    const { history, scheduler } = this.#context
     if (!this.isBehind) {
       this.isBehind = true
       scheduler.add(this)
@@ -122,8 +122,8 @@ export class BroadcastSubscriber extends Subscriber<BroadcastOptions> {
     }
     // The feed wakes all its subscribers for each step.
     if (history.isReading(this, feed, this.#partition)) return
-    const lack = { feed, cursor: this.#cursor, sinceMs: this.#sinceMs }
-    const pages = this.#cachedPages(lack)
+    const lag = { feed, cursor: this.#cursor, sinceMs: this.#sinceMs }
+    const pages = this.#cachedPages(lag)
     if (pages.length > 0) {
       if (this.#sendOwn(pages)) scheduler.add(this)
       return
@@ -132,21 +132,21 @@ export class BroadcastSubscriber extends Subscriber<BroadcastOptions> {
     const { leaders } = feed.layout
     for (let step = 1; step <= leaders.length; step++) {
       const partition = (this.#partition + step) % leaders.length
-      if (!isBehindIn(lack, partition) || (leaders[partition] ?? -1) < 0) continue
+      if (!isBehindIn(lag, partition) || (leaders[partition] ?? -1) < 0) continue
       this.#partition = partition
-      if (history.find(lack, partition) === undefined) history.read(this, lack, partition)
+      if (history.find(lag, partition) === undefined) history.read(this, lag, partition)
       else scheduler.add(this)
       return
     }
   }
 
   /** Returns the next page of the current partition, and of following ones while they are small. */
-  #cachedPages(lack: Lack): Page[] {
+  #cachedPages(lag: Lag): Page[] {
     const pages: Page[] = []
-    const count = lack.feed.layout.leaders.length
+    const count = lag.feed.layout.leaders.length
     for (let partition = this.#partition, bytes = 0; partition < count; partition++) {
-      if (!isBehindIn(lack, partition)) continue
-      const page = this.#surroundings.history.find(lack, partition)
+      if (!isBehindIn(lag, partition)) continue
+      const page = this.#context.history.find(lag, partition)
       if (page === undefined) break
       if (pages.length === 0) this.#partition = partition
       pages.push(page)
@@ -157,7 +157,7 @@ export class BroadcastSubscriber extends Subscriber<BroadcastOptions> {
   }
 
   #sendOwn(pages: readonly Page[]): boolean {
-    if (!this.#surroundings.backlog.hasRoomFor(this)) return false
+    if (!this.#context.backlog.hasRoomFor(this)) return false
     const { selection } = this.options
     const { events, cursor } = sharedAdvanceOver(this.#cursor, pages, selection, this.credit)
     if (!this.send(events)) return false
@@ -166,6 +166,6 @@ export class BroadcastSubscriber extends Subscriber<BroadcastOptions> {
   }
 }
 
-function isBehindIn({ feed, cursor }: Lack, partition: number): boolean {
+function isBehindIn({ feed, cursor }: Lag, partition: number): boolean {
   return cursor.at(partition) < feed.head.at(partition)
 }

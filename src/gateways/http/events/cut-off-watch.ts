@@ -4,7 +4,7 @@ const LOOK_MS = 1_000
 /** Outlasts the election of a controller. */
 const LOOKS = 5
 
-interface Surroundings {
+interface Context {
   readonly clock: Pick<Clock, 'after'>
   whyNotReady(): readonly string[]
   hasSubscribers(): boolean
@@ -16,11 +16,11 @@ interface Surroundings {
  * would wait for ever, while other nodes have new records.
  */
 export class CutOffWatch {
-  readonly #surroundings: Surroundings
+  readonly #context: Context
   #timer: Timer | undefined
 
-  constructor(surroundings: Surroundings) {
-    this.#surroundings = surroundings
+  constructor(context: Context) {
+    this.#context = context
   }
 
   /** Idempotent. The watch stops by itself without subscribers. */
@@ -34,7 +34,7 @@ export class CutOffWatch {
   }
 
   #lookLater(look: number): void {
-    const { clock, whyNotReady, hasSubscribers, cutOff } = this.#surroundings
+    const { clock, whyNotReady, hasSubscribers, cutOff } = this.#context
     this.#timer = clock.after(LOOK_MS, () => {
       this.#timer = undefined
       if (!hasSubscribers()) return

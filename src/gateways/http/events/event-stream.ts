@@ -1,12 +1,12 @@
 import { didYouMean } from '../../../base/nearest.ts'
 import type { HttpRequest, HttpResponse } from '../../../env/env.ts'
 import { HttpError } from '../../../http/http-error.ts'
-import { logInCaller } from './browser-login.ts'
+import { logInCaller } from './caller.ts'
+import { ConnectionWriter } from './connection-writer.ts'
 import { failure, streamText } from './events.ts'
+import type { Caller } from './fair-limit.ts'
 import type { Hub } from './hub.ts'
 import { OPTION_NAMES, type OptionSource, parseOptions } from './options.ts'
-import { Outlet } from './outlet.ts'
-import type { Caller } from './places.ts'
 
 /** The last keeps nginx from holding events back. */
 const HEADERS = { 'content-type': 'text/event-stream; charset=utf-8', 'x-accel-buffering': 'no' }
@@ -45,27 +45,27 @@ async function subscribe(
   checkSpelling(request.query)
   const options = parseOptions(topic, optionsOf(request))
   if (options.groupId !== undefined) refuseEmbedding(request)
-  const outlet = new Outlet(hub)
-  const free = hub.places.take(caller)
-  const destination = { caller, outlet, name: undefined, failed: () => outlet.end() }
+  const writer = new ConnectionWriter(hub)
+  const free = hub.subscriberLimit.take(caller)
+  const destination = { caller, writer, name: undefined, failed: () => writer.end() }
   const subscriber = hub.subscriber(options, destination)
   const stopTicks = hub.onTick(() => {
     subscriber.tick()
-    if (!outlet.isBusy) outlet.write(COMMENT)
+    if (!writer.isBusy) writer.write(COMMENT)
   })
   request.onClose(() => {
-    outlet.closed()
+    writer.closed()
     subscriber.close()
     stopTicks()
     free()
   })
   await subscriber.open()
   const stream: HttpResponse['stream'] = (opened) => {
-    outlet.open(opened)
-    outlet.write([Buffer.from(`retry: ${retryMs(hub)}\n`)])
+    writer.open(opened)
+    writer.write([Buffer.from(`retry: ${retryMs(hub)}\n`)])
     // The first id follows the headers at once, whatever else waits for its turn.
     subscriber.run()
-    return outlet
+    return writer
   }
   return { status: 200, headers: HEADERS, body: '', stream }
 }

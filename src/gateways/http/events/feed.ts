@@ -8,7 +8,7 @@ import { type Layout, layoutOf } from './layout.ts'
 import { fetchPages, PAGE_BYTES, type Page } from './pages.ts'
 import type { Scheduler, Task } from './scheduler.ts'
 import { Step } from './step.ts'
-import { isOfCluster, type Subscriber } from './subscriber.ts'
+import { isClusterError, type Subscriber } from './subscriber.ts'
 
 const MAX_WAIT_MS = 1_000
 const FETCH_BYTES = 1024 * 1024
@@ -18,7 +18,7 @@ export const RETRY_MS = 200
 const KEPT_MS = 10_000
 const MIN_KEPT_STEPS = 2
 
-export interface FeedSurroundings {
+export interface FeedContext {
   readonly client: KafkaClient
   readonly clock: Clock
   readonly scheduler: Scheduler
@@ -34,7 +34,7 @@ export interface FeedSurroundings {
 export class Feed implements Task {
   readonly queue = 'live'
   readonly subscribers = new Set<Subscriber>()
-  readonly #surroundings: FeedSurroundings
+  readonly #context: FeedContext
   readonly #polls: KafkaClient
   readonly #followed = new Set<number>()
   readonly #arrived: { readonly pages: Iterator<Page, void>; readonly taken: () => void }[] = []
@@ -46,9 +46,9 @@ export class Feed implements Task {
   #timer: Timer | undefined
   #isClosed = false
 
-  constructor(surroundings: FeedSurroundings, layout: Layout, end: Cursor) {
-    this.#surroundings = surroundings
-    this.#polls = surroundings.client.fork()
+  constructor(context: FeedContext, layout: Layout, end: Cursor) {
+    this.#context = context
+    this.#polls = context.client.fork()
     this.#layout = layout
     this.#head = end
     this.#followAll()
@@ -93,7 +93,7 @@ export class Feed implements Task {
   }
 
   #addStep(): void {
-    const { scheduler, clock } = this.#surroundings
+    const { scheduler, clock } = this.#context
     const offsets = [...this.#head.offsets]
     const pages: Page[] = []
     for (let bytes = 0; bytes < PAGE_BYTES / 2; ) {
@@ -135,8 +135,8 @@ export class Feed implements Task {
   }
 
   #trim(): void {
-    const maxBytes = this.#surroundings.maxFeedBytes()
-    const oldestMs = this.#surroundings.clock.monotonicMs() - KEPT_MS
+    const maxBytes = this.#context.maxFeedBytes()
+    const oldestMs = this.#context.clock.monotonicMs() - KEPT_MS
     for (let [step] = this.#steps; step !== undefined; [step] = this.#steps) {
       const isTooMuch = this.#bytes > maxBytes && this.#steps.length > MIN_KEPT_STEPS
       if (!isTooMuch && step.atMs >= oldestMs) return
@@ -147,7 +147,7 @@ export class Feed implements Task {
   }
 
   #wake(): void {
-    for (const subscriber of this.subscribers) this.#surroundings.scheduler.add(subscriber)
+    for (const subscriber of this.subscribers) this.#context.scheduler.add(subscriber)
   }
 
   #followAll(): void {
@@ -158,7 +158,7 @@ export class Feed implements Task {
     }
     this.#timer?.cancel()
     const delayMs = leaders.some((leader) => leader < 0) ? RETRY_MS : REFRESH_MS
-    this.#timer = this.#surroundings.clock.after(delayMs, () => void this.#refresh())
+    this.#timer = this.#context.clock.after(delayMs, () => void this.#refresh())
   }
 
   /** Never gives up on the cluster: a stream outlasts any failover. */
@@ -166,11 +166,11 @@ export class Feed implements Task {
     this.#followed.add(leader)
     for (let round = 0; !this.#isClosed && this.#layout.leaders.includes(leader); round++) {
       const isServed = await this.#fetch(leader, round).catch((error: unknown) => {
-        if (isOfCluster(error)) return false
+        if (isClusterError(error)) return false
         throw error
       })
       if (isServed || this.#isClosed) continue
-      await pause(this.#surroundings.clock, RETRY_MS)
+      await pause(this.#context.clock, RETRY_MS)
       await this.#refresh()
     }
     this.#followed.delete(leader)
@@ -188,7 +188,7 @@ export class Feed implements Task {
     if (isTruncated) throw new HttpError(503, `the log of ${layout.topic} has been truncated`)
     await new Promise<void>((taken) => {
       this.#arrived.push({ pages, taken })
-      this.#surroundings.scheduler.add(this)
+      this.#context.scheduler.add(this)
     })
     return !hasErrors
   }
@@ -196,13 +196,13 @@ export class Feed implements Task {
   async #refresh(): Promise<void> {
     const known = this.#layout
     try {
-      const layout = await layoutOf(this.#surroundings.client, known.topic)
+      const layout = await layoutOf(this.#context.client, known.topic)
       if (layout.topicId !== known.topicId) {
         throw new CodedError(40401, `the topic ${known.topic} has been deleted`)
       }
       this.#layout = layout
     } catch (error) {
-      if (!isOfCluster(error)) this.#fail(error)
+      if (!isClusterError(error)) this.#fail(error)
     }
     if (this.#isClosed) return
     // Those that catch up may wait for a leader.

@@ -3,11 +3,11 @@ import type { LeasedRecord } from '../../../client/lease-consumer.ts'
 import type { Leases } from '../../../client/leases.ts'
 import type { Timer } from '../../../env/env.ts'
 import { type Event, Events, notice } from './events.ts'
+import type { Caller } from './fair-limit.ts'
 import type { Group, Member } from './group.ts'
 import { layoutOf } from './layout.ts'
 import type { GroupOptions } from './options.ts'
-import type { Caller } from './places.ts'
-import { type Destination, Subscriber, type SubscriberSurroundings } from './subscriber.ts'
+import { type Destination, Subscriber, type SubscriberContext } from './subscriber.ts'
 
 /** Of one write, unless a record is larger. */
 const WRITE_BYTES = 128 * 1024
@@ -17,7 +17,7 @@ const MAX_LOOK_MS = 1_000
 /** A group keeps its own position. An id only marks the requests of a client that reconnects. */
 const EVENT_ID = 'group'
 
-export interface GroupSurroundings extends SubscriberSurroundings {
+export interface GroupContext extends SubscriberContext {
   readonly client: KafkaClient
   readonly leases: Leases
   /** Throws `HttpError`. */
@@ -27,7 +27,7 @@ export interface GroupSurroundings extends SubscriberSurroundings {
 
 /** A subscriber that gets a share of the records, each with a lease. */
 export class GroupSubscriber extends Subscriber<GroupOptions> implements Member {
-  readonly #surroundings: GroupSurroundings
+  readonly #context: GroupContext
   /** The ids of the leases that it was sent and has not settled. */
   readonly #unsettled = new Set<string>()
   #group: Group | undefined
@@ -39,9 +39,9 @@ export class GroupSubscriber extends Subscriber<GroupOptions> implements Member 
   #look: Timer | undefined
   #lookMs = FIRST_LOOK_MS
 
-  constructor(surroundings: GroupSurroundings, options: GroupOptions, to: Destination) {
-    super(surroundings, options, to)
-    this.#surroundings = surroundings
+  constructor(context: GroupContext, options: GroupOptions, to: Destination) {
+    super(context, options, to)
+    this.#context = context
   }
 
   get room(): number {
@@ -51,15 +51,15 @@ export class GroupSubscriber extends Subscriber<GroupOptions> implements Member 
 
   give(record: LeasedRecord): void {
     this.#given.push(record)
-    this.#surroundings.scheduler.add(this)
+    this.#context.scheduler.add(this)
   }
 
   protected async join(more: object): Promise<readonly Event[]> {
-    const { client } = this.#surroundings
+    const { client } = this.#context
     const { topic, groupId } = this.options
     const { leaders } = await client.withRetries(() => layoutOf(client, topic))
     if (this.isClosed) return []
-    this.#group = this.#surroundings.joinGroup(this, this.destination.caller, this.options)
+    this.#group = this.#context.joinGroup(this, this.destination.caller, this.options)
     await this.#group.ready()
     const fields = { topic, partitions: leaders.length, group: groupId, ...more }
     return [notice('subscribed', EVENT_ID, fields)]
@@ -73,14 +73,14 @@ export class GroupSubscriber extends Subscriber<GroupOptions> implements Member 
     for (const record of this.#written) void group.consumer.settle(record, { type: 'release' })
     for (const id of this.#unsettled) group.unsettled.delete(id)
     this.#withdraw(group)
-    this.#surroundings.leaveGroup(this, this.options)
+    this.#context.leaveGroup(this, this.options)
   }
 
   protected work(): void {
-    const { backlog, scheduler } = this.#surroundings
+    const { backlog, scheduler } = this.#context
     const group = this.#group
     if (group === undefined) return
-    if (this.#written.length > 0 && this.destination.outlet.isFreeFor(this)) {
+    if (this.#written.length > 0 && this.destination.writer.isFreeFor(this)) {
       for (const record of this.#written) void group.consumer.settle(record, { type: 'accept' })
       this.#written = []
     }
@@ -129,23 +129,23 @@ export class GroupSubscriber extends Subscriber<GroupOptions> implements Member 
     return () => {
       this.#unsettled.delete(leaseId)
       group.unsettled.delete(leaseId)
-      this.#surroundings.scheduler.add(this)
+      this.#context.scheduler.add(this)
     }
   }
 
   #lookLater(group: Group): void {
-    this.#look ??= this.#surroundings.clock.after(this.#lookMs, async () => {
+    this.#look ??= this.#context.clock.after(this.#lookMs, async () => {
       const ids = this.room > 0 ? [] : [...this.#unsettled]
       const ended = await Promise.all(ids.map((id) => this.#freeIfEnded(group, id)))
       this.#lookMs = ended.includes(true) ? FIRST_LOOK_MS : Math.min(MAX_LOOK_MS, this.#lookMs * 2)
       this.#look = undefined
-      this.#surroundings.scheduler.add(this)
+      this.#context.scheduler.add(this)
     })
   }
 
   async #freeIfEnded(group: Group, id: string): Promise<boolean> {
     const { groupId, topic } = this.options
-    const checked = this.#surroundings.leases.settle(groupId, topic, id, { type: 'check' })
+    const checked = this.#context.leases.settle(groupId, topic, id, { type: 'check' })
     // Without a leader it is not known, and the next look may tell.
     const isRunning = await checked.catch(() => true)
     if (!isRunning) group.unsettled.get(id)?.()

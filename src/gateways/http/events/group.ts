@@ -7,7 +7,7 @@ import { HttpError } from '../../../http/http-error.ts'
 import { CodedError } from '../errors.ts'
 import { checkOtherMembers, disagreement, memberClientId } from './group-filter.ts'
 import type { GroupOptions } from './options.ts'
-import { MAX_RECORDS_PER_REQUEST, Stock } from './stock.ts'
+import { MAX_RECORDS_PER_REQUEST, Prefetcher } from './prefetcher.ts'
 
 const START_AT = { start: 'earliest', end: 'latest' } as const
 
@@ -30,7 +30,7 @@ export class Group {
   readonly #options: GroupOptions
   /** Members that have room, in the order of their turns. */
   readonly #ready = new Set<Member>()
-  readonly #stock: Stock
+  readonly #prefetcher: Prefetcher
   #checked: Promise<void> | undefined
   #lastError: Error | undefined
   #isLeasing = false
@@ -43,7 +43,7 @@ export class Group {
     this.#client = client
     this.#options = options
     this.consumer = new LeaseConsumer(client, { groupId, topic, startAt, isOrderedByKey, onError })
-    this.#stock = new Stock(this.consumer, client.world.clock)
+    this.#prefetcher = new Prefetcher(this.consumer, client.world.clock)
   }
 
   /** Throws `HttpError` if a subscriber with these options would disturb the others. */
@@ -78,14 +78,14 @@ export class Group {
   }
 
   async close(): Promise<void> {
-    this.#stock.giveBack()
+    this.#prefetcher.giveBack()
     await this.consumer.close().finally(() => this.#client.close())
   }
 
   async #lease(): Promise<void> {
     this.#isLeasing = true
     for (let room = this.#room(); room > 0; room = this.#room()) {
-      const records = await this.#stock.next(room)
+      const records = await this.#prefetcher.next(room)
       if (records.length === 0) return
       for (const record of records) this.#handOut(record)
     }

@@ -7,7 +7,7 @@ import type { Cursor } from './cursor.ts'
 import { type Feed, RETRY_MS } from './feed.ts'
 import { fetchPages, type Page } from './pages.ts'
 import type { Scheduler } from './scheduler.ts'
-import { isOfCluster, type Subscriber } from './subscriber.ts'
+import { isClusterError, type Subscriber } from './subscriber.ts'
 
 const FETCH_BYTES = 256 * 1024
 const PARTITIONS_PER_FETCH = 100
@@ -18,14 +18,14 @@ const MIN_PAGE_BYTES = 8 * 1024
 const CACHED_MS = 10_000
 
 /** What a subscriber lacks of the records that its feed has passed. */
-export interface Lack {
+export interface Lag {
   readonly feed: Feed
   readonly cursor: Cursor
   /** When it subscribed. What was read before may since have been removed or compacted. */
   readonly sinceMs: number
 }
 
-interface Want extends Lack {
+interface ReadRequest extends Lag {
   readonly partition: number
 }
 
@@ -45,7 +45,7 @@ export class History {
   readonly #clock: Clock
   readonly #scheduler: Scheduler
   /** By leader. */
-  readonly #queues = new Map<number, Map<Subscriber, Want>>()
+  readonly #queues = new Map<number, Map<Subscriber, ReadRequest>>()
   /** The oldest first. */
   readonly #cached = new Set<Cached>()
   readonly #byPartition = new Map<string, Cached[]>()
@@ -59,7 +59,7 @@ export class History {
   }
 
   /** Returns the page with the next offset in that partition, if it is cached. */
-  find({ feed, cursor, sinceMs }: Lack, partition: number): Page | undefined {
+  find({ feed, cursor, sinceMs }: Lag, partition: number): Page | undefined {
     const offset = cursor.at(partition)
     return this.#byPartition
       .get(keyOf(feed, partition))
@@ -68,11 +68,11 @@ export class History {
   }
 
   /** Runs the subscriber when that page has been read, or that has failed. */
-  read(subscriber: Subscriber, lack: Lack, partition: number): void {
-    const leader = lack.feed.layout.leaders[partition] ?? -1
+  read(subscriber: Subscriber, lag: Lag, partition: number): void {
+    const leader = lag.feed.layout.leaders[partition] ?? -1
     const isIdle = !this.#queues.has(leader)
     const queue = getOrMake(this.#queues, leader, () => new Map())
-    queue.set(subscriber, { partition, ...lack })
+    queue.set(subscriber, { partition, ...lag })
     if (isIdle) void this.#serve(leader, queue)
   }
 
@@ -90,23 +90,23 @@ export class History {
     this.#expiry?.cancel()
   }
 
-  async #serve(leader: number, queue: Map<Subscriber, Want>): Promise<void> {
-    for (const [subscriber, want] of queue) {
-      const read = await this.#fetch(leader, want).catch((error: unknown) => {
-        if (!isOfCluster(error)) subscriber.fail(error)
+  async #serve(leader: number, queue: Map<Subscriber, ReadRequest>): Promise<void> {
+    for (const [subscriber, request] of queue) {
+      const read = await this.#fetch(leader, request).catch((error: unknown) => {
+        if (!isClusterError(error)) subscriber.fail(error)
         return []
       })
       queue.delete(subscriber)
-      if (this.find(want, want.partition) !== undefined) this.#scheduler.add(subscriber)
+      if (this.find(request, request.partition) !== undefined) this.#scheduler.add(subscriber)
       else void pause(this.#clock, RETRY_MS).then(() => this.#scheduler.add(subscriber))
-      this.#wakeServed(queue, want.feed, read)
+      this.#wakeServed(queue, request.feed, read)
       // Reading faster than subscribers take it would push their pages out of the cache.
       await this.#scheduler.turnIn('behind')
     }
     this.#queues.delete(leader)
   }
 
-  #wakeServed(queue: Map<Subscriber, Want>, feed: Feed, read: readonly Page[]): void {
+  #wakeServed(queue: Map<Subscriber, ReadRequest>, feed: Feed, read: readonly Page[]): void {
     const ranges = new Map<number, { from: number; to: number }>()
     for (const { partition, from, to } of read) {
       getOrMake(ranges, partition, () => ({ from, to })).to = to
@@ -120,10 +120,10 @@ export class History {
     }
   }
 
-  async #fetch(leader: number, want: Want): Promise<readonly Page[]> {
-    const { feed } = want
-    const offsets = this.#offsetsFor(leader, want)
-    if (!offsets.has(want.partition)) return []
+  async #fetch(leader: number, request: ReadRequest): Promise<readonly Page[]> {
+    const { feed } = request
+    const offsets = this.#offsetsFor(leader, request)
+    if (!offsets.has(request.partition)) return []
     const fetch = { layout: feed.layout, leader, offsets, maxWaitMs: 0, maxBytes: FETCH_BYTES }
     const { pages } = await fetchPages(this.#client, fetch)
     const budget = new TimeBudget(this.#clock)
@@ -140,15 +140,15 @@ export class History {
   }
 
   /** The wanted partition first, and those that the subscriber will want next. */
-  #offsetsFor(leader: number, want: Want): Map<number, number> {
-    const { feed, cursor } = want
+  #offsetsFor(leader: number, request: ReadRequest): Map<number, number> {
+    const { feed, cursor } = request
     const { leaders } = feed.layout
     const offsets = new Map<number, number>()
     for (let step = 0; step < leaders.length && offsets.size < PARTITIONS_PER_FETCH; step++) {
-      const partition = (want.partition + step) % leaders.length
+      const partition = (request.partition + step) % leaders.length
       const offset = cursor.at(partition)
       if (leaders[partition] !== leader || offset >= feed.head.at(partition)) continue
-      if (this.find(want, partition) === undefined) offsets.set(partition, offset)
+      if (this.find(request, partition) === undefined) offsets.set(partition, offset)
     }
     return offsets
   }

@@ -6,17 +6,17 @@ import { HttpError } from '../../../http/http-error.ts'
 import { asHttpError } from '../errors.ts'
 import type { Gateway } from '../gateway.ts'
 import { Backlog } from './backlog.ts'
-import { BroadcastSubscriber, type BroadcastSurroundings } from './broadcast-subscriber.ts'
+import { type BroadcastContext, BroadcastSubscriber } from './broadcast-subscriber.ts'
 import { CutOffWatch } from './cut-off-watch.ts'
-import { Feed, type FeedSurroundings } from './feed.ts'
+import { type Caller, FairLimit } from './fair-limit.ts'
+import { Feed, type FeedContext } from './feed.ts'
 import { Group, type Member } from './group.ts'
-import { GroupSubscriber, type GroupSurroundings } from './group-subscriber.ts'
+import { type GroupContext, GroupSubscriber } from './group-subscriber.ts'
 import { History } from './history.ts'
-import { Intake } from './intake.ts'
 import type { GroupOptions, SubscriptionOptions } from './options.ts'
-import { type Caller, Places } from './places.ts'
+import { ReceiveLimit } from './receive-limit.ts'
 import { Scheduler, type Task } from './scheduler.ts'
-import { type Start, Starts } from './starts.ts'
+import { type Start, StartFinder } from './start-finder.ts'
 import type { Destination, Subscriber } from './subscriber.ts'
 
 /** Each has connections of its own to the leaders. */
@@ -28,7 +28,7 @@ const MAX_BYTES_OF_FEEDS = 32 * 1024 * 1024
 const TICK_MS = 15_000
 
 /** What the subscribers of this node share. Without any, nothing of it runs. */
-export class Hub implements BroadcastSurroundings, GroupSurroundings, FeedSurroundings {
+export class Hub implements BroadcastContext, GroupContext, FeedContext {
   readonly gateway: Gateway
   readonly client: KafkaClient
   readonly clientId: string
@@ -36,13 +36,13 @@ export class Hub implements BroadcastSurroundings, GroupSurroundings, FeedSurrou
   readonly clock: Clock
   readonly scheduler: Scheduler
   readonly backlog: Backlog
-  readonly intake = new Intake()
-  readonly starts: Starts
+  readonly receiveLimit = new ReceiveLimit()
+  readonly startFinder: StartFinder
   readonly history: History
   readonly leases: Leases
-  readonly places: Places
-  readonly #feedPlaces = new Places(MAX_FEEDS, 'topics with subscribers')
-  readonly #groupPlaces = new Places(MAX_GROUPS, 'groups with subscribers')
+  readonly subscriberLimit: FairLimit
+  readonly #feedLimit = new FairLimit(MAX_FEEDS, 'topics with subscribers')
+  readonly #groupLimit = new FairLimit(MAX_GROUPS, 'groups with subscribers')
   /** By topic id. */
   readonly #feeds = new Map<string, { readonly feed: Feed; readonly free: () => void }>()
   readonly #groups = new Map<string, { readonly group: Group; readonly free: () => void }>()
@@ -61,10 +61,10 @@ export class Hub implements BroadcastSurroundings, GroupSurroundings, FeedSurrou
     this.clock = client.world.clock
     this.scheduler = new Scheduler(this.clock)
     this.backlog = new Backlog(this.clock, this.scheduler)
-    this.starts = new Starts(client)
+    this.startFinder = new StartFinder(client)
     this.history = new History(client, this.scheduler)
     this.leases = new Leases(client)
-    this.places = new Places(maxSubscribers, 'subscribers (ottla.http.max.subscribers)')
+    this.subscriberLimit = new FairLimit(maxSubscribers, 'subscribers (ottla.http.max.subscribers)')
     this.#watch = new CutOffWatch({
       clock: this.clock,
       whyNotReady: () => gateway.context.whyNotReady?.() ?? [],
@@ -100,7 +100,7 @@ export class Hub implements BroadcastSurroundings, GroupSurroundings, FeedSurrou
 
   joinFeed(subscriber: Subscriber, caller: Caller, { layout, end }: Start): Feed {
     const { feed } = getOrMake(this.#feeds, layout.topicId, () => ({
-      free: this.#feedPlaces.take(caller),
+      free: this.#feedLimit.take(caller),
       feed: new Feed(this, layout, end),
     }))
     feed.subscribers.add(subscriber)
@@ -118,7 +118,7 @@ export class Hub implements BroadcastSurroundings, GroupSurroundings, FeedSurrou
 
   joinGroup(member: Member, caller: Caller, options: GroupOptions): Group {
     const { group } = getOrMake(this.#groups, keyOf(options), () => ({
-      free: this.#groupPlaces.take(caller),
+      free: this.#groupLimit.take(caller),
       group: new Group(this.client, options),
     }))
     group.checkAgrees(options)

@@ -7,7 +7,7 @@ import { jsonResponse, withHeaders } from '../../../http/responses.ts'
 import type { Route } from '../../../http/router.ts'
 import { errorResponse } from '../errors.ts'
 import { type Gateway, type GatewayPart, REALM } from '../gateway.ts'
-import { logInCaller } from './browser-login.ts'
+import { logInCaller } from './caller.ts'
 import { eventStream } from './event-stream.ts'
 import { Hub } from './hub.ts'
 import { checkFields, parseMessage } from './messages.ts'
@@ -38,7 +38,7 @@ export function eventRoutes(gateway: Gateway): GatewayPart {
 
 async function webSocket(hub: Hub, request: HttpRequest): Promise<HttpResponse> {
   const caller = await logInCaller(hub.gateway.security, request)
-  request.onClose(hub.places.take(caller))
+  request.onClose(hub.subscriberLimit.take(caller))
   const refusal = errorResponse(new HttpError(426, 'this is the address of a WebSocket'))
   return {
     ...withHeaders(refusal, { upgrade: 'websocket' }),

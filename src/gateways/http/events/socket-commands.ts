@@ -1,13 +1,13 @@
 import { HttpError } from '../../../http/http-error.ts'
 import { shown } from '../../../services/input/input-error.ts'
 import { membersOf } from '../../../services/input/json-members.ts'
-import { recordFromJson } from '../native/json-records.ts'
-import { publish, refusalOf } from '../native/publish.ts'
+import { publish, refusalOf } from '../publish.ts'
+import type { ConnectionWriter } from './connection-writer.ts'
+import type { Caller } from './fair-limit.ts'
 import type { Hub } from './hub.ts'
+import { recordFromJson } from './json-records.ts'
 import { checkFields, type Message, optionsIn, textIn } from './messages.ts'
 import { checkName, OPTION_NAMES, parseOptions, refuse, wholeNumber } from './options.ts'
-import type { Outlet } from './outlet.ts'
-import type { Caller } from './places.ts'
 import { ACTIONS, type Action, FIELDS_OF, settle } from './settlements.ts'
 import type { Subscriber } from './subscriber.ts'
 
@@ -20,15 +20,15 @@ const TYPES = ['publish', 'subscribe', 'unsubscribe', 'credit', ...ACTIONS]
 export class SocketCommands {
   readonly #hub: Hub
   readonly #caller: Caller
-  readonly #outlet: Outlet
+  readonly #writer: ConnectionWriter
   readonly #subscribers = new Map<string, Subscriber>()
   /** Free the places of the subscriptions after the first, which has that of the socket. */
-  readonly #places: (() => void)[] = []
+  readonly #releases: (() => void)[] = []
 
-  constructor(hub: Hub, caller: Caller, outlet: Outlet) {
+  constructor(hub: Hub, caller: Caller, writer: ConnectionWriter) {
     this.#hub = hub
     this.#caller = caller
-    this.#outlet = outlet
+    this.#writer = writer
   }
 
   /** Resolves to the answer, if there is one. Calls take effect in their order. */
@@ -52,7 +52,7 @@ export class SocketCommands {
     this.#makeRoom(name)
     const subscriber = this.#hub.subscriber(options, {
       caller: this.#caller,
-      outlet: this.#outlet,
+      writer: this.#writer,
       name,
       failed: () => this.#remove(name),
     })
@@ -71,7 +71,7 @@ export class SocketCommands {
   /** They keep their names, for the acknowledgements that have arrived. */
   unsubscribeAll(): void {
     for (const subscriber of this.#subscribers.values()) subscriber.close()
-    for (const free of this.#places.splice(0)) free()
+    for (const free of this.#releases.splice(0)) free()
   }
 
   async #publish(message: Message, text: string): Promise<object> {
@@ -117,11 +117,12 @@ export class SocketCommands {
     if (this.#subscribers.size === MAX_SUBSCRIPTIONS) {
       throw new HttpError(429, `a socket has at most ${MAX_SUBSCRIPTIONS} subscriptions`)
     }
-    if (this.#subscribers.size > 0) this.#places.push(this.#hub.places.take(this.#caller))
+    if (this.#subscribers.size > 0)
+      this.#releases.push(this.#hub.subscriberLimit.take(this.#caller))
   }
 
   #remove(name: string): void {
     this.#subscribers.get(name)?.close()
-    if (this.#subscribers.delete(name)) this.#places.pop()?.()
+    if (this.#subscribers.delete(name)) this.#releases.pop()?.()
   }
 }

@@ -2,11 +2,11 @@ import { isUtf8 } from 'node:buffer'
 import type { HttpWebSocket, WebSocketListener } from '../../../env/env.ts'
 import { HttpError } from '../../../http/http-error.ts'
 import { errorBody } from '../errors.ts'
+import { ConnectionWriter } from './connection-writer.ts'
+import type { Caller } from './fair-limit.ts'
 import type { Hub } from './hub.ts'
 import { type Message, parseMessage } from './messages.ts'
 import { refuse } from './options.ts'
-import { Outlet } from './outlet.ts'
-import type { Caller } from './places.ts'
 import type { Task } from './scheduler.ts'
 import { SocketCommands } from './socket-commands.ts'
 
@@ -30,7 +30,7 @@ export class SocketSession implements WebSocketListener, Task {
   readonly queue = 'live'
   readonly #hub: Hub
   readonly #socket: HttpWebSocket
-  readonly #outlet: Outlet
+  readonly #writer: ConnectionWriter
   readonly #commands: SocketCommands
   readonly #stopTicks: () => void
   #inbox: Buffer[] = []
@@ -47,9 +47,9 @@ export class SocketSession implements WebSocketListener, Task {
   constructor(hub: Hub, caller: Caller, socket: HttpWebSocket) {
     this.#hub = hub
     this.#socket = socket
-    this.#outlet = new Outlet(hub)
-    this.#outlet.open(socket)
-    this.#commands = new SocketCommands(hub, caller, this.#outlet)
+    this.#writer = new ConnectionWriter(hub)
+    this.#writer.open(socket)
+    this.#commands = new SocketCommands(hub, caller, this.#writer)
     this.#stopTicks = hub.onTick(() => {
       this.#commands.tick()
       socket.ping()
@@ -67,7 +67,7 @@ export class SocketSession implements WebSocketListener, Task {
 
   receiving(bytes: number): void {
     this.#incompleteBytes = bytes
-    this.#countIntake()
+    this.#countReceived()
   }
 
   drop(): void {
@@ -76,20 +76,20 @@ export class SocketSession implements WebSocketListener, Task {
     this.#socket.abort()
   }
 
-  #countIntake(): void {
+  #countReceived(): void {
     const bytes = this.#inboxBytes + (this.#isClosed ? 0 : this.#incompleteBytes)
-    this.#hub.intake.set(this, this.#isDropped ? 0 : bytes)
+    this.#hub.receiveLimit.set(this, this.#isDropped ? 0 : bytes)
   }
 
   drained(): void {
-    this.#outlet.drained()
+    this.#writer.drained()
   }
 
   /** What has arrived is still carried out: a client may publish and close without waiting. */
   closed(): void {
     this.#isClosed = true
     this.#stopTicks()
-    this.#outlet.closed()
+    this.#writer.closed()
     this.#commands.unsubscribeAll()
     this.#hub.scheduler.add(this)
   }
@@ -106,7 +106,7 @@ export class SocketSession implements WebSocketListener, Task {
     }
     this.#inbox = this.#inbox.slice(count)
     this.#inboxBytes -= size
-    this.#countIntake()
+    this.#countReceived()
     if (count > 0) this.#hub.scheduler.add(this)
     this.#regulate()
   }
@@ -149,12 +149,12 @@ export class SocketSession implements WebSocketListener, Task {
 
   #sendAnswers(): void {
     if (this.#answers[0]?.text === undefined) return
-    if (!this.#isClosed && !this.#outlet.isFreeFor(this)) return
+    if (!this.#isClosed && !this.#writer.isFreeFor(this)) return
     const open = this.#answers.findIndex(({ text }) => text === undefined)
     const known = this.#answers.splice(0, open < 0 ? this.#answers.length : open)
     for (const { bytes } of known) this.#pendingBytes -= bytes
     const messages = known.flatMap(({ text }) => (text ? Buffer.from(text) : []))
-    if (messages.length > 0) this.#outlet.write(messages)
+    if (messages.length > 0) this.#writer.write(messages)
   }
 
   #regulate(): void {

@@ -5,10 +5,10 @@ import type { EndUser } from '../../../http/listener-security.ts'
 import { Operation, ResourceType } from '../../../security/acls/acl.ts'
 import { CodedError } from '../errors.ts'
 import type { Backlog } from './backlog.ts'
+import type { ConnectionWriter } from './connection-writer.ts'
 import { type Event, Events, failure } from './events.ts'
+import type { Caller } from './fair-limit.ts'
 import type { SubscriptionOptions } from './options.ts'
-import type { Outlet } from './outlet.ts'
-import type { Caller } from './places.ts'
 import type { Scheduler, Task } from './scheduler.ts'
 
 /** A subscriber whose turn takes longer waits for its next one among the costly. */
@@ -18,14 +18,14 @@ const MIN_THROTTLE_MS = 100
 /** Where the events of a subscriber go. */
 export interface Destination {
   readonly caller: Caller
-  readonly outlet: Outlet
+  readonly writer: ConnectionWriter
   /** Of a WebSocket's subscription. */
   readonly name: string | undefined
   /** Called after a `failure` event. */
   failed(): void
 }
 
-export interface SubscriberSurroundings {
+export interface SubscriberContext {
   readonly clock: Clock
   readonly scheduler: Scheduler
   readonly backlog: Backlog
@@ -35,7 +35,7 @@ export interface SubscriberSurroundings {
   refusalOf(error: unknown): HttpError
 }
 
-export function isOfCluster(error: unknown): boolean {
+export function isClusterError(error: unknown): boolean {
   return error instanceof BrokerError || error instanceof NetworkError
 }
 
@@ -59,15 +59,15 @@ export abstract class Subscriber<Options extends SubscriptionOptions = Subscript
   protected readonly destination: Destination
   protected isClosed = false
   protected isBehind = false
-  readonly #surroundings: SubscriberSurroundings
+  readonly #context: SubscriberContext
   #greeting: readonly Event[] | undefined
   #state: 'opening' | 'greeting' | 'sending' | 'throttled' = 'opening'
   #failure: HttpError | undefined
   #throttle: Timer | undefined
   #isSlow = false
 
-  constructor(surroundings: SubscriberSurroundings, options: Options, destination: Destination) {
-    this.#surroundings = surroundings
+  constructor(context: SubscriberContext, options: Options, destination: Destination) {
+    this.#context = context
     this.options = options
     this.destination = destination
   }
@@ -86,7 +86,7 @@ export abstract class Subscriber<Options extends SubscriptionOptions = Subscript
       this.#checkRights()
       this.#greeting = await this.join(more)
     } catch (error) {
-      throw this.#failure ?? this.#surroundings.refusalOf(error)
+      throw this.#failure ?? this.#context.refusalOf(error)
     }
     if (this.#failure !== undefined) throw this.#failure
     this.#state = 'greeting'
@@ -94,7 +94,7 @@ export abstract class Subscriber<Options extends SubscriptionOptions = Subscript
   }
 
   run(): void {
-    const { clock } = this.#surroundings
+    const { clock } = this.#context
     if (this.#state === 'opening' || (this.isClosed && this.#failure === undefined)) return
     const startMs = clock.monotonicMs()
     try {
@@ -108,7 +108,7 @@ export abstract class Subscriber<Options extends SubscriptionOptions = Subscript
 
   grant(credit: number): void {
     this.credit += credit
-    this.#surroundings.scheduler.add(this)
+    this.#context.scheduler.add(this)
   }
 
   /** Called every few seconds. */
@@ -124,14 +124,14 @@ export abstract class Subscriber<Options extends SubscriptionOptions = Subscript
   fail(error: unknown): void {
     if (this.isClosed) return
     this.close()
-    this.#failure = this.#surroundings.refusalOf(error)
-    this.#surroundings.scheduler.add(this)
+    this.#failure = this.#context.refusalOf(error)
+    this.#context.scheduler.add(this)
   }
 
   /** Idempotent. */
   close(): void {
     this.#failure = undefined
-    this.destination.outlet.forget(this)
+    this.destination.writer.forget(this)
     if (this.isClosed) return
     this.isClosed = true
     this.#throttle?.cancel()
@@ -149,13 +149,13 @@ export abstract class Subscriber<Options extends SubscriptionOptions = Subscript
   /** If this is false, the subscriber runs again when it may be true. */
   protected maySend(): boolean {
     const isWilling = this.credit > 0 && this.#state === 'sending'
-    return isWilling && this.destination.outlet.isFreeFor(this)
+    return isWilling && this.destination.writer.isFreeFor(this)
   }
 
   /** Returns false, and sends nothing, if the quota is used up. Throws `HttpError`. */
   protected send(events: Events): boolean {
     if (events.list.length === 0) return true
-    const { clock, clientId, scheduler } = this.#surroundings
+    const { clock, clientId, scheduler } = this.#context
     this.#checkRights()
     const quota = this.destination.caller.user.quota(clientId)
     if (quota === undefined || quota.fetched(events.jsonLength)) {
@@ -172,7 +172,7 @@ export abstract class Subscriber<Options extends SubscriptionOptions = Subscript
   }
 
   protected write(events: Events): void {
-    this.destination.outlet.write(events.chunks(this.destination.name))
+    this.destination.writer.write(events.chunks(this.destination.name))
   }
 
   protected get isGreeted(): boolean {
@@ -181,7 +181,7 @@ export abstract class Subscriber<Options extends SubscriptionOptions = Subscript
 
   /** Sends the first events and the last, which need no credit. */
   #announce(): void {
-    if (!this.destination.outlet.isFreeFor(this)) return
+    if (!this.destination.writer.isFreeFor(this)) return
     const error = this.#failure
     this.write(new Events([...(this.#greeting ?? []), ...(error ? [failure(error)] : [])]))
     this.#greeting = undefined

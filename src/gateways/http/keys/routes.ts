@@ -12,9 +12,9 @@ import { CodedError, entityTag, errorBody } from '../errors.ts'
 import { checkName } from '../events/options.ts'
 import { checkMayRead } from '../events/subscriber.ts'
 import { type Gateway, REALM } from '../gateway.ts'
-import { refusalOfTopic } from '../native/publish.ts'
 import { NO_OPTIONS } from '../native/record-options.ts'
 import { encodedRecords } from '../native/schema-records.ts'
+import { refusalOfTopic } from '../publish.ts'
 import { type KeyOptions, keyOptionsOf } from './key-options.ts'
 
 const NO_SUCH_KEY = 40410

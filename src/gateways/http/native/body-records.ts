@@ -3,9 +3,9 @@ import type { HttpRequest } from '../../../env/env.ts'
 import { HttpError } from '../../../http/http-error.ts'
 import { keyInSteps } from '../../../services/input/key-field.ts'
 import { recordInSteps } from '../../../services/input/record-json.ts'
+import { beginsLikeJson, mediaTypeOf, utf8InSteps } from '../media-type.ts'
 import { binaryEvent, isBinaryEvent, opaqueEvent, structuredEvent } from './cloud-events.ts'
 import { type BodyRecord, type BodyRecords, type JsonReading, jsonRecords } from './json-body.ts'
-import { beginsLikeJson, mediaTypeOf, utf8InSteps } from './media-type.ts'
 import type { Format, RecordOptions } from './record-options.ts'
 
 const JSON_LINES = /^(application|text)\/(x-)?(ndjson|jsonl|json-?lines)$/

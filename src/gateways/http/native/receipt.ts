@@ -4,8 +4,8 @@ import type { Published } from '../../../client/publisher.ts'
 import type { HttpResponse } from '../../../env/env.ts'
 import type { HttpError } from '../../../http/http-error.ts'
 import { errorBody } from '../errors.ts'
+import { refusalOf } from '../publish.ts'
 import type { BodyRecords } from './json-body.ts'
-import { refusalOf } from './publish.ts'
 
 const HEADERS = { 'content-type': 'application/json' }
 

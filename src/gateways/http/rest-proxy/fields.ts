@@ -4,7 +4,7 @@ import { readBody } from '../../../http/request-body.ts'
 import { shown } from '../../../services/input/input-error.ts'
 import { elementsOf, membersOf } from '../../../services/input/json-members.ts'
 import { CodedError } from '../errors.ts'
-import { inUtf8 } from '../native/media-type.ts'
+import { inUtf8 } from '../media-type.ts'
 import type { Call } from './call.ts'
 import { jsonText } from './json-text.ts'
 

@@ -13,7 +13,7 @@ import { qualified } from '../../../services/schemas/subjects.ts'
 import { CodedError } from '../errors.ts'
 import type { Gateway } from '../gateway.ts'
 
-interface Asker {
+interface Requester {
   readonly user: EndUser
   readonly request: HttpRequest
 }
@@ -44,14 +44,14 @@ export class Schemas {
     })
   }
 
-  async find({ user }: Asker, name: SchemaName): Promise<StoredSchema> {
+  async find({ user }: Requester, name: SchemaName): Promise<StoredSchema> {
     this.#authorize(user, 'read')
     return this.#cache.find(name).catch(refuse)
   }
 
   /** Resolves to the version of the subject that has this schema, which is added if need be. */
   async register(
-    { user, request }: Asker,
+    { user, request }: Requester,
     subject: string,
     schemaType: SchemaType,
     text: string,
@@ -75,7 +75,7 @@ export class Schemas {
 
   /** `placeOf` names the text with an index, for the message if it does not fit. */
   encode(
-    { user, request }: Asker,
+    { user, request }: Requester,
     schema: StoredSchema,
     texts: readonly string[],
     placeOf: (index: number) => string,
@@ -89,7 +89,7 @@ export class Schemas {
   }
 
   /** Returns a function that resolves to undefined for bytes that no schema decodes. */
-  decoderFor({ user, request }: Asker) {
+  decoderFor({ user, request }: Requester) {
     this.#authorize(user, 'read')
     const client = clientName(user, request)
     return (bytes: Buffer, topic: string) =>

@@ -8,6 +8,7 @@ import { type EndUser, logIn } from '../../../http/listener-security.ts'
 import { readText } from '../../../http/request-body.ts'
 import { jsonResponse, withHeaders } from '../../../http/responses.ts'
 import { topicExists } from '../../../services/webhooks/cluster-answers.ts'
+import { type WebhookContext, webhookContextOf } from '../../../services/webhooks/context.ts'
 import { declare, declaredIn } from '../../../services/webhooks/declared.ts'
 import { describe } from '../../../services/webhooks/description.ts'
 import {
@@ -21,7 +22,6 @@ import {
   SubscriptionError,
   unknownSubscription,
 } from '../../../services/webhooks/subscription-error.ts'
-import { type Surroundings, surroundingsOf } from '../../../services/webhooks/surroundings.ts'
 import { Webhooks } from '../../../services/webhooks/webhooks.ts'
 import { CodedError } from '../errors.ts'
 import { type Gateway, type GatewayPart, REALM } from '../gateway.ts'
@@ -41,14 +41,14 @@ interface Call {
 
 /** Webhooks and their management. Throws `ConfigError`. */
 export function subscriptionRoutes(gateway: Gateway): GatewayPart {
-  const surroundings = surroundingsOf(gateway.context, gateway.publisher)
-  const creations = declaredIn(surroundings)
-  const webhooks = new Webhooks(surroundings)
+  const context = webhookContextOf(gateway.context, gateway.publisher)
+  const creations = declaredIn(context)
+  const webhooks = new Webhooks(context)
   /** Counts how often the data was replaced, which ends the creation of the declared ones. */
   let round = 0
-  const declareIn = (own: number) => declare(surroundings, webhooks, creations, () => own !== round)
+  const declareIn = (own: number) => declare(context, webhooks, creations, () => own !== round)
   let declared = declareIn(round)
-  const api = new SubscriptionsApi(surroundings, webhooks)
+  const api = new SubscriptionsApi(context, webhooks)
   const handler =
     (right: typeof MANAGE | typeof SEE, run: (call: Call) => Promise<HttpResponse>): Handler =>
     async (request, { name = '' }) => {
@@ -91,7 +91,7 @@ class SubscriptionsApi {
   readonly #forFigures: KafkaClient
   readonly #webhooks: Webhooks
 
-  constructor({ client }: Surroundings, webhooks: Webhooks) {
+  constructor({ client }: WebhookContext, webhooks: Webhooks) {
     this.#client = client
     this.#forFigures = client.fork()
     this.#webhooks = webhooks

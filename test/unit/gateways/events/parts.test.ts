@@ -8,8 +8,8 @@ import { Backlog } from '../../../../src/gateways/http/events/backlog.ts'
 import { Cursor } from '../../../../src/gateways/http/events/cursor.ts'
 import { CutOffWatch } from '../../../../src/gateways/http/events/cut-off-watch.ts'
 import { parseFields, withOnly } from '../../../../src/gateways/http/events/fields.ts'
+import { Prefetcher } from '../../../../src/gateways/http/events/prefetcher.ts'
 import { Scheduler, type Task } from '../../../../src/gateways/http/events/scheduler.ts'
-import { Stock } from '../../../../src/gateways/http/events/stock.ts'
 import { buildBatch } from '../../../../src/records/build.ts'
 import { RecordCursor } from '../../../../src/records/record-cursor.ts'
 import { numbers, soon } from './clients.ts'
@@ -123,12 +123,12 @@ describe('the watch on the node', () => {
   })
 })
 
-describe('the stock of a group', () => {
+describe('the prefetcher of a group', () => {
   it('grows while it is taken quickly, and goes back when it is not', async () => {
     const { clock, pass } = steppedClock()
     const asked: number[] = []
     const settled: string[] = []
-    const stock = new Stock(
+    const prefetcher = new Prefetcher(
       {
         next: async (count) => {
           asked.push(count)
@@ -138,9 +138,9 @@ describe('the stock of a group', () => {
       },
       clock,
     )
-    for (const _ of numbers(4)) expect(await stock.next(2)).toHaveLength(2)
+    for (const _ of numbers(4)) expect(await prefetcher.next(2)).toHaveLength(2)
     pass(200)
-    await stock.next(2)
+    await prefetcher.next(2)
     expect([asked, settled]).toEqual([[2, 4, 8, 2], numbers(6).map(() => 'return')])
   })
 })

@@ -10,7 +10,7 @@ interface Entry {
   readonly key: string
   readonly instance: Instance
   /** The user and the address that made it. */
-  readonly maker: string
+  readonly creator: string
   /** Under way. */
   requests: number
   expiry: Timer | undefined
@@ -38,10 +38,10 @@ export class Instances {
     if (this.#entries.has(key)) {
       throw new CodedError(40902, `the group ${groupId} already has a consumer instance ${name}`)
     }
-    const maker = clientName(call.user, call.request)
-    this.#mustHaveRoom(maker)
+    const creator = clientName(call.user, call.request)
+    this.#mustHaveRoom(creator)
     const instance = new Instance(this.#gateway, settings)
-    const entry: Entry = { key, instance, maker, requests: 0, expiry: undefined }
+    const entry: Entry = { key, instance, creator, requests: 0, expiry: undefined }
     this.#entries.set(key, entry)
     this.#expireLater(entry)
   }
@@ -94,12 +94,12 @@ export class Instances {
     return entry
   }
 
-  #mustHaveRoom(maker: string): void {
+  #mustHaveRoom(creator: string): void {
     const key = 'ottla.http.max.consumer.instances'
     const max = this.#gateway.context.config.get(key)
     const share = Math.ceil(max * 0.9)
     if (this.#entries.size < share) return
-    const own = [...this.#entries.values()].filter((each) => each.maker === maker).length
+    const own = [...this.#entries.values()].filter((each) => each.creator === creator).length
     if (own < share && this.#entries.size < max) return
     const count = own < share ? `this node has ${max}` : `you have ${own}`
     const reason = `${count} consumer instances, which is the limit; delete some, or raise ${key}`

@@ -1,5 +1,3 @@
-import { RESETS } from '../consuming/assignment.ts'
-import { FORMATS, mediaTypeOf, V2_JSON } from '../formats.ts'
 import {
   BASE64,
   BOOLEAN,
@@ -10,7 +8,9 @@ import {
   type Row,
   ref,
   TEXT,
-} from '../openapi-parts.ts'
+} from '../../openapi-parts.ts'
+import { RESETS } from '../consuming/assignment.ts'
+import { FORMATS, mediaTypeOf, V2_JSON } from '../formats.ts'
 
 const PARTITION = '/topics/{topic}/partitions/{partition}'
 const INSTANCE = '/consumers/{group}/instances/{instance}'

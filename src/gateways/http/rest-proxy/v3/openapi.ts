@@ -9,7 +9,7 @@ import {
   type Row,
   ref,
   TEXT,
-} from '../openapi-parts.ts'
+} from '../../openapi-parts.ts'
 import { UNSERVED } from './unserved.ts'
 
 const TOPIC = '/topics/{topic}'

@@ -2,27 +2,27 @@ import type { ReceivedRecord } from '../../client/received-records.ts'
 import { pause } from '../../env/pause.ts'
 import type { Outcome } from '../push/post.ts'
 import type { Message } from './attempt.ts'
+import type { WebhookContext } from './context.ts'
 import { type DeadLetter, writeDeadLetter } from './dead-letters.ts'
 import { Reporter } from './reporter.ts'
-import { Sender } from './sender.ts'
+import { RequestQueue } from './request-queue.ts'
 import type { Subscription } from './subscription.ts'
-import type { Surroundings } from './surroundings.ts'
 
 const FIRST_PAUSE_MS = 50
 const MAX_PAUSE_MS = 2_000
 
 /** Takes the records of a subscription, new or redriven, to its receiver or to its dead letters. */
-export class Courier {
+export class WebhookSender {
   readonly reporter: Reporter
-  readonly #surroundings: Surroundings
-  readonly #sender: Sender
+  readonly #context: WebhookContext
+  readonly #requests: RequestQueue
   #subscription: Subscription
   #isStopped = false
 
-  constructor(surroundings: Surroundings, subscription: Subscription) {
-    this.reporter = new Reporter(surroundings, subscription)
-    this.#surroundings = surroundings
-    this.#sender = new Sender(surroundings, subscription)
+  constructor(context: WebhookContext, subscription: Subscription) {
+    this.reporter = new Reporter(context, subscription)
+    this.#context = context
+    this.#requests = new RequestQueue(context, subscription)
     this.#subscription = subscription
   }
 
@@ -36,17 +36,17 @@ export class Courier {
 
   /** The least time between two requests. */
   get gapMs(): number {
-    return this.#sender.gapMs
+    return this.#requests.gapMs
   }
 
   update(subscription: Subscription): void {
     this.#subscription = subscription
-    this.#sender.update(subscription)
+    this.#requests.update(subscription)
   }
 
   /** Makes one attempt. It is `cancelled` if it must not count. */
   async send(message: Message): Promise<Outcome> {
-    const outcome = await this.#sender.send(message)
+    const outcome = await this.#requests.send(message)
     if (outcome.kind === 'delivered' || outcome.kind === 'cancelled') return outcome
     this.reporter.failed(message, outcome.reason)
     if (outcome.kind !== 'gone') return outcome
@@ -59,13 +59,13 @@ export class Courier {
   async giveUp(letter: DeadLetter): Promise<boolean> {
     for (let pauseMs = FIRST_PAUSE_MS; ; pauseMs = Math.min(MAX_PAUSE_MS, pauseMs * 2)) {
       try {
-        await writeDeadLetter(this.#surroundings, this.#subscription, letter, () => this.#isStopped)
+        await writeDeadLetter(this.#context, this.#subscription, letter, () => this.#isStopped)
         return true
       } catch (error) {
         if (this.#isStopped) return false
         if (pauseMs > FIRST_PAUSE_MS) this.reporter.problem('dead letters cannot be stored', error)
       }
-      await pause(this.#surroundings.client.world.clock, pauseMs)
+      await pause(this.#context.client.world.clock, pauseMs)
       if (this.#isStopped) return false
     }
   }
@@ -73,14 +73,14 @@ export class Courier {
   /** Sends no more requests. */
   stop(): void {
     this.#isStopped = true
-    this.#sender.stop()
+    this.#requests.stop()
   }
 
   /** Also cancels those in progress. */
   close(): Promise<void> {
     this.stop()
     this.reporter.close()
-    return this.#sender.close()
+    return this.#requests.close()
   }
 }
 

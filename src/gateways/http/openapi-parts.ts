@@ -1,5 +1,5 @@
 // What the descriptions of v2 and v3 are built from.
-import type { Method } from '../../../http/router.ts'
+import type { Method } from '../../http/router.ts'
 
 export interface Operation {
   readonly id: string

@@ -2,7 +2,7 @@ import type { HttpStream, HttpStreamListener } from '../../../env/env.ts'
 import type { Backlog } from './backlog.ts'
 import type { Scheduler, Task } from './scheduler.ts'
 
-interface Surroundings {
+interface Context {
   readonly backlog: Backlog
   readonly scheduler: Scheduler
 }
@@ -10,27 +10,27 @@ interface Surroundings {
 /**
  * The sending side of a connection. It never queues: writers wait until the last write is taken.
  */
-export class Outlet implements HttpStreamListener {
-  readonly #surroundings: Surroundings
+export class ConnectionWriter implements HttpStreamListener {
+  readonly #context: Context
   #stream: HttpStream | undefined
   #isBusy = true
   #waiting: Set<Task> | undefined
 
-  constructor(surroundings: Surroundings) {
-    this.#surroundings = surroundings
+  constructor(context: Context) {
+    this.#context = context
   }
 
   get isBusy(): boolean {
     return this.#isBusy
   }
 
-  /** Until then, the outlet is busy. */
+  /** Until then, the writer is busy. */
   open(stream: HttpStream): void {
     this.#stream = stream
     this.drained()
   }
 
-  /** If the outlet is busy, the task runs when it is free. */
+  /** If the writer is busy, the task runs when it is free. */
   isFreeFor(task: Task): boolean {
     if (!this.#isBusy) return true
     this.#waiting ??= new Set()
@@ -45,11 +45,11 @@ export class Outlet implements HttpStreamListener {
   write(chunks: readonly Buffer[]): void {
     if (this.#stream?.write(chunks) !== false) return
     this.#isBusy = true
-    this.#surroundings.backlog.hold(this, chunks)
+    this.#context.backlog.hold(this, chunks)
   }
 
   drained(): void {
-    const { backlog, scheduler } = this.#surroundings
+    const { backlog, scheduler } = this.#context
     backlog.release(this)
     this.#isBusy = this.#stream === undefined
     for (const task of this.#waiting ?? []) scheduler.add(task)
@@ -66,7 +66,7 @@ export class Outlet implements HttpStreamListener {
   }
 
   closed(): void {
-    this.#surroundings.backlog.release(this)
+    this.#context.backlog.release(this)
     this.#stream = undefined
     this.#isBusy = true
   }

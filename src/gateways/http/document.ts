@@ -1,9 +1,9 @@
-import { version } from '../../../base/version.ts'
-import * as events from '../events/openapi.ts'
-import * as keys from '../keys/openapi.ts'
-import * as restProxy from '../rest-proxy/openapi.ts'
-import * as subscriptions from '../subscriptions/openapi.ts'
-import * as native from './openapi.ts'
+import { version } from '../../base/version.ts'
+import * as events from './events/openapi.ts'
+import * as keys from './keys/openapi.ts'
+import * as native from './native/openapi.ts'
+import * as restProxy from './rest-proxy/openapi.ts'
+import * as subscriptions from './subscriptions/openapi.ts'
 
 /** What the `openapi.ts` of each part of the gateway exports. */
 interface Description {

@@ -1,5 +1,5 @@
-import { atOnce, STEP_LENGTH, type Steps } from '../../../base/steps.ts'
-import { HttpError } from '../../../http/http-error.ts'
+import { atOnce, STEP_LENGTH, type Steps } from '../../base/steps.ts'
+import { HttpError } from '../../http/http-error.ts'
 
 export interface MediaType {
   /** In lower case and without parameters. Empty if the request has none. */

@@ -21,7 +21,7 @@ export function callerOf(user: EndUser, { remoteAddress }: HttpRequest): Caller 
  * A limited number of something. One caller gets nine tenths at most: it may be a proxy for all
  * others, or it may not.
  */
-export class Places {
+export class FairLimit {
   readonly #max: number
   readonly #what: string
   readonly #counts = new Map<string, number>()

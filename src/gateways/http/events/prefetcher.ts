@@ -9,7 +9,7 @@ const KEPT_MS = 200
  * Leases records ahead for subscribers that are quick. Each request makes the broker send whole
  * batches, however few of their records it asks for.
  */
-export class Stock {
+export class Prefetcher {
   readonly #consumer: Pick<LeaseConsumer, 'next' | 'settle'>
   readonly #clock: Pick<Clock, 'after'>
   #records: LeasedRecord[] = []

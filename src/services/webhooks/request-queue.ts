@@ -1,8 +1,8 @@
 import type { OutgoingHttp, Timer } from '../../env/env.ts'
 import type { Outcome } from '../push/post.ts'
 import { attempt, type Message, type Receiver, receiverOf } from './attempt.ts'
+import type { WebhookContext } from './context.ts'
 import type { Subscription } from './subscription.ts'
-import type { Surroundings } from './surroundings.ts'
 
 interface Waiting {
   readonly message: Message
@@ -22,8 +22,8 @@ const NOT_SENT: Outcome = {
 }
 
 /** Sends the requests of one subscription in their order, no faster than its receiver allows. */
-export class Sender {
-  readonly #surroundings: Surroundings
+export class RequestQueue {
+  readonly #context: WebhookContext
   readonly #http: Promise<OutgoingHttp>
   readonly #waiting: Waiting[] = []
   #receiver: Receiver
@@ -36,9 +36,9 @@ export class Sender {
   #hold: { readonly untilMs: number; readonly timer: Timer } | undefined
   #isStopped = false
 
-  constructor(surroundings: Surroundings, subscription: Subscription) {
-    const { env, trusted, targets } = surroundings
-    this.#surroundings = surroundings
+  constructor(context: WebhookContext, subscription: Subscription) {
+    const { env, trusted, targets } = context
+    this.#context = context
     this.#http = env.http.client({ trusted, refuseAddress: targets.refuseAddress })
     this.#receiver = receiverOf(subscription)
     this.#window = subscription.concurrency
@@ -87,7 +87,7 @@ export class Sender {
       this.#running++
       this.#attempt(next.message).then(next.resolve, next.reject)
       if (this.#gapMs === 0) continue
-      this.#gap = this.#surroundings.client.world.clock.after(this.#gapMs, () => {
+      this.#gap = this.#context.client.world.clock.after(this.#gapMs, () => {
         this.#gap = undefined
         this.#sendMore()
       })
@@ -97,12 +97,12 @@ export class Sender {
   async #attempt(message: Message): Promise<Outcome> {
     const receiver = this.#receiver
     try {
-      const outcome = await attempt(this.#surroundings, await this.#http, receiver, message)
+      const outcome = await attempt(this.#context, await this.#http, receiver, message)
       // What an earlier receiver says does not hold for the present one.
       if (receiver.subscription.url !== this.#receiver.subscription.url) {
         return outcome.kind === 'gone' ? NOT_SENT : outcome
       }
-      if (!this.#isStopped) this.#heed(outcome)
+      if (!this.#isStopped) this.#adaptTo(outcome)
       return outcome
     } finally {
       this.#running--
@@ -110,7 +110,7 @@ export class Sender {
     }
   }
 
-  #heed({ kind, retryAfterMs, endMs }: Outcome): void {
+  #adaptTo({ kind, retryAfterMs, endMs }: Outcome): void {
     if (kind === 'gone') {
       this.stop()
       return
@@ -126,7 +126,7 @@ export class Sender {
   }
 
   #holdUntil(untilMs: number): void {
-    const { clock } = this.#surroundings.env
+    const { clock } = this.#context.env
     if (untilMs <= Math.max(clock.now(), this.#hold?.untilMs ?? 0)) return
     this.#hold?.timer.cancel()
     const timer = clock.after(untilMs - clock.now(), () => {

@@ -6,7 +6,7 @@ interface Sender {
 }
 
 /** Bounds the bytes that WebSockets have sent and that are not carried out yet. */
-export class Intake {
+export class ReceiveLimit {
   readonly #maxBytes: number
   readonly #held = new Map<Sender, number>()
   #bytes = 0

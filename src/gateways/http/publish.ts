@@ -1,13 +1,13 @@
 import { ErrorCode } from '#protocol'
-import { BrokerError } from '../../../client/broker-error.ts'
-import type { Published, RecordToPublish } from '../../../client/publisher.ts'
-import { CLUSTER_METADATA_TOPIC, isInternalTopic } from '../../../config/internal-topics.ts'
-import { HttpError } from '../../../http/http-error.ts'
-import type { EndUser, Quota } from '../../../http/listener-security.ts'
-import { recordBytes } from '../../../records/build.ts'
-import { CLUSTER_NAME, Operation, ResourceType } from '../../../security/acls/acl.ts'
-import { asHttpError, CodedError } from '../errors.ts'
-import type { Gateway } from '../gateway.ts'
+import { BrokerError } from '../../client/broker-error.ts'
+import type { Published, RecordToPublish } from '../../client/publisher.ts'
+import { CLUSTER_METADATA_TOPIC, isInternalTopic } from '../../config/internal-topics.ts'
+import { HttpError } from '../../http/http-error.ts'
+import type { EndUser, Quota } from '../../http/listener-security.ts'
+import { recordBytes } from '../../records/build.ts'
+import { CLUSTER_NAME, Operation, ResourceType } from '../../security/acls/acl.ts'
+import { asHttpError, CodedError } from './errors.ts'
+import type { Gateway } from './gateway.ts'
 
 /**
  * Stores records for a user, with that user's ACLs and quota, and resolves to an outcome for each.

@@ -8,7 +8,7 @@ import type { ServiceContext } from '../service.ts'
 import { Store } from './store.ts'
 
 /** What all parts of the webhooks of a node share. */
-export interface Surroundings {
+export interface WebhookContext {
   /** Its clock decides when a record is tried again. All else follows that of the client. */
   readonly env: Omit<Env, 'disk'>
   readonly config: BrokerConfig
@@ -21,7 +21,7 @@ export interface Surroundings {
 }
 
 /** Throws `ConfigError`. */
-export function surroundingsOf(context: ServiceContext, publisher: Publisher): Surroundings {
+export function webhookContextOf(context: ServiceContext, publisher: Publisher): WebhookContext {
   const { env, config } = context
   const client = context.client('ottla-webhooks')
   const store = new Store(client, env.logger)

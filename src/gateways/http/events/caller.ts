@@ -2,7 +2,7 @@ import type { HttpRequest } from '../../../env/env.ts'
 import { HttpError } from '../../../http/http-error.ts'
 import { type ListenerSecurity, logIn } from '../../../http/listener-security.ts'
 import { REALM } from '../gateway.ts'
-import { type Caller, callerOf } from './places.ts'
+import { type Caller, callerOf } from './fair-limit.ts'
 
 /**
  * Like `logIn`, but the value of the header may be in the query: browsers set no headers for an

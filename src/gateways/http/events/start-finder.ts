@@ -21,7 +21,7 @@ export interface Start extends Ends {
 }
 
 /** Finds where subscribers begin. A crowd that arrives at once shares its requests. */
-export class Starts {
+export class StartFinder {
   readonly #client: KafkaClient
   readonly #ends = new Lookups<Ends>()
   readonly #times = new Lookups<Cursor>()
