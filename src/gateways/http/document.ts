@@ -1,7 +1,11 @@
+import { once } from '../../base/once.ts'
 import { version } from '../../base/version.ts'
+import { response } from '../../http/responses.ts'
 import * as events from './events/openapi.ts'
+import type { GatewayPart } from './gateway.ts'
 import * as keys from './keys/openapi.ts'
 import * as native from './native/openapi.ts'
+import { jsonAnswer } from './openapi-parts.ts'
 import * as restProxy from './rest-proxy/openapi.ts'
 import * as subscriptions from './subscriptions/openapi.ts'
 
@@ -29,9 +33,30 @@ const ERROR = {
 }
 
 /** The guards and limits of the port, and the cluster, can refuse any request. */
-const OTHER_RESPONSES = {
-  description: 'An error.',
-  content: { 'application/json': { schema: { $ref: '#/components/schemas/Error' } } },
+const OTHER_RESPONSES = jsonAnswer('An error.')
+
+/** For a person who opens the address. It needs no login, and tells nothing of the cluster. */
+const FRONT_PAGE = {
+  name: 'Ottla HTTP gateway',
+  version,
+  openapi: 'GET /openapi.json',
+  topics: 'GET /topics',
+  publish: 'POST /v1/topics/TOPIC/records',
+  key: 'GET /v1/topics/TOPIC/keys?key=KEY',
+  subscribe: 'GET /v1/topics/TOPIC/events?from=start',
+  webhooks: 'GET /v1/subscriptions',
+}
+
+/** The front page and the OpenAPI file. */
+export function documentRoutes(): GatewayPart {
+  const readable = (value: unknown) =>
+    response(200, 'application/json', `${JSON.stringify(value, null, 2)}\n`)
+  return {
+    routes: [
+      ['GET', '/', once(() => readable(FRONT_PAGE))],
+      ['GET', '/openapi.json', once(() => readable(openApiDocument()))],
+    ],
+  }
 }
 
 /** Describes all routes of the gateway, in OpenAPI 3.1. */

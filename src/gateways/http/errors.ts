@@ -58,11 +58,15 @@ const STATUSES: ReadonlyMap<number, number> = new Map([
   [ErrorCode.TOPIC_ALREADY_EXISTS, 409],
 ])
 
+export function isClusterError(error: unknown): error is BrokerError | NetworkError {
+  return error instanceof BrokerError || error instanceof NetworkError
+}
+
 /** Converts an error of the cluster. Returns other errors as they are. */
 export function asHttpError(error: unknown): unknown {
   if (error instanceof UnknownOutcome) return new HttpError(504, error.message)
   if (error instanceof ConflictError) return new Conflict(error)
-  if (!(error instanceof BrokerError || error instanceof NetworkError)) return error
+  if (!isClusterError(error)) return error
   const known = error instanceof BrokerError ? STATUSES.get(error.code) : undefined
   if (known !== undefined) return new HttpError(known, error.message)
   if (error instanceof BrokerError && !isRetriable(error)) return new HttpError(400, error.message)

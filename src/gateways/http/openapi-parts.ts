@@ -1,19 +1,4 @@
-// What the descriptions of v2 and v3 are built from.
-import type { Method } from '../../http/router.ts'
-
-export interface Operation {
-  readonly id: string
-  readonly summary: string
-  /** The schemas of the request, by media type. */
-  readonly body?: Readonly<Record<string, object>>
-  readonly query?: Readonly<Record<string, string>>
-  /** Default: 200 with a result, else 204. */
-  readonly status?: number
-  readonly result?: Readonly<Record<string, object>>
-}
-
-/** The path has parameters like `{topic}`. */
-export type Row = readonly [Method, path: string, Operation]
+// What the `openapi.ts` of the parts are built from.
 
 export const TEXT = { type: 'string' }
 export const INTEGER = { type: 'integer' }
@@ -36,39 +21,18 @@ export function orNull({ type }: { readonly type: string }) {
   return { type: [type, 'null'] }
 }
 
-export function pathsOf(tag: string, rows: readonly Row[]) {
-  const paths: Record<string, Record<string, object>> = {}
-  for (const [method, path, operation] of rows) {
-    paths[path] = { ...paths[path], [method.toLowerCase()]: described(tag, path, operation) }
-  }
-  return paths
+export function jsonContent(schema: object) {
+  return { content: { 'application/json': { schema } } }
 }
 
-function described(tag: string, path: string, operation: Operation) {
-  const { id, summary, body, query = {}, result, status = result ? 200 : 204 } = operation
-  const content = (schemas: Readonly<Record<string, object>>) => ({
-    content: Object.fromEntries(
-      Object.entries(schemas).map(([type, schema]) => [type, { schema }]),
-    ),
-  })
-  const inPath = [...path.matchAll(/\{(\w+)\}/g)].map(([, name]) => ({
-    name,
-    in: 'path',
-    required: true,
-    schema: name === 'partition' || name === 'broker' ? INTEGER : TEXT,
-  }))
-  const inQuery = Object.entries(query).map(([name, description]) => ({
-    name,
-    in: 'query',
-    description,
-    schema: INTEGER,
-  }))
-  return {
-    operationId: id,
-    tags: [tag],
-    summary,
-    parameters: [...inPath, ...inQuery],
-    ...(body && { requestBody: content(body) }),
-    responses: { [status]: { description: summary, ...(result && content(result)) } },
-  }
+export function jsonAnswer(description: string, schema: object = ref('Error')) {
+  return { description, ...jsonContent(schema) }
+}
+
+export function inPath(name: string, schema: object = TEXT) {
+  return { name, in: 'path', required: true, schema }
+}
+
+export function inQuery(name: string, description: string, schema: object = TEXT) {
+  return { name, in: 'query', description, schema }
 }

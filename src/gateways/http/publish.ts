@@ -5,7 +5,7 @@ import { CLUSTER_METADATA_TOPIC, isInternalTopic } from '../../config/internal-t
 import { HttpError } from '../../http/http-error.ts'
 import type { EndUser, Quota } from '../../http/listener-security.ts'
 import { recordBytes } from '../../records/build.ts'
-import { CLUSTER_NAME, Operation, ResourceType } from '../../security/acls/acl.ts'
+import { authorize, charge, mayCreateTopic } from './access.ts'
 import { asHttpError, CodedError } from './errors.ts'
 import type { Gateway } from './gateway.ts'
 
@@ -21,9 +21,8 @@ export async function publish(
   records: readonly RecordToPublish[],
 ): Promise<readonly Published[]> {
   checkMayPublish(user, topic)
-  const quota = user.quota(gateway.client.settings.clientId)
-  if (quota !== undefined) charge(quota, records)
-  const mayCreate = () => isCreatedFor(gateway, user, topic, quota)
+  charge({ gateway, user }, 'writing', (quota) => takeFrom(quota, records))
+  const mayCreate = () => isCreatedFor(gateway, user, topic)
   const timestampMs = gateway.context.env.clock.now()
   try {
     return await gateway.publisher.publish(topic, records, { mayCreate, timestampMs })
@@ -41,9 +40,7 @@ export function refusalOfTopic(error: unknown): unknown {
 
 /** Throws `HttpError`, the same whether the topic exists or not. */
 export function checkMayPublish(user: EndUser, topic: string): void {
-  if (!user.may(Operation.WRITE, ResourceType.TOPIC, topic)) {
-    throw new CodedError(40301, `you may not write to the topic ${topic}`)
-  }
+  authorize(user, 'WRITE', 'TOPIC', topic)
   if (isInternalTopic(topic) || topic === CLUSTER_METADATA_TOPIC) {
     throw new CodedError(40301, `${topic} is an internal topic, to which only brokers write`)
   }
@@ -59,26 +56,21 @@ export function refusalOf(failure: Error): HttpError {
 }
 
 /** As with Kafka clients, the request that exceeds the quota passes, and later ones wait. */
-function charge(quota: Quota, records: readonly RecordToPublish[]): void {
+function takeFrom(quota: Quota, records: readonly RecordToPublish[]): boolean {
   quota.produced(0)
-  if (quota.throttleMs > 0) {
-    const seconds = String(Math.ceil(quota.throttleMs / 1_000))
-    const reason = `your quota for writing is used up; try again in ${seconds} s`
-    throw new HttpError(429, reason, { 'retry-after': seconds })
-  }
+  if (quota.throttleMs > 0) return false
   quota.produced(records.reduce((sum, record) => sum + recordBytes(record, 0, 0), 0))
+  return true
 }
 
 function isCreatedFor(
-  { context: { config } }: Gateway,
+  { context: { config }, client }: Gateway,
   user: EndUser,
   topic: string,
-  quota: Quota | undefined,
 ): boolean {
   return (
     config.get('auto.create.topics.enable') &&
-    (user.may(Operation.CREATE, ResourceType.TOPIC, topic) ||
-      user.may(Operation.CREATE, ResourceType.CLUSTER, CLUSTER_NAME)) &&
-    quota?.mayCreate(config.get('num.partitions')) !== false
+    mayCreateTopic(user, topic) &&
+    user.quota(client.settings.clientId)?.mayCreate(config.get('num.partitions')) !== false
   )
 }

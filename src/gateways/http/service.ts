@@ -5,14 +5,25 @@ import { RequestBodies } from '../../http/request-bodies.ts'
 import type { Route } from '../../http/router.ts'
 import type { StartService } from '../../services/service.ts'
 import { listenerForUsers } from '../../services/user-listener.ts'
+import { hidingSecretTopics } from './access.ts'
+import { documentRoutes } from './document.ts'
 import { asHttpError, errorResponse } from './errors.ts'
 import { eventRoutes } from './events/routes.ts'
-import type { Gateway } from './gateway.ts'
+import type { Gateway, GatewayPart } from './gateway.ts'
+import { keyRoutes } from './keys/routes.ts'
 import { nativeRoutes } from './native/routes.ts'
 import { restProxy } from './rest-proxy/routes.ts'
 import { SlowUploads } from './slow-uploads.ts'
-import { hidingSubscriptions } from './subscriptions/access.ts'
 import { subscriptionRoutes } from './subscriptions/routes.ts'
+
+export const PARTS: readonly ((gateway: Gateway) => GatewayPart)[] = [
+  documentRoutes,
+  nativeRoutes,
+  keyRoutes,
+  eventRoutes,
+  subscriptionRoutes,
+  restProxy,
+]
 
 /** Connections besides those of subscribers, who must not lock out publishers. */
 const MAX_OTHER_CONNECTIONS = 4_096
@@ -21,11 +32,11 @@ const MAX_OTHER_CONNECTIONS = 4_096
 export const start: StartService = async (context) => {
   const { env, config } = context
   const listener = config.get('ottla.http.listener') ?? listenerForUsers(config)
-  const security = hidingSubscriptions(context.security(listener))
+  const security = hidingSecretTopics(context.security(listener))
   const client = context.client('ottla-http')
   const bodies = new RequestBodies(config.get('ottla.http.max.body.bytes'))
   const gateway: Gateway = { context, client, security, bodies, publisher: new Publisher(client) }
-  const parts = [nativeRoutes, eventRoutes, subscriptionRoutes, restProxy].map((of) => of(gateway))
+  const parts = PARTS.map((of) => of(gateway))
   const closeParts = async () => {
     await Promise.all(parts.map((part) => part.close?.()))
     gateway.publisher.close()

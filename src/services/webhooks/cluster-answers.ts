@@ -19,8 +19,3 @@ export function whenTopicIsKnown<Value>(client: KafkaClient, run: () => Promise<
     }),
   )
 }
-
-export async function topicExists(client: KafkaClient, topic: string): Promise<boolean> {
-  const { topics } = await client.withRetries(() => client.metadata([topic]))
-  return topics[0]?.errorCode !== ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
-}

@@ -1,9 +1,9 @@
 import { BrokerError } from '../../client/broker-error.ts'
 import type { KafkaClient } from '../../client/kafka-client.ts'
 import { shareProgress } from '../../client/share-offsets.ts'
+import { topicExists } from '../../client/topic-existence.ts'
 import { NetworkError } from '../../env/env.ts'
 import { within } from '../../env/pause.ts'
-import { topicExists } from './cluster-answers.ts'
 import { waitingLetters } from './dead-letters.ts'
 import { distance, groupOf, lettersToRedrive, type Subscription } from './subscription.ts'
 

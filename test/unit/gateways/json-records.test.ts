@@ -30,10 +30,8 @@ describe('recordFromJson', () => {
     expect(recordFromJson(json)).toEqual({ isCopy: true, ...record })
   })
 
-  it('names the place and the fault', () => {
-    expect(() => recordFromJson('{"valeu":1}', 'line 3')).toThrow(
-      /^line 3 has the unknown field "valeu"/,
-    )
+  it('names the fault', () => {
+    expect(() => recordFromJson('{"valeu":1}')).toThrow(/^the record has the unknown field "valeu"/)
     expect(() => recordFromJson('{"keyBase64":"*"}')).toThrow('has a keyBase64 that is not Base64')
   })
 })

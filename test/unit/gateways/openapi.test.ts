@@ -6,10 +6,7 @@ import { describeConsumerGroups } from '../../../src/client/group-descriptions.t
 import { Publisher } from '../../../src/client/publisher.ts'
 import { startWorker } from '../../../src/env/node/worker-process.ts'
 import { DESCRIPTIONS } from '../../../src/gateways/http/document.ts'
-import { eventRoutes } from '../../../src/gateways/http/events/routes.ts'
-import { nativeRoutes } from '../../../src/gateways/http/native/routes.ts'
-import { restProxy } from '../../../src/gateways/http/rest-proxy/routes.ts'
-import { subscriptionRoutes } from '../../../src/gateways/http/subscriptions/routes.ts'
+import { PARTS } from '../../../src/gateways/http/service.ts'
 import { standaloneContext } from '../../../src/launch/standalone.ts'
 import { SERVICES } from '../../../src/launch/table.ts'
 import { SharedSchemas } from '../../../src/services/schemas/shared-schemas.ts'
@@ -35,7 +32,7 @@ function routes(): string[] {
     security: context.security(null),
     publisher: new Publisher(client),
   }
-  const parts = [nativeRoutes, eventRoutes, subscriptionRoutes, restProxy].map((of) => of(shared))
+  const parts = PARTS.map((of) => of(shared))
   onTestFinished(async () => {
     await Promise.all(parts.map((part) => part.close?.()))
     client.close()

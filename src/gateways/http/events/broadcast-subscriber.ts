@@ -1,6 +1,6 @@
+import type { Caller } from './caller.ts'
 import { Cursor } from './cursor.ts'
 import { type Event, Events, notice } from './events.ts'
-import type { Caller } from './fair-limit.ts'
 import type { Feed } from './feed.ts'
 import type { History, Lag } from './history.ts'
 import type { BroadcastOptions } from './options.ts'

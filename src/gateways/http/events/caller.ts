@@ -1,8 +1,20 @@
 import type { HttpRequest } from '../../../env/env.ts'
 import { HttpError } from '../../../http/http-error.ts'
-import { type ListenerSecurity, logIn } from '../../../http/listener-security.ts'
+import { type EndUser, type ListenerSecurity, logIn } from '../../../http/listener-security.ts'
+import { ANONYMOUS, printPrincipal } from '../../../security/principal.ts'
 import { REALM } from '../gateway.ts'
-import { type Caller, callerOf } from './fair-limit.ts'
+
+/** Who subscribes. */
+export interface Caller {
+  readonly user: EndUser
+  /** The user, or without a login the address. */
+  readonly name: string
+}
+
+function callerOf(user: EndUser, { remoteAddress }: HttpRequest): Caller {
+  const principal = printPrincipal(user.principal)
+  return { user, name: principal === printPrincipal(ANONYMOUS) ? remoteAddress : principal }
+}
 
 /**
  * Like `logIn`, but the value of the header may be in the query: browsers set no headers for an

@@ -1,10 +1,10 @@
 import { didYouMean } from '../../../base/nearest.ts'
 import type { HttpRequest, HttpResponse } from '../../../env/env.ts'
 import { HttpError } from '../../../http/http-error.ts'
+import type { Caller } from './caller.ts'
 import { logInCaller } from './caller.ts'
 import { ConnectionWriter } from './connection-writer.ts'
 import { failure, streamText } from './events.ts'
-import type { Caller } from './fair-limit.ts'
 import type { Hub } from './hub.ts'
 import { OPTION_NAMES, type OptionSource, parseOptions } from './options.ts'
 

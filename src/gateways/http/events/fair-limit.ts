@@ -1,21 +1,7 @@
-import type { HttpRequest } from '../../../env/env.ts'
 import { HttpError } from '../../../http/http-error.ts'
-import type { EndUser } from '../../../http/listener-security.ts'
-import { ANONYMOUS, printPrincipal } from '../../../security/principal.ts'
+import type { Caller } from './caller.ts'
 
 const LATER = { 'retry-after': '5' }
-
-/** Who subscribes. */
-export interface Caller {
-  readonly user: EndUser
-  /** The user, or without a login the address. */
-  readonly name: string
-}
-
-export function callerOf(user: EndUser, { remoteAddress }: HttpRequest): Caller {
-  const principal = printPrincipal(user.principal)
-  return { user, name: principal === printPrincipal(ANONYMOUS) ? remoteAddress : principal }
-}
 
 /**
  * A limited number of something. One caller gets nine tenths at most: it may be a proxy for all

@@ -2,13 +2,13 @@ import type { KafkaClient } from '../../../client/kafka-client.ts'
 import type { Clock, Timer } from '../../../env/env.ts'
 import { pause } from '../../../env/pause.ts'
 import { HttpError } from '../../../http/http-error.ts'
-import { CodedError } from '../errors.ts'
+import { CodedError, isClusterError } from '../errors.ts'
 import { Cursor, setOffset } from './cursor.ts'
 import { type Layout, layoutOf } from './layout.ts'
 import { fetchPages, PAGE_BYTES, type Page } from './pages.ts'
 import type { Scheduler, Task } from './scheduler.ts'
 import { Step } from './step.ts'
-import { isClusterError, type Subscriber } from './subscriber.ts'
+import type { Subscriber } from './subscriber.ts'
 
 const MAX_WAIT_MS = 1_000
 const FETCH_BYTES = 1024 * 1024

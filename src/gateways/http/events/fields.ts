@@ -1,7 +1,7 @@
 import { isUtf8 } from 'node:buffer'
 import { getOrMake } from '../../../base/get-or-make.ts'
-import { HttpError } from '../../../http/http-error.ts'
 import { elementsOf, membersOf } from '../../../services/input/json-members.ts'
+import { refuse } from '../parameters.ts'
 
 const MAX_CHARACTERS = 4_096
 const MAX_DEPTH = 8
@@ -14,20 +14,16 @@ export interface Fields {
 
 /** Parses `a,b.c`. Throws `HttpError`. */
 export function parseFields(text: string): Fields {
-  if (text.length > MAX_CHARACTERS) refuse(`has at most ${MAX_CHARACTERS} characters`)
+  if (text.length > MAX_CHARACTERS) refuse('fields', `has at most ${MAX_CHARACTERS} characters`)
   const none = (): Fields => ({ isWhole: false, inner: new Map() })
   const root = none()
   for (const path of text.split(',')) {
     const names = path.trim().split('.')
-    if (names.includes('')) refuse('is a list of names such as id,position.lat')
-    if (names.length > MAX_DEPTH) refuse(`has at most ${MAX_DEPTH} levels`)
+    if (names.includes('')) refuse('fields', 'is a list of names such as id,position.lat')
+    if (names.length > MAX_DEPTH) refuse('fields', `has at most ${MAX_DEPTH} levels`)
     names.reduce((outer, name) => getOrMake(outer.inner, name, none), root).isWhole = true
   }
   return root
-}
-
-function refuse(reason: string): never {
-  throw new HttpError(400, `"fields" ${reason}`)
 }
 
 /**

@@ -3,11 +3,12 @@ import type { KafkaClient } from '../../../client/kafka-client.ts'
 import type { Clock, Timer } from '../../../env/env.ts'
 import { pause } from '../../../env/pause.ts'
 import { TimeBudget } from '../../../env/time-budget.ts'
+import { isClusterError } from '../errors.ts'
 import type { Cursor } from './cursor.ts'
 import { type Feed, RETRY_MS } from './feed.ts'
 import { fetchPages, type Page } from './pages.ts'
 import type { Scheduler } from './scheduler.ts'
-import { isClusterError, type Subscriber } from './subscriber.ts'
+import type { Subscriber } from './subscriber.ts'
 
 const FETCH_BYTES = 256 * 1024
 const PARTITIONS_PER_FETCH = 100

@@ -8,15 +8,10 @@ const AS_VALUE = 'the payload of a record belongs in "value"'
  * Reads valid JSON with the fields `key`, `value`, `headers` and so on, as `ottla produce -J` does.
  * It takes text, in which numbers have all their digits. Throws `HttpError`.
  */
-export function recordFromJson(json: string, place = 'the record'): RecordInPartition {
-  return at(place, () => recordOfJson(json, AS_VALUE))
-}
-
-/** Runs `read`, and turns its `InputError` into an `HttpError` that names the place. */
-export function at<Value>(place: string, read: () => Value): Value {
+export function recordFromJson(json: string): RecordInPartition {
   try {
-    return read()
+    return recordOfJson(json, AS_VALUE)
   } catch (error) {
-    throw error instanceof InputError ? new HttpError(422, `${place} ${error.message}`) : error
+    throw error instanceof InputError ? new HttpError(422, `the record ${error.message}`) : error
   }
 }

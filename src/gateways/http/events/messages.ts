@@ -1,7 +1,8 @@
 import { errorText } from '../../../base/error-text.ts'
 import { HttpError } from '../../../http/http-error.ts'
 import { shown } from '../../../services/input/input-error.ts'
-import { type OptionSource, refuse } from './options.ts'
+import { refuse } from '../parameters.ts'
+import type { OptionSource } from './options.ts'
 
 /** A JSON object of a client. */
 export type Message = Readonly<Record<string, unknown>>

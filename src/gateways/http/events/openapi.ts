@@ -1,3 +1,4 @@
+import { inPath, inQuery, jsonAnswer, jsonContent, ref } from '../openapi-parts.ts'
 import { LEASE_MS, PREFETCH } from './options.ts'
 import { ACTIONS, type Action, DELAY_MS, FIELDS_OF, MAX_LEASES } from './settlements.ts'
 
@@ -9,21 +10,10 @@ const whole = ({ min, max, ...rest }: { min: number; max: number }) => ({
   maximum: max,
   ...rest,
 })
-const inJson = (schema: object) => ({ 'application/json': { schema } })
-const inPath = (name: string) => ({ name, in: 'path', required: true, schema: text })
-const inQuery = (name: string, description: string, schema: object = text) => ({
-  name,
-  in: 'query',
-  description,
-  schema,
-})
 
 function refusals(descriptions: Readonly<Record<number, string>>): object {
-  const content = inJson({ $ref: '#/components/schemas/Error' })
   const entries = Object.entries(descriptions)
-  return Object.fromEntries(
-    entries.map(([status, description]) => [status, { description, content }]),
-  )
+  return Object.fromEntries(entries.map(([status, reason]) => [status, jsonAnswer(reason)]))
 }
 
 const AUTHORIZATION = inQuery('authorization', 'The value of that header, for browsers.')
@@ -109,7 +99,7 @@ const settleLeases = (action: Action) => ({
   parameters: [inPath('topic'), inPath('group')],
   requestBody: {
     required: true,
-    content: inJson({
+    ...jsonContent({
       type: 'object',
       required: ['leases'],
       additionalProperties: false,
@@ -119,10 +109,7 @@ const settleLeases = (action: Action) => ({
     }),
   },
   responses: {
-    200: {
-      description: 'A result for each lease.',
-      content: inJson({ $ref: '#/components/schemas/LeaseResults' }),
-    },
+    200: jsonAnswer('A result for each lease.', ref('LeaseResults')),
     ...refusals({ 400: 'The body is malformed.', 403: FORBIDDEN }),
   },
 })

@@ -5,6 +5,7 @@ import { logIn } from '../../../http/listener-security.ts'
 import { readText } from '../../../http/request-body.ts'
 import { jsonResponse, withHeaders } from '../../../http/responses.ts'
 import type { Route } from '../../../http/router.ts'
+import { checkMayRead } from '../access.ts'
 import { errorResponse } from '../errors.ts'
 import { type Gateway, type GatewayPart, REALM } from '../gateway.ts'
 import { logInCaller } from './caller.ts'
@@ -13,7 +14,6 @@ import { Hub } from './hub.ts'
 import { checkFields, parseMessage } from './messages.ts'
 import { ACTIONS, type Action, FIELDS_OF, settle } from './settlements.ts'
 import { SocketSession } from './socket-session.ts'
-import { checkMayRead } from './subscriber.ts'
 
 /** A record of the default `max.message.bytes` fits, also in Base64. */
 const MAX_MESSAGE_BYTES = 2 * 1024 * 1024

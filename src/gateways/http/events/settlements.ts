@@ -1,10 +1,11 @@
 import type { Settlement } from '../../../client/leases.ts'
 import type { EndUser } from '../../../http/listener-security.ts'
+import { checkMayRead } from '../access.ts'
 import { errorBody } from '../errors.ts'
+import { checkName, refuse, wholeNumber } from '../parameters.ts'
 import type { Hub } from './hub.ts'
 import type { Message } from './messages.ts'
-import { checkName, LEASE_MS, refuse, wholeNumber } from './options.ts'
-import { checkMayRead } from './subscriber.ts'
+import { LEASE_MS } from './options.ts'
 
 export const ACTIONS = ['ack', 'release', 'reject', 'extend'] as const
 export type Action = (typeof ACTIONS)[number]

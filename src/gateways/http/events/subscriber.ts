@@ -1,13 +1,10 @@
-import { BrokerError } from '../../../client/broker-error.ts'
-import { type Clock, NetworkError, type Timer } from '../../../env/env.ts'
+import type { Clock, Timer } from '../../../env/env.ts'
 import type { HttpError } from '../../../http/http-error.ts'
-import type { EndUser } from '../../../http/listener-security.ts'
-import { Operation, ResourceType } from '../../../security/acls/acl.ts'
-import { CodedError } from '../errors.ts'
+import { checkMayRead } from '../access.ts'
 import type { Backlog } from './backlog.ts'
+import type { Caller } from './caller.ts'
 import type { ConnectionWriter } from './connection-writer.ts'
 import { type Event, Events, failure } from './events.ts'
-import type { Caller } from './fair-limit.ts'
 import type { SubscriptionOptions } from './options.ts'
 import type { Scheduler, Task } from './scheduler.ts'
 
@@ -33,20 +30,6 @@ export interface SubscriberContext {
   readonly clientId: string
   /** Converts any error for a client, and logs bugs. */
   refusalOf(error: unknown): HttpError
-}
-
-export function isClusterError(error: unknown): boolean {
-  return error instanceof BrokerError || error instanceof NetworkError
-}
-
-/** Throws `HttpError`, the same whether the topic and the group exist or not. */
-export function checkMayRead(user: EndUser, topic: string, groupId: string | undefined): void {
-  if (!user.may(Operation.READ, ResourceType.TOPIC, topic)) {
-    throw new CodedError(40301, `you may not read the topic ${topic}`)
-  }
-  if (groupId !== undefined && !user.may(Operation.READ, ResourceType.GROUP, groupId)) {
-    throw new CodedError(40301, `you may not read in the group ${groupId}`)
-  }
 }
 
 /** Sends events as the connection, the credit, the ACLs and the quota allow. */

@@ -3,8 +3,8 @@ import type { KeySelection } from '../../../client/keys.ts'
 import { HttpError } from '../../../http/http-error.ts'
 import { InputError, shown } from '../../../services/input/input-error.ts'
 import { KEY_ENCODINGS, keyBytesOf } from '../../../services/input/key-encodings.ts'
-import { refuse, timeIn, wholeNumber } from '../events/options.ts'
 import { isSet, type SchemaChoice, schemaChoiceOf } from '../native/record-options.ts'
+import { refuse, timeIn, wholeNumber } from '../parameters.ts'
 
 export const LIMIT = { default: 100, min: 1, max: 10_000 }
 const OFFSET = { min: 0, max: Number.MAX_SAFE_INTEGER }

@@ -1,13 +1,8 @@
 import { KEY_ENCODINGS } from '../../../services/input/key-encodings.ts'
 import { schemas as ofEvents } from '../events/openapi.ts'
+import { inPath, jsonAnswer, ref } from '../openapi-parts.ts'
 import { LIMIT, OPTIONS, ORDERS } from './key-options.ts'
 
-const ref = (name: string) => ({ $ref: `#/components/schemas/${name}` })
-const json = (description: string, schema: object) => ({
-  description,
-  content: { 'application/json': { schema } },
-})
-const inPath = (name: string) => ({ name, in: 'path', required: true, schema: { type: 'string' } })
 const offset = { type: 'integer', format: 'int64', minimum: 0 }
 
 const TYPES = new Map<string, object>([
@@ -40,19 +35,19 @@ const readKey = (operationId: string, summary: string, parameters: readonly obje
     responses: {
       200: {
         headers,
-        ...json('The latest record, or a page of the history.', {
+        ...jsonAnswer('The latest record, or a page of the history.', {
           oneOf: [ref('LatestRecord'), ref('KeyHistory')],
         }),
       },
-      400: json('An option is malformed, or the topic has no index.', ref('Error')),
-      401: json('The listener needs a login.', ref('Error')),
-      403: json('The user may not read the topic.', ref('Error')),
-      404: json(
+      400: jsonAnswer('An option is malformed, or the topic has no index.'),
+      401: jsonAnswer('The listener needs a login.'),
+      403: jsonAnswer('The user may not read the topic.'),
+      404: jsonAnswer(
         'There is no such topic (40401) or subject (40408), or the key has no record or is deleted (40410, with expectedOffset).',
         { allOf: [ref('Error'), { type: 'object', properties: { expectedOffset } }] },
       ),
-      429: json('The quota of the user is used up. Retry-After says for how long.', ref('Error')),
-      503: json('The partition has no leader, or its index is being built.', ref('Error')),
+      429: jsonAnswer('The quota of the user is used up. Retry-After says for how long.'),
+      503: jsonAnswer('The partition has no leader, or its index is being built.'),
     },
   },
 })

@@ -1,31 +1,29 @@
 import { type KeyPage, KeyReader } from '../../../client/keys.ts'
 import type { HttpRequest } from '../../../env/env.ts'
-import { HttpError } from '../../../http/http-error.ts'
 import type { Handler } from '../../../http/http-port.ts'
-import { logIn, type Quota } from '../../../http/listener-security.ts'
+import { logIn } from '../../../http/listener-security.ts'
 import { response, withHeaders } from '../../../http/responses.ts'
-import type { Route } from '../../../http/router.ts'
 import { shownKey } from '../../../services/input/key-encodings.ts'
 import { eventJson } from '../../../services/push/event-json.ts'
-import type { SchemaEncoder } from '../../../services/schemas/schema-encoder.ts'
+import { charge, checkMayRead } from '../access.ts'
 import { CodedError, entityTag, errorBody } from '../errors.ts'
-import { checkName } from '../events/options.ts'
-import { checkMayRead } from '../events/subscriber.ts'
-import { type Gateway, REALM } from '../gateway.ts'
+import { type Gateway, type GatewayPart, REALM } from '../gateway.ts'
 import { NO_OPTIONS } from '../native/record-options.ts'
 import { encodedRecords } from '../native/schema-records.ts'
+import { checkName } from '../parameters.ts'
 import { refusalOfTopic } from '../publish.ts'
 import { type KeyOptions, keyOptionsOf } from './key-options.ts'
 
 const NO_SUCH_KEY = 40410
 
 /** Reading by key. */
-export function keyRoutes(gateway: Gateway, encoder: SchemaEncoder): readonly Route<Handler>[] {
+export function keyRoutes(gateway: Gateway): GatewayPart {
   const { client, security } = gateway
+  const encoder = gateway.context.schemas.encoder()
   const reader = new KeyReader(client)
   const handler: Handler = async (request, { topic = '', key: inPath }) => {
     const user = await logIn(security, request, REALM)
-    checkMayRead(user, topic, undefined)
+    checkMayRead(user, topic)
     checkName('topic', topic)
     const options = keyOptionsOf(inPath, request.query)
     let { key } = options
@@ -39,13 +37,15 @@ export function keyRoutes(gateway: Gateway, encoder: SchemaEncoder): readonly Ro
       throw refusalOfTopic(error)
     })
     const { status, json } = answerOf(request, topic, options, page)
-    charge(user.quota(client.settings.clientId), Buffer.byteLength(json))
+    charge({ gateway, user }, 'reading', (quota) => quota.fetched(Buffer.byteLength(json)))
     return withHeaders(response(status, 'application/json', json), entityTag(page.expectedOffset))
   }
-  return [
-    ['GET', '/v1/topics/:topic/keys', handler],
-    ['GET', '/v1/topics/:topic/keys/*key', handler],
-  ]
+  return {
+    routes: [
+      ['GET', '/v1/topics/:topic/keys', handler],
+      ['GET', '/v1/topics/:topic/keys/*key', handler],
+    ],
+  }
 }
 
 function answerOf(
@@ -75,11 +75,4 @@ function addressOf({ path, query }: HttpRequest, next: NonNullable<KeyPage['next
   if (next.oldestFirst) changed.set('from', String(next.fromOffset))
   else changed.set('before', String(next.beforeOffset))
   return `${path}?${changed}`
-}
-
-function charge(quota: Quota | undefined, bytes: number): void {
-  if (quota === undefined || quota.fetched(bytes)) return
-  const seconds = String(Math.max(1, Math.ceil(quota.throttleMs / 1_000)))
-  const reason = `your quota for reading is used up; try again in ${seconds} s`
-  throw new HttpError(429, reason, { 'retry-after': seconds })
 }

@@ -1,13 +1,8 @@
+import { inPath, inQuery, jsonAnswer, ref } from '../openapi-parts.ts'
 import { MAX_RECORDS } from './json-body.ts'
 import { FORMATS, OPTIONS } from './record-options.ts'
 
-const ref = (name: string) => ({ $ref: `#/components/schemas/${name}` })
-const json = (description: string, schema: object) => ({
-  description,
-  content: { 'application/json': { schema } },
-})
-const refused = (description: string) => json(description, ref('Error'))
-const failed = (description: string) => json(description, ref('PublishError'))
+const failed = (description: string) => jsonAnswer(description, ref('PublishError'))
 
 const OPTION_TYPES: { readonly [Name in keyof typeof OPTIONS]?: object } = {
   format: { type: 'string', enum: FORMATS },
@@ -31,13 +26,10 @@ const publishRecords = {
   summary: 'Store records in a topic',
   description: `The payload is the value of a record. A request has at most ${MAX_RECORDS} records, and may be compressed with gzip. With the header ce-specversion it is a CloudEvent in binary mode. Nothing is stored of a malformed body.`,
   parameters: [
-    { name: 'topic', in: 'path', required: true, schema: { type: 'string' } },
-    ...Object.entries(OPTIONS).map(([name, description]) => ({
-      name,
-      in: 'query',
-      description,
-      schema: typesByName.get(name) ?? { type: 'string' },
-    })),
+    inPath('topic'),
+    ...Object.entries(OPTIONS).map(([name, description]) =>
+      inQuery(name, description, typesByName.get(name)),
+    ),
     ...Object.entries(CONDITIONS).map(([name, description]) => ({
       name,
       in: 'header',
@@ -63,16 +55,16 @@ const publishRecords = {
     },
   },
   responses: {
-    200: json('All in-sync replicas have all records.', ref('PublishReceipt')),
+    200: jsonAnswer('All in-sync replicas have all records.', ref('PublishReceipt')),
     400: failed('The body or an option is malformed.'),
-    401: refused('The listener needs a login.'),
-    403: refused('The user may not write to the topic, or it is internal.'),
+    401: jsonAnswer('The listener needs a login.'),
+    403: jsonAnswer('The user may not write to the topic, or it is internal.'),
     404: failed('There is no such topic (40401), partition (40402) or subject (40408).'),
     409: failed('A key does not have the expected offset. None of its records is stored.'),
     413: failed('The request or a record is too large.'),
-    415: refused('The encoding or the content type is not supported.'),
+    415: jsonAnswer('The encoding or the content type is not supported.'),
     422: failed('A record is invalid, or does not fit its schema.'),
-    429: refused('The quota of the user is used up. Retry-After says for how long.'),
+    429: jsonAnswer('The quota of the user is used up. Retry-After says for how long.'),
     503: failed(
       'A partition is not available or held by back-pressure, or the node is busy. Failed records are not stored.',
     ),
@@ -86,7 +78,7 @@ const withoutLogin = (operationId: string, summary: string) => ({
     tags: ['Gateway'],
     summary,
     security: [],
-    responses: { 200: json(summary, { type: 'object' }) },
+    responses: { 200: jsonAnswer(summary, { type: 'object' }) },
   },
 })
 

@@ -1,14 +1,8 @@
-import { once } from '../../../base/once.ts'
-import { version } from '../../../base/version.ts'
 import { requireKeyIndex } from '../../../client/keys.ts'
 import type { Handler } from '../../../http/http-port.ts'
 import { logIn } from '../../../http/listener-security.ts'
-import { response } from '../../../http/responses.ts'
-import type { SchemaEncoder } from '../../../services/schemas/schema-encoder.ts'
-import { openApiDocument } from '../document.ts'
-import { checkName } from '../events/options.ts'
 import { type Gateway, type GatewayPart, REALM } from '../gateway.ts'
-import { keyRoutes } from '../keys/routes.ts'
+import { checkName } from '../parameters.ts'
 import { checkMayPublish, publish, refusalOfTopic } from '../publish.ts'
 import { completed, recordsOfBody } from './body-records.ts'
 import { expectedOffsetIn, expecting } from './expected-offset.ts'
@@ -17,34 +11,13 @@ import { receipt } from './receipt.ts'
 import { NO_OPTIONS, recordOptionsOf } from './record-options.ts'
 import { encodedRecords } from './schema-records.ts'
 
-/** For a person who opens the address. It needs no login, and tells nothing of the cluster. */
-const FRONT_PAGE = {
-  name: 'Ottla HTTP gateway',
-  version,
-  openapi: 'GET /openapi.json',
-  topics: 'GET /topics',
-  publish: 'POST /v1/topics/TOPIC/records',
-  key: 'GET /v1/topics/TOPIC/keys?key=KEY',
-  subscribe: 'GET /v1/topics/TOPIC/events?from=start',
-  webhooks: 'GET /v1/subscriptions',
-}
-
-/** Publishing, reading by key, and the description of the gateway. */
+/** Publishing. */
 export function nativeRoutes(gateway: Gateway): GatewayPart {
-  const encoder = gateway.context.schemas.encoder()
-  const readable = (value: unknown) =>
-    response(200, 'application/json', `${JSON.stringify(value, null, 2)}\n`)
-  return {
-    routes: [
-      ['POST', '/v1/topics/:topic/records', postRecords(gateway, encoder)],
-      ...keyRoutes(gateway, encoder),
-      ['GET', '/', once(() => readable(FRONT_PAGE))],
-      ['GET', '/openapi.json', once(() => readable(openApiDocument()))],
-    ],
-  }
+  return { routes: [['POST', '/v1/topics/:topic/records', postRecords(gateway)]] }
 }
 
-function postRecords(gateway: Gateway, encoder: SchemaEncoder): Handler {
+function postRecords(gateway: Gateway): Handler {
+  const encoder = gateway.context.schemas.encoder()
   const maxBytes = gateway.context.config.get('ottla.http.max.body.bytes')
   const { clock } = gateway.client.world
   return async (request, { topic = '' }) => {

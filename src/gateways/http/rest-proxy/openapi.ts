@@ -1,4 +1,4 @@
-import { pathsOf } from '../openapi-parts.ts'
+import { pathsOf } from './openapi-rows.ts'
 import * as v2 from './v2/openapi.ts'
 import * as v3 from './v3/openapi.ts'
 

@@ -10,8 +10,9 @@ import {
   type TopicListing,
 } from '../../../client/topics.ts'
 import { ownTopic } from '../../../config/own-topics.ts'
+import { authorize, may } from '../access.ts'
 import { CodedError } from '../errors.ts'
-import { authorize, type Call, may, numberIn } from './call.ts'
+import { type Call, numberIn } from './call.ts'
 
 const UNKNOWN: ReadonlySet<number> = new Set([
   ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,

@@ -8,11 +8,9 @@ import {
   NAME_PATTERN,
 } from '../../../services/webhooks/settings.ts'
 import { SECRET_FORM } from '../../../services/webhooks/signature.ts'
+import { inPath, jsonAnswer, jsonContent, listOf, ref } from '../openapi-parts.ts'
 
-const contentOf = (schema: string) => ({
-  content: { 'application/json': { schema: { $ref: `#/components/schemas/${schema}` } } },
-})
-const answer = (description: string, schema = 'Error') => ({ description, ...contentOf(schema) })
+const answer = (description: string, schema = 'Error') => jsonAnswer(description, ref(schema))
 
 const REFUSALS = {
   401: answer('The listener needs a login.'),
@@ -32,7 +30,7 @@ function operation(operationId: string, summary: string, responses: object, body
     operationId,
     tags: ['Webhooks'],
     summary,
-    ...(body === undefined ? {} : { requestBody: contentOf(body) }),
+    ...(body === undefined ? {} : { requestBody: jsonContent(ref(body)) }),
     responses: { ...responses, ...(body === undefined ? {} : OF_BODY), ...REFUSALS },
   }
 }
@@ -42,7 +40,7 @@ function onOne(operationId: string, summary: string, responses: object, body?: s
   const unknown = { 404: answer('There is no such subscription that the user may see.') }
   return {
     ...operation(operationId, summary, { ...responses, ...unknown }, body),
-    parameters: [{ name: 'name', in: 'path', required: true, schema: { type: 'string' } }],
+    parameters: [inPath('name')],
   }
 }
 
@@ -183,6 +181,6 @@ export const schemas = {
   Subscription: allOf(shown),
   SubscriptionWithSecret: allOf({ ...shown, secret }),
   SubscriptionList: allOf({
-    subscriptions: { type: 'array', items: { $ref: '#/components/schemas/Subscription' } },
+    subscriptions: listOf(ref('Subscription')),
   }),
 }

@@ -1,4 +1,5 @@
 import type { KafkaClient } from '../../../client/kafka-client.ts'
+import { topicExists } from '../../../client/topic-existence.ts'
 import type { HttpRequest, HttpResponse } from '../../../env/env.ts'
 import { within } from '../../../env/pause.ts'
 import { eachInChunks } from '../../../env/time-budget.ts'
@@ -7,7 +8,6 @@ import type { Handler } from '../../../http/http-port.ts'
 import { type EndUser, logIn } from '../../../http/listener-security.ts'
 import { readText } from '../../../http/request-body.ts'
 import { jsonResponse, withHeaders } from '../../../http/responses.ts'
-import { topicExists } from '../../../services/webhooks/cluster-answers.ts'
 import { type WebhookContext, webhookContextOf } from '../../../services/webhooks/context.ts'
 import { declare, declaredIn } from '../../../services/webhooks/declared.ts'
 import { describe } from '../../../services/webhooks/description.ts'
@@ -23,9 +23,10 @@ import {
   unknownSubscription,
 } from '../../../services/webhooks/subscription-error.ts'
 import { Webhooks } from '../../../services/webhooks/webhooks.ts'
+import { authorize } from '../access.ts'
 import { CodedError } from '../errors.ts'
 import { type Gateway, type GatewayPart, REALM } from '../gateway.ts'
-import { MANAGE, maySee, requireOnCluster, requireOnTopic, requireToCreate, SEE } from './access.ts'
+import { MANAGE, maySee, requireOnCluster, requireToCreate, SEE } from './access.ts'
 
 const PATH = '/v1/subscriptions'
 const MAX_BODY_BYTES = 64 * 1024
@@ -109,7 +110,7 @@ class SubscriptionsApi {
   async create({ user, request }: Call): Promise<HttpResponse> {
     const creation = readCreation(await bodyOf(request))
     const { name, topic, deadLetterTopic: named } = creation
-    requireOnTopic(user, 'READ', topic)
+    authorize(user, 'READ', 'TOPIC', topic)
     await this.#requireForDeadLetters(user, settingsOfNew(creation).deadLetterTopic, named)
     if (!(await topicExists(this.#client, topic))) {
       throw new CodedError(40401, `there is no topic ${topic}`)
@@ -146,7 +147,7 @@ class SubscriptionsApi {
 
   async redrive(call: Call): Promise<HttpResponse> {
     const subscription = await this.#findToSend(call)
-    requireOnTopic(call.user, 'READ', subscription.deadLetterTopic)
+    authorize(call.user, 'READ', 'TOPIC', subscription.deadLetterTopic)
     return this.#show(202, await this.#webhooks.redrive(subscription))
   }
 
@@ -165,14 +166,14 @@ class SubscriptionsApi {
   /** For a user who makes records flow, and so needs the rights of its creator. */
   async #findToSend(call: Call): Promise<Subscription> {
     const subscription = await this.#find(call)
-    requireOnTopic(call.user, 'READ', subscription.topic)
-    requireOnTopic(call.user, 'WRITE', subscription.deadLetterTopic)
+    authorize(call.user, 'READ', 'TOPIC', subscription.topic)
+    authorize(call.user, 'WRITE', 'TOPIC', subscription.deadLetterTopic)
     return subscription
   }
 
   /** The default topic comes with the subscription. One that is `named` is the user's to create. */
   async #requireForDeadLetters(user: EndUser, topic: string, named: string | undefined) {
-    requireOnTopic(user, 'WRITE', topic)
+    authorize(user, 'WRITE', 'TOPIC', topic)
     if (topic === named && !(await topicExists(this.#client, topic))) requireToCreate(user, topic)
   }
 

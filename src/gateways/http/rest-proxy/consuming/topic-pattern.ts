@@ -6,7 +6,8 @@ import {
 import { listTopics } from '../../../../client/topics.ts'
 import { TimeBudget } from '../../../../env/time-budget.ts'
 import { HttpError } from '../../../../http/http-error.ts'
-import { type Call, may } from '../call.ts'
+import { may } from '../../access.ts'
+import type { Call } from '../call.ts'
 
 const MAX_PATTERN_LENGTH = 1_000
 

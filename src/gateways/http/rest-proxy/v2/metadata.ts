@@ -1,6 +1,7 @@
 import { describeConfigs, ResourceType } from '../../../../client/configs.ts'
 import type { PartitionDescription } from '../../../../client/topics.ts'
-import { type Call, may, type ProxyRoute } from '../call.ts'
+import { may } from '../../access.ts'
+import type { Call, ProxyRoute } from '../call.ts'
 import { v2Response } from '../formats.ts'
 import { boundsOf, partitionOf, topicOf, visibleTopics } from '../topics.ts'
 

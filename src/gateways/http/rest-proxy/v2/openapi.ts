@@ -1,16 +1,7 @@
-import {
-  BASE64,
-  BOOLEAN,
-  INTEGER,
-  listOf,
-  object,
-  orNull,
-  type Row,
-  ref,
-  TEXT,
-} from '../../openapi-parts.ts'
+import { BASE64, BOOLEAN, INTEGER, listOf, object, orNull, ref, TEXT } from '../../openapi-parts.ts'
 import { RESETS } from '../consuming/assignment.ts'
 import { FORMATS, mediaTypeOf, V2_JSON } from '../formats.ts'
+import type { Row } from '../openapi-rows.ts'
 
 const PARTITION = '/topics/{topic}/partitions/{partition}'
 const INSTANCE = '/consumers/{group}/instances/{instance}'

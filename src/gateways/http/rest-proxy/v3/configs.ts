@@ -8,7 +8,8 @@ import {
   ResourceType,
 } from '../../../../client/configs.ts'
 import type { HttpResponse } from '../../../../env/env.ts'
-import { authorize, NO_CONTENT } from '../call.ts'
+import { authorize } from '../../access.ts'
+import { NO_CONTENT } from '../call.ts'
 import { Fields } from '../fields.ts'
 import { brokerOf } from './brokers.ts'
 import {

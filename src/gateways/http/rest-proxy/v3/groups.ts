@@ -9,7 +9,8 @@ import { type GroupPartition, groupProgress } from '../../../../client/group-off
 import { consumes, listGroups } from '../../../../client/groups.ts'
 import { inOrder, type TopicPartition } from '../../../../client/topic-partition.ts'
 import { eachInChunks } from '../../../../env/time-budget.ts'
-import { authorize, may, numberIn } from '../call.ts'
+import { authorize, may } from '../../access.ts'
+import { numberIn } from '../call.ts'
 import {
   type ClusterCall,
   type ClusterRoute,

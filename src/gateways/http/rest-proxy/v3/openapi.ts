@@ -1,15 +1,5 @@
-import {
-  BASE64,
-  BOOLEAN,
-  INTEGER,
-  listOf,
-  type Operation,
-  object,
-  orNull,
-  type Row,
-  ref,
-  TEXT,
-} from '../../openapi-parts.ts'
+import { BASE64, BOOLEAN, INTEGER, listOf, object, orNull, ref, TEXT } from '../../openapi-parts.ts'
+import type { Operation, Row } from '../openapi-rows.ts'
 import { UNSERVED } from './unserved.ts'
 
 const TOPIC = '/topics/{topic}'
