@@ -1,3 +1,4 @@
+import { fileText } from '../config/file-text.ts'
 import { type HttpRequest, NetworkError } from '../env/env.ts'
 import { HttpError } from './http-error.ts'
 
@@ -38,12 +39,9 @@ export async function readBody(
 }
 
 /**
- * Resolves to the body as text, whatever its content type: curl calls everything a form. Files from
- * Windows begin with a byte order mark, which also tells UTF-16. Rejects like `readBody`.
+ * Resolves to the body as text, whatever its content type: curl calls everything a form. The body
+ * is often a file, and is decoded like one. Rejects like `readBody`.
  */
 export async function readText(request: HttpRequest, maxBytes?: number): Promise<string> {
-  const bytes = await readBody(request, maxBytes)
-  const mark = bytes.toString('hex', 0, 2)
-  const encoding = mark === 'fffe' ? 'utf-16le' : mark === 'feff' ? 'utf-16be' : 'utf-8'
-  return new TextDecoder(encoding).decode(bytes)
+  return fileText(await readBody(request, maxBytes))
 }

@@ -93,8 +93,9 @@ describe('bodies', () => {
   it('are the same text however Windows has saved them', async () => {
     const { post, stored } = await open()
     const utf16 = () => Buffer.from('\ufeffnä', 'utf16le')
-    for (const body of ['nä', '\ufeffnä', utf16(), utf16().swap16()]) await post({}, body)
-    expect(stored).toEqual(['nä', 'nä', 'nä', 'nä'])
+    const bodies = ['nä', '\ufeffnä', utf16(), utf16().swap16(), Buffer.from('nä', 'latin1')]
+    for (const body of bodies) await post({}, body)
+    expect(stored).toEqual(bodies.map(() => 'nä'))
   })
 })
 

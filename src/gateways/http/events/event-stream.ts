@@ -1,6 +1,7 @@
 import { didYouMean } from '../../../base/nearest.ts'
 import type { HttpRequest, HttpResponse } from '../../../env/env.ts'
 import { HttpError } from '../../../http/http-error.ts'
+import { refuse } from '../parameters.ts'
 import type { Caller } from './caller.ts'
 import { logInCaller } from './caller.ts'
 import { ConnectionWriter } from './connection-writer.ts'
@@ -43,6 +44,7 @@ async function subscribe(
   topic: string,
 ): Promise<HttpResponse> {
   checkSpelling(request.query)
+  checkEncoding(request.query)
   const options = parseOptions(topic, optionsOf(request))
   if (options.groupId !== undefined) refuseEmbedding(request)
   const writer = new ConnectionWriter(hub)
@@ -76,6 +78,15 @@ function checkSpelling(query: URLSearchParams): void {
     if (name.length > MAX_CHECKED_LENGTH || KNOWN_PARAMETERS.includes(name)) continue
     const hint = didYouMean(name, KNOWN_PARAMETERS)
     if (hint !== '') throw new HttpError(400, `there is no option ${JSON.stringify(name)}${hint}`)
+  }
+}
+
+/** Bytes that are not UTF-8 have become U+FFFD, with which the selection would match nothing. */
+function checkEncoding(query: URLSearchParams): void {
+  for (const name of ['key', 'filter', 'fields']) {
+    if (query.getAll(name).some((value) => value.includes('\ufffd'))) {
+      refuse(name, 'is not valid UTF-8; encode ü as %C3%BC')
+    }
   }
 }
 

@@ -326,6 +326,8 @@ describe('an event stream', () => {
     ['from=start&from=end', 400, '"from" is given twice'],
     ['filtr=x', 400, 'filter'],
     ['filter=key', 400, 'the filter ends, where it needs = or !='],
+    ['group=g&key=m%FCller', 400, '"key" is not valid UTF-8'],
+    ['filter=key="m%FCller"', 400, '"filter" is not valid UTF-8'],
     ['fields=a..b', 400, '"fields" is a list of names'],
     ['lastEventId=7', 400, 'not the id of an event'],
     ['order=key', 400, '"order" needs a group'],
