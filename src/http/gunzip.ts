@@ -3,7 +3,7 @@ import { gunzip, gunzipSync } from 'node:zlib'
 import { errorText } from '../base/error-text.ts'
 import { HttpError } from './http-error.ts'
 
-/** Takes less time than the way to another thread and back. */
+/** Up to this size, unpacking takes less time than handing it to another thread. */
 const QUICK_BYTES = 128 * 1024
 
 const gunzipInThread = promisify(gunzip)

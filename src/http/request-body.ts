@@ -16,7 +16,7 @@ export async function readBody(
   const tooLarge = () => new HttpError(413, `a body has at most ${maxBytes} bytes`)
   const announced = Number(request.header('content-length'))
   if (announced > maxBytes) throw tooLarge()
-  // Not a list of chunks, which may be of one byte and take hundreds.
+  // One growing buffer, since a chunk of one byte takes hundreds in a list.
   let body = Buffer.alloc(0)
   let bytes = 0
   try {

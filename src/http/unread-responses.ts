@@ -3,7 +3,7 @@ import { HttpError } from './http-error.ts'
 import { Shares } from './shares.ts'
 
 const MAX_BYTES = 1024 * 1024 * 1024
-/** Above the response to any write, whose caller would repeat it after a refusal. */
+/** Smaller responses always pass. Those to writes must, or their callers would write again. */
 const SMALL_BYTES = 512 * 1024
 
 /** Limits the memory of large responses that clients have not read. One address may have half. */

@@ -28,7 +28,7 @@ const BRIEF_PAUSE_MS = 250
 
 /**
  * Syncs the topics, configs, ACLs and group offsets of one mirror, in rounds. It runs on one broker.
- * If two believe it is theirs for a moment, they do the same.
+ * If two brokers both run it for a moment, they make the same changes.
  */
 export class Coordinator {
   status = NEVER_SYNCED

@@ -10,7 +10,7 @@ export interface SessionPartition {
   readonly sourceEpoch: number
   /** The number of the last request that still wanted it. */
   wantedIn: number
-  /** Set if its last answer could not be used. Only a partition that is added anew gets another. */
+  /** Its last answer could not be used. The source repeats that only if it is added anew. */
   needsReset: boolean
 }
 

@@ -3,10 +3,12 @@ import { inChunks } from '../base/in-chunks.ts'
 import type { MirrorImage } from '../broker/metadata/image.ts'
 import type { Copy } from '../broker/mirror/copy.ts'
 import type { KafkaClient, Node } from '../client/kafka-client.ts'
-import { listOffsets, OffsetTime } from '../client/offsets.ts'
+import { OffsetTime } from '../client/offsets.ts'
+import { partitionKey } from '../client/topic-partition.ts'
 import { pause } from '../env/pause.ts'
 import type { Cluster, MirroredTopic } from './cluster.ts'
 import { Fetcher, type FetcherOwner, truncated } from './fetcher.ts'
+import { offsetsAt } from './offsets.ts'
 import { GONE_FROM_SOURCE, lacksPermission, problemOf, RECREATED } from './problems.ts'
 import { sourceMetadata } from './source.ts'
 import { TrackedCopy } from './tracked-copy.ts'
@@ -26,7 +28,7 @@ interface BelowStart {
 /** The fetchers of all mirrors of a broker, which share `ottla.mirror.fetch.max.bytes`. */
 export type AllFetchers = Set<Fetcher>
 
-/** Each request names all of them. */
+/** A request without a session names all partitions of its fetcher. */
 const PARTITIONS_PER_FETCHER = 2_000
 const MAX_RESPONSE_BYTES = 8 * 1024 * 1024
 const FIRST_PAUSE_MS = 25
@@ -96,7 +98,7 @@ export class Fetchers implements FetcherOwner {
     this.#epochsToRaise.add(tracked)
   }
 
-  /** Until that is stored, it is found again with each attempt. */
+  /** Marks the topic as failed. If that cannot be stored, the next fetch finds the fault again. */
   failed(tracked: TrackedCopy, reason: string): void {
     tracked.backOff(reason, NEVER)
     const change = { type: 'fail', topicId: tracked.topicId, reason } as const
@@ -179,22 +181,16 @@ export class Fetchers implements FetcherOwner {
 
   /** The source's log either starts beyond the copy, or has lost records that the copy has. */
   async #findRanges(copies: readonly TrackedCopy[]): Promise<void> {
-    const offsetsAt = (time: number) =>
-      listOffsets(
-        this.#source,
-        copies.map(({ topic, partition }) => ({ topic, partition, time })),
-      )
-    const [starts, ends] = [
-      await offsetsAt(OffsetTime.earliest),
-      await offsetsAt(OffsetTime.latest),
-    ]
+    const starts = await offsetsAt(this.#source, copies, OffsetTime.earliest)
+    const ends = await offsetsAt(this.#source, copies, OffsetTime.latest)
     // Those requests go by name, and may have been answered for another topic.
     const names = [...new Set(copies.map(({ topic }) => topic))]
     const { topics } = await sourceMetadata(this.#source, this.#mirror.sourceClusterId, names)
     const ids = new Map(topics.map(({ name, topicId }) => [name, topicId]))
     const belowStart: BelowStart[] = []
-    for (const [index, tracked] of copies.entries()) {
-      const [start = -1, end = -1] = [starts[index]?.offset, ends[index]?.offset]
+    for (const tracked of copies) {
+      const start = starts.get(partitionKey(tracked)) ?? -1
+      const end = ends.get(partitionKey(tracked)) ?? -1
       const { fetchOffset } = tracked.copy
       const isSame = ids.get(tracked.topic) === tracked.sourceTopicId
       if (isSame && start > fetchOffset) belowStart.push({ tracked, start })

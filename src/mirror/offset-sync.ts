@@ -9,10 +9,11 @@ import {
 } from '../client/committed-offsets.ts'
 import { type GroupListing, listGroups } from '../client/groups.ts'
 import type { KafkaClient } from '../client/kafka-client.ts'
-import { listOffsets, OffsetTime } from '../client/offsets.ts'
+import { OffsetTime } from '../client/offsets.ts'
 import { partitionKey, type TopicPartition } from '../client/topic-partition.ts'
 import { TimeBudget } from '../env/time-budget.ts'
 import type { Cluster } from './cluster.ts'
+import { offsetsAt } from './offsets.ts'
 import { lacksPermission, problemOf, someOf } from './problems.ts'
 
 export interface SyncedGroup {
@@ -36,7 +37,6 @@ interface SourceGroup {
 }
 
 const GROUPS_AT_ONCE = 32
-const PARTITIONS_PER_REQUEST = 10_000
 /** After this time, offsets here are read even if the source's are the same: they may expire. */
 const REVIEW_MS = 60_000
 
@@ -121,17 +121,8 @@ export class OffsetSync {
       if (budget.isOver(true)) await budget.pause()
     }
     const distinct = [...partitions.values()]
-    const offsetsAt = async (time: number) => {
-      const offsets = new Map<string, number>()
-      for (const some of inChunks(distinct, PARTITIONS_PER_REQUEST)) {
-        const questions = some.map(({ topic, partition }) => ({ topic, partition, time }))
-        const found = await listOffsets(this.#cluster.client, questions)
-        for (const one of found) offsets.set(partitionKey(one), one.offset)
-      }
-      return offsets
-    }
-    const starts = await offsetsAt(OffsetTime.earliest)
-    const ends = await offsetsAt(OffsetTime.latest)
+    const starts = await offsetsAt(this.#cluster.client, distinct, OffsetTime.earliest)
+    const ends = await offsetsAt(this.#cluster.client, distinct, OffsetTime.latest)
     return (committed: CommittedOffset): CommittedOffset => {
       const key = partitionKey(committed)
       const offset = Math.min(Math.max(committed.offset, starts.get(key) ?? 0), ends.get(key) ?? 0)

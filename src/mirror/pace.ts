@@ -1,18 +1,16 @@
 import type { ProducerPace } from '#protocol'
 import { getOrMake } from '../base/get-or-make.ts'
-import { inChunks } from '../base/in-chunks.ts'
 import { fetchedBatches } from '../client/fetched-batches.ts'
 import { Fetcher, type Take } from '../client/fetcher.ts'
 import type { KafkaClient } from '../client/kafka-client.ts'
-import { listOffsets } from '../client/offsets.ts'
 import { type Position, partitionKey, type TopicPartition } from '../client/topic-partition.ts'
 import { isControl, lastOffsetOf, maxTimestampOf, producerIdOf } from '../records/batch.ts'
+import { offsetsAt } from './offsets.ts'
 
 const LOOK_BACK_MS = 600_000
 const MAX_READ_BYTES = 128 * 1024 * 1024
 /** By so much, the clock of a producer may differ from that of this broker. */
 const CLOCK_SKEW_MS = 60_000
-const PARTITIONS_PER_REQUEST = 10_000
 const PARTITIONS_PER_FETCH = 64
 const PARTITION_MAX_BYTES = 64 * 1024
 const FIRST_STEP_OFFSETS = 4
@@ -61,18 +59,11 @@ async function rangesSince(
   ends: readonly Position[],
   time: number,
 ): Promise<Range[]> {
-  const ranges: Range[] = []
-  for (const some of inChunks(ends, PARTITIONS_PER_REQUEST)) {
-    const starts = await listOffsets(
-      client,
-      some.map(({ topic, partition }) => ({ topic, partition, time })),
-    )
-    for (const [index, { topic, partition, offset: endOffset }] of some.entries()) {
-      const offset = starts[index]?.offset ?? -1
-      if (offset >= 0 && offset < endOffset) ranges.push({ topic, partition, offset, endOffset })
-    }
-  }
-  return ranges
+  const starts = await offsetsAt(client, ends, time)
+  return ends.flatMap(({ topic, partition, offset: endOffset }) => {
+    const offset = starts.get(partitionKey({ topic, partition })) ?? -1
+    return offset >= 0 && offset < endOffset ? { topic, partition, offset, endOffset } : []
+  })
 }
 
 /** Reads backwards in growing steps, so that a limit leaves out the oldest of busy partitions. */

@@ -1,20 +1,19 @@
 import { ErrorCode, type MirrorProblem, type MirrorStop, type StopProgress } from '#protocol'
-import { inChunks } from '../base/in-chunks.ts'
 import { BrokerError } from '../client/broker-error.ts'
 import type { KafkaClient } from '../client/kafka-client.ts'
-import { type IsolationLevel, listOffsets, OffsetTime } from '../client/offsets.ts'
+import { type IsolationLevel, OffsetTime } from '../client/offsets.ts'
 import { partitionKey, type TopicPartition } from '../client/topic-partition.ts'
 import type { Cluster, MirroredTopic } from './cluster.ts'
 import { type Coordinator, leftAlone } from './coordinator.ts'
 import { gapTexts } from './gaps.ts'
 import type { SyncedGroup } from './offset-sync.ts'
+import { offsetsAt } from './offsets.ts'
 import { slowestPace } from './pace.ts'
 import { GONE_FROM_SOURCE, problemOf, refusal, someOf, whileDoing } from './problems.ts'
 import { readingGroups } from './reading-groups.ts'
 import { failureText } from './topic-plan.ts'
 
 const FORCE_ADVICE = '--force stops without the source, and gives up what has not been copied'
-const PARTITIONS_PER_REQUEST = 10_000
 
 const NO_PROGRESS: StopProgress = {
   hasStopped: false,
@@ -162,19 +161,12 @@ async function compareEnds(
   return { isComplete, progress, topics, ends }
 }
 
-async function endsOf(
+function endsOf(
   client: KafkaClient,
   topics: readonly MirroredTopic[],
   isolation?: IsolationLevel,
 ): Promise<Map<string, number>> {
-  const questions = partitionsOf(topics).map((one) => ({ time: OffsetTime.latest, ...one }))
-  const ends = new Map<string, number>()
-  for (const some of inChunks(questions, PARTITIONS_PER_REQUEST)) {
-    for (const end of await listOffsets(client, some, isolation)) {
-      ends.set(partitionKey(end), end.offset)
-    }
-  }
-  return ends
+  return offsetsAt(client, partitionsOf(topics), OffsetTime.latest, isolation)
 }
 
 function partitionsOf(topics: readonly MirroredTopic[]): TopicPartition[] {

@@ -5,7 +5,7 @@ import type { MirroredTopic } from './cluster.ts'
 
 /** Trouble that is over sooner, such as an election, is not reported. */
 const REPORT_AFTER_MS = 2_000
-/** An idle source answers four times as often. */
+/** A sample counts as current for this long. An idle source answers four times as often. */
 const FRESH_MS = 2_000
 
 /** The end of the source's log at one time. */
@@ -21,7 +21,7 @@ export class TrackedCopy {
   readonly sourceTopicId: string
   readonly partition: number
   readonly copy: Copy
-  /** The highest that the source has named. */
+  /** The highest leader epoch that the source has named. */
   sourceEpoch = -1
   sourceStart = 0
   /** Whether a fetcher has it. If not, its leader must be looked up. */
@@ -32,7 +32,7 @@ export class TrackedCopy {
   readonly #clock: Clock
   #problem: { readonly text: string; readonly sinceMs: number } | undefined
   #latest: EndOffsetSample | undefined
-  /** The oldest that the copy had not reached when last looked at. */
+  /** The oldest sample whose offset the copy had not reached when last looked at. */
   #awaited: EndOffsetSample | undefined
   /** The copy has all that the source had at this time. */
   #completeAtMs: number | undefined

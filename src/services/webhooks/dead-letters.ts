@@ -5,6 +5,7 @@ import type { ReceivedRecord } from '../../client/received-records.ts'
 import { startingPoints } from '../../client/starting-points.ts'
 import { createTopic } from '../../client/topics.ts'
 import { MIB } from '../../config/keys/row.ts'
+import { findTopic } from '../state/topics.ts'
 import type { Message } from './attempt.ts'
 import { hasCode, isUnknownTopic } from './cluster-answers.ts'
 import type { WebhookContext } from './context.ts'
@@ -17,7 +18,7 @@ export interface DeadLetter extends Message {
   readonly isOmitted: boolean
 }
 
-/** Its envelope is built in one turn of the event loop. */
+/** A larger record is not sent, since its JSON would be built in one turn of the event loop. */
 export const MAX_RECORD_BYTES = 16 * MIB
 
 /** As in the dead letters of share groups (KIP-1191). */
@@ -49,10 +50,10 @@ export async function waitingLetters(
   topic: string,
   redriven?: TopicOffsets,
 ): Promise<{ readonly from: TopicOffsets; readonly until: readonly number[] } | undefined> {
-  const [found] = (await client.withRetries(() => client.metadata([topic]))).topics
-  if (found?.errorCode !== ErrorCode.NONE) return undefined
+  const found = await client.withRetries(() => findTopic(client, topic))
+  if (found === undefined) return undefined
   const { topicId } = found
-  const partitions = found.partitions.map((_, partition) => ({ topic, partition }))
+  const partitions = found.leaders.map((_, partition) => ({ topic, partition }))
   const starts = await startingPoints(client, partitions, 'earliest')
   const ends = await startingPoints(client, partitions, 'latest')
   const known = redriven?.topicId === topicId ? redriven.offsets : []

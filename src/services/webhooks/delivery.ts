@@ -14,7 +14,7 @@ import { ReadAhead } from './read-ahead.ts'
 import { redrive } from './redrive.ts'
 import { Settlements } from './settlements.ts'
 import { groupOf, lettersToRedrive, type Subscription } from './subscription.ts'
-import { bytesOf, WebhookSender } from './webhook-sender.ts'
+import { WebhookSender } from './webhook-sender.ts'
 
 const ACCEPT: Settlement = { type: 'accept' }
 const RETURN: Settlement = { type: 'return' }
@@ -22,7 +22,7 @@ const RETURN: Settlement = { type: 'return' }
 const JITTER = 0.1
 /** The wait for a dead letter that is on its way, once requests are cancelled. */
 const CLOSING_MS = 500
-/** A filter may look at each of them hundreds of times. */
+/** A record with more headers may take long, since a filter can read each hundreds of times. */
 const MANY_HEADERS = 100
 
 interface Stopping {
@@ -192,7 +192,7 @@ export class Delivery {
 
   #settle(record: LeasedRecord, bytes: number, settlement: Settlement, durationMs: number): void {
     this.#ahead.remove(bytes, durationMs)
-    // The next record of a key waits for it, which does no harm while all requests have work.
+    // Lingering holds up the next record of the key, which does no harm while others are waiting.
     const isBusy = this.#ahead.count >= this.#sender.subscription.concurrency
     this.#settlements.add(record, settlement, isBusy)
     if (this.#room > 0) this.#wake()
@@ -216,10 +216,15 @@ export class Delivery {
     else reporter.problem('records cannot be read', error)
   }
 
-  /** A bug. Another delivery takes the place of this one. */
+  /** Called for a bug. The dispatcher then starts another delivery in place of this one. */
   #crashed(error: unknown): void {
     const { name } = this.#sender.subscription
     this.#context.env.logger.error({ subscription: name, err: error }, 'a delivery failed')
     this.#sender.stop()
   }
+}
+
+function bytesOf({ key, value, headers }: LeasedRecord): number {
+  const own = (key?.length ?? 0) + (value?.length ?? 0)
+  return headers.reduce((sum, header) => sum + header.key.length + (header.value?.length ?? 0), own)
 }

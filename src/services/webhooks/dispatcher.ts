@@ -12,7 +12,7 @@ import { groupOf, type Subscription } from './subscription.ts'
 
 /** How often the changes that other nodes have made are read. */
 const TICK_MS = 500
-/** Each write is a transaction, and a dead receiver gives something to report all the time. */
+/** Reports are collected, since each write is a transaction and a dead receiver causes many. */
 const REPORT_INTERVAL_MS = 2_000
 const MAX_BYTES_OF_ONE = 32 * MIB
 
@@ -84,7 +84,7 @@ export class Dispatcher {
       this.#reportedMs = nowMs
       this.#inBackground('store reports', () => store.storeReports())
     }
-    // Also while the topic of subscriptions has no leader.
+    // The read above does not end while the topic of subscriptions has no leader.
     this.reconcile()
   }
 
@@ -98,7 +98,7 @@ export class Dispatcher {
       const subscription = byGroup.get(groupId)
       const isActive = subscription?.state === 'active'
       if (isActive && delivery.fits(subscription)) continue
-      // Nobody waits for a paused one, and a request that is cancelled would be sent twice.
+      // A paused one finishes its requests: no node waits to take over, and cancelled ones repeat.
       void delivery.stop(
         subscription === undefined || isActive ? HANDOVER_MS : subscription.timeoutMs,
       )

@@ -1,7 +1,7 @@
 /** Records are leased for this much work, so that no request waits for the broker. */
 const AHEAD_MS = 200
 const MAX_AHEAD = 2_000
-/** Of the newest value in an average. */
+/** The weight of the newest value in a moving average. */
 const WEIGHT = 0.1
 /** What a leased record takes besides its bytes. */
 const OVERHEAD_BYTES = 500

@@ -2,8 +2,9 @@ import { groupBy } from '../../base/group-by.ts'
 import { Reader } from '../../client/reader.ts'
 import { describeUnreadable, type ReceivedRecord } from '../../client/received-records.ts'
 import { pause } from '../../env/pause.ts'
+import { findTopic } from '../state/topics.ts'
 import type { WebhookContext } from './context.ts'
-import { type DeadLetter, readDeadLetter, waitingLetters } from './dead-letters.ts'
+import { type DeadLetter, readDeadLetter } from './dead-letters.ts'
 import { distance, type Subscription } from './subscription.ts'
 import type { WebhookSender } from './webhook-sender.ts'
 
@@ -66,8 +67,8 @@ class Run {
     try {
       reader.assign([{ topic, partition, offset: this.#offsets[partition] ?? 0 }])
       while (this.goesOn && (this.#offsets[partition] ?? 0) < end) {
-        const isDeleted =
-          (await waitingLetters(client, topic))?.from.topicId !== deadLetters.topicId
+        const found = await client.withRetries(() => findTopic(client, topic))
+        const isDeleted = found?.topicId !== deadLetters.topicId
         const records = isDeleted ? [] : await reader.next(WAIT_MS)
         if (!(await this.#sendAll(records.filter(({ offset }) => offset < end)))) return
         const offset = isDeleted ? end : (reader.undelivered[0]?.offset ?? end)

@@ -5,7 +5,7 @@ import type { WebhookContext } from './context.ts'
 import type { Update } from './store.ts'
 import type { Failure, Subscription } from './subscription.ts'
 
-/** A problem that lasts is met again sooner. */
+/** A problem is cleared after this time. One that lasts is reported again before then. */
 const PROBLEM_MS = 8_000
 const LOG_INTERVAL_MS = 60_000
 const MAX_PROBLEM_CHARACTERS = 500
@@ -39,7 +39,7 @@ export class Reporter {
     this.#warn({ reason }, 'a subscription skips records that cannot be read')
   }
 
-  /** A description finds that out by itself. */
+  /** Only logs it, since a description looks for the topic itself. */
   waitsForTopic(): void {
     this.#warn({ topic: this.#subscription.topic }, 'the topic of a subscription does not exist')
   }

@@ -32,7 +32,7 @@ export class RequestQueue {
   #window: number
   #gapMs = 0
   #gap: Timer | undefined
-  /** For Retry-After. */
+  /** Set while the receiver's Retry-After holds all requests back. */
   #hold: { readonly untilMs: number; readonly timer: Timer } | undefined
   #isStopped = false
 

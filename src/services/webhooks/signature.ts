@@ -22,7 +22,7 @@ export function isSecret(value: unknown): boolean {
   return fits && PREFIX + key.toString('base64') === value
 }
 
-/** Preparing a key takes as long as a signature. */
+/** Callers keep the result, since preparing a key takes as long as a signature. */
 export function signingKey(secret: string): KeyObject {
   return createSecretKey(keyOf(secret))
 }

@@ -15,8 +15,6 @@ import { SubscriptionError } from './subscription-error.ts'
 
 export type Update = (subscription: Subscription) => Subscription
 
-/** Of the topics that webhooks create, as far as there are brokers. */
-
 const TRANSACTIONAL_ID = 'ottla-webhooks'
 const SUBSCRIPTION_KEY = 'subscription/'
 const GROUP_KEY = 'group/'
@@ -28,7 +26,7 @@ export class Store {
   readonly #log: StateTopic
   readonly #stored = new Map<string, Subscription>()
   readonly #groupsToDelete = new Set<string>()
-  /** What deliveries on this node have to tell and is not stored yet, by id and by subject. */
+  /** Updates from the deliveries on this node that are not stored yet, by id and by subject. */
   readonly #reports = new Map<string, Map<string, Update>>()
   #isLoaded = false
 
@@ -43,7 +41,7 @@ export class Store {
     })
   }
 
-  /** False while it shows a state that is long past. */
+  /** False until the topic has been read to its end once. */
   get isLoaded(): boolean {
     return this.#isLoaded
   }

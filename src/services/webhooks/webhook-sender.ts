@@ -1,4 +1,3 @@
-import type { ReceivedRecord } from '../../client/received-records.ts'
 import { pause } from '../../env/pause.ts'
 import type { Outcome } from '../push/post.ts'
 import type { Message } from './attempt.ts'
@@ -82,9 +81,4 @@ export class WebhookSender {
     this.reporter.close()
     return this.#requests.close()
   }
-}
-
-export function bytesOf({ key, value, headers }: ReceivedRecord): number {
-  const own = (key?.length ?? 0) + (value?.length ?? 0)
-  return headers.reduce((sum, header) => sum + header.key.length + (header.value?.length ?? 0), own)
 }

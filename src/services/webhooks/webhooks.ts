@@ -174,7 +174,7 @@ export class Webhooks {
     return this.#context.env.random.bytes(ID_BYTES).toString('hex')
   }
 
-  /** Now, and not when a node begins to deliver, so that no later record is missed. */
+  /** Sets the group's offsets before any node delivers, so that no later record is missed. */
   async #setStart(subscription: Subscription, from: Start): Promise<void> {
     const { client } = this.#context
     const { topic } = subscription
@@ -186,7 +186,7 @@ export class Webhooks {
     })
   }
 
-  /** What the topic has by now is of other subscriptions. */
+  /** Creates the topic if need be. The records that it has already are of other subscriptions. */
   async #endOfDeadLetters(topic: string): Promise<TopicOffsets> {
     const { client } = this.#context
     await createDeadLetterTopic(client, topic).catch((error: unknown) => {

@@ -9,7 +9,7 @@ import { failure, streamText } from './events.ts'
 import type { Hub } from './hub.ts'
 import { OPTION_NAMES, type OptionSource, parseOptions } from './options.ts'
 
-/** The last keeps nginx from holding events back. */
+/** `x-accel-buffering` keeps nginx from holding events back. */
 const HEADERS = { 'content-type': 'text/event-stream; charset=utf-8', 'x-accel-buffering': 'no' }
 const COMMENT = [Buffer.from(':\n\n')]
 /** A client reconnects after one to two times this, so that a crowd does not come back at once. */

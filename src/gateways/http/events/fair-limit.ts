@@ -4,8 +4,8 @@ import type { Caller } from './caller.ts'
 const LATER = { 'retry-after': '5' }
 
 /**
- * A limited number of something. One caller gets nine tenths at most: it may be a proxy for all
- * others, or it may not.
+ * Limits a count, such as that of subscribers. One caller may have nine tenths: that is enough for
+ * a proxy in front of all clients, and leaves some for others.
  */
 export class FairLimit {
   readonly #max: number
@@ -19,7 +19,7 @@ export class FairLimit {
     this.#what = what
   }
 
-  /** Returns the function that frees the place, to be called once. Throws `HttpError`. */
+  /** Returns the function that gives it back, to be called once. Throws `HttpError`. */
   take({ name }: Caller): () => void {
     const count = this.#counts.get(name) ?? 0
     if (this.#total >= this.#max) {

@@ -58,7 +58,7 @@ export class Feed implements Task {
     return this.#layout
   }
 
-  /** After all steps. */
+  /** The cursor after the newest step. */
   get head(): Cursor {
     return this.#head
   }
@@ -205,7 +205,7 @@ export class Feed implements Task {
       if (!isClusterError(error)) this.#fail(error)
     }
     if (this.#isClosed) return
-    // Those that catch up may wait for a leader.
+    // Subscribers that are behind may be waiting for a partition to get a leader.
     if (this.#layout.leaders.join() !== known.leaders.join()) this.#wake()
     this.#trim()
     this.#followAll()

@@ -32,9 +32,9 @@ export class GroupSubscriber extends Subscriber<GroupOptions> implements Member 
   readonly #unsettled = new Set<string>()
   #group: Group | undefined
   #given: LeasedRecord[] = []
-  /** With automatic acknowledgement: those that the system has not taken yet. */
+  /** With automatic acknowledgement: the records of a write that the socket has not taken yet. */
   #written: readonly LeasedRecord[] = []
-  /** By the size of the last records. More would go back if the write is not taken at once. */
+  /** How many records fit in a write, by the size of the last ones. It asks for no more. */
   #perWrite = Infinity
   #look: Timer | undefined
   #lookMs = FIRST_LOOK_MS

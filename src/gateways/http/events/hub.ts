@@ -20,7 +20,7 @@ import { Scheduler, type Task } from './scheduler.ts'
 import { type Start, StartFinder } from './start-finder.ts'
 import type { Destination, Subscriber } from './subscriber.ts'
 
-/** Each has connections of its own to the leaders. */
+/** Feeds and groups are limited, since each has connections of its own to the leaders. */
 const MAX_FEEDS = 2_000
 const MAX_GROUPS = 1_000
 const MAX_FEED_BYTES = 2 * 1024 * 1024
@@ -33,7 +33,7 @@ export class Hub implements BroadcastContext, GroupContext, FeedContext {
   readonly gateway: Gateway
   readonly client: KafkaClient
   readonly clientId: string
-  /** The machine's, like that of connections. */
+  /** The machine's clock, which connections follow too. Tests do not move it. */
   readonly clock: Clock
   readonly scheduler: Scheduler
   readonly backlog: Backlog

@@ -61,7 +61,7 @@ export async function fetchPages(client: KafkaClient, fetch: PageFetch): Promise
   const results = await fetchFrom(client, leader, positions, {
     isolation: 'read_committed',
     maxWaitMs,
-    // Waiting for the bucket would hold up other subscribers.
+    // With 0, the broker does not wait for tiered storage, which would hold up other subscribers.
     minBytes: maxWaitMs > 0 ? 1 : 0,
     maxBytes,
   })

@@ -23,7 +23,7 @@ export class SocketCommands {
   readonly #caller: Caller
   readonly #writer: ConnectionWriter
   readonly #subscribers = new Map<string, Subscriber>()
-  /** Free the places of the subscriptions after the first, which has that of the socket. */
+  /** The socket counts as one subscriber. These give back what further subscriptions count. */
   readonly #releases: (() => void)[] = []
 
   constructor(hub: Hub, caller: Caller, writer: ConnectionWriter) {
@@ -69,7 +69,7 @@ export class SocketCommands {
     for (const subscriber of this.#subscribers.values()) subscriber.tick()
   }
 
-  /** They keep their names, for the acknowledgements that have arrived. */
+  /** Subscriptions keep their names, since acknowledgements that have arrived refer to them. */
   unsubscribeAll(): void {
     for (const subscriber of this.#subscribers.values()) subscriber.close()
     for (const free of this.#releases.splice(0)) free()

@@ -8,7 +8,7 @@ import { type Event, Events, failure } from './events.ts'
 import type { SubscriptionOptions } from './options.ts'
 import type { Scheduler, Task } from './scheduler.ts'
 
-/** A subscriber whose turn takes longer waits for its next one among the costly. */
+/** A subscriber whose turn takes longer has its next turn in the queue `costly`. */
 const SLOW_MS = 2
 const MIN_THROTTLE_MS = 100
 
@@ -26,7 +26,7 @@ export interface SubscriberContext {
   readonly clock: Clock
   readonly scheduler: Scheduler
   readonly backlog: Backlog
-  /** That of the quotas. */
+  /** The client id that quotas are charged to. */
   readonly clientId: string
   /** Converts any error for a client, and logs bugs. */
   refusalOf(error: unknown): HttpError

@@ -46,7 +46,7 @@ export function* expecting(
     if (key === undefined) {
       throw new HttpError(422, `${placeOf(index)} has no key, which an expected offset needs`)
     }
-    // That of a record which was read earlier is history.
+    // A record that was read from a topic may still have the header of its own append.
     const own = (record.headers ?? []).filter((each) => each.key !== header.key)
     all.push({ ...record, headers: seen.has(key) ? own : [...own, header] })
     seen.add(key)

@@ -9,7 +9,7 @@ import type { Call } from './call.ts'
 import { jsonText } from './json-text.ts'
 
 const MAX_INT = 2 ** 31 - 1
-/** Of a list. The broker takes 50,000 in all lists of one of its own requests. */
+/** The most items of a list. The broker takes 50,000 in all lists of a request together. */
 export const MAX_ITEMS = 10_000
 /** As for a string in Kafka's protocol. */
 const MAX_WORD_BYTES = 32_767

@@ -45,7 +45,7 @@ export function subscriptionRoutes(gateway: Gateway): GatewayPart {
   const context = webhookContextOf(gateway.context, gateway.publisher)
   const creations = declaredIn(context)
   const webhooks = new Webhooks(context)
-  /** Counts how often the data was replaced, which ends the creation of the declared ones. */
+  /** Goes up with each restore and at the close, which ends the work on declared subscriptions. */
   let round = 0
   const declareIn = (own: number) => declare(context, webhooks, creations, () => own !== round)
   let declared = declareIn(round)

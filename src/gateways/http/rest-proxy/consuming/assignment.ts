@@ -25,7 +25,7 @@ export class Assignment {
   readonly #groupId: string
   readonly #reset: Reset
   #assigned = new Map<string, Assigned>()
-  /** What `latest` stands for. */
+  /** The end offsets at the time of the subscription, where `latest` begins. */
   #ends: ReadonlyMap<string, Readonly<Cursor>> = new Map()
   #turn = 0
 

@@ -122,7 +122,7 @@ async function newsOf(
     const results = await fetchFrom(client, leader, positions, {
       isolation: 'read_committed',
       maxWaitMs,
-      // A shared connection must not wait for the bucket.
+      // With 0, the broker does not wait for tiered storage, which would hold up the connection.
       minBytes: maxWaitMs > 0 ? 1 : 0,
       maxBytes,
       partitionMaxBytes: Math.min(maxBytes, PARTITION_MAX_BYTES),

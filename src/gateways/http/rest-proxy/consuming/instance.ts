@@ -119,7 +119,7 @@ export class Instance implements Source {
     this.#polling = new Promise<void>((resolve) => request.onClose(resolve)).then(() => {
       this.#polling = undefined
     })
-    // Who asks for more has processed the records of the last poll.
+    // A client that asks for more has processed the records of the last poll.
     await this.#commitByItself()
     return true
   }
@@ -173,7 +173,7 @@ export class Instance implements Source {
     this.abandon()
   }
 
-  /** Ends all requests, without a word to the group. */
+  /** Ends all requests, and neither commits nor leaves the group. */
   abandon(): void {
     this.#isClosed = true
     this.client.close()

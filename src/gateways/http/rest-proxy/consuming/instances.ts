@@ -11,7 +11,7 @@ interface Entry {
   readonly instance: Instance
   /** The user and the address that made it. */
   readonly creator: string
-  /** Under way. */
+  /** The number of its requests that are in progress. */
   requests: number
   expiry: Timer | undefined
 }
@@ -74,7 +74,7 @@ export class Instances {
     })
   }
 
-  /** Their offsets mean nothing in the data that the cluster has now. */
+  /** Drops all instances after a restore, since their offsets are of the data that was replaced. */
   forget(): void {
     for (const { instance, expiry } of this.#entries.values()) {
       expiry?.cancel()

@@ -70,7 +70,7 @@ export class Polls {
       const isUsable = !page.isEmpty && page.cursors.every((cursor) => source.isCurrent(cursor))
       const isEnough = page.leavesRecords || page.bytes >= poll.minBytes
       if (isUsable && (isEnough || leftMs() <= 0)) return page
-      // Markers of transactions and aborted records.
+      // An empty page may still have passed markers of transactions and aborted records.
       if (page.isEmpty) page.pass()
       if (leftMs() <= 0) return undefined
       if (isUsable) await pause(clock, Math.min(GATHER_MS, leftMs()))
