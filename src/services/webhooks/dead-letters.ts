@@ -5,10 +5,11 @@ import type { ReceivedRecord } from '../../client/received-records.ts'
 import { startingPoints } from '../../client/starting-points.ts'
 import { createTopic } from '../../client/topics.ts'
 import { MIB } from '../../config/keys/row.ts'
+import { findTopic } from '../state/topics.ts'
 import type { Message } from './attempt.ts'
 import { hasCode, isUnknownTopic } from './cluster-answers.ts'
+import type { WebhookContext } from './context.ts'
 import { groupOf, type Subscription, type TopicOffsets } from './subscription.ts'
-import type { Surroundings } from './surroundings.ts'
 
 /** A record that is given up. */
 export interface DeadLetter extends Message {
@@ -17,7 +18,7 @@ export interface DeadLetter extends Message {
   readonly isOmitted: boolean
 }
 
-/** Its envelope is built in one turn of the event loop. */
+/** A larger record is not sent, since its JSON would be built in one turn of the event loop. */
 export const MAX_RECORD_BYTES = 16 * MIB
 
 /** As in the dead letters of share groups (KIP-1191). */
@@ -49,10 +50,10 @@ export async function waitingLetters(
   topic: string,
   redriven?: TopicOffsets,
 ): Promise<{ readonly from: TopicOffsets; readonly until: readonly number[] } | undefined> {
-  const [found] = (await client.withRetries(() => client.metadata([topic]))).topics
-  if (found?.errorCode !== ErrorCode.NONE) return undefined
+  const found = await client.withRetries(() => findTopic(client, topic))
+  if (found === undefined) return undefined
   const { topicId } = found
-  const partitions = found.partitions.map((_, partition) => ({ topic, partition }))
+  const partitions = found.leaders.map((_, partition) => ({ topic, partition }))
   const starts = await startingPoints(client, partitions, 'earliest')
   const ends = await startingPoints(client, partitions, 'latest')
   const known = redriven?.topicId === topicId ? redriven.offsets : []
@@ -62,12 +63,12 @@ export async function waitingLetters(
 
 /** Resolves when it is on all in-sync replicas. After a rejection, another call may succeed. */
 export async function writeDeadLetter(
-  surroundings: Surroundings,
+  context: WebhookContext,
   subscription: Subscription,
   letter: DeadLetter,
   isAbandoned: () => boolean,
 ): Promise<void> {
-  const { env, client, publisher } = surroundings
+  const { env, client, publisher } = context
   const topic = subscription.deadLetterTopic
   try {
     const record = recordOf(subscription, letter, env.clock.now())
@@ -78,7 +79,7 @@ export async function writeDeadLetter(
     if (isUnknownTopic(error)) await createDeadLetterTopic(client, topic)
     const isTooLarge = hasCode(error, ErrorCode.MESSAGE_TOO_LARGE, ErrorCode.RECORD_LIST_TOO_LARGE)
     if (!isTooLarge || letter.isOmitted) throw error
-    await writeDeadLetter(surroundings, subscription, { ...letter, isOmitted: true }, isAbandoned)
+    await writeDeadLetter(context, subscription, { ...letter, isOmitted: true }, isAbandoned)
   }
 }
 

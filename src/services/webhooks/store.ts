@@ -15,8 +15,6 @@ import { SubscriptionError } from './subscription-error.ts'
 
 export type Update = (subscription: Subscription) => Subscription
 
-/** Of the topics that webhooks create, as far as there are brokers. */
-
 const TRANSACTIONAL_ID = 'ottla-webhooks'
 const SUBSCRIPTION_KEY = 'subscription/'
 const GROUP_KEY = 'group/'
@@ -27,8 +25,8 @@ export class Store {
   readonly #logger: Logger
   readonly #log: StateTopic
   readonly #stored = new Map<string, Subscription>()
-  readonly #leftGroups = new Set<string>()
-  /** What deliveries on this node have to tell and is not stored yet, by id and by subject. */
+  readonly #groupsToDelete = new Set<string>()
+  /** Updates from the deliveries on this node that are not stored yet, by id and by subject. */
   readonly #reports = new Map<string, Map<string, Update>>()
   #isLoaded = false
 
@@ -43,7 +41,7 @@ export class Store {
     })
   }
 
-  /** False while it shows a state that is long past. */
+  /** False until the topic has been read to its end once. */
   get isLoaded(): boolean {
     return this.#isLoaded
   }
@@ -53,8 +51,8 @@ export class Store {
   }
 
   /** The share groups of deleted subscriptions, until they are deleted too. */
-  get leftGroups(): ReadonlySet<string> {
-    return this.#leftGroups
+  get groupsToDelete(): ReadonlySet<string> {
+    return this.#groupsToDelete
   }
 
   get(name: string): Subscription | undefined {
@@ -102,7 +100,7 @@ export class Store {
 
   async groupIsDeleted(groupId: string): Promise<void> {
     const records = [{ key: GROUP_KEY + groupId, value: null }]
-    await this.#write(() => (this.#leftGroups.has(groupId) ? records : []))
+    await this.#write(() => (this.#groupsToDelete.has(groupId) ? records : []))
   }
 
   /** This node sees the update at once. It replaces an earlier one about the same subject. */
@@ -141,7 +139,7 @@ export class Store {
 
   #apply({ key, value }: KeyAndValue): void {
     if (key.startsWith(GROUP_KEY + GROUP_PREFIX)) {
-      this.#leftGroups[value === null ? 'delete' : 'add'](key.slice(GROUP_KEY.length))
+      this.#groupsToDelete[value === null ? 'delete' : 'add'](key.slice(GROUP_KEY.length))
     } else if (key.startsWith(SUBSCRIPTION_KEY)) {
       const name = key.slice(SUBSCRIPTION_KEY.length)
       const subscription = value === null ? undefined : this.#read(name, value)
@@ -164,7 +162,7 @@ export class Store {
   #clear(): void {
     this.#isLoaded = false
     this.#stored.clear()
-    this.#leftGroups.clear()
+    this.#groupsToDelete.clear()
     this.#reports.clear()
   }
 }

@@ -5,11 +5,8 @@ import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'v
 import { describeConsumerGroups } from '../../../src/client/group-descriptions.ts'
 import { Publisher } from '../../../src/client/publisher.ts'
 import { startWorker } from '../../../src/env/node/worker-process.ts'
-import { eventRoutes } from '../../../src/gateways/http/events/routes.ts'
-import { DESCRIPTIONS } from '../../../src/gateways/http/native/document.ts'
-import { nativeRoutes } from '../../../src/gateways/http/native/routes.ts'
-import { restProxy } from '../../../src/gateways/http/rest-proxy/routes.ts'
-import { subscriptionRoutes } from '../../../src/gateways/http/subscriptions/routes.ts'
+import { DESCRIPTIONS } from '../../../src/gateways/http/document.ts'
+import { PARTS } from '../../../src/gateways/http/service.ts'
 import { standaloneContext } from '../../../src/launch/standalone.ts'
 import { SERVICES } from '../../../src/launch/table.ts'
 import { SharedSchemas } from '../../../src/services/schemas/shared-schemas.ts'
@@ -26,16 +23,16 @@ afterAll(() => gateway.close())
 function routes(): string[] {
   const client = gateway.client.fork()
   const options = { host: '127.0.0.1', port: 0, client: client.settings, settings: [] }
-  const surroundings = standaloneContext(SERVICES[2], { ...options, failed: expect.unreachable })
+  const standalone = standaloneContext(SERVICES[2], { ...options, failed: expect.unreachable })
   const schemas = new SharedSchemas(client, startWorker)
-  const context = { ...surroundings, startWorker, schemas, client: () => client.fork() }
+  const context = { ...standalone, startWorker, schemas, client: () => client.fork() }
   const shared = {
     context,
     client,
     security: context.security(null),
     publisher: new Publisher(client),
   }
-  const parts = [nativeRoutes, eventRoutes, subscriptionRoutes, restProxy].map((of) => of(shared))
+  const parts = PARTS.map((of) => of(shared))
   onTestFinished(async () => {
     await Promise.all(parts.map((part) => part.close?.()))
     client.close()

@@ -1,14 +1,15 @@
 import { didYouMean } from '../../../base/nearest.ts'
 import type { HttpRequest, HttpResponse } from '../../../env/env.ts'
 import { HttpError } from '../../../http/http-error.ts'
-import { logInCaller } from './browser-login.ts'
+import { refuse } from '../parameters.ts'
+import type { Caller } from './caller.ts'
+import { logInCaller } from './caller.ts'
+import { ConnectionWriter } from './connection-writer.ts'
 import { failure, streamText } from './events.ts'
 import type { Hub } from './hub.ts'
 import { OPTION_NAMES, type OptionSource, parseOptions } from './options.ts'
-import { Outlet } from './outlet.ts'
-import type { Caller } from './places.ts'
 
-/** The last keeps nginx from holding events back. */
+/** `x-accel-buffering` keeps nginx from holding events back. */
 const HEADERS = { 'content-type': 'text/event-stream; charset=utf-8', 'x-accel-buffering': 'no' }
 const COMMENT = [Buffer.from(':\n\n')]
 /** A client reconnects after one to two times this, so that a crowd does not come back at once. */
@@ -43,29 +44,30 @@ async function subscribe(
   topic: string,
 ): Promise<HttpResponse> {
   checkSpelling(request.query)
+  checkEncoding(request.query)
   const options = parseOptions(topic, optionsOf(request))
   if (options.groupId !== undefined) refuseEmbedding(request)
-  const outlet = new Outlet(hub)
-  const free = hub.places.take(caller)
-  const destination = { caller, outlet, name: undefined, failed: () => outlet.end() }
+  const writer = new ConnectionWriter(hub)
+  const free = hub.subscriberLimit.take(caller)
+  const destination = { caller, writer, name: undefined, failed: () => writer.end() }
   const subscriber = hub.subscriber(options, destination)
   const stopTicks = hub.onTick(() => {
     subscriber.tick()
-    if (!outlet.isBusy) outlet.write(COMMENT)
+    if (!writer.isBusy) writer.write(COMMENT)
   })
   request.onClose(() => {
-    outlet.closed()
+    writer.closed()
     subscriber.close()
     stopTicks()
     free()
   })
   await subscriber.open()
   const stream: HttpResponse['stream'] = (opened) => {
-    outlet.open(opened)
-    outlet.write([Buffer.from(`retry: ${retryMs(hub)}\n`)])
+    writer.open(opened)
+    writer.write([Buffer.from(`retry: ${retryMs(hub)}\n`)])
     // The first id follows the headers at once, whatever else waits for its turn.
     subscriber.run()
-    return outlet
+    return writer
   }
   return { status: 200, headers: HEADERS, body: '', stream }
 }
@@ -76,6 +78,15 @@ function checkSpelling(query: URLSearchParams): void {
     if (name.length > MAX_CHECKED_LENGTH || KNOWN_PARAMETERS.includes(name)) continue
     const hint = didYouMean(name, KNOWN_PARAMETERS)
     if (hint !== '') throw new HttpError(400, `there is no option ${JSON.stringify(name)}${hint}`)
+  }
+}
+
+/** Bytes that are not UTF-8 have become U+FFFD, with which the selection would match nothing. */
+function checkEncoding(query: URLSearchParams): void {
+  for (const name of ['key', 'filter', 'fields']) {
+    if (query.getAll(name).some((value) => value.includes('\ufffd'))) {
+      refuse(name, 'is not valid UTF-8; encode ü as %C3%BC')
+    }
   }
 }
 

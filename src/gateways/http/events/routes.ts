@@ -5,15 +5,15 @@ import { logIn } from '../../../http/listener-security.ts'
 import { readText } from '../../../http/request-body.ts'
 import { jsonResponse, withHeaders } from '../../../http/responses.ts'
 import type { Route } from '../../../http/router.ts'
+import { checkMayRead } from '../access.ts'
 import { errorResponse } from '../errors.ts'
 import { type Gateway, type GatewayPart, REALM } from '../gateway.ts'
-import { logInCaller } from './browser-login.ts'
+import { logInCaller } from './caller.ts'
 import { eventStream } from './event-stream.ts'
 import { Hub } from './hub.ts'
 import { checkFields, parseMessage } from './messages.ts'
 import { ACTIONS, type Action, FIELDS_OF, settle } from './settlements.ts'
 import { SocketSession } from './socket-session.ts'
-import { checkMayRead } from './subscriber.ts'
 
 /** A record of the default `max.message.bytes` fits, also in Base64. */
 const MAX_MESSAGE_BYTES = 2 * 1024 * 1024
@@ -38,7 +38,7 @@ export function eventRoutes(gateway: Gateway): GatewayPart {
 
 async function webSocket(hub: Hub, request: HttpRequest): Promise<HttpResponse> {
   const caller = await logInCaller(hub.gateway.security, request)
-  request.onClose(hub.places.take(caller))
+  request.onClose(hub.subscriberLimit.take(caller))
   const refusal = errorResponse(new HttpError(426, 'this is the address of a WebSocket'))
   return {
     ...withHeaders(refusal, { upgrade: 'websocket' }),

@@ -4,12 +4,12 @@ import { readBody } from '../../../http/request-body.ts'
 import { shown } from '../../../services/input/input-error.ts'
 import { elementsOf, membersOf } from '../../../services/input/json-members.ts'
 import { CodedError } from '../errors.ts'
-import { inUtf8 } from '../native/media-type.ts'
+import { inUtf8 } from '../media-type.ts'
 import type { Call } from './call.ts'
 import { jsonText } from './json-text.ts'
 
 const MAX_INT = 2 ** 31 - 1
-/** Of a list. The broker takes 50,000 in all lists of one of its own requests. */
+/** The most items of a list. The broker takes 50,000 in all lists of a request together. */
 export const MAX_ITEMS = 10_000
 /** As for a string in Kafka's protocol. */
 const MAX_WORD_BYTES = 32_767

@@ -1,4 +1,5 @@
 import type { KafkaClient } from '../../../client/kafka-client.ts'
+import { topicExists } from '../../../client/topic-existence.ts'
 import type { HttpRequest, HttpResponse } from '../../../env/env.ts'
 import { within } from '../../../env/pause.ts'
 import { eachInChunks } from '../../../env/time-budget.ts'
@@ -7,7 +8,7 @@ import type { Handler } from '../../../http/http-port.ts'
 import { type EndUser, logIn } from '../../../http/listener-security.ts'
 import { readText } from '../../../http/request-body.ts'
 import { jsonResponse, withHeaders } from '../../../http/responses.ts'
-import { topicExists } from '../../../services/webhooks/cluster-answers.ts'
+import { type WebhookContext, webhookContextOf } from '../../../services/webhooks/context.ts'
 import { declare, declaredIn } from '../../../services/webhooks/declared.ts'
 import { describe } from '../../../services/webhooks/description.ts'
 import {
@@ -21,11 +22,11 @@ import {
   SubscriptionError,
   unknownSubscription,
 } from '../../../services/webhooks/subscription-error.ts'
-import { type Surroundings, surroundingsOf } from '../../../services/webhooks/surroundings.ts'
 import { Webhooks } from '../../../services/webhooks/webhooks.ts'
+import { authorize } from '../access.ts'
 import { CodedError } from '../errors.ts'
 import { type Gateway, type GatewayPart, REALM } from '../gateway.ts'
-import { MANAGE, maySee, requireOnCluster, requireOnTopic, requireToCreate, SEE } from './access.ts'
+import { MANAGE, maySee, requireOnCluster, requireToCreate, SEE } from './access.ts'
 
 const PATH = '/v1/subscriptions'
 const MAX_BODY_BYTES = 64 * 1024
@@ -41,14 +42,14 @@ interface Call {
 
 /** Webhooks and their management. Throws `ConfigError`. */
 export function subscriptionRoutes(gateway: Gateway): GatewayPart {
-  const surroundings = surroundingsOf(gateway.context, gateway.publisher)
-  const creations = declaredIn(surroundings)
-  const webhooks = new Webhooks(surroundings)
-  /** Counts how often the data was replaced, which ends the creation of the declared ones. */
+  const context = webhookContextOf(gateway.context, gateway.publisher)
+  const creations = declaredIn(context)
+  const webhooks = new Webhooks(context)
+  /** Goes up with each restore and at the close, which ends the work on declared subscriptions. */
   let round = 0
-  const declareIn = (own: number) => declare(surroundings, webhooks, creations, () => own !== round)
+  const declareIn = (own: number) => declare(context, webhooks, creations, () => own !== round)
   let declared = declareIn(round)
-  const api = new SubscriptionsApi(surroundings, webhooks)
+  const api = new SubscriptionsApi(context, webhooks)
   const handler =
     (right: typeof MANAGE | typeof SEE, run: (call: Call) => Promise<HttpResponse>): Handler =>
     async (request, { name = '' }) => {
@@ -91,7 +92,7 @@ class SubscriptionsApi {
   readonly #forFigures: KafkaClient
   readonly #webhooks: Webhooks
 
-  constructor({ client }: Surroundings, webhooks: Webhooks) {
+  constructor({ client }: WebhookContext, webhooks: Webhooks) {
     this.#client = client
     this.#forFigures = client.fork()
     this.#webhooks = webhooks
@@ -109,7 +110,7 @@ class SubscriptionsApi {
   async create({ user, request }: Call): Promise<HttpResponse> {
     const creation = readCreation(await bodyOf(request))
     const { name, topic, deadLetterTopic: named } = creation
-    requireOnTopic(user, 'READ', topic)
+    authorize(user, 'READ', 'TOPIC', topic)
     await this.#requireForDeadLetters(user, settingsOfNew(creation).deadLetterTopic, named)
     if (!(await topicExists(this.#client, topic))) {
       throw new CodedError(40401, `there is no topic ${topic}`)
@@ -146,7 +147,7 @@ class SubscriptionsApi {
 
   async redrive(call: Call): Promise<HttpResponse> {
     const subscription = await this.#findToSend(call)
-    requireOnTopic(call.user, 'READ', subscription.deadLetterTopic)
+    authorize(call.user, 'READ', 'TOPIC', subscription.deadLetterTopic)
     return this.#show(202, await this.#webhooks.redrive(subscription))
   }
 
@@ -165,14 +166,14 @@ class SubscriptionsApi {
   /** For a user who makes records flow, and so needs the rights of its creator. */
   async #findToSend(call: Call): Promise<Subscription> {
     const subscription = await this.#find(call)
-    requireOnTopic(call.user, 'READ', subscription.topic)
-    requireOnTopic(call.user, 'WRITE', subscription.deadLetterTopic)
+    authorize(call.user, 'READ', 'TOPIC', subscription.topic)
+    authorize(call.user, 'WRITE', 'TOPIC', subscription.deadLetterTopic)
     return subscription
   }
 
   /** The default topic comes with the subscription. One that is `named` is the user's to create. */
   async #requireForDeadLetters(user: EndUser, topic: string, named: string | undefined) {
-    requireOnTopic(user, 'WRITE', topic)
+    authorize(user, 'WRITE', 'TOPIC', topic)
     if (topic === named && !(await topicExists(this.#client, topic))) requireToCreate(user, topic)
   }
 

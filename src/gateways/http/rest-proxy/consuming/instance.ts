@@ -4,9 +4,10 @@ import { commitOffsets, type OffsetToCommit } from '../../../../client/committed
 import type { KafkaClient } from '../../../../client/kafka-client.ts'
 import type { TopicPartition } from '../../../../client/topic-partition.ts'
 import { within } from '../../../../env/pause.ts'
+import { authorize, may } from '../../access.ts'
 import { CodedError } from '../../errors.ts'
 import type { Gateway } from '../../gateway.ts'
-import { authorize, type Call, may } from '../call.ts'
+import type { Call } from '../call.ts'
 import type { Format } from '../formats.ts'
 import { Assignment, type Reset } from './assignment.ts'
 import { type Cursor, Fetcher } from './fetcher.ts'
@@ -118,7 +119,7 @@ export class Instance implements Source {
     this.#polling = new Promise<void>((resolve) => request.onClose(resolve)).then(() => {
       this.#polling = undefined
     })
-    // Who asks for more has processed the records of the last poll.
+    // A client that asks for more has processed the records of the last poll.
     await this.#commitByItself()
     return true
   }
@@ -172,7 +173,7 @@ export class Instance implements Source {
     this.abandon()
   }
 
-  /** Ends all requests, without a word to the group. */
+  /** Ends all requests, and neither commits nor leaves the group. */
   abandon(): void {
     this.#isClosed = true
     this.client.close()

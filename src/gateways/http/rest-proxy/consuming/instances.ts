@@ -10,8 +10,8 @@ interface Entry {
   readonly key: string
   readonly instance: Instance
   /** The user and the address that made it. */
-  readonly maker: string
-  /** Under way. */
+  readonly creator: string
+  /** The number of its requests that are in progress. */
   requests: number
   expiry: Timer | undefined
 }
@@ -38,10 +38,10 @@ export class Instances {
     if (this.#entries.has(key)) {
       throw new CodedError(40902, `the group ${groupId} already has a consumer instance ${name}`)
     }
-    const maker = clientName(call.user, call.request)
-    this.#mustHaveRoom(maker)
+    const creator = clientName(call.user, call.request)
+    this.#mustHaveRoom(creator)
     const instance = new Instance(this.#gateway, settings)
-    const entry: Entry = { key, instance, maker, requests: 0, expiry: undefined }
+    const entry: Entry = { key, instance, creator, requests: 0, expiry: undefined }
     this.#entries.set(key, entry)
     this.#expireLater(entry)
   }
@@ -74,7 +74,7 @@ export class Instances {
     })
   }
 
-  /** Their offsets mean nothing in the data that the cluster has now. */
+  /** Drops all instances after a restore, since their offsets are of the data that was replaced. */
   forget(): void {
     for (const { instance, expiry } of this.#entries.values()) {
       expiry?.cancel()
@@ -94,12 +94,12 @@ export class Instances {
     return entry
   }
 
-  #mustHaveRoom(maker: string): void {
+  #mustHaveRoom(creator: string): void {
     const key = 'ottla.http.max.consumer.instances'
     const max = this.#gateway.context.config.get(key)
     const share = Math.ceil(max * 0.9)
     if (this.#entries.size < share) return
-    const own = [...this.#entries.values()].filter((each) => each.maker === maker).length
+    const own = [...this.#entries.values()].filter((each) => each.creator === creator).length
     if (own < share && this.#entries.size < max) return
     const count = own < share ? `this node has ${max}` : `you have ${own}`
     const reason = `${count} consumer instances, which is the limit; delete some, or raise ${key}`

@@ -1,7 +1,8 @@
 import type { HttpResponse } from '../../../../env/env.ts'
 import { pause } from '../../../../env/pause.ts'
 import { response } from '../../../../http/responses.ts'
-import { type Call, charge } from '../call.ts'
+import { charge } from '../../access.ts'
+import type { Call } from '../call.ts'
 import { type Format, mediaTypeOf } from '../formats.ts'
 import type { Cursor, Fetcher } from './fetcher.ts'
 import { Page } from './page.ts'
@@ -69,7 +70,7 @@ export class Polls {
       const isUsable = !page.isEmpty && page.cursors.every((cursor) => source.isCurrent(cursor))
       const isEnough = page.leavesRecords || page.bytes >= poll.minBytes
       if (isUsable && (isEnough || leftMs() <= 0)) return page
-      // Markers of transactions and aborted records.
+      // An empty page may still have passed markers of transactions and aborted records.
       if (page.isEmpty) page.pass()
       if (leftMs() <= 0) return undefined
       if (isUsable) await pause(clock, Math.min(GATHER_MS, leftMs()))

@@ -1,27 +1,13 @@
-import type { HttpRequest } from '../../../env/env.ts'
 import { HttpError } from '../../../http/http-error.ts'
-import type { EndUser } from '../../../http/listener-security.ts'
-import { ANONYMOUS, printPrincipal } from '../../../security/principal.ts'
+import type { Caller } from './caller.ts'
 
 const LATER = { 'retry-after': '5' }
 
-/** Who subscribes. */
-export interface Caller {
-  readonly user: EndUser
-  /** The user, or without a login the address. */
-  readonly name: string
-}
-
-export function callerOf(user: EndUser, { remoteAddress }: HttpRequest): Caller {
-  const principal = printPrincipal(user.principal)
-  return { user, name: principal === printPrincipal(ANONYMOUS) ? remoteAddress : principal }
-}
-
 /**
- * A limited number of something. One caller gets nine tenths at most: it may be a proxy for all
- * others, or it may not.
+ * Limits a count, such as that of subscribers. One caller may have nine tenths: that is enough for
+ * a proxy in front of all clients, and leaves some for others.
  */
-export class Places {
+export class FairLimit {
   readonly #max: number
   readonly #what: string
   readonly #counts = new Map<string, number>()
@@ -33,7 +19,7 @@ export class Places {
     this.#what = what
   }
 
-  /** Returns the function that frees the place, to be called once. Throws `HttpError`. */
+  /** Returns the function that gives it back, to be called once. Throws `HttpError`. */
   take({ name }: Caller): () => void {
     const count = this.#counts.get(name) ?? 0
     if (this.#total >= this.#max) {

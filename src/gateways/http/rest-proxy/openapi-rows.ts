@@ -1,5 +1,5 @@
-// What the descriptions of v2 and v3 are built from.
 import type { Method } from '../../../http/router.ts'
+import { INTEGER, inPath, inQuery, TEXT } from '../openapi-parts.ts'
 
 export interface Operation {
   readonly id: string
@@ -14,27 +14,6 @@ export interface Operation {
 
 /** The path has parameters like `{topic}`. */
 export type Row = readonly [Method, path: string, Operation]
-
-export const TEXT = { type: 'string' }
-export const INTEGER = { type: 'integer' }
-export const BOOLEAN = { type: 'boolean' }
-export const BASE64 = { type: ['string', 'null'], contentEncoding: 'base64' }
-
-export function ref(name: string) {
-  return { $ref: `#/components/schemas/${name}` }
-}
-
-export function listOf(items: object) {
-  return { type: 'array', items }
-}
-
-export function object(properties: Readonly<Record<string, object>>, ...required: string[]) {
-  return { type: 'object', properties, ...(required.length > 0 && { required }) }
-}
-
-export function orNull({ type }: { readonly type: string }) {
-  return { type: [type, 'null'] }
-}
 
 export function pathsOf(tag: string, rows: readonly Row[]) {
   const paths: Record<string, Record<string, object>> = {}
@@ -51,23 +30,15 @@ function described(tag: string, path: string, operation: Operation) {
       Object.entries(schemas).map(([type, schema]) => [type, { schema }]),
     ),
   })
-  const inPath = [...path.matchAll(/\{(\w+)\}/g)].map(([, name]) => ({
-    name,
-    in: 'path',
-    required: true,
-    schema: name === 'partition' || name === 'broker' ? INTEGER : TEXT,
-  }))
-  const inQuery = Object.entries(query).map(([name, description]) => ({
-    name,
-    in: 'query',
-    description,
-    schema: INTEGER,
-  }))
+  const ofPath = [...path.matchAll(/\{(\w+)\}/g)].map(([, name = '']) =>
+    inPath(name, name === 'partition' || name === 'broker' ? INTEGER : TEXT),
+  )
+  const ofQuery = Object.entries(query).map(([name, text]) => inQuery(name, text, INTEGER))
   return {
     operationId: id,
     tags: [tag],
     summary,
-    parameters: [...inPath, ...inQuery],
+    parameters: [...ofPath, ...ofQuery],
     ...(body && { requestBody: content(body) }),
     responses: { [status]: { description: summary, ...(result && content(result)) } },
   }
