@@ -2,9 +2,9 @@ import { isUtf8 } from 'node:buffer'
 import type { BrokerConfig } from '../../../config/broker-config.ts'
 import type { Credentials, EndUser, ListenerSecurity } from '../../../http/listener-security.ts'
 import { ANONYMOUS, printPrincipal } from '../../../security/principal.ts'
-import { Reason } from '../packets/reasons.ts'
-import { Refusal, type Sessions } from '../sessions.ts'
-import type { Applicant, Login } from './login.ts'
+import { Reason } from '../model/reasons.ts'
+import { Refusal, type Sessions } from '../model/sessions.ts'
+import type { Login, LoginRequest } from './login.ts'
 import { confinementOf, OwnTopics, topicRules } from './topic-rules.ts'
 import { UserAccess } from './user-access.ts'
 
@@ -18,9 +18,9 @@ export function listenerLogin(
 ): Login {
   const rules = topicRules(config.get('ottla.mqtt.device.topics'))
   const isConfined = confinementOf(config)
-  return async (applicant) => {
-    const { clientId } = applicant
-    const user = await userOf(security, applicant)
+  return async (request) => {
+    const { clientId } = request
+    const user = await userOf(security, request)
     const principal = printPrincipal(user.principal)
     // The user name of CONNECT is only a claim: without SASL nothing has checked it.
     const name = principal === printPrincipal(ANONYMOUS) ? undefined : user.principal.name
@@ -31,9 +31,9 @@ export function listenerLogin(
   }
 }
 
-async function userOf(security: ListenerSecurity, applicant: Applicant): Promise<EndUser> {
-  const { certificate, remoteAddress } = applicant
-  for (const proof of proofsOf(applicant)) {
+async function userOf(security: ListenerSecurity, request: LoginRequest): Promise<EndUser> {
+  const { certificate, remoteAddress } = request
+  for (const proof of proofsOf(request)) {
     const user = await security.logIn({
       authorization: undefined,
       certificate,
@@ -42,14 +42,14 @@ async function userOf(security: ListenerSecurity, applicant: Applicant): Promise
     })
     if (user !== undefined) return user
   }
-  if (applicant.password === undefined) {
+  if (request.password === undefined) {
     throw new Refusal(Reason.notAuthorized, 'this port needs a login')
   }
   throw new Refusal(Reason.badUserNameOrPassword, 'the user name or the password is wrong')
 }
 
 /** What the password may be: a token, or that of the user. */
-function proofsOf({ userName: username, password }: Applicant): Partial<Credentials>[] {
+function proofsOf({ userName: username, password }: LoginRequest): Partial<Credentials>[] {
   if (password === undefined || !isUtf8(password)) return [{}]
   const text = password.toString()
   const ofUser = username ? { login: { username, password: text } } : {}

@@ -1,7 +1,7 @@
-import type { Access, Sessions } from '../sessions.ts'
+import type { Access, Sessions } from '../model/sessions.ts'
 
 /** What is known of a client when its CONNECT has arrived. */
-export interface Applicant {
+export interface LoginRequest {
   /** 3 for MQTT 3.1, 4 for 3.1.1, or 5. */
   readonly version: 3 | 4 | 5
   /** Not empty: the connection assigns one. */
@@ -31,4 +31,4 @@ export interface Admission {
 }
 
 /** Rejects with `Refusal`, whose reason is that of version 5. */
-export type Login = (applicant: Applicant) => Promise<Admission>
+export type Login = (request: LoginRequest) => Promise<Admission>

@@ -1,6 +1,6 @@
 import type { BrokerConfig } from '../../../config/broker-config.ts'
 import { parseTopicRule, type TopicRule } from '../../../config/keys/mqtt.ts'
-import { covers } from '../routing/filters.ts'
+import { covers } from '../model/filters.ts'
 
 /** A name with one of these would reach into the topics of others. */
 const NOT_ONE_LEVEL = /[+#/]/

@@ -1,9 +1,9 @@
 import { isUtf8 } from 'node:buffer'
 import type { EndUser } from '../../../http/listener-security.ts'
 import { Operation, ResourceType } from '../../../security/acls/acl.ts'
-import { Reason } from '../packets/reasons.ts'
-import { partsOfFilter } from '../packets/topics.ts'
-import type { Message, Sessions } from '../sessions.ts'
+import { Reason } from '../model/reasons.ts'
+import type { Message, Sessions } from '../model/sessions.ts'
+import { partsOfFilter } from '../model/topics.ts'
 import type { ClientAccess } from './login.ts'
 import type { OwnTopics } from './topic-rules.ts'
 

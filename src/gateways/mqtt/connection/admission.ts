@@ -1,24 +1,24 @@
 import type { Socket } from '../../../env/env.ts'
 import type { ClientAccess } from '../access/login.ts'
-import type { Welcome } from '../packets/encode.ts'
+import { Reason } from '../model/reasons.ts'
+import { type Link, Refusal, type Session } from '../model/sessions.ts'
+import type { ConnackProperties } from '../packets/encode.ts'
 import type { Connect } from '../packets/packets.ts'
-import { Reason } from '../packets/reasons.ts'
-import { type Link, Refusal, type Session } from '../sessions.ts'
 import { TOPIC_ALIAS_MAXIMUM } from './aliases.ts'
+import type { ConnectionContext } from './context.ts'
 import { RECEIVE_MAXIMUM } from './receive-maximum.ts'
-import type { Surroundings } from './surroundings.ts'
 
 export const MAX_CLIENT_ID_BYTES = 1_024
 
 export interface Admitted {
   readonly session: Session
   readonly access: ClientAccess
-  readonly welcome: Welcome
+  readonly connack: ConnackProperties
   readonly lifetimeMs: number | undefined
 }
 
 /** Returns the client's id, or assigns one. Throws `Refusal`. */
-export function clientIdOf(connect: Connect, { random }: Surroundings): string {
+export function clientIdOf(connect: Connect, { random }: ConnectionContext): string {
   const { clientId, version, cleanStart } = connect
   if (Buffer.byteLength(clientId) > MAX_CLIENT_ID_BYTES) {
     const text = `a client id may have ${MAX_CLIENT_ID_BYTES} bytes`
@@ -37,7 +37,7 @@ export function clientIdOf(connect: Connect, { random }: Surroundings): string {
  * alone, if the connection is over by the end of the login. Rejects with `Refusal`.
  */
 export async function admit(
-  { login, settings }: Surroundings,
+  { login, settings }: ConnectionContext,
   { peerCertificate: certificate, addresses: { remoteAddress } }: Socket,
   connect: Connect,
   clientId: string,
@@ -48,12 +48,12 @@ export async function admit(
     const text = 'no Authentication Method is supported: use a password or a certificate'
     throw new Refusal(Reason.badAuthenticationMethod, text)
   }
-  const applicant = { version, clientId, userName, password, certificate, remoteAddress }
-  const { owner, access, sessions, lifetimeMs } = await login(applicant)
+  const loginRequest = { version, clientId, userName, password, certificate, remoteAddress }
+  const { owner, access, sessions, lifetimeMs } = await login(loginRequest)
   if (link.isOver) return undefined
   const request = { owner, clientId, cleanStart, expirySeconds, receiveMaximum, will, access }
   const session = await sessions.open(request, link)
-  const welcome = {
+  const connack = {
     isSessionPresent: session.isPresent,
     receiveMaximum: RECEIVE_MAXIMUM,
     maxPacketBytes: settings.maxPacketBytes,
@@ -62,7 +62,7 @@ export async function admit(
     expirySeconds: session.expirySeconds === expirySeconds ? undefined : session.expirySeconds,
     keepAliveSeconds: serverKeepAlive(connect, settings.maxKeepAliveSeconds),
   }
-  return { session, access, welcome, lifetimeMs }
+  return { session, access, connack, lifetimeMs }
 }
 
 /** Older clients cannot be told, and so keep their own. */

@@ -1,7 +1,7 @@
+import { protocolError, Reason, Violation } from '../model/reasons.ts'
+import type { Delivery, Message } from '../model/sessions.ts'
 import { encodePublish } from '../packets/encode-publish.ts'
 import type { Publish, Recipient } from '../packets/packets.ts'
-import { protocolError, Reason, Violation } from '../packets/reasons.ts'
-import type { Delivery, Message } from '../sessions.ts'
 
 /** In each direction. */
 export const TOPIC_ALIAS_MAXIMUM = 100

@@ -1,4 +1,6 @@
 import type { Socket, Timer } from '../../../env/env.ts'
+import { protocolError, Reason, Violation } from '../model/reasons.ts'
+import { type Delivery, type Link, Refusal, type Session } from '../model/sessions.ts'
 import {
   encodeAcknowledgement,
   encodeConnack,
@@ -12,14 +14,12 @@ import {
   type Disconnect,
   recipientOf,
 } from '../packets/packets.ts'
-import { protocolError, Reason, Violation } from '../packets/reasons.ts'
-import { type Delivery, type Link, Refusal, type Session } from '../sessions.ts'
 import { admit, clientIdOf } from './admission.ts'
 import { ServerAliases } from './aliases.ts'
-import { Hold, Inlet, type InletListener } from './inlet.ts'
-import { Outlet, type OutletListener } from './outlet.ts'
+import type { ConnectionContext } from './context.ts'
+import { ConnectionReader, Hold, type ReaderListener } from './reader.ts'
 import { Requests, type Responder } from './requests.ts'
-import type { Surroundings } from './surroundings.ts'
+import { ConnectionWriter, type WriterListener } from './writer.ts'
 
 /** How long a client has to take the last packets. */
 const CLOSE_TIMEOUT_MS = 2_000
@@ -45,13 +45,13 @@ export interface ConnectionOwner {
 }
 
 /** One client, from its first byte to the end of its socket. */
-export class Connection implements Link, InletListener, OutletListener, Responder {
-  readonly inlet: Inlet
+export class Connection implements Link, ReaderListener, WriterListener, Responder {
+  readonly reader: ConnectionReader
   readonly socket: Socket
   isOver = false
-  readonly #surroundings: Surroundings
+  readonly #context: ConnectionContext
   readonly #owner: ConnectionOwner
-  readonly #outlet: Outlet
+  readonly #writer: ConnectionWriter
   #client = UNKNOWN_CLIENT
   #clientId: string | undefined
   #mayOutlast = false
@@ -67,13 +67,13 @@ export class Connection implements Link, InletListener, OutletListener, Responde
   #admission: Promise<void> | undefined
   #isSocketClosed = false
 
-  constructor(socket: Socket, surroundings: Surroundings, owner: ConnectionOwner) {
+  constructor(socket: Socket, context: ConnectionContext, owner: ConnectionOwner) {
     this.socket = socket
-    this.#surroundings = surroundings
+    this.#context = context
     this.#owner = owner
-    this.inlet = new Inlet(socket, surroundings, this)
-    this.#outlet = new Outlet(socket, surroundings, this)
-    this.#timer = this.#afterReads(surroundings.settings.connectTimeoutMs, () => {
+    this.reader = new ConnectionReader(socket, context, this)
+    this.#writer = new ConnectionWriter(socket, context, this)
+    this.#timer = this.#afterReads(context.settings.connectTimeoutMs, () => {
       if (this.#clientId === undefined) this.disconnect(Reason.protocolError, 'no CONNECT in time')
     })
   }
@@ -89,13 +89,13 @@ export class Connection implements Link, InletListener, OutletListener, Responde
       this.disconnect(error.reason, error.message)
       return
     }
-    this.#surroundings.counters.failed(error)
+    this.#context.counters.failed(error)
     this.disconnect(Reason.unspecifiedError, 'the MQTT gateway failed; its log says why')
   }
 
   socketClosed(): void {
     this.#isSocketClosed = true
-    this.#outlet.close()
+    this.#writer.close()
     if (this.isOver) this.#forget()
   }
 
@@ -105,7 +105,7 @@ export class Connection implements Link, InletListener, OutletListener, Responde
   }
 
   drained(): void {
-    this.inlet.release(Hold.answers)
+    this.reader.release(Hold.answers)
     this.#session?.drained()
   }
 
@@ -115,7 +115,7 @@ export class Connection implements Link, InletListener, OutletListener, Responde
   }
 
   get canTakeMore(): boolean {
-    return !this.#isLeaving && this.#outlet.canTakeMore
+    return !this.#isLeaving && this.#writer.canTakeMore
   }
 
   publish(delivery: Delivery): boolean {
@@ -125,8 +125,8 @@ export class Connection implements Link, InletListener, OutletListener, Responde
         ? encodePublish(this.#client, delivery, topic, 0)
         : this.#aliases.encode(this.#client, delivery)
     if (packet === undefined) return false
-    this.#outlet.send(packet)
-    if (isSentApart(payload)) this.#outlet.send(payload)
+    this.#writer.send(packet)
+    if (isSentApart(payload)) this.#writer.send(payload)
     return true
   }
 
@@ -137,18 +137,19 @@ export class Connection implements Link, InletListener, OutletListener, Responde
   answer(packet: Buffer): void {
     if (packet.length > this.#client.maxPacketBytes) {
       this.disconnect(Reason.packetTooLarge, "an answer exceeds the client's Maximum Packet Size")
-    } else if (!this.#outlet.answer(packet)) this.inlet.hold(Hold.answers)
+    } else if (!this.#writer.answer(packet)) this.reader.hold(Hold.answers)
   }
 
   /** Tells the client why, as far as its version can: with CONNACK, or later with DISCONNECT. */
   disconnect(reason: number, text: string): void {
     if (this.isOver) return
     const { remoteAddress } = this.socket.addresses
-    this.#surroundings.counters.dismissed({ clientId: this.#clientId, remoteAddress, reason, text })
-    const to = this.#client === UNKNOWN_CLIENT ? recipientOf(this.inlet.version ?? 4) : this.#client
+    this.#context.counters.disconnected({ clientId: this.#clientId, remoteAddress, reason, text })
+    const to =
+      this.#client === UNKNOWN_CLIENT ? recipientOf(this.reader.version ?? 4) : this.#client
     const packet = (this.#session ? encodeDisconnect : encodeRefusal)(to, reason, text)
     const isTold = packet !== undefined && packet.length <= to.maxPacketBytes
-    if (isTold) this.#outlet.send(packet)
+    if (isTold) this.#writer.send(packet)
     this.#end({ withWill: true }, isTold ? LINGER_ROUNDS.get(reason) : 0)
   }
 
@@ -156,28 +157,28 @@ export class Connection implements Link, InletListener, OutletListener, Responde
     const { version, maxPacketBytes, topicAliasMaximum, wantsProblemInformation } = connect
     this.#client = { version, maxPacketBytes, topicAliasMaximum, wantsProblemInformation }
     this.#timer.cancel()
-    this.#clientId = clientIdOf(connect, this.#surroundings)
+    this.#clientId = clientIdOf(connect, this.#context)
     this.#owner.checkRoom(this)
     this.#mayOutlast = connect.expirySeconds > 0
     this.#hasWill = connect.will !== undefined
     if (topicAliasMaximum > 0) this.#aliases = new ServerAliases()
-    this.inlet.hold(Hold.login)
+    this.reader.hold(Hold.login)
     this.#admission = this.#admit(connect, this.#clientId).catch((error) => this.failed(error))
   }
 
   async #admit(connect: Connect, clientId: string): Promise<void> {
-    const admitted = await admit(this.#surroundings, this.socket, connect, clientId, this)
+    const admitted = await admit(this.#context, this.socket, connect, clientId, this)
     if (admitted === undefined) return
-    const { session, access, welcome, lifetimeMs } = admitted
-    this.answer(encodeConnack(this.#client, welcome))
+    const { session, access, connack, lifetimeMs } = admitted
+    this.answer(encodeConnack(this.#client, connack))
     if (this.isOver) return session.end({ withWill: false })
     this.#session = session
-    this.#requests = new Requests(this.#surroundings, this, this.#client, access, session)
-    this.inlet.release(Hold.login)
-    const keepAliveSeconds = welcome.keepAliveSeconds ?? connect.keepAliveSeconds
+    this.#requests = new Requests(this.#context, this, this.#client, access, session)
+    this.reader.release(Hold.login)
+    const keepAliveSeconds = connack.keepAliveSeconds ?? connect.keepAliveSeconds
     if (keepAliveSeconds > 0) this.#keepAlive(keepAliveSeconds * 1_500)
     if (lifetimeMs) {
-      this.#loginTimer = this.#surroundings.brokerClock.after(lifetimeMs, () =>
+      this.#loginTimer = this.#context.brokerClock.after(lifetimeMs, () =>
         this.disconnect(Reason.maximumConnectTime, 'the login has expired'),
       )
     }
@@ -185,14 +186,14 @@ export class Connection implements Link, InletListener, OutletListener, Responde
   }
 
   #keepAlive(limitMs: number): void {
-    const leftMs = limitMs - this.inlet.silentMs
+    const leftMs = limitMs - this.reader.silentMs
     if (leftMs > 0) this.#timer = this.#afterReads(leftMs, () => this.#keepAlive(limitMs))
     else this.disconnect(Reason.keepAliveTimeout, `the client was silent for ${limitMs} ms`)
   }
 
   /** After a stall of this process, timers come first, and then the bytes that were in time. */
   #afterReads(delayMs: number, run: () => void): Timer {
-    const { clock, reads } = this.#surroundings
+    const { clock, reads } = this.#context
     return clock.after(Math.ceil(delayMs), () =>
       reads.add(() => {
         if (!this.isOver) run()
@@ -217,9 +218,9 @@ export class Connection implements Link, InletListener, OutletListener, Responde
       this.#end(how)
       return
     }
-    const { clock, settings } = this.#surroundings
+    const { clock, settings } = this.#context
     this.#isLeaving = true
-    this.inlet.stop()
+    this.reader.stop()
     this.#timer.cancel()
     this.#timer = clock.after(settings.sendTimeoutMs, () => this.#end(how))
     requests.onIdle = () => this.#end(how)
@@ -230,24 +231,24 @@ export class Connection implements Link, InletListener, OutletListener, Responde
     this.isOver = true
     this.#timer.cancel()
     this.#loginTimer?.cancel()
-    this.inlet.stop()
-    this.#outlet.close()
+    this.reader.stop()
+    this.#writer.close()
     this.#requests?.close()
     const session = this.#session
     // Not at once, since the session itself may be the caller.
     this.#admission = this.#admission
       ?.then(() => session?.end(how))
-      .catch((error) => this.#surroundings.counters.failed(error))
+      .catch((error) => this.#context.counters.failed(error))
     if (this.#isSocketClosed) this.#forget()
     else this.#closeSocket(lingerRounds)
   }
 
   #closeSocket(lingerRounds: number): void {
-    const { clock } = this.#surroundings
+    const { clock } = this.#context
     if (lingerRounds > 0) {
-      const { discardedBytes } = this.inlet
+      const { discardedBytes } = this.reader
       this.#timer = clock.after(LINGER_ROUND_MS, () =>
-        this.#closeSocket(this.inlet.discardedBytes > discardedBytes ? lingerRounds - 1 : 0),
+        this.#closeSocket(this.reader.discardedBytes > discardedBytes ? lingerRounds - 1 : 0),
       )
       return
     }

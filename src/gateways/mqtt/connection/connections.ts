@@ -2,20 +2,20 @@ import type { Logger, Socket } from '../../../env/env.ts'
 import { pause } from '../../../env/pause.ts'
 import { TickQueue } from '../../../env/tick-queue.ts'
 import type { Metric } from '../../../services/service.ts'
-import { Reason } from '../packets/reasons.ts'
-import { Refusal } from '../sessions.ts'
+import { Reason } from '../model/reasons.ts'
+import { Refusal } from '../model/sessions.ts'
 import { Connection, type ConnectionOwner } from './connection.ts'
+import type { ConnectionContext } from './context.ts'
 import { Counters } from './counters.ts'
-import { Hold } from './inlet.ts'
 import { Memory } from './memory.ts'
-import type { Surroundings } from './surroundings.ts'
+import { Hold } from './reader.ts'
 
 /** For each step of a shutdown. */
 const SHUTDOWN_STEP_MS = 2_000
 const SHUTDOWN_POLL_MS = 2
 
 export interface ConnectionsOptions
-  extends Pick<Surroundings, 'clock' | 'brokerClock' | 'random' | 'login' | 'settings'> {
+  extends Pick<ConnectionContext, 'clock' | 'brokerClock' | 'random' | 'login' | 'settings'> {
   readonly logger: Logger
   readonly maxConnections: number
   readonly maxConnectionsPerAddress: number
@@ -24,7 +24,7 @@ export interface ConnectionsOptions
 /** The MQTT clients of all ports of a node. */
 export class Connections implements ConnectionOwner {
   readonly #options: ConnectionsOptions
-  readonly #surroundings: Surroundings
+  readonly #context: ConnectionContext
   readonly #all = new Set<Connection>()
   /** Those that count against the limits: their CONNECT has found room. */
   readonly #counted = new Set<Connection>()
@@ -34,7 +34,7 @@ export class Connections implements ConnectionOwner {
   constructor(options: ConnectionsOptions) {
     const { clock, brokerClock, random, logger, login, settings } = options
     this.#options = options
-    this.#surroundings = {
+    this.#context = {
       clock,
       brokerClock,
       random,
@@ -48,9 +48,9 @@ export class Connections implements ConnectionOwner {
   }
 
   readonly accept = (socket: Socket): void => {
-    const connection = new Connection(socket, this.#surroundings, this)
+    const connection = new Connection(socket, this.#context, this)
     this.#all.add(connection)
-    socket.start(connection.inlet)
+    socket.start(connection.reader)
   }
 
   checkRoom(connection: Connection): void {
@@ -77,7 +77,7 @@ export class Connections implements ConnectionOwner {
   }
 
   metrics(): Metric[] {
-    const { memory, counters } = this.#surroundings
+    const { memory, counters } = this.#context
     return [
       {
         name: 'ottla_mqtt_connections',
@@ -101,8 +101,8 @@ export class Connections implements ConnectionOwner {
   /** Answers what has been read, so that clients need not send it again, and says goodbye. */
   async close(): Promise<void> {
     this.#isClosing = true
-    for (const connection of this.#counted) connection.inlet.hold(Hold.shutdown)
-    await this.#until(() => this.#surroundings.memory.waitingBytes === 0)
+    for (const connection of this.#counted) connection.reader.hold(Hold.shutdown)
+    await this.#until(() => this.#context.memory.waitingBytes === 0)
     for (const connection of this.#all) {
       connection.disconnect(Reason.serverShuttingDown, 'the node stops')
     }
@@ -110,7 +110,7 @@ export class Connections implements ConnectionOwner {
   }
 
   async #until(isDone: () => boolean): Promise<void> {
-    const { clock } = this.#surroundings
+    const { clock } = this.#context
     const endMs = clock.monotonicMs() + SHUTDOWN_STEP_MS
     while (!isDone() && clock.monotonicMs() < endMs) await pause(clock, SHUTDOWN_POLL_MS)
   }

@@ -1,12 +1,12 @@
 import { loggable } from '../../../base/loggable.ts'
 import type { Clock, Logger } from '../../../env/env.ts'
 import type { Metric } from '../../../services/service.ts'
-import { Reason, reasonName } from '../packets/reasons.ts'
+import { Reason, reasonName } from '../model/reasons.ts'
 
 const LINES_PER_PERIOD = 20
 const PERIOD_MS = 10_000
 
-export interface Dismissal {
+export interface Disconnection {
   readonly clientId: string | undefined
   readonly remoteAddress: string
   readonly reason: number
@@ -17,7 +17,7 @@ export interface Dismissal {
 export class Counters {
   receivedBytes = 0
   sentBytes = 0
-  readonly #dismissals = new Map<number, number>()
+  readonly #disconnections = new Map<number, number>()
   readonly #clock: Clock
   readonly #logger: Logger
   #lines = 0
@@ -29,8 +29,8 @@ export class Counters {
   }
 
   /** Before version 5 a client is told nothing, so only the log can explain it. */
-  dismissed({ clientId, remoteAddress, reason, text }: Dismissal): void {
-    this.#dismissals.set(reason, (this.#dismissals.get(reason) ?? 0) + 1)
+  disconnected({ clientId, remoteAddress, reason, text }: Disconnection): void {
+    this.#disconnections.set(reason, (this.#disconnections.get(reason) ?? 0) + 1)
     const level = reason !== Reason.serverShuttingDown && this.#mayLog() ? 'info' : 'debug'
     if (!this.#logger.isLevelEnabled(level)) return
     const fields = {
@@ -61,7 +61,7 @@ export class Counters {
         name: 'ottla_mqtt_disconnects_total',
         type: 'counter',
         help: 'MQTT connections that the gateway has refused or closed.',
-        samples: [...this.#dismissals].map(([reason, value]) => ({
+        samples: [...this.#disconnections].map(([reason, value]) => ({
           value,
           labels: { reason: reasonName(reason) },
         })),

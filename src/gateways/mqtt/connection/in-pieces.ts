@@ -1,7 +1,7 @@
-import { slashesIn } from '../packets/topics.ts'
-import { isShared } from '../routing/filters.ts'
-import { Hold, type Inlet } from './inlet.ts'
-import type { Surroundings } from './surroundings.ts'
+import { isShared } from '../model/filters.ts'
+import { slashesIn } from '../model/topics.ts'
+import type { ConnectionContext } from './context.ts'
+import { type ConnectionReader, Hold } from './reader.ts'
 
 /** The work for a piece, and for the parts of a filter, in that for one character. */
 const PIECE_WORK = 32_000
@@ -14,8 +14,8 @@ const GROUP_WORK = 2_048
  * hold up all other clients. Later packets wait, so that they take effect after it.
  */
 export function inPieces<Entry extends string | { readonly filter: string }>(
-  { reads }: Pick<Surroundings, 'reads'>,
-  connection: { readonly inlet: Inlet; readonly isOver: boolean },
+  { reads }: Pick<ConnectionContext, 'reads'>,
+  connection: { readonly reader: ConnectionReader; readonly isOver: boolean },
   entries: readonly Entry[],
   handle: (piece: readonly Entry[], done: (reasons: number[]) => void) => void,
   done: (reasons: number[]) => void,
@@ -24,8 +24,8 @@ export function inPieces<Entry extends string | { readonly filter: string }>(
   const step = (from: number) => {
     if (connection.isOver) return
     const to = endOfPiece(entries, from)
-    if (to < entries.length) connection.inlet.hold(Hold.pieces)
-    else if (from > 0) connection.inlet.release(Hold.pieces)
+    if (to < entries.length) connection.reader.hold(Hold.pieces)
+    else if (from > 0) connection.reader.release(Hold.pieces)
     handle(entries.slice(from, to), (ofPiece) => {
       reasons.push(...ofPiece)
       if (to === entries.length) done(reasons)

@@ -1,4 +1,4 @@
-import { Reason, Violation } from '../packets/reasons.ts'
+import { Reason, Violation } from '../model/reasons.ts'
 
 /** High, since MQTT.js ignores it, and sends its PUBRELs behind a whole burst. */
 export const RECEIVE_MAXIMUM = 30_000

@@ -1,5 +1,7 @@
 import type { Timer } from '../../../env/env.ts'
 import type { ClientAccess } from '../access/login.ts'
+import { isFailure, Reason, reasonName } from '../model/reasons.ts'
+import type { Session, Subscription } from '../model/sessions.ts'
 import { encodeAcknowledgement, encodeSuback, PINGRESP } from '../packets/encode.ts'
 import type {
   Acknowledgement,
@@ -11,13 +13,11 @@ import type {
   Subscribe,
   Unsubscribe,
 } from '../packets/packets.ts'
-import { isFailure, Reason, reasonName } from '../packets/reasons.ts'
-import type { Session, Subscription } from '../sessions.ts'
 import { ClientAliases } from './aliases.ts'
+import type { ConnectionContext } from './context.ts'
 import { inPieces } from './in-pieces.ts'
-import { Hold, type Inlet } from './inlet.ts'
+import { type ConnectionReader, Hold } from './reader.ts'
 import { OpenExchanges } from './receive-maximum.ts'
-import type { Surroundings } from './surroundings.ts'
 
 /** Of one client, until the log has them. */
 const MAX_WAITING_PACKETS = 1_024
@@ -28,7 +28,7 @@ const ENTRY_OVERHEAD_BYTES = 128
 
 /** What requests need of their connection. */
 export interface Responder {
-  readonly inlet: Inlet
+  readonly reader: ConnectionReader
   readonly isOver: boolean
   answer(packet: Buffer): void
   disconnect(reason: number, text: string): void
@@ -38,7 +38,7 @@ export interface Responder {
 export class Requests {
   /** Called after the answer that leaves none waiting. */
   onIdle: (() => void) | undefined
-  readonly #surroundings: Surroundings
+  readonly #context: ConnectionContext
   readonly #connection: Responder
   readonly #client: Recipient
   readonly #access: ClientAccess
@@ -51,13 +51,13 @@ export class Requests {
   #isClosed = false
 
   constructor(
-    surroundings: Surroundings,
+    context: ConnectionContext,
     connection: Responder,
     client: Recipient,
     access: ClientAccess,
     session: Session,
   ) {
-    this.#surroundings = surroundings
+    this.#context = context
     this.#connection = connection
     this.#client = client
     this.#access = access
@@ -81,12 +81,12 @@ export class Requests {
     else if (packet.type === 'subscribe') this.#subscribe(packet, bytes)
     else if (packet.type === 'unsubscribe') this.#unsubscribe(packet, bytes)
     else this.#release(packet, bytes)
-    if (this.#mustWait()) this.#connection.inlet.hold(Hold.log)
+    if (this.#mustWait()) this.#connection.reader.hold(Hold.log)
   }
 
   close(): void {
     this.#isClosed = true
-    this.#surroundings.memory.waitingBytes -= this.#waitingBytes
+    this.#context.memory.waitingBytes -= this.#waitingBytes
     this.#quotaTimer?.cancel()
   }
 
@@ -140,7 +140,7 @@ export class Requests {
       })
     }
     this.#begin(bytes)
-    inPieces(this.#surroundings, this.#connection, subscriptions, handle, (reasons) => {
+    inPieces(this.#context, this.#connection, subscriptions, handle, (reasons) => {
       if (!this.#finish(bytes)) return
       this.#connection.answer(encodeSuback(this.#client, 'suback', packetId, reasons))
     })
@@ -150,7 +150,7 @@ export class Requests {
     const bytes = packetBytes + ENTRY_OVERHEAD_BYTES * filters.length
     const handle = this.#session.unsubscribe.bind(this.#session)
     this.#begin(bytes)
-    inPieces(this.#surroundings, this.#connection, filters, handle, (reasons) => {
+    inPieces(this.#context, this.#connection, filters, handle, (reasons) => {
       if (!this.#finish(bytes)) return
       this.#connection.answer(encodeSuback(this.#client, 'unsuback', packetId, reasons))
     })
@@ -159,15 +159,15 @@ export class Requests {
   #obeyQuota(): void {
     const pauseMs = this.#access.pauseMs()
     if (pauseMs <= 0 || this.#isClosed) return
-    const { inlet } = this.#connection
-    inlet.hold(Hold.quota)
-    this.#quotaTimer = this.#surroundings.clock.after(pauseMs, () => inlet.release(Hold.quota))
+    const { reader } = this.#connection
+    reader.hold(Hold.quota)
+    this.#quotaTimer = this.#context.clock.after(pauseMs, () => reader.release(Hold.quota))
   }
 
   #begin(bytes: number): void {
     this.#waitingCount++
     this.#waitingBytes += bytes
-    this.#surroundings.memory.waitingBytes += bytes
+    this.#context.memory.waitingBytes += bytes
   }
 
   /** Returns false if the connection has closed meanwhile. */
@@ -175,9 +175,9 @@ export class Requests {
     if (this.#isClosed) return false
     this.#waitingCount--
     this.#waitingBytes -= bytes
-    this.#surroundings.memory.waitingBytes -= bytes
-    if (!this.#mustWait()) this.#connection.inlet.release(Hold.log)
-    if (this.onIdle !== undefined && this.isIdle) this.#surroundings.reads.add(this.onIdle)
+    this.#context.memory.waitingBytes -= bytes
+    if (!this.#mustWait()) this.#connection.reader.release(Hold.log)
+    if (this.onIdle !== undefined && this.isIdle) this.#context.reads.add(this.onIdle)
     return true
   }
 
@@ -187,7 +187,7 @@ export class Requests {
     return (
       this.#waitingCount >= MAX_WAITING_PACKETS ||
       this.#waitingBytes >= MAX_WAITING_BYTES ||
-      this.#surroundings.memory.isFull
+      this.#context.memory.isFull
     )
   }
 }

@@ -1,21 +1,21 @@
+import { coalesced } from '../../../base/coalesced.ts'
+import { onceResolved } from '../../../base/once-resolved.ts'
 import type { KafkaClient } from '../../../client/kafka-client.ts'
 import { Publisher } from '../../../client/publisher.ts'
 import { within } from '../../../env/pause.ts'
 import { refusalFor } from '../../../services/refusals.ts'
 import type { Metric, ServiceContext } from '../../../services/service.ts'
 import { ensureTopic } from '../../../services/state/topics.ts'
-import { freshly } from '../routing/freshly.ts'
-import { type Header, Outcome, type Sessions } from '../sessions.ts'
+import { type Header, Outcome, type Sessions } from '../model/sessions.ts'
 import { CommandQueues } from './commands/queues.ts'
 import type { ConnectedDevice } from './devices/connected.ts'
+import { textHeader } from './devices/properties.ts'
 import { asHubError, type HubError } from './hub-error.ts'
 import { Methods } from './methods/methods.ts'
 import { Nodes } from './methods/nodes.ts'
-import { textHeader } from './properties.ts'
 import { Store } from './state/store.ts'
 import type { Holder } from './state/stored.ts'
 import { isoTime } from './times.ts'
-import { untilItWorks } from './until-it-works.ts'
 
 /** Devices that are not stored as disconnected by then are found so by a ping. */
 const CLOSE_MS = 2_000
@@ -34,10 +34,10 @@ export class Hub {
   readonly methods: Methods = new Methods(this)
   /** The devices that are connected to this node, by id. */
   readonly connections = new Map<string, ConnectedDevice>()
-  readonly ensureTelemetryTopic = freshly(() =>
+  readonly ensureTelemetryTopic = coalesced(() =>
     ensureTopic(this.client, { name: this.telemetryTopic }),
   )
-  readonly #listen = untilItWorks(() => Promise.all([this.commands.end(), this.nodes.listen()]))
+  readonly #listen = onceResolved(() => Promise.all([this.commands.end(), this.nodes.listen()]))
   #connectionCount = 0
   #enqueued: { readonly atMs: number; readonly header: Header } | undefined
   #isClosed = false

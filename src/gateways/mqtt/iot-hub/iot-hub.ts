@@ -1,3 +1,4 @@
+import { onceResolved } from '../../../base/once-resolved.ts'
 import type { KafkaClient } from '../../../client/kafka-client.ts'
 import { listenersOf, usesTls } from '../../../config/listeners.ts'
 import type { HttpRequest, HttpResponse, TlsServerSettings } from '../../../env/env.ts'
@@ -5,11 +6,11 @@ import { type EndUser, type ListenerSecurity, logIn } from '../../../http/listen
 import { jsonResponse, withHeaders } from '../../../http/responses.ts'
 import { ANONYMOUS, printPrincipal } from '../../../security/principal.ts'
 import type { Metric, ServiceContext } from '../../../services/service.ts'
-import type { Admission, Applicant } from '../access/login.ts'
+import type { Admission, LoginRequest } from '../access/login.ts'
 import { confinementOf } from '../access/topic-rules.ts'
-import type { Sessions } from '../sessions.ts'
+import type { Sessions } from '../model/sessions.ts'
 import { ensureAuthority, serverSettings } from './authority.ts'
-import { logInDevice } from './devices/login.ts'
+import { logInDevice } from './connection/login.ts'
 import { Hub } from './hub.ts'
 import { HubError } from './hub-error.ts'
 import type { RestHandler } from './rest/call.ts'
@@ -19,9 +20,8 @@ import { invokeMethod } from './rest/methods.ts'
 import type { HubDescription, OperationName } from './rest/operations.ts'
 import { getTwin, updateTwin } from './rest/twins.ts'
 import type { Authority } from './state/stored.ts'
-import { untilItWorks } from './until-it-works.ts'
 
-export interface Surroundings {
+export interface IotHubOptions {
   readonly context: ServiceContext
   readonly sessions: Sessions
   readonly listenerName: string | null
@@ -30,7 +30,7 @@ export interface Surroundings {
 
 /** IoT Hub for the MQTT port: the login of devices, the routes of back ends, and a certificate. */
 export class IotHub {
-  readonly #surroundings: Surroundings
+  readonly #options: IotHubOptions
   readonly #client: KafkaClient
   readonly #handlers: Readonly<Record<OperationName, RestHandler>> = {
     listDevices,
@@ -45,25 +45,25 @@ export class IotHub {
   }
   readonly #isConfined: (principal: string) => boolean
   #hub: Hub
-  #secured = untilItWorks(() => this.#secure())
+  #secured = onceResolved(() => this.#secure())
   /** Outlives a reset, so that devices need not be told another authority after each test. */
   #lastAuthority: Authority | undefined
 
-  constructor(surroundings: Surroundings) {
-    this.#surroundings = surroundings
-    this.#client = surroundings.context.client('ottla-iot-hub')
-    this.#isConfined = confinementOf(surroundings.context.config)
+  constructor(options: IotHubOptions) {
+    this.#options = options
+    this.#client = options.context.client('ottla-iot-hub')
+    this.#isConfined = confinementOf(options.context.config)
     this.#hub = this.#newHub()
   }
 
-  logIn(applicant: Applicant): Promise<Admission> {
-    return logInDevice(this.#hub, applicant)
+  logIn(request: LoginRequest): Promise<Admission> {
+    return logInDevice(this.#hub, request)
   }
 
   async respond(name: OperationName, request: HttpRequest, deviceId = ''): Promise<HttpResponse> {
     const hub = this.#hub
     try {
-      const user = await logIn(this.#surroundings.security, request, 'IoT Hub')
+      const user = await logIn(this.#options.security, request, 'IoT Hub')
       if (name !== 'describeHub') this.#refuseDevices(user)
       return await this.#handlers[name]({ hub, request, user, deviceId })
     } catch (error) {
@@ -81,7 +81,7 @@ export class IotHub {
     this.#hub = this.#newHub()
     const hub = this.#hub
     // The port keeps its certificate, so other nodes must find its authority.
-    this.#secured = untilItWorks(() => this.#secure())
+    this.#secured = onceResolved(() => this.#secure())
     if (this.#lastAuthority) this.#secured().catch((error: unknown) => hub.failed(error))
   }
 
@@ -103,12 +103,12 @@ export class IotHub {
   }
 
   #newHub(): Hub {
-    const { context, sessions } = this.#surroundings
+    const { context, sessions } = this.#options
     return new Hub(context, sessions, this.#client.fork())
   }
 
   async #description(): Promise<HubDescription> {
-    const { context, listenerName } = this.#surroundings
+    const { context, listenerName } = this.#options
     const listener = listenersOf(context.config).find(
       ({ name }) => name === listenerName?.toUpperCase(),
     )

@@ -4,7 +4,7 @@ import type { Handler } from '../../../http/http-port.ts'
 import type { Route } from '../../../http/router.ts'
 import type { Metric } from '../../../services/service.ts'
 import type { Login } from '../access/login.ts'
-import type { IotHub, Surroundings } from './iot-hub.ts'
+import type { IotHub, IotHubOptions } from './iot-hub.ts'
 import { OPERATIONS } from './rest/operations.ts'
 
 export interface IotHubOnDemand {
@@ -22,12 +22,12 @@ export interface IotHubOnDemand {
 const TOKEN_PREFIX = 'SharedAccessSignature '
 
 /** The only part that the gateway loads at its start. The rest comes with its first use. */
-export function iotHubOnDemand(surroundings: Surroundings): IotHubOnDemand {
+export function iotHubOnDemand(options: IotHubOptions): IotHubOnDemand {
   let loaded: IotHub | undefined
   let isClosed = false
   const load = once(async () => {
     const { IotHub } = await import('./iot-hub.ts')
-    loaded = new IotHub(surroundings)
+    loaded = new IotHub(options)
     if (isClosed) await loaded.close()
     return loaded
   })
@@ -37,10 +37,10 @@ export function iotHubOnDemand(surroundings: Surroundings): IotHubOnDemand {
       path,
       async (request, { id }) => (await load()).respond(name, request, id),
     ]),
-    before: (ofUsers) => (applicant) =>
-      applicant.password?.toString('latin1', 0, TOKEN_PREFIX.length) === TOKEN_PREFIX
-        ? load().then((hub) => hub.logIn(applicant))
-        : ofUsers(applicant),
+    before: (ofUsers) => (request) =>
+      request.password?.toString('latin1', 0, TOKEN_PREFIX.length) === TOKEN_PREFIX
+        ? load().then((hub) => hub.logIn(request))
+        : ofUsers(request),
     tls: async () => (await load()).tls(),
     restored: () => loaded?.restored(),
     metrics: () => loaded?.metrics() ?? [],

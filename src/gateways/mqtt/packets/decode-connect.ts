@@ -1,9 +1,9 @@
-import { FOR_EVER, type Will } from '../sessions.ts'
+import { malformed, protocolError, Reason, Violation } from '../model/reasons.ts'
+import { FOR_EVER, type Will } from '../model/sessions.ts'
 import { checkTopicName, messageOf, qosOf } from './decode-message.ts'
 import type { FieldReader } from './field-reader.ts'
 import { type Connect, MAX_PACKET_BYTES, type Version } from './packets.ts'
 import { NO_PROPERTIES, readProperties } from './properties.ts'
-import { malformed, protocolError, Reason, Violation } from './reasons.ts'
 
 const RESERVED = 0x01
 const CLEAN_START = 0x02

@@ -1,7 +1,7 @@
-import type { Message, QoS } from '../sessions.ts'
+import { malformed, protocolError, Reason, Violation } from '../model/reasons.ts'
+import type { Message, QoS } from '../model/sessions.ts'
+import { isTopicName, MAX_SLASHES } from '../model/topics.ts'
 import type { Properties } from './properties.ts'
-import { malformed, protocolError, Reason, Violation } from './reasons.ts'
-import { isTopicName, MAX_SLASHES } from './topics.ts'
 
 export function qosOf(bits: number): QoS {
   if (bits === 0 || bits === 1 || bits === 2) return bits

@@ -1,4 +1,6 @@
-import type { Subscription } from '../sessions.ts'
+import { isReasonOf, malformed, protocolError, Reason, Violation } from '../model/reasons.ts'
+import type { Subscription } from '../model/sessions.ts'
+import { isFilter, MAX_SLASHES, partsOfFilter } from '../model/topics.ts'
 import { checkTopicName, messageOf, qosOf } from './decode-message.ts'
 import type { FieldReader } from './field-reader.ts'
 import {
@@ -12,8 +14,6 @@ import {
   type Version,
 } from './packets.ts'
 import { NO_PROPERTIES, readProperties } from './properties.ts'
-import { isReasonOf, malformed, protocolError, Reason, Violation } from './reasons.ts'
-import { isFilter, MAX_SLASHES, partsOfFilter } from './topics.ts'
 
 export const MAX_FILTERS_PER_PACKET = 10_000
 

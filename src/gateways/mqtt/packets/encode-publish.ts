@@ -1,4 +1,4 @@
-import type { Delivery } from '../sessions.ts'
+import type { Delivery } from '../model/sessions.ts'
 import { FieldWriter, sizeOfText, sizeOfVariableInteger, withLength } from './field-writer.ts'
 import { type Recipient, Type } from './packets.ts'
 import { Property } from './properties.ts'

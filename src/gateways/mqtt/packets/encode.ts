@@ -1,14 +1,14 @@
+import { isFailure, isReasonOf, type REASONS_OF, Reason } from '../model/reasons.ts'
 import { FieldWriter, sizeOfText, withLength } from './field-writer.ts'
 import { type Acknowledgement, type Recipient, Type } from './packets.ts'
 import { Property } from './properties.ts'
-import { isFailure, isReasonOf, type REASONS_OF, Reason } from './reasons.ts'
 
 export const PINGRESP = Buffer.from([Type.pingresp << 4, 0])
 
 const MAX_TEXT_LENGTH = 512
 
 /** What a client of version 5 is told when it is let in. */
-export interface Welcome {
+export interface ConnackProperties {
   readonly isSessionPresent: boolean
   readonly receiveMaximum: number
   readonly maxPacketBytes: number
@@ -19,11 +19,11 @@ export interface Welcome {
   readonly keepAliveSeconds: number | undefined
 }
 
-export function encodeConnack({ version }: Recipient, welcome: Welcome): Buffer {
-  const { assignedClientId, expirySeconds, keepAliveSeconds } = welcome
+export function encodeConnack({ version }: Recipient, connack: ConnackProperties): Buffer {
+  const { assignedClientId, expirySeconds, keepAliveSeconds } = connack
   const first = Type.connack << 4
   // 3.1 does not have the flag.
-  const flags = welcome.isSessionPresent && version > 3 ? 1 : 0
+  const flags = connack.isSessionPresent && version > 3 ? 1 : 0
   if (version < 5) return Buffer.from([first, 2, flags, Reason.success])
   const propertyBytes =
     11 +
@@ -32,9 +32,9 @@ export function encodeConnack({ version }: Recipient, welcome: Welcome): Buffer 
     (keepAliveSeconds === undefined ? 0 : 3)
   const writer = new FieldWriter(first, 2 + withLength(propertyBytes))
   writer.byte(flags).byte(Reason.success).variableInteger(propertyBytes)
-  writer.byte(Property.receiveMaximum).twoBytes(welcome.receiveMaximum)
-  writer.byte(Property.maxPacketSize).fourBytes(welcome.maxPacketBytes)
-  writer.byte(Property.topicAliasMaximum).twoBytes(welcome.topicAliasMaximum)
+  writer.byte(Property.receiveMaximum).twoBytes(connack.receiveMaximum)
+  writer.byte(Property.maxPacketSize).fourBytes(connack.maxPacketBytes)
+  writer.byte(Property.topicAliasMaximum).twoBytes(connack.topicAliasMaximum)
   if (assignedClientId !== undefined) writer.byte(Property.assignedClientId).text(assignedClientId)
   if (expirySeconds !== undefined) writer.byte(Property.sessionExpiry).fourBytes(expirySeconds)
   if (keepAliveSeconds !== undefined) {

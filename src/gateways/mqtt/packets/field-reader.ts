@@ -1,5 +1,5 @@
 import { isUtf8 } from 'node:buffer'
-import { malformed, protocolError } from './reasons.ts'
+import { malformed, protocolError } from '../model/reasons.ts'
 
 /** Reads the fields of one packet. Throws `Violation` for a bad one, and beyond the end. */
 export class FieldReader {

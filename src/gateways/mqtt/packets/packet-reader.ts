@@ -1,8 +1,8 @@
+import { malformed, protocolError, Reason, Violation } from '../model/reasons.ts'
 import { readPacket } from './decode.ts'
 import { readConnect, readVersion } from './decode-connect.ts'
 import { FieldReader } from './field-reader.ts'
 import { type ClientPacket, Type, type Version } from './packets.ts'
-import { malformed, protocolError, Reason, Violation } from './reasons.ts'
 
 const NOTHING = Buffer.alloc(0)
 

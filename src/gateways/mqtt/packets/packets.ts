@@ -1,4 +1,4 @@
-import type { Message, Subscription, Will } from '../sessions.ts'
+import type { Message, Subscription, Will } from '../model/sessions.ts'
 
 /** The protocol level: 3 for MQTT 3.1, 4 for 3.1.1, or 5. */
 export type Version = 3 | 4 | 5

@@ -1,6 +1,6 @@
-import type { UserProperty } from '../sessions.ts'
+import { malformed, protocolError, Reason, Violation } from '../model/reasons.ts'
+import type { UserProperty } from '../model/sessions.ts'
 import type { FieldReader } from './field-reader.ts'
-import { malformed, protocolError, Reason, Violation } from './reasons.ts'
 
 export const Property = {
   payloadFormat: 0x01,

@@ -1,4 +1,4 @@
-import type { Subscription } from '../sessions.ts'
+import type { Subscription } from '../model/sessions.ts'
 import { marksOf, signatureOf } from './digests.ts'
 import type { Feed, Reader } from './feed.ts'
 import { firstWhere } from './first-where.ts'
@@ -14,7 +14,7 @@ export interface Entry {
 }
 
 /** Who gets the messages of a cursor. */
-export interface Taker {
+export interface CursorListener {
   /** Returns false if it cannot now. It gets the message again after `Cursor.wake`. */
   take(message: LogMessage, entries: readonly Entry[]): boolean
   /** The cursor has fallen behind, or moved on from there. */
@@ -36,11 +36,11 @@ interface Progress {
  */
 export class Cursor implements Reader {
   readonly #feed: Feed
-  readonly #taker: Taker
+  readonly #listener: CursorListener
   /** Each list has one entry, and is handed to the taker as it is. */
   readonly #entries = new Map<Subscribers<Reader>, readonly [Entry]>()
   /** The next offset in the partitions in which it is behind. */
-  #tracks: Map<Partition, number> | undefined
+  #behind: Map<Partition, number> | undefined
   /** Another node may have been ahead of this one. */
   #floor: Positions | undefined
   /** Matches that were found before this version of the tree may lack its filters. */
@@ -49,27 +49,27 @@ export class Cursor implements Reader {
   #offered: LogMessage | undefined
 
   /** The feed must be open. */
-  constructor(feed: Feed, taker: Taker) {
+  constructor(feed: Feed, listener: CursorListener) {
     this.#feed = feed
-    this.#taker = taker
+    this.#listener = listener
     feed.add(this)
   }
 
   get isBehind(): boolean {
-    return this.#tracks !== undefined
+    return this.#behind !== undefined
   }
 
   /** All before them has been taken, or was not for it. */
   get positions(): Positions {
     return this.#feed.partitions.positions(
       (partition) =>
-        this.#tracks?.get(partition) ??
+        this.#behind?.get(partition) ??
         Math.max(partition.position, this.#floor ? offsetIn(this.#floor, partition) : 0),
     )
   }
 
   seek(positions: Positions): void {
-    this.#tracks = undefined
+    this.#behind = undefined
     this.#floor = undefined
     for (const partition of this.#feed.partitions.all) {
       const offset = offsetIn(positions, partition)
@@ -93,7 +93,7 @@ export class Cursor implements Reader {
 
   /** Call it after all filters are deleted. */
   close(): void {
-    this.#tracks = undefined
+    this.#behind = undefined
     this.#feed.cursors.delete(this)
     this.#feed.stopIfIdle()
   }
@@ -108,17 +108,17 @@ export class Cursor implements Reader {
       this.#feed.turns.add(this.#forget)
     }
     if (this.#floor !== undefined && record.offset < offsetIn(this.#floor, source)) return
-    if (this.#tracks === undefined) {
+    if (this.#behind === undefined) {
       if (this.#take(message, matches)) return
-    } else if (this.#tracks.has(source)) return
+    } else if (this.#behind.has(source)) return
     else this.wake()
     this.#fallBehind(source, record.offset)
-    this.#taker.moved()
+    this.#listener.moved()
   }
 
   /** The taker may be able to take more. */
   readonly wake = (): void => {
-    if (this.#tracks !== undefined) this.#feed.turns.add(this.#catchUp)
+    if (this.#behind !== undefined) this.#feed.turns.add(this.#catchUp)
   }
 
   readonly #forget = (): void => {
@@ -126,8 +126,8 @@ export class Cursor implements Reader {
   }
 
   #fallBehind(partition: Partition, offset: number): void {
-    this.#tracks ??= new Map()
-    this.#tracks.set(partition, offset)
+    this.#behind ??= new Map()
+    this.#behind.set(partition, offset)
     this.#feed.keepNext()
   }
 
@@ -137,25 +137,25 @@ export class Cursor implements Reader {
       const own = this.#entries.get(subscribers)
       if (own !== undefined) entries = entries === undefined ? own : entries.concat(own)
     }
-    return entries === undefined || this.#taker.take(message, entries)
+    return entries === undefined || this.#listener.take(message, entries)
   }
 
   readonly #catchUp = (): void => {
-    const tracks = this.#tracks
-    if (tracks === undefined) return
-    for (const [partition, offset] of [...tracks]) {
+    const behind = this.#behind
+    if (behind === undefined) return
+    for (const [partition, offset] of [...behind]) {
       const { next, state } = this.#advance(partition, offset)
       if (next > offset || state === 'done') {
         // To the end of the line, so that the partitions take turns.
-        tracks.delete(partition)
-        if (state !== 'done') tracks.set(partition, next)
+        behind.delete(partition)
+        if (state !== 'done') behind.set(partition, next)
         this.#feed.keepNext()
-        this.#taker.moved()
+        this.#listener.moved()
       }
       if (state === 'blocked') return
       if (state === 'more') this.wake()
     }
-    if (tracks.size === 0) this.#tracks = undefined
+    if (behind.size === 0) this.#behind = undefined
   }
 
   /** Undefined if it has so many filters that reading is quicker. */

@@ -1,4 +1,5 @@
 import { ErrorCode } from '#protocol'
+import { coalesced } from '../../../base/coalesced.ts'
 import { groupBy } from '../../../base/group-by.ts'
 import { accepted, BrokerError, errorOfLeader } from '../../../client/broker-error.ts'
 import type { KafkaClient } from '../../../client/kafka-client.ts'
@@ -6,7 +7,6 @@ import { connectToLeader } from '../../../client/leaders.ts'
 import { OffsetTime } from '../../../client/offsets.ts'
 import { byTopic } from '../../../client/topic-partition.ts'
 import { createTopic, type TopicToCreate } from '../../../client/topics.ts'
-import { freshly } from './freshly.ts'
 import type { PartitionId, Positions } from './positions.ts'
 
 export interface Partition extends PartitionId {
@@ -31,11 +31,11 @@ export class Partitions {
   /** Called when partitions or leaders have changed. */
   onChange: (() => void) | undefined
   /** Reads the metadata again. */
-  readonly refresh = freshly(() => this.#refresh())
+  readonly refresh = coalesced(() => this.#refresh())
   /** The high watermarks: all that was acknowledged before the call is before them. */
-  readonly ends = freshly(() => this.#ends(REPLICATED))
+  readonly ends = coalesced(() => this.#ends(REPLICATED))
   /** The ends of the leaders' logs. */
-  readonly appendedEnds = freshly(() => this.#ends(APPENDED))
+  readonly appendedEnds = coalesced(() => this.#ends(APPENDED))
   readonly #client: KafkaClient
   readonly #topics: Map<string, readonly Partition[]>
 

@@ -1,7 +1,7 @@
 import { isUtf8 } from 'node:buffer'
 import type { ReceivedRecord } from '../../../client/received-records.ts'
-import { isTopicName } from '../packets/topics.ts'
-import type { Header, Message, QoS, StoredMessage, UserProperty } from '../sessions.ts'
+import type { Header, Message, QoS, StoredMessage, UserProperty } from '../model/sessions.ts'
+import { isTopicName } from '../model/topics.ts'
 
 const PREFIX = 'mqtt.'
 /** Headers on which readers rely: those of `PREFIX`, and IoT Hub's for the login of a device. */

@@ -1,4 +1,4 @@
-import { covers, overlap, plainFilter } from './filters.ts'
+import { covers, overlap, plainFilter } from '../model/filters.ts'
 
 export interface Route {
   readonly filter: string

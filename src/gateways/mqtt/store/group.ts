@@ -1,15 +1,15 @@
 import type { Clock } from '../../../env/env.ts'
 import type { Feed } from '../routing/feed.ts'
 import { type Place, type Positions, withNewRoutes } from '../routing/positions.ts'
-import { Dealer, type Member, type Table } from './dealer.ts'
+import { type Checkpoints, KeyWriter } from './key-writer.ts'
 import { type GroupRecord, LANES, type Lane, type Pending, placeKey, spread } from './lanes.ts'
 import type { Nodes } from './nodes.ts'
-import { type Checkpoints, Saver } from './saver.ts'
 import type { SessionTable } from './session-table.ts'
+import { type DispatcherOwner, type Member, SharedDispatcher } from './shared-dispatcher.ts'
 import type { StateLog, Stored } from './state-log.ts'
 import { decode, encode, Kind } from './topic.ts'
 
-export interface GroupParts {
+export interface GroupContext {
   readonly clock: Clock
   readonly log: StateLog
   readonly nodes: Nodes
@@ -23,13 +23,13 @@ export interface GroupParts {
  * also says how far each lane has got. A node gives up a lane before it says so, and serves one only
  * after it has.
  */
-export class Group implements Table {
+export class Group implements DispatcherOwner {
   readonly filter: string
-  readonly dealer: Dealer
-  readonly #parts: GroupParts
+  readonly dispatcher: SharedDispatcher
+  readonly #context: GroupContext
   readonly #stored: () => Stored
   readonly #onSaved: () => void
-  readonly #saver: Saver
+  readonly #keyWriter: KeyWriter
   /** The last positions of lanes that it has given up, until they are stored. */
   readonly #givenUp = new Map<number, Positions>()
   /** The pending messages of others that it has tried to take. */
@@ -43,42 +43,42 @@ export class Group implements Table {
   #saves = 0
   #isClosed = false
 
-  constructor(filter: string, parts: GroupParts, stored: () => Stored, onSaved: () => void) {
+  constructor(filter: string, context: GroupContext, stored: () => Stored, onSaved: () => void) {
     this.filter = filter
-    this.#parts = parts
+    this.#context = context
     this.#stored = stored
     this.#onSaved = onSaved
-    this.dealer = new Dealer(this, parts.feed, parts.clock)
-    this.#saver = new Saver(parts.checkpoints, () => this.#write())
+    this.dispatcher = new SharedDispatcher(this, context.feed, context.clock)
+    this.#keyWriter = new KeyWriter(context.checkpoints, () => this.#write())
   }
 
   get isIdle(): boolean {
-    return this.dealer.members.size === 0 && this.#saves === 0 && !this.#isListed
+    return this.dispatcher.members.size === 0 && this.#saves === 0 && !this.#isListed
   }
 
   join(member: Member, ends: Positions): void {
-    if (this.dealer.members.size === 0) {
-      this.dealer.since = ends
+    if (this.dispatcher.members.size === 0) {
+      this.dispatcher.since = ends
       this.#ends = ends
     }
-    if (!this.dealer.members.has(member)) this.dealer.members.set(member, { count: 0 })
-    this.dealer.wake()
+    if (!this.dispatcher.members.has(member)) this.dispatcher.members.set(member, { count: 0 })
+    this.dispatcher.wake()
     this.save()
   }
 
   leave(member: Member): void {
-    this.dealer.members.delete(member)
-    this.dealer.wake()
-    if (this.dealer.members.size === 0) this.#emptied++
+    this.dispatcher.members.delete(member)
+    this.dispatcher.wake()
+    if (this.dispatcher.members.size === 0) this.#emptied++
     this.save()
   }
 
   /** The record has changed. */
   changed(): void {
     const { text } = this.#stored()
-    if (text === this.#written || this.dealer.members.size === 0) return
+    if (text === this.#written || this.dispatcher.members.size === 0) return
     const record = decode<GroupRecord>(text)
-    const { run } = this.#parts.nodes
+    const { run } = this.#context.nodes
     const wanted = spread(record?.members ?? {})
     const isDue = (lane: Lane, at: number) =>
       wanted[at] === run ? lane.run === undefined : lane.run === run
@@ -90,20 +90,20 @@ export class Group implements Table {
   }
 
   touch(): void {
-    this.#saver.touch()
+    this.#keyWriter.touch()
   }
 
   save(done?: () => void): void {
     this.#saves++
-    this.#saver.save(() => {
+    this.#keyWriter.save(() => {
       this.#saves--
       done?.()
       this.#onSaved()
     })
   }
 
-  isSpent(place: Place, [name, id]: NonNullable<Pending['to']>): boolean {
-    const session = this.#parts.table.recordOf(name)
+  staysWith(place: Place, [name, id]: NonNullable<Pending['to']>): boolean {
+    const session = this.#context.table.recordOf(name)
     // It may have been sent to a session that has ended, and must not be sent again (MQTT-4.8.2-5).
     if (session?.id !== id || session.expirySeconds === 0) return true
     const key = placeKey(place)
@@ -113,11 +113,11 @@ export class Group implements Table {
 
   close(): void {
     this.#isClosed = true
-    this.dealer.reset()
+    this.dispatcher.reset()
   }
 
   async #write(): Promise<void> {
-    const { log } = this.#parts
+    const { log } = this.#context
     while (!this.#isClosed) {
       const { offset: expectedOffset, text: before } = this.#stored()
       const { record, claims } = this.#next(decode<GroupRecord>(before))
@@ -125,8 +125,8 @@ export class Group implements Table {
       const emptied = this.#emptied
       if (text !== before) {
         this.#written = text
-        const change = { kind: Kind.group, name: this.filter, isPatient: true }
-        const offset = await log.replace({ expectedOffset, text, ...change }).catch(log.noted)
+        const change = { kind: Kind.group, name: this.filter, keepsTrying: true }
+        const offset = await log.replace({ expectedOffset, text, ...change }).catch(log.logFailure)
         if (offset === undefined) continue
       }
       this.#emptied -= emptied
@@ -136,21 +136,21 @@ export class Group implements Table {
   }
 
   #forgetAll(): void {
-    this.dealer.reset()
+    this.dispatcher.reset()
     this.#givenUp.clear()
   }
 
   /** The record with this node's part as it is now, and without the nodes that are gone. */
   #next(before: GroupRecord | undefined): { record: GroupRecord | undefined; claims: Pending[] } {
-    const { nodes, table } = this.#parts
+    const { nodes, table } = this.#context
     const { run } = nodes
-    const { dealer } = this
+    const { dispatcher } = this
     // Others have taken this node for gone.
     if (before?.members[run] === undefined) this.#forgetAll()
     const members = Object.fromEntries(
       Object.entries(before?.members ?? {}).filter(([each]) => each !== run && !nodes.isGone(each)),
     )
-    const count = dealer.members.size
+    const count = dispatcher.members.size
     const isAlone = Object.keys(members).length === 0 && !table.uses(this.filter)
     const hasEnded = isAlone && (this.#emptied > 0 || count === 0)
     if (hasEnded) this.#forgetAll()
@@ -161,7 +161,7 @@ export class Group implements Table {
     const isOthers = (each: { readonly run?: string | undefined }) =>
       each.run !== undefined && each.run !== run && each.run in members
     const wanted = spread(members)
-    const served = dealer.positions
+    const served = dispatcher.positions
     const lanes = base.lanes.map((lane, at): Lane => {
       if (isOthers(lane)) return lane
       const own = served[at]
@@ -170,36 +170,40 @@ export class Group implements Table {
       return { run: wanted[at] === run ? run : undefined, from }
     })
     if (served.some((from, at) => from && lanes[at]?.run !== run)) {
-      dealer.serve(served.map((from, at) => (lanes[at]?.run === run ? from : undefined)))
+      dispatcher.serve(served.map((from, at) => (lanes[at]?.run === run ? from : undefined)))
     }
     const isFree = (each: Pending) =>
       !isOthers(each) && (each.run !== run || this.#claimed.has(placeKey(each.place)))
     const free = base.pending.filter(isFree)
     if (count > 0) for (const { place } of free) this.#claimed.add(placeKey(place))
     const holder = count > 0 ? run : undefined
-    const own = [...dealer.pending, ...free].map(({ place, to }) => ({ place, run: holder, to }))
+    const own = [...dispatcher.pending, ...free].map(({ place, to }) => ({
+      place,
+      run: holder,
+      to,
+    }))
     const pending = [...base.pending.filter(isOthers), ...own]
     return { record: { members, lanes, pending }, claims: count > 0 ? free : [] }
   }
 
   /** The record is stored. */
   #takeUp(record: GroupRecord | undefined, claims: readonly Pending[]): void {
-    const { run } = this.#parts.nodes
-    const { dealer } = this
+    const { run } = this.#context.nodes
+    const { dispatcher } = this
     this.#givenUp.clear()
     this.#claimed.clear()
     this.#isListed = record?.members[run] !== undefined
     if (record === undefined || !this.#isListed) {
-      dealer.reset()
+      dispatcher.reset()
       return
     }
-    const served = dealer.positions
+    const served = dispatcher.positions
     if (record.lanes.some((lane, at) => lane.run === run && served[at] === undefined)) {
       const ownOf = (lane: Lane, at: number) =>
         lane.run === run ? (served[at] ?? withNewRoutes(lane.from, this.#ends ?? [])) : undefined
-      dealer.serve(record.lanes.map(ownOf))
+      dispatcher.serve(record.lanes.map(ownOf))
     }
-    if (claims.length > 0) dealer.adopt(claims)
+    if (claims.length > 0) dispatcher.adopt(claims)
     this.changed()
   }
 }

@@ -1,9 +1,9 @@
 import { getOrMake } from '../../../base/get-or-make.ts'
 import type { Positions } from '../routing/positions.ts'
-import type { Member } from './dealer.ts'
-import { Group, type GroupParts } from './group.ts'
+import { Group, type GroupContext } from './group.ts'
 import { type GroupRecord, placeKey } from './lanes.ts'
 import type { Taken } from './session-record.ts'
+import type { Member } from './shared-dispatcher.ts'
 import { NOT_STORED, type Stored } from './state-log.ts'
 import { decode, Kind } from './topic.ts'
 
@@ -17,21 +17,21 @@ interface Row extends Stored {
 
 /** The shared subscriptions of the cluster, by their filter with `$share/GROUP/`. */
 export class Groups {
-  readonly #parts: GroupParts
+  readonly #context: GroupContext
   readonly #rows = new Map<string, Row>()
   /** Those with members on this node, or that it is clearing up. */
   readonly #local = new Map<string, Group>()
   #rounds = 0
   #isRunning = false
 
-  constructor(parts: GroupParts) {
-    this.#parts = parts
-    parts.log.on(Kind.group, (filter, { offset, value }) => {
+  constructor(context: GroupContext) {
+    this.#context = context
+    context.log.on(Kind.group, (filter, { offset, value }) => {
       if (value === null) this.#rows.delete(filter)
       else this.#rows.set(filter, { offset, text: value.toString() })
       this.#local.get(filter)?.changed()
     })
-    parts.table.onUnused = (filter) => this.#clearUp(filter)
+    context.table.onUnused = (filter) => this.#clearUp(filter)
   }
 
   /** Call it when the state topic has been read. */
@@ -56,11 +56,11 @@ export class Groups {
   }
 
   wake(filter: string): void {
-    this.#local.get(filter)?.dealer.wake()
+    this.#local.get(filter)?.dispatcher.wake()
   }
 
   /** Whether the stored group still asks if the session has this message. */
-  hasHandedOut([filter, place]: Taken): boolean {
+  isAssigned([filter, place]: Taken): boolean {
     const row = this.#rows.get(filter)
     if (row === undefined) return false
     row.promised ??= new Set(
@@ -91,7 +91,7 @@ export class Groups {
 
   /** Frees the lanes of nodes that are gone, and deletes a group that nobody has. */
   #clearUp(filter: string): void {
-    const { nodes, table } = this.#parts
+    const { nodes, table } = this.#context
     const record = this.#isRunning ? decode<GroupRecord>(this.#rows.get(filter)?.text) : undefined
     if (record === undefined) return
     const runs = Object.keys(record.members)
@@ -102,7 +102,7 @@ export class Groups {
   #groupOf(filter: string): Group {
     return getOrMake(this.#local, filter, () => {
       const stored = () => this.#rows.get(filter) ?? NOT_STORED
-      const group: Group = new Group(filter, this.#parts, stored, () => {
+      const group: Group = new Group(filter, this.#context, stored, () => {
         if (!group.isIdle || this.#local.get(filter) !== group) return
         group.close()
         this.#local.delete(filter)

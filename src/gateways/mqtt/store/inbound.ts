@@ -1,8 +1,8 @@
-import { isReserved } from '../routing/filters.ts'
+import { isReserved } from '../model/filters.ts'
+import { type Done, type Message, Outcome, Refusal } from '../model/sessions.ts'
 import type { Positions } from '../routing/positions.ts'
-import { type Done, type Message, Outcome, Refusal } from '../sessions.ts'
+import type { ConnectedSession } from './context.ts'
 import { receiptOf } from './receipts.ts'
-import type { Seat } from './seat.ts'
 import type { InboundRecord } from './session-record.ts'
 
 /** A PUBLISH or a PUBREL that waits for its record, or for those before it. */
@@ -23,7 +23,7 @@ const QUIET_ROUNDS = 2
 
 /** What a client publishes. */
 export class Inbound {
-  readonly #seat: Seat
+  readonly #session: ConnectedSession
   /** The packet ids of QoS 2 that are in use, as of the last packet. */
   #inUse: Set<number> | undefined
   /** The same as of the last answer. */
@@ -39,8 +39,8 @@ export class Inbound {
   #isInDoubt = false
   #whenIdle: (() => void)[] | undefined
 
-  constructor(seat: Seat, stored: InboundRecord | undefined) {
-    this.#seat = seat
+  constructor(session: ConnectedSession, stored: InboundRecord | undefined) {
+    this.#session = session
     this.#answeredNumber = stored?.nextNumber ?? 0
     this.#nextNumber = this.#answeredNumber
     if (!stored?.unreleased.length) return
@@ -54,15 +54,15 @@ export class Inbound {
 
   /** Whether `prepare` must come before this message. */
   needsPreparation({ qos }: Message): boolean {
-    return qos === 2 && this.#seat.isPersistent && this.#searchFrom === undefined
+    return qos === 2 && this.#session.isPersistent && this.#searchFrom === undefined
   }
 
   /** Stores from where to search for the session's records if this node ends. */
   async prepare(): Promise<void> {
-    const { receipts } = this.#seat.parts
+    const { receipts } = this.#session.context
     this.#searchFrom = receipts.recentEnds ?? (await receipts.ends())
     this.#quietRounds = 0
-    await new Promise<void>((resolve) => this.#seat.save(resolve))
+    await new Promise<void>((resolve) => this.#session.save(resolve))
   }
 
   /** Counts a checkpoint. Returns whether it wants the next one too. */
@@ -70,34 +70,34 @@ export class Inbound {
     if (this.#searchFrom === undefined) return false
     if (this.#first !== undefined || ++this.#quietRounds < QUIET_ROUNDS) return true
     this.#searchFrom = undefined
-    this.#seat.touch()
+    this.#session.touch()
     return false
   }
 
   publish(message: Message, packetId: number, done: Done): void {
-    const seat = this.#seat
+    const session = this.#session
     const id = message.qos === 2 ? packetId : 0
     if (id !== 0 && this.#inUse?.has(id)) {
       this.#settle(this.#add('repeat', id, done), undefined)
       return
     }
-    let { origin } = seat
+    let { origin } = session
     if (id !== 0) {
       this.#inUse ??= new Set()
       this.#inUse.add(id)
-      const receipt = receiptOf(seat.id, this.#nextNumber++, id)
-      if (seat.isPersistent) {
+      const receipt = receiptOf(session.id, this.#nextNumber++, id)
+      if (session.isPersistent) {
         origin = { clientId: origin.clientId, receipt }
-        this.#searchFrom = seat.parts.receipts.recentEnds ?? this.#searchFrom
+        this.#searchFrom = session.context.receipts.recentEnds ?? this.#searchFrom
         this.#quietRounds = 0
       }
     }
     const step = this.#add('publish', id, done)
-    const { intake, lease } = seat.parts
-    const kafkaTopic = intake.kafkaTopicOf(message)
+    const { messageWriter, lease } = session.context
+    const kafkaTopic = messageWriter.kafkaTopicOf(message)
     const reason = isReserved(message.topic)
       ? Outcome.notAuthorized
-      : seat.access.refusalToPublish(message, kafkaTopic)
+      : session.access.refusalToPublish(message, kafkaTopic)
     if (reason !== 0) {
       this.#settle(step, refusalFor(reason))
       return
@@ -105,11 +105,17 @@ export class Inbound {
     const hasReceipt = origin.receipt !== undefined
     if (hasReceipt) lease.dependents++
     // One that follows a failure would overtake it, since the client sends both again.
-    const isWanted = () => !this.#isInDoubt && (!hasReceipt || lease.holds(seat.name))
-    intake.store(message, kafkaTopic, origin, { mayCreate: seat.mayCreate, isWanted }, (error) => {
-      if (hasReceipt) lease.dependents--
-      this.#settle(step, error)
-    })
+    const isWanted = () => !this.#isInDoubt && (!hasReceipt || lease.holds(session.name))
+    messageWriter.store(
+      message,
+      kafkaTopic,
+      origin,
+      { mayCreate: session.mayCreate, isWanted },
+      (error) => {
+        if (hasReceipt) lease.dependents--
+        this.#settle(step, error)
+      },
+    )
   }
 
   release(packetId: number, done: Done): void {
@@ -166,7 +172,7 @@ export class Inbound {
       if (first.error !== undefined && !(first.error instanceof Refusal)) {
         // This one and all after it stay unanswered, and the client sends them again.
         this.#isInDoubt = true
-        this.#seat.fail(first.error)
+        this.#session.fail(first.error)
         break
       }
       this.#first = first.next
@@ -177,12 +183,12 @@ export class Inbound {
   }
 
   #answer({ kind, packetId, done, error }: Step): void {
-    const seat = this.#seat
+    const session = this.#session
     if (kind === 'release') {
       // After a reconnection it is usual that PUBCOMP was lost, and clients report the reason.
-      const isKnown = this.#unreleased?.delete(packetId) === true || seat.isPresent
-      seat.save(() => {
-        if (seat.isOpen) done(isKnown ? Outcome.success : Outcome.packetIdentifierNotFound)
+      const isKnown = this.#unreleased?.delete(packetId) === true || session.isPresent
+      session.save(() => {
+        if (session.isOpen) done(isKnown ? Outcome.success : Outcome.packetIdentifierNotFound)
       })
       return
     }
@@ -190,9 +196,9 @@ export class Inbound {
       this.#answeredNumber++
       this.#unreleased ??= new Set()
       if (error === undefined) this.#unreleased.add(packetId)
-      seat.touch()
+      session.touch()
     }
-    if (!seat.isOpen) return
+    if (!session.isOpen) return
     if (error instanceof Refusal) done(error.reason, error.message)
     else if (kind === 'repeat' && !this.#unreleased?.has(packetId)) done(Outcome.unspecifiedError)
     else done(Outcome.success)

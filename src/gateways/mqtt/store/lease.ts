@@ -48,7 +48,7 @@ export class Lease {
     if (this.dependents === 0) return undefined
     const leftMs = this.#leftMs
     if (leftMs <= 0) return this.confirm()
-    if (leftMs < LEASE_MS / 2 && !this.#renewing) this.#renew().catch(this.#log.noted)
+    if (leftMs < LEASE_MS / 2 && !this.#renewing) this.#renew().catch(this.#log.logFailure)
     return undefined
   }
 
@@ -67,7 +67,7 @@ export class Lease {
 
   async #isCutOff(): Promise<boolean> {
     for (let attempt = 0; attempt < PROBE_ATTEMPTS; attempt++) {
-      if (await this.#renew().then(() => true, this.#log.noted)) return false
+      if (await this.#renew().then(() => true, this.#log.logFailure)) return false
     }
     return !this.#isClosed
   }

@@ -1,7 +1,5 @@
 import { errorText } from '../../../base/error-text.ts'
-import { isShared } from '../routing/filters.ts'
-import type { Positions } from '../routing/positions.ts'
-import { type Origin, originOf } from '../routing/records.ts'
+import { isShared } from '../model/filters.ts'
 import {
   type Access,
   type Done,
@@ -11,11 +9,13 @@ import {
   Outcome,
   type Session,
   type Subscription,
-} from '../sessions.ts'
+} from '../model/sessions.ts'
+import type { Positions } from '../routing/positions.ts'
+import { type Origin, originOf } from '../routing/records.ts'
+import type { ConnectedSession, StoreContext } from './context.ts'
 import { Inbound } from './inbound.ts'
+import { KeyWriter } from './key-writer.ts'
 import { Outbound } from './outbound.ts'
-import { Saver } from './saver.ts'
-import type { Parts, Seat } from './seat.ts'
 import type { SessionRecord } from './session-record.ts'
 
 /** How long a subscription waits for the feed, which an open transaction may hold up. */
@@ -32,17 +32,17 @@ export interface Claim {
 }
 
 /** Who keeps the sessions of a node. */
-export interface Host {
+export interface SessionOwner {
   /** Calls `tick` at each checkpoint, until it returns false. */
   watch(session: LiveSession): void
-  /** The connection is gone. `finish` stores the session, with the help of `putAway`. */
+  /** The connection is gone. `finish` stores the session, with the help of `storeDisconnected`. */
   ended(session: LiveSession, finish: () => Promise<void>): void
-  putAway(name: string, offset: number, record: SessionRecord): Promise<void>
+  storeDisconnected(name: string, offset: number, record: SessionRecord): Promise<void>
 }
 
 /** A session while a connection of this node has it. */
-export class LiveSession implements Session, Seat {
-  readonly parts: Parts
+export class LiveSession implements Session, ConnectedSession {
+  readonly context: StoreContext
   readonly name: string
   readonly id: string
   readonly connection: number
@@ -53,11 +53,11 @@ export class LiveSession implements Session, Seat {
   readonly isPresent: boolean
   readonly isPersistent: boolean
   isOpen = true
-  readonly #host: Host
+  readonly #owner: SessionOwner
   readonly #base: SessionRecord
   readonly #inbound: Inbound
   readonly #outbound: Outbound
-  readonly #saver: Saver
+  readonly #keyWriter: KeyWriter
   /** Of its last record. Undefined once another connection has the session. */
   #offset: number | undefined
   /** The calls that wait for an earlier one. Undefined if none takes time. */
@@ -66,9 +66,15 @@ export class LiveSession implements Session, Seat {
   /** Its subscriptions and flights when the connection ended. */
   #frozen: SessionRecord['outbound']
 
-  constructor(parts: Parts, host: Host, request: OpenRequest, link: Link, claim: Claim) {
+  constructor(
+    context: StoreContext,
+    owner: SessionOwner,
+    request: OpenRequest,
+    link: Link,
+    claim: Claim,
+  ) {
     const { inbound, outbound, ...base } = claim.record
-    this.parts = parts
+    this.context = context
     this.name = claim.name
     this.id = base.id
     this.connection = base.holder?.connection ?? 0
@@ -78,12 +84,12 @@ export class LiveSession implements Session, Seat {
     this.expirySeconds = base.expirySeconds
     this.isPresent = claim.isPresent
     this.isPersistent = base.expirySeconds > 0
-    this.#host = host
+    this.#owner = owner
     this.#base = base
     this.#offset = claim.offset
-    this.#saver = new Saver(parts.checkpoints, () => this.#write())
+    this.#keyWriter = new KeyWriter(context.checkpoints, () => this.#write())
     this.#inbound = new Inbound(this, inbound)
-    const window = Math.min(request.receiveMaximum, parts.limits.maxInFlight)
+    const window = Math.min(request.receiveMaximum, context.limits.maxInFlight)
     this.#outbound = new Outbound(this, window, outbound)
     if (outbound === undefined || claim.ends === undefined) return
     this.#outbound.resume(outbound, claim.ends)
@@ -135,23 +141,26 @@ export class LiveSession implements Session, Seat {
   end({ withWill, expirySeconds }: Parameters<Session['end']>[0]): void {
     if (!this.isOpen) return
     this.isOpen = false
-    const { clock, limits } = this.parts
+    const { clock, limits } = this.context
     const endedMs = clock.now()
     const wanted = this.isPersistent ? (expirySeconds ?? this.expirySeconds) : 0
     const will = withWill ? this.#base.will : undefined
     const ending = { endedMs, will, expirySeconds: Math.min(wanted, limits.maxExpirySeconds) }
-    this.#host.ended(this, async () => {
+    this.#owner.ended(this, async () => {
       // A client need not wait for SUBACK before it leaves.
       if (this.#waiting !== undefined) await new Promise<void>((then) => (this.#whenQuiet = then))
       if (this.isPersistent) this.#frozen = { ...this.#outbound.record(), keepsUp: false }
       this.touch()
       const afterwards = this.#outbound.close()
       await new Promise<void>((then) => this.#inbound.whenIdle(then))
-      const putAway = async () => {
+      const storeDisconnected = async () => {
         if (this.#offset === undefined) return
-        await this.#host.putAway(this.name, this.#offset, { ...this.#record(true), ...ending })
+        await this.#owner.storeDisconnected(this.name, this.#offset, {
+          ...this.#record(true),
+          ...ending,
+        })
       }
-      await (this.isPersistent ? this.#saver.finish(putAway) : putAway())
+      await (this.isPersistent ? this.#keyWriter.finish(storeDisconnected) : storeDisconnected())
       afterwards()
     })
   }
@@ -174,11 +183,11 @@ export class LiveSession implements Session, Seat {
   }
 
   touch(): void {
-    if (this.isPersistent) this.#saver.touch()
+    if (this.isPersistent) this.#keyWriter.touch()
   }
 
   save(done: () => void): void {
-    if (this.isPersistent) this.#saver.save(done)
+    if (this.isPersistent) this.#keyWriter.save(done)
     else done()
   }
 
@@ -199,9 +208,9 @@ export class LiveSession implements Session, Seat {
 
   async #write(): Promise<void> {
     if (this.#offset === undefined) return
-    const offset = await this.parts.table
+    const offset = await this.context.table
       .replace(this.name, this.#offset, this.#record(false), true)
-      .catch(this.parts.log.noted)
+      .catch(this.context.log.logFailure)
     if (offset === undefined) this.fence()
     else if (this.#offset !== undefined) this.#offset = offset
   }
@@ -213,7 +222,7 @@ export class LiveSession implements Session, Seat {
     else if (!inbound.needsPreparation(message)) inbound.publish(message, packetId, done)
     else {
       const publish = () => {
-        this.#host.watch(this)
+        this.#owner.watch(this)
         if (this.#offset !== undefined) inbound.publish(message, packetId, done)
       }
       this.#holdUp(inbound.prepare().then(publish))
@@ -245,7 +254,7 @@ export class LiveSession implements Session, Seat {
     subscriptions: readonly Subscription[],
     done: (reasons: number[]) => void,
   ): Promise<void> {
-    const { writer, groups } = this.parts
+    const { writer, groups } = this.context
     if (!this.#lasts) return
     if (!this.#inbound.isIdle) await new Promise<void>((then) => this.#inbound.whenIdle(then))
     const reasons = await writer.yieldTo(this.#begin(subscriptions))
@@ -258,7 +267,7 @@ export class LiveSession implements Session, Seat {
   }
 
   async #begin(subscriptions: readonly Subscription[]): Promise<number[]> {
-    const { feed, log, routes, writer } = this.parts
+    const { feed, log, routes, writer } = this.context
     const topics = new Set(subscriptions.flatMap(({ filter }) => routes.kafkaTopicsOf(filter)))
     await Promise.all([...topics].map((topic) => writer.create(topic)))
     const ends = await feed.open()

@@ -105,7 +105,7 @@ export class Nodes {
     if (this.#timer !== undefined || this.#isClosed || !this.hasOthers) return
     this.#timer = this.#client.world.clock.after(LOOK_MS, async () => {
       // Without metadata, nothing is known of anybody.
-      await this.#look().catch(this.#log.noted)
+      await this.#look().catch(this.#log.logFailure)
       this.#timer = undefined
       this.#lookLater()
     })

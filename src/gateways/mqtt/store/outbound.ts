@@ -1,5 +1,6 @@
-import { Cursor, type Entry, type Taker } from '../routing/cursor.ts'
-import { isShared } from '../routing/filters.ts'
+import { isShared } from '../model/filters.ts'
+import { Outcome, type QoS, type Subscription } from '../model/sessions.ts'
+import { Cursor, type CursorListener, type Entry } from '../routing/cursor.ts'
 import {
   hasReached,
   laterOf,
@@ -10,11 +11,10 @@ import {
 import type { RecordMessage } from '../routing/records.ts'
 import type { LogMessage } from '../routing/subscriptions.ts'
 import { isBefore, pathBytes } from '../routing/topic-tree.ts'
-import { Outcome, type QoS, type Subscription } from '../sessions.ts'
-import type { Member, Share } from './dealer.ts'
-import { Outbox, type Terms } from './outbox.ts'
-import type { Seat } from './seat.ts'
+import type { ConnectedSession } from './context.ts'
+import { type DeliveryOptions, Outbox } from './outbox.ts'
 import type { OutboundRecord, StoredSubscription } from './session-record.ts'
+import type { Member, SharedMessage } from './shared-dispatcher.ts'
 
 const SUBSCRIPTION_BYTES = 400
 /** A shared subscription has a record of its own, which all nodes keep. */
@@ -27,7 +27,7 @@ const TURN_STEPS = 256
 const NO_IDS: readonly number[] = []
 
 /** The retained messages that a subscription has yet to get. */
-interface Walk {
+interface RetainedScan {
   readonly subscription: Subscription
   readonly messages: Iterator<RecordMessage | undefined, void>
   /** The next one, if the client could not take it. */
@@ -37,21 +37,21 @@ interface Walk {
 }
 
 /** A client's subscriptions, and what they bring. */
-export class Outbound implements Taker, Member {
+export class Outbound implements CursorListener, Member {
   readonly outbox: Outbox
-  readonly #seat: Seat
+  readonly #session: ConnectedSession
   readonly #entries = new Map<string, Entry>()
   #cursor: Cursor | undefined
   #shared: Set<string> | undefined
-  #walks: Map<string, Walk> | undefined
+  #scans: Map<string, RetainedScan> | undefined
   /** Messages of QoS 0 before them came while the client was away. */
   #resumedAt: Positions | undefined
   #sizeBytes = 0
   #storedBytes = 0
 
-  constructor(seat: Seat, window: number, stored: OutboundRecord | undefined) {
-    this.#seat = seat
-    this.outbox = new Outbox(seat, window, stored, this.#wake)
+  constructor(session: ConnectedSession, window: number, stored: OutboundRecord | undefined) {
+    this.#session = session
+    this.outbox = new Outbox(session, window, stored, this.#wake)
   }
 
   /** Takes up stored subscriptions. The feed must be open. */
@@ -66,7 +66,7 @@ export class Outbound implements Taker, Member {
       const isInLog = (message: RecordMessage) =>
         isFrom(message, ends) ||
         (subscription.qos > 0 && message.qos > 0 && isFrom(message, unread))
-      this.#walk(subscription, -1, isInLog, lastRetained)
+      this.#scan(subscription, -1, isInLog, lastRetained)
     }
     this.#cursor?.seek(start)
   }
@@ -76,13 +76,13 @@ export class Outbound implements Taker, Member {
     const { filter, retainHandling, qos } = subscription
     const known = this.#entries.get(filter)
     if (known === undefined && !this.#hasRoomFor(filter)) return Outcome.quotaExceeded
-    const now = laterOf(ends, this.#seat.parts.feed.positions)
+    const now = laterOf(ends, this.#session.context.feed.positions)
     // One that is replaced goes on without a gap (MQTT-3.8.4-4).
     this.#add(subscription, known ? known.from : hasReached(ends, now) ? ends : now, ends)
     const wantsRetained = retainHandling === 0 || (retainHandling === 1 && known === undefined)
     if (wantsRetained && !isShared(filter)) {
-      const { version } = this.#seat.parts.retained
-      this.#walk(subscription, version, (message) => isFrom(message, now), undefined)
+      const { version } = this.#session.context.retained
+      this.#scan(subscription, version, (message) => isFrom(message, now), undefined)
     }
     return qos
   }
@@ -94,20 +94,20 @@ export class Outbound implements Taker, Member {
 
   release(): void {
     this.outbox.isHeld = false
-    if (this.#walks?.size) this.#sendRetained()
+    if (this.#scans?.size) this.#sendRetained()
     this.#wake()
   }
 
   unsubscribe(filter: string): number {
     if (!this.#entries.delete(filter)) return Outcome.noSubscriptionExisted
     this.#count(filter, -1)
-    this.#walks?.delete(filter)
-    if (this.#shared?.delete(filter)) this.#seat.parts.groups.leave(filter, this)
+    this.#scans?.delete(filter)
+    if (this.#shared?.delete(filter)) this.#session.context.groups.leave(filter, this)
     else this.#cursor?.delete(filter)
     if (this.#cursor !== undefined && this.#entries.size === (this.#shared?.size ?? 0)) {
       this.#cursor.close()
       this.#cursor = undefined
-      if (this.#seat.isPersistent) this.#seat.parts.checkpoints.followers--
+      if (this.#session.isPersistent) this.#session.context.checkpoints.followers--
     }
     return Outcome.success
   }
@@ -118,8 +118,8 @@ export class Outbound implements Taker, Member {
     for (const [filter, { subscription, from }] of this.#entries) {
       subscriptions.push({
         from: from && positions && !hasReached(positions, from) ? from : undefined,
-        owesRetained: this.#walks?.has(filter) || undefined,
-        lastRetained: this.#walks?.get(filter)?.last,
+        owesRetained: this.#scans?.has(filter) || undefined,
+        lastRetained: this.#scans?.get(filter)?.last,
         ...subscription,
       })
     }
@@ -148,7 +148,7 @@ export class Outbound implements Taker, Member {
     let subscriptionIds = NO_IDS
     for (const { subscription, from } of entries) {
       if (from !== undefined && record.offset < offsetIn(from, source)) continue
-      if (subscription.noLocal && message.isFrom(this.#seat.origin)) continue
+      if (subscription.noLocal && message.isFrom(this.#session.origin)) continue
       if (qos === undefined || subscription.qos > qos) qos = subscription.qos
       retain ||= subscription.retainAsPublished && message.retain
       if (subscription.id !== undefined) subscriptionIds = [...subscriptionIds, subscription.id]
@@ -157,30 +157,30 @@ export class Outbound implements Taker, Member {
     if (message.qos < qos) qos = message.qos
     if (qos === 0 && this.#resumedAt && record.offset < offsetIn(this.#resumedAt, source))
       return true
-    if (message.isExpired(this.#seat.parts.clock) || !this.mayReceive(message)) return true
+    if (message.isExpired(this.#session.context.clock) || !this.mayReceive(message)) return true
     // Retained messages are older, so they go first.
-    if (this.#walks?.size) return false
+    if (this.#scans?.size) return false
     return this.outbox.add(message, message.place, { qos, retain, subscriptionIds })
   }
 
   moved(): void {
-    this.#seat.touch()
+    this.#session.touch()
   }
 
   mayReceive({ topic, record }: RecordMessage): boolean {
-    return this.#seat.access.mayReceive(topic, record.kafkaTopic)
+    return this.#session.access.mayReceive(topic, record.kafkaTopic)
   }
 
-  takeShared(message: LogMessage, filter: string, share: Share): boolean {
+  takeShared(message: LogMessage, filter: string, share: SharedMessage): boolean {
     const subscription = this.#entries.get(filter)?.subscription
     if (subscription === undefined) return false
     const retain = subscription.retainAsPublished && message.retain
-    return this.outbox.add(message, message.place, termsOf(message, subscription, retain), share)
+    return this.outbox.add(message, message.place, optionsOf(message, subscription, retain), share)
   }
 
   #hasRoomFor(filter: string): boolean {
-    const { isPersistent, parts } = this.#seat
-    const { limits, counts, table } = parts
+    const { isPersistent, context } = this.#session
+    const { limits, counts, table } = context
     const sizeBytes = bytesOf(filter)
     if (counts.subscriptionsBytes + sizeBytes > limits.subscriptionsBytes) return false
     if (this.#sizeBytes + sizeBytes > limits.subscriptionsBytes / 4) return false
@@ -190,7 +190,7 @@ export class Outbound implements Taker, Member {
   }
 
   #count(filter: string, sign: 1 | -1): void {
-    const { counts } = this.#seat.parts
+    const { counts } = this.#session.context
     const sizeBytes = sign * bytesOf(filter)
     this.#sizeBytes += sizeBytes
     this.#storedBytes += sign * (STORED_BYTES + filter.length)
@@ -199,7 +199,7 @@ export class Outbound implements Taker, Member {
   }
 
   #add(subscription: Subscription, from: Positions | undefined, ends: Positions): void {
-    const { isPersistent, parts } = this.#seat
+    const { isPersistent, context } = this.#session
     const { filter } = subscription
     const entry = { subscription, from }
     if (!this.#entries.has(filter)) this.#count(filter, 1)
@@ -207,61 +207,62 @@ export class Outbound implements Taker, Member {
     if (isShared(filter)) {
       this.#shared ??= new Set()
       this.#shared.add(filter)
-      parts.groups.join(filter, this, ends)
+      context.groups.join(filter, this, ends)
       return
     }
     if (this.#cursor === undefined) {
-      this.#cursor = new Cursor(parts.feed, this)
-      if (isPersistent) parts.checkpoints.followers++
+      this.#cursor = new Cursor(context.feed, this)
+      if (isPersistent) context.checkpoints.followers++
     }
     this.#cursor.set(filter, entry)
   }
 
   /** See `Retained.matching`. */
-  #walk(
+  #scan(
     subscription: Subscription,
     version: number,
     isInLog: (message: RecordMessage) => boolean,
     last: string | undefined,
   ): void {
-    const { retained, feed } = this.#seat.parts
+    const { retained, feed } = this.#session.context
     if (retained.isEmpty) return
     const messages = retained.matching(subscription.filter, version, isInLog)
-    this.#walks ??= new Map()
-    this.#walks.set(subscription.filter, { subscription, messages, last })
+    this.#scans ??= new Map()
+    this.#scans.set(subscription.filter, { subscription, messages, last })
     feed.turns.add(this.#sendRetained)
   }
 
   readonly #sendRetained = (): void => {
-    const seat = this.#seat
-    if (!seat.isOpen) return
+    const session = this.#session
+    if (!session.isOpen) return
     let steps = 0
-    for (const [filter, walk] of this.#walks ?? []) {
+    for (const [filter, scan] of this.#scans ?? []) {
       for (;;) {
         if (++steps > TURN_STEPS) {
-          seat.parts.feed.turns.add(this.#sendRetained)
+          session.context.feed.turns.add(this.#sendRetained)
           return
         }
-        const next = walk.held ? { done: false, value: walk.held } : walk.messages.next()
+        const next = scan.held ? { done: false, value: scan.held } : scan.messages.next()
         if (next.done) break
         const message = next.value
-        if (!message || message.isExpired(seat.parts.clock) || !this.mayReceive(message)) continue
-        if (walk.last !== undefined && !isBefore(walk.last, message.topic)) continue
-        walk.held = message
+        if (!message || message.isExpired(session.context.clock) || !this.mayReceive(message))
+          continue
+        if (scan.last !== undefined && !isBefore(scan.last, message.topic)) continue
+        scan.held = message
         const source = { topic: message.topic, offset: message.record.offset }
-        if (!this.outbox.add(message, source, termsOf(message, walk.subscription, true))) return
-        walk.held = undefined
-        walk.last = message.topic
+        if (!this.outbox.add(message, source, optionsOf(message, scan.subscription, true))) return
+        scan.held = undefined
+        scan.last = message.topic
       }
-      this.#walks?.delete(filter)
-      seat.touch()
+      this.#scans?.delete(filter)
+      session.touch()
     }
     this.#cursor?.wake()
   }
 
   readonly #wake = (): void => {
-    const { feed, groups } = this.#seat.parts
-    if (this.#walks?.size) feed.turns.add(this.#sendRetained)
+    const { feed, groups } = this.#session.context
+    if (this.#scans?.size) feed.turns.add(this.#sendRetained)
     else this.#cursor?.wake()
     if (this.#shared !== undefined) for (const filter of this.#shared) groups.wake(filter)
   }
@@ -272,7 +273,11 @@ function isFrom({ record }: RecordMessage, positions: Positions): boolean {
   return offsets !== undefined && record.offset >= (offsets[record.partition] ?? 0)
 }
 
-function termsOf(message: RecordMessage, { qos, id }: Subscription, retain: boolean): Terms {
+function optionsOf(
+  message: RecordMessage,
+  { qos, id }: Subscription,
+  retain: boolean,
+): DeliveryOptions {
   const subscriptionIds = id === undefined ? NO_IDS : [id]
   return { qos: message.qos < qos ? message.qos : qos, retain, subscriptionIds }
 }

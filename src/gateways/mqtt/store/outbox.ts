@@ -1,18 +1,18 @@
 import type { Timer } from '../../../env/env.ts'
+import type { QoS } from '../model/sessions.ts'
 import type { RecordMessage } from '../routing/records.ts'
-import type { QoS } from '../sessions.ts'
-import type { Share } from './dealer.ts'
-import type { Seat } from './seat.ts'
-import type { OutboundRecord, StoredFlight, Taken } from './session-record.ts'
+import type { ConnectedSession } from './context.ts'
+import type { OutboundRecord, StoredInFlight, Taken } from './session-record.ts'
+import type { SharedMessage } from './shared-dispatcher.ts'
 
 /** How a message is sent to one client. */
-export interface Terms {
+export interface DeliveryOptions {
   readonly qos: QoS
   readonly retain: boolean
   readonly subscriptionIds: readonly number[]
 }
 
-interface Flight extends StoredFlight {
+interface InFlight extends StoredInFlight {
   isReleased: boolean
   /** It may have been sent on an earlier connection. */
   readonly dup: boolean
@@ -22,7 +22,7 @@ interface Flight extends StoredFlight {
   /** Only until it is sent, and while the client reads. It can be read from the log again. */
   message: RecordMessage | undefined
   /** Set while its shared subscription answers for it, not the session. */
-  share: Share | undefined
+  share: SharedMessage | undefined
 }
 
 const MAX_PACKET_ID = 65_535
@@ -34,23 +34,28 @@ const MAX_UNSENT = 1_000
 export class Outbox {
   /** It takes nothing new while this is set. */
   isHeld = false
-  readonly #seat: Seat
+  readonly #session: ConnectedSession
   readonly #window: number
   readonly #onRoom: () => void
   /** By packet id, in the order in which they were taken. */
-  readonly #flights = new Map<number, Flight>()
-  #unsent: Flight[] = []
+  readonly #flights = new Map<number, InFlight>()
+  #unsent: InFlight[] = []
   #unsentBytes = 0
   #sentCount = 0
   #lastPacketId: number
   #taken: readonly Taken[]
   /** Shares of QoS 2 that are the session's, and that it has not stored yet. */
-  #unsaved: Set<Share> | undefined
+  #unsaved: Set<SharedMessage> | undefined
   #isStarted = false
   #throttle: Timer | undefined
 
-  constructor(seat: Seat, window: number, stored: OutboundRecord | undefined, onRoom: () => void) {
-    this.#seat = seat
+  constructor(
+    session: ConnectedSession,
+    window: number,
+    stored: OutboundRecord | undefined,
+    onRoom: () => void,
+  ) {
+    this.#session = session
     this.#window = window
     this.#onRoom = onRoom
     this.#lastPacketId = stored?.lastPacketId ?? 0
@@ -74,21 +79,26 @@ export class Outbox {
     for (const flight of this.#flights.values()) {
       if (!flight.isReleased) continue
       this.#markSent(flight)
-      this.#seat.link.release(flight.packetId)
+      this.#session.link.release(flight.packetId)
     }
     this.flush()
   }
 
   /** Returns false if it cannot take it now. `onRoom` says when it may. */
-  add(message: RecordMessage, source: Flight['source'], terms: Terms, share?: Share): boolean {
-    const { qos, retain, subscriptionIds } = terms
+  add(
+    message: RecordMessage,
+    source: InFlight['source'],
+    options: DeliveryOptions,
+    share?: SharedMessage,
+  ): boolean {
+    const { qos, retain, subscriptionIds } = options
     if (!this.#hasRoom(qos) || this.#isThrottled(message)) return false
     if (qos === 0 && this.#unsent.length === 0) {
-      this.#publish(message, terms, 0, false)
+      this.#publish(message, options, 0, false)
       share?.settled()
       return true
     }
-    const flight: Flight = {
+    const flight: InFlight = {
       packetId: qos === 0 ? 0 : this.#nextPacketId(),
       qos,
       source,
@@ -103,7 +113,7 @@ export class Outbox {
     }
     if (qos > 0) {
       this.#flights.set(flight.packetId, flight)
-      if (share === undefined) this.#seat.touch()
+      if (share === undefined) this.#session.touch()
     }
     if (flight.isReady && this.#unsent.length === 0) this.#send(flight, message)
     else {
@@ -116,13 +126,13 @@ export class Outbox {
 
   /** Sends what has waited. */
   readonly flush = (): void => {
-    const seat = this.#seat
-    if (!this.#isStarted || !seat.isOpen) return
+    const session = this.#session
+    if (!this.#isStarted || !session.isOpen) return
     let count = 0
     for (const flight of this.#unsent) {
       const isCancelled = flight.qos > 0 && this.#flights.get(flight.packetId) !== flight
       if (!isCancelled && !flight.isSent) {
-        if (!flight.isReady || !seat.link.canTakeMore) break
+        if (!flight.isReady || !session.link.canTakeMore) break
         if (flight.qos > 0 && this.#sentCount >= this.#window) break
         const message = flight.message ?? this.#find(flight)
         if (message === undefined) break
@@ -133,7 +143,7 @@ export class Outbox {
     if (count > 0) this.#unsent = this.#unsent.slice(count)
     this.#unsentBytes = 0
     for (const flight of this.#unsent) {
-      if (!seat.link.canTakeMore) flight.message = undefined
+      if (!session.link.canTakeMore) flight.message = undefined
       this.#unsentBytes += flight.message?.payload.length ?? 0
     }
     this.#onRoom()
@@ -141,31 +151,31 @@ export class Outbox {
 
   acknowledged(packetId: number): void {
     const flight = this.#flights.get(packetId)
-    if (flight?.qos === 1 && (flight.isSent || flight.dup)) this.#land(flight)
+    if (flight?.qos === 1 && (flight.isSent || flight.dup)) this.#finish(flight)
   }
 
   received(packetId: number, reason: number): void {
     const flight = this.#flights.get(packetId)
     // Else the client would keep the id, and take a later message with it for a repeat.
-    if (flight === undefined && reason < 0x80) this.#seat.link.release(packetId)
+    if (flight === undefined && reason < 0x80) this.#session.link.release(packetId)
     if (flight?.qos !== 2 || !(flight.isSent || flight.dup)) return
     if (reason < 0x80) this.#release(flight)
-    else if (!flight.isReleased) this.#land(flight)
+    else if (!flight.isReleased) this.#finish(flight)
   }
 
   completed(packetId: number): void {
     const flight = this.#flights.get(packetId)
-    if (flight?.isReleased) this.#land(flight)
+    if (flight?.isReleased) this.#finish(flight)
   }
 
   record(): Pick<OutboundRecord, 'flights' | 'lastPacketId' | 'taken'> {
-    const flights: StoredFlight[] = []
+    const flights: StoredInFlight[] = []
     for (const each of this.#flights.values()) {
       const { packetId, qos, source, retain, subscriptionIds, isReleased, share } = each
       if (share !== undefined) continue
       flights.push({ packetId, qos, source, retain, subscriptionIds, isReleased })
     }
-    this.#taken = this.#taken.filter((taken) => this.#seat.parts.groups.hasHandedOut(taken))
+    this.#taken = this.#taken.filter((taken) => this.#session.context.groups.isAssigned(taken))
     return { flights, lastPacketId: this.#lastPacketId, taken: this.#taken }
   }
 
@@ -181,16 +191,17 @@ export class Outbox {
   }
 
   #hasRoom(qos: QoS): boolean {
-    const seat = this.#seat
-    if (!this.#isStarted || this.isHeld || !seat.isOpen || !seat.link.canTakeMore) return false
+    const session = this.#session
+    if (!this.#isStarted || this.isHeld || !session.isOpen || !session.link.canTakeMore)
+      return false
     if (this.#unsentBytes >= MAX_UNSENT_BYTES || this.#unsent.length >= MAX_UNSENT) return false
     return this.#throttle === undefined && (qos === 0 || this.#flights.size < this.#window)
   }
 
   #isThrottled({ payload, topic }: RecordMessage): boolean {
-    const delayMs = this.#seat.access.delayOfDelivery(payload.length + topic.length)
+    const delayMs = this.#session.access.delayOfDelivery(payload.length + topic.length)
     if (delayMs <= 0) return false
-    this.#throttle = this.#seat.parts.machineClock.after(delayMs, () => {
+    this.#throttle = this.#session.context.machineClock.after(delayMs, () => {
       this.#throttle = undefined
       this.#onRoom()
     })
@@ -204,29 +215,29 @@ export class Outbox {
   }
 
   /** Stores the packet id before the client sees it, and before that, who gets a shared message. */
-  #prepare(flight: Flight): void {
-    const seat = this.#seat
+  #prepare(flight: InFlight): void {
+    const session = this.#session
     const { share } = flight
     const ready = () => {
       flight.isReady = true
       if (this.#unsent[0] === flight && this.#unsent.length === 1) this.flush()
-      else seat.parts.feed.turns.add(this.flush)
+      else session.context.feed.turns.add(this.flush)
     }
     if (share === undefined) {
-      seat.save(ready)
+      session.save(ready)
       return
     }
-    share.handTo(seat, (isHanded) => {
-      if (!seat.isOpen) return
-      if (!isHanded) this.#land(flight)
-      else if (!seat.isPersistent) ready()
+    share.assignTo(session, (isAssigned) => {
+      if (!session.isOpen) return
+      if (!isAssigned) this.#finish(flight)
+      else if (!session.isPersistent) ready()
       else {
         flight.share = undefined
         this.#taken = [...this.#taken, share.taken]
         this.#unsaved ??= new Set()
         this.#unsaved.add(share)
-        seat.save(() => {
-          if (!seat.isOpen) return
+        session.save(() => {
+          if (!session.isOpen) return
           this.#unsaved?.delete(share)
           share.settled()
           ready()
@@ -235,14 +246,14 @@ export class Outbox {
     })
   }
 
-  #find({ source }: Flight): RecordMessage | null | undefined {
-    const { feed, retained } = this.#seat.parts
+  #find({ source }: InFlight): RecordMessage | null | undefined {
+    const { feed, retained } = this.#session.context
     if ('topic' in source) return retained.get(source) ?? null
     return feed.messageAt(source, this.flush)
   }
 
-  #send(flight: Flight, message: RecordMessage | null): void {
-    const { access, parts } = this.#seat
+  #send(flight: InFlight, message: RecordMessage | null): void {
+    const { access, context } = this.#session
     const { dup, qos, packetId } = flight
     flight.message = undefined
     // The user may have lost rights since, and only a message whose delivery has not begun expires.
@@ -250,7 +261,7 @@ export class Outbox {
       message !== null &&
       (dup
         ? access.mayReceive(message.topic, message.record.kafkaTopic)
-        : !message.isExpired(parts.clock))
+        : !message.isExpired(context.clock))
     const isSent = isWanted && this.#publish(message, flight, packetId, dup)
     if (isSent && qos > 0) this.#markSent(flight)
     // The client may know the packet id.
@@ -263,40 +274,45 @@ export class Outbox {
     }
   }
 
-  #publish(message: RecordMessage, terms: Terms, packetId: number, dup: boolean): boolean {
-    const { link, parts } = this.#seat
-    const { qos, retain, subscriptionIds } = terms
+  #publish(
+    message: RecordMessage,
+    options: DeliveryOptions,
+    packetId: number,
+    dup: boolean,
+  ): boolean {
+    const { link, context } = this.#session
+    const { qos, retain, subscriptionIds } = options
     const expirySeconds =
-      message.expirySeconds === undefined ? undefined : message.secondsLeft(parts.clock.now())
-    parts.counts.deliveries++
+      message.expirySeconds === undefined ? undefined : message.secondsLeft(context.clock.now())
+    context.counts.deliveries++
     return link.publish({ message, qos, retain, dup, packetId, subscriptionIds, expirySeconds })
   }
 
-  #markSent(flight: Flight): void {
+  #markSent(flight: InFlight): void {
     if (!flight.isSent) this.#sentCount++
     flight.isSent = true
   }
 
-  #release(flight: Flight): void {
-    const seat = this.#seat
+  #release(flight: InFlight): void {
+    const session = this.#session
     this.#markSent(flight)
     flight.isReleased = true
-    seat.save(() => {
-      if (seat.isOpen) seat.link.release(flight.packetId)
+    session.save(() => {
+      if (session.isOpen) session.link.release(flight.packetId)
     })
   }
 
-  #forget(flight: Flight): void {
+  #forget(flight: InFlight): void {
     if (flight.qos > 0) this.#flights.delete(flight.packetId)
     if (flight.isSent) this.#sentCount--
-    if (flight.share === undefined) this.#seat.touch()
+    if (flight.share === undefined) this.#session.touch()
     flight.share?.settled()
     flight.share = undefined
   }
 
-  #land(flight: Flight): void {
+  #finish(flight: InFlight): void {
     this.#forget(flight)
-    if (this.#unsent.length > 0) this.#seat.parts.feed.turns.add(this.flush)
+    if (this.#unsent.length > 0) this.#session.context.feed.turns.add(this.flush)
     else this.#onRoom()
   }
 }

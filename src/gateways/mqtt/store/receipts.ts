@@ -1,10 +1,10 @@
 import { ErrorCode } from '#protocol'
+import { coalesced } from '../../../base/coalesced.ts'
 import { BrokerError } from '../../../client/broker-error.ts'
 import { Fetcher, type Take } from '../../../client/fetcher.ts'
 import type { KafkaClient } from '../../../client/kafka-client.ts'
 import { PackedRecords } from '../../../client/packed-records.ts'
 import type { ReceivedRecord } from '../../../client/received-records.ts'
-import { freshly } from '../routing/freshly.ts'
 import type { Partitions } from '../routing/partitions.ts'
 import { hasReached, offsetIn, type Positions } from '../routing/positions.ts'
 import { RECEIPT_HEADER, RecordMessage } from '../routing/records.ts'
@@ -32,10 +32,10 @@ export class Receipts {
   readonly #client: KafkaClient
   readonly #partitions: Partitions
   readonly #retained: Retained
-  readonly #noted: (error: unknown) => void
+  readonly #logFailure: (error: unknown) => void
   /** By session id. One pass through the log serves all. */
   #waiting = new Map<string, Search>()
-  readonly #search = freshly(() => this.#searchAll())
+  readonly #search = coalesced(() => this.#searchAll())
   #ends: { readonly positions: Positions; readonly atMs: number } | undefined
   #isAsking = false
 
@@ -43,9 +43,9 @@ export class Receipts {
     client: KafkaClient,
     partitions: Partitions,
     retained: Retained,
-    noted: (error: unknown) => void,
+    logFailure: (error: unknown) => void,
   ) {
-    this.#noted = noted
+    this.#logFailure = logFailure
     this.#client = client.fork()
     this.#partitions = partitions
     this.#retained = retained
@@ -54,7 +54,7 @@ export class Receipts {
   /** Ends of the log of a moment ago; undefined if none are known. */
   get recentEnds(): Positions | undefined {
     const ageMs = this.#client.world.clock.monotonicMs() - (this.#ends?.atMs ?? -Infinity)
-    if (ageMs > RECENT_MS && !this.#isAsking) this.ends().catch(this.#noted)
+    if (ageMs > RECENT_MS && !this.#isAsking) this.ends().catch(this.#logFailure)
     return ageMs < 5 * RECENT_MS ? this.#ends?.positions : undefined
   }
 

@@ -1,9 +1,9 @@
 import { within } from '../../../env/pause.ts'
-import { type Link, type OpenRequest, Outcome, Refusal } from '../sessions.ts'
-import { Estates } from './estates.ts'
-import { type Claim, type Host, LiveSession, TAKEN_OVER } from './live-session.ts'
-import { type Queues, Reaper } from './reaper.ts'
-import type { Parts } from './seat.ts'
+import { type Link, type OpenRequest, Outcome, Refusal } from '../model/sessions.ts'
+import type { StoreContext } from './context.ts'
+import { DisconnectedSessions } from './disconnected-sessions.ts'
+import { type Claim, LiveSession, type SessionOwner, TAKEN_OVER } from './live-session.ts'
+import { type Queues, SessionExpiry } from './session-expiry.ts'
 import { type Holder, type SessionRecord, sessionName, storedWill } from './session-record.ts'
 import type { SessionRow } from './session-table.ts'
 import { decode, Kind } from './topic.ts'
@@ -23,11 +23,11 @@ interface HandoverRequest extends Holder {
 }
 
 /** Gives each client id to one connection in the cluster. */
-export class Registry implements Host, Queues {
+export class Registry implements SessionOwner, Queues {
   readonly live = new Map<string, LiveSession>()
-  readonly reaper: Reaper
-  readonly #parts: Parts
-  readonly #estates: Estates
+  readonly expiry: SessionExpiry
+  readonly #context: StoreContext
+  readonly #disconnected: DisconnectedSessions
   readonly #queues = new Map<string, Promise<void>>()
   readonly #endings = new Map<string, Promise<void>>()
   readonly #watched = new Set<LiveSession>()
@@ -35,20 +35,20 @@ export class Registry implements Host, Queues {
   readonly #waiting = new Map<string, () => void>()
   #connections = 0
 
-  constructor(parts: Parts) {
-    this.#parts = parts
-    this.#estates = new Estates(parts)
-    this.reaper = new Reaper(parts, this.#estates, this)
-    parts.table.onChange = (name, row) => this.#changed(name, row)
-    parts.log.on(Kind.handover, (_, { value }) => {
+  constructor(context: StoreContext) {
+    this.#context = context
+    this.#disconnected = new DisconnectedSessions(context)
+    this.expiry = new SessionExpiry(context, this.#disconnected, this)
+    context.table.onChange = (name, row) => this.#changed(name, row)
+    context.log.on(Kind.handover, (_, { value }) => {
       const request = decode<HandoverRequest>(value?.toString())
-      if (request?.run === parts.nodes.run) this.#giveUp(request)
+      if (request?.run === context.nodes.run) this.#giveUp(request)
     })
   }
 
   open(request: OpenRequest, link: Link): Promise<LiveSession> {
     const name = sessionName(request.owner, request.clientId)
-    const { machineClock } = this.#parts
+    const { machineClock } = this.#context
     const staleMs = machineClock.monotonicMs() + STALE_MS
     const checkAge = () => {
       if (machineClock.monotonicMs() < staleMs) return
@@ -62,7 +62,7 @@ export class Registry implements Host, Queues {
           await this.#endings.get(name)
           checkAge()
           const claim = await this.#claim(name, request)
-          const session = new LiveSession(this.#parts, this, request, link, claim)
+          const session = new LiveSession(this.#context, this, request, link, claim)
           this.live.set(name, session)
           resolve(session)
         } catch (error) {
@@ -99,9 +99,11 @@ export class Registry implements Host, Queues {
     this.enqueue(session.name, () => ending)
   }
 
-  putAway(name: string, offset: number, record: SessionRecord): Promise<void> {
+  storeDisconnected(name: string, offset: number, record: SessionRecord): Promise<void> {
     // It fails only when the gateway has closed, and then counts as a session of a lost node.
-    return this.#estates.putAway(name, offset, record).catch(this.#parts.log.noted)
+    return this.#disconnected
+      .storeDisconnected(name, offset, record)
+      .catch(this.#context.log.logFailure)
   }
 
   isBusy(name: string): boolean {
@@ -114,7 +116,7 @@ export class Registry implements Host, Queues {
       .finally(() => {
         if (this.#queues.get(name) !== queue) return
         this.#queues.delete(name)
-        this.reaper.consider(name)
+        this.expiry.consider(name)
       })
     this.#queues.set(name, queue)
   }
@@ -123,11 +125,11 @@ export class Registry implements Host, Queues {
     const session = this.live.get(name)
     if (session !== undefined && !this.#isHeldBy(row, session.connection)) session.fence()
     this.#waiting.get(name)?.()
-    this.reaper.consider(name)
+    this.expiry.consider(name)
   }
 
   #isHeldBy(row: SessionRow | undefined, connection: number): boolean {
-    return row?.holder?.run === this.#parts.nodes.run && row.holder.connection === connection
+    return row?.holder?.run === this.#context.nodes.run && row.holder.connection === connection
   }
 
   #giveUp({ name, connection }: HandoverRequest): void {
@@ -139,7 +141,7 @@ export class Registry implements Host, Queues {
   }
 
   async #claim(name: string, request: OpenRequest): Promise<Claim> {
-    const { table, nodes, feed, limits, log } = this.#parts
+    const { table, nodes, feed, limits, log } = this.#context
     const holder = { run: nodes.run, connection: ++this.#connections }
     const expirySeconds = Math.min(request.expirySeconds, limits.maxExpirySeconds)
     const will = request.will && storedWill(request.will)
@@ -151,17 +153,18 @@ export class Registry implements Host, Queues {
     }
     for (let attempt = 0; attempt < ATTEMPTS; attempt++) {
       if (!(await this.#awaitHandover(name))) continue
-      const estate = await this.#estates.settle(name, request.cleanStart)
-      if (estate === undefined) continue
-      const { record: old } = estate
-      const kept = request.cleanStart || !old || this.#estates.hasExpired(old) ? undefined : old
+      const disconnected = await this.#disconnected.settle(name, request.cleanStart)
+      if (disconnected === undefined) continue
+      const { record: old } = disconnected
+      const kept =
+        request.cleanStart || !old || this.#disconnected.hasExpired(old) ? undefined : old
       const { inbound, outbound } = kept ?? {}
       const id = kept?.id ?? `${nodes.run}-${holder.connection}`
       const record = { id, holder, expirySeconds, will, inbound, outbound }
       const hasWork = outbound?.subscriptions.length || outbound?.flights.length
       if (hasWork) await feed.open()
       const stored = expirySeconds > 0 ? record : { id, holder, expirySeconds, will }
-      const offset = await table.replace(name, estate.offset, stored, false)
+      const offset = await table.replace(name, disconnected.offset, stored, false)
       if (offset === undefined) continue
       // Again, since all that was published until now came while it was away.
       const ends = hasWork ? await feed.open() : undefined
@@ -178,7 +181,7 @@ export class Registry implements Host, Queues {
    * another holder has come meanwhile.
    */
   async #awaitHandover(name: string): Promise<boolean> {
-    const { table, nodes, machineClock } = this.#parts
+    const { table, nodes, machineClock } = this.#context
     const holderNow = () => {
       const holder = table.rows.get(name)?.holder
       return holder && holder.run !== nodes.run && !nodes.isGone(holder.run) ? holder : undefined

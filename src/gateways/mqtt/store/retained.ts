@@ -3,10 +3,10 @@ import type { ReceivedRecord } from '../../../client/received-records.ts'
 import type { Position } from '../../../client/topic-partition.ts'
 import type { Clock } from '../../../env/env.ts'
 import { expectedOffsetHeader } from '../../../records/expected-offset.ts'
-import { covers } from '../routing/filters.ts'
+import { covers } from '../model/filters.ts'
+import type { Header } from '../model/sessions.ts'
 import { type MessageRecord, RecordMessage } from '../routing/records.ts'
 import { isBefore, pathBytes, TopicTree } from '../routing/topic-tree.ts'
-import type { Header } from '../sessions.ts'
 import type { RetainedSource } from './session-record.ts'
 import type { StateLog } from './state-log.ts'
 import { decode, encode, Kind } from './topic.ts'
@@ -140,7 +140,7 @@ export class Retained {
     for (const each of candidates) {
       if (each && covers(wanted, each.levels)) early.set(each.message.topic, each.message)
     }
-    return walk(this.#tree.within(filter), early, version, isInLog)
+    return scan(this.#tree.within(filter), early, version, isInLog)
   }
 
   #dropLate(): void {
@@ -161,7 +161,7 @@ export class Retained {
       this.#remove(message.topic)
       const tombstone = { value: null, headers: [expectedOffsetHeader(offset)] }
       // If it fails, the message was replaced, or is deleted after the next start.
-      this.#log.append(Kind.retained, message.topic, tombstone).catch(this.#log.noted)
+      this.#log.append(Kind.retained, message.topic, tombstone).catch(this.#log.logFailure)
     }
   }
 
@@ -199,7 +199,7 @@ export class Retained {
   }
 }
 
-function* walk(
+function* scan(
   stored: Iterable<Kept | undefined>,
   early: ReadonlyMap<string, RecordMessage>,
   version: number,

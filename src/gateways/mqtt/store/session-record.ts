@@ -1,5 +1,5 @@
+import { FOR_EVER, type Message, type Subscription, type Will } from '../model/sessions.ts'
 import type { Place, Positions } from '../routing/positions.ts'
-import { FOR_EVER, type Message, type Subscription, type Will } from '../sessions.ts'
 
 /** One connection on one run of a gateway. Connection 0 is the gateway itself. */
 export interface Holder {
@@ -44,7 +44,7 @@ export interface RetainedSource {
   readonly offset: number
 }
 
-export interface StoredFlight {
+export interface StoredInFlight {
   readonly packetId: number
   readonly qos: 0 | 1 | 2
   readonly source: Place | RetainedSource
@@ -62,7 +62,7 @@ export interface OutboundRecord {
   readonly positions?: Positions | undefined
   /** Whether the progress of its node counts for it too. */
   readonly keepsUp: boolean
-  readonly flights: readonly StoredFlight[]
+  readonly flights: readonly StoredInFlight[]
   readonly lastPacketId: number
   readonly taken: readonly Taken[]
 }

@@ -1,5 +1,5 @@
 import { NO_RECORD } from '../../../records/expected-offset.ts'
-import { isShared } from '../routing/filters.ts'
+import { isShared } from '../model/filters.ts'
 import { expiresAtMs, type Holder, type SessionRecord, willAtMs } from './session-record.ts'
 import type { StateLog, Stored } from './state-log.ts'
 import { decode, encode, Kind } from './topic.ts'
@@ -48,10 +48,10 @@ export class SessionTable {
     name: string,
     expectedOffset: number,
     record: SessionRecord | undefined,
-    isPatient: boolean,
+    keepsTrying: boolean,
   ): Promise<number | undefined> {
     const text = record && encode(record)
-    return this.#log.replace({ kind: Kind.session, name, expectedOffset, text, isPatient })
+    return this.#log.replace({ kind: Kind.session, name, expectedOffset, text, keepsTrying })
   }
 
   #apply(name: string, offset: number, text: string | undefined): void {

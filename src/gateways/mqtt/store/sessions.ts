@@ -1,8 +1,8 @@
 import { routeOf } from '../../../config/keys/mqtt-store.ts'
 import type { Metric, ServiceContext } from '../../../services/service.ts'
+import type { Sessions } from '../model/sessions.ts'
 import { Routes } from '../routing/routes.ts'
-import type { Sessions } from '../sessions.ts'
-import type { Parts } from './seat.ts'
+import type { StoreContext } from './context.ts'
 import { Store } from './store.ts'
 
 /** Keeps the state of MQTT in topics of the cluster. It creates none before the first client. */
@@ -22,7 +22,7 @@ export function createSessions(context: ServiceContext): Sessions {
     kafkaTopicOf: (topic) => routes.kafkaTopicOf(topic),
     kafkaTopicsOf: (filter) => routes.kafkaTopicsOf(filter),
     restored,
-    metrics: () => metricsOf(store.parts),
+    metrics: () => metricsOf(store.context),
     close: () => {
       isClosed = true
       return store.close()
@@ -30,9 +30,9 @@ export function createSessions(context: ServiceContext): Sessions {
   }
 }
 
-function metricsOf({ intake, counts, table, retained }: Parts): Metric[] {
+function metricsOf({ messageWriter, counts, table, retained }: StoreContext): Metric[] {
   const rows = [
-    ['messages_stored_total', intake.count, 'MQTT messages that this node has stored.'],
+    ['messages_stored_total', messageWriter.count, 'MQTT messages that this node has stored.'],
     ['messages_sent_total', counts.deliveries, 'MQTT messages that this node has sent.'],
     ['subscriptions', counts.subscriptions, 'Subscriptions of the MQTT clients of this node.'],
     ['sessions', table.rows.size, 'MQTT sessions of the cluster, connected or not.'],

@@ -33,7 +33,7 @@ export interface Replacement {
   /** Undefined deletes the key. */
   readonly text: string | undefined
   /** Whether to try until it is known what came of it. */
-  readonly isPatient: boolean
+  readonly keepsTrying: boolean
 }
 
 /** The state topic, by the kinds of its keys. */
@@ -70,7 +70,7 @@ export class StateLog {
   }
 
   /** For `catch`, where the work is repeated later or the gateway has closed. */
-  readonly noted = (error: unknown): undefined => {
+  readonly logFailure = (error: unknown): undefined => {
     this.#env.logger.debug({ error: errorText(error) }, 'work on the state of MQTT has failed')
     return undefined
   }
@@ -98,11 +98,11 @@ export class StateLog {
    * first. Either way this node has applied the result.
    */
   async replace(change: Replacement): Promise<number | undefined> {
-    const { kind, name, expectedOffset, text, isPatient } = change
+    const { kind, name, expectedOffset, text, keepsTrying } = change
     const value = text === undefined ? null : Buffer.from(text)
     const offset = await this.#topic.replace(
       { key: keyOf(kind, name), expectedOffset, value },
-      isPatient ? this.#pauseAfter : undefined,
+      keepsTrying ? this.#pauseAfter : undefined,
     )
     if (offset === 'conflict') return undefined
     return text === undefined ? NO_RECORD : offset

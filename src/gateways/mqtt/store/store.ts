@@ -3,11 +3,7 @@ import type { KafkaClient } from '../../../client/kafka-client.ts'
 import type { Timer } from '../../../env/env.ts'
 import { within } from '../../../env/pause.ts'
 import type { ServiceContext } from '../../../services/service.ts'
-import { Feed } from '../routing/feed.ts'
-import { isReserved } from '../routing/filters.ts'
-import { Partitions } from '../routing/partitions.ts'
-import type { Routes } from '../routing/routes.ts'
-import { Writer } from '../routing/writer.ts'
+import { isReserved } from '../model/filters.ts'
 import {
   FOR_EVER,
   type Link,
@@ -15,17 +11,21 @@ import {
   Outcome,
   Refusal,
   type Session,
-} from '../sessions.ts'
+} from '../model/sessions.ts'
+import { Feed } from '../routing/feed.ts'
+import { Partitions } from '../routing/partitions.ts'
+import type { Routes } from '../routing/routes.ts'
+import { Writer } from '../routing/writer.ts'
+import type { StoreContext } from './context.ts'
 import { Groups } from './groups.ts'
 import { refusalFor } from './inbound.ts'
-import { Intake } from './intake.ts'
+import { Checkpoints } from './key-writer.ts'
 import { Lease } from './lease.ts'
+import { MessageWriter } from './message-writer.ts'
 import { Nodes } from './nodes.ts'
 import { Receipts } from './receipts.ts'
 import { Registry } from './registry.ts'
 import { Retained } from './retained.ts'
-import { Checkpoints } from './saver.ts'
-import type { Parts } from './seat.ts'
 import { SessionTable } from './session-table.ts'
 import { StateLog } from './state-log.ts'
 
@@ -35,7 +35,7 @@ const CLOSE_MS = 5_000
 
 /** All that a node knows of MQTT's state. It is replaced if the data of the cluster is. */
 export class Store {
-  readonly parts: Parts
+  readonly context: StoreContext
   readonly #client: KafkaClient
   readonly #registry: Registry
   #loading: Promise<void> | undefined
@@ -43,14 +43,14 @@ export class Store {
   #timer: Timer | undefined
   #isClosed = false
 
-  constructor(context: ServiceContext, client: KafkaClient, routes: Routes, onVoid: () => void) {
+  constructor(service: ServiceContext, client: KafkaClient, routes: Routes, onLoss: () => void) {
     this.#client = client.fork()
-    this.parts = partsOf(context, this.#client, routes, onVoid)
-    const { nodes, checkpoints, groups } = this.parts
-    const registry = new Registry(this.parts)
+    this.context = contextOf(service, this.#client, routes, onLoss)
+    const { nodes, checkpoints, groups } = this.context
+    const registry = new Registry(this.context)
     this.#registry = registry
     nodes.onChange = () => {
-      registry.reaper.nodesChanged()
+      registry.expiry.nodesChanged()
       groups.nodesChanged()
     }
     checkpoints.onRound = () => {
@@ -66,7 +66,7 @@ export class Store {
     if (will !== undefined) {
       const reason = isReserved(will.topic)
         ? Outcome.notAuthorized
-        : request.access.refusalToPublish(will, this.parts.intake.kafkaTopicOf(will))
+        : request.access.refusalToPublish(will, this.context.messageWriter.kafkaTopicOf(will))
       if (reason !== 0) throw refusalFor(reason)
     }
     try {
@@ -80,9 +80,9 @@ export class Store {
 
   /** Stores what is left, as far as the cluster lets it. */
   async close(): Promise<void> {
-    const { nodes, groups, lease, machineClock } = this.parts
+    const { nodes, groups, lease, machineClock } = this.context
     const registry = this.#registry
-    registry.reaper.stop()
+    registry.expiry.stop()
     this.#timer?.cancel()
     const storing = async () => {
       this.#disconnectAll('the gateway closes')
@@ -93,17 +93,19 @@ export class Store {
     }
     if (this.#isLoaded) {
       // What is not stored is left to other nodes, as after a crash.
-      await within(machineClock, CLOSE_MS, storing(), () => undefined).catch(this.parts.log.noted)
+      await within(machineClock, CLOSE_MS, storing(), () => undefined).catch(
+        this.context.log.logFailure,
+      )
     }
     this.abandon()
   }
 
   /** Ends at once, and stores nothing. */
   abandon(): void {
-    const { nodes, lease, log, feed, checkpoints, groups } = this.parts
+    const { nodes, lease, log, feed, checkpoints, groups } = this.context
     this.#isClosed = true
     this.#timer?.cancel()
-    this.#registry.reaper.stop()
+    this.#registry.expiry.stop()
     for (const part of [groups, checkpoints, nodes, lease, log, feed, this.#client]) part.close()
     for (const session of this.#registry.live.values()) {
       session.fence(Outcome.administrativeAction, 'the data of the cluster was replaced')
@@ -119,16 +121,16 @@ export class Store {
   /** A node must send the wills of others, and of its last run, before any client has come. */
   async #look(): Promise<void> {
     try {
-      if (await this.parts.log.exists()) await this.#load()
+      if (await this.context.log.exists()) await this.#load()
     } catch (error) {
-      this.parts.logger.debug({ error: errorText(error) }, 'the state of MQTT cannot be read yet')
+      this.context.logger.debug({ error: errorText(error) }, 'the state of MQTT cannot be read yet')
     }
     if (this.#isLoaded || this.#isClosed) return
-    this.#timer = this.parts.machineClock.after(LOOK_MS, () => void this.#look())
+    this.#timer = this.context.machineClock.after(LOOK_MS, () => void this.#look())
   }
 
   #load(): Promise<void> {
-    const { log, nodes, groups, lease } = this.parts
+    const { log, nodes, groups, lease } = this.context
     const load = async () => {
       if (this.#isLoaded) return
       await log.open()
@@ -136,7 +138,7 @@ export class Store {
       await log.catchUp()
       if (this.#isClosed) return
       this.#isLoaded = true
-      this.#registry.reaper.start()
+      this.#registry.expiry.start()
       groups.start()
       lease.watch(
         () => this.#registry.live.size > 0,
@@ -150,15 +152,15 @@ export class Store {
   }
 }
 
-function partsOf(
+function contextOf(
   { env, config }: ServiceContext,
   client: KafkaClient,
   routes: Routes,
-  onVoid: () => void,
-): Parts {
+  onLoss: () => void,
+): StoreContext {
   const { clock, logger } = env
   const machineClock = client.world.clock
-  const log = new StateLog(client, env, onVoid)
+  const log = new StateLog(client, env, onLoss)
   const nodes = new Nodes(config.get('node.id'), client, log)
   const table = new SessionTable(log)
   const retainedBytes = config.get('ottla.mqtt.retained.max.bytes')
@@ -183,8 +185,8 @@ function partsOf(
     writer,
     lease,
     retained,
-    intake: new Intake(routes, writer, retained, clock),
-    receipts: new Receipts(client, partitions, retained, log.noted),
+    messageWriter: new MessageWriter(routes, writer, retained, clock),
+    receipts: new Receipts(client, partitions, retained, log.logFailure),
     groups: new Groups(shared),
     ...shared,
   }

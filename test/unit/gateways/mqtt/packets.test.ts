@@ -1,11 +1,11 @@
 import fc from 'fast-check'
 import mqttPacket, { type Packet } from 'mqtt-packet'
 import { describe, expect, it } from 'vitest'
+import { Violation } from '../../../../src/gateways/mqtt/model/reasons.ts'
+import { isFilter, isTopicName } from '../../../../src/gateways/mqtt/model/topics.ts'
 import { encodePublish, isSentApart } from '../../../../src/gateways/mqtt/packets/encode-publish.ts'
 import { PacketReader } from '../../../../src/gateways/mqtt/packets/packet-reader.ts'
 import { type ClientPacket, recipientOf } from '../../../../src/gateways/mqtt/packets/packets.ts'
-import { Violation } from '../../../../src/gateways/mqtt/packets/reasons.ts'
-import { isFilter, isTopicName } from '../../../../src/gateways/mqtt/packets/topics.ts'
 import { mutated, samplePackets } from './mutations.ts'
 import { bytes, frame, lengthOf, parsed, type Version } from './wire-client.ts'
 

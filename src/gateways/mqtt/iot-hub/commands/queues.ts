@@ -7,9 +7,9 @@ import { parseDate } from '../../../../env/node/date-at.ts'
 import type { ServiceContext } from '../../../../services/service.ts'
 import { type Cursor, Follower } from '../../../../services/state/follower.ts'
 import { isDeviceId } from '../devices/device-id.ts'
-import { EXPIRY_HEADER } from '../properties.ts'
+import { EXPIRY_HEADER } from '../devices/properties.ts'
 import type { Store } from '../state/store.ts'
-import { type Command, Contents } from './contents.ts'
+import { type Command, CommandCache } from './cache.ts'
 
 /** Where a command is that waits for its device. */
 export interface Waiting {
@@ -52,7 +52,7 @@ export class CommandQueues {
   readonly #store: Store
   readonly #arrived: (deviceId: string) => void
   readonly #follower: Follower
-  readonly #contents: Contents
+  readonly #cache: CommandCache
   readonly #queues = new Map<string, Waiting[]>()
   #count = 0
   #places = 0
@@ -68,12 +68,12 @@ export class CommandQueues {
     this.#context = context
     this.#store = store
     this.#arrived = arrived
-    this.#contents = new Contents(client, this.topic)
+    this.#cache = new CommandCache(client, this.topic)
     this.#follower = new Follower(client, context.env.logger, {
       topic: { name: this.topic, configs: CONFIGS },
       begin: () => {
         this.#queues.clear()
-        this.#contents.clear()
+        this.#cache.clear()
         this.#count = 0
         this.#places = 0
       },
@@ -112,18 +112,18 @@ export class CommandQueues {
 
   /** Resolves to undefined if the record was removed. */
   contentOf(command: Waiting): Promise<Command | undefined> {
-    return this.#contents.read(command)
+    return this.#cache.read(command)
   }
 
   /** Reads on in the log, and puts the commands that it finds in front of the backlog. */
   async refill(deviceId: string, backlog: Backlog): Promise<void> {
     const { topicId, partition, fromOffset } = backlog
     const offset = Math.max(fromOffset, this.#firstDue(deviceId, backlog))
-    const part = await this.#contents.scan({ partition, offset }, backlog.offset + 1)
+    const part = await this.#cache.scan({ partition, offset }, backlog.offset + 1)
     const queue = this.#queues.get(deviceId)
     if (queue?.[0] !== backlog || backlog.fromOffset !== fromOffset) return
     const own = part.records.filter((record) => deviceIdOf(record) === deviceId)
-    for (const record of own) this.#contents.keep(record)
+    for (const record of own) this.#cache.keep(record)
     backlog.fromOffset = part.nextOffset
     // Another node may have delivered some, so the count is only right in the end.
     const count = part.nextOffset > backlog.offset ? 0 : Math.max(1, backlog.count - own.length)
@@ -152,7 +152,7 @@ export class CommandQueues {
     for (const { record, id } of keyed) {
       const command = this.#placeOf(record, topicId)
       if (!this.#isDue(id, command) || !this.#add(id, command)) continue
-      this.#contents.keep(record)
+      this.#cache.keep(record)
       ids.add(id)
     }
     for (const id of ids) this.#arrived(id)

@@ -1,4 +1,4 @@
-import type { Link } from '../../sessions.ts'
+import type { Link } from '../../model/sessions.ts'
 
 export interface Outgoing {
   readonly topic: string

@@ -1,5 +1,5 @@
-import type { Header, Message } from '../../sessions.ts'
-import { headersIn, textHeader } from '../properties.ts'
+import type { Header, Message } from '../../model/sessions.ts'
+import { headersIn, textHeader } from './properties.ts'
 
 /** IoT Hub's limit for the body and the properties together. */
 export const MAX_MESSAGE_BYTES = 256 * 1024

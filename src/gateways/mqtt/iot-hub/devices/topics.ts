@@ -1,5 +1,5 @@
 /** The MQTT topics of a device. Those below `$iothub` are private to each connection. */
-import { covers } from '../../routing/filters.ts'
+import { covers } from '../../model/filters.ts'
 
 /** What a device asks for by publishing. */
 export type Request =

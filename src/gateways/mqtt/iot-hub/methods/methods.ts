@@ -16,7 +16,7 @@ const MAX_CALLS = 10_000
 const MAX_CALLS_OF_DEVICE = 100
 
 /** What methods need of the hub. */
-interface Hub {
+interface MethodsContext {
   readonly context: ServiceContext
   readonly client: KafkaClient
   readonly holder: Holder
@@ -35,14 +35,14 @@ interface Expected {
 
 /** Direct methods. A call for a device on another node goes there, and its result comes back. */
 export class Methods {
-  readonly #hub: Hub
+  readonly #hub: MethodsContext
   /** By request id. */
   readonly #expected = new Map<string, Expected>()
   /** The calls that back ends have made on this node, by device: each hears of its session. */
   readonly #calls = new Map<string, Set<{ wake?: () => void }>>()
   #callCount = 0
 
-  constructor(hub: Hub) {
+  constructor(hub: MethodsContext) {
     this.#hub = hub
   }
 

@@ -1,3 +1,4 @@
+import { onceResolved } from '../../../../base/once-resolved.ts'
 import type { KafkaClient } from '../../../../client/kafka-client.ts'
 import type { Publisher } from '../../../../client/publisher.ts'
 import type { Logger } from '../../../../env/env.ts'
@@ -6,7 +7,6 @@ import { Follower } from '../../../../services/state/follower.ts'
 import type { ErrorName } from '../hub-error.ts'
 import { CALLS_TOPIC } from '../names.ts'
 import { decoded, encoded, type Holder } from '../state/stored.ts'
-import { untilItWorks } from '../until-it-works.ts'
 
 export interface MethodCall {
   readonly deviceId: string
@@ -72,7 +72,7 @@ export class Nodes {
         }
       },
     })
-    this.listen = untilItWorks(() => this.#follower.end())
+    this.listen = onceResolved(() => this.#follower.end())
   }
 
   async send(incarnation: string, message: NodeMessage): Promise<void> {

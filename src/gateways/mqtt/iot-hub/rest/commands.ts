@@ -1,10 +1,10 @@
 import type { HttpRequest } from '../../../../env/env.ts'
 import { parseDate } from '../../../../env/node/date-at.ts'
 import { readBody } from '../../../../http/request-body.ts'
-import type { Header } from '../../sessions.ts'
-import { deviceNamed } from '../devices/registry.ts'
+import type { Header } from '../../model/sessions.ts'
+import { EXPIRY_HEADER } from '../devices/properties.ts'
 import { HubError, invalid } from '../hub-error.ts'
-import { EXPIRY_HEADER } from '../properties.ts'
+import { deviceNamed } from '../operations/registry.ts'
 import { admit, charge, NO_CONTENT, type RestHandler } from './call.ts'
 
 /** IoT Hub's limits. The first is for the body and the properties together. */

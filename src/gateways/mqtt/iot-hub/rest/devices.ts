@@ -1,15 +1,15 @@
 import { isObject, type Json, type JsonObject } from '../../../../base/json/json.ts'
 import { jsonResponse } from '../../../../http/responses.ts'
 import { ResourceType } from '../../../../security/acls/acl.ts'
+import type { Hub } from '../hub.ts'
+import { invalid } from '../hub-error.ts'
 import {
   createDevice,
   type DeviceChanges,
   deleteDevice,
   deviceNamed,
   updateDevice,
-} from '../devices/registry.ts'
-import type { Hub } from '../hub.ts'
-import { invalid } from '../hub-error.ts'
+} from '../operations/registry.ts'
 import type { Device } from '../state/stored.ts'
 import { isoTime } from '../times.ts'
 import {

@@ -1,9 +1,9 @@
 import { type Json, withoutLayout } from '../../../../base/json/json.ts'
 import { response } from '../../../../http/responses.ts'
 import { membersOf } from '../../../../services/input/json-members.ts'
-import { deviceNamed } from '../devices/registry.ts'
 import { HubError, invalid } from '../hub-error.ts'
 import { MAX_PAYLOAD_BYTES } from '../methods/methods.ts'
+import { deviceNamed } from '../operations/registry.ts'
 import { admit, objectIn, type RestHandler, textBody } from './call.ts'
 
 const MAX_SECONDS = 300

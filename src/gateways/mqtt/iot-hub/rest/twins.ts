@@ -1,9 +1,9 @@
 import { isObject, type Json } from '../../../../base/json/json.ts'
-import { deviceNamed } from '../devices/registry.ts'
 import { invalid } from '../hub-error.ts'
+import { checkedPatch } from '../operations/patches.ts'
+import { deviceNamed } from '../operations/registry.ts'
+import { changeTwin, etagOf, readTwin } from '../operations/twins.ts'
 import type { Device, Twin, TwinSection } from '../state/stored.ts'
-import { checkedPatch } from '../twins/patches.ts'
-import { changeTwin, etagOf, readTwin } from '../twins/twins.ts'
 import { admit, type Call, jsonBody, may, type RestHandler, taggedResponse } from './call.ts'
 import { stateOf } from './devices.ts'
 

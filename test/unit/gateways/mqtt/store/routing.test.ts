@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest'
 import { mqttStoreKeys } from '../../../../../src/config/keys/mqtt-store.ts'
+import { covers, overlap } from '../../../../../src/gateways/mqtt/model/filters.ts'
 import { marksOf } from '../../../../../src/gateways/mqtt/routing/digests.ts'
-import { covers, overlap } from '../../../../../src/gateways/mqtt/routing/filters.ts'
 import { Routes } from '../../../../../src/gateways/mqtt/routing/routes.ts'
 import { isBefore, TopicTree } from '../../../../../src/gateways/mqtt/routing/topic-tree.ts'
 import { LANES, spread } from '../../../../../src/gateways/mqtt/store/lanes.ts'

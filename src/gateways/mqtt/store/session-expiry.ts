@@ -1,7 +1,7 @@
 import { errorText } from '../../../base/error-text.ts'
 import type { Timer } from '../../../env/env.ts'
-import type { Estates } from './estates.ts'
-import type { Parts } from './seat.ts'
+import type { StoreContext } from './context.ts'
+import type { DisconnectedSessions } from './disconnected-sessions.ts'
 
 /** Each node leaves a due session to those with lower ids for so long. */
 const RANK_MS = 1_500
@@ -15,24 +15,24 @@ export interface Queues {
 }
 
 /** Sends wills and deletes sessions when they are due, and takes those of nodes that are gone. */
-export class Reaper {
-  readonly #parts: Parts
-  readonly #estates: Estates
+export class SessionExpiry {
+  readonly #context: StoreContext
+  readonly #disconnected: DisconnectedSessions
   readonly #queues: Queues
   readonly #timers = new Map<string, Timer>()
   readonly #failed = new Set<string>()
   #isRunning = false
 
-  constructor(parts: Parts, estates: Estates, queues: Queues) {
-    this.#parts = parts
-    this.#estates = estates
+  constructor(context: StoreContext, disconnected: DisconnectedSessions, queues: Queues) {
+    this.#context = context
+    this.#disconnected = disconnected
     this.#queues = queues
   }
 
   /** Call it when the state topic has been read. */
   start(): void {
     this.#isRunning = true
-    for (const name of this.#parts.table.rows.keys()) this.consider(name)
+    for (const name of this.#context.table.rows.keys()) this.consider(name)
   }
 
   stop(): void {
@@ -42,7 +42,7 @@ export class Reaper {
   }
 
   nodesChanged(): void {
-    const { table, nodes } = this.#parts
+    const { table, nodes } = this.#context
     for (const [name, { holder }] of table.rows) {
       if (holder !== undefined && nodes.isGone(holder.run)) this.consider(name)
     }
@@ -50,14 +50,14 @@ export class Reaper {
 
   /** Call it when the session has changed, or is no longer busy. */
   consider(name: string): void {
-    const { clock, machineClock, nodes } = this.#parts
+    const { clock, machineClock, nodes } = this.#context
     this.#timers.get(name)?.cancel()
     this.#timers.delete(name)
     const leftMs = this.#leftMs(name)
     const hasFailed = this.#failed.delete(name)
     if (leftMs === Infinity) return
     const delayMs = leftMs > 0 ? 0 : nodes.rank * RANK_MS + (hasFailed ? RETRY_MS : 0)
-    const look = () => (leftMs > 0 ? this.consider(name) : this.#reap(name))
+    const look = () => (leftMs > 0 ? this.consider(name) : this.#expire(name))
     if (leftMs > 0) this.#timers.set(name, clock.after(leftMs, look))
     else if (delayMs > 0) this.#timers.set(name, machineClock.after(delayMs, look))
     else look()
@@ -69,24 +69,24 @@ export class Reaper {
   }
 
   #dueInMs(name: string): number {
-    const { table, nodes, clock } = this.#parts
+    const { table, nodes, clock } = this.#context
     const row = table.rows.get(name)
     if (row?.holder === undefined) return (row?.dueMs ?? Infinity) - clock.now()
     const { run } = row.holder
     return run === nodes.run || nodes.isGone(run) ? 0 : Infinity
   }
 
-  #reap(name: string): void {
+  #expire(name: string): void {
     this.#timers.delete(name)
     if (this.#leftMs(name) === Infinity) return
     this.#queues.enqueue(name, async () => {
       if (this.#dueInMs(name) > 0) return
       try {
-        const estate = await this.#estates.settle(name, false)
-        if (estate !== undefined) await this.#estates.store(name, estate, false)
+        const disconnected = await this.#disconnected.settle(name, false)
+        if (disconnected !== undefined) await this.#disconnected.store(name, disconnected, false)
       } catch (error) {
         this.#failed.add(name)
-        this.#parts.logger.debug({ error: errorText(error) }, 'a session of MQTT cannot end yet')
+        this.#context.logger.debug({ error: errorText(error) }, 'a session of MQTT cannot end yet')
       }
     })
   }

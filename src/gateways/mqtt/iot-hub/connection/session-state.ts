@@ -1,8 +1,8 @@
 import type { Cursor } from '../../../../services/state/follower.ts'
-import { type OpenRequest, Outcome, Refusal } from '../../sessions.ts'
+import { type OpenRequest, Outcome, Refusal } from '../../model/sessions.ts'
+import type { Identity } from '../devices/tokens.ts'
 import type { Hub } from '../hub.ts'
 import type { DeviceSession } from '../state/stored.ts'
-import type { Identity } from './tokens.ts'
 
 /**
  * The stored session of a device, as one connection changes it. The SDK for Node.js connects again

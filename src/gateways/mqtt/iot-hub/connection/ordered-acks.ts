@@ -1,4 +1,4 @@
-import type { Done } from '../../sessions.ts'
+import type { Done } from '../../model/sessions.ts'
 
 interface Slot {
   readonly done: Done

@@ -4,9 +4,9 @@ import { MAX_MESSAGE_BYTES } from '../devices/telemetry.ts'
 import { type Request, twinResponseTopic } from '../devices/topics.ts'
 import type { Hub } from '../hub.ts'
 import { HubError } from '../hub-error.ts'
+import { checkedPatch } from '../operations/patches.ts'
+import { readTwin, report } from '../operations/twins.ts'
 import type { Device, TwinSection } from '../state/stored.ts'
-import { checkedPatch } from './patches.ts'
-import { readTwin, report } from './twins.ts'
 
 /** Resolves to the response, also for an error. A device sees neither tags nor metadata. */
 export async function answerTwinRequest(

@@ -1,9 +1,9 @@
 import type { Socket, SocketReceiver } from '../../../env/env.ts'
+import { Reason, Violation } from '../model/reasons.ts'
 import { PacketReader } from '../packets/packet-reader.ts'
 import type { ClientPacket, Version } from '../packets/packets.ts'
-import { Reason, Violation } from '../packets/reasons.ts'
+import type { ConnectionContext } from './context.ts'
 import type { Uploader } from './memory.ts'
-import type { Surroundings } from './surroundings.ts'
 
 /** Why a client is not read. */
 export const Hold = {
@@ -31,7 +31,7 @@ const BYTES_PER_PACKET = 1_024
 const PACKETS_PER_FILTER = 4
 const MEMORY_RETRY_MS = 50
 
-export interface InletListener {
+export interface ReaderListener {
   /** May throw `Violation`. */
   packet(packet: ClientPacket, sizeBytes: number): void
   failed(error: unknown): void
@@ -41,13 +41,13 @@ export interface InletListener {
 }
 
 /** Reads the packets of one client, in turns with the others, while nothing holds it back. */
-export class Inlet implements SocketReceiver, Uploader {
+export class ConnectionReader implements SocketReceiver, Uploader {
   /** What has come after `stop`. */
   discardedBytes = 0
   readonly #socket: Socket
-  readonly #surroundings: Surroundings
-  readonly #listener: InletListener
-  readonly #reader: PacketReader
+  readonly #context: ConnectionContext
+  readonly #listener: ReaderListener
+  readonly #packets: PacketReader
   #heardMs: number
   #holds = 0
   #turnLeft = TURN
@@ -55,22 +55,22 @@ export class Inlet implements SocketReceiver, Uploader {
   #isAtEnd = false
   #isStopped = false
 
-  constructor(socket: Socket, surroundings: Surroundings, listener: InletListener) {
+  constructor(socket: Socket, context: ConnectionContext, listener: ReaderListener) {
     this.#socket = socket
-    this.#surroundings = surroundings
+    this.#context = context
     this.#listener = listener
-    this.#reader = new PacketReader(surroundings.settings.maxPacketBytes)
-    this.#heardMs = surroundings.clock.monotonicMs()
+    this.#packets = new PacketReader(context.settings.maxPacketBytes)
+    this.#heardMs = context.clock.monotonicMs()
   }
 
   get version(): Version | undefined {
-    return this.#reader.version
+    return this.#packets.version
   }
 
   /** A client is not silent while the gateway does not listen, unless that is its own fault. */
   get silentMs(): number {
     if ((this.#holds & ~Hold.answers) !== 0) return 0
-    return this.#surroundings.clock.monotonicMs() - this.#heardMs
+    return this.#context.clock.monotonicMs() - this.#heardMs
   }
 
   hold(why: number): void {
@@ -83,14 +83,14 @@ export class Inlet implements SocketReceiver, Uploader {
   release(why: number): void {
     if ((this.#holds & why) === 0) return
     this.#holds = (this.#holds & ~why) | Hold.turn
-    this.#surroundings.reads.add(() => this.#takeTurn())
+    this.#context.reads.add(() => this.#takeTurn())
   }
 
   /** Discards what is left and what still comes: unread bytes would reset the connection. */
   stop(): void {
     this.#isStopped = true
     this.#holds = 0
-    this.#reader.clear()
+    this.#packets.clear()
     this.#endUpload()
     this.#socket.resume()
   }
@@ -100,12 +100,12 @@ export class Inlet implements SocketReceiver, Uploader {
   }
 
   received(length: number): void {
-    const { clock, counters } = this.#surroundings
+    const { clock, counters } = this.#context
     this.#heardMs = clock.monotonicMs()
     counters.receivedBytes += length
     if (this.#isStopped) this.discardedBytes += length
     else {
-      this.#reader.push(READ_BUFFER, length)
+      this.#packets.push(READ_BUFFER, length)
       this.#read()
     }
   }
@@ -134,20 +134,20 @@ export class Inlet implements SocketReceiver, Uploader {
   #takeTurn(): void {
     this.#holds &= ~Hold.turn
     this.#turnLeft = TURN
-    this.#heardMs = this.#surroundings.clock.monotonicMs()
+    this.#heardMs = this.#context.clock.monotonicMs()
     this.#read()
     if (this.#holds === 0) this.#socket.resume()
   }
 
   #read(): void {
-    const reader = this.#reader
+    const packets = this.#packets
     try {
       while (this.#holds === 0 && !this.#isStopped) {
-        const packet = reader.next()
+        const packet = packets.next()
         if (packet === undefined) break
         this.#endUpload()
-        this.#turnLeft -= weightOf(packet) + Math.floor(reader.packetBytes / BYTES_PER_PACKET)
-        this.#listener.packet(packet, reader.packetBytes)
+        this.#turnLeft -= weightOf(packet) + Math.floor(packets.packetBytes / BYTES_PER_PACKET)
+        this.#listener.packet(packet, packets.packetBytes)
         if (this.#turnLeft > 0) continue
         this.hold(Hold.turn)
         this.release(Hold.turn)
@@ -155,22 +155,22 @@ export class Inlet implements SocketReceiver, Uploader {
     } catch (error) {
       this.#listener.failed(error)
     }
-    reader.keep()
+    packets.keep()
     if (this.#holds !== 0 || this.#isStopped) return
     if (this.#isAtEnd) this.#listener.ended()
-    else if (reader.heldBytes > READ_BUFFER.length) this.#countUpload()
+    else if (packets.heldBytes > READ_BUFFER.length) this.#countUpload()
   }
 
   #countUpload(): void {
-    const { memory, clock } = this.#surroundings
+    const { memory, clock } = this.#context
     this.#isUploading = true
-    if (memory.holds(this, this.#reader.heldBytes)) return
+    if (memory.holds(this, this.#packets.heldBytes)) return
     this.hold(Hold.memory)
     clock.after(MEMORY_RETRY_MS, () => this.release(Hold.memory))
   }
 
   #endUpload(): void {
-    if (this.#isUploading) this.#surroundings.memory.release(this)
+    if (this.#isUploading) this.#context.memory.release(this)
     this.#isUploading = false
   }
 }

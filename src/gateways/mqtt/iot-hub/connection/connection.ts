@@ -1,4 +1,4 @@
-import { Reason } from '../../packets/reasons.ts'
+import { Reason } from '../../model/reasons.ts'
 import {
   type Access,
   type Done,
@@ -9,19 +9,19 @@ import {
   Refusal,
   type Session,
   type Subscription,
-} from '../../sessions.ts'
-import { CommandDelivery } from '../commands/delivery.ts'
+} from '../../model/sessions.ts'
+import type { ConnectedDevice } from '../devices/connected.ts'
+import { Outbox, type Outgoing } from '../devices/outbox.ts'
+import { textHeader } from '../devices/properties.ts'
+import { MAX_MESSAGE_BYTES, Telemetry } from '../devices/telemetry.ts'
+import { admits, type Identity } from '../devices/tokens.ts'
+import { desiredTopic, isSubscribed, requestIn } from '../devices/topics.ts'
 import type { Hub } from '../hub.ts'
-import { textHeader } from '../properties.ts'
 import type { Twin } from '../state/stored.ts'
-import { answerTwinRequest } from '../twins/device-requests.ts'
-import type { ConnectedDevice } from './connected.ts'
+import { CommandDelivery } from './command-delivery.ts'
 import { OrderedAcks } from './ordered-acks.ts'
-import { Outbox, type Outgoing } from './outbox.ts'
 import { SessionState } from './session-state.ts'
-import { MAX_MESSAGE_BYTES, Telemetry } from './telemetry.ts'
-import { admits, type Identity } from './tokens.ts'
-import { desiredTopic, isSubscribed, requestIn } from './topics.ts'
+import { answerTwinRequest } from './twin-requests.ts'
 
 const MAX_SUBSCRIPTIONS = 16
 const QOS_NOT_SUPPORTED = 0x9b

@@ -1,5 +1,5 @@
 /** Properties of messages: URL-encoded at the end of an MQTT topic, and as headers of records. */
-import type { Header } from '../sessions.ts'
+import type { Header } from '../../model/sessions.ts'
 
 export const EXPIRY_HEADER = 'absolute-expiry-time'
 

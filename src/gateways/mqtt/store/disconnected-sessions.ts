@@ -1,10 +1,10 @@
 import { errorText } from '../../../base/error-text.ts'
 import { pause } from '../../../env/pause.ts'
+import { Refusal } from '../model/sessions.ts'
 import { laterOf } from '../routing/positions.ts'
 import { originOf } from '../routing/records.ts'
-import { Refusal } from '../sessions.ts'
+import type { StoreContext } from './context.ts'
 import { LEASE_MS } from './lease.ts'
-import type { Parts } from './seat.ts'
 import {
   clientIdOf,
   expiresAtMs,
@@ -15,17 +15,17 @@ import {
 } from './session-record.ts'
 
 /** A session without a connection, and the offset of its last record. */
-export interface Estate {
+export interface DisconnectedSession {
   readonly record: SessionRecord | undefined
   readonly offset: number
 }
 
 /** Does what is left to do for sessions whose connection has ended. */
-export class Estates {
-  readonly #parts: Parts
+export class DisconnectedSessions {
+  readonly #context: StoreContext
 
-  constructor(parts: Parts) {
-    this.#parts = parts
+  constructor(context: StoreContext) {
+    this.#context = context
   }
 
   /**
@@ -33,8 +33,8 @@ export class Estates {
    * publications, and sends its will if that is due or the session `isEnding`. The caller stores
    * the result. Resolves to undefined if another node was faster.
    */
-  async settle(name: string, isEnding: boolean): Promise<Estate | undefined> {
-    const { table, nodes } = this.#parts
+  async settle(name: string, isEnding: boolean): Promise<DisconnectedSession | undefined> {
+    const { table, nodes } = this.#context
     let offset: number | undefined = table.offsetOf(name)
     const stored = table.recordOf(name)
     if (stored === undefined) return { record: undefined, offset }
@@ -50,8 +50,8 @@ export class Estates {
   }
 
   /** Stores a session that this node holds as one that nobody does, or deletes it. */
-  async putAway(name: string, offset: number, held: SessionRecord): Promise<void> {
-    const { logger } = this.#parts
+  async storeDisconnected(name: string, offset: number, held: SessionRecord): Promise<void> {
+    const { logger } = this.#context
     const record = { ...held, holder: undefined }
     const rest = await this.#withoutWill(name, record, false).catch((error: unknown) => {
       logger.debug({ error: errorText(error) }, 'a will of MQTT cannot be stored yet')
@@ -61,21 +61,25 @@ export class Estates {
   }
 
   /** Resolves to false if another node was faster. */
-  async store(name: string, { record, offset }: Estate, isPatient: boolean): Promise<boolean> {
+  async store(
+    name: string,
+    { record, offset }: DisconnectedSession,
+    keepsTrying: boolean,
+  ): Promise<boolean> {
     const isOver = record === undefined || (this.hasExpired(record) && record.will === undefined)
     const kept = isOver ? undefined : record
-    return (await this.#parts.table.replace(name, offset, kept, isPatient)) !== undefined
+    return (await this.#context.table.replace(name, offset, kept, keepsTrying)) !== undefined
   }
 
   hasExpired(record: SessionRecord): boolean {
-    return this.#parts.clock.now() >= expiresAtMs(record)
+    return this.#context.clock.now() >= expiresAtMs(record)
   }
 
   #ended(record: SessionRecord): SessionRecord {
-    const { holder, endedMs = this.#parts.clock.now() } = record
+    const { holder, endedMs = this.#context.clock.now() } = record
     let { outbound } = record
     if (holder !== undefined && outbound?.keepsUp) {
-      const progress = this.#parts.nodes.progressOf(holder.run) ?? []
+      const progress = this.#context.nodes.progressOf(holder.run) ?? []
       const known = progress.filter(({ topic }) =>
         outbound?.positions?.some((each) => each.topic === topic),
       )
@@ -89,11 +93,11 @@ export class Estates {
   }
 
   #isWillDue(record: SessionRecord, isEnding: boolean): boolean {
-    return record.will !== undefined && (isEnding || this.#parts.clock.now() >= willAtMs(record))
+    return record.will !== undefined && (isEnding || this.#context.clock.now() >= willAtMs(record))
   }
 
   async #withReceipts(record: SessionRecord, last: Holder | undefined): Promise<SessionRecord> {
-    const { nodes, receipts, machineClock } = this.#parts
+    const { nodes, receipts, machineClock } = this.#context
     if (record.inbound === undefined) return record
     const mayGoOn = last !== undefined && last.run !== nodes.run && !nodes.hasEnded(last.run)
     if (mayGoOn) await pause(machineClock, LEASE_MS)
@@ -102,13 +106,13 @@ export class Estates {
 
   async #withoutWill(name: string, record: SessionRecord, isEnding: boolean) {
     if (record.will === undefined || !this.#isWillDue(record, isEnding)) return record
-    const { intake, lease, logger } = this.#parts
+    const { messageWriter, lease, logger } = this.#context
     const message = messageOfWill(record.will)
     const origin = originOf(clientIdOf(name))
     await lease.confirm()
     const terms = { mayCreate: undefined, isWanted: () => lease.holds(name) }
     const error = await new Promise<Error | undefined>((resolve) =>
-      intake.store(message, intake.kafkaTopicOf(message), origin, terms, resolve),
+      messageWriter.store(message, messageWriter.kafkaTopicOf(message), origin, terms, resolve),
     )
     if (error instanceof Refusal) {
       logger.warn({ topic: message.topic, error: error.message }, 'a will of MQTT was refused')

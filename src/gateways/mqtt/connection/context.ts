@@ -12,7 +12,7 @@ export interface Settings {
 }
 
 /** What all connections share. */
-export interface Surroundings {
+export interface ConnectionContext {
   /** The machine's: a test that moves the broker's clock does not silence its clients. */
   readonly clock: Clock
   /** For the expiry of logins. */

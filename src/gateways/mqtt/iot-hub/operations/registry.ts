@@ -1,7 +1,7 @@
+import { DEVICE_ID_RULE, isDeviceId } from '../devices/device-id.ts'
 import type { Hub } from '../hub.ts'
 import { checkEtag, HubError, invalid, noSuchDevice } from '../hub-error.ts'
 import type { Device } from '../state/stored.ts'
-import { DEVICE_ID_RULE, isDeviceId } from './device-id.ts'
 
 /** What a back end may set. The rest is made up, or stays as it is. */
 export interface DeviceChanges {

@@ -1,7 +1,7 @@
 import type { Clock } from '../../../env/env.ts'
-import { Cursor, type Taker } from '../routing/cursor.ts'
+import { plainFilter } from '../model/filters.ts'
+import { Cursor, type CursorListener } from '../routing/cursor.ts'
 import type { Feed } from '../routing/feed.ts'
-import { plainFilter } from '../routing/filters.ts'
 import { laterOf, offsetIn, type Place, type Positions } from '../routing/positions.ts'
 import type { RecordMessage } from '../routing/records.ts'
 import type { LogMessage } from '../routing/subscriptions.ts'
@@ -11,86 +11,87 @@ import type { Taken } from './session-record.ts'
 export interface Member {
   mayReceive(message: RecordMessage): boolean
   /** Returns false if it cannot now. */
-  takeShared(message: LogMessage, filter: string, share: Share): boolean
+  takeShared(message: LogMessage, filter: string, share: SharedMessage): boolean
 }
 
-interface Hand {
+interface MemberLoad {
   count: number
 }
 
 /** Whom a dealer works for. */
-export interface Table {
+export interface DispatcherOwner {
   readonly filter: string
   touch(): void
   save(done: () => void): void
   /** Whether a message that was promised to this session must not go to another. */
-  isSpent(place: Place, to: NonNullable<Pending['to']>): boolean
+  staysWith(place: Place, to: NonNullable<Pending['to']>): boolean
 }
 
 /** So many messages may be out on a node, in equal parts for its members. Their places are stored. */
 const MAX_PENDING = 2_000
 
 /** A message of a shared subscription that a member has, or should get. */
-export class Share {
+export class SharedMessage {
   readonly place: Place
   to: Pending['to']
   /** Counts it while a member has it. */
-  hand: Hand | undefined
-  readonly #dealer: Dealer
+  load: MemberLoad | undefined
+  readonly #dispatcher: SharedDispatcher
 
-  constructor(dealer: Dealer, place: Place) {
-    this.#dealer = dealer
+  constructor(dispatcher: SharedDispatcher, place: Place) {
+    this.#dispatcher = dispatcher
     this.place = place
   }
 
   get taken(): Taken {
-    return [this.#dealer.table.filter, this.place]
+    return [this.#dispatcher.owner.filter, this.place]
   }
 
   /** Stores who gets it. Calls back with false if another node has taken it over. */
-  handTo(
+  assignTo(
     { name, id }: { readonly name: string; readonly id: string },
-    then: (isHanded: boolean) => void,
+    then: (isAssigned: boolean) => void,
   ): void {
     this.to = [name, id]
-    this.#dealer.table.save(() => then(this.#dealer.pending.has(this)))
+    this.#dispatcher.owner.save(() => then(this.#dispatcher.pending.has(this)))
   }
 
   /** No other member is to get it. */
   settled(): void {
-    this.#dealer.forget(this)
+    this.#dispatcher.forget(this)
   }
 
   /** Another member is to get it. */
   returned(): void {
     this.to = undefined
-    this.#dealer.dealAgain(this)
+    this.#dispatcher.dispatchAgain(this)
   }
 
   /** The stored session knows whether it has it. */
   abandoned(): void {
-    if (this.to !== undefined && this.#dealer.table.isSpent(this.place, this.to)) this.settled()
+    if (this.to !== undefined && this.#dispatcher.owner.staysWith(this.place, this.to))
+      this.settled()
     else this.returned()
   }
 }
 
 /** Hands the messages of a node's lanes to its members of a shared subscription, in turn. */
-export class Dealer implements Taker {
-  readonly table: Table
+export class SharedDispatcher implements CursorListener {
+  readonly owner: DispatcherOwner
   /** The next in turn first. */
-  readonly members = new Map<Member, Hand>()
-  readonly pending = new Set<Share>()
+  readonly members = new Map<Member, MemberLoad>()
+  readonly pending = new Set<SharedMessage>()
   /** Messages of QoS 0 before them came while this node had no member. */
   since: Positions = []
   readonly #feed: Feed
   readonly #clock: Clock
   /** By lane; undefined for those that it does not serve. Earlier messages are not for it. */
   readonly #from = new Array<Positions | undefined>(LANES).fill(undefined)
-  readonly #returned = new Set<Share>()
+  readonly #returned = new Set<SharedMessage>()
   #cursor: Cursor | undefined
 
-  constructor(table: Table, feed: Feed, clock: Clock) {
-    this.table = table
+  constructor(owner: DispatcherOwner, feed: Feed, clock: Clock) {
+    this.owner = owner
     this.#feed = feed
     this.#clock = clock
   }
@@ -105,7 +106,7 @@ export class Dealer implements Taker {
   serve(lanes: readonly (Positions | undefined)[]): void {
     this.#from.splice(0, LANES, ...lanes)
     const served = lanes.filter((from) => from !== undefined)
-    const filter = plainFilter(this.table.filter)
+    const filter = plainFilter(this.owner.filter)
     if (served.length === 0) {
       this.#cursor?.delete(filter)
       this.#cursor?.close()
@@ -113,8 +114,8 @@ export class Dealer implements Taker {
       return
     }
     this.#cursor ??= new Cursor(this.#feed, this)
-    const terms = { qos: 2, noLocal: false, retainAsPublished: true, retainHandling: 2 } as const
-    this.#cursor.set(filter, { subscription: { filter, ...terms }, from: undefined })
+    const options = { qos: 2, noLocal: false, retainAsPublished: true, retainHandling: 2 } as const
+    this.#cursor.set(filter, { subscription: { filter, ...options }, from: undefined })
     this.#cursor.seek(
       this.#feed.partitions.positions((each) =>
         Math.min(...served.map((from) => offsetIn(from, each))),
@@ -134,29 +135,29 @@ export class Dealer implements Taker {
     const known = new Set([...this.pending].map(({ place }) => placeKey(place)))
     for (const { place, to } of entries) {
       if (known.has(placeKey(place))) continue
-      const share = new Share(this, place)
+      const share = new SharedMessage(this, place)
       share.to = to
       this.pending.add(share)
       share.abandoned()
     }
   }
 
-  forget(share: Share): void {
-    takeBack(share)
-    if (this.pending.delete(share)) this.table.touch()
+  forget(share: SharedMessage): void {
+    unassign(share)
+    if (this.pending.delete(share)) this.owner.touch()
   }
 
-  dealAgain(share: Share): void {
-    takeBack(share)
+  dispatchAgain(share: SharedMessage): void {
+    unassign(share)
     if (!this.pending.has(share)) return
     this.#returned.add(share)
-    this.table.touch()
+    this.owner.touch()
     this.wake()
   }
 
   /** A member may be able to take more. */
   readonly wake = (): void => {
-    if (this.#returned.size > 0) this.#feed.turns.add(this.#dealReturned)
+    if (this.#returned.size > 0) this.#feed.turns.add(this.#dispatchReturned)
     else this.#cursor?.wake()
   }
 
@@ -166,33 +167,33 @@ export class Dealer implements Taker {
     if (from === undefined || record.offset < offsetIn(from, source)) return true
     if (qos === 0 && record.offset < offsetIn(this.since, source)) return true
     if (this.#returned.size > 0) return false
-    const share = new Share(this, message.place)
+    const share = new SharedMessage(this, message.place)
     this.pending.add(share)
-    if (!this.#deal(message, share)) return !this.pending.delete(share)
-    this.table.touch()
+    if (!this.#dispatch(message, share)) return !this.pending.delete(share)
+    this.owner.touch()
     return true
   }
 
   moved(): void {
-    this.table.touch()
+    this.owner.touch()
   }
 
   /** Returns false if it has to wait. One that no member may receive is dropped. */
-  #deal(message: LogMessage | null, share: Share): boolean {
+  #dispatch(message: LogMessage | null, share: SharedMessage): boolean {
     let isWanted = this.members.size === 0
     if (message !== null && !message.isExpired(this.#clock)) {
-      for (const [member, hand] of this.members) {
+      for (const [member, load] of this.members) {
         if (!member.mayReceive(message)) continue
         isWanted = true
-        if (hand.count >= MAX_PENDING / this.members.size) continue
-        hand.count++
-        share.hand = hand
-        if (!member.takeShared(message, this.table.filter, share)) {
-          takeBack(share)
+        if (load.count >= MAX_PENDING / this.members.size) continue
+        load.count++
+        share.load = load
+        if (!member.takeShared(message, this.owner.filter, share)) {
+          unassign(share)
           continue
         }
         this.members.delete(member)
-        this.members.set(member, hand)
+        this.members.set(member, load)
         return true
       }
     }
@@ -200,17 +201,17 @@ export class Dealer implements Taker {
     return !isWanted
   }
 
-  readonly #dealReturned = (): void => {
+  readonly #dispatchReturned = (): void => {
     for (const share of this.#returned) {
       const message = this.#feed.messageAt(share.place, this.wake)
-      if (message === undefined || !this.#deal(message, share)) return
+      if (message === undefined || !this.#dispatch(message, share)) return
       this.#returned.delete(share)
     }
     this.#cursor?.wake()
   }
 }
 
-function takeBack(share: Share): void {
-  if (share.hand !== undefined) share.hand.count--
-  share.hand = undefined
+function unassign(share: SharedMessage): void {
+  if (share.load !== undefined) share.load.count--
+  share.load = undefined
 }

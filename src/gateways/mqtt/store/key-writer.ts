@@ -5,7 +5,7 @@ import type { Nodes } from './nodes.ts'
 import { Kind } from './topic.ts'
 
 /** Writes one key: one record at a time, each for all changes until then. */
-export class Saver {
+export class KeyWriter {
   readonly #checkpoints: Checkpoints
   readonly #write: () => Promise<void>
   #waiting: (() => void)[] | undefined
@@ -79,7 +79,7 @@ export class Checkpoints {
   onRound: (() => boolean) | undefined
   readonly #feed: Feed
   readonly #nodes: Nodes
-  readonly #unsaved = new Set<Saver>()
+  readonly #unsaved = new Set<KeyWriter>()
   #written = ''
   #isRunning = false
   #isClosed = false
@@ -90,13 +90,13 @@ export class Checkpoints {
     this.#nodes = nodes
   }
 
-  add(saver: Saver): void {
-    this.#unsaved.add(saver)
+  add(keyWriter: KeyWriter): void {
+    this.#unsaved.add(keyWriter)
     if (!this.#isRunning) void this.#run()
   }
 
-  delete(saver: Saver): void {
-    this.#unsaved.delete(saver)
+  delete(keyWriter: KeyWriter): void {
+    this.#unsaved.delete(keyWriter)
   }
 
   close(): void {
@@ -117,11 +117,11 @@ export class Checkpoints {
 
   async #round(): Promise<void> {
     const { positions } = this.#feed
-    const savers = [...this.#unsaved]
+    const keyWriters = [...this.#unsaved]
     const saved: Promise<void>[] = []
-    for (const saver of savers) {
-      if (!this.#unsaved.has(saver)) continue
-      saved.push(new Promise((resolve) => saver.save(resolve)))
+    for (const keyWriter of keyWriters) {
+      if (!this.#unsaved.has(keyWriter)) continue
+      saved.push(new Promise((resolve) => keyWriter.save(resolve)))
       if (saved.length % SESSIONS_PER_STEP === 0) await pause(this.clock, STEP_MS)
     }
     await Promise.all(saved)

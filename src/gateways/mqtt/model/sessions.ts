@@ -1,4 +1,4 @@
-import type { Metric } from '../../services/service.ts'
+import type { Metric } from '../../../services/service.ts'
 
 export type QoS = 0 | 1 | 2
 

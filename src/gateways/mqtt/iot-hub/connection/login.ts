@@ -1,19 +1,19 @@
 import { unescape as unescaped } from 'node:querystring'
 import { refusalFor } from '../../../../services/refusals.ts'
-import type { Admission, Applicant, ClientAccess } from '../../access/login.ts'
+import type { Admission, ClientAccess, LoginRequest } from '../../access/login.ts'
 import { UserAccess } from '../../access/user-access.ts'
-import { Outcome, Refusal } from '../../sessions.ts'
+import { Outcome, Refusal } from '../../model/sessions.ts'
+import { admits, type Identity, isForDevice, parseToken } from '../devices/tokens.ts'
+import { maySubscribe } from '../devices/topics.ts'
 import type { Hub } from '../hub.ts'
 import { DeviceConnection } from './connection.ts'
-import { admits, type Identity, isForDevice, parseToken } from './tokens.ts'
-import { maySubscribe } from './topics.ts'
 
 /** Devices have client ids of their own, which no user of the listener can take over. */
 const OWNER = 'iot-hub'
 const MAX_MODEL_ID_LENGTH = 2_048
 
-export async function logInDevice(hub: Hub, applicant: Applicant): Promise<Admission> {
-  const identity = await identify(hub, applicant).catch(refuse)
+export async function logInDevice(hub: Hub, request: LoginRequest): Promise<Admission> {
+  const identity = await identify(hub, request).catch(refuse)
   const { deviceId, device } = identity
   const { type, name, address } = device.creator
   const user = hub.context.userOf({ type, name }, address)
@@ -37,7 +37,10 @@ export async function logInDevice(hub: Hub, applicant: Applicant): Promise<Admis
   }
 }
 
-async function identify(hub: Hub, { clientId, userName, password }: Applicant): Promise<Identity> {
+async function identify(
+  hub: Hub,
+  { clientId, userName, password }: LoginRequest,
+): Promise<Identity> {
   const notAuthorized = (text: string) => new Refusal(Outcome.notAuthorized, text)
   const token = parseToken(password?.toString() ?? '')
   if (token === undefined) throw notAuthorized('this is no shared access signature of a device')

@@ -2,7 +2,7 @@
  * Returns a function whose result is of a run that began after the call. All who call it during one
  * run share the next.
  */
-export function freshly<Value>(run: () => Promise<Value>): () => Promise<Value> {
+export function coalesced<Value>(run: () => Promise<Value>): () => Promise<Value> {
   let running: Promise<Value> | undefined
   let next: Promise<Value> | undefined
   const start = (): Promise<Value> => {

@@ -1,11 +1,11 @@
 import type { Timer } from '../../../../env/env.ts'
 import type { Cursor } from '../../../../services/state/follower.ts'
-import { type Access, Outcome } from '../../sessions.ts'
+import { type Access, Outcome } from '../../model/sessions.ts'
+import { isBacklog, type Waiting } from '../commands/queues.ts'
 import type { Outgoing } from '../devices/outbox.ts'
-import type { SessionState } from '../devices/session-state.ts'
 import { commandPrefixOf } from '../devices/topics.ts'
 import type { Hub } from '../hub.ts'
-import { isBacklog, type Waiting } from './queues.ts'
+import type { SessionState } from './session-state.ts'
 
 export interface Receiver {
   readonly canTakeMore: boolean

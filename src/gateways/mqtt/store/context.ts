@@ -1,21 +1,21 @@
 import type { Clock, Logger } from '../../../env/env.ts'
+import type { Access, Link } from '../model/sessions.ts'
 import type { Feed } from '../routing/feed.ts'
 import type { Origin } from '../routing/records.ts'
 import type { Routes } from '../routing/routes.ts'
 import type { Writer } from '../routing/writer.ts'
-import type { Access, Link } from '../sessions.ts'
 import type { Groups } from './groups.ts'
-import type { Intake } from './intake.ts'
+import type { Checkpoints } from './key-writer.ts'
 import type { Lease } from './lease.ts'
+import type { MessageWriter } from './message-writer.ts'
 import type { Nodes } from './nodes.ts'
 import type { Receipts } from './receipts.ts'
 import type { Retained } from './retained.ts'
-import type { Checkpoints } from './saver.ts'
 import type { SessionTable } from './session-table.ts'
 import type { StateLog } from './state-log.ts'
 
 /** What the sessions of a node share. */
-export interface Parts {
+export interface StoreContext {
   /** For expiry and delays. A test may move it. */
   readonly clock: Clock
   readonly machineClock: Clock
@@ -35,15 +35,15 @@ export interface Parts {
   readonly table: SessionTable
   readonly lease: Lease
   readonly retained: Retained
-  readonly intake: Intake
+  readonly messageWriter: MessageWriter
   readonly receipts: Receipts
   readonly checkpoints: Checkpoints
   readonly groups: Groups
 }
 
 /** A session with a connection, as its own parts see it. */
-export interface Seat {
-  readonly parts: Parts
+export interface ConnectedSession {
+  readonly context: StoreContext
   readonly name: string
   readonly id: string
   readonly origin: Origin

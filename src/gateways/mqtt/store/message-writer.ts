@@ -3,17 +3,17 @@ import { BrokerError } from '../../../client/broker-error.ts'
 import type { Published } from '../../../client/publisher.ts'
 import { isBacklogFull } from '../../../client/refused-records.ts'
 import type { Clock } from '../../../env/env.ts'
+import { type Message, Outcome, Refusal } from '../model/sessions.ts'
 import { type Origin, RecordMessage, recordOf } from '../routing/records.ts'
 import type { Routes } from '../routing/routes.ts'
 import type { Writer, WriteTerms } from '../routing/writer.ts'
-import { type Message, Outcome, Refusal } from '../sessions.ts'
 import type { Retained } from './retained.ts'
 
 /** Gets nothing after a success, and a `Refusal` if the message is not stored and never will be. */
 export type Stored = (error: Error | undefined) => void
 
 /** Stores messages: in the log, and then as retained ones. */
-export class Intake {
+export class MessageWriter {
   count = 0
   readonly #routes: Routes
   readonly #writer: Writer

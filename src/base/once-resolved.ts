@@ -1,5 +1,5 @@
 /** Like `once`, but `make` is called again after it has failed. */
-export function untilItWorks<Value>(make: () => Promise<Value>): () => Promise<Value> {
+export function onceResolved<Value>(make: () => Promise<Value>): () => Promise<Value> {
   let made: Promise<Value> | undefined
   return () => {
     made ??= make().catch((error: unknown) => {

@@ -3,7 +3,7 @@ import { BrokerError } from '../../../../client/broker-error.ts'
 import type { KafkaClient } from '../../../../client/kafka-client.ts'
 import { Reader } from '../../../../client/reader.ts'
 import type { ReceivedRecord } from '../../../../client/received-records.ts'
-import { bagOf, textHeader } from '../properties.ts'
+import { bagOf, textHeader } from '../devices/properties.ts'
 
 export interface Command {
   /** The properties, for the end of the topic. */
@@ -29,7 +29,7 @@ const READ_AHEAD = 500
 const MAX_SCANNED = 2_000
 
 /** What commands say: from memory if they are recent, else from the log. */
-export class Contents {
+export class CommandCache {
   readonly #client: KafkaClient
   readonly #topic: string
   #recent = new Map<string, Command>()

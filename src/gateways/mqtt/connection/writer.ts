@@ -1,13 +1,13 @@
 import type { Socket, Timer } from '../../../env/env.ts'
 import { isSentApart } from '../packets/encode-publish.ts'
-import type { Surroundings } from './surroundings.ts'
+import type { ConnectionContext } from './context.ts'
 
 /** With this much unsent, a client gets no further messages. They stay in the log. */
 const FULL_BYTES = 64 * 1024
 /** With this much of unsent answers, it is not read either. */
 const MAX_ANSWER_BYTES = 64 * 1024
 
-export interface OutletListener {
+export interface WriterListener {
   /** It was full, and is not any more. */
   drained(): void
   /** The client has taken nothing for the time of the send timeout. */
@@ -15,10 +15,10 @@ export interface OutletListener {
 }
 
 /** Sends the packets of one turn of the event loop with one write. */
-export class Outlet {
+export class ConnectionWriter {
   readonly #socket: Socket
-  readonly #surroundings: Surroundings
-  readonly #listener: OutletListener
+  readonly #context: ConnectionContext
+  readonly #listener: WriterListener
   #chunks: Buffer[] | undefined
   #bytes = 0
   #answerBytes = 0
@@ -26,9 +26,9 @@ export class Outlet {
   #stallTimer: Timer | undefined
   #isClosed = false
 
-  constructor(socket: Socket, surroundings: Surroundings, listener: OutletListener) {
+  constructor(socket: Socket, context: ConnectionContext, listener: WriterListener) {
     this.#socket = socket
-    this.#surroundings = surroundings
+    this.#context = context
     this.#listener = listener
   }
 
@@ -42,7 +42,7 @@ export class Outlet {
     if (this.#chunks !== undefined) this.#chunks.push(chunk)
     else {
       this.#chunks = [chunk]
-      this.#surroundings.writes.add(() => this.#flush())
+      this.#context.writes.add(() => this.#flush())
     }
   }
 
@@ -68,7 +68,7 @@ export class Outlet {
     const chunks = this.#chunks
     if (chunks === undefined) return
     this.#wasFull ||= !this.canTakeMore
-    this.#surroundings.counters.sentBytes += this.#bytes
+    this.#context.counters.sentBytes += this.#bytes
     this.#chunks = undefined
     this.#bytes = 0
     this.#socket.write(joined(chunks), this.#wasFull ? () => this.#taken() : undefined)
@@ -83,7 +83,7 @@ export class Outlet {
   }
 
   #watch(): void {
-    const { clock, settings } = this.#surroundings
+    const { clock, settings } = this.#context
     const progress = this.#socket.writeProgress
     this.#stallTimer = clock.after(settings.sendTimeoutMs, () => {
       this.#stallTimer = undefined
