@@ -1,7 +1,9 @@
+import { NetworkError } from '../../../env/env.ts'
 import { isReserved } from '../model/filters.ts'
 import { type Done, type Message, Outcome, Refusal } from '../model/sessions.ts'
 import type { Positions } from '../routing/positions.ts'
 import type { ConnectedSession } from './context.ts'
+import type { Lease } from './lease.ts'
 import { receiptOf } from './receipts.ts'
 import type { InboundRecord } from './session-record.ts'
 
@@ -102,20 +104,18 @@ export class Inbound {
       this.#settle(step, refusalFor(reason))
       return
     }
-    const hasReceipt = origin.receipt !== undefined
-    if (hasReceipt) lease.dependents++
+    // The client repeats it on another node, so a late one would replace what it retains after that.
+    const isRepeatedRetain = message.retain && message.qos > 0 && session.isPersistent
+    const needsLease = origin.receipt !== undefined || isRepeatedRetain
+    if (needsLease) lease.dependents++
     // One that follows a failure would overtake it, since the client sends both again.
-    const isWanted = () => !this.#isInDoubt && (!hasReceipt || lease.holds(session.name))
-    messageWriter.store(
-      message,
-      kafkaTopic,
-      origin,
-      { mayCreate: session.mayCreate, isWanted },
-      (error) => {
-        if (hasReceipt) lease.dependents--
-        this.#settle(step, error)
-      },
-    )
+    const isWanted = () => !this.#isInDoubt && (!needsLease || lease.holds(session.name))
+    const beforeRetaining = isRepeatedRetain ? () => confirmed(lease, isWanted) : undefined
+    const terms = { mayCreate: session.mayCreate, isWanted, beforeRetaining }
+    messageWriter.store(message, kafkaTopic, origin, terms, (error) => {
+      if (needsLease) lease.dependents--
+      this.#settle(step, error)
+    })
   }
 
   release(packetId: number, done: Done): void {
@@ -203,6 +203,11 @@ export class Inbound {
     else if (kind === 'repeat' && !this.#unreleased?.has(packetId)) done(Outcome.unspecifiedError)
     else done(Outcome.success)
   }
+}
+
+async function confirmed(lease: Lease, isWanted: () => boolean): Promise<void> {
+  await lease.confirm()
+  if (!isWanted()) throw new NetworkError('ECANCELED', 'the client sends the message again')
 }
 
 const REFUSALS = new Map<number, Refusal>()

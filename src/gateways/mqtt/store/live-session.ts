@@ -224,6 +224,8 @@ export class LiveSession implements Session, ConnectedSession {
       const publish = () => {
         this.#owner.watch(this)
         if (this.#offset !== undefined) inbound.publish(message, packetId, done)
+        // Those behind it would overtake it, and no later holder would search for their records.
+        else this.#waiting?.splice(0)
       }
       this.#holdUp(inbound.prepare().then(publish))
     }

@@ -12,6 +12,11 @@ import type { Retained } from './retained.ts'
 /** Gets nothing after a success, and a `Refusal` if the message is not stored and never will be. */
 export type Stored = (error: Error | undefined) => void
 
+export interface StoreTerms extends WriteTerms {
+  /** Awaited between the record and its retained copy. If it rejects, the message has failed. */
+  readonly beforeRetaining?: (() => Promise<void>) | undefined
+}
+
 /** Stores messages: in the log, and then as retained ones. */
 export class MessageWriter {
   count = 0
@@ -35,7 +40,7 @@ export class MessageWriter {
     message: Message,
     kafkaTopic: string,
     origin: Origin,
-    { mayCreate, isWanted }: WriteTerms,
+    { mayCreate, isWanted, beforeRetaining }: StoreTerms,
     stored: Stored,
   ): void {
     const isRouted = this.#routes.kafkaTopics.includes(kafkaTopic)
@@ -58,10 +63,10 @@ export class MessageWriter {
       this.count++
       if (free === undefined) stored(undefined)
       else {
-        this.#retained
-          .put(new RecordMessage({ timestampMs, key, value, headers, ...outcome }))
-          .finally(free)
-          .then(() => stored(undefined), stored)
+        const copy = new RecordMessage({ timestampMs, key, value, headers, ...outcome })
+        const put = () => this.#retained.put(copy)
+        const retaining = beforeRetaining?.().then(put) ?? put()
+        retaining.finally(free).then(() => stored(undefined), stored)
       }
     }
     this.#writer.write(kafkaTopic, { key, value, headers, timestampMs, mayCreate, isWanted, done })
