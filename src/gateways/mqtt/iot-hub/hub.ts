@@ -6,7 +6,8 @@ import { within } from '../../../env/pause.ts'
 import { refusalFor } from '../../../services/refusals.ts'
 import type { Metric, ServiceContext } from '../../../services/service.ts'
 import { ensureTopic } from '../../../services/state/topics.ts'
-import { type Header, Outcome, type Sessions } from '../model/sessions.ts'
+import { Reason } from '../model/reasons.ts'
+import type { Header, Sessions } from '../model/sessions.ts'
 import { CommandQueues } from './commands/queues.ts'
 import type { ConnectedDevice } from './devices/connected.ts'
 import { textHeader } from './devices/properties.ts'
@@ -134,7 +135,7 @@ export class Hub {
     this.publisher.close()
     this.client.close()
     for (const connection of this.connections.values()) {
-      connection.disconnect(Outcome.administrativeAction, 'the hub has stopped')
+      connection.disconnect(Reason.administrativeAction, 'the hub has stopped')
     }
   }
 }

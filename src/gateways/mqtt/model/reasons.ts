@@ -1,6 +1,7 @@
 /** The reason codes of version 5 that a server sends. Those of older versions follow from them. */
 export const Reason = {
   success: 0x00,
+  noSubscriptionExisted: 0x11,
   unspecifiedError: 0x80,
   malformedPacket: 0x81,
   protocolError: 0x82,

@@ -2,22 +2,6 @@ import type { Metric } from '../../../services/service.ts'
 
 export type QoS = 0 | 1 | 2
 
-/** The reason codes of version 5 that sessions give. */
-export const Outcome = {
-  success: 0x00,
-  noSubscriptionExisted: 0x11,
-  unspecifiedError: 0x80,
-  implementationSpecificError: 0x83,
-  notAuthorized: 0x87,
-  serverUnavailable: 0x88,
-  serverBusy: 0x89,
-  sessionTakenOver: 0x8e,
-  packetIdentifierNotFound: 0x92,
-  quotaExceeded: 0x97,
-  administrativeAction: 0x98,
-  payloadFormatInvalid: 0x99,
-} as const
-
 export type UserProperty = readonly [name: string, value: string]
 
 export interface Header {

@@ -1,6 +1,7 @@
 import { NetworkError } from '../../../env/env.ts'
 import { isReserved } from '../model/filters.ts'
-import { type Done, type Message, Outcome, Refusal } from '../model/sessions.ts'
+import { Reason } from '../model/reasons.ts'
+import { type Done, type Message, Refusal } from '../model/sessions.ts'
 import type { Positions } from '../routing/positions.ts'
 import type { ConnectedSession } from './context.ts'
 import type { Lease } from './lease.ts'
@@ -98,7 +99,7 @@ export class Inbound {
     const { messageWriter, lease } = session.context
     const kafkaTopic = messageWriter.kafkaTopicOf(message)
     const reason = isReserved(message.topic)
-      ? Outcome.notAuthorized
+      ? Reason.notAuthorized
       : session.access.refusalToPublish(message, kafkaTopic)
     if (reason !== 0) {
       this.#settle(step, refusalFor(reason))
@@ -188,7 +189,7 @@ export class Inbound {
       // After a reconnection it is usual that PUBCOMP was lost, and clients report the reason.
       const isKnown = this.#unreleased?.delete(packetId) === true || session.isPresent
       session.save(() => {
-        if (session.isOpen) done(isKnown ? Outcome.success : Outcome.packetIdentifierNotFound)
+        if (session.isOpen) done(isKnown ? Reason.success : Reason.packetIdentifierNotFound)
       })
       return
     }
@@ -200,8 +201,8 @@ export class Inbound {
     }
     if (!session.isOpen) return
     if (error instanceof Refusal) done(error.reason, error.message)
-    else if (kind === 'repeat' && !this.#unreleased?.has(packetId)) done(Outcome.unspecifiedError)
-    else done(Outcome.success)
+    else if (kind === 'repeat' && !this.#unreleased?.has(packetId)) done(Reason.unspecifiedError)
+    else done(Reason.success)
   }
 }
 
@@ -216,7 +217,7 @@ const REFUSALS = new Map<number, Refusal>()
 export function refusalFor(reason: number): Refusal {
   let refusal = REFUSALS.get(reason)
   if (refusal === undefined) {
-    const isForbidden = reason === Outcome.notAuthorized
+    const isForbidden = reason === Reason.notAuthorized
     refusal = new Refusal(reason, isForbidden ? 'not authorized for this topic' : 'it is refused')
     REFUSALS.set(reason, refusal)
   }

@@ -1,14 +1,14 @@
 import { errorText } from '../../../base/error-text.ts'
 import { isShared } from '../model/filters.ts'
-import {
-  type Access,
-  type Done,
-  type Link,
-  type Message,
-  type OpenRequest,
-  Outcome,
-  type Session,
-  type Subscription,
+import { Reason } from '../model/reasons.ts'
+import type {
+  Access,
+  Done,
+  Link,
+  Message,
+  OpenRequest,
+  Session,
+  Subscription,
 } from '../model/sessions.ts'
 import type { Positions } from '../routing/positions.ts'
 import { type Origin, originOf } from '../routing/records.ts'
@@ -173,13 +173,13 @@ export class LiveSession implements Session, ConnectedSession {
   }
 
   /** Another node has taken the session, with its will. */
-  fence(reason: number = Outcome.sessionTakenOver, text = TAKEN_OVER): void {
+  fence(reason: number = Reason.sessionTakenOver, text = TAKEN_OVER): void {
     this.#offset = undefined
     this.disconnect(reason, text)
   }
 
   fail(error: unknown): void {
-    this.disconnect(Outcome.serverBusy, errorText(error))
+    this.disconnect(Reason.serverBusy, errorText(error))
   }
 
   touch(): void {

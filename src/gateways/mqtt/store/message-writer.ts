@@ -3,7 +3,8 @@ import { BrokerError } from '../../../client/broker-error.ts'
 import type { Published } from '../../../client/publisher.ts'
 import { isBacklogFull } from '../../../client/refused-records.ts'
 import type { Clock } from '../../../env/env.ts'
-import { type Message, Outcome, Refusal } from '../model/sessions.ts'
+import { Reason } from '../model/reasons.ts'
+import { type Message, Refusal } from '../model/sessions.ts'
 import { type Origin, RecordMessage, recordOf } from '../routing/records.ts'
 import type { Routes } from '../routing/routes.ts'
 import type { Writer, WriteTerms } from '../routing/writer.ts'
@@ -51,7 +52,7 @@ export class MessageWriter {
     const free = retains ? this.#retained.reserve(message.topic, record) : undefined
     if (retains && free === undefined) {
       const text = 'there is no room for more retained messages (ottla.mqtt.retained.max.bytes)'
-      stored(new Refusal(Outcome.quotaExceeded, text))
+      stored(new Refusal(Reason.quotaExceeded, text))
       return
     }
     const done = (outcome: Published) => {
@@ -76,11 +77,11 @@ export class MessageWriter {
 function asRefusal(error: Error): Error {
   if (!(error instanceof BrokerError)) return error
   const { code, message } = error
-  if (isBacklogFull(error)) return new Refusal(Outcome.quotaExceeded, message)
+  if (isBacklogFull(error)) return new Refusal(Reason.quotaExceeded, message)
   if (error.isRetriable) return error
   const isInvalid = code === ErrorCode.INVALID_RECORD
   return new Refusal(
-    isInvalid ? Outcome.payloadFormatInvalid : Outcome.implementationSpecificError,
+    isInvalid ? Reason.payloadFormatInvalid : Reason.implementationSpecificError,
     message,
   )
 }

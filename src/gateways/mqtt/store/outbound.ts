@@ -1,5 +1,6 @@
 import { isShared } from '../model/filters.ts'
-import { Outcome, type QoS, type Subscription } from '../model/sessions.ts'
+import { Reason } from '../model/reasons.ts'
+import type { QoS, Subscription } from '../model/sessions.ts'
 import { Cursor, type CursorListener, type Entry } from '../routing/cursor.ts'
 import {
   hasReached,
@@ -75,7 +76,7 @@ export class Outbound implements CursorListener, Member {
   subscribe(subscription: Subscription, ends: Positions): number {
     const { filter, retainHandling, qos } = subscription
     const known = this.#entries.get(filter)
-    if (known === undefined && !this.#hasRoomFor(filter)) return Outcome.quotaExceeded
+    if (known === undefined && !this.#hasRoomFor(filter)) return Reason.quotaExceeded
     const now = laterOf(ends, this.#session.context.feed.positions)
     // One that is replaced goes on without a gap (MQTT-3.8.4-4).
     this.#add(subscription, known ? known.from : hasReached(ends, now) ? ends : now, ends)
@@ -99,7 +100,7 @@ export class Outbound implements CursorListener, Member {
   }
 
   unsubscribe(filter: string): number {
-    if (!this.#entries.delete(filter)) return Outcome.noSubscriptionExisted
+    if (!this.#entries.delete(filter)) return Reason.noSubscriptionExisted
     this.#count(filter, -1)
     this.#scans?.delete(filter)
     if (this.#shared?.delete(filter)) this.#session.context.groups.leave(filter, this)
@@ -109,7 +110,7 @@ export class Outbound implements CursorListener, Member {
       this.#cursor = undefined
       if (this.#session.isPersistent) this.#session.context.checkpoints.followers--
     }
-    return Outcome.success
+    return Reason.success
   }
 
   record(): OutboundRecord {

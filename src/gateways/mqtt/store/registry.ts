@@ -1,5 +1,6 @@
 import { within } from '../../../env/pause.ts'
-import { type Link, type OpenRequest, Outcome, Refusal } from '../model/sessions.ts'
+import { Reason } from '../model/reasons.ts'
+import { type Link, type OpenRequest, Refusal } from '../model/sessions.ts'
 import type { StoreContext } from './context.ts'
 import { DisconnectedSessions } from './disconnected-sessions.ts'
 import { type Claim, LiveSession, type SessionOwner, TAKEN_OVER } from './live-session.ts'
@@ -52,13 +53,13 @@ export class Registry implements SessionOwner, Queues {
     const staleMs = machineClock.monotonicMs() + STALE_MS
     const checkAge = () => {
       if (machineClock.monotonicMs() < staleMs) return
-      throw new Refusal(Outcome.serverUnavailable, 'the session could not be stored in time')
+      throw new Refusal(Reason.serverUnavailable, 'the session could not be stored in time')
     }
     return new Promise((resolve, reject) => {
       const open = async () => {
         try {
           checkAge()
-          this.live.get(name)?.disconnect(Outcome.sessionTakenOver, TAKEN_OVER)
+          this.live.get(name)?.disconnect(Reason.sessionTakenOver, TAKEN_OVER)
           await this.#endings.get(name)
           checkAge()
           const claim = await this.#claim(name, request)
@@ -136,7 +137,7 @@ export class Registry implements SessionOwner, Queues {
     this.enqueue(name, async () => {
       const session = this.live.get(name)
       if (session?.connection === connection)
-        session.disconnect(Outcome.sessionTakenOver, TAKEN_OVER)
+        session.disconnect(Reason.sessionTakenOver, TAKEN_OVER)
     })
   }
 
@@ -149,7 +150,7 @@ export class Registry implements SessionOwner, Queues {
     const isFull = table.sizeBytes >= limits.sessionsBytes
     if (isLarge && isFull && !table.recordOf(name)?.expirySeconds) {
       const text = 'there is no room for more sessions (ottla.mqtt.sessions.max.bytes)'
-      throw new Refusal(Outcome.quotaExceeded, text)
+      throw new Refusal(Reason.quotaExceeded, text)
     }
     for (let attempt = 0; attempt < ATTEMPTS; attempt++) {
       if (!(await this.#awaitHandover(name))) continue
@@ -173,7 +174,7 @@ export class Registry implements SessionOwner, Queues {
       }
       await log.catchUp()
     }
-    throw new Refusal(Outcome.serverBusy, 'other connections claim the same client id')
+    throw new Refusal(Reason.serverBusy, 'other connections claim the same client id')
   }
 
   /**

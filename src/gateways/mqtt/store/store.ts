@@ -4,14 +4,8 @@ import type { Timer } from '../../../env/env.ts'
 import { within } from '../../../env/pause.ts'
 import type { ServiceContext } from '../../../services/service.ts'
 import { isReserved } from '../model/filters.ts'
-import {
-  FOR_EVER,
-  type Link,
-  type OpenRequest,
-  Outcome,
-  Refusal,
-  type Session,
-} from '../model/sessions.ts'
+import { Reason } from '../model/reasons.ts'
+import { FOR_EVER, type Link, type OpenRequest, Refusal, type Session } from '../model/sessions.ts'
 import { Feed } from '../routing/feed.ts'
 import { Partitions } from '../routing/partitions.ts'
 import type { Routes } from '../routing/routes.ts'
@@ -65,7 +59,7 @@ export class Store {
     const will = request.will?.message
     if (will !== undefined) {
       const reason = isReserved(will.topic)
-        ? Outcome.notAuthorized
+        ? Reason.notAuthorized
         : request.access.refusalToPublish(will, this.context.messageWriter.kafkaTopicOf(will))
       if (reason !== 0) throw refusalFor(reason)
     }
@@ -74,7 +68,7 @@ export class Store {
       return await this.#registry.open(request, link)
     } catch (error) {
       if (error instanceof Refusal) throw error
-      throw new Refusal(Outcome.serverUnavailable, errorText(error))
+      throw new Refusal(Reason.serverUnavailable, errorText(error))
     }
   }
 
@@ -108,13 +102,13 @@ export class Store {
     this.#registry.expiry.stop()
     for (const part of [groups, checkpoints, nodes, lease, log, feed, this.#client]) part.close()
     for (const session of this.#registry.live.values()) {
-      session.fence(Outcome.administrativeAction, 'the data of the cluster was replaced')
+      session.fence(Reason.administrativeAction, 'the data of the cluster was replaced')
     }
   }
 
   #disconnectAll(text: string): void {
     for (const session of this.#registry.live.values()) {
-      session.disconnect(Outcome.serverUnavailable, text)
+      session.disconnect(Reason.serverUnavailable, text)
     }
   }
 

@@ -1,6 +1,7 @@
 import type { Timer } from '../../../../env/env.ts'
 import type { Cursor } from '../../../../services/state/follower.ts'
-import { type Access, Outcome } from '../../model/sessions.ts'
+import { Reason } from '../../model/reasons.ts'
+import type { Access } from '../../model/sessions.ts'
 import { isBacklog, type Waiting } from '../commands/queues.ts'
 import type { Outgoing } from '../devices/outbox.ts'
 import { commandPrefixOf } from '../devices/topics.ts'
@@ -100,7 +101,7 @@ export class CommandDelivery {
     }
     if (!this.#access.mayReceive(topic, commands.topic)) {
       const text = `the creator of the device may not read ${commands.topic}`
-      return this.#receiver.disconnect(Outcome.notAuthorized, text)
+      return this.#receiver.disconnect(Reason.notAuthorized, text)
     }
     const { payload } = command
     const delayMs = this.#access.delayOfDelivery(topic.length + payload.length)

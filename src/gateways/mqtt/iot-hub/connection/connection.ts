@@ -5,7 +5,6 @@ import {
   type Link,
   type Message,
   type OpenRequest,
-  Outcome,
   Refusal,
   type Session,
   type Subscription,
@@ -103,7 +102,7 @@ export class DeviceConnection implements Session, ConnectedDevice {
     const request = requestIn(message.topic, deviceId)
     const acknowledge = this.#acks.add(done)
     if (request === undefined) {
-      this.#refuse(Outcome.notAuthorized, 'a device may publish only to its own topics')
+      this.#refuse(Reason.notAuthorized, 'a device may publish only to its own topics')
     } else if (message.qos === 2) {
       this.#refuse(QOS_NOT_SUPPORTED, 'IoT Hub has no QoS 2')
     } else if (request.kind === 'telemetry') {
@@ -112,15 +111,15 @@ export class DeviceConnection implements Session, ConnectedDevice {
       else this.#refuse(Reason.packetTooLarge, `a message has at most ${MAX_MESSAGE_BYTES} bytes`)
     } else {
       const reason = this.#access.refusalToPublish(message, hub.telemetryTopic)
-      if (reason !== Outcome.success)
+      if (reason !== Reason.success)
         acknowledge(reason, "refused by the rights of the device's creator")
       else if (request.kind === 'answer') {
         hub.methods.answered(deviceId, request.requestId, request.status, message.payload)
-        acknowledge(Outcome.success)
+        acknowledge(Reason.success)
       } else {
         this.#inOrder(async () => {
           this.offer(await answerTwinRequest(hub, deviceId, device, request, message.payload))
-          acknowledge(Outcome.success)
+          acknowledge(Reason.success)
         })
       }
     }
@@ -135,7 +134,7 @@ export class DeviceConnection implements Session, ConnectedDevice {
     this.#changeSubscriptions(stored, () =>
       wanted.map(({ filter, qos }) => {
         const isFull = subscriptions.size >= MAX_SUBSCRIPTIONS && !subscriptions.has(filter)
-        if (isFull) return Outcome.quotaExceeded
+        if (isFull) return Reason.quotaExceeded
         const granted = qos === 0 ? 0 : 1
         subscriptions.set(filter, granted)
         return granted
@@ -146,7 +145,7 @@ export class DeviceConnection implements Session, ConnectedDevice {
   unsubscribe(filters: readonly string[], done: (reasons: number[]) => void): void {
     this.#changeSubscriptions(done, () =>
       filters.map((filter) =>
-        this.#state.subscriptions.delete(filter) ? Outcome.success : Outcome.noSubscriptionExisted,
+        this.#state.subscriptions.delete(filter) ? Reason.success : Reason.noSubscriptionExisted,
       ),
     )
   }
@@ -156,7 +155,7 @@ export class DeviceConnection implements Session, ConnectedDevice {
   }
 
   release(_packetId: number, done: Done): void {
-    done(Outcome.packetIdentifierNotFound)
+    done(Reason.packetIdentifierNotFound)
   }
 
   /** Nothing is sent with QoS 2, so the packet id is not in flight. */
@@ -190,7 +189,7 @@ export class DeviceConnection implements Session, ConnectedDevice {
 
   send(outgoing: Outgoing): void {
     if (this.#isEnded || this.#outbox.add(outgoing)) return
-    this.disconnect(Outcome.quotaExceeded, 'the device does not read what it is sent')
+    this.disconnect(Reason.quotaExceeded, 'the device does not read what it is sent')
   }
 
   commandArrived(): void {
@@ -205,12 +204,12 @@ export class DeviceConnection implements Session, ConnectedDevice {
 
   checkDevice(): void {
     if (this.#isAdmitted) return
-    this.disconnect(Outcome.notAuthorized, 'the device was deleted or disabled, or has other keys')
+    this.disconnect(Reason.notAuthorized, 'the device was deleted or disabled, or has other keys')
   }
 
   checkSession(): void {
     if (this.#state.isHeld) return
-    this.disconnect(Outcome.sessionTakenOver, 'the device has another connection')
+    this.disconnect(Reason.sessionTakenOver, 'the device has another connection')
   }
 
   disconnect(reason: number, text: string): void {
@@ -229,7 +228,7 @@ export class DeviceConnection implements Session, ConnectedDevice {
     const request = requestIn(message.topic, this.#identity.deviceId)
     const will = request?.kind === 'telemetry' && this.#telemetry.shaped(message, request.bag, WILL)
     if (will) return will
-    throw new Refusal(Outcome.notAuthorized, 'the will of a device must be telemetry of its own')
+    throw new Refusal(Reason.notAuthorized, 'the will of a device must be telemetry of its own')
   }
 
   #changeSubscriptions(done: (reasons: number[]) => void, change: () => number[]): void {
@@ -243,7 +242,7 @@ export class DeviceConnection implements Session, ConnectedDevice {
   #inOrder(run: () => Promise<void>): void {
     this.#work = this.#work.then(run).catch((error: unknown) => {
       this.#hub.failed(error)
-      this.disconnect(Outcome.serverUnavailable, 'the state of the device cannot be stored')
+      this.disconnect(Reason.serverUnavailable, 'the state of the device cannot be stored')
     })
   }
 

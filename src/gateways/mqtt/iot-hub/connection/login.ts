@@ -2,7 +2,8 @@ import { unescape as unescaped } from 'node:querystring'
 import { refusalFor } from '../../../../services/refusals.ts'
 import type { Admission, ClientAccess, LoginRequest } from '../../access/login.ts'
 import { UserAccess } from '../../access/user-access.ts'
-import { Outcome, Refusal } from '../../model/sessions.ts'
+import { Reason } from '../../model/reasons.ts'
+import { Refusal } from '../../model/sessions.ts'
 import { admits, type Identity, isForDevice, parseToken } from '../devices/tokens.ts'
 import { maySubscribe } from '../devices/topics.ts'
 import type { Hub } from '../hub.ts'
@@ -25,7 +26,7 @@ export async function logInDevice(hub: Hub, request: LoginRequest): Promise<Admi
     pauseMs: () => ofCreator.pauseMs(),
     // The configuration has named it, not the device.
     mayCreate: () => true,
-    refusalToSubscribe: (filter) => (maySubscribe(filter, deviceId) ? 0 : Outcome.notAuthorized),
+    refusalToSubscribe: (filter) => (maySubscribe(filter, deviceId) ? 0 : Reason.notAuthorized),
   }
   return {
     owner: OWNER,
@@ -41,7 +42,7 @@ async function identify(
   hub: Hub,
   { clientId, userName, password }: LoginRequest,
 ): Promise<Identity> {
-  const notAuthorized = (text: string) => new Refusal(Outcome.notAuthorized, text)
+  const notAuthorized = (text: string) => new Refusal(Reason.notAuthorized, text)
   const token = parseToken(password?.toString() ?? '')
   if (token === undefined) throw notAuthorized('this is no shared access signature of a device')
   const [, named, query = ''] = /^[^/]+\/([^/]+)(?:\/(.*))?$/s.exec(userName ?? '') ?? []
@@ -62,5 +63,5 @@ async function identify(
 
 function refuse(error: unknown): never {
   const refusal = refusalFor(error)
-  throw refusal === undefined ? error : new Refusal(Outcome.serverUnavailable, refusal.message)
+  throw refusal === undefined ? error : new Refusal(Reason.serverUnavailable, refusal.message)
 }

@@ -1,5 +1,6 @@
 import type { Cursor } from '../../../../services/state/follower.ts'
-import { type OpenRequest, Outcome, Refusal } from '../../model/sessions.ts'
+import { Reason } from '../../model/reasons.ts'
+import { type OpenRequest, Refusal } from '../../model/sessions.ts'
 import type { Identity } from '../devices/tokens.ts'
 import type { Hub } from '../hub.ts'
 import type { DeviceSession } from '../state/stored.ts'
@@ -33,7 +34,7 @@ export class SessionState {
     let isResumed = false
     const session = await store.change('session', deviceId, (stored) => {
       if (store.device(deviceId)?.generationId !== generationId) {
-        throw new Refusal(Outcome.notAuthorized, 'the device was deleted')
+        throw new Refusal(Reason.notAuthorized, 'the device was deleted')
       }
       const last = stored?.generationId === generationId ? stored : undefined
       isResumed = !cleanStart && last?.isPersistent === true
