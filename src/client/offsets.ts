@@ -48,14 +48,18 @@ export async function listOffsets(
   })
 }
 
-/** Asks one leader, once. Returns the responses by `partitionKey`. */
+/**
+ * Asks one leader, once. Returns the responses by `partitionKey`. With the `replicaId` -2, records
+ * count that are not replicated yet.
+ */
 export async function offsetsOfLeader(
   leader: BrokerConnection,
   questions: readonly OffsetQuestion[],
   isolation: IsolationLevel,
+  replicaId = -1,
 ): Promise<ReadonlyMap<string, OffsetResponse>> {
   const { topics } = await leader.request('ListOffsets', {
-    replicaId: -1,
+    replicaId,
     isolationLevel: isolation === 'read_committed' ? 1 : 0,
     topics: byTopic(questions).map(([name, own]) => ({
       name,

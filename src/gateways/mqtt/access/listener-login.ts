@@ -1,11 +1,12 @@
 import { isUtf8 } from 'node:buffer'
 import type { BrokerConfig } from '../../../config/broker-config.ts'
+import { parseTopicRule } from '../../../config/keys/mqtt.ts'
 import type { Credentials, EndUser, ListenerSecurity } from '../../../http/listener-security.ts'
 import { ANONYMOUS, printPrincipal } from '../../../security/principal.ts'
 import { Reason } from '../model/reasons.ts'
 import { Refusal, type Sessions } from '../model/sessions.ts'
 import type { Login, LoginRequest } from './login.ts'
-import { confinementOf, OwnTopics, topicRules } from './topic-rules.ts'
+import { confinementOf, OwnTopics } from './topic-rules.ts'
 import { UserAccess } from './user-access.ts'
 
 const JSON_WEB_TOKEN = /^eyJ[\w-]*\.[\w-]+\.[\w-]*$/
@@ -16,7 +17,7 @@ export function listenerLogin(
   config: BrokerConfig,
   sessions: Sessions,
 ): Login {
-  const rules = topicRules(config.get('ottla.mqtt.device.topics'))
+  const rules = config.get('ottla.mqtt.device.topics').map(parseTopicRule)
   const isConfined = confinementOf(config)
   return async (request) => {
     const { clientId } = request

@@ -2,8 +2,6 @@ import type { Access, Sessions } from '../model/sessions.ts'
 
 /** What is known of a client when its CONNECT has arrived. */
 export interface LoginRequest {
-  /** 3 for MQTT 3.1, 4 for 3.1.1, or 5. */
-  readonly version: 3 | 4 | 5
   /** Not empty: the connection assigns one. */
   readonly clientId: string
   readonly userName: string | undefined

@@ -1,5 +1,5 @@
 import type { BrokerConfig } from '../../../config/broker-config.ts'
-import { parseTopicRule, type TopicRule } from '../../../config/keys/mqtt.ts'
+import type { TopicRule } from '../../../config/keys/mqtt.ts'
 import { covers } from '../model/filters.ts'
 
 /** A name with one of these would reach into the topics of others. */
@@ -37,11 +37,6 @@ export class OwnTopics {
   mayWrite(topic: string): boolean {
     return isCovered(topic, this.#writable)
   }
-}
-
-/** The configuration has checked the texts. */
-export function topicRules(texts: readonly string[]): TopicRule[] {
-  return texts.map(parseTopicRule)
 }
 
 /** Returns whether the rules apply to a principal, such as `User:ann`. */

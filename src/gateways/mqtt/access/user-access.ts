@@ -1,9 +1,9 @@
 import { isUtf8 } from 'node:buffer'
 import type { EndUser } from '../../../http/listener-security.ts'
 import { Operation, ResourceType } from '../../../security/acls/acl.ts'
+import { partsOfFilter } from '../model/filters.ts'
 import { Reason } from '../model/reasons.ts'
 import type { Message, Sessions } from '../model/sessions.ts'
-import { partsOfFilter } from '../model/topics.ts'
 import type { ClientAccess } from './login.ts'
 import type { OwnTopics } from './topic-rules.ts'
 
@@ -12,7 +12,7 @@ const MIN_DELAY_MS = 10
 /** The ACLs and quotas of a user, as they are at each moment, and the topics of a device. */
 export class UserAccess implements ClientAccess {
   readonly #user: EndUser
-  readonly #clientId: string
+  protected readonly clientId: string
   readonly #routes: Pick<Sessions, 'kafkaTopicsOf'>
   readonly #ownTopics: OwnTopics | undefined
   #pauseMs = 0
@@ -25,7 +25,7 @@ export class UserAccess implements ClientAccess {
     ownTopics: OwnTopics | undefined,
   ) {
     this.#user = user
-    this.#clientId = clientId
+    this.clientId = clientId
     this.#routes = routes
     this.#ownTopics = ownTopics
     this.#charge(0)
@@ -44,14 +44,6 @@ export class UserAccess implements ClientAccess {
     const pauseMs = this.#pauseMs
     this.#pauseMs = 0
     return pauseMs
-  }
-
-  mayCreate(kafkaTopic: string): boolean {
-    const user = this.#user
-    const isAllowed =
-      user.may(Operation.CREATE, ResourceType.TOPIC, kafkaTopic) ||
-      user.may(Operation.CREATE, ResourceType.CLUSTER, 'kafka-cluster')
-    return isAllowed && user.quota(this.#clientId)?.mayCreate(1) !== false
   }
 
   /**
@@ -76,13 +68,13 @@ export class UserAccess implements ClientAccess {
   }
 
   delayOfDelivery(sizeBytes: number): number {
-    const quota = this.#user.quota(this.#clientId)
+    const quota = this.#user.quota(this.clientId)
     if (quota === undefined || quota.fetched(sizeBytes)) return 0
     return Math.max(MIN_DELAY_MS, quota.throttleMs)
   }
 
   #charge(bytes: number): void {
-    const quota = this.#user.quota(this.#clientId)
+    const quota = this.#user.quota(this.clientId)
     if (quota === undefined) return
     quota.produced(bytes)
     this.#pauseMs = quota.throttleMs

@@ -8,7 +8,7 @@ import { TOPIC_ALIAS_MAXIMUM } from './aliases.ts'
 import type { ConnectionContext } from './context.ts'
 import { RECEIVE_MAXIMUM } from './receive-maximum.ts'
 
-export const MAX_CLIENT_ID_BYTES = 1_024
+const MAX_CLIENT_ID_BYTES = 1_024
 
 export interface Admitted {
   readonly session: Session
@@ -43,12 +43,12 @@ export async function admit(
   clientId: string,
   link: Link & { readonly isOver: boolean },
 ): Promise<Admitted | undefined> {
-  const { version, userName, password, cleanStart, expirySeconds, receiveMaximum, will } = connect
+  const { userName, password, cleanStart, expirySeconds, receiveMaximum, will } = connect
   if (connect.authenticationMethod !== undefined) {
     const text = 'no Authentication Method is supported: use a password or a certificate'
     throw new Refusal(Reason.badAuthenticationMethod, text)
   }
-  const loginRequest = { version, clientId, userName, password, certificate, remoteAddress }
+  const loginRequest = { clientId, userName, password, certificate, remoteAddress }
   const { owner, access, sessions, lifetimeMs } = await login(loginRequest)
   if (link.isOver) return undefined
   const request = { owner, clientId, cleanStart, expirySeconds, receiveMaximum, will, access }

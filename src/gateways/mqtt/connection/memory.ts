@@ -9,7 +9,7 @@ export interface MemoryLimits {
   readonly patienceMs: number
 }
 
-export const MEMORY_LIMITS: MemoryLimits = {
+const MEMORY_LIMITS: MemoryLimits = {
   waitingBytes: 64 * 1024 * 1024,
   incompleteBytes: 128 * 1024 * 1024,
   patienceMs: 10_000,

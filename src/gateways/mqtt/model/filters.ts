@@ -4,9 +4,11 @@ export function isShared(filter: string): boolean {
   return filter.startsWith(SHARED)
 }
 
-/** Returns the filter without `$share/GROUP/`. */
-export function plainFilter(filter: string): string {
-  return isShared(filter) ? filter.slice(filter.indexOf('/', SHARED.length) + 1) : filter
+/** Takes a valid filter apart. The group is undefined unless it is a shared one. */
+export function partsOfFilter(text: string): { group: string | undefined; filter: string } {
+  if (!isShared(text)) return { group: undefined, filter: text }
+  const end = text.indexOf('/', SHARED.length)
+  return { group: text.slice(SHARED.length, end), filter: text.slice(end + 1) }
 }
 
 /** A bridge of mosquitto has its will there, and cannot connect without it. */

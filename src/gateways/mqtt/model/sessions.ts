@@ -28,34 +28,19 @@ export interface Message {
   readonly record?: RecordShape | undefined
 }
 
+/** A record that is not made by the rules of the gateway. */
 export interface RecordShape {
-  /**
-   * Default: the one that the routes give. Subscribers get only the records of routed topics, and
-   * only those have `mqtt.*` headers.
-   */
-  readonly kafkaTopic?: string | undefined
-  /** Default: the MQTT topic, which is otherwise kept in the header `mqtt.topic`. */
-  readonly key?: Buffer | null | undefined
+  /** It is created if need be. Only the records of routed topics reach subscribers. */
+  readonly kafkaTopic: string
+  /** In a routed topic, the header `mqtt.topic` then has the MQTT topic. */
+  readonly key: Buffer | null
   /** They follow the user properties. */
-  readonly headers?: readonly Header[] | undefined
-}
-
-/** A message that was read from the log. All who get it at once share the object. */
-export interface StoredMessage extends Message {
-  /** With all headers. For a retained message, the record that set it. */
-  readonly record: {
-    readonly kafkaTopic: string
-    readonly partition: number
-    readonly offset: number
-    readonly timestampMs: number
-    readonly key: Buffer | null
-    readonly headers: readonly Header[]
-  }
+  readonly headers: readonly Header[]
 }
 
 /** A PUBLISH for one client. Its fields win over those of the message. */
 export interface Delivery {
-  readonly message: StoredMessage
+  readonly message: Message
   readonly qos: QoS
   readonly retain: boolean
   readonly dup: boolean
@@ -84,8 +69,6 @@ export interface Will {
 export interface Access {
   /** Returns 0, or the reason of the refusal. It may charge a quota. Also asked for the will. */
   refusalToPublish(message: Message, kafkaTopic: string): number
-  /** Asked if a topic that `RecordShape` names does not exist. Routed topics are always created. */
-  mayCreate(kafkaTopic: string): boolean
   /** A message that it may not receive is skipped. */
   mayReceive(topic: string, kafkaTopic: string): boolean
   /** Charges a delivery and returns 0, or returns after how many milliseconds to ask again. */
@@ -177,8 +160,6 @@ export interface Sessions {
    * must `end` the session, even if its connection has closed meanwhile.
    */
   open(request: OpenRequest, link: Link): Promise<Session>
-  /** Where the messages of an MQTT topic are stored. */
-  kafkaTopicOf(topic: string): string
   /** The routed topics that may have messages for a filter, which may be a shared one. */
   kafkaTopicsOf(filter: string): readonly string[]
   /** All data was replaced: disconnects every link, without wills. */

@@ -1,7 +1,8 @@
+import { isShared } from './filters.ts'
+
 const MAX_BYTES = 65_535
 /** As in mosquitto. Each level of a filter or a retained message takes memory and time. */
 export const MAX_SLASHES = 200
-const SHARED = '$share/'
 
 /**
  * A receiver may take control characters and noncharacters for a malformed packet, as mosquitto's
@@ -18,14 +19,7 @@ export function isTopicName(name: string): boolean {
 export function isFilter(filter: string): boolean {
   if (!hasValidLength(filter) || filter.includes('\0')) return false
   if (MISPLACED_WILDCARD.test(filter)) return false
-  return !filter.startsWith(SHARED) || /^\$share\/[^/+#]+\/./s.test(filter)
-}
-
-/** Takes a valid filter apart. The group is undefined unless it is a shared one. */
-export function partsOfFilter(text: string): { group: string | undefined; filter: string } {
-  if (!text.startsWith(SHARED)) return { group: undefined, filter: text }
-  const end = text.indexOf('/', SHARED.length)
-  return { group: text.slice(SHARED.length, end), filter: text.slice(end + 1) }
+  return !isShared(filter) || /^\$share\/[^/+#]+\/./s.test(filter)
 }
 
 export function slashesIn(text: string): number {

@@ -1,6 +1,7 @@
+import { isShared } from '../model/filters.ts'
 import { isReasonOf, malformed, protocolError, Reason, Violation } from '../model/reasons.ts'
 import type { Subscription } from '../model/sessions.ts'
-import { isFilter, MAX_SLASHES, partsOfFilter } from '../model/topics.ts'
+import { isFilter, MAX_SLASHES } from '../model/topics.ts'
 import { checkTopicName, messageOf, qosOf } from './decode-message.ts'
 import type { FieldReader } from './field-reader.ts'
 import {
@@ -15,7 +16,7 @@ import {
 } from './packets.ts'
 import { NO_PROPERTIES, readProperties } from './properties.ts'
 
-export const MAX_FILTERS_PER_PACKET = 10_000
+const MAX_FILTERS_PER_PACKET = 10_000
 
 const DUP = 0x08
 const PINGREQ = { type: 'pingreq' } as const
@@ -119,9 +120,9 @@ function readSubscribe(reader: FieldReader, version: Version, isBridge: boolean)
     if (retainHandling !== 0 && retainHandling !== 1 && retainHandling !== 2) {
       throw protocolError('there is no Retain Handling 3')
     }
-    const isShared = partsOfFilter(filter).group !== undefined
-    const noLocal = (options & 0x04) !== 0 || (isBridge && !isShared)
-    if (noLocal && isShared) throw protocolError('a shared subscription cannot have No Local')
+    const isOfGroup = isShared(filter)
+    const noLocal = (options & 0x04) !== 0 || (isBridge && !isOfGroup)
+    if (noLocal && isOfGroup) throw protocolError('a shared subscription cannot have No Local')
     const retainAsPublished = (options & 0x08) !== 0 || isBridge
     return { filter, qos: qosOf(options & 3), noLocal, retainAsPublished, retainHandling, id }
   })

@@ -27,7 +27,7 @@ export const Property = {
 } as const
 
 /** Each becomes a header of the record. */
-export const MAX_USER_PROPERTIES = 1_000
+const MAX_USER_PROPERTIES = 1_000
 
 const flag = (reader: FieldReader): 0 | 1 => {
   const value = reader.byte()

@@ -1,12 +1,13 @@
 import { ErrorCode } from '#protocol'
 import { coalesced } from '../../../base/coalesced.ts'
 import { groupBy } from '../../../base/group-by.ts'
-import { accepted, BrokerError, errorOfLeader } from '../../../client/broker-error.ts'
+import { accepted, BrokerError } from '../../../client/broker-error.ts'
 import type { KafkaClient } from '../../../client/kafka-client.ts'
 import { connectToLeader } from '../../../client/leaders.ts'
-import { OffsetTime } from '../../../client/offsets.ts'
-import { byTopic } from '../../../client/topic-partition.ts'
-import { createTopic, type TopicToCreate } from '../../../client/topics.ts'
+import { OffsetTime, offsetsOfLeader } from '../../../client/offsets.ts'
+import { createAndAwait } from '../../../client/topic-existence.ts'
+import { partitionKey } from '../../../client/topic-partition.ts'
+import type { TopicToCreate } from '../../../client/topics.ts'
 import type { PartitionId, Positions } from './positions.ts'
 
 export interface Partition extends PartitionId {
@@ -68,21 +69,10 @@ export class Partitions {
     if (this.of(topic.name).length > 0) return
     // The request waits for the controller.
     const creator = client.fork(undefined, client.settings.timeoutMs)
-    try {
-      await createTopic(creator, topic)
-    } catch (error) {
-      const isThere = error instanceof BrokerError && error.code === ErrorCode.TOPIC_ALREADY_EXISTS
-      if (!isThere) throw error
-    } finally {
-      creator.close()
-    }
-    await this.untilKnown(topic.name)
-  }
-
-  untilKnown(topic: string): Promise<void> {
-    return this.#client.withRetries(async () => {
+    await createAndAwait(creator, topic).finally(() => creator.close())
+    await client.withRetries(async () => {
       await this.refresh()
-      if (this.of(topic).length === 0) throw new BrokerError(ErrorCode.LEADER_NOT_AVAILABLE)
+      if (this.of(topic.name).length === 0) throw new BrokerError(ErrorCode.LEADER_NOT_AVAILABLE)
     })
   }
 
@@ -114,34 +104,18 @@ export class Partitions {
   #ends(replicaId: number): Promise<Positions> {
     return this.#client.withRetries(async () => {
       await this.refresh()
-      const offsets = await this.#list(replicaId)
-      return this.positions((partition) => offsets.get(partition) ?? 0)
-    })
-  }
-
-  async #list(replicaId: number): Promise<ReadonlyMap<Partition | undefined, number>> {
-    const timestamp = OffsetTime.latest
-    const offsets = new Map<Partition | undefined, number>()
-    const ask = async ([leader, led]: [number, Partition[]]) => {
-      const { topics } = await (await connectToLeader(this.#client, leader)).request(
-        'ListOffsets',
-        {
-          replicaId,
-          isolationLevel: 0,
-          topics: byTopic(led).map(([name, own]) => ({
-            name,
-            partitions: own.map(({ partition }) => ({ partitionIndex: partition, timestamp })),
-          })),
-        },
-      )
-      for (const { name, partitions: answers } of topics) {
-        for (const { partitionIndex, errorCode, offset } of answers) {
-          if (errorCode !== ErrorCode.NONE) throw errorOfLeader(errorCode)
-          offsets.set(this.of(name)[partitionIndex], offset)
-        }
+      const ask = async ([leader, led]: [number, Partition[]]) => {
+        const connection = await connectToLeader(this.#client, leader)
+        const asked = led.map(({ topic, partition }) => ({
+          topic,
+          partition,
+          time: OffsetTime.latest,
+        }))
+        return [...(await offsetsOfLeader(connection, asked, 'read_uncommitted', replicaId))]
       }
-    }
-    await Promise.all([...groupBy(this.all, ({ leader }) => leader)].map(ask))
-    return offsets
+      const answers = await Promise.all([...groupBy(this.all, ({ leader }) => leader)].map(ask))
+      const ends = new Map(answers.flat())
+      return this.positions((partition) => ends.get(partitionKey(partition))?.offset ?? 0)
+    })
   }
 }

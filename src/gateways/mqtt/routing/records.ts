@@ -1,6 +1,6 @@
 import { isUtf8 } from 'node:buffer'
 import type { ReceivedRecord } from '../../../client/received-records.ts'
-import type { Header, Message, QoS, StoredMessage, UserProperty } from '../model/sessions.ts'
+import type { Header, Message, QoS, RecordShape, UserProperty } from '../model/sessions.ts'
 import { isTopicName } from '../model/topics.ts'
 
 const PREFIX = 'mqtt.'
@@ -43,7 +43,7 @@ export function recordOf(message: Message, origin: Origin | undefined): MessageR
   }
   for (const each of record?.headers ?? []) headers.push(each)
   if (origin !== undefined) addOwnHeaders(headers, message, origin)
-  const key = record?.key === undefined ? Buffer.from(topic) : record.key
+  const key = record === undefined ? Buffer.from(topic) : record.key
   return { key, value: retain && payload.length === 0 ? null : payload, headers }
 }
 
@@ -51,7 +51,7 @@ function addOwnHeaders(headers: Header[], message: Message, { clientId, receipt 
   const { payloadFormat, expirySeconds, contentType, responseTopic, correlationData } = message
   headers.push(QOS[message.qos], clientId)
   if (message.retain) headers.push(RETAIN)
-  if (message.record?.key !== undefined) headers.push(header('mqtt.topic', message.topic))
+  if (message.record !== undefined) headers.push(header('mqtt.topic', message.topic))
   if (payloadFormat !== undefined) headers.push(header('mqtt.payload.format', `${payloadFormat}`))
   if (expirySeconds !== undefined) headers.push(header('mqtt.expiry.seconds', `${expirySeconds}`))
   if (contentType !== undefined) headers.push(header('mqtt.content.type', contentType))
@@ -84,8 +84,9 @@ type Source = Pick<
 >
 
 /** Any record as a message. What MQTT cannot carry is left out. */
-export class RecordMessage implements StoredMessage {
-  readonly record: StoredMessage['record']
+export class RecordMessage implements Message {
+  /** With all headers. For a retained message, this is the record that has set it. */
+  readonly record: RecordShape & Pick<Source, 'partition' | 'offset' | 'timestampMs'>
   readonly topic: string
   readonly payload: Buffer
   qos: QoS = 1

@@ -1,4 +1,4 @@
-import { covers, overlap, plainFilter } from '../model/filters.ts'
+import { covers, overlap, partsOfFilter } from '../model/filters.ts'
 
 export interface Route {
   readonly filter: string
@@ -29,7 +29,7 @@ export class Routes {
 
   kafkaTopicsOf(filter: string): readonly string[] {
     if (this.#routes.length === 0) return this.kafkaTopics
-    const given = plainFilter(filter).split('/')
+    const given = partsOfFilter(filter).filter.split('/')
     const found = new Set<string>()
     for (const { levels, kafkaTopic } of this.#routes) {
       if (overlap(levels, given)) found.add(kafkaTopic)

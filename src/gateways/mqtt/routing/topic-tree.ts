@@ -1,3 +1,4 @@
+import { slashesIn } from '../model/topics.ts'
 import { firstWhere } from './first-where.ts'
 
 interface Node<Value> {
@@ -14,8 +15,7 @@ const LEVEL_BYTES = 128
 
 /** The memory for a path, if it shares few levels with others. */
 export function pathBytes(path: string): number {
-  let levels = 1
-  for (let at = path.indexOf('/'); at >= 0; at = path.indexOf('/', at + 1)) levels++
+  const levels = slashesIn(path) + 1
   // Beyond the usual depth, each level is likely to have a map of its own.
   return 2 * path.length + LEVEL_BYTES * (levels + 2 * Math.max(0, levels - 8))
 }

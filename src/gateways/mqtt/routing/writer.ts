@@ -13,13 +13,9 @@ export const MAX_MESSAGE_BYTES = 8 * 1024 * 1024
 
 export const YIELD_MS = 25
 
-export interface WriteTerms {
-  readonly mayCreate: ((kafkaTopic: string) => boolean) | undefined
-  /** Asked before each attempt to store it. */
-  readonly isWanted: (() => boolean) | undefined
-}
-
-export interface Write extends MessageRecord, WriteTerms {
+export interface Write extends MessageRecord {
+  /** Asked before each attempt to store the record. */
+  readonly isWanted: () => boolean
   readonly timestampMs: number
   readonly done: (outcome: Published) => void
 }
@@ -102,8 +98,7 @@ export class Writer {
     }
     this.#publisher
       .publish(kafkaTopic, writes, {
-        mayCreate: () =>
-          !isRouted && writes.some(({ mayCreate }) => mayCreate?.(kafkaTopic) ?? true),
+        mayCreate: () => !isRouted,
         onOutcome: (index, outcome) => writes[index]?.done(outcome),
       })
       .catch(async (error: Error) => {

@@ -49,7 +49,6 @@ export interface ConnectedSession {
   readonly origin: Origin
   readonly link: Link
   readonly access: Access
-  readonly mayCreate: (kafkaTopic: string) => boolean
   readonly isPersistent: boolean
   readonly isPresent: boolean
   /** False once the connection has ended. */

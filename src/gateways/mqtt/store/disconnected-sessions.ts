@@ -110,9 +110,9 @@ export class DisconnectedSessions {
     const message = messageOfWill(record.will)
     const origin = originOf(clientIdOf(name))
     await lease.confirm()
-    const terms = { mayCreate: undefined, isWanted: () => lease.holds(name) }
+    const options = { isWanted: () => lease.holds(name) }
     const error = await new Promise<Error | undefined>((resolve) =>
-      messageWriter.store(message, messageWriter.kafkaTopicOf(message), origin, terms, resolve),
+      messageWriter.store(message, messageWriter.kafkaTopicOf(message), origin, options, resolve),
     )
     if (error instanceof Refusal) {
       logger.warn({ topic: message.topic, error: error.message }, 'a will of MQTT was refused')

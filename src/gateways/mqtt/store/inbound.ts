@@ -1,10 +1,10 @@
 import { NetworkError } from '../../../env/env.ts'
-import { isReserved } from '../model/filters.ts'
 import { Reason } from '../model/reasons.ts'
 import { type Done, type Message, Refusal } from '../model/sessions.ts'
 import type { Positions } from '../routing/positions.ts'
 import type { ConnectedSession } from './context.ts'
 import type { Lease } from './lease.ts'
+import { refusalOf } from './message-writer.ts'
 import { receiptOf } from './receipts.ts'
 import type { InboundRecord } from './session-record.ts'
 
@@ -98,11 +98,9 @@ export class Inbound {
     const step = this.#add('publish', id, done)
     const { messageWriter, lease } = session.context
     const kafkaTopic = messageWriter.kafkaTopicOf(message)
-    const reason = isReserved(message.topic)
-      ? Reason.notAuthorized
-      : session.access.refusalToPublish(message, kafkaTopic)
-    if (reason !== 0) {
-      this.#settle(step, refusalFor(reason))
+    const refusal = refusalOf(session.access, message, kafkaTopic)
+    if (refusal !== undefined) {
+      this.#settle(step, refusal)
       return
     }
     // The client repeats it on another node, so a late one would replace what it retains after that.
@@ -112,8 +110,7 @@ export class Inbound {
     // One that follows a failure would overtake it, since the client sends both again.
     const isWanted = () => !this.#isInDoubt && (!needsLease || lease.holds(session.name))
     const beforeRetaining = isRepeatedRetain ? () => confirmed(lease, isWanted) : undefined
-    const terms = { mayCreate: session.mayCreate, isWanted, beforeRetaining }
-    messageWriter.store(message, kafkaTopic, origin, terms, (error) => {
+    messageWriter.store(message, kafkaTopic, origin, { isWanted, beforeRetaining }, (error) => {
       if (needsLease) lease.dependents--
       this.#settle(step, error)
     })
@@ -209,17 +206,4 @@ export class Inbound {
 async function confirmed(lease: Lease, isWanted: () => boolean): Promise<void> {
   await lease.confirm()
   if (!isWanted()) throw new NetworkError('ECANCELED', 'the client sends the message again')
-}
-
-const REFUSALS = new Map<number, Refusal>()
-
-/** Making an error takes longer than storing a message. */
-export function refusalFor(reason: number): Refusal {
-  let refusal = REFUSALS.get(reason)
-  if (refusal === undefined) {
-    const isForbidden = reason === Reason.notAuthorized
-    refusal = new Refusal(reason, isForbidden ? 'not authorized for this topic' : 'it is refused')
-    REFUSALS.set(reason, refusal)
-  }
-  return refusal
 }

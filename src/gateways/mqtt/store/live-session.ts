@@ -96,8 +96,6 @@ export class LiveSession implements Session, ConnectedSession {
     this.touch()
   }
 
-  readonly mayCreate = (kafkaTopic: string): boolean => this.access.mayCreate(kafkaTopic)
-
   start(): void {
     if (this.isOpen) this.#outbound.outbox.start()
   }

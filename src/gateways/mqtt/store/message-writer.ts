@@ -3,19 +3,36 @@ import { BrokerError } from '../../../client/broker-error.ts'
 import type { Published } from '../../../client/publisher.ts'
 import { isBacklogFull } from '../../../client/refused-records.ts'
 import type { Clock } from '../../../env/env.ts'
+import { isReserved } from '../model/filters.ts'
 import { Reason } from '../model/reasons.ts'
-import { type Message, Refusal } from '../model/sessions.ts'
+import { type Access, type Message, Refusal } from '../model/sessions.ts'
 import { type Origin, RecordMessage, recordOf } from '../routing/records.ts'
 import type { Routes } from '../routing/routes.ts'
-import type { Writer, WriteTerms } from '../routing/writer.ts'
+import type { Write, Writer } from '../routing/writer.ts'
 import type { Retained } from './retained.ts'
 
 /** Gets nothing after a success, and a `Refusal` if the message is not stored and never will be. */
 export type Stored = (error: Error | undefined) => void
 
-export interface StoreTerms extends WriteTerms {
+export interface StoreOptions extends Pick<Write, 'isWanted'> {
   /** Awaited between the record and its retained copy. If it rejects, the message has failed. */
   readonly beforeRetaining?: (() => Promise<void>) | undefined
+}
+
+/** Made once, since making an error takes longer than storing a message. */
+const NOT_AUTHORIZED = new Refusal(Reason.notAuthorized, 'not authorized for this topic')
+const NOT_UTF8 = new Refusal(Reason.payloadFormatInvalid, 'it is refused')
+
+/** Returns why the client may not publish the message, if so. Else it charges the client's quota. */
+export function refusalOf(
+  access: Access,
+  message: Message,
+  kafkaTopic: string,
+): Refusal | undefined {
+  if (isReserved(message.topic)) return NOT_AUTHORIZED
+  const reason = access.refusalToPublish(message, kafkaTopic)
+  if (reason === Reason.success) return undefined
+  return reason === Reason.payloadFormatInvalid ? NOT_UTF8 : NOT_AUTHORIZED
 }
 
 /** Stores messages: in the log, and then as retained ones. */
@@ -41,7 +58,7 @@ export class MessageWriter {
     message: Message,
     kafkaTopic: string,
     origin: Origin,
-    { mayCreate, isWanted, beforeRetaining }: StoreTerms,
+    { isWanted, beforeRetaining }: StoreOptions,
     stored: Stored,
   ): void {
     const isRouted = this.#routes.kafkaTopics.includes(kafkaTopic)
@@ -70,7 +87,7 @@ export class MessageWriter {
         retaining.finally(free).then(() => stored(undefined), stored)
       }
     }
-    this.#writer.write(kafkaTopic, { key, value, headers, timestampMs, mayCreate, isWanted, done })
+    this.#writer.write(kafkaTopic, { key, value, headers, timestampMs, isWanted, done })
   }
 }
 

@@ -1,4 +1,5 @@
 import type { Timer } from '../../../env/env.ts'
+import { isFailure } from '../model/reasons.ts'
 import type { QoS } from '../model/sessions.ts'
 import type { RecordMessage } from '../routing/records.ts'
 import type { ConnectedSession } from './context.ts'
@@ -157,9 +158,9 @@ export class Outbox {
   received(packetId: number, reason: number): void {
     const flight = this.#flights.get(packetId)
     // Else the client would keep the id, and take a later message with it for a repeat.
-    if (flight === undefined && reason < 0x80) this.#session.link.release(packetId)
+    if (flight === undefined && !isFailure(reason)) this.#session.link.release(packetId)
     if (flight?.qos !== 2 || !(flight.isSent || flight.dup)) return
-    if (reason < 0x80) this.#release(flight)
+    if (!isFailure(reason)) this.#release(flight)
     else if (!flight.isReleased) this.#finish(flight)
   }
 

@@ -76,9 +76,9 @@ export interface StoredWill {
   readonly correlationData?: Base64 | undefined
   readonly record?:
     | {
-        readonly kafkaTopic?: string | undefined
-        readonly key?: Base64 | null | undefined
-        readonly headers?: readonly (readonly [string, Base64 | null])[] | undefined
+        readonly kafkaTopic: string
+        readonly key: Base64 | null
+        readonly headers: readonly (readonly [string, Base64 | null])[]
       }
     | undefined
 }
@@ -97,8 +97,8 @@ export function storedWill({ message: given, delaySeconds }: Will): StoredWill {
     correlationData: correlationData?.toString('base64'),
     record: record && {
       kafkaTopic: record.kafkaTopic,
-      key: record.key === undefined ? undefined : text(record.key),
-      headers: record.headers?.map(({ key, value }) => [key, text(value)]),
+      key: text(record.key),
+      headers: record.headers.map(({ key, value }) => [key, text(value)]),
     },
   }
 }
@@ -109,8 +109,8 @@ export function messageOfWill({ message, payload, correlationData, record }: Sto
     correlationData: bytes(correlationData ?? null) ?? undefined,
     record: record && {
       kafkaTopic: record.kafkaTopic,
-      key: record.key === undefined ? undefined : bytes(record.key),
-      headers: record.headers?.map(([key, value]) => ({ key, value: bytes(value) })),
+      key: bytes(record.key),
+      headers: record.headers.map(([key, value]) => ({ key, value: bytes(value) })),
     },
     ...message,
   }

@@ -19,7 +19,6 @@ export function createSessions(context: ServiceContext): Sessions {
   let store = new Store(context, client, routes, restored)
   return {
     open: (request, link) => store.open(request, link),
-    kafkaTopicOf: (topic) => routes.kafkaTopicOf(topic),
     kafkaTopicsOf: (filter) => routes.kafkaTopicsOf(filter),
     restored,
     metrics: () => metricsOf(store.context),

@@ -1,5 +1,5 @@
 import type { Clock } from '../../../env/env.ts'
-import { plainFilter } from '../model/filters.ts'
+import { partsOfFilter } from '../model/filters.ts'
 import { Cursor, type CursorListener } from '../routing/cursor.ts'
 import type { Feed } from '../routing/feed.ts'
 import { laterOf, offsetIn, type Place, type Positions } from '../routing/positions.ts'
@@ -106,7 +106,7 @@ export class SharedDispatcher implements CursorListener {
   serve(lanes: readonly (Positions | undefined)[]): void {
     this.#from.splice(0, LANES, ...lanes)
     const served = lanes.filter((from) => from !== undefined)
-    const filter = plainFilter(this.owner.filter)
+    const { filter } = partsOfFilter(this.owner.filter)
     if (served.length === 0) {
       this.#cursor?.delete(filter)
       this.#cursor?.close()
@@ -169,9 +169,10 @@ export class SharedDispatcher implements CursorListener {
     if (this.#returned.size > 0) return false
     const share = new SharedMessage(this, message.place)
     this.pending.add(share)
-    if (!this.#dispatch(message, share)) return !this.pending.delete(share)
-    this.owner.touch()
-    return true
+    const isDone = this.#dispatch(message, share)
+    if (isDone) this.owner.touch()
+    else this.pending.delete(share)
+    return isDone
   }
 
   moved(): void {

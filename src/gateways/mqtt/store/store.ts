@@ -3,7 +3,6 @@ import type { KafkaClient } from '../../../client/kafka-client.ts'
 import type { Timer } from '../../../env/env.ts'
 import { within } from '../../../env/pause.ts'
 import type { ServiceContext } from '../../../services/service.ts'
-import { isReserved } from '../model/filters.ts'
 import { Reason } from '../model/reasons.ts'
 import { FOR_EVER, type Link, type OpenRequest, Refusal, type Session } from '../model/sessions.ts'
 import { Feed } from '../routing/feed.ts'
@@ -12,10 +11,9 @@ import type { Routes } from '../routing/routes.ts'
 import { Writer } from '../routing/writer.ts'
 import type { StoreContext } from './context.ts'
 import { Groups } from './groups.ts'
-import { refusalFor } from './inbound.ts'
 import { Checkpoints } from './key-writer.ts'
 import { Lease } from './lease.ts'
-import { MessageWriter } from './message-writer.ts'
+import { MessageWriter, refusalOf } from './message-writer.ts'
 import { Nodes } from './nodes.ts'
 import { Receipts } from './receipts.ts'
 import { Registry } from './registry.ts'
@@ -57,12 +55,9 @@ export class Store {
 
   async open(request: OpenRequest, link: Link): Promise<Session> {
     const will = request.will?.message
-    if (will !== undefined) {
-      const reason = isReserved(will.topic)
-        ? Reason.notAuthorized
-        : request.access.refusalToPublish(will, this.context.messageWriter.kafkaTopicOf(will))
-      if (reason !== 0) throw refusalFor(reason)
-    }
+    const refusal =
+      will && refusalOf(request.access, will, this.context.messageWriter.kafkaTopicOf(will))
+    if (refusal !== undefined) throw refusal
     try {
       if (!this.#isLoaded) await this.#load()
       return await this.#registry.open(request, link)

@@ -12,8 +12,9 @@ import {
 } from 'vitest'
 import { createAcls } from '../../../../src/client/acls.ts'
 import { alterScramUser } from '../../../../src/client/users.ts'
+import { parseTopicRule } from '../../../../src/config/keys/mqtt.ts'
 import { startBroker } from '../../../../src/embed/index.ts'
-import { OwnTopics, topicRules } from '../../../../src/gateways/mqtt/access/topic-rules.ts'
+import { OwnTopics } from '../../../../src/gateways/mqtt/access/topic-rules.ts'
 import {
   Operation,
   PatternType,
@@ -225,7 +226,7 @@ it('takes the user from a client certificate, and nothing without TLS', async ()
 
 describe('the rule for devices', () => {
   const own = (rule: string, user: string | undefined, clientId = 'c') =>
-    new OwnTopics(topicRules([rule]), user, clientId)
+    new OwnTopics([parseTopicRule(rule)], user, clientId)
 
   it('has the user and the client id', () => {
     const topics = own('write site/%u/dev-%c/#', 'ann')

@@ -1,6 +1,6 @@
 import { unescape as unescaped } from 'node:querystring'
 import { refusalFor } from '../../../../services/refusals.ts'
-import type { Admission, ClientAccess, LoginRequest } from '../../access/login.ts'
+import type { Admission, LoginRequest } from '../../access/login.ts'
 import { UserAccess } from '../../access/user-access.ts'
 import { Reason } from '../../model/reasons.ts'
 import { Refusal } from '../../model/sessions.ts'
@@ -13,21 +13,19 @@ import { DeviceConnection } from './connection.ts'
 const OWNER = 'iot-hub'
 const MAX_MODEL_ID_LENGTH = 2_048
 
+/** A device has the rights of its creator, but it subscribes only to the topics of a device. */
+class DeviceAccess extends UserAccess {
+  override refusalToSubscribe(filter: string): number {
+    return maySubscribe(filter, this.clientId) ? Reason.success : Reason.notAuthorized
+  }
+}
+
 export async function logInDevice(hub: Hub, request: LoginRequest): Promise<Admission> {
   const identity = await identify(hub, request).catch(refuse)
   const { deviceId, device } = identity
   const { type, name, address } = device.creator
   const user = hub.context.userOf({ type, name }, address)
-  const ofCreator = new UserAccess(user, deviceId, hub.sessions, undefined)
-  const access: ClientAccess = {
-    refusalToPublish: (message, kafkaTopic) => ofCreator.refusalToPublish(message, kafkaTopic),
-    mayReceive: (topic, kafkaTopic) => ofCreator.mayReceive(topic, kafkaTopic),
-    delayOfDelivery: (sizeBytes) => ofCreator.delayOfDelivery(sizeBytes),
-    pauseMs: () => ofCreator.pauseMs(),
-    // The configuration has named it, not the device.
-    mayCreate: () => true,
-    refusalToSubscribe: (filter) => (maySubscribe(filter, deviceId) ? 0 : Reason.notAuthorized),
-  }
+  const access = new DeviceAccess(user, deviceId, hub.sessions, undefined)
   return {
     owner: OWNER,
     access,

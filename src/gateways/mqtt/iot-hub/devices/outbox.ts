@@ -12,14 +12,6 @@ export interface Outgoing {
 const MAX_WAITING_BYTES = 4 * 1024 * 1024
 /** Roughly what the objects of a waiting message take. */
 const OVERHEAD_BYTES = 256
-const NO_RECORD = {
-  kafkaTopic: '',
-  partition: -1,
-  offset: -1,
-  timestampMs: 0,
-  key: null,
-  headers: [],
-}
 
 /** What waits for a device that reads slowly. */
 export class Outbox {
@@ -48,7 +40,7 @@ export class Outbox {
       const { topic, payload, packetId = 0, tooLarge } = outgoing
       const qos = packetId === 0 ? 0 : 1
       const isSent = this.#link.publish({
-        message: { topic, payload, qos, retain: false, record: NO_RECORD },
+        message: { topic, payload, qos, retain: false },
         qos,
         retain: false,
         dup: false,

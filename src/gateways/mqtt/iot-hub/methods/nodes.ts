@@ -1,11 +1,11 @@
 import { onceResolved } from '../../../../base/once-resolved.ts'
 import type { KafkaClient } from '../../../../client/kafka-client.ts'
 import type { Publisher } from '../../../../client/publisher.ts'
+import { OWN_TOPICS } from '../../../../config/own-topics.ts'
 import type { Logger } from '../../../../env/env.ts'
 import { within } from '../../../../env/pause.ts'
 import { Follower } from '../../../../services/state/follower.ts'
 import type { ErrorName } from '../hub-error.ts'
-import { CALLS_TOPIC } from '../names.ts'
 import { decoded, encoded, type Holder } from '../state/stored.ts'
 
 export interface MethodCall {
@@ -32,6 +32,7 @@ interface Probe {
   readonly answered: () => void
 }
 
+const CALLS_TOPIC = OWN_TOPICS.deviceCalls.name
 /** A node that is silent for this long counts as dead, and its devices as not connected. */
 const PING_TIMEOUT_MS = 2_000
 /** For how long the outcome of a ping is used. */

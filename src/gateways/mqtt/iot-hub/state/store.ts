@@ -1,11 +1,11 @@
 import type { KafkaClient } from '../../../../client/kafka-client.ts'
 import type { Publisher } from '../../../../client/publisher.ts'
 import type { ReceivedRecord } from '../../../../client/received-records.ts'
+import { OWN_TOPICS } from '../../../../config/own-topics.ts'
 import type { Logger } from '../../../../env/env.ts'
 import { pause } from '../../../../env/pause.ts'
 import { IndexedTopic } from '../../../../services/state/indexed-topic.ts'
 import { HubError } from '../hub-error.ts'
-import { DEVICES_TOPIC } from '../names.ts'
 import {
   type Device,
   type DeviceSession,
@@ -52,7 +52,7 @@ export class Store {
       publisher,
       logger,
       clock: client.world.clock,
-      topic: DEVICES_TOPIC,
+      topic: OWN_TOPICS.devices.name,
       begin: () => this.#clear(),
       apply: (records) => {
         for (const record of records) this.#apply(record)

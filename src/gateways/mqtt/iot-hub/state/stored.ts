@@ -3,7 +3,7 @@ import type { JsonObject } from '../../../../base/json/json.ts'
 import type { Cursor } from '../../../../services/state/follower.ts'
 
 /** Of stored values and of calls between nodes. A node ignores those of another. */
-export const FORMAT_VERSION = 1
+const FORMAT_VERSION = 1
 
 export interface Device {
   /** Tells it from a deleted device with the same id, whose twin and session are not its own. */

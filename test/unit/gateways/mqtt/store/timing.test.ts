@@ -46,8 +46,8 @@ it('lets a message wait for a subscription that came before it, but not for long
   const { client, partitions, elapse } = await routing('yields', YIELD_MS)
   const writer = new Writer(client, partitions, ['yields'], () => undefined)
   const record = { key: null, value: null, headers: [], timestampMs: Date.now() }
-  const terms = { mayCreate: undefined, isWanted: undefined }
-  const write = () => new Promise((done) => writer.write('yields', { done, ...record, ...terms }))
+  const isWanted = () => true
+  const write = () => new Promise((done) => writer.write('yields', { done, isWanted, ...record }))
   await write()
   const slowEnds = partitions.ends().then(partitions.ends).then(partitions.ends)
   const [ends] = await Promise.all([writer.yieldTo(slowEnds), write()])
