@@ -1,4 +1,4 @@
-/** Like `once`, but `make` is called again after it has failed. */
+/** Like `once`, but `make` is called again after its promise has rejected. */
 export function onceResolved<Value>(make: () => Promise<Value>): () => Promise<Value> {
   let made: Promise<Value> | undefined
   return () => {

@@ -3,11 +3,11 @@ import type { Delivery, Message } from '../model/sessions.ts'
 import { encodePublish } from '../packets/encode-publish.ts'
 import type { Publish, Recipient } from '../packets/packets.ts'
 
-/** In each direction. */
+/** How many aliases the client may set, and how many the gateway sets. */
 export const TOPIC_ALIAS_MAXIMUM = 100
-/** Of all names for which a client has set aliases, in UTF-16 units. */
+/** The total length of the names for which a client has set aliases, in UTF-16 units. */
 const MAX_LENGTH_OF_NAMES = 128 * 1024
-/** The gateway sets none for longer names. */
+/** The gateway sets no alias for a longer name. */
 const MAX_ALIASED_LENGTH = 512
 
 /** The topic aliases that a client sets. */

@@ -56,12 +56,12 @@ export class Connection implements Link, ReaderListener, WriterListener, Respond
   #clientId: string | undefined
   #mayOutlast = false
   #hasWill = false
-  /** It has sent its last packet, and waits for the answers. */
+  /** The client has sent its last packet, and waits for the answers. */
   #isLeaving = false
   #session: Session | undefined
   #requests: Requests | undefined
   #aliases: ServerAliases | undefined
-  /** For CONNECT, then for the keep-alive, then for closing. */
+  /** Limits first the wait for CONNECT, then the keep-alive, and at last the closing. */
   #timer: Timer
   #loginTimer: Timer | undefined
   #admission: Promise<void> | undefined
@@ -191,7 +191,7 @@ export class Connection implements Link, ReaderListener, WriterListener, Respond
     else this.disconnect(Reason.keepAliveTimeout, `the client was silent for ${limitMs} ms`)
   }
 
-  /** After a stall of this process, timers come first, and then the bytes that were in time. */
+  /** Runs after the pending reads: after a stall, timers fire before timely bytes are read. */
   #afterReads(delayMs: number, run: () => void): Timer {
     const { clock, reads } = this.#context
     return clock.after(Math.ceil(delayMs), () =>
@@ -206,7 +206,8 @@ export class Connection implements Link, ReaderListener, WriterListener, Respond
       throw protocolError('DISCONNECT has a Session Expiry Interval, but that of CONNECT was 0')
     }
     const how = { withWill: reason !== Reason.success, expirySeconds }
-    // While it waited, a takeover would publish the will and ignore the new interval.
+    // It must not wait for its answers: a takeover meanwhile would publish the withdrawn will, and
+    // ignore the new interval.
     if (expirySeconds !== undefined || (this.#hasWill && !how.withWill)) this.#end(how)
     else this.#answerAndEnd(how)
   }

@@ -13,7 +13,7 @@ export interface Settings {
 
 /** What all connections share. */
 export interface ConnectionContext {
-  /** The machine's: a test that moves the broker's clock does not silence its clients. */
+  /** The machine's clock, so that moving the broker's clock in a test times no client out. */
   readonly clock: Clock
   /** For the expiry of logins. */
   readonly brokerClock: Clock
@@ -22,7 +22,7 @@ export interface ConnectionContext {
   readonly login: Login
   readonly memory: Memory
   readonly counters: Counters
-  /** Where clients with more to read line up, and those with something to write. */
+  /** The queues of the clients that have more to read, and of those with something to write. */
   readonly reads: TickQueue
   readonly writes: TickQueue
 }

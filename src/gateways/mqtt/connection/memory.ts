@@ -15,7 +15,7 @@ const MEMORY_LIMITS: MemoryLimits = {
   patienceMs: 10_000,
 }
 
-/** Small is so many times less than an equal share. All small ones take less than the limit again. */
+/** A packet is small if it has at most this part of an equal share of the limit. */
 const SMALL_PARTS = 8
 
 export interface Uploader {
@@ -25,7 +25,7 @@ export interface Uploader {
 
 interface Upload {
   bytes: number
-  /** From when it is too slow. */
+  /** After this time, the client may be disconnected to make room for others. */
   dueMs: number
 }
 
@@ -52,9 +52,9 @@ export class Memory {
   }
 
   /**
-   * Counts what an incomplete packet takes now. Returns whether more of it may be read. The oldest
-   * always may if the log keeps up, or all would wait for each other. So may one that is small for
-   * their number, or a few that stall would hold up everybody.
+   * Records how much memory an incomplete packet takes, and returns whether more of it may be read.
+   * As long as the log keeps up, the oldest packet may, or all would wait for each other. So may a
+   * small one, or a few large ones that stall would hold up everybody.
    */
   holds(uploader: Uploader, bytes: number): boolean {
     const nowMs = this.#clock.monotonicMs()
@@ -65,7 +65,7 @@ export class Memory {
     upload.bytes = bytes
     const isSmall = bytes * this.#uploads.size * SMALL_PARTS <= this.#limits.incompleteBytes
     if (!this.isFull && (isSmall || this.#makeRoom(uploader, nowMs))) return true
-    // It is not to blame for this wait, and gets some time when its turn has come.
+    // The client is not to blame for this wait, so it gets some time once it is read again.
     upload.dueMs = Math.max(upload.dueMs, nowMs + patienceMs / 10)
     return false
   }

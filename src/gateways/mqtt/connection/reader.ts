@@ -9,7 +9,7 @@ import type { Uploader } from './memory.ts'
 export const Hold = {
   /** Its CONNECT is not answered yet. */
   login: 1,
-  /** Others come first. */
+  /** It has had its turn, and other clients come first. */
   turn: 2,
   /** Too many of its packets wait for the log. */
   log: 4,
@@ -25,7 +25,7 @@ export const Hold = {
 
 /** All connections read into it, and copy what they keep, so that an idle one has no buffer. */
 const READ_BUFFER = Buffer.allocUnsafeSlow(16 * 1024)
-/** In packets, of which a large one counts as several. */
+/** How many packets of a client are read in one turn. A large one counts as several. */
 const TURN = 256
 const BYTES_PER_PACKET = 1_024
 const PACKETS_PER_FILTER = 4
@@ -42,7 +42,7 @@ export interface ReaderListener {
 
 /** Reads the packets of one client, in turns with the others, while nothing holds it back. */
 export class ConnectionReader implements SocketReceiver, Uploader {
-  /** What has come after `stop`. */
+  /** Counts the bytes that have arrived after `stop`. */
   discardedBytes = 0
   readonly #socket: Socket
   readonly #context: ConnectionContext
@@ -67,7 +67,7 @@ export class ConnectionReader implements SocketReceiver, Uploader {
     return this.#packets.version
   }
 
-  /** A client is not silent while the gateway does not listen, unless that is its own fault. */
+  /** Time in which the gateway does not read counts only if the client has left answers unread. */
   get silentMs(): number {
     if ((this.#holds & ~Hold.answers) !== 0) return 0
     return this.#context.clock.monotonicMs() - this.#heardMs
@@ -110,7 +110,7 @@ export class ConnectionReader implements SocketReceiver, Uploader {
     }
   }
 
-  /** The outlet learns it from its writes. */
+  /** `ConnectionWriter` learns this from the callbacks of its writes. */
   drained(): void {}
 
   peerEnded(): void {

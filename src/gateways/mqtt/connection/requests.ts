@@ -19,7 +19,7 @@ import { inPieces } from './in-pieces.ts'
 import { type ConnectionReader, Hold } from './reader.ts'
 import { OpenExchanges } from './receive-maximum.ts'
 
-/** Of one client, until the log has them. */
+/** Limits on the packets of one client that are read and not yet stored. */
 const MAX_WAITING_PACKETS = 1_024
 const MAX_WAITING_BYTES = 8 * 1024 * 1024
 /** What the objects of a waiting packet take, and those of each of its filters and properties. */
@@ -181,7 +181,7 @@ export class Requests {
     return true
   }
 
-  /** When all together have too much waiting, each still gets one packet at a time. */
+  /** While the memory of all clients is full, each may still have one packet waiting. */
   #mustWait(): boolean {
     if (this.#waitingCount === 0) return false
     return (

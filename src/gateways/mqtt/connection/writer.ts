@@ -2,9 +2,9 @@ import type { Socket, Timer } from '../../../env/env.ts'
 import { isSentApart } from '../packets/encode-publish.ts'
 import type { ConnectionContext } from './context.ts'
 
-/** With this much unsent, a client gets no further messages. They stay in the log. */
+/** With so many bytes unsent, a client gets no further messages. They stay in the log. */
 const FULL_BYTES = 64 * 1024
-/** With this much of unsent answers, it is not read either. */
+/** With so many bytes of answers unsent, the client is not read either. */
 const MAX_ANSWER_BYTES = 64 * 1024
 
 export interface WriterListener {

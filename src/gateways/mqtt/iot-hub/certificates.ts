@@ -1,4 +1,4 @@
-/** The port's TLS on a listener without: the device SDKs have no other way to connect. */
+/** Certificates for the port if its listener has no TLS: the device SDKs connect only with TLS. */
 import { generateKeyPair, randomBytes } from 'node:crypto'
 import { promisify } from 'node:util'
 import forge from 'node-forge'

@@ -43,7 +43,7 @@ export class Hub {
   #enqueued: { readonly atMs: number; readonly header: Header } | undefined
   #isClosed = false
 
-  /** It closes the client. */
+  /** The hub closes `client` when it ends. */
   constructor(context: ServiceContext, sessions: Sessions, client: KafkaClient) {
     const { config, env } = context
     const { connections, methods } = this
@@ -100,7 +100,9 @@ export class Hub {
     return asHubError(refusal)
   }
 
-  /** For an error that nobody waits for. Those of the cluster come by the thousand. */
+  /**
+   * Logs an error that nobody waits for. Those of the cluster come by the thousand, and are quiet.
+   */
   failed(error: unknown): void {
     const level = this.#isClosed || refusalFor(error) !== undefined ? 'debug' : 'error'
     this.context.env.logger[level]({ err: error }, 'IoT Hub failed')

@@ -18,7 +18,7 @@ export interface Message {
   readonly retain: boolean
   /** The Payload Format Indicator; undefined if it is absent. */
   readonly payloadFormat?: 0 | 1 | undefined
-  /** As published. What is left of it is in `Delivery`. */
+  /** The interval as it was published. `Delivery` has what is left of it. */
   readonly expirySeconds?: number | undefined
   readonly contentType?: string | undefined
   readonly responseTopic?: string | undefined
@@ -67,7 +67,7 @@ export interface Will {
 
 /** What the client may do. It is asked for each message, so it must be quick. */
 export interface Access {
-  /** Returns 0, or the reason of the refusal. It may charge a quota. Also asked for the will. */
+  /** Returns 0 and charges the quota, or returns why the message or will is refused. */
   refusalToPublish(message: Message, kafkaTopic: string): number
   /** A message that it may not receive is skipped. */
   mayReceive(topic: string, kafkaTopic: string): boolean
@@ -87,7 +87,7 @@ export interface Link {
   disconnect(reason: number, text: string): void
 }
 
-/** The session never expires. */
+/** The Session Expiry Interval of a session that never expires. */
 export const FOR_EVER = 0xffff_ffff
 
 export interface OpenRequest {
@@ -136,7 +136,7 @@ export interface Session {
    * calls and bytes are waiting.
    */
   publish(message: Message, packetId: number, done: Done): void
-  /** The client's PUBREL. `done`: time for PUBCOMP. */
+  /** Handles the client's PUBREL, and calls `done` when PUBCOMP may be sent. */
   release(packetId: number, done: Done): void
   /** `done` gets the granted QoS or a reason for each, before any message for them is sent. */
   subscribe(subscriptions: readonly Subscription[], done: (reasons: number[]) => void): void
@@ -153,7 +153,7 @@ export interface Session {
   end(how: { readonly withWill: boolean; readonly expirySeconds?: number | undefined }): void
 }
 
-/** The state of all clients, and the way of their messages. `store/sessions.ts` makes one. */
+/** The sessions of all clients. `store/sessions.ts` implements it. */
 export interface Sessions {
   /**
    * Ends the connection that has the client id, on any node. Rejects with `Refusal`. The caller

@@ -13,7 +13,7 @@ const WILL_RETAIN = 0x20
 const PASSWORD = 0x40
 const USER_NAME = 0x80
 
-/** In the level. It is in no standard, but mosquitto sets it, and other servers know it. */
+/** A flag in the protocol level. It is in no standard, but the bridges of mosquitto set it. */
 const BRIDGE = 0x80
 
 /** Reads the protocol's name and level, with which a CONNECT begins. */

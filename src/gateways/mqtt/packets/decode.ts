@@ -107,7 +107,7 @@ function readReason(type: Acknowledgement['type'] | 'disconnect', reader: FieldR
   throw protocolError(`${type.toUpperCase()} has no reason code ${reason}`)
 }
 
-/** A bridge has the options of version 5 without which its messages would go round for ever. */
+/** A bridge gets No Local and Retain As Published, or its messages would go round for ever. */
 function readSubscribe(reader: FieldReader, version: Version, isBridge: boolean): Subscribe {
   const packetId = reader.packetId()
   const id = version === 5 ? readProperties(reader, 'subscribe').subscriptionId : undefined

@@ -13,7 +13,7 @@ export interface ConnackProperties {
   readonly receiveMaximum: number
   readonly maxPacketBytes: number
   readonly topicAliasMaximum: number
-  /** These only if they are not what the client has sent. */
+  /** The next three are set only if they differ from what the client has sent. */
   readonly assignedClientId: string | undefined
   readonly expirySeconds: number | undefined
   readonly keepAliveSeconds: number | undefined

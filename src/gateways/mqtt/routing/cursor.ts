@@ -9,19 +9,19 @@ import type { LogMessage, Subscribers } from './subscriptions.ts'
 
 export interface Entry {
   readonly subscription: Subscription
-  /** It does not apply to earlier messages. */
+  /** The subscription does not apply to messages before these positions. */
   readonly from: Positions | undefined
 }
 
-/** Who gets the messages of a cursor. */
+/** Gets the messages of a cursor. */
 export interface CursorListener {
-  /** Returns false if it cannot now. It gets the message again after `Cursor.wake`. */
+  /** Returns false if it has no room. It is offered the message again after `Cursor.wake`. */
   take(message: LogMessage, entries: readonly Entry[]): boolean
   /** The cursor has fallen behind, or moved on from there. */
   moved(): void
 }
 
-/** In one turn it skips so many digests, and reads one page. */
+/** In one turn, a cursor skips at most so many digests of a partition, and reads one page. */
 const TURN_SKIPS = 256
 const MAX_MARKED_FILTERS = 64
 
@@ -37,11 +37,11 @@ interface Progress {
 export class Cursor implements Reader {
   readonly #feed: Feed
   readonly #listener: CursorListener
-  /** Each list has one entry, and is handed to the taker as it is. */
+  /** Each entry is kept in a list, so that a single match needs no new list for the listener. */
   readonly #entries = new Map<Subscribers<Reader>, readonly [Entry]>()
   /** The next offset in the partitions in which it is behind. */
   #behind: Map<Partition, number> | undefined
-  /** Another node may have been ahead of this one. */
+  /** Set if the cursor starts ahead of the feed, since another node may have read further. */
   #floor: Positions | undefined
   /** Matches that were found before this version of the tree may lack its filters. */
   #version = 0
@@ -59,7 +59,7 @@ export class Cursor implements Reader {
     return this.#behind !== undefined
   }
 
-  /** All before them has been taken, or was not for it. */
+  /** Every message before these positions was taken, or did not match. */
   get positions(): Positions {
     return this.#feed.partitions.positions(
       (partition) =>
@@ -116,7 +116,7 @@ export class Cursor implements Reader {
     this.#listener.moved()
   }
 
-  /** The taker may be able to take more. */
+  /** Call it when the listener may have room again. */
   readonly wake = (): void => {
     if (this.#behind !== undefined) this.#feed.turns.add(this.#catchUp)
   }
@@ -158,14 +158,14 @@ export class Cursor implements Reader {
     if (behind.size === 0) this.#behind = undefined
   }
 
-  /** Undefined if it has so many filters that reading is quicker. */
+  /** Returns undefined if the cursor has so many filters that reading is quicker than skipping. */
   #marksOfFilters(): readonly (readonly number[])[] | undefined {
     if (this.#entries.size > MAX_MARKED_FILTERS) return undefined
     this.#marks ??= [...this.#entries.values()].map(([each]) => marksOf(each.subscription.filter))
     return this.#marks
   }
 
-  /** Skips what is not for it, and reads in the first page that may have something. */
+  /** Skips the ranges without a match, and reads the first page that may have one. */
   #advance(partition: Partition, offset: number): Progress {
     const { pages } = this.#feed
     const marks = this.#marksOfFilters()
@@ -183,7 +183,7 @@ export class Cursor implements Reader {
     }
   }
 
-  /** `wanted`: the signatures of its filters, which spare it matching most messages. */
+  /** `wanted` has the signatures of the filters, which rule out most messages without matching. */
   #read(page: Page<Reader>, from: number, wanted: readonly number[] | undefined): Progress {
     const { messages, signatures, partition, end: pageEnd } = page
     const first = firstWhere(messages, ({ record }) => record.offset >= from)

@@ -58,7 +58,7 @@ const secondBit = (mark: number) => Math.imul(mark, 0x9e3779b1) >>> 18
 export class Digests {
   readonly #digests = new Map<Partition, Map<number, Digest>>()
 
-  /** There is no message between `start` and this one. */
+  /** Adds the marks of a message. The log has no other message from `start` up to it. */
   add(partition: Partition, start: number, offset: number, marks: readonly number[]): void {
     const own = getOrMake(this.#digests, partition, () => new Map<number, Digest>())
     const index = Math.floor(offset / SPAN)

@@ -9,9 +9,9 @@ import { offsetIn, type Place, type Positions } from './positions.ts'
 import { LogMessage, Subscriptions } from './subscriptions.ts'
 import { Turns } from './turns.ts'
 
-/** How long it reads on without subscribers. */
+/** How long the feed goes on reading without subscribers. */
 export const LINGER_MS = 15_000
-/** With more subscribers, one message may take long. */
+/** A message with more subscribers may take long, so the time is checked after it. */
 const MANY = 16
 /** So many new messages are kept after a cursor was last busy behind the feed. */
 const KEPT_MESSAGES = 10_000
@@ -65,7 +65,7 @@ export class Feed {
     return ends
   }
 
-  /** It may have stopped since `open`, as when a shared subscription has waited for its lanes. */
+  /** Starts the feed again if it has stopped since `open`, as it can for a shared subscription. */
   add(cursor: Reader): void {
     this.cursors.add(cursor)
     if (!this.#follower.isRunning && !this.#isClosed) this.#follower.start()
@@ -81,7 +81,10 @@ export class Feed {
     return this.partitions.positions(({ position }) => position)
   }
 
-  /** Null if the log does not have it any more. Undefined if `wake` will say when to ask again. */
+  /**
+   * Returns null if the log has lost the message, and undefined if it must be loaded first. Then
+   * `wake` is called when it is time to ask again.
+   */
   messageAt([topicId, index, offset]: Place, wake: () => void): LogMessage | null | undefined {
     const partition = this.partitions.find(topicId, index)
     if (partition === undefined) return null

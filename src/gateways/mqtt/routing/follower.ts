@@ -32,7 +32,7 @@ export class Follower {
   readonly #logger: Logger
   readonly #onRecord: OnRecord
   readonly #waiting = new Set<() => void>()
-  /** Has the long polls. Each change of leaders replaces it. */
+  /** The client that makes the long polls. Each change of leaders replaces it. */
   #polling: KafkaClient | undefined
   #timer: Timer | undefined
 
@@ -123,14 +123,14 @@ export class Follower {
         }
         this.#wake()
         if (failure !== undefined) throw failure
-        // A full response has nothing of the last partitions.
+        // The partitions take turns at being first, since a full response omits the last ones.
         led.push(...led.splice(0, 1))
       } catch (error) {
         if (this.#polling !== client) return
         this.#failed(error)
         await pause(client.world.clock, PAUSE_MS)
         await this.#refresh()
-        // For the addresses of the leaders.
+        // This refreshes the addresses of the leaders.
         await client.nodes().catch((cause: unknown) => this.#failed(cause))
       }
     }

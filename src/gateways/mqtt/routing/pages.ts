@@ -19,7 +19,7 @@ export interface Page<Reader> {
   /** Of the topic of each message. */
   readonly signatures: number[]
   sizeBytes: number
-  /** Since room was last made. */
+  /** Whether the page was read since the last eviction. */
   isUsed: boolean
 }
 
@@ -33,7 +33,7 @@ const HEADER_BYTES = 150
 const PAUSE_MS = 100
 /** One of so many fetches is for the cursor that has waited longest. */
 const FAIR_TURN = 8
-/** So that it takes no memory while nobody is behind, and has no deleted record for long. */
+/** All pages are dropped after this time, which frees memory and forgets deleted records. */
 const KEPT_MS = 10_000
 
 interface Wanted {
@@ -41,9 +41,9 @@ interface Wanted {
   readonly offset: number
 }
 
-/** Parts of the log for those who are behind. All share them, and the oldest in use are dropped. */
+/** A cache of the log that all cursors share which are behind the feed. */
 export class Pages<Reader> {
-  /** They outlast the pages. */
+  /** Digests are kept when their pages are dropped. */
   readonly digests = new Digests()
   readonly #client: KafkaClient
   readonly #logger: Logger
@@ -51,7 +51,7 @@ export class Pages<Reader> {
   readonly #ofPartitions = new Map<Partition, Page<Reader>[]>()
   /** The oldest first. One that is in use gets a second chance. */
   readonly #used = new Set<Page<Reader>>()
-  /** By the leader that was known when they asked, so that one that is away delays no other. */
+  /** The requests for pages, by leader, so that a leader that is down delays no other. */
   readonly #wanted = new Map<number, Map<() => void, Wanted>>()
   /** The starts of the logs that the last warnings have named. */
   readonly #reported = new WeakMap<Partition, number>()
@@ -76,7 +76,7 @@ export class Pages<Reader> {
     return undefined
   }
 
-  /** Keeps a message. There is none between `start` and its offset. */
+  /** Keeps a message. The log has no other message from `start` up to it. */
   add(message: LogMessage<Reader>, start: number): void {
     const { source: partition, record, payload } = message
     const marks = marksOf(message.topic)
@@ -174,7 +174,7 @@ export class Pages<Reader> {
         await this.#load(next)
       } catch (error) {
         failed(error)
-        // For the addresses of the leaders.
+        // This refreshes the addresses of the leaders.
         await this.#client.nodes().catch(failed)
       }
       if (this.#find(next) === undefined) await pause(clock, PAUSE_MS)
@@ -223,8 +223,8 @@ export class Pages<Reader> {
 }
 
 /**
- * The one that has waited longest, or mostly the last in its partition. So those who are
- * far behind catch up with others, and share their pages from there on.
+ * Returns the request that has waited longest, or with `prefersLast` the one that is furthest behind
+ * in the same partition. So cursors that are far behind catch up, and then share pages with others.
  */
 function nextOf(waiting: Iterable<Wanted>, prefersLast: boolean): Wanted | undefined {
   let chosen: Wanted | undefined

@@ -6,7 +6,7 @@ import { isTopicName } from '../model/topics.ts'
 const PREFIX = 'mqtt.'
 /** Headers on which readers rely: those of `PREFIX`, and IoT Hub's for the login of a device. */
 const RESERVED = /^(mqtt\.|iothub-connection-)/
-/** For user properties with such names, so that they forge nothing. */
+/** A user property with a reserved name gets this prefix, so that it forges no header. */
 const ESCAPED = 'mqtt.user.'
 export const RECEIPT_HEADER = 'mqtt.receipt'
 const MAX_STRING_BYTES = 65_535

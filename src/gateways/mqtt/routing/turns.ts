@@ -2,7 +2,7 @@ import type { Clock } from '../../../env/env.ts'
 import { endOfTurn } from '../../../env/pause.ts'
 import { TimeBudget } from '../../../env/time-budget.ts'
 
-/** Runs short pieces of work in turn, and lets the broker work in between. */
+/** Runs short pieces of work in turn, and lets the event loop do other work in between. */
 export class Turns {
   readonly #clock: Clock
   readonly #waiting = new Set<() => void>()
@@ -12,7 +12,7 @@ export class Turns {
     this.#clock = clock
   }
 
-  /** Runs it once, soon, however often it is added until then. */
+  /** Runs the work soon, and only once, however often it is added until then. */
   add(work: () => void): void {
     this.#waiting.add(work)
     if (!this.#isRunning) void this.#run()

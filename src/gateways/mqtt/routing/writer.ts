@@ -8,7 +8,7 @@ import { within } from '../../../env/pause.ts'
 import type { Partitions } from './partitions.ts'
 import type { MessageRecord } from './records.ts'
 
-/** Above the largest packet that a client may send. */
+/** The `max.message.bytes` of routed topics, which is above the largest packet of a client. */
 export const MAX_MESSAGE_BYTES = 8 * 1024 * 1024
 
 export const YIELD_MS = 25
@@ -28,7 +28,7 @@ export class Writer {
   readonly #routed: readonly string[]
   readonly #ahead = new Set<Promise<unknown>>()
   readonly #creations = new Map<string, Promise<void>>()
-  /** For a topic that is being created they wait here, in order. */
+  /** The writes of the next call for each topic, in order. They also wait for its creation. */
   readonly #waiting = new Map<string, Write[]>()
 
   constructor(

@@ -41,7 +41,7 @@ export interface StoreContext {
   readonly groups: Groups
 }
 
-/** A session with a connection, as its own parts see it. */
+/** A session with a connection, as `Inbound`, `Outbound` and `Outbox` see it. */
 export interface ConnectedSession {
   readonly context: StoreContext
   readonly name: string

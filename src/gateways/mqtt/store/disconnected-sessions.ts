@@ -41,7 +41,7 @@ export class DisconnectedSessions {
     const record = this.#ended(stored)
     const needsSearch = !isEnding && record.inbound?.searchFrom !== undefined
     if (!needsSearch && !this.#isWillDue(record, isEnding)) return { record, offset }
-    // So that no other node does the same.
+    // This node becomes the holder, so that no other node does the same work.
     const held = { ...record, holder: { run: nodes.run, connection: 0 } }
     offset = await table.replace(name, offset, held, false)
     if (offset === undefined) return undefined

@@ -32,12 +32,15 @@ export class Group implements DispatcherOwner {
   readonly #keyWriter: KeyWriter
   /** The last positions of lanes that it has given up, until they are stored. */
   readonly #givenUp = new Map<number, Positions>()
-  /** The pending messages of others that it has tried to take. */
+  /** The pending messages of other nodes that a write in progress claims for this one. */
   readonly #claimed = new Set<string>()
   /** The ends of the log when a member last joined. */
   #ends: Positions | undefined
   #isListed = false
-  /** How often it has lost its last member since the last write: the group may have ended then. */
+  /**
+   * How often this node has lost its last member since its last write. The group may have ended
+   * then, as it may have before this object was made.
+   */
   #emptied = 1
   #written: string | undefined
   #saves = 0
@@ -140,12 +143,12 @@ export class Group implements DispatcherOwner {
     this.#givenUp.clear()
   }
 
-  /** The record with this node's part as it is now, and without the nodes that are gone. */
+  /** Returns the record with the present part of this node, and without nodes that are gone. */
   #next(before: GroupRecord | undefined): { record: GroupRecord | undefined; claims: Pending[] } {
     const { nodes, table } = this.#context
     const { run } = nodes
     const { dispatcher } = this
-    // Others have taken this node for gone.
+    // Other nodes have taken this one for gone, and removed it from the record.
     if (before?.members[run] === undefined) this.#forgetAll()
     const members = Object.fromEntries(
       Object.entries(before?.members ?? {}).filter(([each]) => each !== run && !nodes.isGone(each)),
@@ -186,7 +189,7 @@ export class Group implements DispatcherOwner {
     return { record: { members, lanes, pending }, claims: count > 0 ? free : [] }
   }
 
-  /** The record is stored. */
+  /** Begins to serve the lanes and messages that the stored record gives to this node. */
   #takeUp(record: GroupRecord | undefined, claims: readonly Pending[]): void {
     const { run } = this.#context.nodes
     const { dispatcher } = this

@@ -19,7 +19,7 @@ interface Row extends Stored {
 export class Groups {
   readonly #context: GroupContext
   readonly #rows = new Map<string, Row>()
-  /** Those with members on this node, or that it is clearing up. */
+  /** The groups that have members on this node, or that it is cleaning up. */
   readonly #local = new Map<string, Group>()
   #rounds = 0
   #isRunning = false
@@ -59,7 +59,7 @@ export class Groups {
     this.#local.get(filter)?.dispatcher.wake()
   }
 
-  /** Whether the stored group still asks if the session has this message. */
+  /** Whether the stored group still lists this message as promised to a session. */
   isAssigned([filter, place]: Taken): boolean {
     const row = this.#rows.get(filter)
     if (row === undefined) return false

@@ -29,7 +29,7 @@ export class Inbound {
   readonly #session: ConnectedSession
   /** The packet ids of QoS 2 that are in use, as of the last packet. */
   #inUse: Set<number> | undefined
-  /** The same as of the last answer. */
+  /** The packet ids of QoS 2 that are in use, as of the last answer. */
   #unreleased: Set<number> | undefined
   #answeredNumber: number
   #nextNumber: number
@@ -37,7 +37,7 @@ export class Inbound {
   #quietRounds = 0
   #first: Step | undefined
   #last: Step | undefined
-  /** Steps that are not over. */
+  /** How many steps are not over. */
   #open = 0
   #isInDoubt = false
   #whenIdle: (() => void)[] | undefined
@@ -127,7 +127,7 @@ export class Inbound {
     else this.#whenIdle = [...(this.#whenIdle ?? []), then]
   }
 
-  /** `isLast`: nothing more will be published. */
+  /** With `isLast`, the session will publish nothing more. */
   record(isLast: boolean): InboundRecord | undefined {
     if (this.#nextNumber === 0 && this.#searchFrom === undefined) return undefined
     let searchFrom = isLast && !this.#isInDoubt ? undefined : this.#searchFrom
@@ -183,7 +183,7 @@ export class Inbound {
   #answer({ kind, packetId, done, error }: Step): void {
     const session = this.#session
     if (kind === 'release') {
-      // After a reconnection it is usual that PUBCOMP was lost, and clients report the reason.
+      // A resumed session may repeat a PUBREL whose PUBCOMP was lost. That is no error.
       const isKnown = this.#unreleased?.delete(packetId) === true || session.isPresent
       session.save(() => {
         if (session.isOpen) done(isKnown ? Reason.success : Reason.packetIdentifierNotFound)

@@ -15,7 +15,7 @@ const PROBE_ATTEMPTS = 2
  * session from it waits that long before looking for them.
  */
 export class Lease {
-  /** How many records that depend on it are on their way. */
+  /** How many records are on their way that may be stored only with the lease. */
   dependents = 0
   readonly #clock: Clock
   readonly #log: StateLog
@@ -76,7 +76,9 @@ export class Lease {
     return this.#untilMs - this.#clock.monotonicMs()
   }
 
-  /** It writes first, since a leader that was replaced unawares would still answer a read. */
+  /**
+   * Writes before it reads, since a leader that was replaced unawares would still answer a read.
+   */
   #renew(): Promise<void> {
     if (this.#isClosed)
       return Promise.reject(new NetworkError('ECANCELED', 'the gateway is closed'))

@@ -27,11 +27,11 @@ export interface Claim {
   readonly record: SessionRecord
   readonly offset: number
   readonly isPresent: boolean
-  /** Set if it has subscriptions. */
+  /** The ends of the log, if the session has subscriptions or messages in flight. */
   readonly ends: Positions | undefined
 }
 
-/** Who keeps the sessions of a node. */
+/** What a session needs of the registry. */
 export interface SessionOwner {
   /** Calls `tick` at each checkpoint, until it returns false. */
   watch(session: LiveSession): void
@@ -58,12 +58,12 @@ export class LiveSession implements Session, ConnectedSession {
   readonly #inbound: Inbound
   readonly #outbound: Outbound
   readonly #keyWriter: KeyWriter
-  /** Of its last record. Undefined once another connection has the session. */
+  /** The offset of its last record. Undefined once another connection has the session. */
   #offset: number | undefined
-  /** The calls that wait for an earlier one. Undefined if none takes time. */
+  /** The calls that wait for an earlier one to end. Undefined if no call is in progress. */
   #waiting: (() => void)[] | undefined
   #whenQuiet: (() => void) | undefined
-  /** Its subscriptions and flights when the connection ended. */
+  /** Its subscriptions and its messages in flight, as they were when the connection ended. */
   #frozen: SessionRecord['outbound']
 
   constructor(

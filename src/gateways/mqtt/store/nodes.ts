@@ -8,7 +8,7 @@ import type { StateLog } from './state-log.ts'
 import { decode, encode, Kind } from './topic.ts'
 
 const LOOK_MS = 1_000
-/** A node may be missing once by chance, and what it has sent must have arrived. */
+/** A node is gone after so many failed checks. One may be chance, and its writes need time. */
 const MISSES = 2
 
 interface NodeRecord {
@@ -72,7 +72,7 @@ export class Nodes {
     return id === this.#id || this.#runs.get(id) !== run
   }
 
-  /** The sessions of that run which were not behind had nothing to deliver before them. */
+  /** Returns the positions that a run has stored. Its sessions that kept up had got so far. */
   progressOf(run: string): Positions | undefined {
     const record = this.#progress.get(Number.parseInt(run, 10))
     return record?.run === run ? record.positions : undefined

@@ -23,7 +23,7 @@ const GROUP_BYTES = 32 * 1024
 /** The subscriptions of a persistent session are stored with each change of it. */
 const MAX_STORED_BYTES = 1024 * 1024
 const STORED_BYTES = 100
-/** So many steps through the retained messages it takes in one turn. */
+/** A session takes so many steps through the retained messages in one turn. */
 const TURN_STEPS = 256
 const NO_IDS: readonly number[] = []
 
@@ -31,7 +31,7 @@ const NO_IDS: readonly number[] = []
 interface RetainedScan {
   readonly subscription: Subscription
   readonly messages: Iterator<RecordMessage | undefined, void>
-  /** The next one, if the client could not take it. */
+  /** The next message, if the client had no room for it. */
   held?: RecordMessage | undefined
   /** The topic of the last one that the client has taken, on this connection or an earlier one. */
   last: string | undefined
@@ -45,7 +45,7 @@ export class Outbound implements CursorListener, Member {
   #cursor: Cursor | undefined
   #shared: Set<string> | undefined
   #scans: Map<string, RetainedScan> | undefined
-  /** Messages of QoS 0 before them came while the client was away. */
+  /** Messages of QoS 0 before these positions came while the client was away. */
   #resumedAt: Positions | undefined
   #sizeBytes = 0
   #storedBytes = 0

@@ -20,9 +20,9 @@ interface InFlight extends StoredInFlight {
   isSent: boolean
   /** All that must be stored before it is sent has been. */
   isReady: boolean
-  /** Only until it is sent, and while the client reads. It can be read from the log again. */
+  /** Dropped when it is sent, or while the client does not read. The log still has it. */
   message: RecordMessage | undefined
-  /** Set while its shared subscription answers for it, not the session. */
+  /** Set while the group of a shared subscription stores the message, and the session does not. */
   share: SharedMessage | undefined
 }
 
@@ -45,7 +45,7 @@ export class Outbox {
   #sentCount = 0
   #lastPacketId: number
   #taken: readonly Taken[]
-  /** Shares of QoS 2 that are the session's, and that it has not stored yet. */
+  /** Shared messages of QoS 2 that are assigned to the session, but not yet in its record. */
   #unsaved: Set<SharedMessage> | undefined
   #isStarted = false
   #throttle: Timer | undefined
@@ -85,7 +85,7 @@ export class Outbox {
     this.flush()
   }
 
-  /** Returns false if it cannot take it now. `onRoom` says when it may. */
+  /** Returns false if there is no room for the message. `onRoom` is called when there may be. */
   add(
     message: RecordMessage,
     source: InFlight['source'],
@@ -157,7 +157,7 @@ export class Outbox {
 
   received(packetId: number, reason: number): void {
     const flight = this.#flights.get(packetId)
-    // Else the client would keep the id, and take a later message with it for a repeat.
+    // Without PUBREL the client would keep the id, and take a later message for a repeat.
     if (flight === undefined && !isFailure(reason)) this.#session.link.release(packetId)
     if (flight?.qos !== 2 || !(flight.isSent || flight.dup)) return
     if (!isFailure(reason)) this.#release(flight)
@@ -215,7 +215,7 @@ export class Outbox {
     return this.#lastPacketId
   }
 
-  /** Stores the packet id before the client sees it, and before that, who gets a shared message. */
+  /** Stores who gets a shared message, and then the packet id, before the client sees either. */
   #prepare(flight: InFlight): void {
     const session = this.#session
     const { share } = flight

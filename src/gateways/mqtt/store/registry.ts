@@ -13,7 +13,7 @@ import { decode, Kind } from './topic.ts'
 const ATTEMPTS = 10
 /** How long it waits for a node that seems to run and does not give the session up. */
 const HANDOVER_MS = 3_000
-/** Longer than that node tries to store a record, if it may be doing so with QoS 2. */
+/** The wait if that node may be storing QoS 2. It is longer than the node tries to store one. */
 const LONG_HANDOVER_MS = 20_000
 const LOOK_MS = 250
 /** A client that has waited so long for its turn is likely to have connected elsewhere. */
@@ -94,7 +94,7 @@ export class Registry implements SessionOwner, Queues {
   ended(session: LiveSession, finish: () => Promise<void>): void {
     this.live.delete(session.name)
     this.#watched.delete(session)
-    // Not in its turn, since a connection that waits for it may be ahead.
+    // This starts outside the queue, since a connection that waits for it may be first in there.
     const ending = finish().finally(() => this.#endings.delete(session.name))
     this.#endings.set(session.name, ending)
     this.enqueue(session.name, () => ending)
@@ -167,7 +167,7 @@ export class Registry implements SessionOwner, Queues {
       const stored = expirySeconds > 0 ? record : { id, holder, expirySeconds, will }
       const offset = await table.replace(name, disconnected.offset, stored, false)
       if (offset === undefined) continue
-      // Again, since all that was published until now came while it was away.
+      // The ends are read again: all that was published until now came while the client was away.
       const ends = hasWork ? await feed.open() : undefined
       if (table.offsetOf(name) === offset) {
         return { name, record, offset, ends, isPresent: kept !== undefined }

@@ -15,7 +15,7 @@ import { decode, encode, Kind } from './topic.ts'
 const SOURCE_HEADER = 'mqtt.source'
 const MESSAGE_BYTES = 600
 const HEADER_BYTES = 150
-/** How long, and how many, messages count that are in the log and not in the state topic. */
+/** Limits on early messages: those that are in the log, but not yet in the state topic. */
 const EARLY_MS = 10_000
 const MAX_EARLY = 1_000
 const MAX_EARLY_BYTES = 32 * 1024 * 1024
@@ -33,7 +33,7 @@ interface Early {
 
 interface Kept {
   readonly message: RecordMessage
-  /** In the state topic. */
+  /** The offset of its copy in the state topic. */
   readonly offset: number
   readonly sizeBytes: number
 }
@@ -54,7 +54,7 @@ export class Retained {
   readonly #tree = new TopicTree<Kept>()
   readonly #expiring = new Set<Kept>()
   readonly #early = new Map<string, Early>()
-  /** Of the messages on their way to the state topic. */
+  /** The room for the messages that are on their way to the state topic. */
   #reservedBytes = 0
   #sweptMs = Number.NEGATIVE_INFINITY
 
@@ -93,11 +93,11 @@ export class Retained {
       timestampMs,
       headers: [
         { key: SOURCE_HEADER, value: Buffer.from(encode(source)) },
-        // Under other names, so that the broker takes none for a condition.
+        // The names get a prefix, so that the broker takes no header for a condition.
         ...headers.map(({ key: name, value }) => ({ key: `:${name}`, value })),
       ],
     })
-    // So that its room stays reserved until it is counted.
+    // Near the limit, the room of the message must stay reserved until this node has counted it.
     if (this.sizeBytes + this.#reservedBytes > this.#maxBytes / 2) await this.#log.catchUp()
   }
 

@@ -9,7 +9,7 @@ export interface Holder {
 
 /** What docs/reference/mqtt-format.md describes. */
 export interface SessionRecord {
-  /** Another for each clean start. */
+  /** Changes with each clean start. */
   readonly id: string
   readonly holder?: Holder | undefined
   readonly expirySeconds: number
@@ -34,7 +34,7 @@ export interface StoredSubscription extends Subscription {
   readonly from?: Positions | undefined
   /** Not all retained messages have been sent. */
   readonly owesRetained?: true | undefined
-  /** The topic of the last one that has. */
+  /** The topic of the last retained message that was sent. */
   readonly lastRetained?: string | undefined
 }
 
@@ -60,7 +60,7 @@ export type Taken = readonly [filter: string, place: Place]
 export interface OutboundRecord {
   readonly subscriptions: readonly StoredSubscription[]
   readonly positions?: Positions | undefined
-  /** Whether the progress of its node counts for it too. */
+  /** Whether it kept up with the feed, so that the stored progress of its node applies to it. */
   readonly keepsUp: boolean
   readonly flights: readonly StoredInFlight[]
   readonly lastPacketId: number
@@ -118,7 +118,7 @@ export function messageOfWill({ message, payload, correlationData, record }: Sto
 
 export function expiresAtMs({ endedMs, expirySeconds }: SessionRecord): number {
   if (endedMs === undefined || expirySeconds === FOR_EVER) return Number.POSITIVE_INFINITY
-  // Whatever the clocks of the nodes say.
+  // An interval of 0 is over at once, whatever the clocks of the nodes say.
   return expirySeconds === 0 ? 0 : endedMs + 1_000 * expirySeconds
 }
 

@@ -10,7 +10,7 @@ import type { Taken } from './session-record.ts'
 
 export interface Member {
   mayReceive(message: RecordMessage): boolean
-  /** Returns false if it cannot now. */
+  /** Returns false if the member has no room for the message. */
   takeShared(message: LogMessage, filter: string, share: SharedMessage): boolean
 }
 
@@ -18,7 +18,7 @@ interface MemberLoad {
   count: number
 }
 
-/** Whom a dealer works for. */
+/** The group for which a dispatcher works. */
 export interface DispatcherOwner {
   readonly filter: string
   touch(): void
@@ -27,14 +27,14 @@ export interface DispatcherOwner {
   staysWith(place: Place, to: NonNullable<Pending['to']>): boolean
 }
 
-/** So many messages may be out on a node, in equal parts for its members. Their places are stored. */
+/** So many messages may be unsettled on a node. Each member may have an equal part of them. */
 const MAX_PENDING = 2_000
 
 /** A message of a shared subscription that a member has, or should get. */
 export class SharedMessage {
   readonly place: Place
   to: Pending['to']
-  /** Counts it while a member has it. */
+  /** The load of the member that has the message. */
   load: MemberLoad | undefined
   readonly #dispatcher: SharedDispatcher
 
@@ -47,7 +47,7 @@ export class SharedMessage {
     return [this.#dispatcher.owner.filter, this.place]
   }
 
-  /** Stores who gets it. Calls back with false if another node has taken it over. */
+  /** Stores which session gets the message. Calls back with false if another node has taken it. */
   assignTo(
     { name, id }: { readonly name: string; readonly id: string },
     then: (isAssigned: boolean) => void,
@@ -56,18 +56,18 @@ export class SharedMessage {
     this.#dispatcher.owner.save(() => then(this.#dispatcher.pending.has(this)))
   }
 
-  /** No other member is to get it. */
+  /** The message is done with, and no other member gets it. */
   settled(): void {
     this.#dispatcher.forget(this)
   }
 
-  /** Another member is to get it. */
+  /** The message goes to another member. */
   returned(): void {
     this.to = undefined
     this.#dispatcher.dispatchAgain(this)
   }
 
-  /** The stored session knows whether it has it. */
+  /** Its member is gone. The stored session decides whether the message stays with it. */
   abandoned(): void {
     if (this.to !== undefined && this.#dispatcher.owner.staysWith(this.place, this.to))
       this.settled()
@@ -78,14 +78,14 @@ export class SharedMessage {
 /** Hands the messages of a node's lanes to its members of a shared subscription, in turn. */
 export class SharedDispatcher implements CursorListener {
   readonly owner: DispatcherOwner
-  /** The next in turn first. */
+  /** In the order in which they get their next message. */
   readonly members = new Map<Member, MemberLoad>()
   readonly pending = new Set<SharedMessage>()
-  /** Messages of QoS 0 before them came while this node had no member. */
+  /** Messages of QoS 0 before these positions came while this node had no member. */
   since: Positions = []
   readonly #feed: Feed
   readonly #clock: Clock
-  /** By lane; undefined for those that it does not serve. Earlier messages are not for it. */
+  /** Where each lane begins for this node; undefined for a lane that it does not serve. */
   readonly #from = new Array<Positions | undefined>(LANES).fill(undefined)
   readonly #returned = new Set<SharedMessage>()
   #cursor: Cursor | undefined
@@ -102,7 +102,7 @@ export class SharedDispatcher implements CursorListener {
     return this.#from.map((from) => from && laterOf(from, now))
   }
 
-  /** Replaces its lanes. */
+  /** Sets which lanes this node serves, and from where. */
   serve(lanes: readonly (Positions | undefined)[]): void {
     this.#from.splice(0, LANES, ...lanes)
     const served = lanes.filter((from) => from !== undefined)
@@ -123,7 +123,7 @@ export class SharedDispatcher implements CursorListener {
     )
   }
 
-  /** Serves nothing any more, and forgets what is out. */
+  /** Gives up all lanes, and forgets the unsettled messages. */
   reset(): void {
     this.serve(this.#from.map(() => undefined))
     this.pending.clear()
@@ -179,7 +179,7 @@ export class SharedDispatcher implements CursorListener {
     this.owner.touch()
   }
 
-  /** Returns false if it has to wait. One that no member may receive is dropped. */
+  /** Returns false if the message has to wait. One that no member may receive is dropped. */
   #dispatch(message: LogMessage | null, share: SharedMessage): boolean {
     let isWanted = this.members.size === 0
     if (message !== null && !message.isExpired(this.#clock)) {

@@ -32,7 +32,7 @@ export interface Replacement {
   readonly expectedOffset: number
   /** Undefined deletes the key. */
   readonly text: string | undefined
-  /** Whether to try until it is known what came of it. */
+  /** Whether to try again after each failure, until it is known whether the record is stored. */
   readonly keepsTrying: boolean
 }
 
@@ -121,7 +121,7 @@ export class StateLog {
     return pause(this.#client.world.clock, isUsual ? PAUSE_MS : 20 * PAUSE_MS)
   }
 
-  /** Whoever reads the topic before the first client has come may create it, with more partitions. */
+  /** A consumer may have created the topic with several partitions before the first client came. */
   async #deleteIfEmpty(topicId: string, length: number): Promise<void> {
     const [client, topic, time] = [this.#client, STATE_TOPIC, OffsetTime.latest]
     const questions = Array.from({ length }, (_, partition) => ({ topic, partition, time }))

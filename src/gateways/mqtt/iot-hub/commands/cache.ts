@@ -21,14 +21,16 @@ interface Part {
   readonly nextOffset: number
 }
 
-/** Of each of the two generations. */
+/** The size of each of the two generations of the cache, `#recent` and `#older`. */
 const GENERATION_BYTES = 8 * 1024 * 1024
 const OVERHEAD_BYTES = 256
 /** The devices of the next commands will ask for theirs, too. */
 const READ_AHEAD = 500
 const MAX_SCANNED = 2_000
 
-/** What commands say: from memory if they are recent, else from the log. */
+/**
+ * Gives the properties and bodies of commands: from memory if they are recent, else from the log.
+ */
 export class CommandCache {
   readonly #client: KafkaClient
   readonly #topic: string

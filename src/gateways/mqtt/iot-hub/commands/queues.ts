@@ -22,7 +22,7 @@ export interface Waiting {
 /** The commands of a device in one partition that have no place in memory, up to `offset`. */
 export interface Backlog extends Waiting {
   offset: number
-  /** The latest. */
+  /** The latest expiry of its commands. */
   expiresAtMs: number
   fromOffset: number
   count: number
@@ -34,7 +34,7 @@ export function isBacklog(waiting: Waiting): waiting is Backlog {
 
 /** IoT Hub's longest time to live. */
 const MAX_TTL_MS = 2 * DAY_MS
-/** Places in memory. A Kafka producer cannot be refused, so further commands make a backlog. */
+/** Limits on the places in memory. A Kafka producer cannot be refused, so the rest is a backlog. */
 const MAX_OF_DEVICE = 10_000
 const MAX_OF_ALL = 1_000_000
 const CONFIGS = new Map([

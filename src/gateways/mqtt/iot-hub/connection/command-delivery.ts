@@ -30,7 +30,7 @@ export class CommandDelivery {
   readonly #access: Access
   readonly #receiver: Receiver
   #current: Waiting | undefined
-  /** The current one, once it waits for PUBACK. */
+  /** The current command, once it is sent and waits for PUBACK. */
   #sent: Waiting | undefined
   #packetId = 0
   #completed: Cursor = { topicId: '', offsets: {} }

@@ -86,7 +86,7 @@ export class DeviceConnection implements Session, ConnectedDevice {
     const { connections } = this.#hub
     const { deviceId } = this.#identity
     this.#inner?.start()
-    // The link must not be told during its own call.
+    // This runs later, since the link must not be disconnected during its own call.
     this.#inOrder(async () => {
       this.checkDevice()
       this.checkSession()

@@ -61,7 +61,10 @@ export class SessionState {
     )
   }
 
-  /** Counts even if another connection has the session. `cursor` is asked at the last moment. */
+  /**
+   * Stores which commands are completed, even if another connection has the session by now.
+   * `cursor` is called just before the write.
+   */
   storeCompleted(cursor: () => Cursor): Promise<unknown> {
     const { deviceId, device } = this.#identity
     return this.#hub.store.change('session', deviceId, (session) => {

@@ -38,7 +38,7 @@ export class Methods {
   readonly #hub: MethodsContext
   /** By request id. */
   readonly #expected = new Map<string, Expected>()
-  /** The calls that back ends have made on this node, by device: each hears of its session. */
+  /** The calls in progress on this node, by device. Each is woken when the session changes. */
   readonly #calls = new Map<string, Set<{ wake?: () => void }>>()
   #callCount = 0
 

@@ -49,7 +49,7 @@ export const sendCommand: RestHandler = async (call) => {
   return NO_CONTENT
 }
 
-/** Those in the query may have any name and any text, which HTTP's headers cannot. */
+/** Properties come from the headers and the query. Only the query allows any name and any text. */
 function propertiesOf({ rawHeaders, query }: HttpRequest): Header[] {
   const headers: Header[] = []
   const add = (name: string, value: Buffer) => {

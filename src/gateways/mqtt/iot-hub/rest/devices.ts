@@ -23,7 +23,7 @@ import {
   taggedResponse,
 } from './call.ts'
 
-/** How IoT Hub writes a time that has not been. */
+/** How IoT Hub writes the time of something that has never happened. */
 const NEVER = '0001-01-01T00:00:00Z'
 const EMPTY: JsonObject = {}
 const MAX_LISTED = 1_000
