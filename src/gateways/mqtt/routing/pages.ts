@@ -223,8 +223,8 @@ export class Pages<Reader> {
 }
 
 /**
- * Returns the request that has waited longest, or with `prefersLast` the one that is furthest behind
- * in the same partition. So cursors that are far behind catch up, and then share pages with others.
+ * Returns the request that has waited longest, or with `prefersLast` the one that is furthest
+ * behind in the same partition. So cursors that are far behind catch up, and share pages from then.
  */
 function nextOf(waiting: Iterable<Wanted>, prefersLast: boolean): Wanted | undefined {
   let chosen: Wanted | undefined

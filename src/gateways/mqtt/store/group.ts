@@ -19,9 +19,9 @@ export interface GroupContext {
 }
 
 /**
- * A node's part in a shared subscription. The nodes divide its lanes among them in one record, which
- * also says how far each lane has got. A node gives up a lane before it says so, and serves one only
- * after it has.
+ * A node's part in a shared subscription. The nodes divide its lanes among them in one record,
+ * which also says how far each lane has got. A node stops serving a lane before it gives it up in
+ * the record, and begins only after the record names it.
  */
 export class Group implements DispatcherOwner {
   readonly filter: string

@@ -103,7 +103,7 @@ export class Inbound {
       this.#settle(step, refusal)
       return
     }
-    // The client repeats it on another node, so a late one would replace what it retains after that.
+    // The client repeats it on another node, and a late one would replace what it retains next.
     const isRepeatedRetain = message.retain && message.qos > 0 && session.isPersistent
     const needsLease = origin.receipt !== undefined || isRepeatedRetain
     if (needsLease) lease.dependents++

@@ -21,9 +21,12 @@ export interface StoreOptions extends Pick<Write, 'isWanted'> {
 
 /** Made once, since making an error takes longer than storing a message. */
 const NOT_AUTHORIZED = new Refusal(Reason.notAuthorized, 'not authorized for this topic')
-const NOT_UTF8 = new Refusal(Reason.payloadFormatInvalid, 'it is refused')
+const NOT_UTF8 = new Refusal(
+  Reason.payloadFormatInvalid,
+  'the payload is marked as UTF-8, but is not',
+)
 
-/** Returns why the client may not publish the message, if so. Else it charges the client's quota. */
+/** Returns why the client may not publish the message, or else charges its quota. */
 export function refusalOf(
   access: Access,
   message: Message,

@@ -285,8 +285,10 @@ export class Outbox {
     const { qos, retain, subscriptionIds } = options
     const expirySeconds =
       message.expirySeconds === undefined ? undefined : message.secondsLeft(context.clock.now())
-    context.counts.deliveries++
-    return link.publish({ message, qos, retain, dup, packetId, subscriptionIds, expirySeconds })
+    const delivery = { message, qos, retain, dup, packetId, subscriptionIds, expirySeconds }
+    const isSent = link.publish(delivery)
+    if (isSent) context.counts.deliveries++
+    return isSent
   }
 
   #markSent(flight: InFlight): void {

@@ -115,9 +115,12 @@ describe('on one broker', () => {
 
   it('refuses a payload that claims to be UTF-8', async () => {
     const properties = { payloadFormatIndicator: true }
-    expect(await (await stage.client()).publish('a', Buffer.from([0xff]), { properties })).toBe(
-      0x99,
-    )
+    const client = await stage.client()
+    client.send(client.publishPacket('a', Buffer.from([0xff]), { properties }))
+    expect(await client.next('puback')).toMatchObject({
+      reasonCode: 0x99,
+      properties: { reasonString: 'the payload is marked as UTF-8, but is not' },
+    })
   })
 
   it('keeps clients when a test moves the clock', async () => {

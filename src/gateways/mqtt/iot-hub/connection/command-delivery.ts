@@ -107,7 +107,7 @@ export class CommandDelivery {
     const delayMs = this.#access.delayOfDelivery(topic.length + payload.length)
     if (delayMs > 0) return this.#pauseFor(delayMs)
     if (subscription.qos === 0) {
-      this.#receiver.send({ topic, payload })
+      this.#receiver.send({ topic, payload, tooLarge: () => commands.dropped++ })
       return this.#complete(waiting)
     }
     const tooLarge = () => {
