@@ -1,4 +1,7 @@
-import type { Subscription } from '../sessions.ts'
+import { isShared } from '../model/filters.ts'
+import { isReasonOf, malformed, protocolError, Reason, Violation } from '../model/reasons.ts'
+import type { Subscription } from '../model/sessions.ts'
+import { isFilter, MAX_SLASHES } from '../model/topics.ts'
 import { checkTopicName, messageOf, qosOf } from './decode-message.ts'
 import type { FieldReader } from './field-reader.ts'
 import {
@@ -12,10 +15,8 @@ import {
   type Version,
 } from './packets.ts'
 import { NO_PROPERTIES, readProperties } from './properties.ts'
-import { isReasonOf, malformed, protocolError, Reason, Violation } from './reasons.ts'
-import { isFilter, MAX_SLASHES, partsOfFilter } from './topics.ts'
 
-export const MAX_FILTERS_PER_PACKET = 10_000
+const MAX_FILTERS_PER_PACKET = 10_000
 
 const DUP = 0x08
 const PINGREQ = { type: 'pingreq' } as const
@@ -106,7 +107,7 @@ function readReason(type: Acknowledgement['type'] | 'disconnect', reader: FieldR
   throw protocolError(`${type.toUpperCase()} has no reason code ${reason}`)
 }
 
-/** A bridge has the options of version 5 without which its messages would go round for ever. */
+/** A bridge gets No Local and Retain As Published, or its messages would go round for ever. */
 function readSubscribe(reader: FieldReader, version: Version, isBridge: boolean): Subscribe {
   const packetId = reader.packetId()
   const id = version === 5 ? readProperties(reader, 'subscribe').subscriptionId : undefined
@@ -119,9 +120,9 @@ function readSubscribe(reader: FieldReader, version: Version, isBridge: boolean)
     if (retainHandling !== 0 && retainHandling !== 1 && retainHandling !== 2) {
       throw protocolError('there is no Retain Handling 3')
     }
-    const isShared = partsOfFilter(filter).group !== undefined
-    const noLocal = (options & 0x04) !== 0 || (isBridge && !isShared)
-    if (noLocal && isShared) throw protocolError('a shared subscription cannot have No Local')
+    const isOfGroup = isShared(filter)
+    const noLocal = (options & 0x04) !== 0 || (isBridge && !isOfGroup)
+    if (noLocal && isOfGroup) throw protocolError('a shared subscription cannot have No Local')
     const retainAsPublished = (options & 0x08) !== 0 || isBridge
     return { filter, qos: qosOf(options & 3), noLocal, retainAsPublished, retainHandling, id }
   })

@@ -1,6 +1,6 @@
-import type { UserProperty } from '../sessions.ts'
+import { malformed, protocolError, Reason, Violation } from '../model/reasons.ts'
+import type { UserProperty } from '../model/sessions.ts'
 import type { FieldReader } from './field-reader.ts'
-import { malformed, protocolError, Reason, Violation } from './reasons.ts'
 
 export const Property = {
   payloadFormat: 0x01,
@@ -27,7 +27,7 @@ export const Property = {
 } as const
 
 /** Each becomes a header of the record. */
-export const MAX_USER_PROPERTIES = 1_000
+const MAX_USER_PROPERTIES = 1_000
 
 const flag = (reader: FieldReader): 0 | 1 => {
   const value = reader.byte()

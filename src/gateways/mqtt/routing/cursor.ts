@@ -1,4 +1,4 @@
-import type { Subscription } from '../sessions.ts'
+import type { Subscription } from '../model/sessions.ts'
 import { marksOf, signatureOf } from './digests.ts'
 import type { Feed, Reader } from './feed.ts'
 import { firstWhere } from './first-where.ts'
@@ -9,19 +9,19 @@ import type { LogMessage, Subscribers } from './subscriptions.ts'
 
 export interface Entry {
   readonly subscription: Subscription
-  /** It does not apply to earlier messages. */
+  /** The subscription does not apply to messages before these positions. */
   readonly from: Positions | undefined
 }
 
-/** Who gets the messages of a cursor. */
-export interface Taker {
-  /** Returns false if it cannot now. It gets the message again after `Cursor.wake`. */
+/** Gets the messages of a cursor. */
+export interface CursorListener {
+  /** Returns false if it has no room. It is offered the message again after `Cursor.wake`. */
   take(message: LogMessage, entries: readonly Entry[]): boolean
   /** The cursor has fallen behind, or moved on from there. */
   moved(): void
 }
 
-/** In one turn it skips so many digests, and reads one page. */
+/** In one turn, a cursor skips at most so many digests of a partition, and reads one page. */
 const TURN_SKIPS = 256
 const MAX_MARKED_FILTERS = 64
 
@@ -36,12 +36,12 @@ interface Progress {
  */
 export class Cursor implements Reader {
   readonly #feed: Feed
-  readonly #taker: Taker
-  /** Each list has one entry, and is handed to the taker as it is. */
+  readonly #listener: CursorListener
+  /** Each entry is kept in a list, so that a single match needs no new list for the listener. */
   readonly #entries = new Map<Subscribers<Reader>, readonly [Entry]>()
   /** The next offset in the partitions in which it is behind. */
-  #tracks: Map<Partition, number> | undefined
-  /** Another node may have been ahead of this one. */
+  #behind: Map<Partition, number> | undefined
+  /** Set if the cursor starts ahead of the feed, since another node may have read further. */
   #floor: Positions | undefined
   /** Matches that were found before this version of the tree may lack its filters. */
   #version = 0
@@ -49,27 +49,27 @@ export class Cursor implements Reader {
   #offered: LogMessage | undefined
 
   /** The feed must be open. */
-  constructor(feed: Feed, taker: Taker) {
+  constructor(feed: Feed, listener: CursorListener) {
     this.#feed = feed
-    this.#taker = taker
+    this.#listener = listener
     feed.add(this)
   }
 
   get isBehind(): boolean {
-    return this.#tracks !== undefined
+    return this.#behind !== undefined
   }
 
-  /** All before them has been taken, or was not for it. */
+  /** Every message before these positions was taken, or did not match. */
   get positions(): Positions {
     return this.#feed.partitions.positions(
       (partition) =>
-        this.#tracks?.get(partition) ??
+        this.#behind?.get(partition) ??
         Math.max(partition.position, this.#floor ? offsetIn(this.#floor, partition) : 0),
     )
   }
 
   seek(positions: Positions): void {
-    this.#tracks = undefined
+    this.#behind = undefined
     this.#floor = undefined
     for (const partition of this.#feed.partitions.all) {
       const offset = offsetIn(positions, partition)
@@ -93,7 +93,7 @@ export class Cursor implements Reader {
 
   /** Call it after all filters are deleted. */
   close(): void {
-    this.#tracks = undefined
+    this.#behind = undefined
     this.#feed.cursors.delete(this)
     this.#feed.stopIfIdle()
   }
@@ -108,17 +108,17 @@ export class Cursor implements Reader {
       this.#feed.turns.add(this.#forget)
     }
     if (this.#floor !== undefined && record.offset < offsetIn(this.#floor, source)) return
-    if (this.#tracks === undefined) {
+    if (this.#behind === undefined) {
       if (this.#take(message, matches)) return
-    } else if (this.#tracks.has(source)) return
+    } else if (this.#behind.has(source)) return
     else this.wake()
     this.#fallBehind(source, record.offset)
-    this.#taker.moved()
+    this.#listener.moved()
   }
 
-  /** The taker may be able to take more. */
+  /** Call it when the listener may have room again. */
   readonly wake = (): void => {
-    if (this.#tracks !== undefined) this.#feed.turns.add(this.#catchUp)
+    if (this.#behind !== undefined) this.#feed.turns.add(this.#catchUp)
   }
 
   readonly #forget = (): void => {
@@ -126,8 +126,8 @@ export class Cursor implements Reader {
   }
 
   #fallBehind(partition: Partition, offset: number): void {
-    this.#tracks ??= new Map()
-    this.#tracks.set(partition, offset)
+    this.#behind ??= new Map()
+    this.#behind.set(partition, offset)
     this.#feed.keepNext()
   }
 
@@ -137,35 +137,35 @@ export class Cursor implements Reader {
       const own = this.#entries.get(subscribers)
       if (own !== undefined) entries = entries === undefined ? own : entries.concat(own)
     }
-    return entries === undefined || this.#taker.take(message, entries)
+    return entries === undefined || this.#listener.take(message, entries)
   }
 
   readonly #catchUp = (): void => {
-    const tracks = this.#tracks
-    if (tracks === undefined) return
-    for (const [partition, offset] of [...tracks]) {
+    const behind = this.#behind
+    if (behind === undefined) return
+    for (const [partition, offset] of [...behind]) {
       const { next, state } = this.#advance(partition, offset)
       if (next > offset || state === 'done') {
         // To the end of the line, so that the partitions take turns.
-        tracks.delete(partition)
-        if (state !== 'done') tracks.set(partition, next)
+        behind.delete(partition)
+        if (state !== 'done') behind.set(partition, next)
         this.#feed.keepNext()
-        this.#taker.moved()
+        this.#listener.moved()
       }
       if (state === 'blocked') return
       if (state === 'more') this.wake()
     }
-    if (tracks.size === 0) this.#tracks = undefined
+    if (behind.size === 0) this.#behind = undefined
   }
 
-  /** Undefined if it has so many filters that reading is quicker. */
+  /** Returns undefined if the cursor has so many filters that reading is quicker than skipping. */
   #marksOfFilters(): readonly (readonly number[])[] | undefined {
     if (this.#entries.size > MAX_MARKED_FILTERS) return undefined
     this.#marks ??= [...this.#entries.values()].map(([each]) => marksOf(each.subscription.filter))
     return this.#marks
   }
 
-  /** Skips what is not for it, and reads in the first page that may have something. */
+  /** Skips the ranges without a match, and reads the first page that may have one. */
   #advance(partition: Partition, offset: number): Progress {
     const { pages } = this.#feed
     const marks = this.#marksOfFilters()
@@ -183,7 +183,7 @@ export class Cursor implements Reader {
     }
   }
 
-  /** `wanted`: the signatures of its filters, which spare it matching most messages. */
+  /** `wanted` has the signatures of the filters, which rule out most messages without matching. */
   #read(page: Page<Reader>, from: number, wanted: readonly number[] | undefined): Progress {
     const { messages, signatures, partition, end: pageEnd } = page
     const first = firstWhere(messages, ({ record }) => record.offset >= from)

@@ -8,18 +8,14 @@ import { within } from '../../../env/pause.ts'
 import type { Partitions } from './partitions.ts'
 import type { MessageRecord } from './records.ts'
 
-/** Above the largest packet that a client may send. */
+/** The `max.message.bytes` of routed topics, which is above the largest packet of a client. */
 export const MAX_MESSAGE_BYTES = 8 * 1024 * 1024
 
 export const YIELD_MS = 25
 
-export interface WriteTerms {
-  readonly mayCreate: ((kafkaTopic: string) => boolean) | undefined
-  /** Asked before each attempt to store it. */
-  readonly isWanted: (() => boolean) | undefined
-}
-
-export interface Write extends MessageRecord, WriteTerms {
+export interface Write extends MessageRecord {
+  /** Asked before each attempt to store the record. */
+  readonly isWanted: () => boolean
   readonly timestampMs: number
   readonly done: (outcome: Published) => void
 }
@@ -32,7 +28,7 @@ export class Writer {
   readonly #routed: readonly string[]
   readonly #ahead = new Set<Promise<unknown>>()
   readonly #creations = new Map<string, Promise<void>>()
-  /** For a topic that is being created they wait here, in order. */
+  /** The writes of the next call for each topic, in order. They also wait for its creation. */
   readonly #waiting = new Map<string, Write[]>()
 
   constructor(
@@ -102,8 +98,7 @@ export class Writer {
     }
     this.#publisher
       .publish(kafkaTopic, writes, {
-        mayCreate: () =>
-          !isRouted && writes.some(({ mayCreate }) => mayCreate?.(kafkaTopic) ?? true),
+        mayCreate: () => !isRouted,
         onOutcome: (index, outcome) => writes[index]?.done(outcome),
       })
       .catch(async (error: Error) => {

@@ -1,10 +1,11 @@
 import { NetworkError } from '../../../env/env.ts'
-import { isReserved } from '../routing/filters.ts'
+import { Reason } from '../model/reasons.ts'
+import { type Done, type Message, Refusal } from '../model/sessions.ts'
 import type { Positions } from '../routing/positions.ts'
-import { type Done, type Message, Outcome, Refusal } from '../sessions.ts'
+import type { ConnectedSession } from './context.ts'
 import type { Lease } from './lease.ts'
+import { refusalOf } from './message-writer.ts'
 import { receiptOf } from './receipts.ts'
-import type { Seat } from './seat.ts'
 import type { InboundRecord } from './session-record.ts'
 
 /** A PUBLISH or a PUBREL that waits for its record, or for those before it. */
@@ -25,10 +26,10 @@ const QUIET_ROUNDS = 2
 
 /** What a client publishes. */
 export class Inbound {
-  readonly #seat: Seat
+  readonly #session: ConnectedSession
   /** The packet ids of QoS 2 that are in use, as of the last packet. */
   #inUse: Set<number> | undefined
-  /** The same as of the last answer. */
+  /** The packet ids of QoS 2 that are in use, as of the last answer. */
   #unreleased: Set<number> | undefined
   #answeredNumber: number
   #nextNumber: number
@@ -36,13 +37,13 @@ export class Inbound {
   #quietRounds = 0
   #first: Step | undefined
   #last: Step | undefined
-  /** Steps that are not over. */
+  /** How many steps are not over. */
   #open = 0
   #isInDoubt = false
   #whenIdle: (() => void)[] | undefined
 
-  constructor(seat: Seat, stored: InboundRecord | undefined) {
-    this.#seat = seat
+  constructor(session: ConnectedSession, stored: InboundRecord | undefined) {
+    this.#session = session
     this.#answeredNumber = stored?.nextNumber ?? 0
     this.#nextNumber = this.#answeredNumber
     if (!stored?.unreleased.length) return
@@ -56,15 +57,15 @@ export class Inbound {
 
   /** Whether `prepare` must come before this message. */
   needsPreparation({ qos }: Message): boolean {
-    return qos === 2 && this.#seat.isPersistent && this.#searchFrom === undefined
+    return qos === 2 && this.#session.isPersistent && this.#searchFrom === undefined
   }
 
   /** Stores from where to search for the session's records if this node ends. */
   async prepare(): Promise<void> {
-    const { receipts } = this.#seat.parts
+    const { receipts } = this.#session.context
     this.#searchFrom = receipts.recentEnds ?? (await receipts.ends())
     this.#quietRounds = 0
-    await new Promise<void>((resolve) => this.#seat.save(resolve))
+    await new Promise<void>((resolve) => this.#session.save(resolve))
   }
 
   /** Counts a checkpoint. Returns whether it wants the next one too. */
@@ -72,47 +73,44 @@ export class Inbound {
     if (this.#searchFrom === undefined) return false
     if (this.#first !== undefined || ++this.#quietRounds < QUIET_ROUNDS) return true
     this.#searchFrom = undefined
-    this.#seat.touch()
+    this.#session.touch()
     return false
   }
 
   publish(message: Message, packetId: number, done: Done): void {
-    const seat = this.#seat
+    const session = this.#session
     const id = message.qos === 2 ? packetId : 0
     if (id !== 0 && this.#inUse?.has(id)) {
       this.#settle(this.#add('repeat', id, done), undefined)
       return
     }
-    let { origin } = seat
+    let { origin } = session
     if (id !== 0) {
       this.#inUse ??= new Set()
       this.#inUse.add(id)
-      const receipt = receiptOf(seat.id, this.#nextNumber++, id)
-      if (seat.isPersistent) {
+      const receipt = receiptOf(session.id, this.#nextNumber++, id)
+      if (session.isPersistent) {
         origin = { clientId: origin.clientId, receipt }
-        this.#searchFrom = seat.parts.receipts.recentEnds ?? this.#searchFrom
+        this.#searchFrom = session.context.receipts.recentEnds ?? this.#searchFrom
         this.#quietRounds = 0
       }
     }
     const step = this.#add('publish', id, done)
-    const { intake, lease } = seat.parts
-    const kafkaTopic = intake.kafkaTopicOf(message)
-    const reason = isReserved(message.topic)
-      ? Outcome.notAuthorized
-      : seat.access.refusalToPublish(message, kafkaTopic)
-    if (reason !== 0) {
-      this.#settle(step, refusalFor(reason))
+    const { messageWriter, lease } = session.context
+    const kafkaTopic = messageWriter.kafkaTopicOf(message)
+    const refusal = refusalOf(session.access, message, kafkaTopic)
+    if (refusal !== undefined) {
+      this.#settle(step, refusal)
       return
     }
-    // The client repeats it on another node, so a late one would replace what it retains after that.
-    const isRepeatedRetain = message.retain && message.qos > 0 && seat.isPersistent
+    // The client repeats it on another node, and a late one would replace what it retains next.
+    const isRepeatedRetain = message.retain && message.qos > 0 && session.isPersistent
     const needsLease = origin.receipt !== undefined || isRepeatedRetain
     if (needsLease) lease.dependents++
     // One that follows a failure would overtake it, since the client sends both again.
-    const isWanted = () => !this.#isInDoubt && (!needsLease || lease.holds(seat.name))
+    const isWanted = () => !this.#isInDoubt && (!needsLease || lease.holds(session.name))
     const beforeRetaining = isRepeatedRetain ? () => confirmed(lease, isWanted) : undefined
-    const terms = { mayCreate: seat.mayCreate, isWanted, beforeRetaining }
-    intake.store(message, kafkaTopic, origin, terms, (error) => {
+    messageWriter.store(message, kafkaTopic, origin, { isWanted, beforeRetaining }, (error) => {
       if (needsLease) lease.dependents--
       this.#settle(step, error)
     })
@@ -129,7 +127,7 @@ export class Inbound {
     else this.#whenIdle = [...(this.#whenIdle ?? []), then]
   }
 
-  /** `isLast`: nothing more will be published. */
+  /** With `isLast`, the session will publish nothing more. */
   record(isLast: boolean): InboundRecord | undefined {
     if (this.#nextNumber === 0 && this.#searchFrom === undefined) return undefined
     let searchFrom = isLast && !this.#isInDoubt ? undefined : this.#searchFrom
@@ -172,7 +170,7 @@ export class Inbound {
       if (first.error !== undefined && !(first.error instanceof Refusal)) {
         // This one and all after it stay unanswered, and the client sends them again.
         this.#isInDoubt = true
-        this.#seat.fail(first.error)
+        this.#session.fail(first.error)
         break
       }
       this.#first = first.next
@@ -183,12 +181,12 @@ export class Inbound {
   }
 
   #answer({ kind, packetId, done, error }: Step): void {
-    const seat = this.#seat
+    const session = this.#session
     if (kind === 'release') {
-      // After a reconnection it is usual that PUBCOMP was lost, and clients report the reason.
-      const isKnown = this.#unreleased?.delete(packetId) === true || seat.isPresent
-      seat.save(() => {
-        if (seat.isOpen) done(isKnown ? Outcome.success : Outcome.packetIdentifierNotFound)
+      // A resumed session may repeat a PUBREL whose PUBCOMP was lost. That is no error.
+      const isKnown = this.#unreleased?.delete(packetId) === true || session.isPresent
+      session.save(() => {
+        if (session.isOpen) done(isKnown ? Reason.success : Reason.packetIdentifierNotFound)
       })
       return
     }
@@ -196,29 +194,16 @@ export class Inbound {
       this.#answeredNumber++
       this.#unreleased ??= new Set()
       if (error === undefined) this.#unreleased.add(packetId)
-      seat.touch()
+      session.touch()
     }
-    if (!seat.isOpen) return
+    if (!session.isOpen) return
     if (error instanceof Refusal) done(error.reason, error.message)
-    else if (kind === 'repeat' && !this.#unreleased?.has(packetId)) done(Outcome.unspecifiedError)
-    else done(Outcome.success)
+    else if (kind === 'repeat' && !this.#unreleased?.has(packetId)) done(Reason.unspecifiedError)
+    else done(Reason.success)
   }
 }
 
 async function confirmed(lease: Lease, isWanted: () => boolean): Promise<void> {
   await lease.confirm()
   if (!isWanted()) throw new NetworkError('ECANCELED', 'the client sends the message again')
-}
-
-const REFUSALS = new Map<number, Refusal>()
-
-/** Making an error takes longer than storing a message. */
-export function refusalFor(reason: number): Refusal {
-  let refusal = REFUSALS.get(reason)
-  if (refusal === undefined) {
-    const isForbidden = reason === Outcome.notAuthorized
-    refusal = new Refusal(reason, isForbidden ? 'not authorized for this topic' : 'it is refused')
-    REFUSALS.set(reason, refusal)
-  }
-  return refusal
 }

@@ -15,7 +15,7 @@ const PROBE_ATTEMPTS = 2
  * session from it waits that long before looking for them.
  */
 export class Lease {
-  /** How many records that depend on it are on their way. */
+  /** How many records are on their way that may be stored only with the lease. */
   dependents = 0
   readonly #clock: Clock
   readonly #log: StateLog
@@ -48,7 +48,7 @@ export class Lease {
     if (this.dependents === 0) return undefined
     const leftMs = this.#leftMs
     if (leftMs <= 0) return this.confirm()
-    if (leftMs < LEASE_MS / 2 && !this.#renewing) this.#renew().catch(this.#log.noted)
+    if (leftMs < LEASE_MS / 2 && !this.#renewing) this.#renew().catch(this.#log.logFailure)
     return undefined
   }
 
@@ -67,7 +67,7 @@ export class Lease {
 
   async #isCutOff(): Promise<boolean> {
     for (let attempt = 0; attempt < PROBE_ATTEMPTS; attempt++) {
-      if (await this.#renew().then(() => true, this.#log.noted)) return false
+      if (await this.#renew().then(() => true, this.#log.logFailure)) return false
     }
     return !this.#isClosed
   }
@@ -76,7 +76,9 @@ export class Lease {
     return this.#untilMs - this.#clock.monotonicMs()
   }
 
-  /** It writes first, since a leader that was replaced unawares would still answer a read. */
+  /**
+   * Writes before it reads, since a leader that was replaced unawares would still answer a read.
+   */
   #renew(): Promise<void> {
     if (this.#isClosed)
       return Promise.reject(new NetworkError('ECANCELED', 'the gateway is closed'))

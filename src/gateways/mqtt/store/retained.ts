@@ -3,10 +3,10 @@ import type { ReceivedRecord } from '../../../client/received-records.ts'
 import type { Position } from '../../../client/topic-partition.ts'
 import type { Clock } from '../../../env/env.ts'
 import { expectedOffsetHeader } from '../../../records/expected-offset.ts'
-import { covers } from '../routing/filters.ts'
+import { covers } from '../model/filters.ts'
+import type { Header } from '../model/sessions.ts'
 import { type MessageRecord, RecordMessage } from '../routing/records.ts'
 import { isBefore, pathBytes, TopicTree } from '../routing/topic-tree.ts'
-import type { Header } from '../sessions.ts'
 import type { RetainedSource } from './session-record.ts'
 import type { StateLog } from './state-log.ts'
 import { decode, encode, Kind } from './topic.ts'
@@ -15,7 +15,7 @@ import { decode, encode, Kind } from './topic.ts'
 const SOURCE_HEADER = 'mqtt.source'
 const MESSAGE_BYTES = 600
 const HEADER_BYTES = 150
-/** How long, and how many, messages count that are in the log and not in the state topic. */
+/** Limits on early messages: those that are in the log, but not yet in the state topic. */
 const EARLY_MS = 10_000
 const MAX_EARLY = 1_000
 const MAX_EARLY_BYTES = 32 * 1024 * 1024
@@ -33,7 +33,7 @@ interface Early {
 
 interface Kept {
   readonly message: RecordMessage
-  /** In the state topic. */
+  /** The offset of its copy in the state topic. */
   readonly offset: number
   readonly sizeBytes: number
 }
@@ -54,7 +54,7 @@ export class Retained {
   readonly #tree = new TopicTree<Kept>()
   readonly #expiring = new Set<Kept>()
   readonly #early = new Map<string, Early>()
-  /** Of the messages on their way to the state topic. */
+  /** The room for the messages that are on their way to the state topic. */
   #reservedBytes = 0
   #sweptMs = Number.NEGATIVE_INFINITY
 
@@ -93,11 +93,11 @@ export class Retained {
       timestampMs,
       headers: [
         { key: SOURCE_HEADER, value: Buffer.from(encode(source)) },
-        // Under other names, so that the broker takes none for a condition.
+        // The names get a prefix, so that the broker takes no header for a condition.
         ...headers.map(({ key: name, value }) => ({ key: `:${name}`, value })),
       ],
     })
-    // So that its room stays reserved until it is counted.
+    // Near the limit, the room of the message must stay reserved until this node has counted it.
     if (this.sizeBytes + this.#reservedBytes > this.#maxBytes / 2) await this.#log.catchUp()
   }
 
@@ -140,7 +140,7 @@ export class Retained {
     for (const each of candidates) {
       if (each && covers(wanted, each.levels)) early.set(each.message.topic, each.message)
     }
-    return walk(this.#tree.within(filter), early, version, isInLog)
+    return scan(this.#tree.within(filter), early, version, isInLog)
   }
 
   #dropLate(): void {
@@ -161,7 +161,7 @@ export class Retained {
       this.#remove(message.topic)
       const tombstone = { value: null, headers: [expectedOffsetHeader(offset)] }
       // If it fails, the message was replaced, or is deleted after the next start.
-      this.#log.append(Kind.retained, message.topic, tombstone).catch(this.#log.noted)
+      this.#log.append(Kind.retained, message.topic, tombstone).catch(this.#log.logFailure)
     }
   }
 
@@ -199,7 +199,7 @@ export class Retained {
   }
 }
 
-function* walk(
+function* scan(
   stored: Iterable<Kept | undefined>,
   early: ReadonlyMap<string, RecordMessage>,
   version: number,

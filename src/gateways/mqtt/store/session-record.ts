@@ -1,5 +1,5 @@
+import { FOR_EVER, type Message, type Subscription, type Will } from '../model/sessions.ts'
 import type { Place, Positions } from '../routing/positions.ts'
-import { FOR_EVER, type Message, type Subscription, type Will } from '../sessions.ts'
 
 /** One connection on one run of a gateway. Connection 0 is the gateway itself. */
 export interface Holder {
@@ -9,7 +9,7 @@ export interface Holder {
 
 /** What docs/reference/mqtt-format.md describes. */
 export interface SessionRecord {
-  /** Another for each clean start. */
+  /** Changes with each clean start. */
   readonly id: string
   readonly holder?: Holder | undefined
   readonly expirySeconds: number
@@ -34,7 +34,7 @@ export interface StoredSubscription extends Subscription {
   readonly from?: Positions | undefined
   /** Not all retained messages have been sent. */
   readonly owesRetained?: true | undefined
-  /** The topic of the last one that has. */
+  /** The topic of the last retained message that was sent. */
   readonly lastRetained?: string | undefined
 }
 
@@ -44,7 +44,7 @@ export interface RetainedSource {
   readonly offset: number
 }
 
-export interface StoredFlight {
+export interface StoredInFlight {
   readonly packetId: number
   readonly qos: 0 | 1 | 2
   readonly source: Place | RetainedSource
@@ -60,9 +60,9 @@ export type Taken = readonly [filter: string, place: Place]
 export interface OutboundRecord {
   readonly subscriptions: readonly StoredSubscription[]
   readonly positions?: Positions | undefined
-  /** Whether the progress of its node counts for it too. */
+  /** Whether it kept up with the feed, so that the stored progress of its node applies to it. */
   readonly keepsUp: boolean
-  readonly flights: readonly StoredFlight[]
+  readonly flights: readonly StoredInFlight[]
   readonly lastPacketId: number
   readonly taken: readonly Taken[]
 }
@@ -76,9 +76,9 @@ export interface StoredWill {
   readonly correlationData?: Base64 | undefined
   readonly record?:
     | {
-        readonly kafkaTopic?: string | undefined
-        readonly key?: Base64 | null | undefined
-        readonly headers?: readonly (readonly [string, Base64 | null])[] | undefined
+        readonly kafkaTopic: string
+        readonly key: Base64 | null
+        readonly headers: readonly (readonly [string, Base64 | null])[]
       }
     | undefined
 }
@@ -97,8 +97,8 @@ export function storedWill({ message: given, delaySeconds }: Will): StoredWill {
     correlationData: correlationData?.toString('base64'),
     record: record && {
       kafkaTopic: record.kafkaTopic,
-      key: record.key === undefined ? undefined : text(record.key),
-      headers: record.headers?.map(({ key, value }) => [key, text(value)]),
+      key: text(record.key),
+      headers: record.headers.map(({ key, value }) => [key, text(value)]),
     },
   }
 }
@@ -109,8 +109,8 @@ export function messageOfWill({ message, payload, correlationData, record }: Sto
     correlationData: bytes(correlationData ?? null) ?? undefined,
     record: record && {
       kafkaTopic: record.kafkaTopic,
-      key: record.key === undefined ? undefined : bytes(record.key),
-      headers: record.headers?.map(([key, value]) => ({ key, value: bytes(value) })),
+      key: bytes(record.key),
+      headers: record.headers.map(([key, value]) => ({ key, value: bytes(value) })),
     },
     ...message,
   }
@@ -118,7 +118,7 @@ export function messageOfWill({ message, payload, correlationData, record }: Sto
 
 export function expiresAtMs({ endedMs, expirySeconds }: SessionRecord): number {
   if (endedMs === undefined || expirySeconds === FOR_EVER) return Number.POSITIVE_INFINITY
-  // Whatever the clocks of the nodes say.
+  // An interval of 0 is over at once, whatever the clocks of the nodes say.
   return expirySeconds === 0 ? 0 : endedMs + 1_000 * expirySeconds
 }
 

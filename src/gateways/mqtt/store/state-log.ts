@@ -32,8 +32,8 @@ export interface Replacement {
   readonly expectedOffset: number
   /** Undefined deletes the key. */
   readonly text: string | undefined
-  /** Whether to try until it is known what came of it. */
-  readonly isPatient: boolean
+  /** Whether to try again after each failure, until it is known whether the record is stored. */
+  readonly keepsTrying: boolean
 }
 
 /** The state topic, by the kinds of its keys. */
@@ -70,7 +70,7 @@ export class StateLog {
   }
 
   /** For `catch`, where the work is repeated later or the gateway has closed. */
-  readonly noted = (error: unknown): undefined => {
+  readonly logFailure = (error: unknown): undefined => {
     this.#env.logger.debug({ error: errorText(error) }, 'work on the state of MQTT has failed')
     return undefined
   }
@@ -98,11 +98,11 @@ export class StateLog {
    * first. Either way this node has applied the result.
    */
   async replace(change: Replacement): Promise<number | undefined> {
-    const { kind, name, expectedOffset, text, isPatient } = change
+    const { kind, name, expectedOffset, text, keepsTrying } = change
     const value = text === undefined ? null : Buffer.from(text)
     const offset = await this.#topic.replace(
       { key: keyOf(kind, name), expectedOffset, value },
-      isPatient ? this.#pauseAfter : undefined,
+      keepsTrying ? this.#pauseAfter : undefined,
     )
     if (offset === 'conflict') return undefined
     return text === undefined ? NO_RECORD : offset
@@ -121,7 +121,7 @@ export class StateLog {
     return pause(this.#client.world.clock, isUsual ? PAUSE_MS : 20 * PAUSE_MS)
   }
 
-  /** Whoever reads the topic before the first client has come may create it, with more partitions. */
+  /** A consumer may have created the topic with several partitions before the first client came. */
   async #deleteIfEmpty(topicId: string, length: number): Promise<void> {
     const [client, topic, time] = [this.#client, STATE_TOPIC, OffsetTime.latest]
     const questions = Array.from({ length }, (_, partition) => ({ topic, partition, time }))

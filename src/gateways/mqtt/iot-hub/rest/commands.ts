@@ -1,10 +1,10 @@
 import type { HttpRequest } from '../../../../env/env.ts'
 import { parseDate } from '../../../../env/node/date-at.ts'
 import { readBody } from '../../../../http/request-body.ts'
-import type { Header } from '../../sessions.ts'
-import { deviceNamed } from '../devices/registry.ts'
+import type { Header } from '../../model/sessions.ts'
+import { EXPIRY_HEADER } from '../devices/properties.ts'
 import { HubError, invalid } from '../hub-error.ts'
-import { EXPIRY_HEADER } from '../properties.ts'
+import { deviceNamed } from '../operations/registry.ts'
 import { admit, charge, NO_CONTENT, type RestHandler } from './call.ts'
 
 /** IoT Hub's limits. The first is for the body and the properties together. */
@@ -49,7 +49,7 @@ export const sendCommand: RestHandler = async (call) => {
   return NO_CONTENT
 }
 
-/** Those in the query may have any name and any text, which HTTP's headers cannot. */
+/** Properties come from the headers and the query. Only the query allows any name and any text. */
 function propertiesOf({ rawHeaders, query }: HttpRequest): Header[] {
   const headers: Header[] = []
   const add = (name: string, value: Buffer) => {

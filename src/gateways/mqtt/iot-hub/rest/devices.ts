@@ -1,15 +1,15 @@
 import { isObject, type Json, type JsonObject } from '../../../../base/json/json.ts'
 import { jsonResponse } from '../../../../http/responses.ts'
 import { ResourceType } from '../../../../security/acls/acl.ts'
+import type { Hub } from '../hub.ts'
+import { invalid } from '../hub-error.ts'
 import {
   createDevice,
   type DeviceChanges,
   deleteDevice,
   deviceNamed,
   updateDevice,
-} from '../devices/registry.ts'
-import type { Hub } from '../hub.ts'
-import { invalid } from '../hub-error.ts'
+} from '../operations/registry.ts'
 import type { Device } from '../state/stored.ts'
 import { isoTime } from '../times.ts'
 import {
@@ -23,7 +23,7 @@ import {
   taggedResponse,
 } from './call.ts'
 
-/** How IoT Hub writes a time that has not been. */
+/** How IoT Hub writes the time of something that has never happened. */
 const NEVER = '0001-01-01T00:00:00Z'
 const EMPTY: JsonObject = {}
 const MAX_LISTED = 1_000

@@ -1,8 +1,9 @@
 import type { Cursor } from '../../../../services/state/follower.ts'
-import { type OpenRequest, Outcome, Refusal } from '../../sessions.ts'
+import { Reason } from '../../model/reasons.ts'
+import { type OpenRequest, Refusal } from '../../model/sessions.ts'
+import type { Identity } from '../devices/tokens.ts'
 import type { Hub } from '../hub.ts'
 import type { DeviceSession } from '../state/stored.ts'
-import type { Identity } from './tokens.ts'
 
 /**
  * The stored session of a device, as one connection changes it. The SDK for Node.js connects again
@@ -33,7 +34,7 @@ export class SessionState {
     let isResumed = false
     const session = await store.change('session', deviceId, (stored) => {
       if (store.device(deviceId)?.generationId !== generationId) {
-        throw new Refusal(Outcome.notAuthorized, 'the device was deleted')
+        throw new Refusal(Reason.notAuthorized, 'the device was deleted')
       }
       const last = stored?.generationId === generationId ? stored : undefined
       isResumed = !cleanStart && last?.isPersistent === true
@@ -60,7 +61,10 @@ export class SessionState {
     )
   }
 
-  /** Counts even if another connection has the session. `cursor` is asked at the last moment. */
+  /**
+   * Stores which commands are completed, even if another connection has the session by now.
+   * `cursor` is called just before the write.
+   */
   storeCompleted(cursor: () => Cursor): Promise<unknown> {
     const { deviceId, device } = this.#identity
     return this.#hub.store.change('session', deviceId, (session) => {

@@ -3,22 +3,43 @@ import { BrokerError } from '../../../client/broker-error.ts'
 import type { Published } from '../../../client/publisher.ts'
 import { isBacklogFull } from '../../../client/refused-records.ts'
 import type { Clock } from '../../../env/env.ts'
+import { isReserved } from '../model/filters.ts'
+import { Reason } from '../model/reasons.ts'
+import { type Access, type Message, Refusal } from '../model/sessions.ts'
 import { type Origin, RecordMessage, recordOf } from '../routing/records.ts'
 import type { Routes } from '../routing/routes.ts'
-import type { Writer, WriteTerms } from '../routing/writer.ts'
-import { type Message, Outcome, Refusal } from '../sessions.ts'
+import type { Write, Writer } from '../routing/writer.ts'
 import type { Retained } from './retained.ts'
 
 /** Gets nothing after a success, and a `Refusal` if the message is not stored and never will be. */
 export type Stored = (error: Error | undefined) => void
 
-export interface StoreTerms extends WriteTerms {
+export interface StoreOptions extends Pick<Write, 'isWanted'> {
   /** Awaited between the record and its retained copy. If it rejects, the message has failed. */
   readonly beforeRetaining?: (() => Promise<void>) | undefined
 }
 
+/** Made once, since making an error takes longer than storing a message. */
+const NOT_AUTHORIZED = new Refusal(Reason.notAuthorized, 'not authorized for this topic')
+const NOT_UTF8 = new Refusal(
+  Reason.payloadFormatInvalid,
+  'the payload is marked as UTF-8, but is not',
+)
+
+/** Returns why the client may not publish the message, or else charges its quota. */
+export function refusalOf(
+  access: Access,
+  message: Message,
+  kafkaTopic: string,
+): Refusal | undefined {
+  if (isReserved(message.topic)) return NOT_AUTHORIZED
+  const reason = access.refusalToPublish(message, kafkaTopic)
+  if (reason === Reason.success) return undefined
+  return reason === Reason.payloadFormatInvalid ? NOT_UTF8 : NOT_AUTHORIZED
+}
+
 /** Stores messages: in the log, and then as retained ones. */
-export class Intake {
+export class MessageWriter {
   count = 0
   readonly #routes: Routes
   readonly #writer: Writer
@@ -40,7 +61,7 @@ export class Intake {
     message: Message,
     kafkaTopic: string,
     origin: Origin,
-    { mayCreate, isWanted, beforeRetaining }: StoreTerms,
+    { isWanted, beforeRetaining }: StoreOptions,
     stored: Stored,
   ): void {
     const isRouted = this.#routes.kafkaTopics.includes(kafkaTopic)
@@ -51,7 +72,7 @@ export class Intake {
     const free = retains ? this.#retained.reserve(message.topic, record) : undefined
     if (retains && free === undefined) {
       const text = 'there is no room for more retained messages (ottla.mqtt.retained.max.bytes)'
-      stored(new Refusal(Outcome.quotaExceeded, text))
+      stored(new Refusal(Reason.quotaExceeded, text))
       return
     }
     const done = (outcome: Published) => {
@@ -69,18 +90,18 @@ export class Intake {
         retaining.finally(free).then(() => stored(undefined), stored)
       }
     }
-    this.#writer.write(kafkaTopic, { key, value, headers, timestampMs, mayCreate, isWanted, done })
+    this.#writer.write(kafkaTopic, { key, value, headers, timestampMs, isWanted, done })
   }
 }
 
 function asRefusal(error: Error): Error {
   if (!(error instanceof BrokerError)) return error
   const { code, message } = error
-  if (isBacklogFull(error)) return new Refusal(Outcome.quotaExceeded, message)
+  if (isBacklogFull(error)) return new Refusal(Reason.quotaExceeded, message)
   if (error.isRetriable) return error
   const isInvalid = code === ErrorCode.INVALID_RECORD
   return new Refusal(
-    isInvalid ? Outcome.payloadFormatInvalid : Outcome.implementationSpecificError,
+    isInvalid ? Reason.payloadFormatInvalid : Reason.implementationSpecificError,
     message,
   )
 }

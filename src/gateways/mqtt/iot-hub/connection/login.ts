@@ -1,32 +1,31 @@
 import { unescape as unescaped } from 'node:querystring'
 import { refusalFor } from '../../../../services/refusals.ts'
-import type { Admission, Applicant, ClientAccess } from '../../access/login.ts'
+import type { Admission, LoginRequest } from '../../access/login.ts'
 import { UserAccess } from '../../access/user-access.ts'
-import { Outcome, Refusal } from '../../sessions.ts'
+import { Reason } from '../../model/reasons.ts'
+import { Refusal } from '../../model/sessions.ts'
+import { admits, type Identity, isForDevice, parseToken } from '../devices/tokens.ts'
+import { maySubscribe } from '../devices/topics.ts'
 import type { Hub } from '../hub.ts'
 import { DeviceConnection } from './connection.ts'
-import { admits, type Identity, isForDevice, parseToken } from './tokens.ts'
-import { maySubscribe } from './topics.ts'
 
 /** Devices have client ids of their own, which no user of the listener can take over. */
 const OWNER = 'iot-hub'
 const MAX_MODEL_ID_LENGTH = 2_048
 
-export async function logInDevice(hub: Hub, applicant: Applicant): Promise<Admission> {
-  const identity = await identify(hub, applicant).catch(refuse)
+/** A device has the rights of its creator, but it subscribes only to the topics of a device. */
+class DeviceAccess extends UserAccess {
+  override refusalToSubscribe(filter: string): number {
+    return maySubscribe(filter, this.clientId) ? Reason.success : Reason.notAuthorized
+  }
+}
+
+export async function logInDevice(hub: Hub, request: LoginRequest): Promise<Admission> {
+  const identity = await identify(hub, request).catch(refuse)
   const { deviceId, device } = identity
   const { type, name, address } = device.creator
   const user = hub.context.userOf({ type, name }, address)
-  const ofCreator = new UserAccess(user, deviceId, hub.sessions, undefined)
-  const access: ClientAccess = {
-    refusalToPublish: (message, kafkaTopic) => ofCreator.refusalToPublish(message, kafkaTopic),
-    mayReceive: (topic, kafkaTopic) => ofCreator.mayReceive(topic, kafkaTopic),
-    delayOfDelivery: (sizeBytes) => ofCreator.delayOfDelivery(sizeBytes),
-    pauseMs: () => ofCreator.pauseMs(),
-    // The configuration has named it, not the device.
-    mayCreate: () => true,
-    refusalToSubscribe: (filter) => (maySubscribe(filter, deviceId) ? 0 : Outcome.notAuthorized),
-  }
+  const access = new DeviceAccess(user, deviceId, hub.sessions, undefined)
   return {
     owner: OWNER,
     access,
@@ -37,8 +36,11 @@ export async function logInDevice(hub: Hub, applicant: Applicant): Promise<Admis
   }
 }
 
-async function identify(hub: Hub, { clientId, userName, password }: Applicant): Promise<Identity> {
-  const notAuthorized = (text: string) => new Refusal(Outcome.notAuthorized, text)
+async function identify(
+  hub: Hub,
+  { clientId, userName, password }: LoginRequest,
+): Promise<Identity> {
+  const notAuthorized = (text: string) => new Refusal(Reason.notAuthorized, text)
   const token = parseToken(password?.toString() ?? '')
   if (token === undefined) throw notAuthorized('this is no shared access signature of a device')
   const [, named, query = ''] = /^[^/]+\/([^/]+)(?:\/(.*))?$/s.exec(userName ?? '') ?? []
@@ -59,5 +61,5 @@ async function identify(hub: Hub, { clientId, userName, password }: Applicant): 
 
 function refuse(error: unknown): never {
   const refusal = refusalFor(error)
-  throw refusal === undefined ? error : new Refusal(Outcome.serverUnavailable, refusal.message)
+  throw refusal === undefined ? error : new Refusal(Reason.serverUnavailable, refusal.message)
 }

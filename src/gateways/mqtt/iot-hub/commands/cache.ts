@@ -3,7 +3,7 @@ import { BrokerError } from '../../../../client/broker-error.ts'
 import type { KafkaClient } from '../../../../client/kafka-client.ts'
 import { Reader } from '../../../../client/reader.ts'
 import type { ReceivedRecord } from '../../../../client/received-records.ts'
-import { bagOf, textHeader } from '../properties.ts'
+import { bagOf, textHeader } from '../devices/properties.ts'
 
 export interface Command {
   /** The properties, for the end of the topic. */
@@ -21,15 +21,17 @@ interface Part {
   readonly nextOffset: number
 }
 
-/** Of each of the two generations. */
+/** The size of each of the two generations of the cache, `#recent` and `#older`. */
 const GENERATION_BYTES = 8 * 1024 * 1024
 const OVERHEAD_BYTES = 256
 /** The devices of the next commands will ask for theirs, too. */
 const READ_AHEAD = 500
 const MAX_SCANNED = 2_000
 
-/** What commands say: from memory if they are recent, else from the log. */
-export class Contents {
+/**
+ * Gives the properties and bodies of commands: from memory if they are recent, else from the log.
+ */
+export class CommandCache {
   readonly #client: KafkaClient
   readonly #topic: string
   #recent = new Map<string, Command>()

@@ -1,22 +1,6 @@
-import type { Metric } from '../../services/service.ts'
+import type { Metric } from '../../../services/service.ts'
 
 export type QoS = 0 | 1 | 2
-
-/** The reason codes of version 5 that sessions give. */
-export const Outcome = {
-  success: 0x00,
-  noSubscriptionExisted: 0x11,
-  unspecifiedError: 0x80,
-  implementationSpecificError: 0x83,
-  notAuthorized: 0x87,
-  serverUnavailable: 0x88,
-  serverBusy: 0x89,
-  sessionTakenOver: 0x8e,
-  packetIdentifierNotFound: 0x92,
-  quotaExceeded: 0x97,
-  administrativeAction: 0x98,
-  payloadFormatInvalid: 0x99,
-} as const
 
 export type UserProperty = readonly [name: string, value: string]
 
@@ -34,7 +18,7 @@ export interface Message {
   readonly retain: boolean
   /** The Payload Format Indicator; undefined if it is absent. */
   readonly payloadFormat?: 0 | 1 | undefined
-  /** As published. What is left of it is in `Delivery`. */
+  /** The interval as it was published. `Delivery` has what is left of it. */
   readonly expirySeconds?: number | undefined
   readonly contentType?: string | undefined
   readonly responseTopic?: string | undefined
@@ -44,34 +28,19 @@ export interface Message {
   readonly record?: RecordShape | undefined
 }
 
+/** A record that is not made by the rules of the gateway. */
 export interface RecordShape {
-  /**
-   * Default: the one that the routes give. Subscribers get only the records of routed topics, and
-   * only those have `mqtt.*` headers.
-   */
-  readonly kafkaTopic?: string | undefined
-  /** Default: the MQTT topic, which is otherwise kept in the header `mqtt.topic`. */
-  readonly key?: Buffer | null | undefined
+  /** It is created if need be. Only the records of routed topics reach subscribers. */
+  readonly kafkaTopic: string
+  /** In a routed topic, the header `mqtt.topic` then has the MQTT topic. */
+  readonly key: Buffer | null
   /** They follow the user properties. */
-  readonly headers?: readonly Header[] | undefined
-}
-
-/** A message that was read from the log. All who get it at once share the object. */
-export interface StoredMessage extends Message {
-  /** With all headers. For a retained message, the record that set it. */
-  readonly record: {
-    readonly kafkaTopic: string
-    readonly partition: number
-    readonly offset: number
-    readonly timestampMs: number
-    readonly key: Buffer | null
-    readonly headers: readonly Header[]
-  }
+  readonly headers: readonly Header[]
 }
 
 /** A PUBLISH for one client. Its fields win over those of the message. */
 export interface Delivery {
-  readonly message: StoredMessage
+  readonly message: Message
   readonly qos: QoS
   readonly retain: boolean
   readonly dup: boolean
@@ -98,10 +67,8 @@ export interface Will {
 
 /** What the client may do. It is asked for each message, so it must be quick. */
 export interface Access {
-  /** Returns 0, or the reason of the refusal. It may charge a quota. Also asked for the will. */
+  /** Returns 0 and charges the quota, or returns why the message or will is refused. */
   refusalToPublish(message: Message, kafkaTopic: string): number
-  /** Asked if a topic that `RecordShape` names does not exist. Routed topics are always created. */
-  mayCreate(kafkaTopic: string): boolean
   /** A message that it may not receive is skipped. */
   mayReceive(topic: string, kafkaTopic: string): boolean
   /** Charges a delivery and returns 0, or returns after how many milliseconds to ask again. */
@@ -120,7 +87,7 @@ export interface Link {
   disconnect(reason: number, text: string): void
 }
 
-/** The session never expires. */
+/** The Session Expiry Interval of a session that never expires. */
 export const FOR_EVER = 0xffff_ffff
 
 export interface OpenRequest {
@@ -169,7 +136,7 @@ export interface Session {
    * calls and bytes are waiting.
    */
   publish(message: Message, packetId: number, done: Done): void
-  /** The client's PUBREL. `done`: time for PUBCOMP. */
+  /** Handles the client's PUBREL, and calls `done` when PUBCOMP may be sent. */
   release(packetId: number, done: Done): void
   /** `done` gets the granted QoS or a reason for each, before any message for them is sent. */
   subscribe(subscriptions: readonly Subscription[], done: (reasons: number[]) => void): void
@@ -186,15 +153,13 @@ export interface Session {
   end(how: { readonly withWill: boolean; readonly expirySeconds?: number | undefined }): void
 }
 
-/** The state of all clients, and the way of their messages. `store/sessions.ts` makes one. */
+/** The sessions of all clients. `store/sessions.ts` implements it. */
 export interface Sessions {
   /**
    * Ends the connection that has the client id, on any node. Rejects with `Refusal`. The caller
    * must `end` the session, even if its connection has closed meanwhile.
    */
   open(request: OpenRequest, link: Link): Promise<Session>
-  /** Where the messages of an MQTT topic are stored. */
-  kafkaTopicOf(topic: string): string
   /** The routed topics that may have messages for a filter, which may be a shared one. */
   kafkaTopicsOf(filter: string): readonly string[]
   /** All data was replaced: disconnects every link, without wills. */

@@ -1,11 +1,12 @@
 import type { Timer } from '../../../../env/env.ts'
 import type { Cursor } from '../../../../services/state/follower.ts'
-import { type Access, Outcome } from '../../sessions.ts'
+import { Reason } from '../../model/reasons.ts'
+import type { Access } from '../../model/sessions.ts'
+import { isBacklog, type Waiting } from '../commands/queues.ts'
 import type { Outgoing } from '../devices/outbox.ts'
-import type { SessionState } from '../devices/session-state.ts'
 import { commandPrefixOf } from '../devices/topics.ts'
 import type { Hub } from '../hub.ts'
-import { isBacklog, type Waiting } from './queues.ts'
+import type { SessionState } from './session-state.ts'
 
 export interface Receiver {
   readonly canTakeMore: boolean
@@ -29,7 +30,7 @@ export class CommandDelivery {
   readonly #access: Access
   readonly #receiver: Receiver
   #current: Waiting | undefined
-  /** The current one, once it waits for PUBACK. */
+  /** The current command, once it is sent and waits for PUBACK. */
   #sent: Waiting | undefined
   #packetId = 0
   #completed: Cursor = { topicId: '', offsets: {} }
@@ -100,13 +101,13 @@ export class CommandDelivery {
     }
     if (!this.#access.mayReceive(topic, commands.topic)) {
       const text = `the creator of the device may not read ${commands.topic}`
-      return this.#receiver.disconnect(Outcome.notAuthorized, text)
+      return this.#receiver.disconnect(Reason.notAuthorized, text)
     }
     const { payload } = command
     const delayMs = this.#access.delayOfDelivery(topic.length + payload.length)
     if (delayMs > 0) return this.#pauseFor(delayMs)
     if (subscription.qos === 0) {
-      this.#receiver.send({ topic, payload })
+      this.#receiver.send({ topic, payload, tooLarge: () => commands.dropped++ })
       return this.#complete(waiting)
     }
     const tooLarge = () => {
