@@ -16,7 +16,7 @@ export async function analysisData(request: ConsoleRequest): Promise<TopicAnalys
   request.onClose(() => {
     hasLeft = true
   })
-  const free = request.exportSlots.take(request.asker)
+  const free = request.exportSlots.take(request.callerName)
   try {
     return await analyzeTopic(client, name, {
       limits: SAMPLE,

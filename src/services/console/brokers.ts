@@ -5,7 +5,7 @@ import { ifAllowed } from '../refusals.ts'
 import type { ClusterData } from './data.ts'
 import type { ConsoleRequest } from './request.ts'
 import { maySeeSizes } from './sizes.ts'
-import { troublesOf, visibleTo } from './topics.ts'
+import { healthOf, visibleTo } from './topics.ts'
 
 /** `sizes=false` in the query saves the brokers a look at all their logs. */
 export async function clusterData({ client, user, query }: ConsoleRequest): Promise<ClusterData> {
@@ -18,7 +18,7 @@ export async function clusterData({ client, user, query }: ConsoleRequest): Prom
   const partitions = visibleTo(user, topics).flatMap((topic) => topic.partitions)
   return {
     clusterId,
-    ...troublesOf(partitions),
+    ...healthOf(partitions),
     brokers: brokers.map(({ id, host, port, rack }) => {
       const bytes = directories
         .find(({ brokerId }) => brokerId === id)

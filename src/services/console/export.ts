@@ -43,7 +43,7 @@ export async function exportRecords(request: ConsoleRequest): Promise<Download> 
   const format = FORMATS.get(ending)
   if (format === undefined) throw new HttpError(400, `the format is jsonl or csv, not "${ending}"`)
   const { ranges, select } = await planOf(request)
-  request.onClose(request.exportSlots.take(request.asker))
+  request.onClose(request.exportSlots.take(request.callerName))
   const headers = {
     'content-type': format.type,
     'content-disposition': `attachment; filename="${request.name}.${ending}"`,
@@ -54,7 +54,7 @@ export async function exportRecords(request: ConsoleRequest): Promise<Download> 
 async function planOf(request: ConsoleRequest) {
   const { client, user, name, query } = request
   authorize(user, 'READ', 'TOPIC', name)
-  request.exportSlots.mustHaveRoom(request.asker)
+  request.exportSlots.mustHaveRoom(request.callerName)
   const select = selectionOf(query, strictDecodingFor(request, name), client.world.clock)
   const ranges = await committedRanges(client, name, query)
   if (offsetsIn(ranges) > MAX_OFFSETS) {

@@ -11,19 +11,19 @@ import type { RecordDecoder } from '../schemas/record-decoder.ts'
 import type { SchemaEncoder } from '../schemas/schema-encoder.ts'
 import type { RequestedTasks } from '../sql/requested-tasks.ts'
 import { Body } from './body.ts'
+import type { ConsoleLogin } from './console-login.ts'
 import type { ProblemData, SessionData } from './data.ts'
 import { ExportSlots } from './export-slots.ts'
 import { PAGES } from './pages.ts'
 import type { QueryStores } from './query-stores.ts'
 import { type Action, type ConsoleRequest, Download, forLog, type View } from './request.ts'
-import type { Visitors } from './visitors.ts'
 import { isForeign } from './write-access.ts'
 
 export interface ConsoleOptions {
   /** A single HTML file. */
   readonly page: string
   readonly writes: boolean
-  readonly visitors: Visitors
+  readonly login: ConsoleLogin
   readonly decoder: RecordDecoder
   readonly strictDecoder: RecordDecoder
   readonly encoder: SchemaEncoder
@@ -45,12 +45,12 @@ export const routes: readonly Route<View[1]>[] = PAGES.flatMap(({ views }) =>
 
 /** Serves the page, and the routes of its table. */
 export function consoleApi(options: ConsoleOptions): HttpApi {
-  const { page, writes, visitors, decoder, strictDecoder, encoder, tasks, queryStores } = options
+  const { page, writes, login, decoder, strictDecoder, encoder, tasks, queryStores } = options
   const exportSlots = new ExportSlots()
   const requestOf = async (request: HttpRequest, parameters: PathParameters) => {
-    const visitor = await visitors.of(request)
+    const caller = await login.of(request)
     const own = {
-      asker: clientName(visitor.user, request),
+      callerName: clientName(caller.user, request),
       name: parameters['name'] ?? '',
       query: request.query,
       onClose: (run: () => void) => request.onClose(run),
@@ -65,7 +65,7 @@ export function consoleApi(options: ConsoleOptions): HttpApi {
       http: request,
       parameters,
       ...own,
-      ...visitor,
+      ...caller,
     } satisfies ConsoleRequest
   }
   const showing = (show: View[1]) =>

@@ -5,7 +5,7 @@ import { HttpError } from '../../http/http-error.ts'
 import { InputError } from '../input/input-error.ts'
 import { KEY_ENCODINGS, keyBytesOf } from '../input/key-encodings.ts'
 import { keyAsJson } from '../input/key-field.ts'
-import { UnfitValue } from '../schemas/schema-encoder.ts'
+import { ValueMismatch } from '../schemas/schema-encoder.ts'
 import type { KeyData } from './data.ts'
 import { shown } from './records.ts'
 import {
@@ -61,14 +61,14 @@ async function keyIn(request: ConsoleRequest): Promise<Buffer> {
 }
 
 async function encodedKey(request: ConsoleRequest, text: string): Promise<Buffer> {
-  const { encoder, asker: client, name } = request
+  const { encoder, callerName: client, name } = request
   const subject = `${name}-key`
   await authorizeSchemas(request)
   const schema = await encoder.schemaOf({ subject })
   try {
     return Buffer.concat(await encoder.encode(schema, [keyAsJson(text)], { client }))
   } catch (error) {
-    if (!(error instanceof UnfitValue)) throw error
+    if (!(error instanceof ValueMismatch)) throw error
     throw new HttpError(422, `the key does not fit ${subject}: ${error.message}`)
   }
 }

@@ -44,7 +44,7 @@ const MAX_FETCHED_BYTES = 1024 * 1024
 const WAIT_MS = 20
 
 /** One partition while a page is read. */
-interface Strip {
+interface PartitionScan {
   readonly partition: number
   /** Not read yet. */
   range: OffsetRange
@@ -62,8 +62,10 @@ export async function readPage(client: KafkaClient, request: PageRequest): Promi
   const { clock } = client.world
   const isBackwards = direction === 'newest first'
   const endMs = clock.monotonicMs() + SEARCH_MS
-  const strips = ranges.map((range): Strip => ({ partition: range.partition, range, found: [] }))
-  const byPartition = new Map(strips.map((strip) => [strip.partition, strip]))
+  const scans = ranges.map(
+    (range): PartitionScan => ({ partition: range.partition, range, found: [] }),
+  )
+  const byPartition = new Map(scans.map((scan) => [scan.partition, scan]))
   const records: ReceivedRecord[] = []
   // Several windows may meet the same batch.
   const unreadable = new Map<string, UnreadableBatch>()
@@ -71,14 +73,14 @@ export async function readPage(client: KafkaClient, request: PageRequest): Promi
     unreadable.set(`${batch.partition}:${batch.offset}`, batch)
   }
   let scanned = 0
-  let size = Math.ceil(limit / strips.length)
-  const maxSize = Math.ceil(MAX_WINDOWS / strips.length)
+  let size = Math.ceil(limit / scans.length)
+  const maxSize = Math.ceil(MAX_WINDOWS / scans.length)
   while (records.length < limit) {
     // Any partition may have the next record.
-    const unknown = strips.filter(({ range, found }) => found.length === 0 && !isEmpty(range))
+    const unknown = scans.filter(({ range, found }) => found.length === 0 && !isEmpty(range))
     if (unknown.length > 0 && clock.monotonicMs() < endMs) {
       const beganMs = clock.monotonicMs()
-      const windows = unknown.map((strip) => takeWindow(strip, size, isBackwards))
+      const windows = unknown.map((scan) => takeWindow(scan, size, isBackwards))
       const read = await readRanges(client, topic, windows, select, onUnreadable)
       scanned += read.scanned
       for (const record of isBackwards ? read.matching.reverse() : read.matching) {
@@ -89,12 +91,12 @@ export async function readPage(client: KafkaClient, request: PageRequest): Promi
       const isQuick = clock.monotonicMs() - beganMs < SEARCH_MS / 8
       if (isSparse && isSmall && isQuick) size = Math.min(size * 4, maxSize)
     } else {
-      const next = nextOf(strips, isBackwards)?.found.shift()
+      const next = nextOf(scans, isBackwards)?.found.shift()
       if (next === undefined) break
       records.push(next)
     }
   }
-  const rest = strips.map((strip) => restOf(strip, isBackwards))
+  const rest = scans.map((scan) => restOf(scan, isBackwards))
   const isPassed = (batch: UnreadableBatch) =>
     ranges.some((range) => overlaps(batch, range)) && !rest.some((range) => isWithin(batch, range))
   return { records, scanned, rest, unreadable: [...unreadable.values()].filter(isPassed) }
@@ -113,22 +115,22 @@ export function isEmpty({ start, end }: OffsetRange): boolean {
 }
 
 /** Removes the next window from the unread range. */
-function takeWindow(strip: Strip, size: number, isBackwards: boolean): OffsetRange {
-  const { partition, start, end } = strip.range
+function takeWindow(scan: PartitionScan, size: number, isBackwards: boolean): OffsetRange {
+  const { partition, start, end } = scan.range
   const border = isBackwards ? Math.max(start, end - size) : Math.min(end, start + size)
   const [before, behind] = [
     { partition, start, end: border },
     { partition, start: border, end },
   ]
-  strip.range = isBackwards ? before : behind
+  scan.range = isBackwards ? before : behind
   return isBackwards ? behind : before
 }
 
-/** Returns the strip whose next record is the newest or the oldest. */
-function nextOf(strips: readonly Strip[], isBackwards: boolean): Strip | undefined {
-  let best: Strip | undefined
-  for (const strip of strips) {
-    const [record] = strip.found
+/** Returns the scan whose next record is the newest or the oldest. */
+function nextOf(scans: readonly PartitionScan[], isBackwards: boolean): PartitionScan | undefined {
+  let best: PartitionScan | undefined
+  for (const scan of scans) {
+    const [record] = scan.found
     const [bestRecord] = best?.found ?? []
     if (record === undefined) continue
     const isNext =
@@ -136,12 +138,12 @@ function nextOf(strips: readonly Strip[], isBackwards: boolean): Strip | undefin
       (isBackwards
         ? record.timestampMs > bestRecord.timestampMs
         : record.timestampMs < bestRecord.timestampMs)
-    if (isNext) best = strip
+    if (isNext) best = scan
   }
   return best
 }
 
-function restOf({ range, found }: Strip, isBackwards: boolean): OffsetRange {
+function restOf({ range, found }: PartitionScan, isBackwards: boolean): OffsetRange {
   const [unshown] = found
   if (unshown === undefined) return range
   return isBackwards ? { ...range, end: unshown.offset + 1 } : { ...range, start: unshown.offset }

@@ -11,13 +11,13 @@ import type { RecordDecoder } from '../schemas/record-decoder.ts'
 import type { SchemaEncoder } from '../schemas/schema-encoder.ts'
 import type { RequestedTasks } from '../sql/requested-tasks.ts'
 import type { Body } from './body.ts'
+import type { Caller } from './console-login.ts'
 import type { ExportSlots } from './export-slots.ts'
 import type { ToJson } from './fields.ts'
 import type { QueryStores } from './query-stores.ts'
-import type { Visitor } from './visitors.ts'
 
 /** What the routes of all pages get. */
-export interface ConsoleRequest extends Visitor {
+export interface ConsoleRequest extends Caller {
   readonly decoder: RecordDecoder
   /** Rejects where `decoder` would leave a record undecoded for the moment. */
   readonly strictDecoder: RecordDecoder
@@ -27,7 +27,7 @@ export interface ConsoleRequest extends Visitor {
   readonly queryStores: QueryStores
   readonly http: HttpRequest
   /** Tells the clients of the console apart. */
-  readonly asker: string
+  readonly callerName: string
   /** `:name` in the path; empty if there is none. */
   readonly name: string
   readonly parameters: PathParameters
@@ -107,7 +107,7 @@ function refuseSecret(topic: string): void {
   throw new HttpError(403, `${reason}; use ${own.secret.tool}`)
 }
 
-export function quotaOf({ user, client }: Visitor): Quota | undefined {
+export function quotaOf({ user, client }: Caller): Quota | undefined {
   return user.quota(client.settings.clientId)
 }
 
@@ -118,8 +118,8 @@ export function overQuota({ throttleMs }: Quota, activity: string): HttpError {
 }
 
 /** Throws `HttpError` if the visitor has read too much. */
-export function chargeReading(visitor: Visitor, bytes: number): void {
-  const quota = quotaOf(visitor)
+export function chargeReading(caller: Caller, bytes: number): void {
+  const quota = quotaOf(caller)
   if (quota !== undefined && !quota.fetched(bytes)) throw overQuota(quota, 'reading')
 }
 
@@ -132,7 +132,7 @@ export function decodingFor(
   let maySee: Promise<boolean> | undefined
   return async (bytes) => {
     maySee ??= request.maySeeSchemas()
-    const decoding = { topic, client: request.asker }
+    const decoding = { topic, client: request.callerName }
     return (await maySee) ? decoder.toJson(bytes, decoding) : undefined
   }
 }

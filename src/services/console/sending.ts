@@ -2,7 +2,7 @@ import type { Published, RecordToPublish } from '../../client/publisher.ts'
 import type { Position } from '../../client/topic-partition.ts'
 import { HttpError } from '../../http/http-error.ts'
 import type { RecordToBuild } from '../../records/build.ts'
-import { UnfitValue } from '../schemas/schema-encoder.ts'
+import { ValueMismatch } from '../schemas/schema-encoder.ts'
 import { recordIn } from './records.ts'
 import {
   type ActionRequest,
@@ -91,19 +91,19 @@ async function sendOne(
 }
 
 async function bytesFor(request: ActionRequest, part: 'key' | 'value'): Promise<Buffer | null> {
-  const { body, encoder, asker } = request
+  const { body, encoder, callerName } = request
   const text = body.optionalText(part)
   const subject = body.optionalText(`${part}Schema`)
   if (text === undefined) return null
   if (subject === undefined) return Buffer.from(text)
   await authorizeSchemas(request)
   const schema = await encoder.schemaOf({ subject })
-  const encoding = { client: asker, messageName: body.optionalText(`${part}Message`) }
+  const encoding = { client: callerName, messageName: body.optionalText(`${part}Message`) }
   try {
     const [bytes = null] = await encoder.encode(schema, [text], encoding)
     return bytes
   } catch (error) {
-    if (!(error instanceof UnfitValue)) throw error
+    if (!(error instanceof ValueMismatch)) throw error
     throw new HttpError(422, `the ${part} does not fit ${subject}: ${error.message}`)
   }
 }

@@ -3,10 +3,10 @@ import { allowedBy } from '../../http/origin-guard.ts'
 import type { StartService } from '../service.ts'
 import { RequestedTasks } from '../sql/requested-tasks.ts'
 import { listenerForUsers } from '../user-listener.ts'
+import { ConsoleLogin } from './console-login.ts'
 import { consoleApi } from './http-api.ts'
 import page from './page/index.html'
 import { QueryStores } from './query-stores.ts'
-import { Visitors } from './visitors.ts'
 
 /** A web page with the topics, records and groups of the cluster. */
 export const start: StartService = async (context) => {
@@ -21,10 +21,10 @@ export const start: StartService = async (context) => {
     strictDecoder: schemas.decoder({ isStrict: true }),
   }
   const encoder = schemas.encoder()
-  const visitors = new Visitors({ client, security, schemasTopic, writes, isStandalone })
+  const login = new ConsoleLogin({ client, security, schemasTopic, writes, isStandalone })
   const tasks = new RequestedTasks(context)
   const queryStores = new QueryStores()
-  const parts = { visitors, encoder, tasks, queryStores, ...decoders }
+  const parts = { login, encoder, tasks, queryStores, ...decoders }
   const api = consoleApi({ page, writes, logger: env.logger, ...parts })
   const { url, close } = await security.open((tls) =>
     openHttpPort(env, api, {
@@ -37,11 +37,11 @@ export const start: StartService = async (context) => {
   return {
     url,
     restored: () => {
-      for (const part of [visitors, queryStores]) part.forget()
+      for (const part of [login, queryStores]) part.forget()
     },
     close: () =>
       close().finally(() => {
-        visitors.close()
+        login.close()
         return tasks.close()
       }),
   }

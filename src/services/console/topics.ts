@@ -37,7 +37,7 @@ export async function topicsData(request: ConsoleRequest): Promise<TopicData[]> 
         ...kindOf(request, name, topic.isInternal),
         partitions: topic.partitions.length,
         replicas: topic.partitions[0]?.replicaNodes.length ?? 0,
-        ...troublesOf(topic.partitions),
+        ...healthOf(topic.partitions),
         ...(records === undefined ? {} : { records }),
       }
     })
@@ -139,7 +139,7 @@ export function visibleTo(user: EndUser, topics: readonly TopicMetadata[]): Topi
   return topics.filter(({ name }) => user.may(Operation.DESCRIBE, Resource.TOPIC, name ?? ''))
 }
 
-export function troublesOf(partitions: readonly PartitionMetadata[]) {
+export function healthOf(partitions: readonly PartitionMetadata[]) {
   return {
     leaderless: partitions.filter(({ leaderId }) => leaderId < 0).length,
     underReplicated: partitions.filter(

@@ -6,11 +6,11 @@ import { isSameContract } from '../schemas/contract.ts'
 import { RegistryError } from '../schemas/registry-error.ts'
 import { isDescriptor, type Schema, type StoredSchema } from '../schemas/schema.ts'
 import type { Description } from '../schemas/schema-jobs.ts'
-import type { Asking, SchemaWork } from '../schemas/schema-work.ts'
+import type { SchemaWork, WorkOptions } from '../schemas/schema-work.ts'
 import type { StoredSchemas } from '../schemas/stored-schemas.ts'
 
 /** A schema as a client has written it, and what it amounts to. */
-export interface Sought {
+export interface DescribedSchema {
   readonly given: Schema
   readonly description: Description
   readonly normalize: boolean
@@ -43,7 +43,7 @@ export class EqualSchemas {
     subject: string,
     forms: readonly [Schema, ...Schema[]],
     withDeleted: boolean,
-    asking: Asking,
+    options: WorkOptions,
   ): Promise<StoredSchema | undefined> {
     const { content } = this.#stored
     const scope = { subject }
@@ -52,13 +52,13 @@ export class EqualSchemas {
         .map((form) => latestOf(candidates(form), form, withDeleted))
         .find((each) => each !== undefined)
     const asGiven = find((form) => content.withText(scope, form))
-    if (asGiven !== undefined && !asking.normalize) return asGiven
-    const description = await this.#work.describe(subject, forms[0], asking)
+    if (asGiven !== undefined && !options.normalize) return asGiven
+    const description = await this.#work.describe(subject, forms[0], options)
     const { text: schema } = description
     const asWritten = find((form) => content.withText(scope, { ...form, schema })) ?? asGiven
     if (asWritten !== undefined) return asWritten
-    await this.#parseAll(scope, forms[0], asking.client, () => false)
-    const { normalize } = asking
+    await this.#parseAll(scope, forms[0], options.client, () => false)
+    const { normalize } = options
     return find((given) => this.#withFingerprint(scope, { given, description, normalize }))
   }
 
@@ -76,22 +76,22 @@ export class EqualSchemas {
   }
 
   /** A version of any subject that has this schema. */
-  inContext(context: string, sought: Sought): StoredSchema | undefined {
+  inContext(context: string, described: DescribedSchema): StoredSchema | undefined {
     const { content } = this.#stored
-    const { given, description } = sought
+    const { given, description } = described
     const scope = { context }
     for (const candidates of [
       content.withText(scope, { ...given, schema: description.text }),
       content.withText(scope, given),
       content.withFingerprint(scope, given, description.fingerprints.normalized),
     ]) {
-      for (const each of candidates) if (this.isSame(each, sought)) return each
+      for (const each of candidates) if (this.isSame(each, described)) return each
     }
     return undefined
   }
 
   /** Compares only texts with a schema that has not been given to `parse`. */
-  isSame(stored: StoredSchema, { given, description, normalize }: Sought): boolean {
+  isSame(stored: StoredSchema, { given, description, normalize }: DescribedSchema): boolean {
     const form = normalize ? 'normalized' : 'text'
     const hasSameText =
       stored.schema === given.schema ||
@@ -108,8 +108,8 @@ export class EqualSchemas {
   async parse(stored: StoredSchema, client: string): Promise<void> {
     const { content } = this.#stored
     try {
-      const asking = { client, normalize: false }
-      const { fingerprints } = await this.#work.describe(stored.subject, stored, asking)
+      const options = { client, normalize: false }
+      const { fingerprints } = await this.#work.describe(stored.subject, stored, options)
       content.parsed(stored, fingerprints)
     } catch (error) {
       if (!(error instanceof RegistryError && error.status === 422)) throw error
@@ -126,14 +126,14 @@ export class EqualSchemas {
     }
   }
 
-  #withFingerprint(scope: Scope, sought: Sought): readonly StoredSchema[] {
-    const { given, description } = sought
+  #withFingerprint(scope: Scope, described: DescribedSchema): readonly StoredSchema[] {
+    const { given, description } = described
     const candidates = this.#stored.content.withFingerprint(
       scope,
       given,
       description.fingerprints.normalized,
     )
-    return [...candidates].filter((each) => this.isSame(each, sought))
+    return [...candidates].filter((each) => this.isSame(each, described))
   }
 }
 

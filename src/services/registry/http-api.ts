@@ -13,7 +13,7 @@ import { RegistryError, RegistryErrorCode } from '../schemas/registry-error.ts'
 import { contextNamed, qualified } from '../schemas/subjects.ts'
 import { mustBeSupported } from './http-fields.ts'
 import type { Registry } from './registry.ts'
-import { RawText, type RegistryFacts, type RegistryHandler, routes } from './routes.ts'
+import { RawText, type RegistryHandler, type RegistryInfo, routes } from './routes.ts'
 
 const CONTENT_TYPE = 'application/vnd.schemaregistry.v1+json'
 /** The words of Confluent's. */
@@ -28,7 +28,7 @@ const PART_CHARACTERS = 256 * 1024
 /** Serves the routes with the media type and the errors of Confluent's registry. */
 export function registryApi(
   registry: Registry,
-  facts: RegistryFacts,
+  info: RegistryInfo,
   security: ListenerSecurity,
   clock: Clock,
 ): HttpApi {
@@ -39,7 +39,7 @@ export function registryApi(
   ) => {
     const user = await logIn(security, request, 'schema-registry')
     const operation = isChange(route) ? Operation.WRITE : Operation.READ
-    if (!user.may(operation, ResourceType.TOPIC, facts.topic)) throw new HttpError(403, 'Forbidden')
+    if (!user.may(operation, ResourceType.TOPIC, info.topic)) throw new HttpError(403, 'Forbidden')
     const [, , handle] = route
     const { query } = request
     try {
@@ -48,7 +48,7 @@ export function registryApi(
       const context = contextNamed(path['context'] ?? '')
       const subject = qualified(path['subject'] ?? '', context)
       const client = clientName(user, request)
-      const result = await handle({ registry, facts, path, context, subject, query, body, client })
+      const result = await handle({ registry, info, path, context, subject, query, body, client })
       if (result === undefined) return { status: 204, headers: {}, body: '' }
       return Array.isArray(result) ? listResponse(result, clock) : reply(200, result)
     } catch (error) {

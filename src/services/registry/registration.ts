@@ -19,12 +19,12 @@ import {
 } from '../schemas/schema.ts'
 import type { Decision, SchemaLog } from '../schemas/schema-log.ts'
 import { contextRecord, schemaRecord } from '../schemas/schema-records.ts'
-import type { Asking, SchemaWork } from '../schemas/schema-work.ts'
+import type { SchemaWork, WorkOptions } from '../schemas/schema-work.ts'
 import { tooMany, WORKER_LIMITS } from '../schemas/schema-workers.ts'
 import type { StoredSchemas } from '../schemas/stored-schemas.ts'
 import { contextOf, mustBeValidSubject } from '../schemas/subjects.ts'
 import type { Configuration } from './configuration.ts'
-import type { EqualSchemas, Sought } from './equal-schemas.ts'
+import type { DescribedSchema, EqualSchemas } from './equal-schemas.ts'
 
 export interface RegistrationParts {
   readonly log: SchemaLog
@@ -40,13 +40,13 @@ export interface NewSchema extends Schema {
   readonly version?: number | undefined
 }
 
-export interface Registering extends Asking {
+export interface RegisterOptions extends WorkOptions {
   /** Without a check of compatibility. */
   readonly force: boolean
 }
 
 /** A version that has passed all checks, and lacks only its id unless it is imported. */
-interface Accepted extends Sought {
+interface Accepted extends DescribedSchema {
   readonly subject: string
   readonly version: number
   readonly id: number | undefined
@@ -69,7 +69,7 @@ export class Registration {
     name: string,
     given: Schema,
     withDeleted: boolean,
-    asking: Asking,
+    options: WorkOptions,
   ): Promise<StoredSchema> {
     const { log, stored } = this.#parts
     await log.catchUp()
@@ -83,7 +83,12 @@ export class Registration {
       // In another context, its references may lead nowhere.
       const isForeign = schema.references.some((each) => !stored.referenced(subject, each))
       if (isForeign && subject !== named) continue
-      const found = await this.#known(subject, schema, withDeleted, this.#asked(subject, asking))
+      const found = await this.#known(
+        subject,
+        schema,
+        withDeleted,
+        this.#optionsFor(subject, options),
+      )
       if (found !== undefined) return found
     }
     throw schemaNotFound()
@@ -94,26 +99,26 @@ export class Registration {
     name: string,
     given: Schema,
     which: VersionName | undefined,
-    asking: Asking,
+    options: WorkOptions,
   ): Promise<readonly string[]> {
     const { log, stored, work } = this.#parts
     await log.catchUp()
     const subject = stored.aliased(name)
     const schema = this.#withVersions(subject, given)
-    const { flaw } = await work.describe(subject, schema, asking)
+    const { flaw } = await work.describe(subject, schema, options)
     this.#mustBeValid(subject, schema, flaw)
     // Pipelines check a schema also before there is a first one.
     const visible = stored.versionsOf(subject, false)
     if (typeof which !== 'number') {
-      return this.#problems(subject, schema, which ? visible.slice(-1) : visible, asking)
+      return this.#problems(subject, schema, which ? visible.slice(-1) : visible, options)
     }
     const named = stored.version(subject, which)
     if (named === undefined || named.deleted) throw versionNotFound(which)
-    return this.#problems(subject, schema, [named], asking)
+    return this.#problems(subject, schema, [named], options)
   }
 
   /** Returns the version that has this schema, which is a new one unless it is already there. */
-  async register(name: string, schema: NewSchema, how: Registering): Promise<StoredSchema> {
+  async register(name: string, schema: NewSchema, how: RegisterOptions): Promise<StoredSchema> {
     await this.#parts.log.catchUp()
     const subject = this.#parts.stored.aliased(name)
     const { waiting, waitingPerClient } = WORKER_LIMITS
@@ -143,7 +148,7 @@ export class Registration {
    * The checks may take long, so they are made before the turn to write, and again if what they
    * rest on has changed by then.
    */
-  async #register(subject: string, schema: NewSchema, how: Registering): Promise<StoredSchema> {
+  async #register(subject: string, schema: NewSchema, how: RegisterOptions): Promise<StoredSchema> {
     const { log, stored } = this.#parts
     for (;;) {
       const latest = stored.versionsOf(subject, false).at(-1)
@@ -181,21 +186,21 @@ export class Registration {
   async #checked(
     subject: string,
     { id, version: givenVersion, ...schema }: NewSchema,
-    how: Registering,
+    how: RegisterOptions,
   ): Promise<StoredSchema | Accepted> {
     const { stored, configuration, work, equal } = this.#parts
     const isImport = configuration.mustBeWritable(subject) === 'IMPORT'
     if (id !== undefined && !isImport)
       throw notPermitted(`Subject ${subject} is not in import mode`)
     if (stored.versionsOf(subject).length === 0) mustBeValidSubject(subject)
-    const asking = isImport ? { ...how, normalize: false } : this.#asked(subject, how)
-    const known = await this.#known(subject, schema, false, asking)
+    const options = isImport ? { ...how, normalize: false } : this.#optionsFor(subject, how)
+    const known = await this.#known(subject, schema, false, options)
     if (known !== undefined && (id ?? known.id) === known.id) return known
-    const description = await work.describe(subject, schema, asking)
+    const description = await work.describe(subject, schema, options)
     const next = (stored.versionsOf(subject).at(-1)?.version ?? 0) + 1
     const version = givenVersion ?? next
     if (version > MAX_NUMBER) throw notPermitted(`Subject ${subject} has used up its versions`)
-    const accepted = { subject, version, id, description, normalize: asking.normalize }
+    const accepted = { subject, version, id, description, normalize: options.normalize }
     if (id !== undefined) {
       const holder = stored.firstWithId(id, contextOf(subject))
       if (holder !== undefined) await equal.parse(holder, how.client)
@@ -237,7 +242,7 @@ export class Registration {
     return { records: [...ofContext, schemaRecord(added)], result: added }
   }
 
-  #asked(subject: string, { client, normalize }: Asking): Asking {
+  #optionsFor(subject: string, { client, normalize }: WorkOptions): WorkOptions {
     const settings = this.#parts.configuration.settingsFor(subject)
     return { client, normalize: normalize || settings.normalize === true }
   }
@@ -256,11 +261,11 @@ export class Registration {
   }
 
   /** Clients need not repeat what the registry adds to a schema. */
-  #known(subject: string, schema: Schema, withDeleted: boolean, asking: Asking) {
+  #known(subject: string, schema: Schema, withDeleted: boolean, options: WorkOptions) {
     const completed = { ...schema, ...this.#contract(subject, schema) }
     const hasContract = completed.metadata !== undefined || completed.ruleSet !== undefined
     const forms = hasContract ? ([schema, completed] as const) : ([schema] as const)
-    return this.#parts.equal.inSubject(subject, forms, withDeleted, asking)
+    return this.#parts.equal.inSubject(subject, forms, withDeleted, options)
   }
 
   /**
@@ -283,7 +288,7 @@ export class Registration {
     subject: string,
     schema: Schema,
     earlier: readonly StoredSchema[],
-    { client }: Asking,
+    { client }: WorkOptions,
   ): Promise<readonly string[]> {
     const { configuration, work } = this.#parts
     const { compatibilityLevel: level, compatibilityGroup: group } =
@@ -297,13 +302,13 @@ export class Registration {
     return []
   }
 
-  async #mustBeCompatible(subject: string, schema: Schema, asking: Asking): Promise<void> {
+  async #mustBeCompatible(subject: string, schema: Schema, options: WorkOptions): Promise<void> {
     const { stored, configuration } = this.#parts
     const problems = await this.#problems(
       subject,
       schema,
       stored.versionsOf(subject, false),
-      asking,
+      options,
     )
     if (problems.length === 0) return
     const { compatibilityLevel } = configuration.settingsFor(subject)

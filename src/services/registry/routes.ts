@@ -6,7 +6,7 @@ import { SCHEMA_TYPES } from '../schemas/formats/format.ts'
 import { notSupported, RegistryError, RegistryErrorCode } from '../schemas/registry-error.ts'
 import { isDescriptor, type Schema, type StoredSchema } from '../schemas/schema.ts'
 import { oneOf } from '../schemas/schema-records.ts'
-import type { Asking } from '../schemas/schema-work.ts'
+import type { WorkOptions } from '../schemas/schema-work.ts'
 import { MODES } from '../schemas/settings.ts'
 import { ANY_CONTEXT, contextName, contextOf, nameOf, qualified } from '../schemas/subjects.ts'
 import {
@@ -20,7 +20,7 @@ import {
 } from './http-fields.ts'
 import type { Registry } from './registry.ts'
 
-export interface RegistryFacts {
+export interface RegistryInfo {
   readonly clusterId: () => Promise<string>
   readonly version: string
   /** Its ACLs decide who may read and change schemas. */
@@ -29,7 +29,7 @@ export interface RegistryFacts {
 
 interface RegistryRequest {
   readonly registry: Registry
-  readonly facts: RegistryFacts
+  readonly info: RegistryInfo
   readonly path: PathParameters
   /** The context that the path begins with, or the default one. */
   readonly context: string
@@ -58,17 +58,17 @@ const inContext: readonly Route<RegistryHandler>[] = [
   [
     'GET',
     '/v1/metadata/id',
-    async ({ facts }) => ({
+    async ({ info }) => ({
       scope: {
         path: [],
         clusters: {
-          'kafka-cluster': await facts.clusterId(),
+          'kafka-cluster': await info.clusterId(),
           'schema-registry-cluster': 'schema-registry',
         },
       },
     }),
   ],
-  ['GET', '/v1/metadata/version', ({ facts }) => ({ version: facts.version, commitId: '' })],
+  ['GET', '/v1/metadata/version', ({ info }) => ({ version: info.version, commitId: '' })],
 
   ['GET', '/schemas/types', () => SCHEMA_TYPES],
   ['GET', '/schemas', listSchemas],
@@ -131,8 +131,13 @@ const inContext: readonly Route<RegistryHandler>[] = [
     async (request) => {
       const { registry, subject, query, body } = request
       const [given, withDeleted] = [schemaIn(body), isSet(query, 'deleted')]
-      const found = await registry.registration.lookUp(subject, given, withDeleted, asking(request))
-      return versionFields(await answered(request, given, found))
+      const found = await registry.registration.lookUp(
+        subject,
+        given,
+        withDeleted,
+        workOptions(request),
+      )
+      return versionFields(await inRequestedForm(request, given, found))
     },
   ],
   [
@@ -254,19 +259,19 @@ async function register(request: RegistryRequest): Promise<unknown> {
   const given = newSchemaIn(body)
   // Before anything is stored.
   mustHaveFormat(query, given)
-  const how = { ...asking(request), force: isSet(query, 'force') }
+  const how = { ...workOptions(request), force: isSet(query, 'force') }
   const stored = await registry.registration.register(subject, given, how)
-  const { subject: _, id, ...fields } = versionFields(await answered(request, given, stored))
+  const { subject: _, id, ...fields } = versionFields(await inRequestedForm(request, given, stored))
   // The id comes first, as from Confluent's, for scripts that cut it out.
   return { id, ...fields }
 }
 
-function asking({ client, query }: RegistryRequest): Asking {
+function workOptions({ client, query }: RegistryRequest): WorkOptions {
   return { client, normalize: isSet(query, 'normalize') }
 }
 
 /** Clients keep the answer in place of what they have sent, so a descriptor must remain one. */
-async function answered(request: RegistryRequest, given: Schema, stored: StoredSchema) {
+async function inRequestedForm(request: RegistryRequest, given: Schema, stored: StoredSchema) {
   const format = request.query.get('format') ?? 'serialized'
   const isEchoed = format === 'serialized' && given.schema !== '' && isDescriptor(given)
   return isEchoed ? { ...stored, schema: given.schema } : formatted(request, stored)
@@ -322,7 +327,7 @@ async function checkCompatibility(request: RegistryRequest): Promise<unknown> {
     subject,
     given,
     against,
-    asking(request),
+    workOptions(request),
   )
   const verdict = { is_compatible: messages.length === 0 }
   return isSet(query, 'verbose') ? { ...verdict, messages } : verdict

@@ -79,7 +79,7 @@ export class RecordDecoder {
     if (causes[0] !== undefined) return causes.slice(0, records.length)
     try {
       const texts = await this.#run(stored, records, client)
-      return texts instanceof Error ? await this.#blame(stored, records, client, texts) : texts
+      return texts instanceof Error ? await this.#findCause(stored, records, client, texts) : texts
     } catch (error) {
       if (error instanceof RegistryError && !this.#isStrict) return records.map(() => undefined)
       throw error
@@ -87,7 +87,7 @@ export class RecordDecoder {
   }
 
   /** Finds out whether the schema has made the job fail, or which of its records. */
-  async #blame(stored: StoredSchema, records: readonly Buffer[], client: string, cause: Error) {
+  async #findCause(stored: StoredSchema, records: readonly Buffer[], client: string, cause: Error) {
     const [record, another] = records
     if (another !== undefined) {
       const results: Result[] = []

@@ -20,7 +20,7 @@ export interface Encoding {
 }
 
 /** A value does not fit its schema. The message names the field and the cause. */
-export class UnfitValue extends RegistryError {
+export class ValueMismatch extends RegistryError {
   /** Of the value among those of the call. */
   readonly index: number
 
@@ -62,7 +62,7 @@ export class SchemaEncoder {
   }
 
   /**
-   * Resolves to the bytes of all texts. Rejects with `UnfitValue` for the first that does not fit,
+   * Resolves to the bytes of all texts. Rejects with `ValueMismatch` for the first that does not fit,
    * or with another `RegistryError` for a limit or a schema that cannot be used.
    */
   async encode(
@@ -80,7 +80,7 @@ export class SchemaEncoder {
     let bytes = 0
     for (let at = 0; at < texts.length; at += MAX_RECORDS) {
       for (const result of await Promise.all(texts.slice(at, at + MAX_RECORDS).map(add))) {
-        if (typeof result === 'string') throw new UnfitValue(encoded.length, result)
+        if (typeof result === 'string') throw new ValueMismatch(encoded.length, result)
         encoded.push(withSchemaId(schema.id, result))
         bytes += result.length
       }

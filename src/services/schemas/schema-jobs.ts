@@ -1,9 +1,10 @@
 // What a worker for schemas is asked, and what it answers. All of it is plain data.
+
+import type { CheckedRecords, RecordsToCheck } from './check-records.ts'
 import type { JsonForm, RecordType } from './formats/format.ts'
 import type { CompatibilityLevel } from './levels.ts'
 import type { Fingerprints } from './schema.ts'
 import type { SchemaSource } from './schema-source.ts'
-import type { CheckedRecords, RecordsToCheck } from './validation/check-records.ts'
 
 export interface Description {
   /** The canonical text, or the normalized one if that was asked for. */
@@ -64,7 +65,7 @@ interface Jobs {
    * Why each value, one after the other in `data`, does not fit; undefined if it does. They have
    * neither the id of a schema nor message indexes, and are binary or in the standard form of JSON.
    */
-  misfits: {
+  mismatches: {
     given: {
       readonly source: SchemaSource
       readonly data: Uint8Array

@@ -9,7 +9,7 @@ import { LimitExceeded, type SchemaWorkers } from './schema-workers.ts'
 import type { StoredSchemas } from './stored-schemas.ts'
 
 /** Who asks, and how. */
-export interface Asking {
+export interface WorkOptions {
   /** Those with the same name share a place in the queue for the workers. */
   readonly client: string
   /** Whether schemas that are only written differently are the same. */
@@ -34,11 +34,11 @@ export class SchemaWork {
     this.#workers = workers
   }
 
-  async describe(subject: string, schema: Schema, asking: Asking): Promise<Description> {
+  async describe(subject: string, schema: Schema, options: WorkOptions): Promise<Description> {
     if (schema.schema === '') {
       throw new RegistryError(RegistryErrorCode.INVALID_SCHEMA, 'Empty schema')
     }
-    const { client, normalize: isNormalizing } = asking
+    const { client, normalize: isNormalizing } = options
     try {
       const source = sourceOf(this.#stored, subject, schema)
       const key = `${isNormalizing} ${source.key}`

@@ -27,7 +27,7 @@ const MAX_WORKERS = 2
 /** After this time without a job, a worker gives its memory back. */
 const IDLE_MS = 60_000
 /** These come in streams, so they overtake no job and none overtakes them: it could wait forever. */
-const IN_ORDER: ReadonlySet<JobKind> = new Set(['encode', 'decode', 'misfits'])
+const IN_ORDER: ReadonlySet<JobKind> = new Set(['encode', 'decode', 'mismatches'])
 
 /** A job needed more time or memory than it may have. */
 export class LimitExceeded extends Error {

@@ -2,6 +2,7 @@
 import { isUtf8 } from 'node:buffer'
 import { errorText } from '../../base/error-text.ts'
 import { answerParent } from '../../env/node/worker-process.ts'
+import { checkRecords } from './check-records.ts'
 import { InvalidSchema, type JsonForm, type ParsedSchema } from './formats/format.ts'
 import { protoTokens } from './formats/proto-text.ts'
 import { incompatibilities } from './levels.ts'
@@ -17,7 +18,6 @@ import type {
   ValueToEncode,
 } from './schema-jobs.ts'
 import type { SchemaSource } from './schema-source.ts'
-import { checkRecords } from './validation/check-records.ts'
 
 // Results are copied to the parent, whose memory has no such limit as that of this one.
 const MAX_PROBLEMS = 100
@@ -67,8 +67,8 @@ function resultOf(job: Job): JobResult<JobKind> {
       return decoded(job)
     case 'encode':
       return encoded(job)
-    case 'misfits':
-      return misfits(job)
+    case 'mismatches':
+      return mismatches(job)
     case 'recordTypes': {
       const types = parser.parse(job.source, true).recordTypes()
       bounded(types.map(({ name }) => name).join())
@@ -158,7 +158,12 @@ function dataOf(
   }
 }
 
-function misfits({ source, data, lengths, isJson }: JobInput<'misfits'>): JobResult<'misfits'> {
+function mismatches({
+  source,
+  data,
+  lengths,
+  isJson,
+}: JobInput<'mismatches'>): JobResult<'mismatches'> {
   const schema = parser.parse(source, true)
   // No message indexes stand for the first message.
   const indexes = Buffer.alloc(source.schemaType === 'PROTOBUF' ? 1 : 0)
@@ -166,7 +171,7 @@ function misfits({ source, data, lengths, isJson }: JobInput<'misfits'>): JobRes
   return lengths.map((length) => {
     const bytes = Buffer.from(data.buffer, at, length)
     at += length
-    if (!isJson) return schema.misfitOf(Buffer.concat([indexes, bytes]), { steps: 0 })?.message
+    if (!isJson) return schema.mismatchOf(Buffer.concat([indexes, bytes]), { steps: 0 })?.message
     if (!isUtf8(bytes)) return 'it is not UTF-8'
     const result = dataOf(schema, { json: bytes.toString(), messageName: undefined }, 'standard')
     return typeof result === 'string' ? result : undefined

@@ -184,10 +184,10 @@ it('checks content with references, in large and compressed batches, and logs no
   expect(codecWork() - before).toBeLessThan(2 * values[0]!.length)
 
   values[7_999] = text(id, '{"age":"secret"}')
-  const misfit = `the value does not fit the schema ${id}: field age: "secret" is not of the type integer`
+  const mismatch = `the value does not fit the schema ${id}: field age: "secret" is not of the type integer`
   expect([await errors(zstd()), await errors(zstd())]).toEqual([
-    [`7999: ${misfit}`],
-    [`7999: ${misfit}`],
+    [`7999: ${mismatch}`],
+    [`7999: ${mismatch}`],
   ])
   const logged = lines.find(
     ({ message, fields }) => /refused/.test(message) && fields['topic'] === 'content',

@@ -31,13 +31,13 @@ export async function overBrokers(
     isModeMutable: false,
   })
   const clusterId = async () => (await client.metadata([])).clusterId ?? ''
-  const facts = { topic, clusterId, version: client.settings.softwareVersion }
+  const info = { topic, clusterId, version: client.settings.softwareVersion }
   return {
     close: () => workers.close(),
     async call({ method, route, path = {}, query, body = {} }) {
       const [, , handle] = routes.find((each) => each[0] === method && each[1] === route)!
       return handle({
-        ...{ registry, facts, path, body, client: 'ottla', context: DEFAULT_CONTEXT },
+        ...{ registry, info, path, body, client: 'ottla', context: DEFAULT_CONTEXT },
         subject: qualified(path['subject'] ?? ''),
         query: new URLSearchParams(query),
       })

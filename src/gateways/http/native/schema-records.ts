@@ -7,7 +7,7 @@ import { Operation, ResourceType } from '../../../security/acls/acl.ts'
 import { keyAsJson } from '../../../services/input/key-field.ts'
 import { RegistryError } from '../../../services/schemas/registry-error.ts'
 import { UnknownSchema } from '../../../services/schemas/schema-cache.ts'
-import { type SchemaEncoder, UnfitValue } from '../../../services/schemas/schema-encoder.ts'
+import { type SchemaEncoder, ValueMismatch } from '../../../services/schemas/schema-encoder.ts'
 import { CodedError } from '../errors.ts'
 import { inTurns } from './in-turns.ts'
 import type { BodyRecord, BodyRecords } from './json-body.ts'
@@ -50,7 +50,7 @@ async function encodedParts(
     const encoded = await encoder.encode(schema, texts, { client, messageName })
     return new Map(indexes.map((index, at) => [index, encoded[at]]))
   } catch (error) {
-    if (error instanceof UnfitValue) throw unfit(indexes[error.index] ?? 0, error.message)
+    if (error instanceof ValueMismatch) throw unfit(indexes[error.index] ?? 0, error.message)
     if (error instanceof UnknownSchema) {
       throw new CodedError(40408, `there is no schema under the subject ${subject}`)
     }

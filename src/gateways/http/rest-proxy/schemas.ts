@@ -8,7 +8,7 @@ import type { RecordDecoder } from '../../../services/schemas/record-decoder.ts'
 import { RegistryError, RegistryErrorCode } from '../../../services/schemas/registry-error.ts'
 import type { StoredSchema } from '../../../services/schemas/schema.ts'
 import type { SchemaCache, SchemaName } from '../../../services/schemas/schema-cache.ts'
-import { type SchemaEncoder, UnfitValue } from '../../../services/schemas/schema-encoder.ts'
+import { type SchemaEncoder, ValueMismatch } from '../../../services/schemas/schema-encoder.ts'
 import { qualified } from '../../../services/schemas/subjects.ts'
 import { CodedError } from '../errors.ts'
 import type { Gateway } from '../gateway.ts'
@@ -82,7 +82,7 @@ export class Schemas {
   ): Promise<Buffer[]> {
     const client = clientName(user, request)
     return this.#encoder.encode(schema, texts, { client }).catch((error: unknown) => {
-      if (!(error instanceof UnfitValue)) return refuse(error)
+      if (!(error instanceof ValueMismatch)) return refuse(error)
       const reason = `does not fit the schema ${schema.id}: ${error.message}`
       throw new CodedError(42203, `${placeOf(error.index)} ${reason}`)
     })

@@ -76,7 +76,7 @@ export class Checker {
       }
       const lengths = part.map(({ length }) => length)
       const job = { source, data: Buffer.concat(part), lengths, isJson }
-      misfits.push(...(await this.#run('misfits', job, call)))
+      misfits.push(...(await this.#run('mismatches', job, call)))
     }
     return misfits
   }

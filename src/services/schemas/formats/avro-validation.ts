@@ -1,6 +1,12 @@
 import { MAX_NESTED } from '../../../base/json/json.ts'
 import type { AvroType } from './avro-types.ts'
-import { DoesNotFit, type Effort, type Misfit, misfitAt, requireUtf8 } from './misfit.ts'
+import {
+  MismatchError,
+  mismatchAt,
+  requireUtf8,
+  type SchemaMismatch,
+  type StepCounter,
+} from './mismatch.ts'
 
 /** Nulls and records take no bytes, so that a few bytes can stand for any number of values. */
 const FREE_VALUES = 100_000
@@ -11,7 +17,11 @@ const STRING: AvroType = { kind: 'string', properties: [] }
  * Checks data in Avro's binary encoding. It is stricter than `avroToJson`, which shows what it can:
  * a reader in any language must be able to read what passes. Logical types are not checked.
  */
-export function avroMisfit(type: AvroType, bytes: Uint8Array, effort: Effort): Misfit | undefined {
+export function avroMismatch(
+  type: AvroType,
+  bytes: Uint8Array,
+  counter: StepCounter,
+): SchemaMismatch | undefined {
   // Confluent's serializers write a value of this schema as it is, without a length.
   if (type.kind === 'bytes') return undefined
   const check = new AvroCheck(bytes)
@@ -19,12 +29,12 @@ export function avroMisfit(type: AvroType, bytes: Uint8Array, effort: Effort): M
     check.value(type)
     const { rest } = check
     if (rest === 0) return undefined
-    return misfitAt([], `${rest} ${rest === 1 ? 'byte is' : 'bytes are'} left behind the data`)
+    return mismatchAt([], `${rest} ${rest === 1 ? 'byte is' : 'bytes are'} left behind the data`)
   } catch (error) {
-    if (error instanceof DoesNotFit) return misfitAt(check.path, error.message)
+    if (error instanceof MismatchError) return mismatchAt(check.path, error.message)
     throw error
   } finally {
-    effort.steps += check.values
+    counter.steps += check.values
   }
 }
 
@@ -47,13 +57,14 @@ class AvroCheck {
 
   value(type: AvroType): void {
     if (++this.values > this.#maxValues) {
-      throw new DoesNotFit(`there are more than ${this.#maxValues} values`)
+      throw new MismatchError(`there are more than ${this.#maxValues} values`)
     }
     switch (type.kind) {
       case 'null':
         break
       case 'boolean':
-        if (this.#bytes[this.#skip(1)]! > 1) throw new DoesNotFit('the boolean is neither 0 nor 1')
+        if (this.#bytes[this.#skip(1)]! > 1)
+          throw new MismatchError('the boolean is neither 0 nor 1')
         break
       case 'int':
         this.#number(32)
@@ -76,11 +87,11 @@ class AvroCheck {
         break
       case 'enum':
         if (type.symbols[this.#number(32)] !== undefined) break
-        throw new DoesNotFit(`it is none of the ${type.symbols.length} symbols of ${type.name}`)
+        throw new MismatchError(`it is none of the ${type.symbols.length} symbols of ${type.name}`)
       case 'union': {
         const branch = type.branches[this.#number(64)]
         if (branch === undefined) {
-          throw new DoesNotFit(`it is none of the ${type.branches.length} types of the union`)
+          throw new MismatchError(`it is none of the ${type.branches.length} types of the union`)
         }
         this.value(branch)
         break
@@ -98,7 +109,7 @@ class AvroCheck {
 
   #inside(step: string | number, type: AvroType): void {
     if (this.path.push(step) > MAX_NESTED) {
-      throw new DoesNotFit(`it is nested more than ${MAX_NESTED} deep`)
+      throw new MismatchError(`it is nested more than ${MAX_NESTED} deep`)
     }
     this.value(type)
     this.path.pop()
@@ -113,7 +124,7 @@ class AvroCheck {
         if (key !== undefined) this.#inside(index, key)
         this.#inside(index, item)
       }
-      if (end !== undefined && end !== this.#at) throw new DoesNotFit('a block has a wrong size')
+      if (end !== undefined && end !== this.#at) throw new MismatchError('a block has a wrong size')
     }
   }
 
@@ -124,7 +135,7 @@ class AvroCheck {
     for (let shift = 7, factor = 128, byte = first; byte >= 128; shift += 7, factor *= 128) {
       byte = this.#bytes[this.#skip(1)]!
       if (bits - shift < 7 && byte >> (bits - shift) !== 0) {
-        throw new DoesNotFit(`a number has more than ${bits} bits`)
+        throw new MismatchError(`a number has more than ${bits} bits`)
       }
       value += (byte & 127) * factor
     }
@@ -133,8 +144,8 @@ class AvroCheck {
 
   /** Returns where the skipped bytes begin. */
   #skip(length: number): number {
-    if (length < 0) throw new DoesNotFit('its length is negative')
-    if (length > this.rest) throw new DoesNotFit('the data ends too early')
+    if (length < 0) throw new MismatchError('its length is negative')
+    if (length > this.rest) throw new MismatchError('the data ends too early')
     this.#at += length
     return this.#at - length
   }

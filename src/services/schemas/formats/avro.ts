@@ -5,7 +5,7 @@ import { jsonToAvro } from './avro-encoding.ts'
 import { AvroParser } from './avro-parser.ts'
 import { avroText } from './avro-text.ts'
 import { type AvroType, isPrimitive, typeName } from './avro-types.ts'
-import { avroMisfit } from './avro-validation.ts'
+import { avroMismatch } from './avro-validation.ts'
 import {
   InvalidSchema,
   type JsonForm,
@@ -13,7 +13,7 @@ import {
   type RecordType,
   type SchemaFormat,
 } from './format.ts'
-import type { Effort, Misfit } from './misfit.ts'
+import type { SchemaMismatch, StepCounter } from './mismatch.ts'
 
 /** Apache Avro 1.12. */
 export const avro: SchemaFormat = {
@@ -75,8 +75,8 @@ export class AvroSchema implements ParsedSchema {
     return jsonToAvro(this.type, parseExactJson(json), form)
   }
 
-  misfitOf(data: Buffer, effort: Effort): Misfit | undefined {
-    return avroMisfit(this.type, data, effort)
+  mismatchOf(data: Buffer, counter: StepCounter): SchemaMismatch | undefined {
+    return avroMismatch(this.type, data, counter)
   }
 
   recordTypes(): readonly RecordType[] {

@@ -1,4 +1,4 @@
-import type { Effort, Misfit } from './misfit.ts'
+import type { SchemaMismatch, StepCounter } from './mismatch.ts'
 
 export const SCHEMA_TYPES = ['AVRO', 'JSON', 'PROTOBUF'] as const
 export type SchemaType = (typeof SCHEMA_TYPES)[number]
@@ -47,7 +47,7 @@ export interface ParsedSchema {
    */
   fromJson?(json: string, messageName?: string, form?: JsonForm): Buffer
   /** Checks data in Confluent's wire format, behind the id of the schema. */
-  misfitOf(data: Buffer, effort: Effort): Misfit | undefined
+  mismatchOf(data: Buffer, counter: StepCounter): SchemaMismatch | undefined
   /** The types that records can have, from whose names a strategy makes subjects. */
   recordTypes(): readonly RecordType[]
   /** The name of the one that this data has. */

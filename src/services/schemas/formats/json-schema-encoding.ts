@@ -15,7 +15,7 @@ import { type Schema, schemasIn } from './json-schema-constraints.ts'
 import { Patterns } from './json-schema-patterns.ts'
 import { Steps, TooComplex } from './json-schema-steps.ts'
 import { Undecidable, Validator, type Violation, violationText } from './json-schema-validation.ts'
-import { type Effort, type Misfit, misfitAt } from './misfit.ts'
+import { mismatchAt, type SchemaMismatch, type StepCounter } from './mismatch.ts'
 
 /** For the deepest value, with a reference at each level. */
 const MAX_DEPTH = 2 * MAX_NESTED
@@ -57,8 +57,8 @@ export class JsonEncoder {
   }
 
   /** Checks the text of a record as it is. What cannot be checked does not fit. */
-  misfitOf(data: Buffer, effort: Effort): Misfit | undefined {
-    if (!isUtf8(data)) return misfitAt([], 'the text is not UTF-8')
+  mismatchOf(data: Buffer, counter: StepCounter): SchemaMismatch | undefined {
+    if (!isUtf8(data)) return mismatchAt([], 'the text is not UTF-8')
     const steps = new Steps(FREE_STEPS + STEPS_PER_CHARACTER * data.length, MAX_DEPTH)
     try {
       const validator = new Validator(this.#patterns, this.#alternatives, steps)
@@ -73,12 +73,12 @@ export class JsonEncoder {
       if (error instanceof SyntaxError) {
         return { message: `it is ${error.message}`, withoutData: 'it is not valid JSON' }
       }
-      if (error instanceof TooComplex) return misfitAt([], `checking it ${error.message}`)
+      if (error instanceof TooComplex) return mismatchAt([], `checking it ${error.message}`)
       if (error instanceof Undecidable)
-        return misfitAt([], `it cannot be checked: ${error.message}`)
+        return mismatchAt([], `it cannot be checked: ${error.message}`)
       throw error
     } finally {
-      effort.steps += steps.taken + data.length / BYTES_PARSED_PER_STEP
+      counter.steps += steps.taken + data.length / BYTES_PARSED_PER_STEP
     }
   }
 

@@ -18,7 +18,7 @@ import type { Schema } from './json-schema-constraints.ts'
 import { ANY_DRAFT, Documents, declaredDraft } from './json-schema-document.ts'
 import { JsonEncoder } from './json-schema-encoding.ts'
 import { type ParsedDocuments, parseDocuments } from './json-schema-parser.ts'
-import type { Effort, Misfit } from './misfit.ts'
+import type { SchemaMismatch, StepCounter } from './mismatch.ts'
 
 /** The address of whichever draft is the newest. Confluent's registry takes it for draft 4. */
 const NEWEST_DRAFT = /^https?:\/\/json-schema\.org\/schema#?$/
@@ -94,9 +94,9 @@ class JsonSchema implements ParsedSchema {
     return this.#encoder.encode(json, form)
   }
 
-  misfitOf(data: Buffer, effort: Effort): Misfit | undefined {
+  mismatchOf(data: Buffer, counter: StepCounter): SchemaMismatch | undefined {
     this.#encoder ??= new JsonEncoder(this.#parsed.schema)
-    return this.#encoder.misfitOf(data, effort)
+    return this.#encoder.mismatchOf(data, counter)
   }
 
   recordTypes(): readonly RecordType[] {

@@ -1,10 +1,10 @@
 import { BinaryReader, BinaryWriter } from '@bufbuild/protobuf/wire'
 import { packedIndexes } from '../../../records/schema-ids.ts'
 import type { RecordType } from './format.ts'
-import { DoesNotFit } from './misfit.ts'
+import { MismatchError } from './mismatch.ts'
 import type { CompiledFile } from './proto-compiler.ts'
 import { type Container, type Message, messagesIn, type ProtoFile, quoted } from './proto-file.ts'
-import { protobufMisfit } from './protobuf-validation.ts'
+import { protobufMismatch } from './protobuf-validation.ts'
 
 // In Confluent's wire format, a record begins with its message indexes: the number of its message
 // in the file, of the one inside that, and so on. An empty list is short for the first message.
@@ -16,28 +16,28 @@ const NO_MESSAGE = 'its message indexes name no message of the schema'
 
 /**
  * Returns the message of a record, and its bytes. A record without indexes counts as the first
- * message only if that has all of its fields, since it may be another one. Throws `DoesNotFit`.
+ * message only if that has all of its fields, since it may be another one. Throws `MismatchError`.
  */
 export function readIndexes(compiled: CompiledFile, data: Uint8Array): [Message, Uint8Array] {
   const file = indexedFile(compiled)
   const indexed = behindIndexes(file, data)
   const [first] = counted(file, file)
   if (first === undefined || (data[0] ?? LOWEST_TAG) < LOWEST_TAG) {
-    if (indexed === undefined) throw new DoesNotFit(NO_MESSAGE)
+    if (indexed === undefined) throw new MismatchError(NO_MESSAGE)
     return indexed
   }
   // The first byte is a tag, or it counts four indexes or more.
   const { symbols } = compiled
-  const misfit = protobufMisfit(first, data, symbols, { steps: 0 }, 'refuse')
-  if (misfit !== undefined) {
+  const mismatch = protobufMismatch(first, data, symbols, { steps: 0 }, 'refuse')
+  if (mismatch !== undefined) {
     if (indexed !== undefined) return indexed
-    throw new DoesNotFit(
-      `${NO_MESSAGE}, and without them it is no ${first.fullName}: ${misfit.withoutData}`,
+    throw new MismatchError(
+      `${NO_MESSAGE}, and without them it is no ${first.fullName}: ${mismatch.withoutData}`,
     )
   }
-  if (indexed === undefined || protobufMisfit(...indexed, symbols, { steps: 0 }))
+  if (indexed === undefined || protobufMismatch(...indexed, symbols, { steps: 0 }))
     return [first, data]
-  throw new DoesNotFit(
+  throw new MismatchError(
     `it may be ${indexed[0].fullName} with message indexes, or ${first.fullName} without them`,
   )
 }

@@ -1,5 +1,11 @@
 import { WireType } from '@bufbuild/protobuf/wire'
-import { DoesNotFit, type Effort, type Misfit, misfitAt, requireUtf8 } from './misfit.ts'
+import {
+  MismatchError,
+  mismatchAt,
+  requireUtf8,
+  type SchemaMismatch,
+  type StepCounter,
+} from './mismatch.ts'
 import { type Field, MAX_DEPTH, MAX_FIELD_NUMBER, type Message } from './proto-file.ts'
 import type { Symbols } from './proto-symbols.ts'
 import { enumValueOf, fits, hasType, membersOf, wireTypeOf } from './proto-wire.ts'
@@ -10,19 +16,19 @@ type UnknownFields = 'pass' | 'refuse'
  * Checks a message in the binary format. By default, fields that the schema does not have pass,
  * since programs hand on those of newer versions. A known field that a reader would skip does not.
  */
-export function protobufMisfit(
+export function protobufMismatch(
   type: Message,
   bytes: Uint8Array,
   symbols: Symbols,
-  effort: Effort,
+  counter: StepCounter,
   unknownFields: UnknownFields = 'pass',
-): Misfit | undefined {
-  const check = new ProtobufCheck(bytes, symbols, effort, unknownFields)
+): SchemaMismatch | undefined {
+  const check = new ProtobufCheck(bytes, symbols, counter, unknownFields)
   try {
     check.message(type, bytes.length, 0)
     return undefined
   } catch (error) {
-    if (error instanceof DoesNotFit) return misfitAt(check.path, error.message)
+    if (error instanceof MismatchError) return mismatchAt(check.path, error.message)
     throw error
   }
 }
@@ -31,42 +37,48 @@ class ProtobufCheck {
   readonly path: string[] = []
   readonly #bytes: Uint8Array
   readonly #symbols: Symbols
-  readonly #effort: Effort
+  readonly #counter: StepCounter
   readonly #unknownFields: UnknownFields
   #at = 0
   /** The low 32 bits of the last varint. */
   #low = 0
 
-  constructor(bytes: Uint8Array, symbols: Symbols, effort: Effort, unknownFields: UnknownFields) {
+  constructor(
+    bytes: Uint8Array,
+    symbols: Symbols,
+    counter: StepCounter,
+    unknownFields: UnknownFields,
+  ) {
     this.#bytes = bytes
     this.#symbols = symbols
-    this.#effort = effort
+    this.#counter = counter
     this.#unknownFields = unknownFields
   }
 
   /** Reads up to `end`, or to the end tag of this group. An unknown group has no type. */
   message(type: Message | undefined, end: number, depth: number, group?: number): void {
-    if (depth > MAX_DEPTH) throw new DoesNotFit(`messages are nested more than ${MAX_DEPTH} deep`)
+    if (depth > MAX_DEPTH)
+      throw new MismatchError(`messages are nested more than ${MAX_DEPTH} deep`)
     const members = type && membersOf(type)
     const missing = members?.required.length ? new Set(members.required) : undefined
-    this.#effort.steps += 1 + (missing?.size ?? 0)
+    this.#counter.steps += 1 + (missing?.size ?? 0)
     let isOpen = group !== undefined
     while (this.#at < end) {
-      this.#effort.steps++
+      this.#counter.steps++
       const number = Math.floor(this.#varint(end) / 8)
       const wireType = this.#low & 7
       if (number === 0 || number > MAX_FIELD_NUMBER || wireType > WireType.Bit32) {
-        throw new DoesNotFit('there are bytes that are no field')
+        throw new MismatchError('there are bytes that are no field')
       }
       if (wireType === WireType.EndGroup) {
-        if (number !== group) throw new DoesNotFit('a group ends that has not begun')
+        if (number !== group) throw new MismatchError('a group ends that has not begun')
         isOpen = false
         break
       }
       const field =
         members?.byNumber.get(number) ?? (type && this.#symbols.extensionOf(type, number))
       if (field === undefined && type !== undefined && this.#unknownFields === 'refuse') {
-        throw new DoesNotFit(`there is a field that ${type.name} does not have`)
+        throw new MismatchError(`there is a field that ${type.name} does not have`)
       }
       if (field === undefined || !hasType(field)) this.#skipValue(wireType, number, end, depth)
       else {
@@ -76,16 +88,16 @@ class ProtobufCheck {
         missing?.delete(field)
       }
     }
-    if (isOpen) throw new DoesNotFit('the data ends too early')
+    if (isOpen) throw new MismatchError('the data ends too early')
     for (const { name } of missing ?? []) {
       this.path.push(name)
-      throw new DoesNotFit('it is required, and missing')
+      throw new MismatchError('it is required, and missing')
     }
   }
 
   #field(field: Field, wireType: WireType, end: number, depth: number, isProto3: boolean): void {
     const { type, typeName, number } = field
-    if (!fits(field, wireType)) throw new DoesNotFit(`it is not written as the type ${typeName}`)
+    if (!fits(field, wireType)) throw new MismatchError(`it is not written as the type ${typeName}`)
     const own = wireTypeOf(field)
     if (type?.kind === 'message') {
       if (field.isDelimited) this.message(type, end, depth + 1, number)
@@ -100,10 +112,10 @@ class ProtobufCheck {
   }
 
   #scalar({ type, number }: Field, wireType: WireType, end: number): void {
-    this.#effort.steps++
+    this.#counter.steps++
     this.#skipValue(wireType, number, end, 0)
     if (type?.kind === 'enum' && type.isClosed && enumValueOf(type, this.#low) === undefined) {
-      throw new DoesNotFit(`it is none of the values of ${type.name}`)
+      throw new MismatchError(`it is none of the values of ${type.name}`)
     }
   }
 
@@ -112,12 +124,12 @@ class ProtobufCheck {
     else if (wireType === WireType.LengthDelimited) this.#at = this.#endOfValue(end)
     else if (wireType === WireType.StartGroup) this.message(undefined, end, depth + 1, number)
     else this.#at += wireType === WireType.Bit64 ? 8 : 4
-    if (this.#at > end) throw new DoesNotFit('the data ends too early')
+    if (this.#at > end) throw new MismatchError('the data ends too early')
   }
 
   #endOfValue(end: number): number {
     const last = this.#varint(end) + this.#at
-    if (last > end) throw new DoesNotFit('the data ends too early')
+    if (last > end) throw new MismatchError('the data ends too early')
     return last
   }
 
@@ -126,12 +138,12 @@ class ProtobufCheck {
     let value = 0
     this.#low = 0
     for (let shift = 0, factor = 1; shift < 70; shift += 7, factor *= 128) {
-      if (this.#at >= end) throw new DoesNotFit('the data ends too early')
+      if (this.#at >= end) throw new MismatchError('the data ends too early')
       const byte = this.#bytes[this.#at++]!
       value += (byte & 127) * factor
       if (shift < 32) this.#low |= (byte & 127) << shift
       if (byte < 128) return value
     }
-    throw new DoesNotFit('a number has more than 10 bytes')
+    throw new MismatchError('a number has more than 10 bytes')
   }
 }

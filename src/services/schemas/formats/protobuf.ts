@@ -1,5 +1,5 @@
 import type { JsonForm, ParsedSchema, RecordType, SchemaFormat } from './format.ts'
-import { DoesNotFit, type Effort, type Misfit, misfitAt } from './misfit.ts'
+import { MismatchError, mismatchAt, type SchemaMismatch, type StepCounter } from './mismatch.ts'
 import { type CompiledFile, compile, withoutByteOrderMark } from './proto-compiler.ts'
 import { descriptorOf } from './proto-descriptor-writer.ts'
 import type { Message } from './proto-file.ts'
@@ -9,7 +9,7 @@ import { problemsReading } from './protobuf-compatibility.ts'
 import { valuesOfJson } from './protobuf-from-json.ts'
 import { indexedMessages, indexesOf, readIndexes } from './protobuf-indexes.ts'
 import { jsonOf, standardJsonOf } from './protobuf-to-json.ts'
-import { protobufMisfit } from './protobuf-validation.ts'
+import { protobufMismatch } from './protobuf-validation.ts'
 
 /**
  * Protocol Buffers: the text of a .proto file, or a FileDescriptorProto in base64, as the clients
@@ -65,10 +65,10 @@ class ProtobufSchema implements ParsedSchema {
     return Buffer.concat([indexes, encoded(valuesOfJson(type, json, this.#compiled.symbols))])
   }
 
-  misfitOf(data: Buffer, effort: Effort): Misfit | undefined {
+  mismatchOf(data: Buffer, counter: StepCounter): SchemaMismatch | undefined {
     const found = this.#messageOf(data)
-    if (found instanceof DoesNotFit) return misfitAt([], found.message)
-    return protobufMisfit(...found, this.#compiled.symbols, effort)
+    if (found instanceof MismatchError) return mismatchAt([], found.message)
+    return protobufMismatch(...found, this.#compiled.symbols, counter)
   }
 
   recordTypes(): readonly RecordType[] {
@@ -77,14 +77,14 @@ class ProtobufSchema implements ParsedSchema {
 
   recordNameOf(data: Buffer): string | undefined {
     const found = this.#messageOf(data)
-    return found instanceof DoesNotFit ? undefined : found[0].fullName
+    return found instanceof MismatchError ? undefined : found[0].fullName
   }
 
-  #messageOf(data: Buffer): [Message, Uint8Array] | DoesNotFit {
+  #messageOf(data: Buffer): [Message, Uint8Array] | MismatchError {
     try {
       return readIndexes(this.#compiled, data)
     } catch (error) {
-      if (error instanceof DoesNotFit) return error
+      if (error instanceof MismatchError) return error
       throw error
     }
   }

@@ -10,11 +10,11 @@ import type {
   SchemaVerdict,
   SenderNames,
 } from '../../../records/schema-verdict.ts'
+import { MAX_INVALID_RECORDS } from '../check-records.ts'
 import { InvalidSchema } from '../formats/format.ts'
 import { type SchemaSource, sourceOf } from '../schema-source.ts'
 import { LimitExceeded } from '../schema-workers.ts'
 import { type Allowed, AllowedSchemas, type Wanted } from './allowed-schemas.ts'
-import { MAX_INVALID_RECORDS } from './check-records.ts'
 import { FollowedSchemas } from './followed-schemas.ts'
 import { WorkerChecks } from './worker-checks.ts'
 
@@ -93,7 +93,7 @@ export class BatchValidator {
     const mayBeNew = () =>
       found.some((each, at) => typeof each === 'string' && uses[at]!.id !== undefined)
     if (mayBeNew()) {
-      await schemas.makeSure()
+      await schemas.catchUp()
       const { failure } = schemas
       found = await this.#findAll(wanted, sender)
       if (failure !== undefined && mayBeNew()) {
@@ -114,12 +114,12 @@ export class BatchValidator {
       }
       return []
     })
-    const unfit =
+    const mismatched =
       toCheck.length === 0
         ? []
         : await this.#workers.invalidAmong(records, toCheck, checksContent, sender)
-    if (refused.length + unfit.length === 0) return { kind: 'valid' }
-    const all = [...refused, ...unfit].sort((one, other) => one.batchIndex - other.batchIndex)
+    if (refused.length + mismatched.length === 0) return { kind: 'valid' }
+    const all = [...refused, ...mismatched].sort((one, other) => one.batchIndex - other.batchIndex)
     // The Java client looks its records up by index, so a bad key hides a bad value.
     const distinct = all.filter((each, at) => each.batchIndex !== all[at - 1]?.batchIndex)
     return { kind: 'invalid', records: distinct.slice(0, MAX_INVALID_RECORDS) }

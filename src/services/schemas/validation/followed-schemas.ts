@@ -24,7 +24,7 @@ export class FollowedSchemas {
   readonly #client: KafkaClient
   readonly #log: SchemaLog
   #freshUntilMs = 0
-  #outdatings = 0
+  #invalidations = 0
   #reads = 0
 
   constructor(client: KafkaClient, topic: string) {
@@ -42,7 +42,7 @@ export class FollowedSchemas {
 
   /** The topic is known to have changed. */
   outdate(): void {
-    this.#outdatings++
+    this.#invalidations++
     this.#freshUntilMs = 0
   }
 
@@ -59,7 +59,7 @@ export class FollowedSchemas {
   }
 
   /** Afterwards there is a `failure`, or `stored` has all that was registered before the call. */
-  async makeSure(): Promise<void> {
+  async catchUp(): Promise<void> {
     if (this.failure === undefined) await this.#waitFor(this.#read(true))
   }
 
@@ -69,14 +69,14 @@ export class FollowedSchemas {
     })
   }
 
-  async #read(isSure: boolean): Promise<void> {
-    const [startMs, outdatings] = [this.#client.world.clock.monotonicMs(), this.#outdatings]
+  async #read(isStrict: boolean): Promise<void> {
+    const [startMs, invalidations] = [this.#client.world.clock.monotonicMs(), this.#invalidations]
     this.#reads++
     try {
-      if (isSure) await this.#client.withRetries(() => this.#requireSettled())
+      if (isStrict) await this.#client.withRetries(() => this.#requireSettled())
       await this.#log.catchUp()
       this.failure = undefined
-      if (outdatings === this.#outdatings) this.#freshUntilMs = startMs + STALE_MS
+      if (invalidations === this.#invalidations) this.#freshUntilMs = startMs + STALE_MS
     } catch (error) {
       this.failure = errorText(error)
     } finally {

@@ -5,9 +5,9 @@ import type {
   RecordsToValidate,
   SenderNames,
 } from '../../../records/schema-verdict.ts'
+import { MAX_INVALID_RECORDS, type SchemaToCheck, STEPS_PER_JOB } from '../check-records.ts'
 import type { JobInput, JobResult } from '../schema-jobs.ts'
 import { LimitExceeded, SchemaWorkers } from '../schema-workers.ts'
-import { MAX_INVALID_RECORDS, type SchemaToCheck, STEPS_PER_JOB } from './check-records.ts'
 
 /** Records are copied to a worker on the event loop. */
 const JOB_BYTES = 256 * 1024

@@ -21,6 +21,7 @@ import {
   Permission,
   ResourceType,
 } from '../../../../src/security/acls/acl.ts'
+import { ConsoleLogin } from '../../../../src/services/console/console-login.ts'
 import type {
   ClusterData,
   GroupData,
@@ -32,7 +33,6 @@ import type {
 } from '../../../../src/services/console/data.ts'
 import { consoleApi } from '../../../../src/services/console/http-api.ts'
 import { PAGES } from '../../../../src/services/console/pages.ts'
-import { Visitors } from '../../../../src/services/console/visitors.ts'
 import { SharedSchemas } from '../../../../src/services/schemas/shared-schemas.ts'
 import { clusterClient } from '../../../cluster-client.ts'
 import { connected } from '../../../connected.ts'
@@ -70,7 +70,7 @@ function open(of: KafkaClient): Promise<HttpPort> {
   const logger = { ...quietLogger, error: (fields: object) => failures.push(fields) }
   const schemas = new SharedSchemas(of, startWorker)
   const [decoder, encoder] = [schemas.decoder(), schemas.encoder()]
-  const visitors = new Visitors({
+  const login = new ConsoleLogin({
     client: of,
     security: withoutSecurity(host),
     schemasTopic: schemas.cache.topic,
@@ -80,7 +80,7 @@ function open(of: KafkaClient): Promise<HttpPort> {
   const api = consoleApi({
     page: '<p>page</p>',
     writes: false,
-    visitors,
+    login,
     decoder,
     strictDecoder: decoder,
     encoder,

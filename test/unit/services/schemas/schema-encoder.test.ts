@@ -2,7 +2,7 @@ import { afterAll, expect, it } from 'vitest'
 import { startBroker } from '../../../../src/embed/index.ts'
 import { startWorker } from '../../../../src/env/node/worker-process.ts'
 import { UnknownSchema } from '../../../../src/services/schemas/schema-cache.ts'
-import { UnfitValue } from '../../../../src/services/schemas/schema-encoder.ts'
+import { ValueMismatch } from '../../../../src/services/schemas/schema-encoder.ts'
 import { SharedSchemas } from '../../../../src/services/schemas/shared-schemas.ts'
 import { clusterClient } from '../../../cluster-client.ts'
 
@@ -41,7 +41,7 @@ it('tells an unknown schema from a value that does not fit, and names that one',
   }
   const texts = Array.from({ length: 500 }, (_, at) => (at === 321 ? '["old"]' : `[${at}]`))
   const error = await encoder.encode(await encoder.schemaOf({ id }), texts).catch((each) => each)
-  expect(error).toBeInstanceOf(UnfitValue)
+  expect(error).toBeInstanceOf(ValueMismatch)
   expect(error).toMatchObject({ index: 321, status: 422, message: expect.stringContaining('old') })
 })
 

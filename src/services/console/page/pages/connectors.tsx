@@ -5,7 +5,7 @@ import { Facts, Heading, Table, Trouble, WhenLoaded } from '../parts.tsx'
 import { type Place, placeOf } from '../place.ts'
 import { count, size, time } from '../words.ts'
 
-const MOODS: Readonly<Record<State, string>> = {
+const TAG_CLASSES: Readonly<Record<State, string>> = {
   RUNNING: 'good',
   UNASSIGNED: 'busy',
   RESTARTING: 'busy',
@@ -108,7 +108,7 @@ function tagOf({ status, progress }: ConnectorData) {
   if (state !== 'FAILED' && progress.problem !== null) {
     return <span class="tag busy">{state === 'RESTARTING' ? 'retrying' : 'waiting'}</span>
   }
-  return <span class={`tag ${MOODS[state]}`}>{state.toLowerCase()}</span>
+  return <span class={`tag ${TAG_CLASSES[state]}`}>{state.toLowerCase()}</span>
 }
 
 function workerOf({ status }: ConnectorData): string {

@@ -4,9 +4,9 @@ import type { SqlData, TopicData } from '../../data.ts'
 import { useView } from '../loading.ts'
 import { ask } from '../place.ts'
 import { count } from '../words.ts'
-import { firstLookAt } from './first-look.ts'
+import { previewQueryOf } from './preview-query.ts'
 import { Result } from './result.tsx'
-import { type Mistake, type Outcome, runSql } from './running.ts'
+import { type Outcome, type QueryError, runSql } from './running.ts'
 
 interface Run {
   /** Tells the runs apart. */
@@ -30,7 +30,7 @@ let draft = ''
 export function Editor({ linked }: { readonly linked: string | null }) {
   const whyNot = useView<SqlData>('sql', RARELY_MS).data?.whyNot
   const topics = useView<readonly TopicData[]>('topics?records=false', RARELY_MS).data ?? []
-  const example = firstLookAt(topics.find(({ name }) => !name.startsWith('_'))?.name ?? 'orders')
+  const example = previewQueryOf(topics.find(({ name }) => !name.startsWith('_'))?.name ?? 'orders')
   const [sql, setSql] = useState(linked ?? draft)
   const [run, setRun] = useState<Run>()
   const field = useRef<HTMLTextAreaElement>(null)
@@ -99,7 +99,7 @@ export function Editor({ linked }: { readonly linked: string | null }) {
         <span class="aside">Ctrl-Enter runs. Each topic is a table.</span>
       </div>
       {isRunning && <Progress reading={run.reading} />}
-      {run && outcome && 'error' in outcome && <Failure sql={run.sql} mistake={outcome.error} />}
+      {run && outcome && 'error' in outcome && <Failure sql={run.sql} error={outcome.error} />}
       {run && outcome && 'result' in outcome && (
         <Result key={run.startMs} result={outcome.result} seconds={run.seconds ?? 0} />
       )}
@@ -119,11 +119,11 @@ function Progress({ reading }: Pick<Run, 'reading'>) {
   return <progress key={isReading} aria-label="Progress" {...amounts} />
 }
 
-function Failure({ sql, mistake }: { readonly sql: string; readonly mistake: Mistake }) {
-  const parts = partsAt(sql, mistake)
+function Failure({ sql, error }: { readonly sql: string; readonly error: QueryError }) {
+  const parts = partsAt(sql, error)
   return (
     <div class="problem lines" role="alert">
-      {mistake.message}
+      {error.message}
       {parts !== undefined && (
         <pre>
           {parts.before.slice(parts.before.lastIndexOf('\n') + 1).slice(-SHOWN_CHARACTERS)}
@@ -136,15 +136,15 @@ function Failure({ sql, mistake }: { readonly sql: string; readonly mistake: Mis
 }
 
 /** Puts the cursor there. A selection would be lost to the next key. */
-function pointAt(field: HTMLTextAreaElement, mistake: Mistake): void {
-  const at = partsAt(field.value, mistake)?.before.length
+function pointAt(field: HTMLTextAreaElement, error: QueryError): void {
+  const at = partsAt(field.value, error)?.before.length
   if (at === undefined) return
   field.setSelectionRange(at, at)
   field.focus()
 }
 
 /** All before the mistake, the word there, and the rest of its line. Columns count code points. */
-function partsAt(sql: string, { line, column }: Mistake) {
+function partsAt(sql: string, { line, column }: QueryError) {
   if (line === undefined || column === undefined) return undefined
   const lines = sql.split('\n')
   const characters = [...(lines[line - 1] ?? '')]

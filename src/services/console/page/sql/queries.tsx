@@ -4,7 +4,7 @@ import { Facts, Table, Trouble, WhenLoaded } from '../parts.tsx'
 import { placeOf } from '../place.ts'
 import { count, size, time } from '../words.ts'
 
-const MOODS: Readonly<Record<QueryData['state'], string>> = {
+const TAG_CLASSES: Readonly<Record<QueryData['state'], string>> = {
   running: 'good',
   starting: 'busy',
   stopping: 'busy',
@@ -104,7 +104,7 @@ function Details({ query }: { readonly query: QueryData }) {
 
 function stateOf({ state, problem }: QueryData) {
   if (problem !== null) return <span class="tag busy">held up</span>
-  return <span class={`tag ${MOODS[state]}`}>{state}</span>
+  return <span class={`tag ${TAG_CLASSES[state]}`}>{state}</span>
 }
 
 function watermarkOf({ watermark }: QueryData): string {

@@ -2,13 +2,13 @@ import type { EventData, ReadingData, ResultData } from '../../../sql/data.ts'
 import type { ProblemData } from '../../data.ts'
 import { apiUrl } from '../loading.ts'
 
-export interface Mistake {
+export interface QueryError {
   readonly message: string
   readonly line?: number | undefined
   readonly column?: number | undefined
 }
 
-export type Outcome = { readonly result: ResultData } | { readonly error: Mistake }
+export type Outcome = { readonly result: ResultData } | { readonly error: QueryError }
 
 const HEADERS = { 'content-type': 'application/json', accept: 'application/x-ndjson' }
 

@@ -1,9 +1,9 @@
 import { expect, it, onTestFinished, vi } from 'vitest'
-import { describeConfigs, ResourceType } from '../../../../src/client/configs.ts'
-import { createTopic, deleteTopics } from '../../../../src/client/topics.ts'
-import { startBroker } from '../../../../src/embed/start-broker.ts'
-import { SchemaLog } from '../../../../src/services/schemas/schema-log.ts'
-import { clusterClient } from '../../../cluster-client.ts'
+import { describeConfigs, ResourceType } from '../../../src/client/configs.ts'
+import { createTopic, deleteTopics } from '../../../src/client/topics.ts'
+import { startBroker } from '../../../src/embed/start-broker.ts'
+import { SchemaLog } from '../../../src/services/schemas/schema-log.ts'
+import { clusterClient } from '../../cluster-client.ts'
 
 it('lets another registry finish its change', async () => {
   const broker = await startBroker({ topics: ['t'] })

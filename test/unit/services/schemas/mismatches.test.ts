@@ -4,7 +4,7 @@ import { formatOf } from '../../../../src/services/schemas/formats/formats.ts'
 
 const parsed = (type: SchemaType, schema: string | object) =>
   formatOf(type).parse(typeof schema === 'string' ? schema : JSON.stringify(schema), [])
-const misfitOf = (schema: ParsedSchema, data: Buffer) => schema.misfitOf(data, { steps: 0 })
+const mismatchOf = (schema: ParsedSchema, data: Buffer) => schema.mismatchOf(data, { steps: 0 })
 const hex = (text: string) => Buffer.from(text.replaceAll(' ', ''), 'hex')
 
 describe('Avro', () => {
@@ -26,12 +26,14 @@ describe('Avro', () => {
     const value = `{"paid":true,"count":-2147483648,"state":"DONE","note":-9223372036854775808,
       "items":[{"sku":"tea"},{"sku":"čaj"}],"tags":{"a":1.5}}`
     const data = order.fromJson!(value)
-    expect(misfitOf(order, data)).toBeUndefined()
+    expect(mismatchOf(order, data)).toBeUndefined()
     for (let length = 0; length < data.length; length++) {
-      expect(misfitOf(order, data.subarray(0, length))?.message).toMatch(/^field .*ends too early/)
+      expect(mismatchOf(order, data.subarray(0, length))?.message).toMatch(
+        /^field .*ends too early/,
+      )
     }
     const longer = Buffer.concat([data, hex('0000')])
-    expect(misfitOf(order, longer)?.message).toBe('2 bytes are left behind the data')
+    expect(mismatchOf(order, longer)?.message).toBe('2 bytes are left behind the data')
   })
 
   it.each([
@@ -46,22 +48,22 @@ describe('Avro', () => {
     ['01 00 00 00 01 06 0261 00 00', 'field items: a block has a wrong size'],
     ['01 00 00 00 00 02 0261 00', 'field tags[0]: the data ends too early'],
   ])('%s: %s', (data, message) => {
-    expect(misfitOf(order, hex(data))?.message).toBe(message)
+    expect(mismatchOf(order, hex(data))?.message).toBe(message)
   })
 
   it('limits values that take no bytes, and depth', () => {
     const nulls = parsed('AVRO', { type: 'array', items: 'null' })
-    expect(misfitOf(nulls, hex('feffffffffff0f 00'))?.message).toMatch(/more than \d+ values/)
+    expect(mismatchOf(nulls, hex('feffffffffff0f 00'))?.message).toMatch(/more than \d+ values/)
     const list = parsed('AVRO', {
       type: 'record',
       name: 'L',
       fields: [{ name: 'next', type: ['null', 'L'] }],
     })
-    expect(misfitOf(list, Buffer.alloc(100_000, 2))?.message).toMatch(/…: it is nested more than/)
+    expect(mismatchOf(list, Buffer.alloc(100_000, 2))?.message).toMatch(/…: it is nested more than/)
   })
 
   it("takes bytes without a length, as Confluent's serializers write that schema", () => {
-    expect(misfitOf(parsed('AVRO', '"bytes"'), Buffer.from('raw'))).toBeUndefined()
+    expect(mismatchOf(parsed('AVRO', '"bytes"'), Buffer.from('raw'))).toBeUndefined()
   })
 })
 
@@ -82,9 +84,9 @@ describe('Protobuf', () => {
 
   it('takes what the encoder writes', () => {
     const order = '{"id":"-1","items":[{"sku":"čaj"}],"codes":[1,2],"tags":{"a":1}}'
-    expect(misfitOf(three, three.fromJson!(order))).toBeUndefined()
+    expect(mismatchOf(three, three.fromJson!(order))).toBeUndefined()
     expect(
-      misfitOf(two, two.fromJson!('{"name":"a","state":"GONE","extra":{"n":1}}')),
+      mismatchOf(two, two.fromJson!('{"name":"a","state":"GONE","extra":{"n":1}}')),
     ).toBeUndefined()
   })
 
@@ -107,7 +109,7 @@ describe('Protobuf', () => {
     ['00 7b', 'the data ends too early'],
     [`00 ${'7b'.repeat(200)}`, 'messages are nested more than 100 deep'],
   ])('proto3 %s: %s', (data, message) => {
-    expect(misfitOf(three, hex(data))?.message).toBe(message)
+    expect(mismatchOf(three, hex(data))?.message).toBe(message)
   })
 
   it.each([
@@ -116,7 +118,7 @@ describe('Protobuf', () => {
     ['00 0a00 1005', 'field state: it is none of the values of State'],
     ['00 0a00 1b 1c', 'field extra.n: it is required, and missing'],
   ])('proto2 %s: %s', (data, message) => {
-    expect(misfitOf(two, hex(data))?.message).toBe(message)
+    expect(mismatchOf(two, hex(data))?.message).toBe(message)
   })
 
   it('names the message of a record', () => {
@@ -145,7 +147,7 @@ describe('Protobuf without message indexes', () => {
     ['', {}],
   ])('%j is the first message', (data, value) => {
     expect(JSON.parse(shop.toJson(hex(data)))).toEqual(value)
-    expect(misfitOf(shop, hex(data))).toBeUndefined()
+    expect(mismatchOf(shop, hex(data))).toBeUndefined()
     expect(shop.recordNameOf(hex(data))).toBe('shop.Order')
   })
 
@@ -154,7 +156,7 @@ describe('Protobuf without message indexes', () => {
     ['1801', 'it is no shop.Order: there is a field that Order does not have'],
   ])('%s, a Refund, is not taken for the first message', (data, cause) => {
     expect(() => shop.toJson(hex(data))).toThrow(cause)
-    expect(misfitOf(shop, hex(data))?.message).toContain(cause)
+    expect(mismatchOf(shop, hex(data))?.message).toContain(cause)
   })
 
   it('is told from four indexes, which begin with the same byte as the field 1', () => {
@@ -195,7 +197,7 @@ describe('JSON Schema', () => {
     ['{"age":3,"code":"a"}', expect.stringMatching(/^it cannot be checked: .*lookaround/)],
     ['{"age":3,"\xff":1}', 'the text is not UTF-8'],
   ])('%s', (text, message) => {
-    expect(misfitOf(user, Buffer.from(text, 'latin1'))?.message).toEqual(message)
+    expect(mismatchOf(user, Buffer.from(text, 'latin1'))?.message).toEqual(message)
   })
 
   it.each([
@@ -205,18 +207,20 @@ describe('JSON Schema', () => {
   ])('runs the lookahead of %s as JavaScript does', (pattern) => {
     const schema = parsed('JSON', { pattern })
     const texts = ['a.b@c', '.a@c', 'a..b@c', 'a@', '-1.5', '-.', '', 'a|', '(ab', 'b)', 'ab']
-    const fitting = texts.filter((text) => !misfitOf(schema, Buffer.from(JSON.stringify(text))))
+    const fitting = texts.filter((text) => !mismatchOf(schema, Buffer.from(JSON.stringify(text))))
     expect(fitting).toEqual(texts.filter((text) => new RegExp(pattern).test(text)))
     expect(fitting).not.toEqual([])
   })
 
   it.each(['^(?!a)b|c', '^(?!a)?b', '^(?=a)a(?!b)', '^(?=a'])('does not guess at %s', (pattern) => {
-    expect(misfitOf(parsed('JSON', { pattern }), Buffer.from('"c"'))?.message).toMatch(/lookaround/)
+    expect(mismatchOf(parsed('JSON', { pattern }), Buffer.from('"c"'))?.message).toMatch(
+      /lookaround/,
+    )
   })
 
   it('keeps names and values of the record out of the text for logs', () => {
-    const misfit = misfitOf(user, Buffer.from('{"age":3,"secret-name":"secret-value"}'))
-    expect(misfit?.message).toMatch(/secret-name.*secret-value/)
-    expect(misfit?.withoutData).toBe('it violates #/additionalProperties/type')
+    const mismatch = mismatchOf(user, Buffer.from('{"age":3,"secret-name":"secret-value"}'))
+    expect(mismatch?.message).toMatch(/secret-name.*secret-value/)
+    expect(mismatch?.withoutData).toBe('it violates #/additionalProperties/type')
   })
 })

@@ -1,7 +1,7 @@
 import { isUtf8 } from 'node:buffer'
 
 /** Why the data of a record does not fit its schema. */
-export interface Misfit {
+export interface SchemaMismatch {
   /** Names the field and the cause. It may quote the record. */
   readonly message: string
   /** The same with nothing but what the schema says, for logs. */
@@ -9,7 +9,7 @@ export interface Misfit {
 }
 
 /** Counts the work of checks, which is the same on every machine. */
-export interface Effort {
+export interface StepCounter {
   steps: number
 }
 
@@ -17,13 +17,13 @@ export interface Effort {
 export type FieldPath = readonly (string | number)[]
 
 /** Ends the check of binary data. The message has nothing of the data. */
-export class DoesNotFit extends Error {}
+export class MismatchError extends Error {}
 
 const MAX_SHOWN_STEPS = 20
 /** Up to this length, a loop is faster than a call into Node. */
 const SHORT_BYTES = 64
 
-export function misfitAt(path: FieldPath, cause: string): Misfit {
+export function mismatchAt(path: FieldPath, cause: string): SchemaMismatch {
   const field = path
     .slice(0, MAX_SHOWN_STEPS)
     .map((step) => (typeof step === 'number' ? `[${step}]` : `.${step}`))
@@ -37,5 +37,6 @@ export function misfitAt(path: FieldPath, cause: string): Misfit {
 export function requireUtf8(bytes: Uint8Array, start: number, end: number): void {
   let at = start
   if (end - start <= SHORT_BYTES) while (at < end && bytes[at]! < 128) at++
-  if (at < end && !isUtf8(bytes.subarray(at, end))) throw new DoesNotFit('the string is not UTF-8')
+  if (at < end && !isUtf8(bytes.subarray(at, end)))
+    throw new MismatchError('the string is not UTF-8')
 }

@@ -8,7 +8,7 @@ import { ClusterLogins, mayRead } from './cluster-logins.ts'
 import { isLocal } from './write-access.ts'
 
 /** Who sent a request, and the clients that act for them. */
-export interface Visitor {
+export interface Caller {
   /** Must be asked before `client` is used, which may have more rights. */
   readonly user: EndUser
   readonly client: KafkaClient
@@ -19,7 +19,7 @@ export interface Visitor {
   maySeeSchemas(): Promise<boolean>
 }
 
-export interface VisitorsOptions {
+export interface ConsoleLoginOptions {
   readonly client: KafkaClient
   readonly security: ListenerSecurity
   readonly schemasTopic: string
@@ -33,12 +33,12 @@ const NO_LISTENER_LOGIN = `${NEEDS_LOGIN} the listener of this console has neith
 const NO_CLUSTER_LOGIN = `${NEEDS_LOGIN} this console connects to its cluster without SASL`
 
 /** Logs in those who must: to the listener in a broker, and else to the cluster. */
-export class Visitors {
-  readonly #options: VisitorsOptions
+export class ConsoleLogin {
+  readonly #options: ConsoleLoginOptions
   readonly #publisher: Publisher
   readonly #logins: ClusterLogins | undefined
 
-  constructor(options: VisitorsOptions) {
+  constructor(options: ConsoleLoginOptions) {
     const { client, writes, isStandalone } = options
     this.#options = options
     this.#publisher = new Publisher(client)
@@ -47,7 +47,7 @@ export class Visitors {
   }
 
   /** Rejects with `HttpError`, or the errors of the client. */
-  async of(request: HttpRequest): Promise<Visitor> {
+  async of(request: HttpRequest): Promise<Caller> {
     const { client, security, schemasTopic, isStandalone } = this.#options
     if (this.#logins !== undefined && !isLocal(request))
       return this.#inCluster(this.#logins, request)
@@ -72,7 +72,7 @@ export class Visitors {
     this.#logins?.close()
   }
 
-  async #inCluster(logins: ClusterLogins, request: HttpRequest): Promise<Visitor> {
+  async #inCluster(logins: ClusterLogins, request: HttpRequest): Promise<Caller> {
     const { principal, client, publisher } = await logins.of(request, REALM)
     return {
       // The cluster applies the ACLs and quotas.

@@ -1,11 +1,11 @@
 // Runs in a worker, since a schema and a record decide what it costs.
-import { RecordCursor } from '../../../records/record-cursor.ts'
-import { type RecordPart, type SchemaId, SchemaPlace } from '../../../records/schema-ids.ts'
-import type { InvalidRecord } from '../../../records/schema-verdict.ts'
-import type { ParsedSchema } from '../formats/format.ts'
-import type { Effort, Misfit } from '../formats/misfit.ts'
-import type { SchemaParser } from '../parse-schema.ts'
-import type { SchemaSource } from '../schema-source.ts'
+import { RecordCursor } from '../../records/record-cursor.ts'
+import { type RecordPart, type SchemaId, SchemaPlace } from '../../records/schema-ids.ts'
+import type { InvalidRecord } from '../../records/schema-verdict.ts'
+import type { ParsedSchema } from './formats/format.ts'
+import type { SchemaMismatch, StepCounter } from './formats/mismatch.ts'
+import type { SchemaParser } from './parse-schema.ts'
+import type { SchemaSource } from './schema-source.ts'
 
 /** A schema that records of a batch name, and may use. */
 export interface SchemaToCheck {
@@ -50,27 +50,27 @@ export function checkRecords(job: RecordsToCheck, parser: SchemaParser): Checked
   })
   const parsed = new Map<SchemaToCheck, ParsedSchema>()
   const place = new SchemaPlace()
-  const effort: Effort = { steps: 0 }
+  const counter: StepCounter = { steps: 0 }
   const invalid: InvalidRecord[] = []
-  while (effort.steps < STEPS_PER_JOB && invalid.length < MAX_INVALID_RECORDS && records.next()) {
+  while (counter.steps < STEPS_PER_JOB && invalid.length < MAX_INVALID_RECORDS && records.next()) {
     for (const { part, byId } of parts) {
       const used = byId.size > 0 && place.find(records, part) ? byId.get(place.id) : undefined
       if (used === undefined) continue
       const schema = parsed.get(used) ?? parser.parse(used.source, true)
       parsed.set(used, schema)
       const data = dataOf(records, place, used)
-      const misfit =
+      const mismatch =
         wrongTypeOf(schema, data, used.recordNames) ??
-        (job.checksContent ? schema.misfitOf(data, effort) : undefined)
-      if (misfit === undefined) continue
+        (job.checksContent ? schema.mismatchOf(data, counter) : undefined)
+      if (mismatch === undefined) continue
       const about = (cause: string) =>
         `the ${part} does not fit the schema ${used.id}: ${cause}`.slice(0, MAX_MESSAGE_CHARACTERS)
-      const [message, withoutData] = [about(misfit.message), about(misfit.withoutData)]
+      const [message, withoutData] = [about(mismatch.message), about(mismatch.withoutData)]
       invalid.push({ batchIndex: records.index, message, withoutData })
       break
     }
   }
-  return { count: records.index + 1, sizeBytes: records.end, steps: effort.steps, invalid }
+  return { count: records.index + 1, sizeBytes: records.end, steps: counter.steps, invalid }
 }
 
 /** Returns what would follow the id if that stood before the data. */
@@ -90,7 +90,7 @@ function wrongTypeOf(
   schema: ParsedSchema,
   data: Buffer,
   allowed: readonly string[] | undefined,
-): Misfit | undefined {
+): SchemaMismatch | undefined {
   if (allowed === undefined) return undefined
   const name = schema.recordNameOf(data)
   if (name !== undefined && allowed.includes(name)) return undefined
