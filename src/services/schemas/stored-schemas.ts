@@ -19,6 +19,8 @@ import { contextOf, DEFAULT_CONTEXT, nameOf, qualified } from './subjects.ts'
  */
 export class StoredSchemas implements SchemaState {
   readonly content = new ContentIndex()
+  /** Counts the changes. */
+  revision = 0
   readonly #subjects = new Map<string, SubjectVersions>()
   #sortedSubjects: readonly string[] | undefined
   readonly #subjectsByContext = new SetIndex<string>()
@@ -30,6 +32,7 @@ export class StoredSchemas implements SchemaState {
   readonly #highestIds = new Map<string, number>()
   readonly #settings = new Map<string, Settings>()
   readonly #modes = new Map<string, Mode>()
+  #logStartOffset = 0
 
   /** Of all contexts, also those whose versions are all deleted. */
   get subjects(): readonly string[] {
@@ -62,8 +65,13 @@ export class StoredSchemas implements SchemaState {
     return this.#sharingContexts.has(context)
   }
 
+  /**
+   * Counts the ids that deleted records may have had, since data may still carry them. Each new id
+   * takes a record, so none of those is above the log start, unless it was imported.
+   */
   highestId(context: string): number {
-    return this.#highestIds.get(this.isSharing(context) ? DEFAULT_CONTEXT : context) ?? 0
+    const stored = this.#highestIds.get(this.isSharing(context) ? DEFAULT_CONTEXT : context)
+    return Math.max(stored ?? 0, this.#logStartOffset)
   }
 
   /** In ascending order. The list changes with the subject. */
@@ -132,16 +140,23 @@ export class StoredSchemas implements SchemaState {
   }
 
   clear(): void {
+    this.revision++
     const contexts = [this.#subjectsByContext, this.#ownContexts, this.#sharingContexts]
     const indexes = [this.content, this.#byId, this.#byGuid, this.#byReference, this.#highestIds]
     for (const each of [this.#subjects, ...contexts, ...indexes, this.#settings, this.#modes]) {
       each.clear()
     }
     this.#sortedSubjects = undefined
+    this.#logStartOffset = 0
+  }
+
+  beginAt(logStartOffset: number): void {
+    this.#logStartOffset = logStartOffset
   }
 
   /** Ignores what is not understood: later versions of Confluent's registry store more. */
   apply({ key, value }: KeyAndValue): void {
+    this.revision++
     const about = parsedJson(key)
     if (!isObject(about)) return
     const subject = typeof about['subject'] === 'string' ? about['subject'] : DEFAULT_CONTEXT
@@ -183,7 +198,9 @@ export class StoredSchemas implements SchemaState {
   #add(stored: StoredSchema): void {
     const { subject, id, guid, references } = stored
     const context = contextOf(subject)
-    if (!this.hasContext(context)) this.#sharingContexts.add(context)
+    // If the record of the context was deleted, its ids must not pass for those of the default one.
+    const contexts = this.#logStartOffset > 0 ? this.#ownContexts : this.#sharingContexts
+    if (!this.hasContext(context)) contexts.add(context)
     if (!this.#subjects.has(subject)) this.#sortedSubjects = undefined
     getOrMake(this.#subjects, subject, () => new SubjectVersions()).add(stored)
     this.#subjectsByContext.add(context, subject)

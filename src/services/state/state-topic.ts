@@ -33,6 +33,8 @@ export interface LogState {
   apply(record: KeyAndValue): void
   /** Called when the topic was deleted. */
   clear(): void
+  /** Called before the first record. The records before the log start were deleted. */
+  beginAt?(logStartOffset: number): void
 }
 
 export interface KeyAndValue {
@@ -236,6 +238,7 @@ export class StateTopic {
     const end = await this.#offsetAt(leader, OffsetTime.latest)
     const isFirst = this.#nextOffset === 0 && end > 0
     const start = isFirst ? await this.#offsetAt(leader, OffsetTime.earliest) : this.#nextOffset
+    if (isFirst && starts === this.#starts) state.beginAt?.(start)
     for await (const records of readState(client, topic, { start, end })) {
       if (starts !== this.#starts) break
       for (const { key, value, offset } of records) {

@@ -43,7 +43,7 @@ export class AllowedSchemas {
 
   /** Undefined unless `find` has allowed it. */
   known(wanted: Wanted): Allowed | undefined {
-    const { revision } = this.#schemas
+    const { revision } = this.#schemas.stored
     if (revision !== this.#revision || this.#kept.size > MAX_KEPT) this.#kept.clear()
     this.#revision = revision
     return this.#kept.get(keyOf(wanted))
@@ -51,9 +51,9 @@ export class AllowedSchemas {
 
   /** Resolves to the reason if it is not allowed. Rejects as `sourceOf` and `findTypes` do. */
   async find(wanted: Wanted, findTypes: FindRecordTypes): Promise<Allowed | string> {
-    const { revision } = this.#schemas
+    const { revision } = this.#schemas.stored
     const found = this.known(wanted) ?? (await this.#decide(wanted, findTypes))
-    const isLasting = typeof found !== 'string' && revision === this.#schemas.revision
+    const isLasting = typeof found !== 'string' && revision === this.#schemas.stored.revision
     if (isLasting) this.#kept.set(keyOf(wanted), found)
     return found
   }

@@ -17,8 +17,6 @@ const ASK_WAIT_MS = 500
 export class FollowedSchemas {
   readonly topic: string
   readonly stored = new StoredSchemas()
-  /** Counts the changes of `stored`. */
-  revision = 0
   /** Why the topic could not be read the last time. Nobody waits for it until it can. */
   failure: string | undefined
   readonly #client: KafkaClient
@@ -30,14 +28,7 @@ export class FollowedSchemas {
   constructor(client: KafkaClient, topic: string) {
     this.topic = topic
     this.#client = client
-    const changing =
-      <Given extends unknown[]>(change: (...given: Given) => void) =>
-      (...given: Given) => {
-        this.revision++
-        change.apply(this.stored, given)
-      }
-    const state = { apply: changing(this.stored.apply), clear: changing(this.stored.clear) }
-    this.#log = new SchemaLog({ client, topic, state })
+    this.#log = new SchemaLog({ client, topic, state: this.stored })
   }
 
   /** The topic is known to have changed. */

@@ -1,9 +1,11 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
+import { deleteRecords } from '../../../../src/client/records-deletion.ts'
 import { formatOf } from '../../../../src/services/schemas/formats/formats.ts'
 import { LimitExceeded, SchemaWorkers } from '../../../../src/services/schemas/schema-workers.ts'
+import { clusterClient } from '../../../cluster-client.ts'
 import { registryOfFile } from './registry-client.ts'
 
-const { send, get, register, inherit } = registryOfFile()
+const { send, get, register, inherit, bootstrapServers } = registryOfFile()
 const record = (...fields: readonly object[]) => ({ type: 'record', name: 'R', fields })
 
 function watchJobs() {
@@ -117,5 +119,33 @@ describe('limits', () => {
       error_code: 42209,
       message: 'Parsing the schema takes more than the limit of 5000 ms',
     })
+  })
+})
+
+describe('a topic whose first records were deleted', () => {
+  const subjects = ['a', 'b', ':.team:c']
+  const versions = [1, 2, 1].map((id, at) => ({ subject: subjects[at]!, version: 1, id }))
+
+  async function inheritFrom(offset: number): Promise<void> {
+    await inherit(versions.map((each) => ({ schema: '"int"', ...each })))
+    const client = await clusterClient(bootstrapServers())
+    const [deleted] = await deleteRecords(client, [{ topic: '_schemas', partition: 0, offset }])
+    client.close()
+    expect(deleted?.lowWatermark).toBe(offset)
+  }
+
+  it.each([2, 3])('gives new schemas ids above the log start of %i', async (offset) => {
+    await inheritFrom(offset)
+    expect(await register('d', 'string')).toMatchObject({ id: offset + 1 })
+    expect(await register('e', 'long')).toMatchObject({ id: offset + 2 })
+    expect(await register(':.other:d', 'string')).toMatchObject({ id: offset + 1 })
+    await send('PUT', '/mode/b', { mode: 'IMPORT' })
+    expect(await register('b', 'int', { id: 2, version: 1 })).toMatchObject({ id: 2 })
+  })
+
+  it('does not serve the schema of another context for a lost id', async () => {
+    await inheritFrom(2)
+    expect(await get('/schemas/ids/1?subject=:.team:')).toEqual({ schema: '"int"' })
+    expect(await get('/schemas/ids/1')).toMatchObject({ error_code: 40403 })
   })
 })
