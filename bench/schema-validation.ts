@@ -103,7 +103,7 @@ async function batchFor(topic: string, schemaType: keyof typeof SCHEMAS): Promis
   const parsed = formatOf(schemaType).parse(schema, [])
   const orders = Array.from({ length: records }, (_, index) => {
     const order = FIELDS.map((name) => [name, `${name} ${Math.random()}`])
-    const data = parsed.fromJson!(JSON.stringify(Object.fromEntries(order)))
+    const data = parsed.fromJson(JSON.stringify(Object.fromEntries(order)))
     return { key: Buffer.from(`order-${index}`), value: withSchemaId(id, data) }
   })
   const batch = buildBatch({ records: orders, timestampMs: Date.now() })

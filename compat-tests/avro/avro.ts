@@ -60,7 +60,7 @@ function parsed(schema: string): ParsedSchema | undefined {
 
 function encoded(schema: ParsedSchema, json: string): string | undefined {
   try {
-    return schema.fromJson?.(json).toString('hex')
+    return schema.fromJson(json).toString('hex')
   } catch (error) {
     return String(error)
   }

@@ -13,7 +13,7 @@ export async function analysisData(request: ConsoleRequest): Promise<TopicAnalys
   const { client, user, name } = request
   authorize(user, 'READ', 'TOPIC', name)
   let hasLeft = false
-  request.onClose(() => {
+  request.http.onClose(() => {
     hasLeft = true
   })
   const free = request.exportSlots.take(request.callerName)

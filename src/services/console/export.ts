@@ -2,6 +2,7 @@ import type { ReceivedRecord } from '../../client/received-records.ts'
 import { type Decoded, recordToJson } from '../../client/record-json.ts'
 import { pause } from '../../env/pause.ts'
 import { HttpError } from '../../http/http-error.ts'
+import { Slots } from '../../http/slots.ts'
 import { CSV_HEAD, csvRow } from './csv.ts'
 import type { ExportSize } from './data.ts'
 import { decodedInTurns } from './decoding.ts'
@@ -27,6 +28,13 @@ const FORMATS: ReadonlyMap<string, Format> = new Map<string, Format>([
 const MAX_OFFSETS = 10_000_000
 const PART_CHARACTERS = 256 * 1024
 const MIN_PAUSE_MS = 100
+const MAX_EXPORTS = 8
+const MAX_EXPORTS_OF_ONE = 2
+
+/** Limits the exports and analyses in progress, each of which keeps a processor busy. */
+export function newExportSlots(): Slots {
+  return new Slots('exports and analyses', MAX_EXPORTS, MAX_EXPORTS_OF_ONE)
+}
 
 /** Refuses as the export would, which a browser does not explain when it downloads a file. */
 export async function exportSize(request: ConsoleRequest): Promise<ExportSize> {
@@ -43,7 +51,7 @@ export async function exportRecords(request: ConsoleRequest): Promise<Download> 
   const format = FORMATS.get(ending)
   if (format === undefined) throw new HttpError(400, `the format is jsonl or csv, not "${ending}"`)
   const { ranges, select } = await planOf(request)
-  request.onClose(request.exportSlots.take(request.callerName))
+  request.http.onClose(request.exportSlots.take(request.callerName))
   const headers = {
     'content-type': format.type,
     'content-disposition': `attachment; filename="${request.name}.${ending}"`,
@@ -80,7 +88,7 @@ async function* partsOf(
   const { clock } = client.world
   const toJson = strictDecodingFor(request, name)
   let hasLeft = false
-  request.onClose(() => {
+  request.http.onClose(() => {
     hasLeft = true
   })
   let part = head

@@ -13,7 +13,7 @@ import type { RequestedTasks } from '../sql/requested-tasks.ts'
 import { Body } from './body.ts'
 import type { ConsoleLogin } from './console-login.ts'
 import type { ProblemData, SessionData } from './data.ts'
-import { ExportSlots } from './export-slots.ts'
+import { newExportSlots } from './export.ts'
 import { PAGES } from './pages.ts'
 import type { QueryStores } from './query-stores.ts'
 import { type Action, type ConsoleRequest, Download, forLog, type View } from './request.ts'
@@ -46,25 +46,17 @@ export const routes: readonly Route<View[1]>[] = PAGES.flatMap(({ views }) =>
 /** Serves the page, and the routes of its table. */
 export function consoleApi(options: ConsoleOptions): HttpApi {
   const { page, writes, login, decoder, strictDecoder, encoder, tasks, queryStores } = options
-  const exportSlots = new ExportSlots()
+  const exportSlots = newExportSlots()
+  const shared = { decoder, strictDecoder, encoder, exportSlots, tasks, queryStores }
   const requestOf = async (request: HttpRequest, parameters: PathParameters) => {
     const caller = await login.of(request)
-    const own = {
+    return {
+      http: request,
       callerName: clientName(caller.user, request),
       name: parameters['name'] ?? '',
-      query: request.query,
-      onClose: (run: () => void) => request.onClose(run),
-    }
-    return {
-      decoder,
-      strictDecoder,
-      encoder,
-      exportSlots,
-      tasks,
-      queryStores,
-      http: request,
       parameters,
-      ...own,
+      query: request.query,
+      ...shared,
       ...caller,
     } satisfies ConsoleRequest
   }

@@ -5,15 +5,14 @@ import { HttpError } from '../../http/http-error.ts'
 import { InputError } from '../input/input-error.ts'
 import { KEY_ENCODINGS, keyBytesOf } from '../input/key-encodings.ts'
 import { keyAsJson } from '../input/key-field.ts'
-import { ValueMismatch } from '../schemas/schema-encoder.ts'
 import type { KeyData } from './data.ts'
 import { shown } from './records.ts'
 import {
   authorize,
-  authorizeSchemas,
   type ConsoleRequest,
   chargeReading,
   decodingFor,
+  encodeWithSchema,
   numberIn,
 } from './request.ts'
 
@@ -50,25 +49,14 @@ export async function keyHistory(request: ConsoleRequest): Promise<KeyData> {
 
 async function keyIn(request: ConsoleRequest): Promise<Buffer> {
   const [text, given] = [request.query.get('key') ?? '', request.query.get('encoding') ?? 'text']
-  if (given === 'schema') return encodedKey(request, text)
+  if (given === 'schema') {
+    return encodeWithSchema(request, 'key', `${request.name}-key`, keyAsJson(text))
+  }
   const encoding = KEY_ENCODINGS.find((each) => each === given)
   if (encoding === undefined) throw new HttpError(400, `"${given}" is not an encoding of keys`)
   try {
     return keyBytesOf(text, encoding)
   } catch (error) {
     throw error instanceof InputError ? new HttpError(400, error.message) : error
-  }
-}
-
-async function encodedKey(request: ConsoleRequest, text: string): Promise<Buffer> {
-  const { encoder, callerName: client, name } = request
-  const subject = `${name}-key`
-  await authorizeSchemas(request)
-  const schema = await encoder.schemaOf({ subject })
-  try {
-    return Buffer.concat(await encoder.encode(schema, [keyAsJson(text)], { client }))
-  } catch (error) {
-    if (!(error instanceof ValueMismatch)) throw error
-    throw new HttpError(422, `the key does not fit ${subject}: ${error.message}`)
   }
 }

@@ -5,14 +5,14 @@ import type { HttpRequest, HttpResponse } from '../../env/env.ts'
 import { HttpError } from '../../http/http-error.ts'
 import type { EndUser, Quota } from '../../http/listener-security.ts'
 import type { Method, PathParameters } from '../../http/router.ts'
+import type { Slots } from '../../http/slots.ts'
 import { Operation, ResourceType } from '../../security/acls/acl.ts'
 import { refusalFor } from '../refusals.ts'
 import type { RecordDecoder } from '../schemas/record-decoder.ts'
-import type { SchemaEncoder } from '../schemas/schema-encoder.ts'
+import { type SchemaEncoder, ValueMismatch } from '../schemas/schema-encoder.ts'
 import type { RequestedTasks } from '../sql/requested-tasks.ts'
 import type { Body } from './body.ts'
 import type { Caller } from './console-login.ts'
-import type { ExportSlots } from './export-slots.ts'
 import type { ToJson } from './fields.ts'
 import type { QueryStores } from './query-stores.ts'
 
@@ -22,7 +22,7 @@ export interface ConsoleRequest extends Caller {
   /** Rejects where `decoder` would leave a record undecoded for the moment. */
   readonly strictDecoder: RecordDecoder
   readonly encoder: SchemaEncoder
-  readonly exportSlots: ExportSlots
+  readonly exportSlots: Slots
   readonly tasks: RequestedTasks
   readonly queryStores: QueryStores
   readonly http: HttpRequest
@@ -32,8 +32,6 @@ export interface ConsoleRequest extends Caller {
   readonly name: string
   readonly parameters: PathParameters
   readonly query: URLSearchParams
-  /** Calls `run` once the response is complete or the visitor has left. */
-  onClose(run: () => void): void
 }
 
 export interface ActionRequest extends ConsoleRequest {
@@ -155,6 +153,25 @@ export async function authorizeSchemas(request: ConsoleRequest): Promise<void> {
   if (await request.maySeeSchemas()) return
   const topic = request.encoder.schemasTopic
   throw new HttpError(403, `you may not read the topic ${topic}, which has the schemas`)
+}
+
+/** Encodes JSON with the latest schema of a subject. Rejects with `HttpError` if it does not fit. */
+export async function encodeWithSchema(
+  request: ConsoleRequest,
+  part: 'key' | 'value',
+  subject: string,
+  json: string,
+  messageName?: string,
+): Promise<Buffer> {
+  const { encoder, callerName: client } = request
+  await authorizeSchemas(request)
+  const schema = await encoder.schemaOf({ subject })
+  try {
+    return Buffer.concat(await encoder.encode(schema, [json], { client, messageName }))
+  } catch (error) {
+    if (!(error instanceof ValueMismatch)) throw error
+    throw new HttpError(422, `the ${part} does not fit ${subject}: ${error.message}`)
+  }
 }
 
 /** Cuts a name that is too long for a topic. */

@@ -1,14 +1,12 @@
 import type { Published, RecordToPublish } from '../../client/publisher.ts'
 import type { Position } from '../../client/topic-partition.ts'
-import { HttpError } from '../../http/http-error.ts'
 import type { RecordToBuild } from '../../records/build.ts'
-import { ValueMismatch } from '../schemas/schema-encoder.ts'
 import { recordIn } from './records.ts'
 import {
   type ActionRequest,
   authorize,
-  authorizeSchemas,
   type ConsoleRequest,
+  encodeWithSchema,
   overQuota,
   quotaOf,
   refuseInternal,
@@ -91,19 +89,10 @@ async function sendOne(
 }
 
 async function bytesFor(request: ActionRequest, part: 'key' | 'value'): Promise<Buffer | null> {
-  const { body, encoder, callerName } = request
+  const { body } = request
   const text = body.optionalText(part)
   const subject = body.optionalText(`${part}Schema`)
   if (text === undefined) return null
   if (subject === undefined) return Buffer.from(text)
-  await authorizeSchemas(request)
-  const schema = await encoder.schemaOf({ subject })
-  const encoding = { client: callerName, messageName: body.optionalText(`${part}Message`) }
-  try {
-    const [bytes = null] = await encoder.encode(schema, [text], encoding)
-    return bytes
-  } catch (error) {
-    if (!(error instanceof ValueMismatch)) throw error
-    throw new HttpError(422, `the ${part} does not fit ${subject}: ${error.message}`)
-  }
+  return encodeWithSchema(request, part, subject, text, body.optionalText(`${part}Message`))
 }

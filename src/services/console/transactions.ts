@@ -1,3 +1,4 @@
+import { groupBy } from '../../base/group-by.ts'
 import type { KafkaClient } from '../../client/kafka-client.ts'
 import { listOffsets, OffsetTime } from '../../client/offsets.ts'
 import { Reader } from '../../client/reader.ts'
@@ -33,7 +34,8 @@ export async function unfinished(
   for (const record of ofTransactions) if (!isStable(record)) found.set(record, 'open')
   let unknown = ofTransactions.filter(isStable).sort((one, other) => one.offset - other.offset)
   while (unknown.length > 0) {
-    const { committed, next } = await readFrom(client, firstOfEach(unknown))
+    const firsts = [...groupBy(unknown, partitionKey).values()].flatMap((own) => own.slice(0, 1))
+    const { committed, next } = await readFrom(client, firsts)
     const isRead = (record: ReceivedRecord) => record.offset < (next.get(partitionKey(record)) ?? 0)
     for (const record of unknown) {
       if (isRead(record) && !committed.has(nameOf(record))) found.set(record, 'aborted')
@@ -41,14 +43,6 @@ export async function unfinished(
     unknown = unknown.filter((record) => !isRead(record))
   }
   return found
-}
-
-function firstOfEach(records: readonly ReceivedRecord[]): readonly ReceivedRecord[] {
-  const first = new Map<string, ReceivedRecord>()
-  for (const record of records) {
-    if (!first.has(partitionKey(record))) first.set(partitionKey(record), record)
-  }
-  return [...first.values()]
 }
 
 /**

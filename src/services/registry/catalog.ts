@@ -2,9 +2,9 @@ import { getOrMake } from '../../base/get-or-make.ts'
 import { propertyOf } from '../schemas/contract.ts'
 import { schemaNotFound, subjectNotFound, versionNotFound } from '../schemas/registry-error.ts'
 import type { StoredSchema, VersionName } from '../schemas/schema.ts'
-import type { SchemaLog } from '../schemas/schema-log.ts'
 import type { StoredSchemas } from '../schemas/stored-schemas.ts'
 import { contextOf, DEFAULT_CONTEXT, hasPrefix } from '../schemas/subjects.ts'
+import type { StateTopic } from '../state/state-topic.ts'
 
 export interface SchemaSearch {
   readonly prefix: string
@@ -21,10 +21,10 @@ export interface ListedSchema {
 
 /** The reads that need no parser. They see everything that was stored before they began. */
 export class Catalog {
-  readonly #log: SchemaLog
+  readonly #log: StateTopic
   readonly #stored: StoredSchemas
 
-  constructor(log: SchemaLog, stored: StoredSchemas) {
+  constructor(log: StateTopic, stored: StoredSchemas) {
     this.#log = log
     this.#stored = stored
   }

@@ -1,7 +1,11 @@
 import type { JsonObject } from '../../base/json/json.ts'
 import type { CompatibilityLevel } from '../schemas/levels.ts'
-import { RegistryError, RegistryErrorCode, subjectNotFound } from '../schemas/registry-error.ts'
-import type { SchemaLog } from '../schemas/schema-log.ts'
+import {
+  notPermitted,
+  RegistryError,
+  RegistryErrorCode,
+  subjectNotFound,
+} from '../schemas/registry-error.ts'
 import { modeRecord, settingsRecord } from '../schemas/schema-records.ts'
 import {
   changedSettings,
@@ -18,9 +22,10 @@ import {
   mustBeValidScope,
   nameOf,
 } from '../schemas/subjects.ts'
+import type { StateTopic } from '../state/state-topic.ts'
 
 export interface ConfigurationOptions {
-  readonly log: SchemaLog
+  readonly log: StateTopic
   /** What the log contains. */
   readonly stored: StoredSchemas
   /** In force as long as the log has none. */
@@ -33,7 +38,7 @@ export interface ConfigurationOptions {
  * inherits from its context, and a context from the global one.
  */
 export class Configuration {
-  readonly #log: SchemaLog
+  readonly #log: StateTopic
   readonly #stored: StoredSchemas
   readonly #defaultLevel: CompatibilityLevel
   readonly #isModeMutable: boolean
@@ -61,8 +66,7 @@ export class Configuration {
   mustBeWritable(scope: string): Mode {
     const mode = this.modeFor(scope)
     if (mode !== 'READONLY' && mode !== 'READONLY_OVERRIDE') return mode
-    const reason = `Subject ${scope} is in read-only mode`
-    throw new RegistryError(RegistryErrorCode.OPERATION_NOT_PERMITTED, reason)
+    throw notPermitted(`Subject ${scope} is in read-only mode`)
   }
 
   /** Undefined if the scope has none of its own, unless inherited ones will do. */
@@ -112,8 +116,7 @@ export class Configuration {
     return this.#log.change(() => {
       const isSame = this.#stored.modes.get(scope) === mode
       if (mode === 'IMPORT' && !isSame && !force && this.#hasSchemas(scope)) {
-        const reason = 'Cannot import since found existing subjects'
-        throw new RegistryError(RegistryErrorCode.OPERATION_NOT_PERMITTED, reason)
+        throw notPermitted('Cannot import since found existing subjects')
       }
       return { records: isSame ? [] : [modeRecord(scope, mode)], result: undefined }
     })
@@ -134,11 +137,7 @@ export class Configuration {
   }
 
   #mustBeMutable(): void {
-    if (this.#isModeMutable) return
-    throw new RegistryError(
-      RegistryErrorCode.OPERATION_NOT_PERMITTED,
-      'Mode changes are not allowed',
-    )
+    if (!this.#isModeMutable) throw notPermitted('Mode changes are not allowed')
   }
 
   /** What the scopes above this one have, the nearest first. */

@@ -5,7 +5,6 @@ import {
   versionNotFound,
 } from '../schemas/registry-error.ts'
 import type { StoredSchema, VersionName } from '../schemas/schema.ts'
-import type { KeyAndValue, SchemaLog } from '../schemas/schema-log.ts'
 import {
   contextRecord,
   deleteSubjectRecord,
@@ -16,15 +15,16 @@ import {
 } from '../schemas/schema-records.ts'
 import type { StoredSchemas } from '../schemas/stored-schemas.ts'
 import { contextName, DEFAULT_CONTEXT, nameOf } from '../schemas/subjects.ts'
+import type { KeyAndValue, StateTopic } from '../state/state-topic.ts'
 import type { Configuration } from './configuration.ts'
 
 /** Deletes versions and subjects, first softly and then permanently, and empty contexts. */
 export class Deletion {
-  readonly #log: SchemaLog
+  readonly #log: StateTopic
   readonly #stored: StoredSchemas
   readonly #configuration: Configuration
 
-  constructor(log: SchemaLog, stored: StoredSchemas, configuration: Configuration) {
+  constructor(log: StateTopic, stored: StoredSchemas, configuration: Configuration) {
     this.#log = log
     this.#stored = stored
     this.#configuration = configuration

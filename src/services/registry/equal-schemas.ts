@@ -6,8 +6,8 @@ import { isSameContract } from '../schemas/contract.ts'
 import { RegistryError } from '../schemas/registry-error.ts'
 import { isDescriptor, type Schema, type StoredSchema } from '../schemas/schema.ts'
 import type { Description } from '../schemas/schema-jobs.ts'
-import type { SchemaWork, WorkOptions } from '../schemas/schema-work.ts'
 import type { StoredSchemas } from '../schemas/stored-schemas.ts'
+import type { SchemaWork, WorkOptions } from './schema-work.ts'
 
 /** A schema as a client has written it, and what it amounts to. */
 export interface DescribedSchema {

@@ -4,6 +4,7 @@ import { type Contract, mergedContracts, numbered, propertyOf } from '../schemas
 import { comparedAt } from '../schemas/levels.ts'
 import {
   invalidSchema,
+  notPermitted,
   RegistryError,
   RegistryErrorCode,
   schemaNotFound,
@@ -17,17 +18,17 @@ import {
   type StoredSchema,
   type VersionName,
 } from '../schemas/schema.ts'
-import type { Decision, SchemaLog } from '../schemas/schema-log.ts'
 import { contextRecord, schemaRecord } from '../schemas/schema-records.ts'
-import type { SchemaWork, WorkOptions } from '../schemas/schema-work.ts'
 import { tooMany, WORKER_LIMITS } from '../schemas/schema-workers.ts'
 import type { StoredSchemas } from '../schemas/stored-schemas.ts'
 import { contextOf, mustBeValidSubject } from '../schemas/subjects.ts'
+import type { Decision, StateTopic } from '../state/state-topic.ts'
 import type { Configuration } from './configuration.ts'
 import type { DescribedSchema, EqualSchemas } from './equal-schemas.ts'
+import type { SchemaWork, WorkOptions } from './schema-work.ts'
 
 export interface RegistrationParts {
-  readonly log: SchemaLog
+  readonly log: StateTopic
   readonly stored: StoredSchemas
   readonly configuration: Configuration
   readonly work: SchemaWork
@@ -338,8 +339,4 @@ function textOf(latest: Schema | undefined): Partial<Schema> {
   if (latest === undefined) return {}
   const { schema, schemaType, references } = latest
   return { schema, schemaType, references }
-}
-
-function notPermitted(reason: string): RegistryError {
-  return new RegistryError(RegistryErrorCode.OPERATION_NOT_PERMITTED, reason)
 }

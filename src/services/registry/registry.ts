@@ -1,11 +1,11 @@
 import type { Clock } from '../../env/env.ts'
-import { SchemaWork } from '../schemas/schema-work.ts'
 import type { SchemaWorkers } from '../schemas/schema-workers.ts'
 import { Catalog } from './catalog.ts'
 import { Configuration, type ConfigurationOptions } from './configuration.ts'
 import { Deletion } from './deletion.ts'
 import { EqualSchemas } from './equal-schemas.ts'
 import { Registration } from './registration.ts'
+import { SchemaWork } from './schema-work.ts'
 
 export interface RegistryOptions extends ConfigurationOptions {
   readonly clock: Clock

@@ -6,7 +6,6 @@ import { SCHEMA_TYPES } from '../schemas/formats/format.ts'
 import { notSupported, RegistryError, RegistryErrorCode } from '../schemas/registry-error.ts'
 import { isDescriptor, type Schema, type StoredSchema } from '../schemas/schema.ts'
 import { oneOf } from '../schemas/schema-records.ts'
-import type { WorkOptions } from '../schemas/schema-work.ts'
 import { MODES } from '../schemas/settings.ts'
 import { ANY_CONTEXT, contextName, contextOf, nameOf, qualified } from '../schemas/subjects.ts'
 import {
@@ -19,6 +18,7 @@ import {
   versionNamed,
 } from './http-fields.ts'
 import type { Registry } from './registry.ts'
+import type { WorkOptions } from './schema-work.ts'
 
 export interface RegistryInfo {
   readonly clusterId: () => Promise<string>

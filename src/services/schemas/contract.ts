@@ -138,8 +138,9 @@ export function unnumberedText({ metadata = {}, ruleSet = {} }: Contract): strin
 /** The texts that identify a contract, in the order in which Confluent's registry hashes them. */
 export function* hashedTexts({ metadata, ruleSet }: Contract): Generator<string> {
   for (const part of [metadata, ruleSet]) {
-    if (part !== undefined) yield '\u0001'
-    if (part !== undefined) yield* textsOf(part, false)
+    if (part === undefined) continue
+    yield '\u0001'
+    yield* textsOf(part, false)
   }
 }
 

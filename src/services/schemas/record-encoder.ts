@@ -52,13 +52,10 @@ export class RecordEncoder {
 
   /** Throws `EncodingError`. */
   fromJson(json: string): Buffer {
-    let data: Buffer | undefined
     try {
-      data = this.#schema.fromJson?.(json, this.#messageName)
+      return withSchemaId(this.#id, this.#schema.fromJson(json, this.#messageName))
     } catch (error) {
       throw new EncodingError(errorText(error))
     }
-    if (data === undefined) throw new EncodingError('schemas of this type cannot encode')
-    return withSchemaId(this.#id, data)
   }
 }

@@ -35,7 +35,6 @@ export const RegistryErrorCode = {
   INVALID_MODE: 42204,
   OPERATION_NOT_PERMITTED: 42205,
   REFERENCE_EXISTS: 42206,
-  ID_DOES_NOT_MATCH: 42207,
   INVALID_SUBJECT: 42208,
   SCHEMA_TOO_LARGE: 42209,
   INVALID_RULES: 42210,
@@ -61,6 +60,10 @@ export function schemaNotFound(id?: number | string): RegistryError {
 export function invalidSchema(schemaType: string, cause: string): RegistryError {
   const reason = `Invalid schema of type ${schemaType}, details: ${cause}`
   return new RegistryError(RegistryErrorCode.INVALID_SCHEMA, reason)
+}
+
+export function notPermitted(reason: string): RegistryError {
+  return new RegistryError(RegistryErrorCode.OPERATION_NOT_PERMITTED, reason)
 }
 
 /** For a part of Confluent's API that this registry would otherwise have to ignore. */

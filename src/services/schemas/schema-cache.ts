@@ -2,9 +2,9 @@ import { didYouMean } from '../../base/nearest.ts'
 import { BrokerError } from '../../client/broker-error.ts'
 import type { KafkaClient } from '../../client/kafka-client.ts'
 import { type Clock, NetworkError } from '../../env/env.ts'
+import { StateTopic } from '../state/state-topic.ts'
 import { RegistryError, RegistryErrorCode } from './registry-error.ts'
 import type { StoredSchema, VersionName } from './schema.ts'
-import { SchemaLog } from './schema-log.ts'
 import { StoredSchemas } from './stored-schemas.ts'
 import { contextOf, qualified } from './subjects.ts'
 
@@ -28,7 +28,7 @@ export class UnknownSchema extends RegistryError {}
 export class SchemaCache {
   readonly topic: string
   readonly stored = new StoredSchemas()
-  readonly log: SchemaLog
+  readonly log: StateTopic
   readonly clock: Clock
   /** A running registry is told when the topic is found, and when it is lost. */
   observer: { onOpen(): void; onLoss(): void } | undefined
@@ -40,9 +40,10 @@ export class SchemaCache {
   /** `replicationFactor` is for the topic, if a change has to create it. */
   constructor(client: KafkaClient, topic: string, replicationFactor?: number) {
     this.topic = topic
-    this.log = new SchemaLog({
+    this.log = new StateTopic({
       client,
       topic,
+      transactionalId: `ottla-schema-registry-${topic}`,
       replicationFactor,
       state: this.stored,
       onOpen: () => this.observer?.onOpen(),

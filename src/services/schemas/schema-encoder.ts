@@ -5,8 +5,7 @@ import type { StoredSchema } from './schema.ts'
 import type { SchemaCache, SchemaName } from './schema-cache.ts'
 import type { ValueToEncode } from './schema-jobs.ts'
 import { sourceOf } from './schema-source.ts'
-import { refusal } from './schema-work.ts'
-import type { SchemaWorkers } from './schema-workers.ts'
+import { refusal, type SchemaWorkers } from './schema-workers.ts'
 import { withSchemaId } from './wire-format.ts'
 
 /** Of one call. The defaults of a schema can make much of little. */

@@ -2,11 +2,11 @@
 // the order of their fields matters.
 
 import { isObject, type Json, type JsonObject } from '../../base/json/json.ts'
+import type { KeyAndValue } from '../state/state-topic.ts'
 import { metadataIn, ruleSetIn } from './contract.ts'
 import { type Reference, SCHEMA_TYPES } from './formats/format.ts'
 import { understood } from './registry-error.ts'
 import { guidOf, type StoredSchema } from './schema.ts'
-import type { KeyAndValue } from './schema-log.ts'
 import type { Mode, Settings } from './settings.ts'
 import { contextName, DEFAULT_CONTEXT } from './subjects.ts'
 

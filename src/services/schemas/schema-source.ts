@@ -1,3 +1,4 @@
+import { getOrMake } from '../../base/get-or-make.ts'
 import {
   InvalidSchema,
   type Reference,
@@ -58,7 +59,5 @@ export function sourceOf(stored: StoredSchemas, subject: string, schema: Schema)
 }
 
 function textHashOf(schema: Schema): string {
-  const hash = textHashes.get(schema) ?? hashOf(schema.schema)
-  textHashes.set(schema, hash)
-  return hash
+  return getOrMake(textHashes, schema, () => hashOf(schema.schema))
 }

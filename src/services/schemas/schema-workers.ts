@@ -247,6 +247,16 @@ function sizeOf(given: JobInput<JobKind>): number {
     .reduce((sum, { schema }) => sum + schema.length, 0)
 }
 
+/** Converts the error of a job to a `RegistryError`, if a schema or a limit is to blame. */
+export function refusal(error: unknown, work: string): unknown {
+  if (error instanceof LimitExceeded) {
+    const reason = `${work} takes more than ${error.message}`
+    return new RegistryError(RegistryErrorCode.SCHEMA_TOO_LARGE, reason)
+  }
+  if (!(error instanceof InvalidSchema)) return error
+  return new RegistryError(RegistryErrorCode.INVALID_SCHEMA, `${work} failed: ${error.message}`)
+}
+
 export function tooMany(what: string): RegistryError {
   const reason = `${what} are waiting to be parsed, which is the limit; try again later`
   return new RegistryError(RegistryErrorCode.TOO_MANY_REQUESTS, reason)

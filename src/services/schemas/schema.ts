@@ -47,8 +47,8 @@ export function guidOf({ schema, references, ...contract }: Omit<Schema, 'schema
 }
 
 /** Stands for a text in an index. Unlike with MD5, nobody can make two texts with the same one. */
-export function hashOf(text: string): string {
-  return createHash('sha256').update(text).digest('base64')
+export function hashOf(content: string | Buffer): string {
+  return createHash('sha256').update(content).digest('base64')
 }
 
 /** Whether this is a `FileDescriptorProto` in base64, not the text of a .proto file. */

@@ -1,7 +1,6 @@
-import { createHash } from 'node:crypto'
 import { getOrMake } from '../../base/get-or-make.ts'
 import type { Clock } from '../../env/env.ts'
-import type { StoredSchema } from './schema.ts'
+import { hashOf, type StoredSchema } from './schema.ts'
 
 const SKIPPED_MS = 60_000
 /** Each costs the whole limit, so a client that has met this many waits for no more of them. */
@@ -48,8 +47,4 @@ export class SkippedRecords {
     const untilMs = this.#clock.monotonicMs() + SKIPPED_MS
     getOrMake(this.#skips, schema, (): Skip[] => []).push({ untilMs, ...skip })
   }
-}
-
-function hashOf(data: Buffer): string {
-  return createHash('sha256').update(data).digest('base64')
 }

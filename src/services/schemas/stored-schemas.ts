@@ -1,9 +1,9 @@
 import { getOrMake } from '../../base/get-or-make.ts'
 import { isObject, parsedJson } from '../../base/json/json.ts'
+import type { KeyAndValue, LogState } from '../state/state-topic.ts'
 import { ContentIndex } from './content-index.ts'
 import type { Reference } from './formats/format.ts'
 import type { StoredSchema } from './schema.ts'
-import type { KeyAndValue, SchemaState } from './schema-log.ts'
 import { oneOf, versionIn } from './schema-records.ts'
 import { SetIndex } from './set-index.ts'
 import { MODES, type Mode, type Settings, storedSettings } from './settings.ts'
@@ -17,7 +17,7 @@ import { contextOf, DEFAULT_CONTEXT, nameOf, qualified } from './subjects.ts'
  * context without such a record were stored by a registry that knew no contexts. They keep sharing
  * ids, references and settings with the default context.
  */
-export class StoredSchemas implements SchemaState {
+export class StoredSchemas implements LogState {
   readonly content = new ContentIndex()
   /** Counts the changes. */
   revision = 0

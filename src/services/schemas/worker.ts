@@ -149,8 +149,7 @@ function dataOf(
   form?: JsonForm,
 ): Buffer | string {
   try {
-    const data = schema.fromJson?.(json, messageName, form)
-    if (data === undefined) return 'schemas of this type cannot encode'
+    const data = schema.fromJson(json, messageName, form)
     const allowed = DATA_BYTES + DATA_BYTES_PER_CHARACTER * json.length
     return data.length > allowed ? `encoded, the value has more than ${allowed} bytes` : data
   } catch (error) {

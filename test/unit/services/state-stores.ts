@@ -15,7 +15,6 @@ import { NO_RECORD } from '../../../src/records/expected-offset.ts'
 import { readEntriesIfAny } from '../../../src/services/connect/runtime/read-entries.ts'
 import { Writer as ConnectWriter } from '../../../src/services/connect/runtime/writer.ts'
 import { JobStore } from '../../../src/services/jobs/store.ts'
-import { SchemaLog } from '../../../src/services/schemas/schema-log.ts'
 import type { Dataflow } from '../../../src/services/sql/continuous/dataflow.ts'
 import { Writer as QueryWriter } from '../../../src/services/sql/continuous/output/writer.ts'
 import { QueryState } from '../../../src/services/sql/continuous/state/query-state.ts'
@@ -179,6 +178,10 @@ export const STORES = new Map<string, Open | null | undefined>([
   [`${QUERY_STATE_PREFIX}totals`, ofQuery],
   [
     SCHEMAS_TOPIC,
-    (client) => plain((state) => new SchemaLog({ client, topic: SCHEMAS_TOPIC, state })),
+    (client) =>
+      plain(
+        (state) =>
+          new StateTopic({ client, topic: SCHEMAS_TOPIC, transactionalId: SCHEMAS_TOPIC, state }),
+      ),
   ],
 ])

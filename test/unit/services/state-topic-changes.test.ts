@@ -2,7 +2,9 @@ import { expect, it, onTestFinished, vi } from 'vitest'
 import { describeConfigs, ResourceType } from '../../../src/client/configs.ts'
 import { createTopic, deleteTopics } from '../../../src/client/topics.ts'
 import { startBroker } from '../../../src/embed/start-broker.ts'
-import { SchemaLog } from '../../../src/services/schemas/schema-log.ts'
+import { SchemaCache } from '../../../src/services/schemas/schema-cache.ts'
+import { modeRecord } from '../../../src/services/schemas/schema-records.ts'
+import { StateTopic } from '../../../src/services/state/state-topic.ts'
 import { clusterClient } from '../../cluster-client.ts'
 
 it('lets another registry finish its change', async () => {
@@ -25,11 +27,9 @@ it('lets another registry finish its change', async () => {
     v3AndBelowProducerEpoch: producerEpoch,
     v3AndBelowTopics: [{ name: 't', partitions: [0] }],
   })
-  const applied: string[] = []
-  const state = { apply: ({ key }: { key: string }) => applied.push(key), clear: () => undefined }
-  const log = new SchemaLog({ client: cluster, topic: 't', state })
+  const { log, stored } = new SchemaCache(cluster, 't')
   const changed = log.change(() => ({
-    records: applied.length === 0 ? [{ key: 'a', value: 'b' }] : [],
+    records: stored.modes.size === 0 ? [modeRecord('a', 'IMPORT')] : [],
     result: undefined,
   }))
   await vi.waitFor(() => {
@@ -39,7 +39,7 @@ it('lets another registry finish its change', async () => {
   const end = { transactionalId, producerId, producerEpoch, committed: true }
   expect(await coordinator.requestIn(3, 'EndTxn', end)).toMatchObject({ errorCode: 0 })
   await changed
-  expect(applied).toEqual(['a'])
+  expect([...stored.modes]).toEqual([['a', 'IMPORT']])
 })
 
 it.each([
@@ -59,7 +59,7 @@ it.each([
       applied = []
     },
   }
-  const log = new SchemaLog({ client, topic: 't', state })
+  const log = new StateTopic({ client, topic: 't', transactionalId: 't', state })
   const next = () => ({ records: [{ key: String(applied.length), value: '' }], result: undefined })
   await log.change(next)
   await log.change(async () => {

@@ -1,3 +1,4 @@
+import { getOrMake } from '../../../base/get-or-make.ts'
 import {
   type ExactJson,
   excerpt,
@@ -9,6 +10,7 @@ import { MAX_NESTED } from '../../../base/json/json.ts'
 import { encodeLong, encodeScalar, type Reading } from './avro-scalars.ts'
 import { type AvroRecord, type AvroType, fullName, typeName } from './avro-types.ts'
 import type { JsonForm } from './format.ts'
+import { withField } from './mismatch.ts'
 
 /** Defaults can contain defaults, and the branches of nested unions multiply. */
 const MAX_STEPS = 5_000_000
@@ -31,9 +33,7 @@ export function jsonToAvro(type: AvroType, json: ExactJson, form: JsonForm = 'pl
   const encoding = new Encoding()
   const mismatch = encoding.value(type, json, form === 'plain' ? 'converting' : form)
   if (mismatch === undefined) return Buffer.concat(encoding.chunks)
-  const steps = mismatch.path.map((step) => (typeof step === 'number' ? `[${step}]` : `.${step}`))
-  const path = steps.reverse().join('').replace(/^\./, '')
-  throw new Error(path === '' ? mismatch.cause() : `field ${path}: ${mismatch.cause()}`)
+  throw new Error(withField(mismatch.path.reverse(), mismatch.cause()))
 }
 
 class Encoding {
@@ -182,9 +182,7 @@ function namedBranch(branches: readonly AvroType[], json: ExactJson) {
 const namesOfFields = new WeakMap<AvroRecord, ReadonlySet<string>>()
 
 function fieldNames(record: AvroRecord): ReadonlySet<string> {
-  const names = namesOfFields.get(record) ?? new Set(record.fields.map(({ name }) => name))
-  namesOfFields.set(record, names)
-  return names
+  return getOrMake(namesOfFields, record, () => new Set(record.fields.map(({ name }) => name)))
 }
 
 /** It converts to null, but only if no branch takes it as the string that it is. */

@@ -1,3 +1,4 @@
+import { getOrMake } from '../../../base/get-or-make.ts'
 import { type ExactJson, JsonNumber, MAX_NUMBER_LENGTH } from '../../../base/json/exact-json.ts'
 import type { AvroType } from './avro-types.ts'
 
@@ -34,9 +35,7 @@ const attributes = new WeakMap<AvroType, ReadonlyMap<string, ExactJson>>()
 /** Asked for each value, and a type may have any number of attributes. */
 function attribute(type: AvroType, key: string): ExactJson | undefined {
   if (type.kind === 'union' || type.properties.length === 0) return undefined
-  const all = attributes.get(type) ?? new Map(type.properties)
-  attributes.set(type, all)
-  return all.get(key)
+  return getOrMake(attributes, type, () => new Map(type.properties)).get(key)
 }
 
 export function logicalTypeOf(type: AvroType): string | undefined {
@@ -91,7 +90,6 @@ function offsetSeconds(zone: string): number {
   return (sign === '-' ? -60 : 60) * (Number(hours) * 60 + Number(minutes))
 }
 
-/** Since 1970, in the Gregorian calendar. */
 /** Since 1970, in the Gregorian calendar. Undefined for a day that does not exist. */
 function daysOf(text: string): bigint | undefined {
   const [year, month = 0, day = 0] = DATE.exec(text)?.slice(1).map(Number) ?? []

@@ -1,3 +1,4 @@
+import { getOrMake } from '../../../base/get-or-make.ts'
 import {
   type ExactJson,
   type ExactObject,
@@ -308,9 +309,7 @@ const meanings = new WeakMap<NamedType, string>()
 
 /** What two definitions of a name must agree in. As in Java, docs and aliases may differ. */
 function meaningOf(type: NamedType): string {
-  const meaning = meanings.get(type) ?? exactText(sorted([propertiesIn(type), contentOf(type)]))
-  meanings.set(type, meaning)
-  return meaning
+  return getOrMake(meanings, type, () => exactText(sorted([propertiesIn(type), contentOf(type)])))
 }
 
 function contentOf(type: NamedType): ExactJson {

@@ -1,3 +1,4 @@
+import { getOrMake } from '../../../base/get-or-make.ts'
 import { type ExactJson, JsonNumber } from '../../../base/json/exact-json.ts'
 import { type DecimalType, decimalTypeOf, logicalTypeOf, timeTypeOf } from './avro-logical-types.ts'
 import { type AvroEnum, type AvroType, fullName } from './avro-types.ts'
@@ -102,10 +103,11 @@ const symbolIndexes = new WeakMap<AvroEnum, ReadonlyMap<ExactJson, number>>()
 
 function symbol(type: AvroEnum, value: ExactJson): Encoded {
   const { symbols } = type
-  const indexes =
-    symbolIndexes.get(type) ??
-    new Map<ExactJson, number>(symbols.map((each, index) => [each, index]))
-  symbolIndexes.set(type, indexes)
+  const indexes = getOrMake(
+    symbolIndexes,
+    type,
+    () => new Map(symbols.map((each, at) => [each, at])),
+  )
   const index = indexes.get(value)
   if (index !== undefined) return encodeLong(index)
   const more = symbols.length > MAX_SYMBOLS_SHOWN ? ', …' : ''

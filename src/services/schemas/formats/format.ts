@@ -45,7 +45,7 @@ export interface ParsedSchema {
    * The inverse of `toJson`. `messageName` chooses among the messages of a Protobuf file. Throws an
    * `Error` that names the field and the cause if the value does not fit the schema.
    */
-  fromJson?(json: string, messageName?: string, form?: JsonForm): Buffer
+  fromJson(json: string, messageName?: string, form?: JsonForm): Buffer
   /** Checks data in Confluent's wire format, behind the id of the schema. */
   mismatchOf(data: Buffer, counter: StepCounter): SchemaMismatch | undefined
   /** The types that records can have, from whose names a strategy makes subjects. */

@@ -19,6 +19,7 @@ import {
 } from './json-schema-constraints.ts'
 import type { Patterns } from './json-schema-patterns.ts'
 import type { Steps } from './json-schema-steps.ts'
+import { withField } from './mismatch.ts'
 
 /** Why a value is invalid. */
 export interface Violation {
@@ -271,13 +272,9 @@ export class Validator {
 /** Names the field, the cause, and the place in the schema. */
 export function violationText({ constraint, value, path, name }: Violation): string {
   const steps = [...(name === undefined ? [] : [name]), ...path].reverse()
-  const field = steps
-    .map((step) => (typeof step === 'number' ? `[${step}]` : `.${step}`))
-    .join('')
-    .replace(/^\./, '')
   const cause =
     name === undefined ? causeOf(constraint, excerpt(value)) : 'it is required, and missing'
-  return field === '' ? cause : `field ${field}: ${cause}`
+  return withField(steps, cause)
 }
 
 function causeOf(constraint: Constraint, value: string): string {

@@ -24,14 +24,18 @@ const MAX_SHOWN_STEPS = 20
 const SHORT_BYTES = 64
 
 export function mismatchAt(path: FieldPath, cause: string): SchemaMismatch {
+  const message = withField(path, cause, MAX_SHOWN_STEPS)
+  return { message, withoutData: message }
+}
+
+/** Puts the field before the cause, as in `field items[0].sku: it is missing`. */
+export function withField(path: FieldPath, cause: string, maxSteps = Infinity): string {
   const field = path
-    .slice(0, MAX_SHOWN_STEPS)
+    .slice(0, maxSteps)
     .map((step) => (typeof step === 'number' ? `[${step}]` : `.${step}`))
     .join('')
     .replace(/^\./, '')
-  const more = path.length > MAX_SHOWN_STEPS ? '…' : ''
-  const message = field === '' ? cause : `field ${field}${more}: ${cause}`
-  return { message, withoutData: message }
+  return field === '' ? cause : `field ${field}${path.length > maxSteps ? '…' : ''}: ${cause}`
 }
 
 export function requireUtf8(bytes: Uint8Array, start: number, end: number): void {

@@ -6,6 +6,7 @@ import {
   toBinary,
 } from '@bufbuild/protobuf'
 import * as wkt from '@bufbuild/protobuf/wkt'
+import { errorText } from '../../../base/error-text.ts'
 import { InvalidSchema } from './format.ts'
 import {
   type Constant,
@@ -38,7 +39,7 @@ export function parseDescriptor(name: string, base64: string): ProtoFile {
   try {
     proto = fromBinary(wkt.FileDescriptorProtoSchema, Buffer.from(base64, 'base64'))
   } catch (error) {
-    const cause = error instanceof Error ? error.message : String(error)
+    const cause = errorText(error)
     throw new InvalidSchema(`neither a .proto file nor a FileDescriptorProto in base64: ${cause}`)
   }
   return fileOfDescriptor(name, proto)

@@ -1,4 +1,4 @@
-import { getOrMake } from '../../../base/get-or-make.ts'
+import { groupBy } from '../../../base/group-by.ts'
 import { InvalidSchema } from './format.ts'
 import {
   byNumber,
@@ -95,7 +95,7 @@ class Printer {
     this.#reserved(message, MAX_FIELD_NUMBER)
     this.#optionSection(message)
     const fields = this.#inOrder(message.fields, byNumber)
-    const oneofs = grouped(fields, ({ oneof }) => oneof)
+    const oneofs = groupBy(fields, ({ oneof }) => oneof)
     this.#section(oneofs.get(undefined) ?? [], (each) => this.#field(each))
     this.#section(
       [...oneofs].flatMap(([oneof, members]) => (oneof ? [{ oneof, members }] : [])),
@@ -126,7 +126,7 @@ class Printer {
   }
 
   #extensions({ extensions }: Container): void {
-    const byExtendee = grouped(extensions, ({ extendee, extendeeName = '' }) =>
+    const byExtendee = groupBy(extensions, ({ extendee, extendeeName = '' }) =>
       this.#nameOf({ type: extendee, typeName: extendeeName }),
     )
     this.#section([...byExtendee], ([name, fields]) => {
@@ -227,7 +227,7 @@ class Printer {
   }
 
   #messageValue(fields: readonly Option[]): void {
-    this.#list('{}', [...grouped(fields, ({ name }) => name)], ([name, items]) => {
+    this.#list('{}', [...groupBy(fields, ({ name }) => name)], ([name, items]) => {
       this.#write(`${name}: `)
       const [first] = items
       if (first !== undefined && items.length === 1) this.#value(first.value)
@@ -300,7 +300,7 @@ class Printer {
  * is spelled out, and not a map, so one before another message stays unless `mayRenumber`.
  */
 function foldedEntries(file: ProtoFile, mayRenumber: boolean): ReadonlySet<Message> {
-  const uses = grouped(fieldsIn(file), ({ type }) => type)
+  const uses = groupBy(fieldsIn(file), ({ type }) => type)
   const folded = new Set<Message>()
   for (const message of messagesIn(file)) {
     const own = new Set(message.fields.filter(isPlainMap).map(({ type }) => type))
@@ -333,12 +333,6 @@ function importedName(name: string, packageName: string): string {
   const bare = name.replace(/^\.(?=[a-z])/, '')
   const rest = bare.startsWith(`${packageName}.`) ? bare.slice(packageName.length + 1) : ''
   return /^[A-Z]/.test(rest) ? rest : bare
-}
-
-function grouped<Item, Key>(items: readonly Item[], keyOf: (item: Item) => Key): Map<Key, Item[]> {
-  const groups = new Map<Key, Item[]>()
-  for (const item of items) getOrMake(groups, keyOf(item), () => []).push(item)
-  return groups
 }
 
 function rangeText({ from, to }: Range, max: number): string {

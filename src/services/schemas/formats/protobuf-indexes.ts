@@ -1,4 +1,5 @@
 import { BinaryReader, BinaryWriter } from '@bufbuild/protobuf/wire'
+import { getOrMake } from '../../../base/get-or-make.ts'
 import { packedIndexes } from '../../../records/schema-ids.ts'
 import type { RecordType } from './format.ts'
 import { MismatchError } from './mismatch.ts'
@@ -115,11 +116,9 @@ const countedMessages = new WeakMap<Container, readonly Message[]>()
 
 /** In a text, maps and groups do not count as messages. In a descriptor they do. */
 function counted(container: Container, { text }: ProtoFile): readonly Message[] {
-  const messages =
-    countedMessages.get(container) ??
-    container.messages.filter(({ isImplicit }) => text === undefined || !isImplicit)
-  countedMessages.set(container, messages)
-  return messages
+  return getOrMake(countedMessages, container, () =>
+    container.messages.filter(({ isImplicit }) => text === undefined || !isImplicit),
+  )
 }
 
 /** A file that is nothing but one public import stands for the file that it imports. */

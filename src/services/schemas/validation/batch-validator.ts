@@ -1,4 +1,5 @@
 import { errorText } from '../../../base/error-text.ts'
+import { getOrMake } from '../../../base/get-or-make.ts'
 import type { KafkaClient } from '../../../client/kafka-client.ts'
 import type { TopicConfig } from '../../../config/topic-config.ts'
 import type { StartWorker } from '../../../env/env.ts'
@@ -139,10 +140,8 @@ export class BatchValidator {
 
   #sourceOf(allowed: Allowed): SchemaSource {
     const { schema } = allowed
-    const source =
-      this.#sources.get(allowed) ?? sourceOf(this.#schemas.stored, schema.subject, schema)
-    this.#sources.set(allowed, source)
-    return source
+    const { stored } = this.#schemas
+    return getOrMake(this.#sources, allowed, () => sourceOf(stored, schema.subject, schema))
   }
 }
 

@@ -4,23 +4,23 @@ import { BrokerError } from '../../../client/broker-error.ts'
 import type { KafkaClient } from '../../../client/kafka-client.ts'
 import { listOffsets, OffsetTime } from '../../../client/offsets.ts'
 import { within } from '../../../env/pause.ts'
-import { STALE_MS } from '../schema-cache.ts'
-import { SchemaLog } from '../schema-log.ts'
-import { StoredSchemas } from '../stored-schemas.ts'
+import type { StateTopic } from '../../state/state-topic.ts'
+import { SchemaCache, STALE_MS } from '../schema-cache.ts'
+import type { StoredSchemas } from '../stored-schemas.ts'
 
 /** How long a batch, and so its connection, waits for the topic to be read. */
-export const READ_WAIT_MS = 2_000
+const READ_WAIT_MS = 2_000
 /** A broker that hangs does not count when the others are asked whether the topic exists. */
 const ASK_WAIT_MS = 500
 
 /** The schemas in the topic of a registry, read again when they are used and may have changed. */
 export class FollowedSchemas {
   readonly topic: string
-  readonly stored = new StoredSchemas()
+  readonly stored: StoredSchemas
   /** Why the topic could not be read the last time. Nobody waits for it until it can. */
   failure: string | undefined
   readonly #client: KafkaClient
-  readonly #log: SchemaLog
+  readonly #log: StateTopic
   #freshUntilMs = 0
   #invalidations = 0
   #reads = 0
@@ -28,7 +28,9 @@ export class FollowedSchemas {
   constructor(client: KafkaClient, topic: string) {
     this.topic = topic
     this.#client = client
-    this.#log = new SchemaLog({ client, topic, state: this.stored })
+    const { log, stored } = new SchemaCache(client, topic)
+    this.#log = log
+    this.stored = stored
   }
 
   /** The topic is known to have changed. */

@@ -11,7 +11,7 @@ import { TransactionalProducer } from '../../../../src/client/transactional-prod
 import type { EmbeddedBroker } from '../../../../src/embed/contract.ts'
 import { startBroker } from '../../../../src/embed/index.ts'
 import type { Point, RecordData } from '../../../../src/services/console/data.ts'
-import { ExportSlots } from '../../../../src/services/console/export-slots.ts'
+import { newExportSlots } from '../../../../src/services/console/export.ts'
 import { recordsAt, scan } from '../../../../src/services/console/record-scan.ts'
 import { groupOf } from '../../../../src/services/webhooks/subscription.ts'
 import { clusterClient } from '../../../cluster-client.ts'
@@ -348,7 +348,7 @@ it('the topic with the secrets of webhooks is neither read nor changed', async (
 })
 
 it('a visitor has two exports at a time', () => {
-  const slots = new ExportSlots()
+  const slots = newExportSlots()
   const [free] = ['ann', 'ann', 'bob'].map((asker) => slots.take(asker))
   expect(() => slots.take('ann')).toThrow('2 for each visitor')
   free?.()

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest'
 import { avro } from '../../../../src/services/schemas/formats/avro.ts'
 
 const parse = (schema: unknown) => avro.parse(JSON.stringify(schema), [])
-const hex = (schema: unknown, json: string) => parse(schema).fromJson?.(json).toString('hex')
+const hex = (schema: unknown, json: string) => parse(schema).fromJson(json).toString('hex')
 const again = (schema: unknown, json: string) =>
   parse(schema).toJson(Buffer.from(hex(schema, json) ?? '', 'hex'))
 const record = (name: string, ...fields: object[]) => ({ type: 'record', name, fields })

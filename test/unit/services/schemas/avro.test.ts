@@ -137,7 +137,7 @@ describe('Avro data that stands for too much', () => {
   })
 
   it('is not encoded', () => {
-    expect(() => parse(doubling).fromJson?.('{}')).toThrow(/more than \d+ steps/)
+    expect(() => parse(doubling).fromJson('{}')).toThrow(/more than \d+ steps/)
   })
 
   it('is shown as bytes if its decimal has an absurd scale', () => {

@@ -77,7 +77,7 @@ describe('damaged input', { timeout: 60_000 + numRuns * 20 }, () => {
         ).toEqual([])
         expect(parsed.problemsReading(previous ?? again).length).toBeLessThanOrEqual(20)
         previous = parsed
-        unless(Error, () => parsed.fromJson?.(JSON.stringify(value)))
+        unless(Error, () => parsed.fromJson(JSON.stringify(value)))
       }),
       { numRuns },
     )
@@ -90,7 +90,7 @@ describe('damaged input', { timeout: 60_000 + numRuns * 20 }, () => {
         const parsed = unless(InvalidSchema, () => avro.parse(JSON.stringify(schema), []))
         for (let length = 0; parsed && length <= bytes.length; length++) {
           const json = unless(RangeError, () => parsed.toJson(Buffer.from(bytes.slice(0, length))))
-          const encoded = json && parsed.fromJson?.(json)
+          const encoded = json && parsed.fromJson(json)
           if (encoded) expect(JSON.parse(parsed.toJson(encoded))).toEqual(JSON.parse(json))
         }
       }),

@@ -14,7 +14,7 @@ const parse = (schema: Json) => jsonSchema.parse(JSON.stringify(schema), [])
 function takes(schema: ParsedSchema, value: Json): boolean {
   const text = JSON.stringify(value)
   try {
-    return schema.fromJson?.(text).toString() === text
+    return schema.fromJson(text).toString() === text
   } catch {
     return false
   }

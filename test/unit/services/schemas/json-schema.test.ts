@@ -262,7 +262,7 @@ describe('JSON for a JSON schema', () => {
     additionalProperties: false,
     definitions: { price: { oneOf: [{ type: 'null' }, { type: 'number', multipleOf: 0.01 }] } },
   }
-  const encoded = (json: string, schema: object = row) => parse(schema).fromJson?.(json).toString()
+  const encoded = (json: string, schema: object = row) => parse(schema).fromJson(json).toString()
 
   it('keeps the text of a valid value', () => {
     const text = '{ "id": 9007199254740993, "price": 19.90, "zip": "01", "tags": ["a!\u00a0"] }'

@@ -25,7 +25,7 @@ describe('Avro', () => {
   it('takes what the encoder writes, and no shorter or longer data', () => {
     const value = `{"paid":true,"count":-2147483648,"state":"DONE","note":-9223372036854775808,
       "items":[{"sku":"tea"},{"sku":"čaj"}],"tags":{"a":1.5}}`
-    const data = order.fromJson!(value)
+    const data = order.fromJson(value)
     expect(mismatchOf(order, data)).toBeUndefined()
     for (let length = 0; length < data.length; length++) {
       expect(mismatchOf(order, data.subarray(0, length))?.message).toMatch(
@@ -84,9 +84,9 @@ describe('Protobuf', () => {
 
   it('takes what the encoder writes', () => {
     const order = '{"id":"-1","items":[{"sku":"čaj"}],"codes":[1,2],"tags":{"a":1}}'
-    expect(mismatchOf(three, three.fromJson!(order))).toBeUndefined()
+    expect(mismatchOf(three, three.fromJson(order))).toBeUndefined()
     expect(
-      mismatchOf(two, two.fromJson!('{"name":"a","state":"GONE","extra":{"n":1}}')),
+      mismatchOf(two, two.fromJson('{"name":"a","state":"GONE","extra":{"n":1}}')),
     ).toBeUndefined()
   })
 
@@ -160,7 +160,7 @@ describe('Protobuf without message indexes', () => {
   })
 
   it('is told from four indexes, which begin with the same byte as the field 1', () => {
-    const deep = shop.fromJson!('{"n":5}', 'Order.E.F.G')
+    const deep = shop.fromJson('{"n":5}', 'Order.E.F.G')
     expect([deep[0], shop.toJson(deep)]).toEqual([8, '{"n":5}'])
   })
 

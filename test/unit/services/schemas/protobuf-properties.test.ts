@@ -90,9 +90,9 @@ describe('generated .proto files', { timeout: 30_000 + numRuns * 200 }, () => {
       const asJson = (data: Buffer | undefined) =>
         toJson(type, fromBinary(type, data?.subarray(1) ?? Buffer.alloc(0)), { registry })
       const expected = toJson(type, fromBinary(type, toBinary(type, theirs)), { registry })
-      expect(asJson(schema.fromJson?.(JSON.stringify(json)))).toEqual(expected)
+      expect(asJson(schema.fromJson(JSON.stringify(json)))).toEqual(expected)
       const shown = schema.toJson(Buffer.concat([Buffer.of(0), toBinary(type, theirs)]))
-      expect(asJson(schema.fromJson?.(shown))).toEqual(expected)
+      expect(asJson(schema.fromJson(shown))).toEqual(expected)
     })
     fc.assert(property, { numRuns, endOnFailure: true })
   })

@@ -275,7 +275,7 @@ describe('Protobuf records', () => {
     }
     enum Size { SMALL = 0; LARGE = 1; }`),
   )
-  const again = (json: string) => schema.toJson(schema.fromJson?.(json) ?? Buffer.alloc(0))
+  const again = (json: string) => schema.toJson(schema.fromJson(json) ?? Buffer.alloc(0))
 
   it.each([
     ['{"orderId":18446744073709551615}', '{"order_id":"18446744073709551615"}'],
@@ -313,17 +313,17 @@ describe('Protobuf records', () => {
     ['[]', 'the value must be an object for shop.Order'],
     ['{', '(line 1, column 2)'],
   ])('are not made of %s', (json, message) => {
-    expect(() => schema.fromJson?.(json)).toThrow(message)
+    expect(() => schema.fromJson(json)).toThrow(message)
   })
 
   it('begin with the indexes of their message', () => {
-    expect(schema.fromJson?.('{}', 'shop.Order')).toEqual(Buffer.of(0))
-    expect(schema.fromJson?.('{"count":1}', 'Order.Line')).toEqual(Buffer.of(4, 0, 0, 8, 1))
-    expect(() => schema.fromJson?.('{}', 'Line')).toThrow('only shop.Order, shop.Order.Line')
+    expect(schema.fromJson('{}', 'shop.Order')).toEqual(Buffer.of(0))
+    expect(schema.fromJson('{"count":1}', 'Order.Line')).toEqual(Buffer.of(4, 0, 0, 8, 1))
+    expect(() => schema.fromJson('{}', 'Line')).toThrow('only shop.Order, shop.Order.Line')
     // The entry of the map is a message of the descriptor, and stands before the line.
     const descriptor = parse(schema.serialized ?? '')
     for (const each of [descriptor, parse(descriptor.readable ?? '')]) {
-      expect(each.fromJson?.('{"count":1}', 'Order.Line')).toEqual(Buffer.of(4, 0, 2, 8, 1))
+      expect(each.fromJson('{"count":1}', 'Order.Line')).toEqual(Buffer.of(4, 0, 2, 8, 1))
       expect(each.toJson(Buffer.of(4, 0, 2, 8, 1))).toBe('{"count":1}')
     }
   })
@@ -334,7 +334,7 @@ describe('Protobuf records', () => {
   })
 
   it('need their required fields', () => {
-    expect(() => parse('message M { required bool a = 1; }').fromJson?.('{}')).toThrow(
+    expect(() => parse('message M { required bool a = 1; }').fromJson('{}')).toThrow(
       '"a" is required',
     )
   })

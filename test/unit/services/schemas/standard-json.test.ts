@@ -4,7 +4,7 @@ import { formatOf } from '../../../../src/services/schemas/formats/formats.ts'
 
 function throughBytes(type: SchemaType, text: string, json: string): string {
   const schema = formatOf(type).parse(text, [])
-  return schema.toJson(schema.fromJson!(json, undefined, 'standard'), 'standard')
+  return schema.toJson(schema.fromJson(json, undefined, 'standard'), 'standard')
 }
 
 const UNION = '["null","string",{"type":"map","values":"string"}]'

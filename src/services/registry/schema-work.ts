@@ -1,12 +1,12 @@
 import { RecentValues } from '../../base/recent-values.ts'
-import { InvalidSchema } from './formats/format.ts'
-import type { CompatibilityLevel } from './levels.ts'
-import { invalidSchema, RegistryError, RegistryErrorCode } from './registry-error.ts'
-import { isDescriptor, type Schema, type StoredSchema } from './schema.ts'
-import type { Description } from './schema-jobs.ts'
-import { sourceOf } from './schema-source.ts'
-import { LimitExceeded, type SchemaWorkers } from './schema-workers.ts'
-import type { StoredSchemas } from './stored-schemas.ts'
+import { InvalidSchema } from '../schemas/formats/format.ts'
+import type { CompatibilityLevel } from '../schemas/levels.ts'
+import { invalidSchema, RegistryError, RegistryErrorCode } from '../schemas/registry-error.ts'
+import { isDescriptor, type Schema, type StoredSchema } from '../schemas/schema.ts'
+import type { Description } from '../schemas/schema-jobs.ts'
+import { sourceOf } from '../schemas/schema-source.ts'
+import { refusal, type SchemaWorkers } from '../schemas/schema-workers.ts'
+import type { StoredSchemas } from '../schemas/stored-schemas.ts'
 
 /** Who asks, and how. */
 export interface WorkOptions {
@@ -91,14 +91,4 @@ export class SchemaWork {
 
 function placeOf({ subject, version }: StoredSchema): string {
   return `version ${version} of subject '${subject}'`
-}
-
-/** Converts the error of a job to a `RegistryError`, if a schema or a limit is to blame. */
-export function refusal(error: unknown, work: string): unknown {
-  if (error instanceof LimitExceeded) {
-    const reason = `${work} takes more than ${error.message}`
-    return new RegistryError(RegistryErrorCode.SCHEMA_TOO_LARGE, reason)
-  }
-  if (!(error instanceof InvalidSchema)) return error
-  return new RegistryError(RegistryErrorCode.INVALID_SCHEMA, `${work} failed: ${error.message}`)
 }
