@@ -59,7 +59,7 @@ function fieldsWith({ fields }: Figures, note: string, advice: string): string |
   const found: FieldShare[] = []
   for (const field of fields) {
     const outer = found.at(-1)?.path
-    const isWithin = ['.', '['].some((mark) => field.path.startsWith(`${outer}${mark}`))
+    const isWithin = outer && ['.', '['].some((mark) => field.path.startsWith(outer + mark))
     if (noteOn(field) === note && !isWithin) found.push(field)
   }
   const share = found.reduce((sum, each) => sum + each.share, 0)

@@ -132,6 +132,13 @@ describe('ottla topic analyze', () => {
     expect(findings.join()).toContain('schemas.enable=false')
   })
 
+  it('names the fields within one that a producer has called undefined', async () => {
+    await create('careless')
+    const records = range(20, (id) => ({ value: { undefined: { id, note: null } } }))
+    await broker.produce('careless', records)
+    expect((await analysisOf('careless')).findings.join()).toContain('always null: undefined.note')
+  })
+
   it('does not take enums, bytes and long integers of Protobuf for text', async () => {
     await create('proto')
     const schema = `syntax = "proto3"; enum State { NONE = 0; PAYMENT_HAS_BEEN_RECEIVED = 1; }
