@@ -4,7 +4,7 @@ type Kind = 'text' | 'base64' | 'converted'
 const QUOTE = 0x22
 /** A shorter text may be in any data by chance. */
 const TELLING_BYTES = 4
-/** Of a time or a date, as a varint. */
+/** The size of a time or a date as a varint. */
 const TIME_BYTES = 6
 
 /** Estimates what values without fields take in Avro or Protobuf. */

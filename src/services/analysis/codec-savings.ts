@@ -15,8 +15,8 @@ import { bytesOf, type SampledBatch } from './stratum-reader.ts'
 /** The size of a full batch. */
 const FULL_BYTES = 128 * 1024
 /**
- * With the levels that are Kafka's defaults, and how much is compressed at once: at least as far as
- * the codec looks back. A larger batch is taken to pack like its start.
+ * Each codec with Kafka's default level, and how much it compresses at once, which is at least its
+ * window. The rest of a larger batch is assumed to compress as well as its start.
  */
 const CODECS: readonly (readonly [Codec, level: number, pieceBytes: number])[] = [
   [zstd, 3, 2 * 1024 * 1024],
@@ -24,7 +24,7 @@ const CODECS: readonly (readonly [Codec, level: number, pieceBytes: number])[] =
   [lz4, 9, FULL_BYTES],
   [snappy, 0, FULL_BYTES],
 ]
-/** Of the stored batches of one stratum, the first are compressed, up to one of these. */
+/** The first batches of each stratum are compressed, until one of these limits is reached. */
 const MAX_BATCHES = 32
 const MAX_BYTES = 256 * 1024
 
@@ -60,9 +60,9 @@ export class CodecSavings {
   readonly #inUse = new Map<string, number>()
   #records = 0
   #batches = 0
-  /** Of the current stratum. */
+  /** What has been compressed of the current stratum. */
   #tried = { batches: 0, bytes: 0 }
-  /** The records of the next full batch, which one in each stratum is at most. */
+  /** The records of the next full batch. At most one is built for each stratum. */
   #filling = { records: [] as ReceivedRecord[], bytes: 0, stored: 0 }
   #hasFilled = false
 

@@ -9,7 +9,7 @@ const MAX_FIELDS = 2_000
 /** An object with more names is taken for a map. */
 const MAX_MEMBERS = 300
 const MAX_NAME_LENGTH = 100
-/** Of fields of keys, in all. Further keys are not compared. */
+/** Limits the digests of fields that are kept for all keys. Further keys are not compared. */
 const MAX_DIGESTS = 4_000_000
 /** With fewer values, nothing is said to repeat. */
 const MIN_COMPARISONS = 10
@@ -19,7 +19,7 @@ const [ITEMS, OTHERS] = ['[]', '*']
 class Field {
   readonly path: string
   readonly depth: number
-  /** Among the digests of a key. Undefined for a field that a record may have many times. */
+  /** Its position among the digests of a key. Undefined if a record may have it many times. */
   readonly index: number | undefined
   readonly children = new Map<string, Field>()
   bytes = 0

@@ -4,13 +4,15 @@ import type { ReceivedRecord } from '../../client/received-records.ts'
 import { type CompactionData, type KeysData, shareOf } from './report.ts'
 import { bytesOf } from './stratum-reader.ts'
 
-/** Of a longer key, start and end are kept, with a digest. Those of Connect differ only at the end. */
+/**
+ * A longer key is kept as its start, its end and a digest. Connect's keys differ only at the end.
+ */
 const [START_BYTES, KEPT_BYTES] = [16, 48]
 const MOST_FREQUENT = 5
 
 /** A key in one partition, which is what compaction sees. */
 export interface KeyState {
-  /** Of its latest record; 0 for a tombstone. */
+  /** The size of its latest record, or 0 for a tombstone. */
   keptBytes: number
   strata: number
   lastStratum: number
@@ -66,9 +68,9 @@ export class KeyCounts {
   }
 
   /**
-   * `sampled` is the share of its partitions' records in the sample. The keys that it has missed are
-   * estimated from those in one stratum and in two (Chao and Lin, 2012). Counting records instead
-   * would take keys whose records follow each other for well known.
+   * `sampled` is the share of the sampled partitions' records that is in the sample. The keys that
+   * the sample has missed are estimated from those seen in one stratum and in two (Chao and Lin,
+   * 2012). Counting records instead would underestimate them where a key's records are adjacent.
    */
   compaction(sampled: number): CompactionData | null {
     if (this.#withKey === 0) return null

@@ -50,7 +50,7 @@ export class Measures {
     await this.#measureWaiting()
   }
 
-  /** `sampled` is the share that was added of the records of their partitions. */
+  /** `sampled` is the share of the sampled partitions' records that was added. */
   async result(sampled: number) {
     return {
       sizes: this.#sizes.result(),
@@ -87,7 +87,7 @@ export class Measures {
     if (!isSmall || !this.#addFields(value, decoded, key)) this.#fields.addOpaque(value)
   }
 
-  /** Returns whether the value has any. */
+  /** Returns whether the value has fields. */
   #addFields(value: Buffer, decoded: string | undefined, key: KeyState | undefined): boolean {
     const hasId = schemaIdOf(value) !== undefined
     const hasMark = value.subarray(0, BYTE_ORDER_MARK.length).equals(BYTE_ORDER_MARK)

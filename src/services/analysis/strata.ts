@@ -4,7 +4,7 @@ export interface Range {
   readonly end: number
 }
 
-/** The golden ratio's multiples fall evenly, and in no rhythm that keys could share. */
+/** Shifts the cuts by multiples of the golden ratio, so that they follow no period of the keys. */
 const JITTER = 0.618_033_988_75
 const RUNS = 3
 

@@ -31,7 +31,7 @@ export function bytesOf(record: ReceivedRecord): number {
 export class StratumReader {
   records = 0
   bytes = 0
-  /** That it has read or passed. */
+  /** How many offsets it has read or skipped. */
   offsets = 0
   unreadableBatches = 0
   readonly #fetcher: Fetcher
@@ -70,7 +70,7 @@ export class StratumReader {
     return this.records >= this.#quota.records || this.bytes >= this.#quota.bytes
   }
 
-  /** Without batches, the log may have a new start. */
+  /** If there are no batches, `nextOffset` may be a new start of the log. */
   async #fetch(partition: number, offset: number) {
     let batches: readonly FetchedPartition[] = []
     const [moved] = await this.#fetcher.next([{ topic: this.#topic, partition, offset }], (all) => {

@@ -5,7 +5,7 @@ import type { TopicAnalysis } from '../analysis/report.ts'
 import { authorize, type ConsoleRequest, chargeReading, decodingFor } from './request.ts'
 import { maySeeSizes } from './sizes.ts'
 
-/** Smaller than that of the command, so that the page has it within a second or so. */
+/** The sample is smaller than that of the command, so that it takes about a second. */
 const SAMPLE = { records: 20_000, bytes: 20_000_000 }
 
 /** Analyzes a sample of a topic. It counts as an export, since it keeps a processor as busy. */

@@ -28,7 +28,9 @@ interface Session {
 }
 
 const MAX_SESSIONS = 100
-/** Then the cluster is asked again, since it does not end connections when a password changes. */
+/**
+ * After this time the login is repeated, since a cluster keeps connections if a password changes.
+ */
 const SESSION_MS = 60_000
 const REFUSALS: ReadonlySet<number> = new Set([
   ErrorCode.SASL_AUTHENTICATION_FAILED,
@@ -113,7 +115,9 @@ function release(session: Session): void {
   )
 }
 
-/** For the log. The cluster has verified a token, and does not say whose it is. */
+/**
+ * Returns the user's name for the log. The cluster verifies a token, but does not say whose it is.
+ */
 function nameIn(sasl: SaslCredentials): string {
   if (sasl.mechanism !== 'OAUTHBEARER') return sasl.username
   const claims = parsedJson(Buffer.from(sasl.token.split('.')[1] ?? '', 'base64url').toString())
@@ -121,7 +125,7 @@ function nameIn(sasl: SaslCredentials): string {
 }
 
 /**
- * Asks the cluster whether the client may read a topic. True also if it may know of its absence.
+ * Asks the cluster whether the client may read a topic. Also true if it is told that there is none.
  */
 export async function mayRead(client: KafkaClient, name: string): Promise<boolean> {
   const { topics } = await client.send('Metadata', {

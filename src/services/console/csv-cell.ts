@@ -1,4 +1,4 @@
-/** What begins a formula or an error, also in full width; and the mark of a text itself. */
+/** The characters that begin a formula or an error, also in full width, and the apostrophe. */
 const ACTIVE_START = /^[\s=+\-@#'＝＋－＠]/
 /** Numbers that a spreadsheet shows as they are written. */
 const PLAIN_NUMBER = /^(0|[1-9]\d{0,10})$/

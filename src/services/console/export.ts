@@ -24,7 +24,7 @@ const FORMATS: ReadonlyMap<string, Format> = new Map<string, Format>([
   ['csv', { type: 'text/csv; charset=utf-8', head: CSV_HEAD, line: csvRow }],
 ])
 
-/** Of the offsets that an export reads, so that it is refused at once and never cut short. */
+/** The limit counts offsets, so that an export is refused at once and never cut short. */
 const MAX_OFFSETS = 10_000_000
 const PART_CHARACTERS = 256 * 1024
 const MIN_PAUSE_MS = 100

@@ -120,7 +120,7 @@ function jsonIn(text: string | undefined): ExactJson {
 /** A name may have dots in it. A list without an index stands for each of its elements. */
 function textsAt(json: ExactJson | undefined, path: string): readonly string[] {
   if (json === undefined || json === null) return []
-  // At once, since a list may have many of them.
+  // A scalar has no fields. This is checked first, since a list may have many scalars.
   if (path !== '' && !isList(json) && !isExactObject(json)) return []
   const dot = path.indexOf('.')
   const [first, rest] = dot < 0 ? [path, ''] : [path.slice(0, dot), path.slice(dot + 1)]

@@ -19,9 +19,9 @@ import { chosenPartitions } from './topics.ts'
 
 /** Above this number, asking for the progress of every group would be a burden on the cluster. */
 const MAX_MEASURED_GROUPS = 200
-/** Of a cluster. Each is asked whether it reads a topic. */
+/** The most groups that a cluster may have, since each is asked whether it reads a topic. */
 const MAX_ASKED_GROUPS = 5_000
-/** Of one view. The lag in seconds takes a fetch for each. */
+/** The limit for one view, since the lag in seconds takes a fetch for each partition. */
 const MAX_TIMED_PARTITIONS = 200
 
 export async function groupsData(request: ConsoleRequest): Promise<GroupData[]> {

@@ -65,7 +65,7 @@ export function consoleApi(options: ConsoleOptions): HttpApi {
   const acting = (action: Action) =>
     handlerOf(async (request, parameters) => {
       if (!writes) throw new HttpError(405, ONLY_READS, { allow: 'GET' })
-      // Before the login, for which the browser would ask on behalf of that page.
+      // This comes before the login, or the browser would ask for a password on a foreign page.
       if (isForeign(request))
         throw new HttpError(403, 'only pages of the console may change things')
       return run(action, await requestOf(request, parameters), options.logger)

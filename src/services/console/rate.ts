@@ -6,7 +6,7 @@ import { chosenPartitions } from './topics.ts'
 
 const MAX_STEPS = 60
 const MIN_STEPS = 5
-/** Of one chart. A broker reads from a log for each. */
+/** Limits the offsets that one chart looks up, since a broker reads from a log for each. */
 const MAX_LOOKUPS = 5_000
 
 /**
@@ -33,14 +33,14 @@ export async function rateData({ client, user, name, query }: ConsoleRequest): P
     return found.map(({ offset }) => offset)
   }
   const ends = await offsetsAt(OffsetTime.latest)
-  // The sum of the offsets, of which the last stands in where no record is so late.
+  // Sums the offsets at a time. A partition without a record that late counts with its end.
   const writtenBy = async (timeMs: number) =>
     (await offsetsAt(timeMs)).reduce((sum, offset, index) => {
       const end = ends[index] ?? 0
       return sum + (offset < 0 ? end : Math.min(offset, end))
     }, 0)
   const rateOf = (count: number) => (Math.max(0, count) * 1_000) / stepMs
-  // Whole steps, so that the chart keeps its shape from one look to the next; and one up to now.
+  // The steps are aligned, so that the chart keeps its shape when reloaded. The last one ends now.
   const points: Point[] = []
   let before = await writtenBy(lastMs - steps * stepMs)
   for (let timeMs = lastMs - (steps - 1) * stepMs; timeMs <= lastMs; timeMs += stepMs) {

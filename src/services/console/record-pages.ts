@@ -31,7 +31,10 @@ export interface RecordPage {
 
 /** After this time, a search returns what it has found. */
 const SEARCH_MS = 3_000
-/** Of the windows of all partitions together, since the time is looked at between them. */
+/**
+ * Limits the offsets in the windows of all partitions, since the time is checked only between
+ * reads.
+ */
 const MAX_WINDOWS = 50_000
 /** When a window has more bytes in its values, the next one is not larger. */
 const WINDOW_BYTES = 256 * 1024

@@ -13,7 +13,7 @@ import { unfinished } from './transactions.ts'
 
 const PAGE = 50
 /**
- * Of the fields of a page. A record may have thousands of headers, and each a long text as JSON.
+ * Limits the fields that one page decodes. A record may have thousands of headers with a schema.
  */
 const MAX_DECODED = 500
 const BACKWARDS: ReadonlySet<string> = new Set(['newest', 'before', 'since'])

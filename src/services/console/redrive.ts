@@ -55,7 +55,7 @@ export async function planRedrive(request: ConsoleRequest): Promise<RedrivePlan>
  */
 export async function redrive(request: ActionRequest): Promise<RedriveResult> {
   const confirmed = new Set(request.body.list('topics').map((each) => each.text('name')))
-  // Not only at the step that comes to them, when a part has been sent.
+  // All topics are checked at once, so that no refusal comes after a part has been sent.
   for (const topic of confirmed) authorizeWriting(request, topic)
   const { letters, step } = await nextLetters(request, SENT_LETTERS)
   await requireShownTopic(request)

@@ -10,7 +10,7 @@ export interface SchemaSearch {
   readonly prefix: string
   readonly withDeleted: boolean
   readonly latestOnly: boolean
-  /** Also the subjects whose aliases have the prefix. */
+  /** Whether to include the subjects that have an alias with the prefix. */
   readonly withAliases: boolean
 }
 
@@ -45,7 +45,7 @@ export class Catalog {
     })
   }
 
-  /** By subject and version. */
+  /** Returns the schemas in the order of their subjects and versions. */
   async schemas(search: SchemaSearch): Promise<readonly ListedSchema[]> {
     const { prefix, withDeleted, latestOnly, withAliases } = search
     await this.#log.catchUp()
@@ -105,8 +105,8 @@ export class Catalog {
   }
 
   /**
-   * `subject` tells the context, and may be nothing else. An id never gets another schema, so known
-   * ones need no look at the log, unless the subject could have it in another context.
+   * `subject` selects the context, and may consist of only a context. An id never gets another
+   * schema, so the log is read only if the id is unknown, or could be in another context.
    */
   async withId(id: number, subject: string): Promise<StoredSchema> {
     const find = () => {

@@ -34,8 +34,8 @@ export interface ConfigurationOptions {
 }
 
 /**
- * The settings and modes of subjects and contexts, both of which are a scope here. A subject
- * inherits from its context, and a context from the global one.
+ * The settings and modes of scopes. A scope is a subject or a context. A subject inherits from its
+ * context, and a context from the global one.
  */
 export class Configuration {
   readonly #log: StateTopic
@@ -69,7 +69,7 @@ export class Configuration {
     throw notPermitted(`Subject ${scope} is in read-only mode`)
   }
 
-  /** Undefined if the scope has none of its own, unless inherited ones will do. */
+  /** Resolves to undefined if the scope has no settings of its own, unless `mayInherit`. */
   async settings(scope: string, mayInherit: boolean): Promise<Settings | undefined> {
     await this.#log.catchUp()
     const has = mayInherit || isTopLevel(scope) || this.#stored.settings.has(scope)
@@ -92,7 +92,7 @@ export class Configuration {
     })
   }
 
-  /** Returns the settings before. */
+  /** Returns the settings as they were before. */
   async deleteSettings(scope: string): Promise<Settings> {
     const before = await this.#log.change(() => {
       this.mustBeWritable(scope)
@@ -103,7 +103,7 @@ export class Configuration {
     return settingsInForce(before, {}, this.#defaultLevel)
   }
 
-  /** Undefined if the scope has none of its own, unless an inherited one will do. */
+  /** Resolves to undefined if the scope has no mode of its own, unless `mayInherit`. */
   async mode(scope: string, mayInherit: boolean): Promise<Mode | undefined> {
     await this.#log.catchUp()
     return mayInherit || isTopLevel(scope) ? this.modeFor(scope) : this.#stored.modes.get(scope)

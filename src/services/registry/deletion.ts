@@ -48,7 +48,7 @@ export class Deletion {
       }
       const deleted = this.#stored.versionsOf(subject, permanent)
       for (const each of deleted) this.#mustBeUnused(each, permanent, subject)
-      // A list is shortened fastest from its end.
+      // The latest come first, since readers remove versions fastest from the end of a list.
       const records = permanent
         ? deleted.toReversed().map(schemaTombstone)
         : [deleteSubjectRecord(subject, last.version)]

@@ -9,7 +9,7 @@ import type { Description } from '../schemas/schema-jobs.ts'
 import type { StoredSchemas } from '../schemas/stored-schemas.ts'
 import type { SchemaWork, WorkOptions } from './schema-work.ts'
 
-/** A schema as a client has written it, and what it amounts to. */
+/** A schema as a client has sent it, with its canonical text and fingerprints. */
 export interface DescribedSchema {
   readonly given: Schema
   readonly description: Description
@@ -36,8 +36,8 @@ export class EqualSchemas {
   }
 
   /**
-   * Resolves to the latest version that has the first of `forms` that any has. They differ only in
-   * their contracts.
+   * Tries `forms` in order, and resolves to the latest version that equals one. The forms differ
+   * only in their contracts.
    */
   async inSubject(
     subject: string,
@@ -90,7 +90,7 @@ export class EqualSchemas {
     return undefined
   }
 
-  /** Compares only texts with a schema that has not been given to `parse`. */
+  /** Unless `stored` has been given to `parse`, only the texts are compared. */
   isSame(stored: StoredSchema, { given, description, normalize }: DescribedSchema): boolean {
     const form = normalize ? 'normalized' : 'text'
     const hasSameText =

@@ -16,7 +16,7 @@ import type { Registry } from './registry.ts'
 import { RawText, type RegistryHandler, type RegistryInfo, routes } from './routes.ts'
 
 const CONTENT_TYPE = 'application/vnd.schemaregistry.v1+json'
-/** The words of Confluent's. */
+/** The messages of Confluent's registry for these statuses. */
 const MESSAGES: ReadonlyMap<number, string> = new Map([
   [404, 'HTTP 404 Not Found'],
   [405, 'HTTP 405 Method Not Allowed'],

@@ -6,9 +6,9 @@ import { MAX_NUMBER, type Schema, type StoredSchema, type VersionName } from '..
 import { oneOf, referencesIn } from '../schemas/schema-records.ts'
 import type { NewSchema } from './registration.ts'
 
-/** They edit the tags inside a schema. */
+/** These fields edit the tags inside a schema. */
 const UNSUPPORTED_FIELDS = ['schemaTagsToAdd', 'schemaTagsToRemove', 'propagateSchemaTags']
-/** They search by tags inside a schema, and by associations with other resources. */
+/** These parameters search by tags inside a schema, and by associations with other resources. */
 const UNSUPPORTED_PARAMETERS = ['findTags', 'resourceType', 'associationType', 'lifecycle']
 
 export function versionNamed(name: string): VersionName {

@@ -42,7 +42,7 @@ export interface NewSchema extends Schema {
 }
 
 export interface RegisterOptions extends WorkOptions {
-  /** Without a check of compatibility. */
+  /** Whether to skip the check of compatibility. */
   readonly force: boolean
 }
 
@@ -53,7 +53,7 @@ interface Accepted extends DescribedSchema {
   readonly id: number | undefined
 }
 
-/** What clients send a schema for: to find it, to check it, or to make it a new version. */
+/** Handles the requests that contain a schema: to find it, to check it, or to register it. */
 export class Registration {
   readonly #parts: RegistrationParts
   /** The last registration of each client in each subject, while it lasts. */
@@ -127,7 +127,7 @@ export class Registration {
     if (this.#clients.filter((each) => each === how.client).length >= waitingPerClient) {
       throw tooMany(`${waitingPerClient} schemas of this client`)
     }
-    // At the same time, each of these would make all others begin again.
+    // They run one after the other, since each that is stored makes the others check again.
     const key = JSON.stringify([subject, how.client])
     const run = () => this.#register(subject, schema, how)
     const registering = this.#last.get(key)?.then(run, run) ?? run()
@@ -334,7 +334,7 @@ export class Registration {
   }
 }
 
-/** What a new version takes over that only changes the contract. */
+/** Returns what a new version takes from the latest if it changes only the contract. */
 function textOf(latest: Schema | undefined): Partial<Schema> {
   if (latest === undefined) return {}
   const { schema, schemaType, references } = latest

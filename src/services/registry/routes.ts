@@ -33,7 +33,7 @@ interface RegistryRequest {
   readonly path: PathParameters
   /** The context that the path begins with, or the default one. */
   readonly context: string
-  /** The subject in the path, with its context; only that if there is no subject. */
+  /** The subject in the path with its context, or only the context if the path has no subject. */
   readonly subject: string
   readonly query: URLSearchParams
   readonly body: JsonObject
@@ -193,7 +193,7 @@ const inContext: readonly Route<RegistryHandler>[] = [
   ['POST', '/compatibility/subjects/:subject/versions', checkCompatibility],
   ['POST', '/compatibility/subjects/:subject/versions/:version', checkCompatibility],
 
-  // Without a subject, for the context.
+  // Without a subject, these apply to the context.
   ...['', '/:subject'].flatMap((subject): Route<RegistryHandler>[] => [
     ['GET', `/config${subject}`, getSettings],
     ['PUT', `/config${subject}`, putSettings],
@@ -204,7 +204,7 @@ const inContext: readonly Route<RegistryHandler>[] = [
   ]),
 ]
 
-/** With the paths and fields of Confluent's Schema Registry. */
+/** The routes have the paths and fields of Confluent's Schema Registry. */
 export const routes: readonly Route<RegistryHandler>[] = [
   ['GET', '/', () => ({})],
   ['POST', '/', () => ({})],
@@ -257,7 +257,7 @@ async function listSchemas({ registry, context, query }: RegistryRequest): Promi
 async function register(request: RegistryRequest): Promise<unknown> {
   const { registry, subject, query, body } = request
   const given = newSchemaIn(body)
-  // Before anything is stored.
+  // An unknown format must be refused before anything is stored.
   mustHaveFormat(query, given)
   const how = { ...workOptions(request), force: isSet(query, 'force') }
   const stored = await registry.registration.register(subject, given, how)
@@ -284,7 +284,7 @@ function formatted({ registry, query, client }: RegistryRequest, stored: StoredS
   return registry.work.formatted(shown, query.get('format') === 'serialized', client)
 }
 
-/** As in Confluent's, a format of another type of schema leaves this one as it is. */
+/** As in Confluent's registry, a format that is meant for another type of schema is ignored. */
 function mustHaveFormat(query: URLSearchParams, { schemaType, references }: Schema): void {
   const format = query.get('format') ?? ''
   const isKnown =

@@ -8,9 +8,8 @@ import { sourceOf } from '../schemas/schema-source.ts'
 import { refusal, type SchemaWorkers } from '../schemas/schema-workers.ts'
 import type { StoredSchemas } from '../schemas/stored-schemas.ts'
 
-/** Who asks, and how. */
 export interface WorkOptions {
-  /** Those with the same name share a place in the queue for the workers. */
+  /** Callers with the same name share a place in the queue for the workers. */
   readonly client: string
   /** Whether schemas that are only written differently are the same. */
   readonly normalize: boolean

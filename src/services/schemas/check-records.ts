@@ -29,11 +29,11 @@ export interface CheckedRecords {
   readonly count: number
   readonly sizeBytes: number
   readonly steps: number
-  /** With their indexes in the job. */
+  /** Their indexes count from the first record of the job. */
   readonly invalid: readonly InvalidRecord[]
 }
 
-/** Of one batch. The others are not looked for. */
+/** The check of a batch ends when it has found this many. */
 export const MAX_INVALID_RECORDS = 1_000
 /** Some tens of milliseconds, after which the other records wait for another turn. */
 export const STEPS_PER_JOB = 500_000

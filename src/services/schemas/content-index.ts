@@ -13,8 +13,8 @@ interface Entry {
 }
 
 /**
- * Finds stored schemas by their content: by their text, and once they have been parsed, by their
- * fingerprint. Those with other references or another contract are not found.
+ * Finds stored schemas by their text, and once they have been parsed, by their fingerprint. Their
+ * references and their contract must be equal too.
  */
 export class ContentIndex {
   readonly #entries = new Map<StoredSchema, Entry>()
@@ -39,7 +39,7 @@ export class ContentIndex {
     return this.#unparsed.get(unparsedKey(scope, type))
   }
 
-  /** Without fingerprints for a schema that cannot be parsed: only its text finds it. */
+  /** `fingerprints` is undefined for a schema that cannot be parsed, which only its text finds. */
   parsed(stored: StoredSchema, fingerprints: Fingerprints | undefined): void {
     const entry = this.#entries.get(stored)
     if (entry === undefined || entry.fingerprints !== undefined) return

@@ -22,7 +22,7 @@ const PHASE_NAMES = Object.keys(PHASES) as readonly (keyof typeof PHASES)[]
 const RULE_NAME = /^[\p{L}_][\p{L}\p{Nd}_-]{0,255}$/u
 /** Maps whose keys were chosen by users. */
 const OWN_KEYS = ['tags', 'properties', 'params']
-/** The number of the version. Once a schema has it, each later version gets its own. */
+/** The property with the version number. Once a schema has it, each later version gets its own. */
 const VERSION = 'confluent:version'
 
 /**
@@ -113,7 +113,7 @@ export function hasRuleOfType({ ruleSet }: Contract, type: string): boolean {
   )
 }
 
-/** The contract of a new version. */
+/** Sets the version number in a contract that has one. */
 export function numbered(contract: Contract, version: number): Contract {
   if (propertyOf(contract, VERSION) === undefined) return contract
   return mergedContracts(contract, { metadata: { properties: { [VERSION]: String(version) } } })
@@ -166,7 +166,7 @@ function listIn(value: Json | undefined): readonly Json[] {
   throw invalid(value, 'a list')
 }
 
-/** A set of names. */
+/** Returns the texts of a list in order, and each once. */
 function textsIn(value: Json | undefined): readonly string[] {
   const texts = listIn(value).map((each) => {
     if (typeof each === 'object' && each !== null) throw invalid(each, 'a string')
@@ -179,7 +179,7 @@ function ordered(map: JsonObject): JsonObject {
   return Object.fromEntries(Object.entries(map).sort(([left], [right]) => (left < right ? -1 : 1)))
 }
 
-/** Without what is empty. */
+/** Returns the fields that are not empty. */
 function filled(fields: { readonly [key: string]: Json | undefined }): JsonObject {
   const entries = Object.entries(fields).flatMap(([key, value]) => {
     const isEmpty = value === undefined || value === null || value === ''

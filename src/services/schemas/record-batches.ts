@@ -3,7 +3,7 @@ import type { Clock } from '../../env/env.ts'
 import { endOfTurn } from '../../env/pause.ts'
 import type { StoredSchema } from './schema.ts'
 
-/** Of one job for a worker. */
+/** The limits of one job for a worker. */
 export const MAX_RECORDS = 200
 const MAX_SIZE = 256 * 1024
 

@@ -18,9 +18,9 @@ export interface DecoderOptions {
 }
 
 export interface Decoding {
-  /** Where the record is from. Its subjects tell the context of the id. */
+  /** The topic of the record. Its subjects decide in which context the id is looked up. */
   readonly topic?: string
-  /** Those with the same name share a place in the queue for the workers. */
+  /** Callers with the same name share a place in the queue for the workers. */
   readonly client?: string
 }
 

@@ -72,7 +72,10 @@ export function notSupported(what: string): RegistryError {
   return new RegistryError(RegistryErrorCode.INVALID_REQUEST, reason)
 }
 
-/** Undefined for what a later version of Confluent's registry may have stored. */
+/**
+ * Returns undefined if `read` refuses, since a later version of Confluent's registry may store
+ * more.
+ */
 export function understood<Value>(read: () => Value): Value | undefined {
   try {
     return read()

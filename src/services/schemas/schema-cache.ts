@@ -16,7 +16,7 @@ export const STALE_MS = 1_000
 /** How long records stay undecoded after the schemas could not be read. */
 const RETRY_MS = 10_000
 
-/** A version of a subject, by default the latest; or an id, whose context a subject can tell. */
+/** Either a version of a subject, by default the latest, or an id in the context of `subject`. */
 export type SchemaName =
   | { readonly subject: string; readonly version?: VersionName | undefined }
   | { readonly id: number; readonly subject?: string | undefined }

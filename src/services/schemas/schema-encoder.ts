@@ -8,11 +8,11 @@ import { sourceOf } from './schema-source.ts'
 import { refusal, type SchemaWorkers } from './schema-workers.ts'
 import { withSchemaId } from './wire-format.ts'
 
-/** Of one call. The defaults of a schema can make much of little. */
+/** The limit for one call. The defaults of a schema can make a short value long. */
 const MAX_ENCODED_BYTES = 128 * 1024 * 1024
 
 export interface Encoding {
-  /** Those with the same name share a place in the queue for the workers. */
+  /** Callers with the same name share a place in the queue for the workers. */
   readonly client?: string
   /** Chooses among the messages of a Protobuf file. Default: the first. */
   readonly messageName?: string | undefined
@@ -20,7 +20,7 @@ export interface Encoding {
 
 /** A value does not fit its schema. The message names the field and the cause. */
 export class ValueMismatch extends RegistryError {
-  /** Of the value among those of the call. */
+  /** The position of the value among those of the call. */
   readonly index: number
 
   constructor(index: number, message: string) {
@@ -35,7 +35,7 @@ export class ValueMismatch extends RegistryError {
  */
 export class SchemaEncoder {
   readonly schemas: SchemaCache
-  /** A text is why the value does not fit. */
+  /** A result that is a string says why the value does not fit. */
   readonly #batches: RecordBatches<ValueToEncode, Uint8Array | string>
 
   constructor(schemas: SchemaCache, workers: SchemaWorkers, form?: JsonForm) {

@@ -10,13 +10,13 @@ export interface Description {
   /** The canonical text, or the normalized one if that was asked for. */
   readonly text: string
   readonly fingerprints: Fingerprints
-  /** Why it could not be a new schema, though it could be a stored one. */
+  /** Why the strict rules for new schemas refuse it, though the lenient ones accept it. */
   readonly flaw: string | undefined
 }
 
 export interface ValueToEncode {
   readonly json: string
-  /** Of a Protobuf file. */
+  /** Chooses among the messages of a Protobuf file. */
   readonly messageName: string | undefined
 }
 
@@ -52,7 +52,9 @@ interface Jobs {
     }
     result: readonly (string | undefined)[]
   }
-  /** The data of each value, or why it does not fit. If they are large, only of the first ones. */
+  /**
+   * The data of each value, or why it does not fit. If they are large, the last ones are left out.
+   */
   encode: {
     given: {
       readonly source: SchemaSource
@@ -75,7 +77,7 @@ interface Jobs {
     result: readonly (string | undefined)[]
   }
   recordTypes: { given: { readonly source: SchemaSource }; result: readonly RecordType[] }
-  /** Which records of a producer do not fit. If that is much work, only of the first ones. */
+  /** Which records of a producer do not fit. If that is much work, the last ones are left out. */
   check: { given: RecordsToCheck; result: CheckedRecords }
 }
 

@@ -6,9 +6,9 @@ import { RegistryError, RegistryErrorCode } from './registry-error.ts'
 import type { FromWorker, JobInput, JobKind, JobResult } from './schema-jobs.ts'
 
 export interface WorkerLimits {
-  /** For one job, from when a worker takes it. */
+  /** The time for one job, from when a worker takes it. */
   readonly timeMs: number
-  /** Of the heap of one worker. */
+  /** The size of the heap of one worker. */
   readonly heapMegabytes: number
   /** Jobs that wait for a worker, of one client and of all. */
   readonly waitingPerClient: number
@@ -18,7 +18,7 @@ export interface WorkerLimits {
 export const WORKER_LIMITS: WorkerLimits = {
   timeMs: 5_000,
   heapMegabytes: 256,
-  // As many as the port has connections. Only a client that leaves and comes back has more.
+  // The port has this many connections, so only a client that reconnects can reach the limit.
   waitingPerClient: 192,
   waiting: 256,
 }
@@ -26,7 +26,10 @@ export const WORKER_LIMITS: WorkerLimits = {
 const MAX_WORKERS = 2
 /** After this time without a job, a worker gives its memory back. */
 const IDLE_MS = 60_000
-/** These come in streams, so they overtake no job and none overtakes them: it could wait forever. */
+/**
+ * These jobs keep their place in the queue. They come without end, so a job that they could
+ * overtake might wait forever.
+ */
 const IN_ORDER: ReadonlySet<JobKind> = new Set(['encode', 'decode', 'mismatches'])
 
 /** A job needed more time or memory than it may have. */
@@ -55,9 +58,10 @@ interface Slot {
 }
 
 /**
- * Runs the work whose cost a schema decides in other processes, which start when they are needed. A
- * worker that exceeds a limit is ended. Each client has one job running at most, and clients take
- * turns. Behind a proxy many are one client, so of its jobs the smallest comes first.
+ * Runs jobs in other processes, since a schema can make them cost any amount. Workers start when
+ * they are needed, and one that exceeds a limit is ended. Each client has one job running at most,
+ * and clients take turns. All users behind a proxy count as one client, so a client's smallest job
+ * runs first.
  */
 export class SchemaWorkers {
   readonly #clock: Clock

@@ -31,7 +31,9 @@ export interface Fingerprints {
 /** A version number, or the latest that is not deleted. */
 export type VersionName = number | 'latest'
 
-/** Of ids and versions: the wire format and the clients have 32 bits with a sign for them. */
+/**
+ * The highest id and version. The wire format and the clients keep them in a signed 32-bit number.
+ */
 export const MAX_NUMBER = 2 ** 31 - 1
 
 /** A hash of the schema as a UUID, computed as Confluent's registry does. */

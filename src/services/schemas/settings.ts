@@ -109,7 +109,7 @@ function booleanIn(value: Json, field: string): boolean {
   throw new RegistryError(RegistryErrorCode.INVALID_REQUEST, `${field} must be true or false`)
 }
 
-/** For a field of Confluent's of which one value says what this registry always does. */
+/** Accepts only the value of a field that describes what this registry always does. */
 function only<const Value extends string | boolean>(supported: Value): Reader<Value> {
   return (value, field) => {
     if (plainText(value)?.toUpperCase() === String(supported).toUpperCase()) return supported

@@ -3,7 +3,10 @@ import type { Clock } from '../../env/env.ts'
 import { hashOf, type StoredSchema } from './schema.ts'
 
 const SKIPPED_MS = 60_000
-/** Each costs the whole limit, so a client that has met this many waits for no more of them. */
+/**
+ * Each such record uses up a worker's limit. After this many, the client's other records of the
+ * schema are skipped too.
+ */
 const MAX_RECORDS_PER_CLIENT = 3
 
 interface Skip {

@@ -34,13 +34,13 @@ export class StoredSchemas implements LogState {
   readonly #modes = new Map<string, Mode>()
   #logStartOffset = 0
 
-  /** Of all contexts, also those whose versions are all deleted. */
+  /** The subjects of all contexts, including those whose versions are all deleted. */
   get subjects(): readonly string[] {
     this.#sortedSubjects ??= [...this.#subjects.keys()].sort()
     return this.#sortedSubjects
   }
 
-  /** Without the default context. */
+  /** The contexts other than the default one. */
   get contexts(): readonly string[] {
     return [...new Set([...this.#ownContexts, ...this.#sharingContexts])].sort()
   }
@@ -79,7 +79,7 @@ export class StoredSchemas implements LogState {
     return this.#subjects.get(subject)?.list(withDeleted) ?? []
   }
 
-  /** Also a deleted one. */
+  /** Finds a version even if it is soft-deleted. */
   version(subject: string, version: number): StoredSchema | undefined {
     return this.#subjects.get(subject)?.get(version)
   }
@@ -132,7 +132,7 @@ export class StoredSchemas implements LogState {
     return this.version(this.referencedSubject(parent, subject), version)
   }
 
-  /** Also deleted ones. */
+  /** Returns the versions that refer to `target`, including soft-deleted ones. */
   referringTo(target: StoredSchema): readonly StoredSchema[] {
     return [...this.#byReference.get(referenceKey(target))].filter(({ subject, references }) =>
       references.some((each) => this.referenced(subject, each) === target),

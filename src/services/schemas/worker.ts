@@ -41,7 +41,7 @@ function answerTo(job: Job): FromWorker {
     return { kind: 'done', result: resultOf(job) }
   } catch (error) {
     if (error instanceof InvalidSchema) return { kind: 'invalid', message: cut(error.message) }
-    // The stack, or the length of a string or a collection.
+    // The stack has overflowed, or a string or a collection has become too long.
     if (error instanceof RangeError) {
       return { kind: 'invalid', message: `it is too large or nested too deeply (${error.message})` }
     }
@@ -164,7 +164,7 @@ function mismatches({
   isJson,
 }: JobInput<'mismatches'>): JobResult<'mismatches'> {
   const schema = parser.parse(source, true)
-  // No message indexes stand for the first message.
+  // A zero byte is an empty list of message indexes, which stands for the first message.
   const indexes = Buffer.alloc(source.schemaType === 'PROTOBUF' ? 1 : 0)
   let at = data.byteOffset
   return lengths.map((length) => {
@@ -184,7 +184,7 @@ function bounded(text: string): string {
 
 function cut(message: string): string {
   if (message.length <= MAX_MESSAGE_CHARACTERS) return message
-  // The place comes first and the cause last.
+  // The middle is left out, since a message begins with the place and ends with the cause.
   const half = MAX_MESSAGE_CHARACTERS / 2
   return `${message.slice(0, half)}…${message.slice(-half)}`
 }

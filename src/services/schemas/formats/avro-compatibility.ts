@@ -22,7 +22,7 @@ const PROMOTIONS: Readonly<Partial<Record<string, readonly Primitive[]>>> = {
 const MAX_STEPS = 1_000_000
 /** Types contain each other by name, and so can nest more deeply than their text. */
 const MAX_DEPTH = 1_000
-/** Of each type. Those of a type count again wherever it is used. */
+/** The limit for each type, whose problems are repeated wherever it is used. */
 const MAX_PROBLEMS = 20
 
 /**
@@ -170,7 +170,7 @@ class Comparison {
   }
 }
 
-/** Under each name by which they can match. Those without a name are under the empty one. */
+/** Lists the branches under each name by which they can match, and unnamed ones under ''. */
 function branchesByName({ branches }: Union): ReadonlyMap<string, readonly AvroType[]> {
   const byName = new Map<string, AvroType[]>()
   for (const branch of branches) {

@@ -10,7 +10,9 @@ import type { JsonForm } from './format.ts'
 const FREE_VALUES = 100_000
 const VALUES_PER_BYTE = 16
 const MAX_VALUES = 5_000_000
-/** Of what the schema can make long: names of fields, symbols, and the zeros of decimals. */
+/**
+ * Limits the text that comes from the schema: names of fields, symbols, and the zeros of decimals.
+ */
 const MAX_CHARACTERS = 64 * 1024 * 1024
 /** Longer decimals are shown as bytes: their digits take more than linear time. */
 const MAX_DECIMAL_BYTES = 512

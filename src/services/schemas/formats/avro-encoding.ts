@@ -39,7 +39,7 @@ export function jsonToAvro(type: AvroType, json: ExactJson, form: JsonForm = 'pl
 class Encoding {
   readonly chunks: Buffer[] = []
   #steps = 0
-  /** With those of branches that were tried in vain. */
+  /** Includes the bytes of branches that were tried and did not fit. */
   #bytes = 0
   #depth = 0
 
@@ -137,7 +137,7 @@ class Encoding {
     }
     const named = namedBranch(branches, json)
     if (named !== undefined) return this.#branch(...named, reading)
-    // A branch that took the outside of the value tells more than the list of all.
+    // If one branch failed only inside the value, its message says more than a list of all.
     const deeper = mismatches.filter(({ path }) => path.length > 0)
     const [only, second] = deeper.length > 0 ? deeper : mismatches
     if (only !== undefined && second === undefined) return only
@@ -185,7 +185,7 @@ function fieldNames(record: AvroRecord): ReadonlySet<string> {
   return getOrMake(namesOfFields, record, () => new Set(record.fields.map(({ name }) => name)))
 }
 
-/** It converts to null, but only if no branch takes it as the string that it is. */
+/** A blank string converts to null, but only if no branch takes it as a string. */
 function isBlank(json: ExactJson): boolean {
   return typeof json === 'string' && json.trim() === ''
 }

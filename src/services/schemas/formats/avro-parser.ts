@@ -28,7 +28,7 @@ import { InvalidSchema } from './format.ts'
 const NAME = /^[A-Za-z_][A-Za-z0-9_]*$/
 const NAME_RULE = 'it may have only A-Z, a-z, 0-9 and _, and no digit first'
 const MAX_NAMES = 10_000
-/** Of a name with its namespace, which is repeated for each type and alias in it. */
+/** Includes the namespace, which is repeated for each type and alias in it. */
 const MAX_NAME_LENGTH = 1_000
 const MAX_FIXED_BYTES = 2 ** 31 - 1
 const NAMED_KINDS = ['record', 'error', 'enum', 'fixed']

@@ -125,7 +125,7 @@ function binary(type: AvroType, value: ExactJson, sizeBytes: number | undefined)
   return `${sizeBytes === undefined ? '' : `${sizeBytes} `}bytes (a string with a character up to U+00FF for each)`
 }
 
-/** No fixed decimal needs more, and the padding is not in the input. */
+/** Limits the padding, which a schema could make huge. No decimal of a fixed size needs more. */
 const MAX_PADDED_BYTES = 512
 
 /** In two's complement, most significant byte first. Never rounds. */

@@ -50,13 +50,13 @@ export interface ParsedSchema {
   mismatchOf(data: Buffer, counter: StepCounter): SchemaMismatch | undefined
   /** The types that records can have, from whose names a strategy makes subjects. */
   recordTypes(): readonly RecordType[]
-  /** The name of the one that this data has. */
+  /** Returns the name of the record type that this data has. */
   recordNameOf(data: Buffer): string | undefined
 }
 
 export interface RecordType {
   readonly name: string
-  /** Of a Protobuf message: the ways to write its indexes, as `packedIndexes` has them. */
+  /** The ways to write the indexes of a Protobuf message, as `packedIndexes` has them. */
   readonly messageIndexes: readonly number[] | undefined
 }
 

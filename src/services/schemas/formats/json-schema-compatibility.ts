@@ -18,9 +18,9 @@ import { isClosed, isFalse, isWithin, ValueSets, type Values } from './json-sche
 
 /** A comparison that takes more steps is given up. */
 const MAX_STEPS = 3_000_000
-/** Of checks inside each other. Each takes a dozen calls on the stack. */
+/** How deeply checks may nest. Each takes a dozen calls on the stack. */
 const MAX_DEPTH = 250
-/** Of each part. Those of a part count again wherever it is referred to. */
+/** The limit for each part of a schema, whose problems are repeated wherever it is referred to. */
 const MAX_PROBLEMS = 20
 const MAX_PROBLEM_LENGTH = 1_000
 const STEPS_PER_CHECK = 5
@@ -282,7 +282,7 @@ class Comparison {
     if (values.types === TYPE.object && [...values.required].some(lacks)) return true
     const denials = values.all('not')
     if (denials.length === 0) return false
-    // Without them, or each would be tried in the proof of each other.
+    // The `not` constraints are left out, or each would be tried in the proof of each other.
     const rest = values.without('not')
     const isMet = (each: Constraint) => values.has(each) || this.#check(each, rest).length === 0
     return denials.some(({ schemas, except }) =>

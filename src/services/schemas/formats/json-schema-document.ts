@@ -23,7 +23,7 @@ export interface Resource {
   readonly anchors: Map<string, Place>
 }
 
-/** A schema with its surroundings. `at` is a JSON pointer, for messages. */
+/** A schema and the resource that it is in. `at` is a JSON pointer, for messages. */
 export interface Place {
   readonly json: ExactJson
   readonly at: string
@@ -71,7 +71,7 @@ export class Documents {
   readonly #byName = new Map<string, Resource>()
   readonly #byFileName = new Map<string, Resource>()
   readonly #inner = new Map<ExactJson, Resource>()
-  /** By name. That of `$recursiveAnchor` is empty. */
+  /** The places of the dynamic anchors by name. A `$recursiveAnchor` has the empty name. */
   readonly #dynamicAnchors = new Map<string, Place[]>()
 
   constructor(root: ExactJson, others: ReadonlyMap<string, ExactJson>, draft: Draft) {

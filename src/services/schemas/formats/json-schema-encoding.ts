@@ -17,7 +17,7 @@ import { Steps, TooComplex } from './json-schema-steps.ts'
 import { Undecidable, Validator, type Violation, violationText } from './json-schema-validation.ts'
 import { mismatchAt, type SchemaMismatch, type StepCounter } from './mismatch.ts'
 
-/** For the deepest value, with a reference at each level. */
+/** Enough for the most deeply nested value, with a reference at each level. */
 const MAX_DEPTH = 2 * MAX_NESTED
 const FREE_STEPS = 3_000_000
 const STEPS_PER_CHARACTER = 20

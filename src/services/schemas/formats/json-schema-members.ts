@@ -90,7 +90,10 @@ function* namedChecks(
   yield { reader: reader.additional, proofs: [[written]], change }
 }
 
-/** Takes, for each constraint of the writer, the schemas of which one applies. Undefined allows anything. */
+/**
+ * `cases` has, for each constraint of the writer, the schemas of which one applies. An undefined
+ * schema allows anything.
+ */
 function proofsOf(
   cases: readonly (readonly (Schema | undefined)[])[],
   sets: ValueSets,

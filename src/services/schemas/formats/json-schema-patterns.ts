@@ -13,7 +13,7 @@ const MATCHING_PER_STEP = 10
 /** Instructions of the patterns that are kept. */
 const MAX_KEPT = 200_000
 
-/** Not as a range, of which `compileRe2` allows few. */
+/** The characters are listed one by one, since `compileRe2` allows only few ranges. */
 const EM_SPACES = String.fromCharCode(...Array.from({ length: 11 }, (_, index) => 0x2000 + index))
 const SPACES = String.raw`\t-\r \x{a0}\x{1680}${EM_SPACES}\x{2028}\x{2029}\x{202f}\x{205f}\x{3000}\x{feff}`
 const ANY = String.raw`\s\S`

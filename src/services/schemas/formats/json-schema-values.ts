@@ -93,7 +93,10 @@ export class ValueSets {
   }
 }
 
-/** The values that meet some constraints. What it tells is true of all of them, and may be less than could be told. */
+/**
+ * The values that meet some constraints. What its methods report holds for all of these values, but
+ * may be incomplete.
+ */
 export class Values {
   readonly constraints: readonly Constraint[]
   readonly required: ReadonlySet<string>
@@ -283,7 +286,10 @@ export class Values {
   }
 }
 
-/** The schemas of a property by its name and by patterns. `possible` are patterns that RE2 cannot run. */
+/**
+ * Returns the schemas that apply to a property by its name or by a pattern. Those in `possible`
+ * have patterns that RE2 cannot run.
+ */
 export function applying({ named, patterns }: Of<'properties'>, name: string, sets: ValueSets) {
   const own = named.get(name)
   const certain = own ? [own] : []

@@ -4,7 +4,7 @@ import { isUtf8 } from 'node:buffer'
 export interface SchemaMismatch {
   /** Names the field and the cause. It may quote the record. */
   readonly message: string
-  /** The same with nothing but what the schema says, for logs. */
+  /** A message for logs, which quotes only the schema. */
   readonly withoutData: string
 }
 

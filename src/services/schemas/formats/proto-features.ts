@@ -10,7 +10,7 @@ const FEATURES = [
 ] as const
 type Features = Readonly<Partial<Record<(typeof FEATURES)[number], string>>>
 
-/** Where they differ from those of the editions. */
+/** The features of proto2 and proto3, where they differ from the defaults of the editions. */
 const DEFAULTS: Readonly<Record<string, Features>> = {
   proto2: { repeated_field_encoding: 'EXPANDED', enum_type: 'CLOSED' },
   proto3: { field_presence: 'IMPLICIT' },

@@ -3,9 +3,9 @@ import { InvalidSchema } from './format.ts'
 // A .proto file, whether it came as text or as a descriptor. Properties that are not `readonly` are
 // completed once all the files that it imports are there.
 
-/** Of messages in a file, values in an option, parts of a package name and messages in a record. */
+/** Limits the nesting of messages and of option values, and the parts of a package name. */
 export const MAX_DEPTH = 100
-/** Of a file with all names written in full, in characters. */
+/** The most characters that a file may have with all names written in full. */
 export const MAX_WRITTEN = 16 * 2 ** 20
 export const MAX_FIELD_NUMBER = 2 ** 29 - 1
 export const MAX_ENUM_NUMBER = 2 ** 31 - 1

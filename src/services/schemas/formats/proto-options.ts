@@ -190,7 +190,7 @@ export class Options {
     })
   }
 
-  /** Comes as close to the one form as it can without types. */
+  /** Normalizes an option as far as that is possible without its declaration. */
   #uninterpreted({ name: given, value }: Option, scope: Scope): Option {
     const extension = given.startsWith('[') && this.#symbols.extension(given.slice(1, -1), scope)
     const name = extension ? `[${extension.fullName}]` : given
@@ -257,7 +257,7 @@ export function byName(left: Option, right: Option): number {
   return compared(bare(left.name), bare(right.name))
 }
 
-/** Inside a value they do. */
+/** The order inside a value, where the brackets count. */
 function byKey(left: Option, right: Option): number {
   return compared(left.name, right.name)
 }

@@ -23,7 +23,7 @@ export interface Allowed {
   readonly schema: StoredSchema
   /** Undefined if the subject does not depend on the type of the record. */
   readonly recordNames: readonly string[] | undefined
-  /** Those of these types, as `packedIndexes` has them; undefined unless that matters. */
+  /** The message indexes of those types, as `packedIndexes` has them. Undefined if any will do. */
   readonly messageIndexes: ReadonlySet<number> | undefined
 }
 

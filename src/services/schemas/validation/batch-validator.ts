@@ -39,7 +39,7 @@ export class BatchValidator {
     this.#schemas.outdate()
   }
 
-  /** False if only `validate` can tell. */
+  /** Returns true if the batch is known to be valid. Otherwise only `validate` can tell. */
   accepts(topic: string, config: TopicConfig, uses: readonly SchemaUse[]): boolean {
     if (config['ottla.schema.validation'] === 'content' || uses.length > MAX_SCHEMA_USES)
       return false
@@ -153,7 +153,7 @@ function wantedBy({ part, id }: SchemaUse, topic: string, config: TopicConfig): 
   return { topic, part, strategy, id }
 }
 
-/** False also if a worker has to look. */
+/** Also returns false if only a worker can tell. */
 function hasAllowedTypes(use: SchemaUse, { messageIndexes }: Allowed): boolean {
   if (messageIndexes === undefined) return true
   return use.messageIndexes?.every((each) => messageIndexes.has(each)) ?? false

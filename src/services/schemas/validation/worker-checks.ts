@@ -9,9 +9,9 @@ import { MAX_INVALID_RECORDS, type SchemaToCheck, STEPS_PER_JOB } from '../check
 import type { JobInput, JobResult } from '../schema-jobs.ts'
 import { LimitExceeded, SchemaWorkers } from '../schema-workers.ts'
 
-/** Records are copied to a worker on the event loop. */
+/** The records of one job are limited, since copying them to a worker blocks the event loop. */
 const JOB_BYTES = 256 * 1024
-/** And so are their schemas, with each job. */
+/** Their schemas are copied with each job too. */
 const MAX_SCHEMA_CHARACTERS = 32 * 1024 * 1024
 /** The work for one batch. Usual records take less than a step for each byte. */
 const FREE_STEPS = 30_000_000
@@ -30,7 +30,7 @@ const MAX_COSTLY = 10_000
 export class WorkerChecks {
   readonly #clock: Clock
   readonly #workers: SchemaWorkers
-  /** Until when, oldest first. */
+  /** Until when each sender counts as costly, the oldest first. */
   readonly #costly = new Map<string, number>()
 
   constructor(clock: Clock, start: StartWorker) {

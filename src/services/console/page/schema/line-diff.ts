@@ -3,7 +3,9 @@ export interface DiffLine {
   readonly change: 'same' | 'removed' | 'added'
 }
 
-/** Of the table of two texts. Beyond it, all between their common ends counts as changed. */
+/**
+ * Limits the table of a comparison. Beyond it, all lines between the common ends count as changed.
+ */
 const MAX_CELLS = 16_000_000
 
 /** Compares texts line by line. The comma that a line gets from the next one is no change. */

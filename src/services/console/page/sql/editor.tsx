@@ -18,12 +18,12 @@ interface Run {
 }
 
 const RARELY_MS = 30_000
-/** Of the line with a mistake, on both sides of it. */
+/** How much of a line is shown on each side of an error. */
 const SHOWN_CHARACTERS = 60
 /** Longer addresses are not kept by all browsers. */
 const MAX_LINKED_CHARACTERS = 8_000
 
-/** Outlives a look at another page. */
+/** The text of the editor, which is kept while another page is shown. */
 let draft = ''
 
 /** `linked` is the SQL in the address. It is never run unasked. */

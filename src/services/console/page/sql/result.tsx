@@ -4,7 +4,7 @@ import { count, counted, duration } from '../words.ts'
 import { csvOf, isNumber, textOf } from './cells.ts'
 import { ResultChart } from './result-chart.tsx'
 
-/** The download has all. */
+/** These limits apply only to the table. The download has everything. */
 const MAX_CELL_CHARACTERS = 500
 const MAX_COLUMNS = 200
 const DOWNLOAD_MS = 60_000

@@ -74,7 +74,7 @@ export function useRecords(
 
   const isReading = wanted !== undefined
   useEffect(() => {
-    // Both change the list.
+    // Following waits while a page is read, since both change the list.
     if (!follows || isReading) return
     const left = new AbortController()
     let timer = 0

@@ -38,7 +38,7 @@ export function Produce({ topic: { name, partitions }, close }: TopicDialogProps
     <Dialog
       title={`Produce to ${name}`}
       action="Send"
-      // It would go without the schema that its readers expect.
+      // Until the subjects are loaded, the record would lack the schema that its readers expect.
       isDisabled={loaded.data === undefined && loaded.problem === undefined}
       {...{ submit, close }}
     >
