@@ -8,7 +8,7 @@ import { ifAllowed } from '../refusals.ts'
 import { findingsOf } from './findings.ts'
 import { shareOf, type TopicAnalysis } from './report.ts'
 import { measureSample, type SampleOptions } from './sample.ts'
-import { offsetsIn, type Range } from './strata.ts'
+import { type OffsetRange, offsetsIn } from './strata.ts'
 
 export interface AnalysisOptions extends SampleOptions {
   readonly maySeeSizes: boolean
@@ -59,7 +59,7 @@ async function committedRanges(client: KafkaClient, partitions: readonly LedPart
       'read_committed',
     )
   const [starts, ends] = await Promise.all([at(OffsetTime.earliest), at(OffsetTime.latest)])
-  return partitions.map(({ partition }, index): Range => {
+  return partitions.map(({ partition }, index): OffsetRange => {
     const start = starts[index]?.offset ?? 0
     return { partition, start, end: Math.max(start, ends[index]?.offset ?? 0) }
   })

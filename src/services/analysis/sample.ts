@@ -2,7 +2,7 @@ import { Fetcher } from '../../client/fetcher.ts'
 import type { KafkaClient } from '../../client/kafka-client.ts'
 import { TimeBudget } from '../../env/time-budget.ts'
 import { Measures, type ToJson } from './measures.ts'
-import { offsetsIn, type Range, runsOf, strataOf } from './strata.ts'
+import { type OffsetRange, offsetsIn, runsOf, strataOf } from './strata.ts'
 import { type Amount, StratumReader } from './stratum-reader.ts'
 
 export interface SampleOptions {
@@ -23,7 +23,7 @@ const FETCH_BYTES = 256 * 1024
 export async function measureSample(
   client: KafkaClient,
   topic: string,
-  ranges: readonly Range[],
+  ranges: readonly OffsetRange[],
   options: SampleOptions,
 ) {
   const { limits } = options
@@ -43,7 +43,7 @@ export async function measureSample(
 async function measureStrata(
   client: KafkaClient,
   topic: string,
-  strata: readonly (readonly Range[])[],
+  strata: readonly (readonly OffsetRange[])[],
   expectedRecords: number,
   { limits, toJson, maxValueBytes, onRead }: SampleOptions,
 ) {

@@ -8,7 +8,7 @@ import type { ReceivedRecord } from '../../client/received-records.ts'
 import type { TimeBudget } from '../../env/time-budget.ts'
 import { lastOffsetOf } from '../../records/batch.ts'
 import { recordBytes } from '../../records/build.ts'
-import type { Range } from './strata.ts'
+import type { OffsetRange } from './strata.ts'
 
 export interface Amount {
   readonly records: number
@@ -47,7 +47,7 @@ export class StratumReader {
   }
 
   /** Yields after each fetch too, so that the caller can stop among batches that are all hidden. */
-  async *batchesIn(stratum: readonly Range[]): AsyncGenerator<SampledBatch | undefined> {
+  async *batchesIn(stratum: readonly OffsetRange[]): AsyncGenerator<SampledBatch | undefined> {
     for (const { partition, start, end } of stratum) {
       let offset = start
       while (offset < end && !this.#isFull) {
@@ -82,7 +82,7 @@ export class StratumReader {
   }
 
   /** Resolves to the offset of the first record that it has not taken. */
-  async #take(fetched: FetchedPartition, { start, end }: Range, taken: ReceivedRecord[]) {
+  async #take(fetched: FetchedPartition, { start, end }: OffsetRange, taken: ReceivedRecord[]) {
     const records = recordsOfBatch(this.#topic, fetched, start, ({ offset }) => {
       // One that reaches into several strata counts in its first.
       if (offset >= start) this.unreadableBatches++

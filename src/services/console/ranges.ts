@@ -3,8 +3,8 @@ import { listOffsets, OffsetTime } from '../../client/offsets.ts'
 import { bordersOf } from '../../client/partition-sizes.ts'
 import { partitionKey, type TopicPartition } from '../../client/topic-partition.ts'
 import { HttpError } from '../../http/http-error.ts'
+import type { OffsetRange } from '../analysis/strata.ts'
 import type { Cursor } from './data.ts'
-import type { OffsetRange } from './record-pages.ts'
 import { numberIn } from './request.ts'
 import { allChosen } from './topics.ts'
 
@@ -90,10 +90,6 @@ function endingAt(ranges: readonly OffsetRange[], ends: ReadonlyMap<number, numb
   return ranges.map((range) => {
     return { ...range, end: Math.min(range.end, ends.get(range.partition) ?? range.start) }
   })
-}
-
-export function offsetsIn(ranges: readonly OffsetRange[]): number {
-  return ranges.reduce((sum, { start, end }) => sum + Math.max(0, end - start), 0)
 }
 
 /** Keeps what the previous cursor says of partitions that have no leader at the moment. */

@@ -2,14 +2,8 @@ import { pushAll } from '../../base/push-all.ts'
 import type { KafkaClient } from '../../client/kafka-client.ts'
 import { Reader } from '../../client/reader.ts'
 import type { ReceivedRecord, UnreadableBatch } from '../../client/received-records.ts'
+import type { OffsetRange } from '../analysis/strata.ts'
 import type { Selection } from './record-search.ts'
-
-/** The offsets of a partition from `start` up to, but not including, `end`. */
-export interface OffsetRange {
-  readonly partition: number
-  readonly start: number
-  readonly end: number
-}
 
 export interface PageRequest {
   readonly topic: string

@@ -10,7 +10,8 @@ import {
 } from '../../client/received-records.ts'
 import { type Position, partitionKey } from '../../client/topic-partition.ts'
 import { othersTurn } from '../../env/pause.ts'
-import { isEmpty, type OffsetRange } from './record-pages.ts'
+import type { OffsetRange } from '../analysis/strata.ts'
+import { isEmpty } from './record-pages.ts'
 
 /** What is fetched is decompressed in one turn of the event loop. */
 const SCAN_BYTES = 256 * 1024

@@ -2,7 +2,7 @@ import { getOrMake } from '../../../base/get-or-make.ts'
 import { type ExactJson, JsonNumber } from '../../../base/json/exact-json.ts'
 import { type DecimalType, decimalTypeOf, logicalTypeOf, timeTypeOf } from './avro-logical-types.ts'
 import { type AvroEnum, type AvroType, fullName } from './avro-types.ts'
-import { type Decimal, isInteger, magnitude, parseDecimal, scaled } from './decimal.ts'
+import { magnitude, parseDecimal, scaled, wholeOf } from './decimal.ts'
 
 /**
  * How a value is read. `complete`: only as `avroToJson` writes it. `exact`: fields with a default
@@ -71,16 +71,11 @@ function sized(bytes: Buffer): Buffer {
 
 function integer(type: AvroType, text = ''): Encoded {
   const time = timeTypeOf(type)
-  const value = wholeOf(parseDecimal(text)) ?? time?.parse(text)
+  const value = wholeOf(parseDecimal(text), MAX_LONG_DIGITS) ?? time?.parse(text)
   const bits = type.kind === 'int' ? 32 : 64
   if (value !== undefined && BigInt.asIntN(bits, value) === value) return encodeLong(value)
   if (time !== undefined) return `a ${time.name}, such as ${time.example}`
   return `${type.kind === 'int' ? 'an int' : 'a long'} (a whole number of ${bits} bits)`
-}
-
-function wholeOf(decimal: Decimal | undefined): bigint | undefined {
-  const isWhole = decimal && isInteger(decimal) && magnitude(decimal) <= MAX_LONG_DIGITS
-  return isWhole ? scaled(decimal, 0) : undefined
 }
 
 function floating(kind: 'float' | 'double', text: string | undefined, reading: Reading): Encoded {
@@ -89,8 +84,8 @@ function floating(kind: 'float' | 'double', text: string | undefined, reading: R
     const decimal = parseDecimal(text ?? '')
     if (decimal === undefined || !Number.isFinite(value)) return `a ${kind}`
     // Another branch of a union may keep all digits.
-    const isRounded =
-      value !== Number(text) || (wholeOf(decimal) !== undefined && !Number.isSafeInteger(value))
+    const isLong = wholeOf(decimal, MAX_LONG_DIGITS) !== undefined
+    const isRounded = value !== Number(text) || (isLong && !Number.isSafeInteger(value))
     if (isRounded && (reading === 'complete' || reading === 'exact')) return `a ${kind}`
   }
   const bytes = Buffer.alloc(kind === 'float' ? 4 : 8)

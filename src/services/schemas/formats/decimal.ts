@@ -55,6 +55,12 @@ export function isInteger({ exponent }: Decimal): boolean {
   return exponent >= 0
 }
 
+/** Undefined unless it is an integer with at most this many digits. */
+export function wholeOf(decimal: Decimal | undefined, maxDigits: number): bigint | undefined {
+  const isWhole = decimal && isInteger(decimal) && magnitude(decimal) <= maxDigits
+  return isWhole ? scaled(decimal, 0) : undefined
+}
+
 /** Negative if `left` is less, zero if both are equal. */
 export function compareDecimals(left: Decimal, right: Decimal): number {
   const sign = signOf(left.digits)

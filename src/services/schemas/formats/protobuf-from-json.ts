@@ -7,10 +7,10 @@ import {
   isExactObject,
   isList,
   JsonNumber,
-  MAX_NUMBER_LENGTH,
   member,
   parseExactJson,
 } from '../../../base/json/exact-json.ts'
+import { parseDecimal, wholeOf } from './decimal.ts'
 import { type Enum, type Field, MAX_DEPTH, type Message, mapOf, quoted } from './proto-file.ts'
 import type { Symbols } from './proto-symbols.ts'
 import {
@@ -26,6 +26,7 @@ import {
 import { AS_JSON, AS_STRING, WRAPPER } from './protobuf-json-types.ts'
 
 const DECIMAL = /^([-+]?)(?=\.?\d)(\d*)(?:\.(\d*))?(?:[eE]([-+]?\d+))?$/
+const MAX_INTEGER_DIGITS = 20
 const BASE64 = /^[\w+/-]*={0,2}$/
 
 /**
@@ -209,15 +210,7 @@ function enumOf(field: Field, type: Enum, json: ExactJson, path: string): bigint
 
 /** Exact, also for forms like `1.0` and `1e3`. */
 function wholeNumberOf(text: string | undefined): bigint | undefined {
-  const match = text === undefined || text.length > MAX_NUMBER_LENGTH ? null : DECIMAL.exec(text)
-  if (match === null) return undefined
-  const [, sign, whole = '', fraction = '', exponent = '0'] = match
-  const shift = Number(exponent) - fraction.length
-  if (Math.abs(shift) > MAX_NUMBER_LENGTH) return undefined
-  const digits = BigInt(whole + fraction) * (sign === '-' ? -1n : 1n)
-  const scale = 10n ** BigInt(Math.abs(shift))
-  if (shift >= 0) return digits * scale
-  return digits % scale === 0n ? digits / scale : undefined
+  return wholeOf(parseDecimal(text ?? ''), MAX_INTEGER_DIGITS)
 }
 
 function stringOf(json: ExactJson): string | undefined {

@@ -2,7 +2,6 @@ import { ErrorCode } from '#protocol'
 import { errorText } from '../../../base/error-text.ts'
 import { BrokerError } from '../../../client/broker-error.ts'
 import type { KafkaClient } from '../../../client/kafka-client.ts'
-import { listOffsets, OffsetTime } from '../../../client/offsets.ts'
 import { within } from '../../../env/pause.ts'
 import type { StateTopic } from '../../state/state-topic.ts'
 import { SchemaCache, STALE_MS } from '../schema-cache.ts'
@@ -77,20 +76,14 @@ export class FollowedSchemas {
     }
   }
 
-  /**
-   * A fetch can miss what is acknowledged in two cases: this node has not yet heard of the topic, or
-   * a new leader does not yet know its high watermark, which only ListOffsets admits.
-   */
+  /** Rejects if another broker knows the topic, and this node has not yet heard of it. */
   async #requireSettled(): Promise<void> {
     const { topic } = this
     const client = this.#client
     const isThere = ({ errorCode }: { errorCode: number }) =>
       errorCode !== ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
     const { topics, brokers } = await client.metadata([topic])
-    if (topics.some(isThere)) {
-      await listOffsets(client, [{ topic, partition: 0, time: OffsetTime.latest }])
-      return
-    }
+    if (topics.some(isThere)) return
     const request = { topics: [{ name: topic }], allowAutoTopicCreation: false }
     const answers = await Promise.allSettled(
       brokers.map(({ nodeId }) => {
