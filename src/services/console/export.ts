@@ -2,11 +2,13 @@ import type { ReceivedRecord } from '../../client/received-records.ts'
 import { type Decoded, recordToJson } from '../../client/record-json.ts'
 import { pause } from '../../env/pause.ts'
 import { HttpError } from '../../http/http-error.ts'
+import { Slots } from '../../http/slots.ts'
+import { type OffsetRange, offsetsIn } from '../analysis/strata.ts'
 import { CSV_HEAD, csvRow } from './csv.ts'
 import type { ExportSize } from './data.ts'
 import { decodedInTurns } from './decoding.ts'
-import { committedRanges, offsetsIn } from './ranges.ts'
-import { isEmpty, type OffsetRange } from './record-pages.ts'
+import { committedRanges } from './ranges.ts'
+import { isEmpty } from './record-pages.ts'
 import { recordsAt, scan } from './record-scan.ts'
 import { type Selection, selectionOf } from './record-search.ts'
 import { authorize, type ConsoleRequest, Download, quotaOf, strictDecodingFor } from './request.ts'
@@ -23,10 +25,17 @@ const FORMATS: ReadonlyMap<string, Format> = new Map<string, Format>([
   ['csv', { type: 'text/csv; charset=utf-8', head: CSV_HEAD, line: csvRow }],
 ])
 
-/** Of the offsets that an export reads, so that it is refused at once and never cut short. */
+/** The limit counts offsets, so that an export is refused at once and never cut short. */
 const MAX_OFFSETS = 10_000_000
 const PART_CHARACTERS = 256 * 1024
 const MIN_PAUSE_MS = 100
+const MAX_EXPORTS = 8
+const MAX_EXPORTS_OF_ONE = 2
+
+/** Limits the exports and analyses in progress, each of which keeps a processor busy. */
+export function newExportSlots(): Slots {
+  return new Slots('exports and analyses', MAX_EXPORTS, MAX_EXPORTS_OF_ONE)
+}
 
 /** Refuses as the export would, which a browser does not explain when it downloads a file. */
 export async function exportSize(request: ConsoleRequest): Promise<ExportSize> {
@@ -43,7 +52,7 @@ export async function exportRecords(request: ConsoleRequest): Promise<Download> 
   const format = FORMATS.get(ending)
   if (format === undefined) throw new HttpError(400, `the format is jsonl or csv, not "${ending}"`)
   const { ranges, select } = await planOf(request)
-  request.onClose(request.exportSlots.take(request.asker))
+  request.http.onClose(request.exportSlots.take(request.callerName))
   const headers = {
     'content-type': format.type,
     'content-disposition': `attachment; filename="${request.name}.${ending}"`,
@@ -54,7 +63,7 @@ export async function exportRecords(request: ConsoleRequest): Promise<Download> 
 async function planOf(request: ConsoleRequest) {
   const { client, user, name, query } = request
   authorize(user, 'READ', 'TOPIC', name)
-  request.exportSlots.mustHaveRoom(request.asker)
+  request.exportSlots.mustHaveRoom(request.callerName)
   const select = selectionOf(query, strictDecodingFor(request, name), client.world.clock)
   const ranges = await committedRanges(client, name, query)
   if (offsetsIn(ranges) > MAX_OFFSETS) {
@@ -80,7 +89,7 @@ async function* partsOf(
   const { clock } = client.world
   const toJson = strictDecodingFor(request, name)
   let hasLeft = false
-  request.onClose(() => {
+  request.http.onClose(() => {
     hasLeft = true
   })
   let part = head

@@ -11,19 +11,19 @@ import type { RecordDecoder } from '../schemas/record-decoder.ts'
 import type { SchemaEncoder } from '../schemas/schema-encoder.ts'
 import type { RequestedTasks } from '../sql/requested-tasks.ts'
 import { Body } from './body.ts'
+import type { ConsoleLogin } from './console-login.ts'
 import type { ProblemData, SessionData } from './data.ts'
-import { ExportSlots } from './export-slots.ts'
+import { newExportSlots } from './export.ts'
 import { PAGES } from './pages.ts'
 import type { QueryStores } from './query-stores.ts'
 import { type Action, type ConsoleRequest, Download, forLog, type View } from './request.ts'
-import type { Visitors } from './visitors.ts'
 import { isForeign } from './write-access.ts'
 
 export interface ConsoleOptions {
   /** A single HTML file. */
   readonly page: string
   readonly writes: boolean
-  readonly visitors: Visitors
+  readonly login: ConsoleLogin
   readonly decoder: RecordDecoder
   readonly strictDecoder: RecordDecoder
   readonly encoder: SchemaEncoder
@@ -45,27 +45,19 @@ export const routes: readonly Route<View[1]>[] = PAGES.flatMap(({ views }) =>
 
 /** Serves the page, and the routes of its table. */
 export function consoleApi(options: ConsoleOptions): HttpApi {
-  const { page, writes, visitors, decoder, strictDecoder, encoder, tasks, queryStores } = options
-  const exportSlots = new ExportSlots()
+  const { page, writes, login, decoder, strictDecoder, encoder, tasks, queryStores } = options
+  const exportSlots = newExportSlots()
+  const shared = { decoder, strictDecoder, encoder, exportSlots, tasks, queryStores }
   const requestOf = async (request: HttpRequest, parameters: PathParameters) => {
-    const visitor = await visitors.of(request)
-    const own = {
-      asker: clientName(visitor.user, request),
-      name: parameters['name'] ?? '',
-      query: request.query,
-      onClose: (run: () => void) => request.onClose(run),
-    }
+    const caller = await login.of(request)
     return {
-      decoder,
-      strictDecoder,
-      encoder,
-      exportSlots,
-      tasks,
-      queryStores,
       http: request,
+      callerName: clientName(caller.user, request),
+      name: parameters['name'] ?? '',
       parameters,
-      ...own,
-      ...visitor,
+      query: request.query,
+      ...shared,
+      ...caller,
     } satisfies ConsoleRequest
   }
   const showing = (show: View[1]) =>
@@ -73,7 +65,7 @@ export function consoleApi(options: ConsoleOptions): HttpApi {
   const acting = (action: Action) =>
     handlerOf(async (request, parameters) => {
       if (!writes) throw new HttpError(405, ONLY_READS, { allow: 'GET' })
-      // Before the login, for which the browser would ask on behalf of that page.
+      // This comes before the login, or the browser would ask for a password on a foreign page.
       if (isForeign(request))
         throw new HttpError(403, 'only pages of the console may change things')
       return run(action, await requestOf(request, parameters), options.logger)

@@ -1,9 +1,10 @@
 import type { KafkaClient } from '../../client/kafka-client.ts'
 import { describeUnreadable, type ReceivedRecord } from '../../client/received-records.ts'
 import { HttpError } from '../../http/http-error.ts'
+import { offsetsIn } from '../analysis/strata.ts'
 import type { RecordData, RecordsData } from './data.ts'
 import { recordData, type ToJson } from './fields.ts'
-import { cursorAt, offsetsIn, rangesFrom, startIn, wholeRanges } from './ranges.ts'
+import { cursorAt, rangesFrom, startIn, wholeRanges } from './ranges.ts'
 import { isEmpty, readPage } from './record-pages.ts'
 import { recordsAt } from './record-scan.ts'
 import { selectionOf } from './record-search.ts'
@@ -13,7 +14,7 @@ import { unfinished } from './transactions.ts'
 
 const PAGE = 50
 /**
- * Of the fields of a page. A record may have thousands of headers, and each a long text as JSON.
+ * Limits the fields that one page decodes. A record may have thousands of headers with a schema.
  */
 const MAX_DECODED = 500
 const BACKWARDS: ReadonlySet<string> = new Set(['newest', 'before', 'since'])

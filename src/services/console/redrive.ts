@@ -5,10 +5,11 @@ import type { ReceivedRecord } from '../../client/received-records.ts'
 import type { Position } from '../../client/topic-partition.ts'
 import { describeTopics } from '../../client/topics.ts'
 import { HttpError } from '../../http/http-error.ts'
+import { offsetsIn } from '../analysis/strata.ts'
 import { refusalFor } from '../refusals.ts'
 import type { RedrivePlan, RedriveResult, RedriveStep } from './data.ts'
 import { hasCopy, originOf, ownHeadersOf, subscriptionOf } from './dead-letters.ts'
-import { committedRanges, cursorAt, offsetsIn } from './ranges.ts'
+import { committedRanges, cursorAt } from './ranges.ts'
 import { recordsAt, scan } from './record-scan.ts'
 import { selectionOf } from './record-search.ts'
 import {
@@ -55,7 +56,7 @@ export async function planRedrive(request: ConsoleRequest): Promise<RedrivePlan>
  */
 export async function redrive(request: ActionRequest): Promise<RedriveResult> {
   const confirmed = new Set(request.body.list('topics').map((each) => each.text('name')))
-  // Not only at the step that comes to them, when a part has been sent.
+  // All topics are checked at once, so that no refusal comes after a part has been sent.
   for (const topic of confirmed) authorizeWriting(request, topic)
   const { letters, step } = await nextLetters(request, SENT_LETTERS)
   await requireShownTopic(request)

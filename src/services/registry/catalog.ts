@@ -2,15 +2,15 @@ import { getOrMake } from '../../base/get-or-make.ts'
 import { propertyOf } from '../schemas/contract.ts'
 import { schemaNotFound, subjectNotFound, versionNotFound } from '../schemas/registry-error.ts'
 import type { StoredSchema, VersionName } from '../schemas/schema.ts'
-import type { SchemaLog } from '../schemas/schema-log.ts'
 import type { StoredSchemas } from '../schemas/stored-schemas.ts'
 import { contextOf, DEFAULT_CONTEXT, hasPrefix } from '../schemas/subjects.ts'
+import type { StateTopic } from '../state/state-topic.ts'
 
 export interface SchemaSearch {
   readonly prefix: string
   readonly withDeleted: boolean
   readonly latestOnly: boolean
-  /** Also the subjects whose aliases have the prefix. */
+  /** Whether to include the subjects that have an alias with the prefix. */
   readonly withAliases: boolean
 }
 
@@ -21,10 +21,10 @@ export interface ListedSchema {
 
 /** The reads that need no parser. They see everything that was stored before they began. */
 export class Catalog {
-  readonly #log: SchemaLog
+  readonly #log: StateTopic
   readonly #stored: StoredSchemas
 
-  constructor(log: SchemaLog, stored: StoredSchemas) {
+  constructor(log: StateTopic, stored: StoredSchemas) {
     this.#log = log
     this.#stored = stored
   }
@@ -45,7 +45,7 @@ export class Catalog {
     })
   }
 
-  /** By subject and version. */
+  /** Returns the schemas in the order of their subjects and versions. */
   async schemas(search: SchemaSearch): Promise<readonly ListedSchema[]> {
     const { prefix, withDeleted, latestOnly, withAliases } = search
     await this.#log.catchUp()
@@ -105,8 +105,8 @@ export class Catalog {
   }
 
   /**
-   * `subject` tells the context, and may be nothing else. An id never gets another schema, so known
-   * ones need no look at the log, unless the subject could have it in another context.
+   * `subject` selects the context, and may consist of only a context. An id never gets another
+   * schema, so the log is read only if the id is unknown, or could be in another context.
    */
   async withId(id: number, subject: string): Promise<StoredSchema> {
     const find = () => {

@@ -6,7 +6,6 @@ import { SCHEMA_TYPES } from '../schemas/formats/format.ts'
 import { notSupported, RegistryError, RegistryErrorCode } from '../schemas/registry-error.ts'
 import { isDescriptor, type Schema, type StoredSchema } from '../schemas/schema.ts'
 import { oneOf } from '../schemas/schema-records.ts'
-import type { Asking } from '../schemas/schema-work.ts'
 import { MODES } from '../schemas/settings.ts'
 import { ANY_CONTEXT, contextName, contextOf, nameOf, qualified } from '../schemas/subjects.ts'
 import {
@@ -19,8 +18,9 @@ import {
   versionNamed,
 } from './http-fields.ts'
 import type { Registry } from './registry.ts'
+import type { WorkOptions } from './schema-work.ts'
 
-export interface RegistryFacts {
+export interface RegistryInfo {
   readonly clusterId: () => Promise<string>
   readonly version: string
   /** Its ACLs decide who may read and change schemas. */
@@ -29,11 +29,11 @@ export interface RegistryFacts {
 
 interface RegistryRequest {
   readonly registry: Registry
-  readonly facts: RegistryFacts
+  readonly info: RegistryInfo
   readonly path: PathParameters
   /** The context that the path begins with, or the default one. */
   readonly context: string
-  /** The subject in the path, with its context; only that if there is no subject. */
+  /** The subject in the path with its context, or only the context if the path has no subject. */
   readonly subject: string
   readonly query: URLSearchParams
   readonly body: JsonObject
@@ -58,17 +58,17 @@ const inContext: readonly Route<RegistryHandler>[] = [
   [
     'GET',
     '/v1/metadata/id',
-    async ({ facts }) => ({
+    async ({ info }) => ({
       scope: {
         path: [],
         clusters: {
-          'kafka-cluster': await facts.clusterId(),
+          'kafka-cluster': await info.clusterId(),
           'schema-registry-cluster': 'schema-registry',
         },
       },
     }),
   ],
-  ['GET', '/v1/metadata/version', ({ facts }) => ({ version: facts.version, commitId: '' })],
+  ['GET', '/v1/metadata/version', ({ info }) => ({ version: info.version, commitId: '' })],
 
   ['GET', '/schemas/types', () => SCHEMA_TYPES],
   ['GET', '/schemas', listSchemas],
@@ -131,8 +131,13 @@ const inContext: readonly Route<RegistryHandler>[] = [
     async (request) => {
       const { registry, subject, query, body } = request
       const [given, withDeleted] = [schemaIn(body), isSet(query, 'deleted')]
-      const found = await registry.registration.lookUp(subject, given, withDeleted, asking(request))
-      return versionFields(await answered(request, given, found))
+      const found = await registry.registration.lookUp(
+        subject,
+        given,
+        withDeleted,
+        workOptions(request),
+      )
+      return versionFields(await inRequestedForm(request, given, found))
     },
   ],
   [
@@ -188,7 +193,7 @@ const inContext: readonly Route<RegistryHandler>[] = [
   ['POST', '/compatibility/subjects/:subject/versions', checkCompatibility],
   ['POST', '/compatibility/subjects/:subject/versions/:version', checkCompatibility],
 
-  // Without a subject, for the context.
+  // Without a subject, these apply to the context.
   ...['', '/:subject'].flatMap((subject): Route<RegistryHandler>[] => [
     ['GET', `/config${subject}`, getSettings],
     ['PUT', `/config${subject}`, putSettings],
@@ -199,7 +204,7 @@ const inContext: readonly Route<RegistryHandler>[] = [
   ]),
 ]
 
-/** With the paths and fields of Confluent's Schema Registry. */
+/** The routes have the paths and fields of Confluent's Schema Registry. */
 export const routes: readonly Route<RegistryHandler>[] = [
   ['GET', '/', () => ({})],
   ['POST', '/', () => ({})],
@@ -252,21 +257,21 @@ async function listSchemas({ registry, context, query }: RegistryRequest): Promi
 async function register(request: RegistryRequest): Promise<unknown> {
   const { registry, subject, query, body } = request
   const given = newSchemaIn(body)
-  // Before anything is stored.
+  // An unknown format must be refused before anything is stored.
   mustHaveFormat(query, given)
-  const how = { ...asking(request), force: isSet(query, 'force') }
+  const how = { ...workOptions(request), force: isSet(query, 'force') }
   const stored = await registry.registration.register(subject, given, how)
-  const { subject: _, id, ...fields } = versionFields(await answered(request, given, stored))
+  const { subject: _, id, ...fields } = versionFields(await inRequestedForm(request, given, stored))
   // The id comes first, as from Confluent's, for scripts that cut it out.
   return { id, ...fields }
 }
 
-function asking({ client, query }: RegistryRequest): Asking {
+function workOptions({ client, query }: RegistryRequest): WorkOptions {
   return { client, normalize: isSet(query, 'normalize') }
 }
 
 /** Clients keep the answer in place of what they have sent, so a descriptor must remain one. */
-async function answered(request: RegistryRequest, given: Schema, stored: StoredSchema) {
+async function inRequestedForm(request: RegistryRequest, given: Schema, stored: StoredSchema) {
   const format = request.query.get('format') ?? 'serialized'
   const isEchoed = format === 'serialized' && given.schema !== '' && isDescriptor(given)
   return isEchoed ? { ...stored, schema: given.schema } : formatted(request, stored)
@@ -279,7 +284,7 @@ function formatted({ registry, query, client }: RegistryRequest, stored: StoredS
   return registry.work.formatted(shown, query.get('format') === 'serialized', client)
 }
 
-/** As in Confluent's, a format of another type of schema leaves this one as it is. */
+/** As in Confluent's registry, a format that is meant for another type of schema is ignored. */
 function mustHaveFormat(query: URLSearchParams, { schemaType, references }: Schema): void {
   const format = query.get('format') ?? ''
   const isKnown =
@@ -322,7 +327,7 @@ async function checkCompatibility(request: RegistryRequest): Promise<unknown> {
     subject,
     given,
     against,
-    asking(request),
+    workOptions(request),
   )
   const verdict = { is_compatible: messages.length === 0 }
   return isSet(query, 'verbose') ? { ...verdict, messages } : verdict

@@ -1,5 +1,6 @@
 import { isUtf8 } from 'node:buffer'
 import { errorText } from '../../base/error-text.ts'
+import { checkRecords } from './check-records.ts'
 import { InvalidSchema, type JsonForm, type ParsedSchema } from './formats/format.ts'
 import { protoTokens } from './formats/proto-text.ts'
 import { incompatibilities } from './levels.ts'
@@ -15,7 +16,6 @@ import type {
   ValueToEncode,
 } from './schema-jobs.ts'
 import type { SchemaSource } from './schema-source.ts'
-import { checkRecords } from './validation/check-records.ts'
 
 // Results are copied to the parent, whose memory has no such limit as that of this one.
 const MAX_PROBLEMS = 100
@@ -32,13 +32,13 @@ const ENOUGH_CHARACTERS = 4 * 1024 * 1024
 
 const parser = new SchemaParser()
 
-/** Does the work of a worker. Its cost is the job's, so a node never calls it. */
+/** Does the work of a worker. A job can cost any amount, so a node never calls it. */
 export function answerTo(job: Job): FromWorker {
   try {
     return { kind: 'done', result: resultOf(job) }
   } catch (error) {
     if (error instanceof InvalidSchema) return { kind: 'invalid', message: cut(error.message) }
-    // The stack, or the length of a string or a collection.
+    // The stack has overflowed, or a string or a collection has become too long.
     if (error instanceof RangeError) {
       return { kind: 'invalid', message: `it is too large or nested too deeply (${error.message})` }
     }
@@ -64,8 +64,8 @@ function resultOf(job: Job): JobResult<JobKind> {
       return decoded(job)
     case 'encode':
       return encoded(job)
-    case 'misfits':
-      return misfits(job)
+    case 'mismatches':
+      return mismatches(job)
     case 'recordTypes': {
       const types = parser.parse(job.source, true).recordTypes()
       bounded(types.map(({ name }) => name).join())
@@ -146,8 +146,7 @@ function dataOf(
   form?: JsonForm,
 ): Buffer | string {
   try {
-    const data = schema.fromJson?.(json, messageName, form)
-    if (data === undefined) return 'schemas of this type cannot encode'
+    const data = schema.fromJson(json, messageName, form)
     const allowed = DATA_BYTES + DATA_BYTES_PER_CHARACTER * json.length
     return data.length > allowed ? `encoded, the value has more than ${allowed} bytes` : data
   } catch (error) {
@@ -155,15 +154,20 @@ function dataOf(
   }
 }
 
-function misfits({ source, data, lengths, isJson }: JobInput<'misfits'>): JobResult<'misfits'> {
+function mismatches({
+  source,
+  data,
+  lengths,
+  isJson,
+}: JobInput<'mismatches'>): JobResult<'mismatches'> {
   const schema = parser.parse(source, true)
-  // No message indexes stand for the first message.
+  // A zero byte is an empty list of message indexes, which stands for the first message.
   const indexes = Buffer.alloc(source.schemaType === 'PROTOBUF' ? 1 : 0)
   let at = data.byteOffset
   return lengths.map((length) => {
     const bytes = Buffer.from(data.buffer, at, length)
     at += length
-    if (!isJson) return schema.misfitOf(Buffer.concat([indexes, bytes]), { steps: 0 })?.message
+    if (!isJson) return schema.mismatchOf(Buffer.concat([indexes, bytes]), { steps: 0 })?.message
     if (!isUtf8(bytes)) return 'it is not UTF-8'
     const result = dataOf(schema, { json: bytes.toString(), messageName: undefined }, 'standard')
     return typeof result === 'string' ? result : undefined
@@ -177,7 +181,7 @@ function bounded(text: string): string {
 
 function cut(message: string): string {
   if (message.length <= MAX_MESSAGE_CHARACTERS) return message
-  // The place comes first and the cause last.
+  // The middle is left out, since a message begins with the place and ends with the cause.
   const half = MAX_MESSAGE_CHARACTERS / 2
   return `${message.slice(0, half)}…${message.slice(-half)}`
 }

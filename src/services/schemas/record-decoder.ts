@@ -4,8 +4,7 @@ import { RegistryError } from './registry-error.ts'
 import type { StoredSchema } from './schema.ts'
 import type { SchemaCache } from './schema-cache.ts'
 import { sourceOf } from './schema-source.ts'
-import { refusal } from './schema-work.ts'
-import { LimitExceeded, type SchemaWorkers } from './schema-workers.ts'
+import { LimitExceeded, refusal, type SchemaWorkers } from './schema-workers.ts'
 import { SkippedRecords } from './skipped-records.ts'
 import { DATA_START, schemaIdOf } from './wire-format.ts'
 
@@ -19,9 +18,9 @@ export interface DecoderOptions {
 }
 
 export interface Decoding {
-  /** Where the record is from. Its subjects tell the context of the id. */
+  /** The topic of the record. Its subjects decide in which context the id is looked up. */
   readonly topic?: string
-  /** Those with the same name share a place in the queue for the workers. */
+  /** Callers with the same name share a place in the queue for the workers. */
   readonly client?: string
 }
 
@@ -79,7 +78,7 @@ export class RecordDecoder {
     if (causes[0] !== undefined) return causes.slice(0, records.length)
     try {
       const texts = await this.#run(stored, records, client)
-      return texts instanceof Error ? await this.#blame(stored, records, client, texts) : texts
+      return texts instanceof Error ? await this.#findCause(stored, records, client, texts) : texts
     } catch (error) {
       if (error instanceof RegistryError && !this.#isStrict) return records.map(() => undefined)
       throw error
@@ -87,7 +86,7 @@ export class RecordDecoder {
   }
 
   /** Finds out whether the schema has made the job fail, or which of its records. */
-  async #blame(stored: StoredSchema, records: readonly Buffer[], client: string, cause: Error) {
+  async #findCause(stored: StoredSchema, records: readonly Buffer[], client: string, cause: Error) {
     const [record, another] = records
     if (another !== undefined) {
       const results: Result[] = []

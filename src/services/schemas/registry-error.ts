@@ -35,7 +35,6 @@ export const RegistryErrorCode = {
   INVALID_MODE: 42204,
   OPERATION_NOT_PERMITTED: 42205,
   REFERENCE_EXISTS: 42206,
-  ID_DOES_NOT_MATCH: 42207,
   INVALID_SUBJECT: 42208,
   SCHEMA_TOO_LARGE: 42209,
   INVALID_RULES: 42210,
@@ -63,13 +62,20 @@ export function invalidSchema(schemaType: string, cause: string): RegistryError 
   return new RegistryError(RegistryErrorCode.INVALID_SCHEMA, reason)
 }
 
+export function notPermitted(reason: string): RegistryError {
+  return new RegistryError(RegistryErrorCode.OPERATION_NOT_PERMITTED, reason)
+}
+
 /** For a part of Confluent's API that this registry would otherwise have to ignore. */
 export function notSupported(what: string): RegistryError {
   const reason = `${what.slice(0, 200)} is not supported by this registry`
   return new RegistryError(RegistryErrorCode.INVALID_REQUEST, reason)
 }
 
-/** Undefined for what a later version of Confluent's registry may have stored. */
+/**
+ * Returns undefined if `read` refuses, since a later version of Confluent's registry may store
+ * more.
+ */
 export function understood<Value>(read: () => Value): Value | undefined {
   try {
     return read()

@@ -5,23 +5,22 @@ import type { StoredSchema } from './schema.ts'
 import type { SchemaCache, SchemaName } from './schema-cache.ts'
 import type { ValueToEncode } from './schema-jobs.ts'
 import { sourceOf } from './schema-source.ts'
-import { refusal } from './schema-work.ts'
-import type { SchemaWorkers } from './schema-workers.ts'
+import { refusal, type SchemaWorkers } from './schema-workers.ts'
 import { withSchemaId } from './wire-format.ts'
 
-/** Of one call. The defaults of a schema can make much of little. */
+/** The limit for one call. The defaults of a schema can make a short value long. */
 const MAX_ENCODED_BYTES = 128 * 1024 * 1024
 
 export interface Encoding {
-  /** Those with the same name share a place in the queue for the workers. */
+  /** Callers with the same name share a place in the queue for the workers. */
   readonly client?: string
   /** Chooses among the messages of a Protobuf file. Default: the first. */
   readonly messageName?: string | undefined
 }
 
 /** A value does not fit its schema. The message names the field and the cause. */
-export class UnfitValue extends RegistryError {
-  /** Of the value among those of the call. */
+export class ValueMismatch extends RegistryError {
+  /** The position of the value among those of the call. */
   readonly index: number
 
   constructor(index: number, message: string) {
@@ -36,7 +35,7 @@ export class UnfitValue extends RegistryError {
  */
 export class SchemaEncoder {
   readonly schemas: SchemaCache
-  /** A text is why the value does not fit. */
+  /** A result that is a string says why the value does not fit. */
   readonly #batches: RecordBatches<ValueToEncode, Uint8Array | string>
 
   constructor(schemas: SchemaCache, workers: SchemaWorkers, form?: JsonForm) {
@@ -62,7 +61,7 @@ export class SchemaEncoder {
   }
 
   /**
-   * Resolves to the bytes of all texts. Rejects with `UnfitValue` for the first that does not fit,
+   * Resolves to the bytes of all texts. Rejects with `ValueMismatch` for the first that does not fit,
    * or with another `RegistryError` for a limit or a schema that cannot be used.
    */
   async encode(
@@ -80,7 +79,7 @@ export class SchemaEncoder {
     let bytes = 0
     for (let at = 0; at < texts.length; at += MAX_RECORDS) {
       for (const result of await Promise.all(texts.slice(at, at + MAX_RECORDS).map(add))) {
-        if (typeof result === 'string') throw new UnfitValue(encoded.length, result)
+        if (typeof result === 'string') throw new ValueMismatch(encoded.length, result)
         encoded.push(withSchemaId(schema.id, result))
         bytes += result.length
       }

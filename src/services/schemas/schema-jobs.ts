@@ -1,21 +1,22 @@
 // What a worker for schemas is asked, and what it answers. All of it is plain data.
+
+import type { CheckedRecords, RecordsToCheck } from './check-records.ts'
 import type { JsonForm, RecordType } from './formats/format.ts'
 import type { CompatibilityLevel } from './levels.ts'
 import type { Fingerprints } from './schema.ts'
 import type { SchemaSource } from './schema-source.ts'
-import type { CheckedRecords, RecordsToCheck } from './validation/check-records.ts'
 
 export interface Description {
   /** The canonical text, or the normalized one if that was asked for. */
   readonly text: string
   readonly fingerprints: Fingerprints
-  /** Why it could not be a new schema, though it could be a stored one. */
+  /** Why the strict rules for new schemas refuse it, though the lenient ones accept it. */
   readonly flaw: string | undefined
 }
 
 export interface ValueToEncode {
   readonly json: string
-  /** Of a Protobuf file. */
+  /** Chooses among the messages of a Protobuf file. */
   readonly messageName: string | undefined
 }
 
@@ -51,7 +52,9 @@ interface Jobs {
     }
     result: readonly (string | undefined)[]
   }
-  /** The data of each value, or why it does not fit. If they are large, only of the first ones. */
+  /**
+   * The data of each value, or why it does not fit. If they are large, the last ones are left out.
+   */
   encode: {
     given: {
       readonly source: SchemaSource
@@ -64,7 +67,7 @@ interface Jobs {
    * Why each value, one after the other in `data`, does not fit; undefined if it does. They have
    * neither the id of a schema nor message indexes, and are binary or in the standard form of JSON.
    */
-  misfits: {
+  mismatches: {
     given: {
       readonly source: SchemaSource
       readonly data: Uint8Array
@@ -74,7 +77,7 @@ interface Jobs {
     result: readonly (string | undefined)[]
   }
   recordTypes: { given: { readonly source: SchemaSource }; result: readonly RecordType[] }
-  /** Which records of a producer do not fit. If that is much work, only of the first ones. */
+  /** Which records of a producer do not fit. If that is much work, the last ones are left out. */
   check: { given: RecordsToCheck; result: CheckedRecords }
 }
 

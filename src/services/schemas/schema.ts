@@ -31,7 +31,9 @@ export interface Fingerprints {
 /** A version number, or the latest that is not deleted. */
 export type VersionName = number | 'latest'
 
-/** Of ids and versions: the wire format and the clients have 32 bits with a sign for them. */
+/**
+ * The highest id and version. The wire format and the clients keep them in a signed 32-bit number.
+ */
 export const MAX_NUMBER = 2 ** 31 - 1
 
 /** A hash of the schema as a UUID, computed as Confluent's registry does. */
@@ -47,8 +49,8 @@ export function guidOf({ schema, references, ...contract }: Omit<Schema, 'schema
 }
 
 /** Stands for a text in an index. Unlike with MD5, nobody can make two texts with the same one. */
-export function hashOf(text: string): string {
-  return createHash('sha256').update(text).digest('base64')
+export function hashOf(content: string | Buffer): string {
+  return createHash('sha256').update(content).digest('base64')
 }
 
 /** Whether this is a `FileDescriptorProto` in base64, not the text of a .proto file. */

@@ -1,9 +1,9 @@
 import { getOrMake } from '../../base/get-or-make.ts'
 import { isObject, parsedJson } from '../../base/json/json.ts'
+import type { KeyAndValue, LogState } from '../state/state-topic.ts'
 import { ContentIndex } from './content-index.ts'
 import type { Reference } from './formats/format.ts'
 import type { StoredSchema } from './schema.ts'
-import type { KeyAndValue, SchemaState } from './schema-log.ts'
 import { oneOf, versionIn } from './schema-records.ts'
 import { SetIndex } from './set-index.ts'
 import { MODES, type Mode, type Settings, storedSettings } from './settings.ts'
@@ -17,8 +17,10 @@ import { contextOf, DEFAULT_CONTEXT, nameOf, qualified } from './subjects.ts'
  * context without such a record were stored by a registry that knew no contexts. They keep sharing
  * ids, references and settings with the default context.
  */
-export class StoredSchemas implements SchemaState {
+export class StoredSchemas implements LogState {
   readonly content = new ContentIndex()
+  /** Counts the changes. */
+  revision = 0
   readonly #subjects = new Map<string, SubjectVersions>()
   #sortedSubjects: readonly string[] | undefined
   readonly #subjectsByContext = new SetIndex<string>()
@@ -30,14 +32,15 @@ export class StoredSchemas implements SchemaState {
   readonly #highestIds = new Map<string, number>()
   readonly #settings = new Map<string, Settings>()
   readonly #modes = new Map<string, Mode>()
+  #logStartOffset = 0
 
-  /** Of all contexts, also those whose versions are all deleted. */
+  /** The subjects of all contexts, including those whose versions are all deleted. */
   get subjects(): readonly string[] {
     this.#sortedSubjects ??= [...this.#subjects.keys()].sort()
     return this.#sortedSubjects
   }
 
-  /** Without the default context. */
+  /** The contexts other than the default one. */
   get contexts(): readonly string[] {
     return [...new Set([...this.#ownContexts, ...this.#sharingContexts])].sort()
   }
@@ -62,8 +65,13 @@ export class StoredSchemas implements SchemaState {
     return this.#sharingContexts.has(context)
   }
 
+  /**
+   * Counts the ids that deleted records may have had, since data may still carry them. Each new id
+   * takes a record, so none of those is above the log start, unless it was imported.
+   */
   highestId(context: string): number {
-    return this.#highestIds.get(this.isSharing(context) ? DEFAULT_CONTEXT : context) ?? 0
+    const stored = this.#highestIds.get(this.isSharing(context) ? DEFAULT_CONTEXT : context)
+    return Math.max(stored ?? 0, this.#logStartOffset)
   }
 
   /** In ascending order. The list changes with the subject. */
@@ -71,7 +79,7 @@ export class StoredSchemas implements SchemaState {
     return this.#subjects.get(subject)?.list(withDeleted) ?? []
   }
 
-  /** Also a deleted one. */
+  /** Finds a version even if it is soft-deleted. */
   version(subject: string, version: number): StoredSchema | undefined {
     return this.#subjects.get(subject)?.get(version)
   }
@@ -124,7 +132,7 @@ export class StoredSchemas implements SchemaState {
     return this.version(this.referencedSubject(parent, subject), version)
   }
 
-  /** Also deleted ones. */
+  /** Returns the versions that refer to `target`, including soft-deleted ones. */
   referringTo(target: StoredSchema): readonly StoredSchema[] {
     return [...this.#byReference.get(referenceKey(target))].filter(({ subject, references }) =>
       references.some((each) => this.referenced(subject, each) === target),
@@ -132,16 +140,23 @@ export class StoredSchemas implements SchemaState {
   }
 
   clear(): void {
+    this.revision++
     const contexts = [this.#subjectsByContext, this.#ownContexts, this.#sharingContexts]
     const indexes = [this.content, this.#byId, this.#byGuid, this.#byReference, this.#highestIds]
     for (const each of [this.#subjects, ...contexts, ...indexes, this.#settings, this.#modes]) {
       each.clear()
     }
     this.#sortedSubjects = undefined
+    this.#logStartOffset = 0
+  }
+
+  beginAt(logStartOffset: number): void {
+    this.#logStartOffset = logStartOffset
   }
 
   /** Ignores what is not understood: later versions of Confluent's registry store more. */
   apply({ key, value }: KeyAndValue): void {
+    this.revision++
     const about = parsedJson(key)
     if (!isObject(about)) return
     const subject = typeof about['subject'] === 'string' ? about['subject'] : DEFAULT_CONTEXT
@@ -183,7 +198,9 @@ export class StoredSchemas implements SchemaState {
   #add(stored: StoredSchema): void {
     const { subject, id, guid, references } = stored
     const context = contextOf(subject)
-    if (!this.hasContext(context)) this.#sharingContexts.add(context)
+    // If the record of the context was deleted, its ids must not pass for those of the default one.
+    const contexts = this.#logStartOffset > 0 ? this.#ownContexts : this.#sharingContexts
+    if (!this.hasContext(context)) contexts.add(context)
     if (!this.#subjects.has(subject)) this.#sortedSubjects = undefined
     getOrMake(this.#subjects, subject, () => new SubjectVersions()).add(stored)
     this.#subjectsByContext.add(context, subject)

@@ -76,7 +76,7 @@ export class Checker {
       }
       const lengths = part.map(({ length }) => length)
       const job = { source, data: Buffer.concat(part), lengths, isJson }
-      mismatches.push(...(await this.#run('misfits', job, call)))
+      mismatches.push(...(await this.#run('mismatches', job, call)))
     }
     return mismatches
   }

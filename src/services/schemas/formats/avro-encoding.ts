@@ -1,3 +1,4 @@
+import { getOrMake } from '../../../base/get-or-make.ts'
 import {
   type ExactJson,
   excerpt,
@@ -9,6 +10,7 @@ import { MAX_NESTED } from '../../../base/json/json.ts'
 import { encodeLong, encodeScalar, type Reading } from './avro-scalars.ts'
 import { type AvroRecord, type AvroType, fullName, typeName } from './avro-types.ts'
 import type { JsonForm } from './format.ts'
+import { withField } from './mismatch.ts'
 
 /** Defaults can contain defaults, and the branches of nested unions multiply. */
 const MAX_STEPS = 5_000_000
@@ -31,15 +33,13 @@ export function jsonToAvro(type: AvroType, json: ExactJson, form: JsonForm = 'pl
   const encoding = new Encoding()
   const mismatch = encoding.value(type, json, form === 'plain' ? 'converting' : form)
   if (mismatch === undefined) return Buffer.concat(encoding.chunks)
-  const steps = mismatch.path.map((step) => (typeof step === 'number' ? `[${step}]` : `.${step}`))
-  const path = steps.reverse().join('').replace(/^\./, '')
-  throw new Error(path === '' ? mismatch.cause() : `field ${path}: ${mismatch.cause()}`)
+  throw new Error(withField(mismatch.path.reverse(), mismatch.cause()))
 }
 
 class Encoding {
   readonly chunks: Buffer[] = []
   #steps = 0
-  /** With those of branches that were tried in vain. */
+  /** Includes the bytes of branches that were tried and did not fit. */
   #bytes = 0
   #depth = 0
 
@@ -137,7 +137,7 @@ class Encoding {
     }
     const named = namedBranch(branches, json)
     if (named !== undefined) return this.#branch(...named, reading)
-    // A branch that took the outside of the value tells more than the list of all.
+    // If one branch failed only inside the value, its message says more than a list of all.
     const deeper = mismatches.filter(({ path }) => path.length > 0)
     const [only, second] = deeper.length > 0 ? deeper : mismatches
     if (only !== undefined && second === undefined) return only
@@ -182,12 +182,10 @@ function namedBranch(branches: readonly AvroType[], json: ExactJson) {
 const namesOfFields = new WeakMap<AvroRecord, ReadonlySet<string>>()
 
 function fieldNames(record: AvroRecord): ReadonlySet<string> {
-  const names = namesOfFields.get(record) ?? new Set(record.fields.map(({ name }) => name))
-  namesOfFields.set(record, names)
-  return names
+  return getOrMake(namesOfFields, record, () => new Set(record.fields.map(({ name }) => name)))
 }
 
-/** It converts to null, but only if no branch takes it as the string that it is. */
+/** A blank string converts to null, but only if no branch takes it as a string. */
 function isBlank(json: ExactJson): boolean {
   return typeof json === 'string' && json.trim() === ''
 }

@@ -1,3 +1,4 @@
+import { getOrMake } from '../../../base/get-or-make.ts'
 import {
   type ExactJson,
   type ExactObject,
@@ -27,7 +28,7 @@ import { InvalidSchema } from './format.ts'
 const NAME = /^[A-Za-z_][A-Za-z0-9_]*$/
 const NAME_RULE = 'it may have only A-Z, a-z, 0-9 and _, and no digit first'
 const MAX_NAMES = 10_000
-/** Of a name with its namespace, which is repeated for each type and alias in it. */
+/** Includes the namespace, which is repeated for each type and alias in it. */
 const MAX_NAME_LENGTH = 1_000
 const MAX_FIXED_BYTES = 2 ** 31 - 1
 const NAMED_KINDS = ['record', 'error', 'enum', 'fixed']
@@ -308,9 +309,7 @@ const meanings = new WeakMap<NamedType, string>()
 
 /** What two definitions of a name must agree in. As in Java, docs and aliases may differ. */
 function meaningOf(type: NamedType): string {
-  const meaning = meanings.get(type) ?? exactText(sorted([propertiesIn(type), contentOf(type)]))
-  meanings.set(type, meaning)
-  return meaning
+  return getOrMake(meanings, type, () => exactText(sorted([propertiesIn(type), contentOf(type)])))
 }
 
 function contentOf(type: NamedType): ExactJson {

@@ -1,4 +1,4 @@
-import type { Effort, Misfit } from './misfit.ts'
+import type { SchemaMismatch, StepCounter } from './mismatch.ts'
 
 export const SCHEMA_TYPES = ['AVRO', 'JSON', 'PROTOBUF'] as const
 export type SchemaType = (typeof SCHEMA_TYPES)[number]
@@ -45,18 +45,18 @@ export interface ParsedSchema {
    * The inverse of `toJson`. `messageName` chooses among the messages of a Protobuf file. Throws an
    * `Error` that names the field and the cause if the value does not fit the schema.
    */
-  fromJson?(json: string, messageName?: string, form?: JsonForm): Buffer
+  fromJson(json: string, messageName?: string, form?: JsonForm): Buffer
   /** Checks data in Confluent's wire format, behind the id of the schema. */
-  misfitOf(data: Buffer, effort: Effort): Misfit | undefined
+  mismatchOf(data: Buffer, counter: StepCounter): SchemaMismatch | undefined
   /** The types that records can have, from whose names a strategy makes subjects. */
   recordTypes(): readonly RecordType[]
-  /** The name of the one that this data has. */
+  /** Returns the name of the record type that this data has. */
   recordNameOf(data: Buffer): string | undefined
 }
 
 export interface RecordType {
   readonly name: string
-  /** Of a Protobuf message: the ways to write its indexes, as `packedIndexes` has them. */
+  /** The ways to write the indexes of a Protobuf message, as `packedIndexes` has them. */
   readonly messageIndexes: readonly number[] | undefined
 }
 

@@ -1,4 +1,5 @@
 import { errorText } from '../../../base/error-text.ts'
+import { getOrMake } from '../../../base/get-or-make.ts'
 import type { KafkaClient } from '../../../client/kafka-client.ts'
 import type { TopicConfig } from '../../../config/topic-config.ts'
 import type { StartWorker } from '../../../env/env.ts'
@@ -10,11 +11,11 @@ import type {
   SchemaVerdict,
   SenderNames,
 } from '../../../records/schema-verdict.ts'
+import { MAX_INVALID_RECORDS } from '../check-records.ts'
 import { InvalidSchema } from '../formats/format.ts'
 import { type SchemaSource, sourceOf } from '../schema-source.ts'
 import { LimitExceeded } from '../schema-workers.ts'
 import { type Allowed, AllowedSchemas, type Wanted } from './allowed-schemas.ts'
-import { MAX_INVALID_RECORDS } from './check-records.ts'
 import { FollowedSchemas } from './followed-schemas.ts'
 import { WorkerChecks } from './worker-checks.ts'
 
@@ -38,7 +39,7 @@ export class BatchValidator {
     this.#schemas.outdate()
   }
 
-  /** False if only `validate` can tell. */
+  /** Returns true if the batch is known to be valid. Otherwise only `validate` can tell. */
   accepts(topic: string, config: TopicConfig, uses: readonly SchemaUse[]): boolean {
     if (config['ottla.schema.validation'] === 'content' || uses.length > MAX_SCHEMA_USES)
       return false
@@ -93,7 +94,7 @@ export class BatchValidator {
     const mayBeNew = () =>
       found.some((each, at) => typeof each === 'string' && uses[at]!.id !== undefined)
     if (mayBeNew()) {
-      await schemas.makeSure()
+      await schemas.catchUp()
       const { failure } = schemas
       found = await this.#findAll(wanted, sender)
       if (failure !== undefined && mayBeNew()) {
@@ -114,12 +115,12 @@ export class BatchValidator {
       }
       return []
     })
-    const unfit =
+    const mismatched =
       toCheck.length === 0
         ? []
         : await this.#workers.invalidAmong(records, toCheck, checksContent, sender)
-    if (refused.length + unfit.length === 0) return { kind: 'valid' }
-    const all = [...refused, ...unfit].sort((one, other) => one.batchIndex - other.batchIndex)
+    if (refused.length + mismatched.length === 0) return { kind: 'valid' }
+    const all = [...refused, ...mismatched].sort((one, other) => one.batchIndex - other.batchIndex)
     // The Java client looks its records up by index, so a bad key hides a bad value.
     const distinct = all.filter((each, at) => each.batchIndex !== all[at - 1]?.batchIndex)
     return { kind: 'invalid', records: distinct.slice(0, MAX_INVALID_RECORDS) }
@@ -139,10 +140,8 @@ export class BatchValidator {
 
   #sourceOf(allowed: Allowed): SchemaSource {
     const { schema } = allowed
-    const source =
-      this.#sources.get(allowed) ?? sourceOf(this.#schemas.stored, schema.subject, schema)
-    this.#sources.set(allowed, source)
-    return source
+    const { stored } = this.#schemas
+    return getOrMake(this.#sources, allowed, () => sourceOf(stored, schema.subject, schema))
   }
 }
 
@@ -154,7 +153,7 @@ function wantedBy({ part, id }: SchemaUse, topic: string, config: TopicConfig): 
   return { topic, part, strategy, id }
 }
 
-/** False also if a worker has to look. */
+/** Also returns false if only a worker can tell. */
 function hasAllowedTypes(use: SchemaUse, { messageIndexes }: Allowed): boolean {
   if (messageIndexes === undefined) return true
   return use.messageIndexes?.every((each) => messageIndexes.has(each)) ?? false

@@ -2,47 +2,39 @@ import { ErrorCode } from '#protocol'
 import { errorText } from '../../../base/error-text.ts'
 import { BrokerError } from '../../../client/broker-error.ts'
 import type { KafkaClient } from '../../../client/kafka-client.ts'
-import { listOffsets, OffsetTime } from '../../../client/offsets.ts'
 import { within } from '../../../env/pause.ts'
-import { STALE_MS } from '../schema-cache.ts'
-import { SchemaLog } from '../schema-log.ts'
-import { StoredSchemas } from '../stored-schemas.ts'
+import type { StateTopic } from '../../state/state-topic.ts'
+import { SchemaCache, STALE_MS } from '../schema-cache.ts'
+import type { StoredSchemas } from '../stored-schemas.ts'
 
 /** How long a batch, and so its connection, waits for the topic to be read. */
-export const READ_WAIT_MS = 2_000
+const READ_WAIT_MS = 2_000
 /** A broker that hangs does not count when the others are asked whether the topic exists. */
 const ASK_WAIT_MS = 500
 
 /** The schemas in the topic of a registry, read again when they are used and may have changed. */
 export class FollowedSchemas {
   readonly topic: string
-  readonly stored = new StoredSchemas()
-  /** Counts the changes of `stored`. */
-  revision = 0
+  readonly stored: StoredSchemas
   /** Why the topic could not be read the last time. Nobody waits for it until it can. */
   failure: string | undefined
   readonly #client: KafkaClient
-  readonly #log: SchemaLog
+  readonly #log: StateTopic
   #freshUntilMs = 0
-  #outdatings = 0
+  #invalidations = 0
   #reads = 0
 
   constructor(client: KafkaClient, topic: string) {
     this.topic = topic
     this.#client = client
-    const changing =
-      <Given extends unknown[]>(change: (...given: Given) => void) =>
-      (...given: Given) => {
-        this.revision++
-        change.apply(this.stored, given)
-      }
-    const state = { apply: changing(this.stored.apply), clear: changing(this.stored.clear) }
-    this.#log = new SchemaLog({ client, topic, state })
+    const { log, stored } = new SchemaCache(client, topic)
+    this.#log = log
+    this.stored = stored
   }
 
   /** The topic is known to have changed. */
   outdate(): void {
-    this.#outdatings++
+    this.#invalidations++
     this.#freshUntilMs = 0
   }
 
@@ -59,7 +51,7 @@ export class FollowedSchemas {
   }
 
   /** Afterwards there is a `failure`, or `stored` has all that was registered before the call. */
-  async makeSure(): Promise<void> {
+  async catchUp(): Promise<void> {
     if (this.failure === undefined) await this.#waitFor(this.#read(true))
   }
 
@@ -69,14 +61,14 @@ export class FollowedSchemas {
     })
   }
 
-  async #read(isSure: boolean): Promise<void> {
-    const [startMs, outdatings] = [this.#client.world.clock.monotonicMs(), this.#outdatings]
+  async #read(isStrict: boolean): Promise<void> {
+    const [startMs, invalidations] = [this.#client.world.clock.monotonicMs(), this.#invalidations]
     this.#reads++
     try {
-      if (isSure) await this.#client.withRetries(() => this.#requireSettled())
+      if (isStrict) await this.#client.withRetries(() => this.#requireSettled())
       await this.#log.catchUp()
       this.failure = undefined
-      if (outdatings === this.#outdatings) this.#freshUntilMs = startMs + STALE_MS
+      if (invalidations === this.#invalidations) this.#freshUntilMs = startMs + STALE_MS
     } catch (error) {
       this.failure = errorText(error)
     } finally {
@@ -84,20 +76,14 @@ export class FollowedSchemas {
     }
   }
 
-  /**
-   * A fetch can miss what is acknowledged in two cases: this node has not yet heard of the topic, or
-   * a new leader does not yet know its high watermark, which only ListOffsets admits.
-   */
+  /** Rejects if another broker knows the topic, and this node has not yet heard of it. */
   async #requireSettled(): Promise<void> {
     const { topic } = this
     const client = this.#client
     const isThere = ({ errorCode }: { errorCode: number }) =>
       errorCode !== ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
     const { topics, brokers } = await client.metadata([topic])
-    if (topics.some(isThere)) {
-      await listOffsets(client, [{ topic, partition: 0, time: OffsetTime.latest }])
-      return
-    }
+    if (topics.some(isThere)) return
     const request = { topics: [{ name: topic }], allowAutoTopicCreation: false }
     const answers = await Promise.allSettled(
       brokers.map(({ nodeId }) => {
