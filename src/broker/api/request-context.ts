@@ -18,6 +18,7 @@ import type { MetadataView } from '../metadata/image.ts'
 import type { Mirrors } from '../mirror/mirrors.ts'
 import type { QuorumAdministration } from '../quorum/quorum-administration.ts'
 import type { Usage } from '../quota/usage.ts'
+import type { AppendQueue } from '../replica/append-queue.ts'
 import type { Backlogs } from '../replica/backlogs.ts'
 import type { CheckPool } from '../replica/batch-checks.ts'
 import type { FetchSessions } from '../replica/fetch-sessions.ts'
@@ -129,8 +130,8 @@ export interface Caller {
    * be refused.
    */
   isEnding?: boolean
-  /** Set while batches of its Produce requests are still to be checked or appended. */
-  hasPostponedBatches?: boolean
+  /** Undefined until its first Produce request. */
+  appendQueue?: AppendQueue
   /** Closes the connection after the response to this request. `why` is logged. */
   closeBehindResponse(why: string): void
   /** Name of the listener that accepted the connection. */

@@ -31,7 +31,7 @@ export class ConnectedClient implements Caller {
   metadataVersion?: number
   endsBetweenRequests?: boolean
   isEnding?: boolean
-  hasPostponedBatches?: boolean
+  appendQueue?: NonNullable<Caller['appendQueue']>
   /** Set when the connection must close after the next response: the reason. */
   lastResponseBecause: string | undefined
   readonly #findPrincipal: (() => Principal | undefined) | undefined

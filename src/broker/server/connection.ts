@@ -629,7 +629,7 @@ export class Connection implements SocketReceiver {
    * acks=0 closes as soon as it has sent them.
    */
   get #waitsBriefly(): boolean {
-    if (this.client.hasPostponedBatches) return true
+    if (this.client.appendQueue?.isBusy) return true
     return this.#pending.length === 0 && !this.#held && !this.#dispatcher.isThrottled
   }
 

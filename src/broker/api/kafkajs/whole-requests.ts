@@ -7,10 +7,12 @@ import {
   producerIdOf,
   recordCountOf,
 } from '../../../records/batch.ts'
+import type { QueuedBatch } from '../../replica/append-queue.ts'
 import type { AppendRequest, PartitionAppend } from '../../replica/append-request.ts'
 import { Check, checkNow } from '../../replica/batch-checks.ts'
 import { CheckedBatch } from '../../replica/checked-batch.ts'
 import { ACKS_NONE } from '../../replica/partition.ts'
+import type { Produce, ProduceContext } from '../../replica/produce.ts'
 import { hasProducerChecks } from '../../replica/producer-checks.ts'
 import type { RequestContext } from '../request-context.ts'
 
@@ -23,13 +25,6 @@ const METADATA_OF_KAFKAJS = 6
 /** Limits on the decompressed records that a request holds, and appends in one turn. */
 const MAX_PLAIN_BYTES = 64 * 1024 * 1024
 const MAX_RECORDS_AT_ONCE = 100_000
-
-/** A batch of the request, in memory that stays valid, and the check that it has got. */
-interface Part {
-  readonly topic: { readonly name: string }
-  readonly data: { readonly index: number; readonly records: Buffer | null }
-  check: Check | CheckedBatch | undefined
-}
 
 /** Reports whether all batches must pass the checks of their topics before any is appended. */
 export function isCheckedAsWhole(
@@ -55,10 +50,10 @@ export function isCheckedAsWhole(
 
 /** Resolves to a refusal for each part, or to undefined if they may be appended one by one. */
 export async function refusalsOfWhole(
-  context: RequestContext,
-  appends: AppendRequest,
-  parts: readonly Part[],
+  produce: Produce,
+  parts: readonly QueuedBatch[],
 ): Promise<PartitionAppend[] | undefined> {
+  const { context, appends } = produce
   const { checks } = context.broker.replicas
   const budget = new TimeBudget(context.broker.clock)
   let plainBytes = 0
@@ -85,14 +80,15 @@ export async function refusalsOfWhole(
       each === part ? own : appends.refuse(each.data.index, errorCode, message),
     )
   }
+  produce.isAtOnce = isAppendedAtOnce(parts)
   return undefined
 }
 
 /**
- * Reports whether the parts, which have passed `refusalsOfWhole`, are appended in the same moment.
+ * Reports whether the parts, which have passed their checks, are appended in the same moment.
  * What a key index says holds no longer than that.
  */
-export function isAppendedAtOnce(parts: readonly Part[]): boolean {
+function isAppendedAtOnce(parts: readonly QueuedBatch[]): boolean {
   const all = parts.map(({ check }) => check).filter((check) => check instanceof CheckedBatch)
   return (
     all.some(({ partition }) => partition.log.keyIndex !== undefined) &&
@@ -103,9 +99,9 @@ export function isAppendedAtOnce(parts: readonly Part[]): boolean {
 
 /** Resolves to undefined if the topic asks for nothing. */
 async function begin(
-  { broker: { replicas, checkPool }, caller }: RequestContext,
+  { broker: { replicas, checkPool }, caller }: ProduceContext,
   appends: AppendRequest,
-  part: Part,
+  part: QueuedBatch,
 ): Promise<CheckedBatch | undefined> {
   const { index, records } = part.data
   const partition = replicas.find(part.topic.name, false, index)
