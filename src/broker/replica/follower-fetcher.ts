@@ -13,6 +13,8 @@ import { othersTurn, within } from '../../env/pause.ts'
 import { baseOffsetOf, HEADER_BYTES, lastOffsetOf, sizeOf } from '../../records/batch.ts'
 import { codecWork } from '../../records/decompress.ts'
 import { FollowedPartition } from './followed-partition.ts'
+import { FollowerSession, keyOf } from './follower-session.ts'
+import { refetchDamaged, startOver, truncateToLeader } from './follower-truncation.ts'
 import type { LeaderEndpoint } from './leader-endpoint.ts'
 import type { Partition } from './partition.ts'
 import type { PartitionEvents } from './partition-events.ts'
@@ -32,9 +34,6 @@ export interface FollowerFetcherOptions {
   readonly throttle: ReplicationThrottle
 }
 
-const NO_SESSION = 0
-const INITIAL_EPOCH = 0
-const MAX_EPOCH = 2_147_483_647
 const FIRST_RETRY_MS = 20
 /** A log that takes longer to store its records, or to be truncated, does not delay the others. */
 const MAX_WAIT_MS = 500
@@ -49,11 +48,6 @@ const BRIEF_WAIT_MS = 50
  * A fetch costs the leader a look at each partition of the session, so large sessions wait longer.
  */
 const BRIEF_WAIT_MS_PER_PARTITION = 0.05
-/**
- * Limit on the partitions that one request adds to the session. Other requests wait while the
- * leader reads them, and it refuses longer lists.
- */
-const MAX_ADDED_PARTITIONS = 1_000
 /** Limit on a single wait, since the rate may be raised in the meantime. */
 const MAX_THROTTLE_MS = 1_000
 
@@ -70,12 +64,7 @@ const MAX_THROTTLE_MS = 1_000
 export class FollowerFetcher {
   readonly #options: FollowerFetcherOptions
   readonly #followed = new Map<string, FollowedPartition>()
-  /** Still in the leader's session, but no longer fetched. */
-  #forgotten: FollowedPartition[] = []
-  #sessionId = NO_SESSION
-  #sessionEpoch = INITIAL_EPOCH
-  /** True if the leader keeps no session: every request names partitions without news, too. */
-  #isWithoutSession = false
+  readonly #session = new FollowerSession(this.#followed)
   #retryMs = FIRST_RETRY_MS
   /** Fetches that have failed since the last one that was answered. */
   #failures = 0
@@ -113,7 +102,7 @@ export class FollowerFetcher {
     const followed = this.#followed.get(key)
     if (followed?.partition !== partition) return
     this.#followed.delete(key)
-    this.#forget(followed)
+    this.#session.forget(followed)
   }
 
   stop(): void {
@@ -137,7 +126,7 @@ export class FollowerFetcher {
     const { config, clock } = this.#options
     if (!isComplete) {
       this.#waitsBriefly = true
-      return this.#isWithoutSession ? BRIEF_WAIT_MS : 0
+      return this.#session.isRefused ? BRIEF_WAIT_MS : 0
     }
     const briefMs = Math.max(BRIEF_WAIT_MS, this.#followed.size * BRIEF_WAIT_MS_PER_PARTITION)
     const isGathering = clock.monotonicMs() - this.#lastCameMs < GATHERING_MS
@@ -164,7 +153,7 @@ export class FollowerFetcher {
       const { partition } = followed
       if (!followed.isCurrent) {
         this.#followed.delete(key)
-        this.#forget(followed)
+        this.#session.forget(followed)
         continue
       }
       if (!followed.isLost && (partition.changing !== undefined || !partition.isDurable)) {
@@ -175,15 +164,9 @@ export class FollowerFetcher {
         if (waitMs > 0) followed.resumeMs = Math.max(followed.resumeMs, nowMs + waitMs)
       }
       if (followed.resumeMs <= nowMs) due.push(followed)
-      else this.#forget(followed)
+      else this.#session.forget(followed)
     }
     return due
-  }
-
-  #forget(followed: FollowedPartition): void {
-    if (followed.told === undefined) return
-    followed.told = undefined
-    this.#forgotten.push(followed)
   }
 
   #msToNext(): number {
@@ -228,7 +211,7 @@ export class FollowerFetcher {
       this.#isFetching = false
       if (!(error instanceof NetworkError)) throw error
       // It is unknown whether the leader's session has seen this request.
-      this.#forgetSession()
+      this.#session.reset()
       if (!this.#interrupted) await this.#backOff({ err: error })
       return
     }
@@ -236,12 +219,12 @@ export class FollowerFetcher {
     if (this.#stopped) return
     if (response.errorCode === ErrorCode.NONE) {
       this.#succeeded()
-      this.#continueSession(response.sessionId)
+      this.#session.continue(response.sessionId)
       await this.#accept(response)
       return
     }
-    const wasFull = this.#sessionEpoch === INITIAL_EPOCH
-    this.#forgetSession()
+    const wasFull = this.#session.isFull
+    this.#session.reset()
     if (wasFull) await this.#backOff({ errorCode: response.errorCode })
   }
 
@@ -266,71 +249,16 @@ export class FollowerFetcher {
     }
   }
 
-  // The session.
-
   #request(due: readonly FollowedPartition[]): FetchRequestDraft {
     const { config, brokerId, brokerEpoch } = this.#options
-    const isFull = this.#sessionEpoch === INITIAL_EPOCH
-    const news = due.filter((followed) => isFull || followed.isNews)
-    let named = 0
-    // A partition of the session is named whenever its offset has changed, or the leader would send
-    // the same records again.
-    const told = news.filter((followed) => {
-      const isHeld = !isFull && followed.told !== undefined
-      return isHeld || ++named <= MAX_ADDED_PARTITIONS
-    })
-    const isComplete = told.length === news.length
-    if (!isComplete) this.#putLast(told)
-    const forgotten = isFull ? [] : this.#forgotten.slice(0, MAX_ADDED_PARTITIONS)
-    this.#forgotten = isFull ? [] : this.#forgotten.slice(MAX_ADDED_PARTITIONS)
-    const maxBytes = config.get('replica.fetch.max.bytes')
+    const { isComplete, fields } = this.#session.next(due, config.get('replica.fetch.max.bytes'))
     return {
       replicaState: { replicaId: brokerId, replicaEpoch: brokerEpoch() },
       maxWaitMs: this.#longestWaitMs(isComplete),
       minBytes: config.get('replica.fetch.min.bytes'),
       maxBytes: config.get('replica.fetch.response.max.bytes'),
-      sessionId: this.#sessionId,
-      sessionEpoch: this.#sessionEpoch,
-      topics: byTopic(told, (followed) => followed.tell(maxBytes)),
-      forgottenTopicsData: byTopic(
-        forgotten.filter((followed) => !this.#holds(followed)),
-        ({ partition }) => partition.index,
-      ),
+      ...fields,
     }
-  }
-
-  /**
-   * Moves the partitions that were named to the end, so that the next request starts with the
-   * others, even without a session.
-   */
-  #putLast(told: readonly FollowedPartition[]): void {
-    for (const followed of told) {
-      const key = keyOf(followed.partition.topicId, followed.partition.index)
-      this.#followed.delete(key)
-      this.#followed.set(key, followed)
-    }
-  }
-
-  /** Reports whether a forgotten partition has been added again before the leader was told. */
-  #holds({ partition: { topicId, index } }: FollowedPartition): boolean {
-    return this.#followed.get(keyOf(topicId, index))?.told !== undefined
-  }
-
-  #continueSession(sessionId: number): void {
-    this.#sessionId = sessionId
-    this.#isWithoutSession = sessionId === NO_SESSION
-    if (sessionId === NO_SESSION) this.#sessionEpoch = INITIAL_EPOCH
-    else this.#sessionEpoch = this.#sessionEpoch === MAX_EPOCH ? 1 : this.#sessionEpoch + 1
-  }
-
-  /**
-   * Makes the next request a full one. It still carries the session id, so that the leader closes
-   * the old session.
-   */
-  #forgetSession(): void {
-    this.#sessionEpoch = INITIAL_EPOCH
-    this.#forgotten = []
-    for (const followed of this.#followed.values()) followed.told = undefined
   }
 
   // The response.
@@ -368,9 +296,12 @@ export class FollowerFetcher {
     fetched: FetchResponsePartitionData,
   ): Promise<void> | undefined {
     const { errorCode, divergingEpoch } = fetched
-    if (followed.isToldLost) return this.#change(followed, () => this.#refetch(followed, errorCode))
+    if (followed.isToldLost)
+      return this.#change(followed, () => refetchDamaged(this.#options, followed, errorCode))
     if (errorCode === ErrorCode.OFFSET_OUT_OF_RANGE && fetched.logStartOffset >= 0) {
-      return this.#change(followed, () => this.#startOver(followed, fetched.logStartOffset))
+      return this.#change(followed, () =>
+        startOver(this.#options, followed, fetched.logStartOffset),
+      )
     }
     if (errorCode === ErrorCode.OFFSET_MOVED_TO_TIERED_STORAGE) {
       // The other partitions do not wait for the bucket.
@@ -382,7 +313,7 @@ export class FollowerFetcher {
       return undefined
     }
     if (divergingEpoch.epoch >= 0) {
-      return this.#change(followed, () => this.#truncate(followed, divergingEpoch))
+      return this.#change(followed, () => truncateToLeader(this.#options, followed, divergingEpoch))
     }
     return this.#append(followed, fetched)
   }
@@ -484,58 +415,6 @@ export class FollowerFetcher {
   }
 
   /**
-   * Truncates the log to the end of the history it shares with the leader (KIP-101, KIP-595). That
-   * is the end of the leader's largest epoch at or below the latest epoch here, unless that epoch
-   * ends earlier here. If neither log knows the other's epoch, the next fetch narrows it down.
-   */
-  async #truncate(
-    { partition, leaderEpoch }: FollowedPartition,
-    diverging: { readonly epoch: number; readonly endOffset: number },
-  ): Promise<void> {
-    const { log, topic, index } = partition
-    const own = log.endOffsetForEpoch(diverging.epoch)
-    const ownEnd = own.endOffset === -1 ? log.logEndOffset : own.endOffset
-    const offset = Math.min(diverging.endOffset, ownEnd)
-    const fields = { topic, partition: index, leaderEpoch, diverging, offset }
-    const { logger, events, leaderId } = this.#options
-    logger.debug({ ...fields, logEndOffset: log.logEndOffset }, 'log truncated')
-    events.add('info', partition, { leaderId }, 'logs truncated to match their leader')
-    if (offset < log.logStartOffset) await partition.restartAt(offset)
-    else await partition.truncateTo(offset)
-  }
-
-  /**
-   * Truncates the log at a damaged batch, to fetch it again. Before that the leader must have
-   * removed this replica from the ISR: if it were elected, the others would truncate too.
-   */
-  async #refetch(followed: FollowedPartition, errorCode: number): Promise<void> {
-    const { partition } = followed
-    const { topic, index, log } = partition
-    const offset = log.firstDamagedOffset
-    if (offset === undefined) return
-    if (errorCode !== ErrorCode.OFFSET_OUT_OF_RANGE || partition.isElectable) {
-      const { clock, config } = this.#options
-      followed.postpone(clock.monotonicMs(), config.get('replica.fetch.backoff.ms'))
-      return
-    }
-    const fields = { topic, partition: index, offset, logEndOffset: log.logEndOffset }
-    this.#options.logger.error(fields, 'damaged batches are fetched again from the leader')
-    if (offset > log.localLogStartOffset) await partition.truncateTo(offset)
-    else await partition.restartAt(log.logStartOffset)
-  }
-
-  /**
-   * Restarts the log where the leader's log starts, because the leader does not have the next
-   * offset.
-   */
-  async #startOver({ partition }: FollowedPartition, offset: number): Promise<void> {
-    const { topic, index, log } = partition
-    const fields = { topic, partition: index, offset, logEndOffset: log.logEndOffset }
-    this.#options.logger.warn(fields, 'log restarted at the start offset of the leader')
-    await partition.restartAt(offset)
-  }
-
-  /**
    * Restarts the log at the end of a segment in the bucket, because the leader has the next offset
    * only there (KIP-405). `localStartOffset` is the leader's.
    */
@@ -589,22 +468,4 @@ function isPassing(errorCode: number): boolean {
     errorCode === ErrorCode.NOT_LEADER_OR_FOLLOWER ||
     errorCode === ErrorCode.UNKNOWN_TOPIC_ID
   )
-}
-
-function byTopic<T>(
-  followed: readonly FollowedPartition[],
-  partitionOf: (followed: FollowedPartition) => T,
-): { readonly topicId: string; readonly partitions: T[] }[] {
-  const topics = new Map<string, T[]>()
-  for (const one of followed) {
-    const { topicId } = one.partition
-    const partitions = topics.get(topicId)
-    if (partitions === undefined) topics.set(topicId, [partitionOf(one)])
-    else partitions.push(partitionOf(one))
-  }
-  return [...topics].map(([topicId, partitions]) => ({ topicId, partitions }))
-}
-
-function keyOf(topicId: string, index: number): string {
-  return `${topicId}:${index}`
 }

@@ -1,0 +1,116 @@
+import type { FollowedPartition } from './followed-partition.ts'
+
+const NO_SESSION = 0
+const INITIAL_EPOCH = 0
+const MAX_EPOCH = 2_147_483_647
+/**
+ * Limit on the partitions that one request adds to the session. Other requests wait while the
+ * leader reads them, and it refuses longer lists.
+ */
+const MAX_ADDED_PARTITIONS = 1_000
+
+/** A follower's side of its incremental fetch session with one leader (KIP-227). */
+export class FollowerSession {
+  readonly #followed: Map<string, FollowedPartition>
+  /** Still in the leader's session, but no longer fetched. */
+  #forgotten: FollowedPartition[] = []
+  #sessionId = NO_SESSION
+  #sessionEpoch = INITIAL_EPOCH
+  /** True if the leader keeps no session: every request names partitions without news, too. */
+  isRefused = false
+
+  /** `followed` has the partitions of the fetcher, by `keyOf`. */
+  constructor(followed: Map<string, FollowedPartition>) {
+    this.#followed = followed
+  }
+
+  /** True if the next request begins a session. */
+  get isFull(): boolean {
+    return this.#sessionEpoch === INITIAL_EPOCH
+  }
+
+  forget(followed: FollowedPartition): void {
+    if (followed.told === undefined) return
+    followed.told = undefined
+    this.#forgotten.push(followed)
+  }
+
+  /** Returns the session's fields of the next request, and whether they name all that is new. */
+  next(due: readonly FollowedPartition[], maxBytes: number) {
+    const { isFull } = this
+    const news = due.filter((followed) => isFull || followed.isNews)
+    let named = 0
+    // A partition of the session is named whenever its offset has changed, or the leader would send
+    // the same records again.
+    const told = news.filter((followed) => {
+      const isHeld = !isFull && followed.told !== undefined
+      return isHeld || ++named <= MAX_ADDED_PARTITIONS
+    })
+    const isComplete = told.length === news.length
+    if (!isComplete) this.#putLast(told)
+    const forgotten = isFull ? [] : this.#forgotten.slice(0, MAX_ADDED_PARTITIONS)
+    this.#forgotten = isFull ? [] : this.#forgotten.slice(MAX_ADDED_PARTITIONS)
+    const fields = {
+      sessionId: this.#sessionId,
+      sessionEpoch: this.#sessionEpoch,
+      topics: byTopic(told, (followed) => followed.tell(maxBytes)),
+      forgottenTopicsData: byTopic(
+        forgotten.filter((followed) => !this.#holds(followed)),
+        ({ partition }) => partition.index,
+      ),
+    }
+    return { isComplete, fields }
+  }
+
+  /**
+   * Moves the partitions that were named to the end, so that the next request starts with the
+   * others, even without a session.
+   */
+  #putLast(told: readonly FollowedPartition[]): void {
+    for (const followed of told) {
+      const key = keyOf(followed.partition.topicId, followed.partition.index)
+      this.#followed.delete(key)
+      this.#followed.set(key, followed)
+    }
+  }
+
+  /** Reports whether a forgotten partition has been added again before the leader was told. */
+  #holds({ partition: { topicId, index } }: FollowedPartition): boolean {
+    return this.#followed.get(keyOf(topicId, index))?.told !== undefined
+  }
+
+  continue(sessionId: number): void {
+    this.#sessionId = sessionId
+    this.isRefused = sessionId === NO_SESSION
+    if (sessionId === NO_SESSION) this.#sessionEpoch = INITIAL_EPOCH
+    else this.#sessionEpoch = this.#sessionEpoch === MAX_EPOCH ? 1 : this.#sessionEpoch + 1
+  }
+
+  /**
+   * Makes the next request a full one. It still carries the session id, so that the leader closes
+   * the old session.
+   */
+  reset(): void {
+    this.#sessionEpoch = INITIAL_EPOCH
+    this.#forgotten = []
+    for (const followed of this.#followed.values()) followed.told = undefined
+  }
+}
+
+function byTopic<T>(
+  followed: readonly FollowedPartition[],
+  partitionOf: (followed: FollowedPartition) => T,
+): { readonly topicId: string; readonly partitions: T[] }[] {
+  const topics = new Map<string, T[]>()
+  for (const one of followed) {
+    const { topicId } = one.partition
+    const partitions = topics.get(topicId)
+    if (partitions === undefined) topics.set(topicId, [partitionOf(one)])
+    else partitions.push(partitionOf(one))
+  }
+  return [...topics].map(([topicId, partitions]) => ({ topicId, partitions }))
+}
+
+export function keyOf(topicId: string, index: number): string {
+  return `${topicId}:${index}`
+}

@@ -1,0 +1,68 @@
+import { ErrorCode } from '#protocol'
+import type { FollowedPartition } from './followed-partition.ts'
+import type { FollowerFetcherOptions } from './follower-fetcher.ts'
+
+// Removes records from a follower's log, to bring it in line with the leader's.
+
+type Options = Pick<FollowerFetcherOptions, 'clock' | 'config' | 'events' | 'leaderId' | 'logger'>
+
+/**
+ * Truncates the log to the end of the history it shares with the leader (KIP-101, KIP-595). That
+ * is the end of the leader's largest epoch at or below the latest epoch here, unless that epoch
+ * ends earlier here. If neither log knows the other's epoch, the next fetch narrows it down.
+ */
+export async function truncateToLeader(
+  options: Options,
+  { partition, leaderEpoch }: FollowedPartition,
+  diverging: { readonly epoch: number; readonly endOffset: number },
+): Promise<void> {
+  const { log, topic, index } = partition
+  const own = log.endOffsetForEpoch(diverging.epoch)
+  const ownEnd = own.endOffset === -1 ? log.logEndOffset : own.endOffset
+  const offset = Math.min(diverging.endOffset, ownEnd)
+  const fields = { topic, partition: index, leaderEpoch, diverging, offset }
+  const { logger, events, leaderId } = options
+  logger.debug({ ...fields, logEndOffset: log.logEndOffset }, 'log truncated')
+  events.add('info', partition, { leaderId }, 'logs truncated to match their leader')
+  if (offset < log.logStartOffset) await partition.restartAt(offset)
+  else await partition.truncateTo(offset)
+}
+
+/**
+ * Truncates the log at a damaged batch, to fetch it again. Before that the leader must have
+ * removed this replica from the ISR: if it were elected, the others would truncate too.
+ */
+export async function refetchDamaged(
+  options: Options,
+  followed: FollowedPartition,
+  errorCode: number,
+): Promise<void> {
+  const { partition } = followed
+  const { topic, index, log } = partition
+  const offset = log.firstDamagedOffset
+  if (offset === undefined) return
+  if (errorCode !== ErrorCode.OFFSET_OUT_OF_RANGE || partition.isElectable) {
+    const { clock, config } = options
+    followed.postpone(clock.monotonicMs(), config.get('replica.fetch.backoff.ms'))
+    return
+  }
+  const fields = { topic, partition: index, offset, logEndOffset: log.logEndOffset }
+  options.logger.error(fields, 'damaged batches are fetched again from the leader')
+  if (offset > log.localLogStartOffset) await partition.truncateTo(offset)
+  else await partition.restartAt(log.logStartOffset)
+}
+
+/**
+ * Restarts the log where the leader's log starts, because the leader does not have the next
+ * offset.
+ */
+export async function startOver(
+  options: Options,
+  { partition }: FollowedPartition,
+  offset: number,
+): Promise<void> {
+  const { topic, index, log } = partition
+  const fields = { topic, partition: index, offset, logEndOffset: log.logEndOffset }
+  options.logger.warn(fields, 'log restarted at the start offset of the leader')
+  await partition.restartAt(offset)
+}
