@@ -1,0 +1,357 @@
+import { ErrorCode, KafkaError } from '#protocol'
+import type { BrokerConfig } from '../../config/broker-config.ts'
+import type { TopicConfig } from '../../config/topic-config.ts'
+import type { Timer } from '../../env/env.ts'
+import { folderName } from '../log/file-names.ts'
+import type { FlushPolicy, Log } from '../log/log.ts'
+import type { BrokerImage, ImageDelta, TopicImage } from '../metadata/image.ts'
+import { FetchWakeups } from './fetch-wakeups.ts'
+import { FolderQueue } from './folder-queue.ts'
+import { FollowerFetchers } from './follower-fetchers.ts'
+import { IsrChanges } from './isr-changes.ts'
+import { Partition } from './partition.ts'
+import { PartitionEvents } from './partition-events.ts'
+import type { ReplicaManagerOptions } from './replica-manager.ts'
+import type { Replication } from './replication.ts'
+import { RoleChanges } from './role-changes.ts'
+
+/**
+ * Delay before a log that could not be opened is retried: the volume was full, or the process had
+ * too many open files.
+ */
+const OPEN_AGAIN_MS = 10_000
+/**
+ * Interval of the check for lagging followers, unless half of `replica.lag.time.max.ms` is shorter.
+ */
+const LAG_CHECK_MS = 1_000
+const MIN_LAG_CHECK_MS = 10
+/**
+ * Multiple of `replica.fetch.wait.max.ms`. A follower that is silent for longer may have stopped
+ * following.
+ */
+const FETCH_PAUSES = 3
+
+/** The partitions of one topic on this broker. */
+class HostedTopic {
+  image: TopicImage
+  /** By partition index. Undefined where this broker has no replica, or its log is not open. */
+  readonly partitions: (Partition | undefined)[] = []
+  /** Logs that are being opened, by partition index. */
+  readonly opening = new Map<number, Promise<void>>()
+  /** Indexes of partitions whose logs could not be opened. */
+  readonly failed = new Set<number>()
+  isDeleted = false
+  readonly config: () => TopicConfig
+  readonly flushPolicy: () => FlushPolicy
+
+  constructor(image: TopicImage, config: BrokerConfig) {
+    this.image = image
+    this.config = () => config.topicConfig(this.image.configs)
+    // Internal topics hold the state of the coordinators, which must survive a power cut once they
+    // have answered.
+    this.flushPolicy = image.internal ? () => 'sync' : () => config.get('ottla.flush.policy')
+  }
+}
+
+/** Opens and deletes the logs of this broker's replicas, and gives each replica its role. */
+export class HostedTopics {
+  readonly byName = new Map<string, HostedTopic>()
+  readonly byId = new Map<string, HostedTopic>()
+  readonly #options: ReplicaManagerOptions
+  readonly #remoteLogOf: (partition: Partition) => Partition['remoteLog']
+  readonly #wakeups: FetchWakeups
+  readonly #folders: FolderQueue
+  readonly #replication: Replication
+  readonly #fetchers: FollowerFetchers
+  readonly #roleChanges: RoleChanges
+  /** Undefined while no partition led by this broker has followers. */
+  #lagCheck: Timer | undefined
+  /** Undefined unless a log could not be opened. */
+  #openAgain: Timer | undefined
+  isStopped = false
+
+  constructor(
+    options: ReplicaManagerOptions,
+    remoteLogOf: (partition: Partition) => Partition['remoteLog'],
+  ) {
+    const { clock, logger, config, brokerId, alterations, connect } = options
+    this.#options = options
+    this.#remoteLogOf = remoteLogOf
+    this.#wakeups = new FetchWakeups(clock)
+    this.#folders = new FolderQueue(clock)
+    const brokerEpoch = () => this.#registered(brokerId)?.brokerEpoch ?? -1
+    const events = new PartitionEvents(clock, logger)
+    this.#roleChanges = new RoleChanges(events, brokerId)
+    this.#replication = {
+      brokerId,
+      clock,
+      logger,
+      events,
+      lagTimeMaxMs: () => config.get('replica.lag.time.max.ms'),
+      eligibleEpoch: (id) => {
+        const broker = this.#registered(id)
+        if (broker === undefined || broker.lacksRoom) return undefined
+        return broker.fenced || broker.inControlledShutdown ? undefined : broker.brokerEpoch
+      },
+      isrChanges: new IsrChanges({ clock, logger, alterations, brokerEpoch }),
+      isInTouch: options.isInTouch,
+      hasYielded: options.hasYielded,
+      longestFetchPauseMs: () => FETCH_PAUSES * config.get('replica.fetch.wait.max.ms'),
+    }
+    this.#fetchers = new FollowerFetchers({
+      clock,
+      logger,
+      events,
+      config,
+      connect,
+      brokerId,
+      brokerEpoch,
+    })
+  }
+
+  #registered(brokerId: number): BrokerImage | undefined {
+    return this.#options.metadata.current.brokers.get(brokerId)
+  }
+
+  *partitions(): Generator<Partition> {
+    for (const topic of this.byId.values()) {
+      for (const partition of topic.partitions) if (partition !== undefined) yield partition
+    }
+  }
+
+  /** Resolves when all logs are open, and those without a replica are set aside. */
+  async caughtUp(): Promise<void> {
+    for (const topic of this.byId.values()) await Promise.all(topic.opening.values())
+    const { logs } = this.#options
+    const strays = [...logs.all()].filter((log) => !this.#isHosted(log))
+    await Promise.all(strays.map((log) => this.#setAside(log)))
+    if (!this.isStopped) await logs.allHaveOwners()
+  }
+
+  /**
+   * There may be thousands, if topics were deleted while this broker was down, and clients wait for
+   * it to start.
+   */
+  #setAside(log: Log): Promise<void> {
+    const { logs } = this.#options
+    // The topic may be created again at any moment, in the same folder.
+    return this.#folders.run(folderName(log.topic, log.partition), async (onRenamed) => {
+      // A broker that has stopped in the meantime no longer knows its topics.
+      if (this.isStopped || logs.directoryOf(log) === undefined || this.#isHosted(log)) return
+      await logs.setAside(log, { onRenamed })
+    })
+  }
+
+  #isHosted(log: Log): boolean {
+    return this.byName.get(log.topic)?.partitions[log.partition]?.log === log
+  }
+
+  stop(): void {
+    this.isStopped = true
+    this.#lagCheck?.cancel()
+    this.#openAgain?.cancel()
+    this.#fetchers.stop()
+    this.#replication.isrChanges.stop()
+    this.#replication.events.stop()
+    for (const partition of this.partitions()) partition.close(ErrorCode.NOT_LEADER_OR_FOLLOWER)
+    this.byName.clear()
+    this.byId.clear()
+  }
+
+  follow(delta: ImageDelta): void {
+    for (const image of delta.deleted) this.#delete(image)
+    for (const image of delta.created) this.#host(image)
+    for (const image of delta.changed) this.#host(image)
+    // The high watermark need not wait for brokers that are fenced or shutting down.
+    if (!delta.brokersChanged) return
+    for (const partition of this.partitions()) {
+      if (partition.hasFollowers) partition.inSyncChanged()
+    }
+  }
+
+  /**
+   * Applies a new or changed topic: open partitions get their role, and missing ones are opened.
+   */
+  #host(image: TopicImage): void {
+    let topic = this.byId.get(image.topicId)
+    if (topic === undefined) {
+      topic = new HostedTopic(image, this.#options.config)
+      this.byName.set(image.name, topic)
+      this.byId.set(image.topicId, topic)
+    } else this.#roleChanges.report(topic.image, image)
+    const before = topic.image.partitions
+    topic.image = image
+    for (const [index, partition] of image.partitions.entries()) {
+      const open = topic.partitions[index]
+      if (open !== undefined) open.remoteLog ??= this.#remoteLogOf(open)
+      open?.log.reviewKeyIndex()
+      // New configs of the topic matter to the high watermark, but only if there are followers.
+      if (open?.hasFollowers === false && partition === before[index]) continue
+      const isHosted = partition.replicas.includes(this.#options.brokerId)
+      if (open !== undefined) {
+        if (isHosted) this.#giveRole(topic, open)
+        else this.#leave(topic, open)
+      } else if (isHosted) {
+        if (!topic.opening.has(index)) this.#open(topic, index)
+      } else if (topic.failed.delete(index)) this.#options.logs.giveUp(image.name, index)
+    }
+  }
+
+  /**
+   * Gives the partition its role from the latest metadata. It has none while its log is being
+   * truncated or moved.
+   */
+  #giveRole(topic: HostedTopic, partition: Partition): void {
+    const image = topic.image.partitions[partition.index]
+    if (image === undefined || partition.closed) return
+    const { leaderId, leaderEpoch } = image
+    const leads = leaderId === this.#options.brokerId
+    const hasSameRole = partition.leaderId === leaderId && partition.leaderEpoch === leaderEpoch
+    if (partition.changing !== undefined && !hasSameRole) {
+      partition.resign(leaderEpoch)
+      this.#fetchers.unfollow(partition)
+      void partition.changing.then(() => this.#giveRole(topic, partition))
+    } else if (leads) {
+      this.#fetchers.unfollow(partition)
+      partition.lead(image)
+      if (partition.hasFollowers) this.#checkLag()
+    } else if (leaderId === -1) {
+      this.#fetchers.unfollow(partition)
+      partition.resign(leaderEpoch)
+    } else {
+      partition.follow(image)
+      this.#fetchers.follow(partition)
+    }
+  }
+
+  /** Starts the periodic check for lagging followers. */
+  #checkLag(): void {
+    if (this.#lagCheck !== undefined || this.isStopped) return
+    const { clock } = this.#options
+    const halfMs = this.#replication.lagTimeMaxMs() / 2
+    const delayMs = Math.max(MIN_LAG_CHECK_MS, Math.min(halfMs, LAG_CHECK_MS))
+    this.#lagCheck = clock.after(delayMs, () => {
+      this.#lagCheck = undefined
+      let hasFollowers = false
+      for (const partition of this.partitions()) {
+        if (!partition.hasFollowers) continue
+        hasFollowers = true
+        partition.lookAfterFollowers()
+      }
+      if (hasFollowers) this.#checkLag()
+    })
+  }
+
+  /**
+   * Removes a replica that a reassignment has taken from this broker. By then the other replicas
+   * have caught up.
+   */
+  #leave(topic: HostedTopic, partition: Partition): void {
+    topic.partitions[partition.index] = undefined
+    this.#close(partition, ErrorCode.NOT_LEADER_OR_FOLLOWER)
+  }
+
+  /** The files are deleted in the background, like those of a deleted topic. */
+  #close(partition: Partition, errorCode: ErrorCode): void {
+    this.#fetchers.unfollow(partition)
+    partition.close(errorCode)
+    const { topic, index } = partition
+    void this.#folders.run(folderName(topic, index), async (leave) => {
+      await partition.changing
+      await this.#options.logs.delete(partition.log, leave)
+    })
+  }
+
+  #open(topic: HostedTopic, index: number): void {
+    const { name } = topic.image
+    const opening = this.#folders.run(folderName(name, index), async () => {
+      await this.#openLog(topic, index)
+      topic.opening.delete(index)
+      // The replica may have been removed and added again in the meantime.
+      if (!topic.failed.has(index)) this.#openMissing(topic, index)
+    })
+    topic.opening.set(index, opening)
+  }
+
+  #openMissing(topic: HostedTopic, index: number): void {
+    if (topic.isDeleted || this.isStopped) return
+    if (topic.partitions[index] !== undefined || topic.opening.has(index)) return
+    const { replicas = [] } = topic.image.partitions[index] ?? {}
+    if (replicas.includes(this.#options.brokerId)) this.#open(topic, index)
+  }
+
+  async #openLog(topic: HostedTopic, index: number): Promise<void> {
+    if (topic.isDeleted || this.isStopped) return
+    const { logs, logger } = this.#options
+    const { name, topicId } = topic.image
+    try {
+      const { config, flushPolicy } = topic
+      const owner = { config, flushPolicy, onProgress: () => undefined }
+      const log = await logs.create(name, index, topicId, owner, this.#mayBeLost(topic, index))
+      if (this.isStopped) return
+      topic.failed.delete(index)
+      const image = topic.image.partitions[index]
+      const isHosted = image?.replicas.includes(this.#options.brokerId) ?? false
+      if (topic.isDeleted || !isHosted) await logs.delete(log)
+      else this.#opened(topic, index, log)
+    } catch (error) {
+      if (!(error instanceof KafkaError)) throw error
+      if (this.isStopped) return
+      if (!topic.failed.has(index)) {
+        topic.failed.add(index)
+        const reason = error.message
+        logger.error({ topic: name, partition: index, reason }, 'partition could not be opened')
+      }
+      this.#openAgain ??= this.#options.clock.after(OPEN_AGAIN_MS, () => this.#openFailed())
+    }
+  }
+
+  /** Reports whether this replica may start empty if its log is missing. */
+  #mayBeLost({ image, config }: HostedTopic, index: number): boolean {
+    const { inSyncReplicas = [] } = image.partitions[index] ?? {}
+    const isElsewhere = inSyncReplicas.some((id) => id !== this.#options.brokerId)
+    return isElsewhere || config()['unclean.leader.election.enable']
+  }
+
+  #openFailed(): void {
+    this.#openAgain = undefined
+    for (const topic of this.byId.values()) {
+      for (const index of topic.failed) this.#openMissing(topic, index)
+    }
+  }
+
+  #opened(topic: HostedTopic, index: number, log: Log): void {
+    const { name, topicId, internal } = topic.image
+    const partition = new Partition({
+      topic: name,
+      index,
+      topicId,
+      internal,
+      log,
+      config: topic.config,
+      flushPolicy: topic.flushPolicy,
+      areAllInSync: () => {
+        const { replicas = [], inSyncReplicas = [] } = topic.image.partitions[index] ?? {}
+        return inSyncReplicas.length === replicas.length
+      },
+      mirrored: () => topic.image.mirrored,
+      partitionCount: () => topic.image.partitions.length,
+      replication: this.#replication,
+      onProgress: (progressed) => this.#wakeups.mark(progressed),
+    })
+    topic.partitions[index] = partition
+    partition.remoteLog = this.#remoteLogOf(partition)
+    this.#giveRole(topic, partition)
+  }
+
+  #delete(image: TopicImage): void {
+    const topic = this.byId.get(image.topicId)
+    if (topic === undefined) return
+    topic.isDeleted = true
+    this.byId.delete(image.topicId)
+    if (this.byName.get(image.name) === topic) this.byName.delete(image.name)
+    for (const partition of topic.partitions) {
+      if (partition !== undefined) this.#close(partition, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
+    }
+  }
+}
