@@ -3,9 +3,11 @@ import { assert } from '../../base/assert.ts'
 import { type DirectoryLock, type Disk, DiskError } from '../../env/env.ts'
 import { endOfTurn } from '../../env/pause.ts'
 import { TimeBudget } from '../../env/time-budget.ts'
-import { Checkpoints, CLEANED, HIGH_WATERMARKS } from './checkpoints.ts'
-import { isPassing, storageError } from './disk-errors.ts'
+import { CheckpointWriter } from './checkpoint-writer.ts'
+import { Checkpoints } from './checkpoints.ts'
+import { isPassing } from './disk-errors.ts'
 import { deletedFolderName, folderName, isDeletedFolder, strayFolderName } from './file-names.ts'
+import { FolderRemover } from './folder-remover.ts'
 import type { FlushPolicy, Log } from './log.ts'
 import type { LogContext, LogEnv } from './log-context.ts'
 import type { CheckpointedLog, LogHome } from './log-home.ts'
@@ -14,7 +16,6 @@ import { claimDirectory } from './meta-properties.ts'
 import { OWN_CHECKPOINT, OwnCheckpoints } from './own-checkpoints.ts'
 import { PARTITION_METADATA, parsePartitionMetadata } from './partition-metadata.ts'
 import type { LogHints } from './recovery.ts'
-import { SerialQueue } from './serial-queue.ts'
 import {
   clearSyncFailure,
   hasSyncFailure,
@@ -34,11 +35,6 @@ const UNSYNCED = '.ottla-unsynced'
 
 /** Turns of the event loop in which removed logs gather for one write of the checkpoints. */
 const TURNS_PER_REMOVAL = 4
-/**
- * Folders removed at the same time. If thousands were, all other work on the disk would wait for
- * them.
- */
-const MAX_REMOVERS = 2
 
 /** The write-ahead log takes at most this share of a volume. */
 const WAL_MAX_SHARE = 1 / 16
@@ -84,10 +80,6 @@ export class LogDirectory implements LogHome {
   lostFolders: readonly string[] = []
   /** Folders of deleted logs that were found at the start. */
   #leftOvers: readonly string[] = []
-  /** True if a log is not in the checkpoints yet, so that nothing would show its loss. */
-  #hasUnlisted = false
-  /** Folders without a log that the checkpoints on disk may still list. */
-  readonly #gone = new Set<string>()
   /** True if everything was on disk at the last shutdown. */
   wasClean = false
   /** True if it was, even if the recovery points are lost. */
@@ -96,21 +88,18 @@ export class LogDirectory implements LogHome {
   mayHaveLost = false
   /** True if the device failed under the previous process; see `sync-failure-marker.ts`. */
   #hasSyncFailure = false
-  /** Runs writes of checkpoints one at a time. */
-  readonly #turns = new SerialQueue()
-  /** The write of all checkpoints that has yet to begin. */
-  #nextWrite: Promise<void> | undefined
+  readonly #writer: CheckpointWriter
   /** The write of checkpoints that the latest removals share. */
   #notingRemovals: Promise<void> | undefined
-  /** Folders of deleted logs that can be removed now. */
-  readonly #removable = new Set<string>()
-  #removers = 0
+  readonly #remover = new FolderRemover((name) => this.#removeFolder(name))
   #isClosed = false
 
   constructor(env: LogEnv, path: string, onFailure: (directory: LogDirectory) => void) {
     this.#env = env
     this.path = path
     this.#onFailure = onFailure
+    const isOffline = () => this.offline !== undefined
+    this.#writer = new CheckpointWriter(env.clock, this.logs, () => this.#checkpoints, isOffline)
   }
 
   get #disk(): Disk {
@@ -177,7 +166,7 @@ export class LogDirectory implements LogHome {
     this.lostFolders = lostFolders(checkpoints, names)
     const found = new Set(folders)
     for (const offsets of [recoveryPoints, logStarts, highWatermarks, cleaned, summaries]) {
-      for (const folder of offsets.keys()) if (!found.has(folder)) this.#gone.add(folder)
+      for (const folder of offsets.keys()) if (!found.has(folder)) this.#writer.gone.add(folder)
     }
     return folders
   }
@@ -185,7 +174,7 @@ export class LogDirectory implements LogHome {
   /** Creates a lost folder anew. Recovery then finds that it lacks the checkpointed offsets. */
   recreate(folder: string): void {
     this.#disk.makeDirectory(`${this.path}/${folder}`)
-    this.#gone.delete(folder)
+    this.#writer.gone.delete(folder)
     this.#checkpoints.recoveryPoints.set(folder, this.#checkpoints.knownEndOf(folder))
   }
 
@@ -282,7 +271,7 @@ export class LogDirectory implements LogHome {
     // Kafka checkpoints no start that is that of the first segment.
     const { localLogStartOffset } = log
     if (localLogStartOffset > 0) this.#checkpoints.logStarts.set(folder, localLogStartOffset)
-    if (!this.#checkpoints.summaries.delete(folder)) this.#hasUnlisted = true
+    if (!this.#checkpoints.summaries.delete(folder)) this.#writer.hasUnlisted = true
     // After a crash, it is unknown how far above the recovery point it went.
     if (!this.wasClean && log.hasLostEnd) this.mayHaveLost = true
   }
@@ -298,7 +287,7 @@ export class LogDirectory implements LogHome {
     topicId: string | undefined,
   ): Promise<void> {
     const folder = folderName(topic, partition)
-    if (this.#gone.has(folder)) await this.#writeCheckpoints()
+    if (this.#writer.gone.has(folder)) await this.#writer.write()
     this.#checkpoints.summaries.delete(folder)
     if (topicId !== undefined) await this.wal?.forget(walKey(topicId, partition))
   }
@@ -312,7 +301,7 @@ export class LogDirectory implements LogHome {
       Math.max(this.#checkpoints.logStarts.get(folder) ?? 0, offset),
     )
     try {
-      await this.#writeCheckpoints()
+      await this.#writer.write()
     } catch (error) {
       // The log keeps its start. A later checkpoint would hide new records below this offset, which
       // may follow a truncation.
@@ -328,7 +317,7 @@ export class LogDirectory implements LogHome {
     // After a truncation, new records may take the place of cleaned ones.
     if ((this.#checkpoints.cleaned.get(folder) ?? 0) > offset)
       this.#checkpoints.cleaned.set(folder, offset)
-    await this.#writeCheckpoints()
+    await this.#writer.write()
   }
 
   /** Offset up to which the log has been compacted, or undefined. */
@@ -341,7 +330,7 @@ export class LogDirectory implements LogHome {
     const folder = folderName(log.topic, log.partition)
     if (this.logs.get(folder) !== log) return
     this.#checkpoints.cleaned.set(folder, offset)
-    await this.#writeCheckpoints()
+    await this.#writer.write()
   }
 
   async persistRestart(log: CheckpointedLog, offset: number): Promise<void> {
@@ -349,7 +338,7 @@ export class LogDirectory implements LogHome {
     this.#checkpoints.logStarts.set(folder, offset)
     this.#checkpoints.recoveryPoints.set(folder, offset)
     this.#checkpoints.cleaned.delete(folder)
-    await this.#writeCheckpoints()
+    await this.#writer.write()
   }
 
   /** Takes the directory offline until the next start. */
@@ -367,11 +356,12 @@ export class LogDirectory implements LogHome {
   /** Called when all logs are open and what recovery found is durable. */
   async opened(): Promise<void> {
     // After a clean shutdown, and without a log, there is usually nothing to note.
-    const isNew = (log: Log) => !this.wasClean || this.#hasUnlisted || log.damage.length > 0
-    const isDue = this.#gone.size > 0 || this.#hasSyncFailure || [...this.logs.values()].some(isNew)
+    const isNew = (log: Log) => !this.wasClean || this.#writer.hasUnlisted || log.damage.length > 0
+    const isDue =
+      this.#writer.gone.size > 0 || this.#hasSyncFailure || [...this.logs.values()].some(isNew)
     if (isDue) await this.checkpoint()
     // Not earlier: while the checkpoints list a log, its folder shows that it was deleted.
-    for (const name of this.#leftOvers) this.#removeDeleted(name)
+    for (const name of this.#leftOvers) this.#remover.remove(name)
     if (!this.#hasSyncFailure || this.offline !== undefined) return
     try {
       await clearSyncFailure(this.#disk, this.path)
@@ -402,7 +392,7 @@ export class LogDirectory implements LogHome {
     // The directory may belong to another broker by now.
     if (this.#isClosed) return
     try {
-      await this.#writeCheckpoints()
+      await this.#writer.write()
     } catch (error) {
       this.#tolerate(error, 'checkpoints not written')
     }
@@ -412,62 +402,10 @@ export class LogDirectory implements LogHome {
   async checkpointHighWatermarks(): Promise<void> {
     if (this.#isClosed) return
     try {
-      await this.#turns.run(async () => {
-        if (this.offline !== undefined || !(await this.#noteHighWatermarks())) return
-        if (this.#hasUnlisted) await this.#writeBounds()
-        await this.#checkpoints.storeOffsets(HIGH_WATERMARKS, new TimeBudget(this.#env.clock))
-      })
+      await this.#writer.writeHighWatermarks()
     } catch (error) {
       this.#tolerate(error, 'checkpoints not written')
     }
-  }
-
-  /** Returns whether any has changed. */
-  async #noteHighWatermarks(): Promise<boolean> {
-    const budget = new TimeBudget(this.#env.clock)
-    let isAnyNew = false
-    for (const [folder, log] of this.logs) {
-      const highWatermark = log.durableHighWatermark
-      if (this.#checkpoints.highWatermarks.get(folder) !== highWatermark) {
-        this.#checkpoints.highWatermarks.set(folder, highWatermark)
-        isAnyNew = true
-      }
-      if (budget.isOver()) await budget.pause()
-    }
-    return isAnyNew
-  }
-
-  /** Writes all checkpoint files. Calls during a write share the next one. */
-  #writeCheckpoints(): Promise<void> {
-    this.#nextWrite ??= this.#turns.run(() => this.#writeAll())
-    return this.#nextWrite
-  }
-
-  async #writeAll(): Promise<void> {
-    this.#nextWrite = undefined
-    if (this.offline !== undefined) throw storageError()
-    const gone = [...this.#gone]
-    await this.#writeBounds()
-    await this.#noteHighWatermarks()
-    await this.#checkpoints.storeOffsets(HIGH_WATERMARKS, new TimeBudget(this.#env.clock))
-    await this.#checkpoints.storeOffsets(CLEANED, new TimeBudget(this.#env.clock))
-    for (const folder of gone) this.#gone.delete(folder)
-  }
-
-  async #writeBounds(): Promise<void> {
-    const { logStarts, recoveryPoints, highWatermarks, cleaned } = this.#checkpoints
-    for (const offsets of [logStarts, recoveryPoints, highWatermarks, cleaned]) {
-      // Offsets of a removed folder must not apply to a later one of the same name.
-      for (const folder of offsets.keys()) if (!this.logs.has(folder)) offsets.delete(folder)
-    }
-    const summaryOf = (folder: string) =>
-      this.logs.get(folder)?.summary({
-        logStartOffset: logStarts.get(folder) ?? 0,
-        recoveryPoint: recoveryPoints.get(folder) ?? 0,
-      })
-    this.#hasUnlisted = false
-    const budget = new TimeBudget(this.#env.clock)
-    await this.#checkpoints.storeBounds(this.logs.keys(), summaryOf, budget)
   }
 
   #tolerate(error: unknown, message: string): void {
@@ -530,7 +468,7 @@ export class LogDirectory implements LogHome {
     const target = deletedFolderName(folder, unique)
     await this.#moveAway(log, target, onRenamed)
     if (this.offline !== undefined) return
-    this.#env.clock.after(delayMs, () => this.#removeDeleted(target))
+    this.#env.clock.after(delayMs, () => this.#remover.remove(target))
   }
 
   /** Renames the folder of a log that no replica of this node uses, and returns its new path. */
@@ -544,7 +482,7 @@ export class LogDirectory implements LogHome {
   async #moveAway(log: Log, target: string, onRenamed?: () => void): Promise<void> {
     const folder = folderName(log.topic, log.partition)
     this.logs.delete(folder)
-    this.#gone.add(folder)
+    this.#writer.gone.add(folder)
     await log.abandon()
     if (this.offline !== undefined) return
     try {
@@ -569,7 +507,7 @@ export class LogDirectory implements LogHome {
     // broker by now.
     if (this.#isClosed) return
     await this.#disk.syncDirectory(this.path)
-    await this.#writeCheckpoints()
+    await this.#writer.write()
   }
 
   /** Renames a folder durably. */
@@ -586,7 +524,7 @@ export class LogDirectory implements LogHome {
     this.#checkpoints.logStarts.set(folder, log.localLogStartOffset)
     if (cleanedOffset !== undefined) this.#checkpoints.cleaned.set(folder, cleanedOffset)
     try {
-      await this.#writeCheckpoints()
+      await this.#writer.write()
       // Superseded by the checkpoints of the directory.
       await this.#disk.remove(`${log.directory}/${OWN_CHECKPOINT}`)
     } catch (error) {
@@ -599,27 +537,6 @@ export class LogDirectory implements LogHome {
   async discardFolder(name: string): Promise<void> {
     if (this.offline !== undefined) return
     await this.#removeFolder(name, () => this.#disk.syncDirectory(this.path))
-  }
-
-  /**
-   * Removes the folder of a deleted log. If a power cut brings it back, the next start removes it
-   * again.
-   */
-  #removeDeleted(name: string): void {
-    this.#removable.add(name)
-    if (this.#removers < MAX_REMOVERS) void this.#removeInTurn()
-  }
-
-  async #removeInTurn(): Promise<void> {
-    this.#removers++
-    for (const name of this.#removable) {
-      // After a shutdown the next start removes the rest. By then the directory may be gone or
-      // belong to another broker.
-      if (this.#isClosed) break
-      this.#removable.delete(name)
-      await this.#removeFolder(name)
-    }
-    this.#removers--
   }
 
   async #removeFolder(name: string, onRemoved?: () => Promise<void>): Promise<void> {
@@ -636,6 +553,7 @@ export class LogDirectory implements LogHome {
   /** Closes all logs. With `marksClean` and if all succeeded, the next start needs no recovery. */
   async close(brokerEpoch: number, marksClean: boolean): Promise<void> {
     this.#isClosed = true
+    this.#remover.close()
     const logs = [...this.logs]
     this.wal?.stop()
     await Promise.all(logs.map(([, log]) => log.close()))
@@ -655,7 +573,7 @@ export class LogDirectory implements LogHome {
       if (log.isClean) this.#checkpoints.recoveryPoints.set(folder, log.recoveryPoint)
     }
     try {
-      await this.#writeCheckpoints()
+      await this.#writer.write()
       if (!logs.every(([, log]) => log.isClean)) return
       await this.wal?.remove()
       if (brokerEpoch === undefined) return
