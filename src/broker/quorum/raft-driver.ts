@@ -1,22 +1,20 @@
 import {
   type ControlRequest,
-  type ControlResponse,
   type ControlResponseBody,
   ErrorCode,
   KafkaError,
   type MetadataRecord,
-  toNumber,
 } from '#protocol'
 import { assert } from '../../base/assert.ts'
-import { hostPort } from '../../base/host-port.ts'
 import type { BrokerConfig } from '../../config/broker-config.ts'
-import { type Env, NetworkError, type Timer } from '../../env/env.ts'
-import { pause, within } from '../../env/pause.ts'
+import type { Env, Timer } from '../../env/env.ts'
+import { pause } from '../../env/pause.ts'
 import { refused } from '../log/append-result.ts'
 import { isPassing } from '../log/disk-errors.ts'
 import type { Peers } from '../peer/peers.ts'
 import { AppliedWaits } from './applied-waits.ts'
 import { controlBatch, votersOf } from './control-records.ts'
+import { InboundRequests } from './inbound-requests.ts'
 import {
   type MetadataAppend,
   type MetadataListener,
@@ -26,23 +24,17 @@ import {
 import { MetadataLogError } from './metadata-log-error.ts'
 import { recoverMetadata } from './metadata-recovery.ts'
 import { MetadataStorage } from './metadata-storage.ts'
-import { ParkedFetches } from './parked-fetches.ts'
+import { OutboundRequests } from './outbound-requests.ts'
 import { PendingBatches } from './pending-batches.ts'
 import { QuorumActivity } from './quorum-activity.ts'
 import type { QuorumPlace } from './quorum-config.ts'
 import { type JoinOutcome, QuorumDiscovery, quorumStateResponse } from './quorum-discovery.ts'
 import { Raft } from './raft.ts'
 import { RaftActionQueue } from './raft-action-queue.ts'
-import type { Destination, DurableVote, RaftAction } from './raft-actions.ts'
-import type { BatchShape, RaftRequest } from './raft-messages.ts'
+import type { DurableVote, RaftAction } from './raft-actions.ts'
+import type { BatchShape } from './raft-messages.ts'
 import { RaftTransport } from './raft-transport.ts'
-import {
-  type FetchLimits,
-  requestFromWire,
-  requestToWire,
-  responseFromWire,
-  responseToWire,
-} from './raft-wire.ts'
+import { requestFromWire, responseToWire } from './raft-wire.ts'
 import { metadataBatch, metadataBatches } from './record-batches.ts'
 import { SnapshotLoader } from './snapshot-loader.ts'
 import { SnapshotSchedule } from './snapshot-schedule.ts'
@@ -70,21 +62,8 @@ export interface RaftDriverOptions {
   readonly onWaiting?: OnWaiting | undefined
 }
 
-interface InboundRequest {
-  readonly respond: (response: ControlResponseBody) => void
-  readonly limits: FetchLimits
-}
-
-/** Limit on the size of a fetch response. A single larger batch is still sent. */
-const MAX_FETCH_BYTES = 8 << 20
-/** A leader without news answers a fetch after this long. */
-const FETCH_WAIT_MS = 500
 /** Delay before a retry when the disk is full. */
 const APPEND_RETRY_MS = 200
-/** How long a stopping leader waits for the others to be told. */
-const LAST_REQUESTS_MS = 500
-const BEGUN_ANEW =
-  'the controller has begun a new metadata log, which this node does not follow; restart it with its former data directory'
 
 /**
  * The metadata log as one replica of a quorum, which may have a single voter. It drives `Raft` and
@@ -104,17 +83,12 @@ export class RaftDriver implements MetadataLog {
     failed: (error) => this.#fail(error),
   })
   readonly #pending = new PendingBatches()
-  readonly #parked: ParkedFetches
   readonly #appliedWaits: AppliedWaits
-  /** Requests of other nodes that are not answered yet, by token. */
-  readonly #inbound = new Map<number, InboundRequest>()
-  readonly #underWay = new Set<Promise<void>>()
-  #lastToken = 0
+  readonly #inbound: InboundRequests
+  readonly #outbound: OutboundRequests
   #raft: Raft | undefined
   #listener: MetadataListener | undefined
   #announcedLeaderId = -1
-  /** Origin of the last foreign log that was reported. */
-  #reportedOrigin: string | undefined
   #timer: { readonly atMs: number; readonly timer: Timer } | undefined
   #ready: { readonly resolve: () => void; readonly reject: (error: Error) => void } | undefined
   #failure: KafkaError | undefined
@@ -136,7 +110,14 @@ export class RaftDriver implements MetadataLog {
     this.activity = new QuorumActivity(env.clock)
     this.#transport = new RaftTransport(options.peers, this.activity.traffic)
     this.#discovery = new QuorumDiscovery(this.#transport, () => this.#requestTimeoutMs)
-    this.#parked = new ParkedFetches(env.clock)
+    this.#inbound = new InboundRequests(env.clock, this.#storage, () => this.raft)
+    this.#outbound = new OutboundRequests({
+      ...{ env, config, transport: this.#transport, storage: this.#storage },
+      raft: () => this.raft,
+      run: (actions) => this.#run(actions),
+      isStopped: () => this.#stopped,
+      failed: (error) => this.#fail(error),
+    })
     this.#appliedWaits = new AppliedWaits(env.clock, () => this.#raft?.leaderState)
   }
 
@@ -312,9 +293,8 @@ export class RaftDriver implements MetadataLog {
     const known = requestFromWire(request)
     if (known === undefined) return undefined
     const raft = this.#started()
-    const token = ++this.#lastToken
-    return new Promise((resolve) => {
-      this.#inbound.set(token, { respond: resolve, limits: known.limits })
+    return new Promise((respond) => {
+      const token = this.#inbound.add({ respond, limits: known.limits })
       this.#run(raft.request(known.request, token, this.#nowMs))
     })
   }
@@ -361,23 +341,12 @@ export class RaftDriver implements MetadataLog {
     this.#timer?.timer.cancel()
     this.#pending.rejectAll(notController())
     this.#ready?.reject(notController())
-    await this.#urgentRequestsEnded()
-    for (const token of this.#inbound.keys()) this.#refuse(token)
-    this.#parked.close()
+    await this.#outbound.urgentRequestsEnded()
+    this.#inbound.close()
     this.#appliedWaits.close()
     this.#transport.close()
     await this.#snapshots.idle()
     return this.#storage.close()
-  }
-
-  /**
-   * Waits briefly for urgent requests in flight, so that the next leader learns that it should
-   * stand.
-   */
-  async #urgentRequestsEnded(): Promise<void> {
-    if (this.#underWay.size === 0) return
-    const { clock } = this.#options.env
-    await within(clock, LAST_REQUESTS_MS, Promise.all(this.#underWay), () => undefined)
   }
 
   get #nowMs(): number {
@@ -401,13 +370,13 @@ export class RaftDriver implements MetadataLog {
       case 'persist':
         return this.#persist(action.state)
       case 'send':
-        this.#send(action.to, action.request)
+        this.#outbound.send(action.to, action.request)
         return undefined
       case 'respond':
-        this.#respond(action.token, responseToWire(action.response))
+        this.#inbound.respond(action.token, responseToWire(action.response))
         return undefined
       case 'serve':
-        this.#park(action)
+        this.#inbound.park(action)
         return undefined
       case 'appendControl':
         return this.#appendControl(action)
@@ -437,105 +406,6 @@ export class RaftDriver implements MetadataLog {
       if (!isPassing(error)) throw error
       return this.#retryLater({ type: 'persist', state })
     })
-  }
-
-  #send(to: Destination, request: RaftRequest): void {
-    const { config } = this.#options
-    const isFetch = request.type === 'fetch'
-    const maxWaitMs = Math.min(FETCH_WAIT_MS, config.get('controller.quorum.fetch.timeout.ms') / 4)
-    const limits = { maxBytes: MAX_FETCH_BYTES, maxWaitMs: Math.floor(maxWaitMs) }
-    const timeoutMs = this.#requestTimeoutMs + (isFetch ? limits.maxWaitMs : 0)
-    const lane = isFetch ? 'fetch' : 'urgent'
-    const exchange = this.#transport
-      .send(to.endpoint, lane, requestToWire(request, limits), timeoutMs)
-      .then((message) => {
-        this.#checkOrigin(message, to)
-        return responseFromWire(request, message)
-      })
-      .then(
-        (response) => this.#run(this.raft.response(to.id, request, response, this.#nowMs)),
-        (error: unknown) => {
-          const { logger } = this.#options.env
-          logger.debug({ ...to.endpoint, type: request.type, err: error }, 'no answer')
-          const nobodyListens = error instanceof NetworkError && error.code === 'ECONNREFUSED'
-          const isForeign =
-            error instanceof KafkaError && error.code === ErrorCode.INCONSISTENT_CLUSTER_ID
-          this.#run(this.raft.failed(request, this.#nowMs, nobodyListens || isForeign))
-        },
-      )
-      .catch((error: unknown) => this.#fail(error))
-      .finally(() => this.#underWay.delete(exchange))
-    if (!isFetch) this.#underWay.add(exchange)
-  }
-
-  /**
-   * Throws if the sender has another log, which would replace the only true metadata. Otherwise
-   * learns the origin from a leader.
-   */
-  #checkOrigin({ quorumFetch }: ControlResponse, { endpoint }: Destination): void {
-    const id = quorumFetch?.logOrigin
-    if (!id || this.#stopped) return
-    const { origin } = this.#storage
-    const isCommitted = toNumber(quorumFetch.highWatermark ?? 0) > 0
-    if (origin.isForeign(id)) {
-      if (isCommitted && id !== this.#reportedOrigin) {
-        this.#reportedOrigin = id
-        const controller = hostPort(endpoint.host, endpoint.port)
-        this.#options.env.logger.error({ controller }, BEGUN_ANEW)
-      }
-      throw new KafkaError(ErrorCode.INCONSISTENT_CLUSTER_ID, BEGUN_ANEW)
-    }
-    if (!isCommitted) return
-    origin.commit(id).catch((error: unknown) => {
-      if (!isPassing(error)) this.#fail(error)
-    })
-  }
-
-  #respond(token: number, response: ControlResponseBody): void {
-    // Followers tell it, too: their epoch may be one that the controllers of the true log have not
-    // reached.
-    if (response.quorumFetch) response.quorumFetch.logOrigin = this.#storage.origin.id ?? null
-    this.#inbound.get(token)?.respond(response)
-    this.#inbound.delete(token)
-  }
-
-  #refuse(token: number): void {
-    const refusal = this.raft.emptyFetch(ErrorCode.NOT_LEADER_OR_FOLLOWER)
-    this.#respond(token, responseToWire(refusal))
-  }
-
-  #park({ token, request }: Extract<RaftAction, { type: 'serve' }>): void {
-    const inbound = this.#inbound.get(token)
-    if (inbound === undefined) return
-    const { maxBytes, maxWaitMs } = inbound.limits
-    this.#parked.add({
-      offset: request.offset,
-      highWatermark: request.highWatermark,
-      maxWaitMs: Math.min(maxWaitMs, FETCH_WAIT_MS),
-      respond: () => void this.#serve(token, request.offset, Math.min(maxBytes, MAX_FETCH_BYTES)),
-      refuse: () => this.#refuse(token),
-    })
-  }
-
-  async #serve(token: number, offset: number, maxBytes: number): Promise<void> {
-    const { raft } = this
-    const head = raft.emptyFetch(ErrorCode.NONE)
-    try {
-      const { log } = this.#storage
-      const isThere = offset >= log.logStartOffset && offset < log.writtenOffset
-      const slice = isThere ? await log.read(offset, maxBytes, log.writtenOffset, true) : undefined
-      if (raft.epoch !== head.leader.epoch) this.#refuse(token)
-      else this.#respond(token, responseToWire(head, Buffer.concat(slice?.chunks ?? [])))
-    } catch (error) {
-      if (!(error instanceof KafkaError)) throw error
-      // A snapshot may have what is damaged in the log.
-      const { snapshot } = raft.log
-      const hasBetter = snapshot !== undefined && snapshot.endOffset > offset
-      const response = hasBetter
-        ? { ...head, snapshot }
-        : raft.emptyFetch(ErrorCode.KAFKA_STORAGE_ERROR)
-      this.#respond(token, responseToWire(response))
-    }
   }
 
   #appendControl(
@@ -651,7 +521,7 @@ export class RaftDriver implements MetadataLog {
       this.#ready = undefined
     }
     const { highWatermark } = raft.emptyFetch(ErrorCode.NONE)
-    this.#parked.respondWithNews(log.writtenOffset, highWatermark)
+    this.#inbound.parked.respondWithNews(log.writtenOffset, highWatermark)
     this.#appliedWaits.progressed()
     this.#snapshots.writeWhenDue(raft, this.#reader, (error) => this.#fail(error))
     this.#setTimer()
@@ -673,7 +543,7 @@ export class RaftDriver implements MetadataLog {
 
   #stoppedLeading(): void {
     this.#pending.rejectAll(notController())
-    this.#parked.refuseAll()
+    this.#inbound.parked.refuseAll()
     this.#announceLeader()
   }
 

@@ -1,0 +1,91 @@
+import { type ControlResponseBody, ErrorCode, KafkaError } from '#protocol'
+import type { Clock } from '../../env/env.ts'
+import type { MetadataStorage } from './metadata-storage.ts'
+import { ParkedFetches } from './parked-fetches.ts'
+import type { Raft } from './raft.ts'
+import type { RaftAction } from './raft-actions.ts'
+import { type FetchLimits, responseToWire } from './raft-wire.ts'
+
+interface InboundRequest {
+  readonly respond: (response: ControlResponseBody) => void
+  readonly limits: FetchLimits
+}
+
+/** Limit on the size of a fetch response. A single larger batch is still sent. */
+export const MAX_FETCH_BYTES = 8 << 20
+/** A leader without news answers a fetch after this long. */
+export const FETCH_WAIT_MS = 500
+
+/** The requests of other nodes that are not answered yet. Fetches wait here for news. */
+export class InboundRequests {
+  readonly parked: ParkedFetches
+  readonly #storage: MetadataStorage
+  readonly #raft: () => Raft
+  /** By token. */
+  readonly #inbound = new Map<number, InboundRequest>()
+  #lastToken = 0
+
+  constructor(clock: Clock, storage: MetadataStorage, raft: () => Raft) {
+    this.parked = new ParkedFetches(clock)
+    this.#storage = storage
+    this.#raft = raft
+  }
+
+  /** Returns the token under which `Raft` answers the request. */
+  add(request: InboundRequest): number {
+    this.#inbound.set(++this.#lastToken, request)
+    return this.#lastToken
+  }
+
+  close(): void {
+    for (const token of this.#inbound.keys()) this.#refuse(token)
+    this.parked.close()
+  }
+
+  respond(token: number, response: ControlResponseBody): void {
+    // Followers tell it, too: their epoch may be one that the controllers of the true log have not
+    // reached.
+    if (response.quorumFetch) response.quorumFetch.logOrigin = this.#storage.origin.id ?? null
+    this.#inbound.get(token)?.respond(response)
+    this.#inbound.delete(token)
+  }
+
+  #refuse(token: number): void {
+    const refusal = this.#raft().emptyFetch(ErrorCode.NOT_LEADER_OR_FOLLOWER)
+    this.respond(token, responseToWire(refusal))
+  }
+
+  park({ token, request }: Extract<RaftAction, { type: 'serve' }>): void {
+    const inbound = this.#inbound.get(token)
+    if (inbound === undefined) return
+    const { maxBytes, maxWaitMs } = inbound.limits
+    this.parked.add({
+      offset: request.offset,
+      highWatermark: request.highWatermark,
+      maxWaitMs: Math.min(maxWaitMs, FETCH_WAIT_MS),
+      respond: () => void this.#serve(token, request.offset, Math.min(maxBytes, MAX_FETCH_BYTES)),
+      refuse: () => this.#refuse(token),
+    })
+  }
+
+  async #serve(token: number, offset: number, maxBytes: number): Promise<void> {
+    const raft = this.#raft()
+    const head = raft.emptyFetch(ErrorCode.NONE)
+    try {
+      const { log } = this.#storage
+      const isThere = offset >= log.logStartOffset && offset < log.writtenOffset
+      const slice = isThere ? await log.read(offset, maxBytes, log.writtenOffset, true) : undefined
+      if (raft.epoch !== head.leader.epoch) this.#refuse(token)
+      else this.respond(token, responseToWire(head, Buffer.concat(slice?.chunks ?? [])))
+    } catch (error) {
+      if (!(error instanceof KafkaError)) throw error
+      // A snapshot may have what is damaged in the log.
+      const { snapshot } = raft.log
+      const hasBetter = snapshot !== undefined && snapshot.endOffset > offset
+      const response = hasBetter
+        ? { ...head, snapshot }
+        : raft.emptyFetch(ErrorCode.KAFKA_STORAGE_ERROR)
+      this.respond(token, responseToWire(response))
+    }
+  }
+}

@@ -1,0 +1,104 @@
+import { type ControlResponse, ErrorCode, KafkaError, toNumber } from '#protocol'
+import { hostPort } from '../../base/host-port.ts'
+import type { BrokerConfig } from '../../config/broker-config.ts'
+import { type Env, NetworkError } from '../../env/env.ts'
+import { within } from '../../env/pause.ts'
+import { isPassing } from '../log/disk-errors.ts'
+import { FETCH_WAIT_MS, MAX_FETCH_BYTES } from './inbound-requests.ts'
+import type { MetadataStorage } from './metadata-storage.ts'
+import type { Raft } from './raft.ts'
+import type { Destination, RaftAction } from './raft-actions.ts'
+import type { RaftRequest } from './raft-messages.ts'
+import type { RaftTransport } from './raft-transport.ts'
+import { requestToWire, responseFromWire } from './raft-wire.ts'
+
+/** How long a stopping leader waits for the others to be told. */
+const LAST_REQUESTS_MS = 500
+const BEGUN_ANEW =
+  'the controller has begun a new metadata log, which this node does not follow; restart it with its former data directory'
+
+export interface OutboundRequestsOptions {
+  readonly env: Env
+  readonly config: BrokerConfig
+  readonly transport: RaftTransport
+  readonly storage: MetadataStorage
+  readonly raft: () => Raft
+  /** Carries out what `Raft` makes of a response. */
+  readonly run: (actions: readonly RaftAction[]) => void
+  readonly isStopped: () => boolean
+  readonly failed: (error: unknown) => void
+}
+
+/** Sends the requests of `Raft` to other nodes, and tells it what became of them. */
+export class OutboundRequests {
+  readonly #options: OutboundRequestsOptions
+  readonly #underWay = new Set<Promise<void>>()
+  /** Origin of the last foreign log that was reported. */
+  #reportedOrigin: string | undefined
+
+  constructor(options: OutboundRequestsOptions) {
+    this.#options = options
+  }
+
+  send(to: Destination, request: RaftRequest): void {
+    const { env, config, transport, raft, run } = this.#options
+    const isFetch = request.type === 'fetch'
+    const maxWaitMs = Math.min(FETCH_WAIT_MS, config.get('controller.quorum.fetch.timeout.ms') / 4)
+    const limits = { maxBytes: MAX_FETCH_BYTES, maxWaitMs: Math.floor(maxWaitMs) }
+    const timeoutMs =
+      config.get('controller.quorum.request.timeout.ms') + (isFetch ? limits.maxWaitMs : 0)
+    const lane = isFetch ? 'fetch' : 'urgent'
+    const exchange = transport
+      .send(to.endpoint, lane, requestToWire(request, limits), timeoutMs)
+      .then((message) => {
+        this.#checkOrigin(message, to)
+        return responseFromWire(request, message)
+      })
+      .then(
+        (response) => run(raft().response(to.id, request, response, env.clock.monotonicMs())),
+        (error: unknown) => {
+          env.logger.debug({ ...to.endpoint, type: request.type, err: error }, 'no answer')
+          const nobodyListens = error instanceof NetworkError && error.code === 'ECONNREFUSED'
+          const isForeign =
+            error instanceof KafkaError && error.code === ErrorCode.INCONSISTENT_CLUSTER_ID
+          run(raft().failed(request, env.clock.monotonicMs(), nobodyListens || isForeign))
+        },
+      )
+      .catch((error: unknown) => this.#options.failed(error))
+      .finally(() => this.#underWay.delete(exchange))
+    if (!isFetch) this.#underWay.add(exchange)
+  }
+
+  /**
+   * Throws if the sender has another log, which would replace the only true metadata. Otherwise
+   * learns the origin from a leader.
+   */
+  #checkOrigin({ quorumFetch }: ControlResponse, { endpoint }: Destination): void {
+    const id = quorumFetch?.logOrigin
+    if (!id || this.#options.isStopped()) return
+    const { origin } = this.#options.storage
+    const isCommitted = toNumber(quorumFetch.highWatermark ?? 0) > 0
+    if (origin.isForeign(id)) {
+      if (isCommitted && id !== this.#reportedOrigin) {
+        this.#reportedOrigin = id
+        const controller = hostPort(endpoint.host, endpoint.port)
+        this.#options.env.logger.error({ controller }, BEGUN_ANEW)
+      }
+      throw new KafkaError(ErrorCode.INCONSISTENT_CLUSTER_ID, BEGUN_ANEW)
+    }
+    if (!isCommitted) return
+    origin.commit(id).catch((error: unknown) => {
+      if (!isPassing(error)) this.#options.failed(error)
+    })
+  }
+
+  /**
+   * Waits briefly for urgent requests in flight, so that the next leader learns that it should
+   * stand.
+   */
+  async urgentRequestsEnded(): Promise<void> {
+    if (this.#underWay.size === 0) return
+    const { clock } = this.#options.env
+    await within(clock, LAST_REQUESTS_MS, Promise.all(this.#underWay), () => undefined)
+  }
+}
