@@ -2,69 +2,21 @@ import { ApiKey, ErrorCode, KafkaError, ProtocolError, type ResponseDrafts } fro
 import { BrokenInvariant } from '../../base/assert.ts'
 import { bigBuffers } from '../../base/big-buffers.ts'
 import { loggable } from '../../base/loggable.ts'
-import { type Clock, DiskError, type Socket, type SocketReceiver, TlsError } from '../../env/env.ts'
-import { FrameDecoder, type ReadScratch } from '../../wire/frame-decoder.ts'
-import type { FrameMemory } from '../../wire/frame-memory.ts'
-import type { HeaderReader } from '../../wire/header-reader.ts'
-import { type BrokerContext, CLOSE_CONNECTION, NO_RESPONSE } from '../api/request-context.ts'
-import type { ClientQuotas } from '../quota/client-quotas.ts'
-import type { Usage } from '../quota/usage.ts'
+import { DiskError, type Socket, type SocketReceiver, TlsError } from '../../env/env.ts'
+import { FrameDecoder } from '../../wire/frame-decoder.ts'
+import { CLOSE_CONNECTION, NO_RESPONSE } from '../api/request-context.ts'
 import type { ApiEntry } from './api-entries.ts'
-import type { BurstQueue } from './burst-queue.ts'
 import type { CloseReason } from './closing-log.ts'
 import type { ConnectedClient } from './connected-client.ts'
-import type { Forwarder } from './forwarder.ts'
+import type { ConnectionHost } from './connection-host.ts'
 import { isLong } from './long-request.ts'
 import { ReceiveDeadline } from './receive-deadline.ts'
 import { RequestDispatcher } from './request-dispatcher.ts'
-import { encodeResponse, type GivenResponse, type Outcome } from './response-encoding.ts'
+import { encodeResponse, type Outcome } from './response-encoding.ts'
+import { ResponseQueue } from './response-queue.ts'
 import { SaslAuthenticator } from './sasl-authenticator.ts'
-import {
-  MAX_MS_PER_TURN,
-  MAX_PIPELINED_REQUESTS,
-  MAX_REQUESTS_PER_TURN,
-  type ServerLimits,
-} from './server-limits.ts'
+import { MAX_MS_PER_TURN, MAX_PIPELINED_REQUESTS, MAX_REQUESTS_PER_TURN } from './server-limits.ts'
 import { UnsentResponses } from './unsent-responses.ts'
-
-/** The server as its connections see it. */
-export interface ConnectionHost {
-  readonly entries: readonly (ApiEntry | undefined)[]
-  readonly context: BrokerContext
-  /** Undefined if this node is the only possible controller. */
-  readonly forwarder: Forwarder | undefined
-  readonly quotas: ClientQuotas | undefined
-  readonly clock: Clock
-  readonly burstQueue: BurstQueue
-  readonly scratch: ReadScratch
-  readonly header: HeaderReader
-  readonly memory: FrameMemory
-  readonly maxFrameBytes: number
-  readonly limits: ServerLimits
-  /**
-   * Monotonic time of the last sweep. Precise enough for deadlines of seconds, and costs no clock
-   * call.
-   */
-  readonly nowMs: number
-  /** Number of the current turn; only turns of the event loop with something to send count. */
-  readonly turn: number
-  /** Calls `flush` at the end of this turn. */
-  flushLater(connection: Connection): void
-  /** Calls `work` in the next turn. */
-  workLater(connection: Connection): void
-  /** Called when a connection has received a complete frame. */
-  frameCompleted(connection: Connection): void
-  /**
-   * Called when the memory of responses not yet accepted by the kernel changes; `bytes` is the
-   * difference.
-   */
-  unsentChanged(bytes: number): void
-  /** Called when the broker decides to close a connection. Responses may still have to be sent. */
-  closing(connection: Connection, reason: CloseReason, fields: object): void
-  /** Called once the connection is closed. */
-  gone(connection: Connection): void
-  brokenInvariant(error: BrokenInvariant): void
-}
 
 /**
  * Bytes read ahead while a request waits. Reading on lets the broker notice a client that
@@ -81,19 +33,6 @@ const SHARE_WITHOUT_MEMORY = 0.1
  * everything has been sent.
  */
 const MIN_RESPONSE_BYTES = 64 * 1024
-
-/** A request whose handler returned a promise. */
-interface PendingRequest {
-  readonly entry: ApiEntry
-  readonly version: number
-  readonly correlationId: number
-  /** Request memory held until the request is answered. */
-  readonly chargedBytes: number
-  /** Pooled frame memory to release when the handler is done. */
-  readonly frame: Buffer | undefined
-  readonly usage: Usage | undefined
-  outcome: Outcome | undefined
-}
 
 /**
  * One client connection. Requests start in the order of arrival, and responses leave in that order.
@@ -118,7 +57,7 @@ export class Connection implements SocketReceiver {
   readonly #sasl: SaslAuthenticator | undefined
   #state: 'ready' | 'finishing' | 'closed' = 'ready'
 
-  readonly #pending: PendingRequest[] = []
+  readonly #responses: ResponseQueue
   /**
    * True if no other request may start before the latest one is answered, although its API is
    * pipelined.
@@ -148,6 +87,11 @@ export class Connection implements SocketReceiver {
     this.client = client
     this.unsent = new UnsentResponses(host, socket)
     this.#dispatcher = new RequestDispatcher(host, client, () => this.work())
+    this.#responses = new ResponseQueue(host.memory, this.#dispatcher, {
+      deliver: (outcome) => this.#deliver(outcome),
+      settled: () => this.#goOn(),
+      failed: (entry, version, error) => this.#requestFailed(entry, version, error),
+    })
     this.#sasl = client.sasl && new SaslAuthenticator(host, client.sasl)
     const maxFrameBytes =
       this.#sasl === undefined ? host.maxFrameBytes : host.limits.beforeAuthenticationBytes
@@ -242,7 +186,7 @@ export class Connection implements SocketReceiver {
   }
 
   get #isBusy(): boolean {
-    return this.#pending.length > 0 || this.#frameWaiting || this.unsent.queuedBytes > 0
+    return this.#responses.length > 0 || this.#frameWaiting || this.unsent.queuedBytes > 0
   }
 
   /** Closes at once. Unsent responses are lost. */
@@ -286,8 +230,7 @@ export class Connection implements SocketReceiver {
    * Pipelined requests do not count.
    */
   get waitingRequestBytes(): number {
-    const [first] = this.#pending
-    return first === undefined || first.entry.pipelined ? 0 : first.chargedBytes
+    return this.#responses.waitingRequestBytes
   }
 
   /**
@@ -391,7 +334,7 @@ export class Connection implements SocketReceiver {
 
   #takeRawToken(sasl: SaslAuthenticator): boolean {
     const decoder = this.#decoder
-    if (this.#pending.length > 0) return false
+    if (this.#responses.length > 0) return false
     const token = Buffer.from(decoder.bytes.subarray(decoder.start, decoder.end))
     decoder.take()
     this.#held = true
@@ -411,7 +354,7 @@ export class Connection implements SocketReceiver {
   #mayStart(): boolean {
     const host = this.#host
     if (this.#held || this.#dispatcher.isThrottled) return false
-    if (this.#pending.length >= MAX_PIPELINED_REQUESTS) return false
+    if (this.#responses.length >= MAX_PIPELINED_REQUESTS) return false
     if (this.#responsesPileUp()) return false
     if (this.#turn !== host.turn) {
       this.#turn = host.turn
@@ -441,11 +384,11 @@ export class Connection implements SocketReceiver {
   }
 
   #mayOverlap(entry: ApiEntry | undefined): boolean {
-    const pending = this.#pending
-    if (pending.length === 0) return true
+    const { last } = this.#responses
+    if (last === undefined) return true
     if (this.#isAlone || entry?.pipelined === undefined) return false
     // All pending requests are of the same API, so checking the last one is enough.
-    if (pending[pending.length - 1]!.entry !== entry) return false
+    if (last !== entry) return false
     return !isLong(entry, this.#decoder.end - this.#decoder.start)
   }
 
@@ -513,58 +456,14 @@ export class Connection implements SocketReceiver {
     if (response instanceof Promise) {
       const version = apiVersion
       const outcome = undefined
-      this.#await({ entry, version, correlationId, chargedBytes, frame, usage, outcome }, response)
+      this.#responses.await(
+        { entry, version, correlationId, chargedBytes, frame, usage, outcome },
+        response,
+      )
     } else {
       if (frame !== undefined) bigBuffers.release(frame)
-      this.#responded(entry, apiVersion, correlationId, response, usage)
+      this.#responses.responded(entry, apiVersion, correlationId, response, usage)
     }
-  }
-
-  #responded(
-    entry: ApiEntry,
-    version: number,
-    correlationId: number,
-    response: GivenResponse,
-    usage: Usage | undefined,
-  ): void {
-    const outcome = this.#dispatcher.encode(entry, version, correlationId, response, usage)
-    if (this.#pending.length === 0) this.#deliver(outcome)
-    else {
-      const frame = undefined
-      const chargedBytes = 0
-      this.#pending.push({ entry, version, correlationId, chargedBytes, frame, usage, outcome })
-    }
-  }
-
-  #await(pending: PendingRequest, response: Promise<GivenResponse>): void {
-    this.#host.memory.charge(pending.chargedBytes)
-    this.#pending.push(pending)
-    response.then(
-      (value) => this.#settled(pending, value),
-      (error) => {
-        this.#host.memory.release(pending.chargedBytes)
-        this.#requestFailed(pending.entry, pending.version, error)
-      },
-    )
-  }
-
-  #settled(settled: PendingRequest, response: GivenResponse): void {
-    this.#host.memory.release(settled.chargedBytes)
-    if (settled.frame !== undefined) bigBuffers.release(settled.frame)
-    if (this.#state === 'closed') return
-    try {
-      const { entry, version, correlationId, usage } = settled
-      settled.outcome = this.#dispatcher.encode(entry, version, correlationId, response, usage)
-    } catch (error) {
-      this.#requestFailed(settled.entry, settled.version, error)
-      return
-    }
-    const pending = this.#pending
-    while (pending.length > 0 && pending[0]!.outcome !== undefined) {
-      this.#deliver(pending.shift()!.outcome!)
-    }
-    // There may be no response to send: acks=0 has none.
-    this.#goOn()
   }
 
   /** Sends the next outcome in request order. */
@@ -595,13 +494,13 @@ export class Connection implements SocketReceiver {
   #closeBehindResponses(reason: CloseReason, fields: object): void {
     if (this.#state !== 'ready') return
     this.#host.closing(this, reason, { clientId: loggable(this.#dispatcher.clientId), ...fields })
-    this.#pending.length = 0
+    this.#responses.clear()
     this.finish()
     this.#stopReading()
   }
 
   #endIfDone(): void {
-    if (this.#pending.length === 0 && !this.#flushDue) this.socket.end()
+    if (this.#responses.length === 0 && !this.#flushDue) this.socket.end()
   }
 
   #requestFailed(entry: ApiEntry, apiVersion: number, error: unknown): void {
@@ -630,7 +529,7 @@ export class Connection implements SocketReceiver {
    */
   get #waitsBriefly(): boolean {
     if (this.client.appendQueue?.isBusy) return true
-    return this.#pending.length === 0 && !this.#held && !this.#dispatcher.isThrottled
+    return this.#responses.length === 0 && !this.#held && !this.#dispatcher.isThrottled
   }
 
   /**
@@ -639,7 +538,7 @@ export class Connection implements SocketReceiver {
    * which reconnects whenever it is disconnected, could stop all others.
    */
   get #mayBeginRequest(): boolean {
-    const isIdle = this.#pending.length === 0 && this.#decoder.partialBytes === 0
+    const isIdle = this.#responses.length === 0 && this.#decoder.partialBytes === 0
     return isIdle && !this.#frameWaiting && !this.#host.memory.isOverdrawn
   }
 
@@ -660,6 +559,7 @@ export class Connection implements SocketReceiver {
   #release(): void {
     if (this.#state === 'closed') return
     this.#state = 'closed'
+    this.#responses.close()
     this.#dispatcher.close()
     this.#decoder.close()
     this.unsent.drop()
