@@ -1,5 +1,5 @@
 import { assert } from '../../base/assert.ts'
-import type { DirectoryEntry, DiskFile } from '../../env/env.ts'
+import type { DiskFile } from '../../env/env.ts'
 import {
   baseOffsetOf,
   HEADER_BYTES,
@@ -9,28 +9,21 @@ import {
   sizeOf,
 } from '../../records/batch.ts'
 import { isPlausibleHeader, overlapsNext, quickest, scanBatches } from './batch-scan.ts'
-import { DAMAGED_OFFSETS, DamagedOffsets, type OffsetRange } from './damaged-offsets.ts'
-import { DELETED_SUFFIX, fileName, LEADER_EPOCH_CHECKPOINT, offsetOfName } from './file-names.ts'
-import { isRunName } from './keys/run-names.ts'
+import type { DamagedOffsets, OffsetRange } from './damaged-offsets.ts'
+import { type FolderContent, readFolder } from './folder-content.ts'
 import { LeaderEpochs } from './leader-epochs.ts'
 import type { LogContext } from './log-context.ts'
-import { endsBatch, logStartOf, startMarkersIn } from './log-start.ts'
-import { epochsChecksum, type LogSummary, segmentsChecksum, uncovered } from './log-summary.ts'
-import { canReplayFrom, type ProducersAt, replayProducers } from './producer-replay.ts'
+import { endsBatch } from './log-start.ts'
+import { type LogSummary, segmentsChecksum, uncovered } from './log-summary.ts'
+import { loadProducers } from './producer-recovery.ts'
+import { type ProducersAt, replayProducers } from './producer-replay.ts'
 import { encodeProducers } from './producer-snapshot.ts'
-import type { ProducerState } from './producer-state.ts'
 import type { RecoveredLog } from './recovered-log.ts'
-import {
-  parseRemotePart,
-  REMOTE_PART,
-  type RemotePart,
-  UNKNOWN_REMOTE_PART,
-} from './remote-part.ts'
+import { REMOTE_PART, UNKNOWN_REMOTE_PART } from './remote-part.ts'
 import { MAX_OFFSETS, NO_CHECKSUM, Segment } from './segment.ts'
 import { forEachBatchOf } from './segment-batches.ts'
 import { gapsBetween } from './segment-gaps.ts'
-import { finishSwaps } from './segment-swap.ts'
-import { SnapshotFiles } from './snapshot-files.ts'
+import type { SnapshotFiles } from './snapshot-files.ts'
 import { storeIfRoom } from './store-later.ts'
 
 const PROGRESS_BYTES = 16 * 1024 * 1024
@@ -82,39 +75,41 @@ export interface RecoveryOptions {
  * Offsets that are missing before or between the segments are damage too, unless they are recorded.
  */
 export async function recoverLog(options: RecoveryOptions): Promise<RecoveredLog> {
-  return new Recovery(options).run()
+  return new Recovery(options, await readFolder(options)).run()
 }
 
 class Recovery {
-  #options: RecoveryOptions
-  readonly #segments: Segment[] = []
-  #snapshots: SnapshotFiles
+  readonly #options: RecoveryOptions
+  readonly #folder: FolderContent
+  readonly #segments: Segment[]
+  readonly #snapshots: SnapshotFiles
   /** Below the log start, but still needed for the state of their producers. */
   #belowStart: readonly Segment[] = []
-  #damaged = new DamagedOffsets()
+  readonly #damaged: DamagedOffsets
   #gaps: OffsetRange[] = []
-  #startMarkers: number[] = []
-  /** Transaction indexes without their segment. */
-  #orphans: DirectoryEntry[] = []
-  #epochs = new LeaderEpochs()
-  #epochsAreWhole = false
-  #storedEpochs: Buffer | undefined
-  #remotePart: RemotePart | undefined
+  #epochs: LeaderEpochs
+  #epochsAreWhole: boolean
   #endOffset = 0
   #tailIsDamaged = false
-  #hasKeyIndexFiles = false
   #checkedFrom = Number.POSITIVE_INFINITY
   #scannedBytes = 0
   #untoldBytes = 0
   #cutBytes = 0
 
-  constructor(options: RecoveryOptions) {
-    this.#options = options
-    this.#snapshots = new SnapshotFiles(options.context.env.disk, options.directory, [])
+  constructor(options: RecoveryOptions, folder: FolderContent) {
+    this.#options = {
+      ...options,
+      hints: { ...options.hints, logStartOffset: folder.logStartOffset },
+    }
+    this.#folder = folder
+    this.#segments = folder.segments
+    this.#snapshots = folder.snapshots
+    this.#damaged = folder.damaged
+    this.#epochs = folder.epochs
+    this.#epochsAreWhole = folder.epochsAreWhole
   }
 
   async run(): Promise<RecoveredLog> {
-    await this.#listFiles()
     const { hints } = this.#options
     const { logStartOffset, summary } = hints
     this.#gaps = [...(summary?.gaps ?? [])]
@@ -178,7 +173,7 @@ class Recovery {
   async #settleOrphans(): Promise<void> {
     const { context, directory } = this.#options
     const { disk, clock } = context.env
-    for (const { name, modifiedMs = clock.now() } of this.#orphans) {
+    for (const { name, modifiedMs = clock.now() } of this.#folder.orphans) {
       const baseOffset = Number.parseInt(name, 10)
       if (this.#damaged.nextFrom(baseOffset) !== baseOffset) {
         await disk.remove(`${directory}/${name}`)
@@ -192,7 +187,7 @@ class Recovery {
     }
   }
 
-  /** The transaction indexes of segments that were checked are left to `#loadProducers`. */
+  /** The transaction indexes of segments that were checked are left to `loadProducers`. */
   #expectAborts(): void {
     const { context, hints } = this.#options
     const checksums = hints.summary && new Map(hints.summary.aborts)
@@ -207,10 +202,18 @@ class Recovery {
 
   async #result(logStartOffset: number, logEndOffset: number): Promise<RecoveredLog> {
     this.#expectAborts()
-    const producers = await this.#loadProducers(logEndOffset)
+    const producers = await loadProducers({
+      ...this.#options,
+      segments: this.#segments,
+      firstSegment: this.#belowStart[0] ?? this.#segments[0],
+      snapshots: this.#snapshots,
+      damaged: this.#damaged,
+      checkedFrom: this.#checkedFrom,
+      logEndOffset,
+    })
     this.#addRemoteEpochs(logStartOffset)
     return {
-      remotePart: this.#remotePart,
+      remotePart: this.#folder.remotePart,
       segments: [...this.#belowStart, ...this.#segments],
       logStartOffset,
       logEndOffset,
@@ -218,20 +221,20 @@ class Recovery {
       producers,
       damaged: this.#damaged,
       gaps: this.#gaps,
-      startMarkers: this.#startMarkers,
+      startMarkers: this.#folder.startMarkers,
       tailIsDamaged: this.#tailIsDamaged,
       checkedFrom: this.#checkedFrom,
       snapshots: this.#snapshots,
-      hasKeyIndexFiles: this.#hasKeyIndexFiles,
+      hasKeyIndexFiles: this.#folder.hasKeyIndexFiles,
     }
   }
 
   #addRemoteEpochs(localStartOffset: number): void {
-    const part = this.#remotePart
+    const part = this.#folder.remotePart
     if (part === undefined || part.startOffset >= localStartOffset) return
     this.#epochs.prepend(part.epochs, localStartOffset)
     this.#epochs.truncateFromStart(part.startOffset)
-    this.#epochs.changed = this.#storedEpochs?.equals(this.#epochs.format()) !== true
+    this.#epochs.changed = this.#folder.storedEpochs?.equals(this.#epochs.format()) !== true
     if (part !== UNKNOWN_REMOTE_PART) return
     const { context, directory } = this.#options
     const fields = { directory, file: REMOTE_PART }
@@ -252,69 +255,6 @@ class Recovery {
     if (this.#damaged.isEmpty) return
     const damage = { directory, damagedOffsets: this.#damaged.ranges }
     context.env.logger.error(damage, 'stored batches are damaged and cannot be served')
-  }
-
-  /** Lists segments and snapshots, and completes deletions that an earlier process had started. */
-  async #listFiles(): Promise<void> {
-    const { context, directory, isNew } = this.#options
-    if (isNew) return
-    const { disk, clock } = context.env
-    const entries = await finishSwaps(disk, directory)
-    this.#readSmallFiles(entries)
-    const names = new Set(entries.map(({ name }) => name))
-    this.#snapshots = new SnapshotFiles(disk, directory, [...names])
-    this.#hasKeyIndexFiles = entries.some(({ name }) => isRunName(name))
-    const bases = new Set<number>()
-    for (const entry of entries) {
-      const baseOffset = offsetOfName(entry.name, '.log')
-      if (baseOffset === undefined) continue
-      bases.add(baseOffset)
-      const createdMs = entry.modifiedMs ?? clock.now()
-      const segment = new Segment(directory, baseOffset, createdMs, entry.sizeBytes)
-      if (!names.has(fileName(baseOffset, '.txnindex'))) segment.expectNoTransactions()
-      this.#segments.push(segment)
-    }
-    for (const segment of this.#segments.slice(0, -1)) segment.sealed = true
-    this.#settleStart([...names])
-    const orphans: string[] = []
-    for (const entry of entries) {
-      const { name } = entry
-      const aborted = offsetOfName(name, '.txnindex')
-      if (aborted !== undefined && !bases.has(aborted)) this.#orphans.push(entry)
-      const indexed = offsetOfName(name, '.index') ?? offsetOfName(name, '.timeindex')
-      const isLeftOver = name.endsWith(DELETED_SUFFIX) || name.endsWith('.tmp')
-      if (isLeftOver || (indexed !== undefined && !bases.has(indexed))) orphans.push(name)
-    }
-    for (const name of orphans) await disk.remove(`${directory}/${name}`)
-  }
-
-  #settleStart(names: readonly string[]): void {
-    const { hints } = this.#options
-    const epochs = this.#epochsAreWhole ? this.#epochs : undefined
-    const logStartOffset = logStartOf(hints, names, epochs)
-    this.#options = { ...this.#options, hints: { ...hints, logStartOffset } }
-    this.#startMarkers = startMarkersIn(names)
-    const expected = hints.summary?.epochs
-    if (expected === undefined || this.#segments.length === 0) return
-    if (expected === epochsChecksum(this.#epochs.entries, hints)) return
-    this.#epochsAreWhole = false
-  }
-
-  #readSmallFiles(entries: readonly DirectoryEntry[]): void {
-    const { context, directory } = this.#options
-    // A new partition has neither file, and opening a missing file costs more than reading an
-    // existing one.
-    const read = (wanted: string) =>
-      entries.some(({ name }) => name === wanted)
-        ? context.env.disk.readWhole(`${directory}/${wanted}`)
-        : undefined
-    this.#damaged = DamagedOffsets.parse(read(DAMAGED_OFFSETS))
-    this.#remotePart = parseRemotePart(read(REMOTE_PART))
-    const stored = read(LEADER_EPOCH_CHECKPOINT)
-    this.#storedEpochs = stored
-    const epochs = LeaderEpochs.parse(stored)
-    this.#epochsAreWhole = epochs !== undefined
-    if (epochs !== undefined) this.#epochs = epochs
   }
 
   get #active(): Segment {
@@ -632,60 +572,6 @@ class Recovery {
     }
     this.#epochs.truncateFromEnd(logEndOffset)
     this.#epochs.truncateFromStart(logStartOffset)
-  }
-
-  /**
-   * Loads the latest valid snapshot and replays the batches after it. Segments that had to be
-   * checked are replayed in full, since a crash may have come before their transaction indexes were
-   * stored.
-   */
-  async #loadProducers(logEndOffset: number): Promise<ProducerState> {
-    const { context, hints } = this.#options
-    // A replay would miss the markers among batches that are damaged or given up.
-    const holes = [...this.#damaged.ranges, ...(hints.summary?.gaps ?? [])]
-    const hasHoles = holes.some(({ to }) => to >= this.#checkedFrom)
-    const replayedFrom = Math.max(this.#checkedFrom, hasHoles ? hints.recoveryPoint : 0)
-    const keptBelow = hasHoles || this.#areAbortsAsSummed() ? hints.recoveryPoint : 0
-    const replay = (start?: ProducersAt) =>
-      replayProducers(this.#segments, start, context, keptBelow)
-    // A replay from a snapshot before the first segment would miss the batches in between.
-    const firstOffset = (this.#belowStart[0] ?? this.#segments[0])?.baseOffset ?? 0
-    for (const offset of this.#snapshots.offsets()) {
-      if (offset < firstOffset) await this.#snapshots.remove(offset)
-    }
-    let newest: ProducersAt | undefined
-    for (const offset of this.#snapshots.offsets()) {
-      if (newest !== undefined && offset > replayedFrom) continue
-      const start = offset > logEndOffset ? undefined : this.#snapshots.read(offset)
-      if (start === undefined) await this.#snapshots.remove(offset)
-      newest ??= start
-      if (start === undefined || offset > replayedFrom) continue
-      if (this.#isComplete(start, logEndOffset)) return start.producers
-      if (canReplayFrom(this.#segments, offset, context.env.disk)) return replay(start)
-    }
-    const producers = await replay()
-    // Producers whose batches were deleted are known from snapshots only.
-    const isWholeLog = this.#segments[0]?.baseOffset === 0
-    if (newest === undefined || isWholeLog) return producers
-    const complete = await replay(newest)
-    complete.takeEndedOf(producers)
-    return complete
-  }
-
-  /** If so, the first checked segment needs no new entries from batches that were not checked. */
-  #areAbortsAsSummed(): boolean {
-    const { context, hints } = this.#options
-    const segment = this.#segments.find(({ baseOffset }) => baseOffset === this.#checkedFrom)
-    if (segment === undefined || hints.summary === undefined) return false
-    const checksum = segment.loadTransactionIndex(context.env.disk)?.checksum(hints.recoveryPoint)
-    return checksum === (new Map(hints.summary.aborts).get(segment.baseOffset) ?? 0)
-  }
-
-  /** True in the usual case, after a clean shutdown, when there is nothing to replay. */
-  #isComplete({ offset }: ProducersAt, logEndOffset: number): boolean {
-    if (offset !== logEndOffset || this.#checkedFrom < Number.POSITIVE_INFINITY) return false
-    const { disk } = this.#options.context.env
-    return this.#segments.at(-1)?.loadTransactionIndex(disk) !== undefined
   }
 }
 
