@@ -1,19 +1,20 @@
-import { ErrorCode, KafkaError, randomUuid } from '#protocol'
+import { ErrorCode, KafkaError } from '#protocol'
 import { assert } from '../../base/assert.ts'
-import { keepNewest } from '../../base/keep-newest.ts'
 import type { BrokerConfig } from '../../config/broker-config.ts'
-import { DiskError, type StartThread, type Timer } from '../../env/env.ts'
+import { DiskError, type StartThread } from '../../env/env.ts'
 import { within } from '../../env/pause.ts'
 import { TimeBudget } from '../../env/time-budget.ts'
 import { LogCleaner } from './cleaner/log-cleaner.ts'
 import { cordonedProblem } from './cordoned-directories.ts'
 import { isPassing, storageError } from './disk-errors.ts'
-import { folderName, folderOfFuture, partitionOfFolder } from './file-names.ts'
+import { folderName, partitionOfFolder } from './file-names.ts'
 import { Log, type LogOwner } from './log.ts'
 import { type LogContext, type LogEnv, makeContext } from './log-context.ts'
 import { LogDirectory } from './log-directory.ts'
+import { claimDirectories, LogLoader, mainFirst } from './log-loader.ts'
 import { type BegunCopy, LogMoves } from './log-moves.ts'
-import { ForeignDirectory, readMetaProperties } from './meta-properties.ts'
+import { LogPlacement } from './log-placement.ts'
+import { LogTasks } from './log-tasks.ts'
 import { MissingLogs } from './missing-logs.ts'
 import { NO_HINTS } from './recovery.ts'
 
@@ -57,21 +58,11 @@ export interface LogManagerOptions {
   readonly startCleaner?: StartThread | undefined
 }
 
-/** Number of logs opened concurrently at startup: enough to keep the disk busy. */
-const OPEN_AT_ONCE = 16
-/**
- * Limit on preferred directories for partitions that do not exist yet; the oldest entry is dropped.
- */
-const MAX_PREFERRED_DIRECTORIES = 10_000
-const SPACE_CHECK_MS = 2_000
-const MIN_INTERVAL_MS = 100
 /**
  * After this time, retention continues with the next log. Each log that takes longer halves it: a
  * disk that hangs may have thousands.
  */
 const MAX_RETENTION_MS = 10_000
-/** Maximum share of a volume that is kept free, unless the reserve is configured explicitly. */
-const DEFAULT_RESERVE_MAX_SHARE = 0.1
 const DIFFERS_IN_CASE = 'the name differs only in case from a topic with the same folder'
 
 /** All partitions in the log directories of this broker. */
@@ -79,37 +70,31 @@ export class LogManager {
   readonly clusterId: string
   readonly directories: readonly LogDirectory[]
   readonly moves: LogMoves
+  readonly placement: LogPlacement
   readonly #options: LogManagerOptions
   readonly #context: LogContext
-  readonly #timers = new Set<Timer>()
+  readonly #loader: LogLoader
+  readonly #tasks: LogTasks
   readonly #owned = new WeakSet<Log>()
-  /** True if a directory refused producers at the last check. */
-  #lacksSpace = false
   /** Logs in which retention is at work. */
   readonly #inRetention = new Set<Log>()
   readonly #cleaner: LogCleaner
   readonly #begunCopies: BegunCopy[] = []
   readonly #missing: MissingLogs
-  /** Preferred directories for logs that do not exist yet, by folder name. */
-  readonly #wishes = new Map<string, LogDirectory>()
-  readonly #start = { opened: 0, total: 0, checkedBytes: 0 }
   readonly #unsubscribe: () => void
-  #closed = false
 
   private constructor(options: LogManagerOptions, clusterId: string, directories: LogDirectory[]) {
     this.#options = options
     this.clusterId = clusterId
     this.directories = directories
     const { config, env } = options
+    this.#loader = new LogLoader(options, directories)
     this.#context = makeContext(env, {
       maxOpenFiles: config.get('ottla.log.open.files.max'),
       maxIndexBytes: config.get('ottla.log.index.cache.bytes'),
       maxProducerIdsPerLog: config.get('ottla.producer.ids.per.partition.max'),
       maxProducerIds: config.get('ottla.producer.ids.max'),
-      onChecked: (sizeBytes) => {
-        this.#start.checkedBytes += sizeBytes
-        this.#reportStart()
-      },
+      onChecked: (sizeBytes) => this.#loader.checked(sizeBytes),
       validatesCompressed: config.get('ottla.compression.validation.enable'),
       decompression: {
         maxBytes: config.get('ottla.decompression.max.bytes'),
@@ -122,6 +107,8 @@ export class LogManager {
       directoryOf: (log) => this.directoryOf(log),
       onOpened: (log) => this.#owned.add(log),
     })
+    this.placement = new LogPlacement(options, directories)
+    this.#tasks = new LogTasks(options, directories, () => this.applyRetention())
     this.#missing = new MissingLogs(env, directories)
     this.#unsubscribe = config.onChange((changed) => {
       if (changed.has('cordoned.log.dirs')) this.#checkCordoned()
@@ -141,29 +128,15 @@ export class LogManager {
    * another broker.
    */
   static async open(options: LogManagerOptions): Promise<LogManager> {
-    const { env, nodeId } = options
+    const { env } = options
     const failed = (directory: LogDirectory) => options.onDirectoryFailed?.(directory)
     const directories = mainFirst(options).map((path) => new LogDirectory(env, path, failed))
-    const [first] = directories
-    assert(first !== undefined, 'there is a log directory')
     try {
-      const clusterIds: (string | undefined)[] = []
-      await forEachUsable(directories, async (directory) => {
-        await directory.lock()
-        clusterIds.push(readMetaProperties(env.disk, directory.path)?.clusterId)
-      })
-      const commonId = clusterIds.find((id) => id !== undefined)
-      if (options.isAlone && commonId !== undefined && clusterIds[0] === undefined) {
-        const reason = `is empty, but other log directories belong to cluster ${commonId}. Is its disk mounted?`
-        throw new ForeignDirectory(first.path, reason)
-      }
-      await options.inspect?.(first.path, commonId === undefined)
-      const clusterId =
-        options.clusterId ?? commonId ?? options.newClusterId ?? randomUuid(env.random)
-      await forEachUsable(directories, (directory) => directory.claim(clusterId, nodeId))
+      const clusterId = await claimDirectories(options, directories)
       const logs = new LogManager(options, clusterId, directories)
       await logs.#openAll()
-      logs.#startTimers()
+      logs.#tasks.start()
+      logs.#cleaner.start()
       return logs
     } catch (error) {
       for (const directory of directories) directory.unlock()
@@ -172,81 +145,11 @@ export class LogManager {
   }
 
   async #openAll(): Promise<void> {
-    const found: { directory: LogDirectory; folder: string }[] = []
-    await forEachUsable(this.directories, async (directory) => {
-      const { config } = this.#options
-      const flushPolicy = config.get('ottla.flush.policy')
-      const walBytes = config.get('ottla.log.wal.max.bytes')
-      directory.startWal(this.#context, walBytes, this.directories.length === 1)
-      for (const folder of await directory.readState(flushPolicy)) {
-        if (this.#options.foreignFolders?.includes(folder)) continue
-        if (partitionOfFolder(folder) !== undefined) found.push({ directory, folder })
-        else if (folderOfFuture(folder) !== undefined) {
-          this.#begunCopies.push({ directory, futureFolder: folder })
-        }
-      }
-    })
-    await forEachUsable(this.directories, async (directory) => {
-      for (const folder of directory.lostFolders) {
-        // It may have been moved to another directory.
-        if (found.some((each) => each.folder === folder)) continue
-        directory.recreate(folder)
-        found.push({ directory, folder })
-      }
-    })
-    this.#start.total = found.length
-    const next = found.values()
-    const budget = new TimeBudget(this.#options.env.clock)
-    // Everyone awaits the same pause: timers and signals have their turn only if none of them
-    // continues.
-    let pause: Promise<void> | undefined
-    const work = async () => {
-      for (const { directory, folder } of next) {
-        await this.#openFound(directory, folder)
-        this.#start.opened++
-        this.#reportStart()
-        if (budget.isOver()) pause = budget.pause()
-        await pause
-      }
-    }
-    await Promise.all(Array.from({ length: OPEN_AT_ONCE }, work))
-    await forEachUsable(this.directories, (directory) => directory.replayWal(this.#context))
+    this.#begunCopies.push(...(await this.#loader.openAll(this.#context)))
     await this.#settleDoubles()
     await this.#missing.lookForDirectories()
     for (const directory of this.directories) {
       await directory.opened()
-    }
-  }
-
-  #reportStart(): void {
-    const { opened, total, checkedBytes } = this.#start
-    this.#options.onProgress?.(opened, total, checkedBytes)
-  }
-
-  /** Opens an existing log without an owner: it stays as it is until `create` is called for it. */
-  async #openFound(directory: LogDirectory, folder: string): Promise<void> {
-    const name = partitionOfFolder(folder)
-    if (name === undefined || directory.offline !== undefined) return
-    const { config } = this.#options
-    const path = `${directory.path}/${folder}`
-    try {
-      const topicId = await directory.identify(folder)
-      const log = await Log.open({
-        context: this.#context,
-        home: directory,
-        hints: directory.hintsFor(folder),
-        directory: path,
-        topic: name.topic,
-        partition: name.partition,
-        topicId,
-        config: () => config.topicConfig(),
-        flushPolicy: () => 'os',
-        onProgress: () => undefined,
-      })
-      directory.add(log)
-    } catch (error) {
-      if (!(error instanceof DiskError) || isPassing(error)) throw error
-      directory.fail(error)
     }
   }
 
@@ -354,7 +257,7 @@ export class LogManager {
 
   async #make(topic: string, partition: number, topicId: string, owner: LogOwner): Promise<Log> {
     const folder = folderName(topic, partition)
-    const directory = this.#wished(folder) ?? this.#emptiest()
+    const directory = this.placement.directoryFor(folder)
     assert(partitionOfFolder(folder) !== undefined, 'only safe names become folders')
     directory.expectedLogs++
     try {
@@ -376,31 +279,9 @@ export class LogManager {
     }
   }
 
-  #wished(folder: string): LogDirectory | undefined {
-    const directory = this.#wishes.get(folder)
-    this.#wishes.delete(folder)
-    return directory?.offline === undefined ? directory : undefined
-  }
-
-  /** Sets the directory in which the log of this partition is to be created. */
-  prefer(topic: string, partition: number, directory: LogDirectory): void {
-    this.#wishes.set(folderName(topic, partition), directory)
-    keepNewest(this.#wishes, MAX_PREFERRED_DIRECTORIES)
-  }
-
   /** True if all directories refuse records from producers. */
   get lacksRoom(): boolean {
     return this.directories.every((directory) => directory.refusesProducers)
-  }
-
-  /** Reports whether the directory gets no new logs (KIP-1066). */
-  isCordoned({ path }: LogDirectory): boolean {
-    const { config, directories } = this.#options
-    const cordoned = config.get('cordoned.log.dirs')
-    if (cordoned.length === 0) return false
-    // `path` is absolute, which the configured one need not be.
-    const configured = config.get('log.dirs')[directories.indexOf(path)]
-    return cordoned.some((each) => each === '*' || each === path || each === configured)
   }
 
   #checkCordoned(): void {
@@ -410,19 +291,7 @@ export class LogManager {
   }
 
   get areAllCordoned(): boolean {
-    return this.directories.every((directory) => this.isCordoned(directory))
-  }
-
-  /**
-   * Returns the online directory with the fewest partitions, as Kafka does, preferring those that
-   * are not cordoned, and then those with free space.
-   */
-  #emptiest(): LogDirectory {
-    const online = this.directories.filter(({ offline }) => offline === undefined)
-    const open = preferably(online, (directory) => !this.isCordoned(directory))
-    const [first, ...others] = preferably(open, ({ refusesProducers }) => !refusesProducers)
-    if (first === undefined) throw storageError()
-    return others.reduce((best, each) => (countOf(each) < countOf(best) ? each : best), first)
+    return this.directories.every((directory) => this.placement.isCordoned(directory))
   }
 
   /**
@@ -462,58 +331,6 @@ export class LogManager {
     logger.warn({ path, topicId: log.topicId }, why)
   }
 
-  // Periodic tasks.
-
-  #startTimers(): void {
-    const { config } = this.#options
-    this.#checkSpace()
-    this.#every(
-      () => SPACE_CHECK_MS,
-      () => this.#checkSpace(),
-    )
-    // Each directory has its own timers, so that a disk that hangs does not keep the others
-    // waiting.
-    for (const directory of this.directories) {
-      const checkpointMs = () => config.get('log.flush.offset.checkpoint.interval.ms')
-      this.#every(checkpointMs, () => directory.checkpoint())
-      const highWatermarkMs = () => config.get('replica.high.watermark.checkpoint.interval.ms')
-      this.#every(highWatermarkMs, () => directory.checkpointHighWatermarks())
-    }
-    const retentionMs = () => config.get('log.retention.check.interval.ms')
-    const firstMs = Math.min(config.get('log.initial.task.delay.ms'), retentionMs())
-    this.#every(retentionMs, () => this.applyRetention(), firstMs)
-    const expiryMs = () => config.get('producer.id.expiration.check.interval.ms')
-    this.#every(expiryMs, () => this.#expireProducers())
-    this.#cleaner.start()
-  }
-
-  #every(intervalMs: () => number, run: () => unknown, firstMs = intervalMs()): void {
-    if (this.#closed) return
-    const delayMs = Math.max(MIN_INTERVAL_MS, firstMs)
-    const timer = this.#options.env.clock.after(delayMs, async () => {
-      this.#timers.delete(timer)
-      await run()
-      this.#every(intervalMs, run)
-    })
-    this.#timers.add(timer)
-  }
-
-  #checkSpace(): void {
-    const { config } = this.#options
-    const isOwn = config.isSet('ottla.log.reserve.bytes')
-    for (const directory of this.directories) {
-      directory.checkSpace({
-        bytes: config.get('ottla.log.reserve.bytes'),
-        percent: config.get('ottla.log.reserve.percent'),
-        maxShare: isOwn ? 1 : DEFAULT_RESERVE_MAX_SHARE,
-      })
-    }
-    const lackedSpace = this.#lacksSpace
-    this.#lacksSpace = this.directories.some((directory) => directory.refusesProducers)
-    // Producers wait for it, and the next regular time may be minutes away.
-    if (this.#lacksSpace && !lackedSpace) void this.applyRetention()
-  }
-
   /**
    * Checkpoints the recovery points of all logs, which limits the work of recovery after a crash.
    */
@@ -550,16 +367,6 @@ export class LogManager {
     return this.#cleaner.cleanOne()
   }
 
-  async #expireProducers(): Promise<void> {
-    const { config, env } = this.#options
-    const expirationMs = config.get('producer.id.expiration.ms')
-    const budget = new TimeBudget(env.clock)
-    for (const log of [...this.all()]) {
-      log.expireProducers(env.clock.now(), expirationMs)
-      if (budget.isOver()) await budget.pause()
-    }
-  }
-
   /**
    * Writes everything to disk and unlocks the directories. `brokerEpoch` is recorded in the
    * clean-shutdown marker. If `wasInService` is false, the controller has not yet learned of an
@@ -568,67 +375,12 @@ export class LogManager {
    * `foreignClean`.
    */
   async close(brokerEpoch = -1, wasInService = true, foreignClean = true): Promise<void> {
-    this.#closed = true
     this.#unsubscribe()
-    for (const timer of this.#timers) timer.cancel()
+    this.#tasks.stop()
     await this.moves.close()
     await this.#cleaner.stop()
     for (const directory of this.directories) {
       await directory.close(brokerEpoch, foreignClean && (wasInService || directory.wasClean))
-    }
-  }
-}
-
-/** Returns the directories that suit, or all if none does. */
-function preferably(
-  directories: readonly LogDirectory[],
-  suits: (directory: LogDirectory) => boolean,
-): readonly LogDirectory[] {
-  const suitable = directories.filter(suits)
-  return suitable.length > 0 ? suitable : directories
-}
-
-function countOf({ logs, expectedLogs }: LogDirectory): number {
-  return logs.size + expectedLogs
-}
-
-/**
- * Returns the directories, beginning with the one that has the metadata log: `log.dirs` may have
- * been reordered, or have a new first directory. With an empty metadata log, the topics would be
- * unknown and all partitions set aside.
- */
-function mainFirst({
-  env,
-  directories,
-  foreignFolders = [],
-}: LogManagerOptions): readonly string[] {
-  try {
-    const main = directories.filter((path) =>
-      foreignFolders.some((folder) => env.disk.list(`${path}/${folder}`).length > 0),
-    )
-    return [...main, ...directories.filter((path) => !main.includes(path))]
-  } catch (error) {
-    // The metadata log may be in the directory that cannot be read.
-    if (error instanceof DiskError) return directories
-    throw error
-  }
-}
-
-/**
- * Runs `work` for each directory that is online. If one fails, it goes offline, except for the
- * first, which is essential.
- */
-async function forEachUsable(
-  directories: readonly LogDirectory[],
-  work: (directory: LogDirectory) => Promise<void>,
-): Promise<void> {
-  for (const directory of directories) {
-    if (directory.offline !== undefined) continue
-    try {
-      await work(directory)
-    } catch (error) {
-      if (!(error instanceof DiskError) || directory === directories[0]) throw error
-      directory.fail(error)
     }
   }
 }

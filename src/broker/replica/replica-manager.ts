@@ -234,7 +234,7 @@ export class ReplicaManager {
     return logs.directories.map((directory) => ({
       path: directory.path,
       isOffline: directory.offline !== undefined,
-      isCordoned: logs.isCordoned(directory),
+      isCordoned: logs.placement.isCordoned(directory),
       reserveBytes: directory.reserveBytes,
       isFull: directory.refusesProducers,
       ...spaceOf(disk, directory.path),
@@ -256,10 +256,10 @@ export class ReplicaManager {
     const directory = logs.directories.find((each) => each.path === path)
     if (directory === undefined) return ErrorCode.LOG_DIR_NOT_FOUND
     if (directory.offline !== undefined) return ErrorCode.KAFKA_STORAGE_ERROR
-    if (logs.isCordoned(directory)) return ErrorCode.INVALID_REPLICA_ASSIGNMENT
+    if (logs.placement.isCordoned(directory)) return ErrorCode.INVALID_REPLICA_ASSIGNMENT
     const partition = this.find(topic, false, index)
     if (partition === undefined) {
-      logs.prefer(topic, index, directory)
+      logs.placement.prefer(topic, index, directory)
       const reason = this.absence(topic, false, index)
       return reason === ErrorCode.NOT_LEADER_OR_FOLLOWER ? ErrorCode.REPLICA_NOT_AVAILABLE : reason
     }

@@ -1,0 +1,94 @@
+import type { Timer } from '../../env/env.ts'
+import { TimeBudget } from '../../env/time-budget.ts'
+import type { LogDirectory } from './log-directory.ts'
+import type { LogManagerOptions } from './log-manager.ts'
+
+const SPACE_CHECK_MS = 2_000
+const MIN_INTERVAL_MS = 100
+/** Maximum share of a volume that is kept free, unless the reserve is configured explicitly. */
+const DEFAULT_RESERVE_MAX_SHARE = 0.1
+
+/** The periodic tasks of all logs: free space, checkpoints, retention and expiry of producers. */
+export class LogTasks {
+  readonly #options: LogManagerOptions
+  readonly #directories: readonly LogDirectory[]
+  readonly #applyRetention: () => Promise<unknown>
+  readonly #timers = new Set<Timer>()
+  /** True if a directory refused producers at the last check. */
+  #lacksSpace = false
+  #closed = false
+
+  constructor(
+    options: LogManagerOptions,
+    directories: readonly LogDirectory[],
+    applyRetention: () => Promise<unknown>,
+  ) {
+    this.#options = options
+    this.#directories = directories
+    this.#applyRetention = applyRetention
+  }
+
+  start(): void {
+    const { config } = this.#options
+    this.#checkSpace()
+    this.#every(
+      () => SPACE_CHECK_MS,
+      () => this.#checkSpace(),
+    )
+    // Each directory has its own timers, so that a disk that hangs does not keep the others
+    // waiting.
+    for (const directory of this.#directories) {
+      const checkpointMs = () => config.get('log.flush.offset.checkpoint.interval.ms')
+      this.#every(checkpointMs, () => directory.checkpoint())
+      const highWatermarkMs = () => config.get('replica.high.watermark.checkpoint.interval.ms')
+      this.#every(highWatermarkMs, () => directory.checkpointHighWatermarks())
+    }
+    const retentionMs = () => config.get('log.retention.check.interval.ms')
+    const firstMs = Math.min(config.get('log.initial.task.delay.ms'), retentionMs())
+    this.#every(retentionMs, () => this.#applyRetention(), firstMs)
+    const expiryMs = () => config.get('producer.id.expiration.check.interval.ms')
+    this.#every(expiryMs, () => this.#expireProducers())
+  }
+
+  #every(intervalMs: () => number, run: () => unknown, firstMs = intervalMs()): void {
+    if (this.#closed) return
+    const delayMs = Math.max(MIN_INTERVAL_MS, firstMs)
+    const timer = this.#options.env.clock.after(delayMs, async () => {
+      this.#timers.delete(timer)
+      await run()
+      this.#every(intervalMs, run)
+    })
+    this.#timers.add(timer)
+  }
+
+  #checkSpace(): void {
+    const { config } = this.#options
+    const isOwn = config.isSet('ottla.log.reserve.bytes')
+    for (const directory of this.#directories) {
+      directory.checkSpace({
+        bytes: config.get('ottla.log.reserve.bytes'),
+        percent: config.get('ottla.log.reserve.percent'),
+        maxShare: isOwn ? 1 : DEFAULT_RESERVE_MAX_SHARE,
+      })
+    }
+    const lackedSpace = this.#lacksSpace
+    this.#lacksSpace = this.#directories.some((directory) => directory.refusesProducers)
+    // Producers wait for it, and the next regular time may be minutes away.
+    if (this.#lacksSpace && !lackedSpace) void this.#applyRetention()
+  }
+
+  async #expireProducers(): Promise<void> {
+    const { config, env } = this.#options
+    const expirationMs = config.get('producer.id.expiration.ms')
+    const budget = new TimeBudget(env.clock)
+    for (const log of this.#directories.flatMap(({ logs }) => [...logs.values()])) {
+      log.expireProducers(env.clock.now(), expirationMs)
+      if (budget.isOver()) await budget.pause()
+    }
+  }
+
+  stop(): void {
+    this.#closed = true
+    for (const timer of this.#timers) timer.cancel()
+  }
+}
