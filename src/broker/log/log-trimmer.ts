@@ -1,33 +1,30 @@
 import { ErrorCode, KafkaError } from '#protocol'
 import type { TopicConfig } from '../../config/topic-config.ts'
 import { DiskError } from '../../env/env.ts'
-import { pause } from '../../env/pause.ts'
 import type { DamagedOffsets } from './damaged-offsets.ts'
-import { isPassing, RETRY_MS } from './disk-errors.ts'
+import { isPassing } from './disk-errors.ts'
 import type { LeaderEpochs } from './leader-epochs.ts'
 import type { LogContext } from './log-context.ts'
 import type { LogFiles } from './log-files.ts'
 import type { CheckpointedLog, LogHome } from './log-home.ts'
 import type { LogReader } from './log-reader.ts'
 import type { LogWriter } from './log-writer.ts'
-import { canReplayFrom, type ProducersAt, replayProducers } from './producer-replay.ts'
-import { decodeProducers, encodeProducers } from './producer-snapshot.ts'
-import { ProducerState } from './producer-state.ts'
+import { replayProducers } from './producer-replay.ts'
+import { encodeProducers } from './producer-snapshot.ts'
+import type { ProducerState } from './producer-state.ts'
 import type { RecoveredLog } from './recovered-log.ts'
 import {
   agreeBelow,
   MISSING_REMOTE_PART,
   REMOTE_PART,
-  type RemoteHistory,
   type RemotePart,
   UNKNOWN_REMOTE_PART,
 } from './remote-part.ts'
 import { localRetentionOf, segmentsToDelete } from './retention.ts'
 import type { Segment } from './segment.ts'
+import type { SegmentChanges } from './segment-changes.ts'
 import type { SegmentList } from './segment-list.ts'
 import { swapSegments } from './segment-swap.ts'
-import { SerialQueue } from './serial-queue.ts'
-import { cutSegments, endAfterCut } from './truncation.ts'
 
 /**
  * Kafka Streams deletes the records that it has read every 30 seconds. A new segment takes files
@@ -41,13 +38,10 @@ export interface TrimmedLog extends CheckpointedLog {
   readonly config: TopicConfig
   readonly highWatermark: number
   readonly isOpen: boolean
-  readonly isPaused: boolean
   readonly isClosed: boolean
   readonly isAbandoned: boolean
   readonly isBeingCopied: boolean
   progressed(): void
-  pause(): void
-  resume(): void
 }
 
 /** The parts of a log that must agree about the offsets it contains. */
@@ -61,6 +55,7 @@ export interface LogParts {
   readonly files: LogFiles
   readonly writer: LogWriter
   readonly reader: LogReader
+  readonly changes: SegmentChanges
 }
 
 /** The result of a compaction. */
@@ -75,25 +70,16 @@ export interface Replacement {
 }
 
 /**
- * Removes records from a log: old ones (retention, DeleteRecords), those that the leader does not
- * have (truncation), all of them (restart), and those that compaction leaves out. A crash at any
- * point leaves a log that recovery accepts.
+ * Removes records from a log: old ones (retention, DeleteRecords), and those that compaction leaves
+ * out. A crash at any point leaves a log that recovery accepts.
  */
 export class LogTrimmer {
   /** The local log start. */
   startOffset: number
   /** As the folder has it. In a tiered log, it is stored before the local start moves. */
   remotePart: RemotePart | undefined
-  /** Target offset of the truncation in progress, or infinity. */
-  cutOffset = Number.POSITIVE_INFINITY
-  /** Number of truncations and restarts. */
-  cutCount = 0
   readonly #log: TrimmedLog
   readonly #parts: LogParts
-  /** Runs operations that remove or replace segments one at a time. */
-  readonly #turns = new SerialQueue()
-  /** True while a truncation or a swap of segments waits for disk space or file descriptors. */
-  #isDelayed = false
 
   constructor(log: TrimmedLog, found: RecoveredLog, parts: LogParts) {
     this.#log = log
@@ -105,11 +91,6 @@ export class LogTrimmer {
   get totalStartOffset(): number {
     const { remotePart, startOffset } = this
     return remotePart === undefined ? startOffset : Math.min(remotePart.startOffset, startOffset)
-  }
-
-  /** Resolves when no segments are being removed or replaced. */
-  idle(): Promise<void> {
-    return this.#turns.idle()
   }
 
   // The start of the log.
@@ -131,7 +112,7 @@ export class LogTrimmer {
 
   /** Takes turns with truncations, which could otherwise end the log below its new start. */
   #moveStart(offset: number): Promise<void> {
-    return this.#turns.run(async () => {
+    return this.#parts.changes.run(async () => {
       if (offset <= this.totalStartOffset) return
       if (offset > this.#parts.writer.endOffset) throw new KafkaError(ErrorCode.OFFSET_OUT_OF_RANGE)
       if (this.remotePart !== undefined && offset < this.startOffset) {
@@ -142,13 +123,13 @@ export class LogTrimmer {
   }
 
   /** Returns the record that a tiered log has nothing below `offset`, not even in the bucket. */
-  #nothingBelow(offset: number): RemotePart | undefined {
+  nothingBelow(offset: number): RemotePart | undefined {
     const isNeeded = offset > 0 && this.#log.config['remote.storage.enable']
     return isNeeded ? { ...UNKNOWN_REMOTE_PART, startOffset: offset } : undefined
   }
 
   async #noteDeletedBelow(offset: number): Promise<void> {
-    const part = this.#nothingBelow(offset)
+    const part = this.nothingBelow(offset)
     if (part === undefined && this.remotePart === undefined) return
     try {
       await this.#noteRemote(part)
@@ -161,7 +142,7 @@ export class LogTrimmer {
 
   /** The local start of a tiered log does not say that the records below it were deleted. */
   doubtStart(): void {
-    if (this.remotePart !== undefined || this.#nothingBelow(this.startOffset) === undefined) return
+    if (this.remotePart !== undefined || this.nothingBelow(this.startOffset) === undefined) return
     this.remotePart = MISSING_REMOTE_PART
     const fields = { directory: this.#log.directory, file: REMOTE_PART }
     const { logger } = this.#parts.context.env
@@ -205,8 +186,8 @@ export class LogTrimmer {
   /** Replaces what the log knows of the offsets below its local start. */
   adoptRemotePart(part: RemotePart | undefined): Promise<void> {
     const { files, epochs } = this.#parts
-    return this.#turns.run(async () => {
-      const next = part ?? this.#nothingBelow(this.startOffset)
+    return this.#parts.changes.run(async () => {
+      const next = part ?? this.nothingBelow(this.startOffset)
       if (next === this.remotePart) return
       await files.prepareFolder()
       await this.#noteRemote(next)
@@ -239,7 +220,7 @@ export class LogTrimmer {
 
   #deleteBelowStart(): Promise<void> {
     const { segments, files } = this.#parts
-    return this.#turns.run(async () => {
+    return this.#parts.changes.run(async () => {
       if (segments.floorIndex(this.startOffset) === 0) return
       const baseOffset = this.#firstBaseOffset(this.startOffset)
       if (!files.snapshots.has(baseOffset)) await this.#makeSnapshot(baseOffset)
@@ -296,7 +277,7 @@ export class LogTrimmer {
 
   /** Like `applyRetention`, without moving the log start. The bucket has all below `tieredEnd`. */
   applyLocalRetention(nowMs: number, tieredEnd: number): Promise<number> {
-    const { cutCount } = this
+    const { cutCount } = this.#parts.changes
     return this.#deleteOldest(
       () => this.#surplus(nowMs, localRetentionOf(this.#log.config), tieredEnd),
       (start, surplus) => this.#offload(start, cutCount, () => this.#partWith(surplus, tieredEnd)),
@@ -310,7 +291,7 @@ export class LogTrimmer {
   async leaveToBucket(offset: number): Promise<void> {
     // The times of lost records are unknown, so they count as new.
     const lost = { newestMs: this.#parts.context.env.clock.now() }
-    await this.#offload(offset, this.cutCount, () => this.#partWith([lost], offset))
+    await this.#offload(offset, this.#parts.changes.cutCount, () => this.#partWith([lost], offset))
     await this.#deleteBelowStart()
   }
 
@@ -324,8 +305,9 @@ export class LogTrimmer {
   }
 
   #offload(start: number, cutCount: number, part: () => RemotePart): Promise<void> {
-    return this.#turns.run(async () => {
-      if (cutCount !== this.cutCount) throw new KafkaError(ErrorCode.NOT_LEADER_OR_FOLLOWER)
+    return this.#parts.changes.run(async () => {
+      if (cutCount !== this.#parts.changes.cutCount)
+        throw new KafkaError(ErrorCode.NOT_LEADER_OR_FOLLOWER)
       if (start <= this.startOffset) return
       await this.#noteRemote(part())
       await this.#moveLocalStart(start)
@@ -343,7 +325,7 @@ export class LogTrimmer {
   ): Promise<number> {
     const { segments, reader, writer } = this.#parts
     // Retention must not wait as well: it may free the space in other logs.
-    if (!this.#log.isOpen || this.#isDelayed) return 0
+    if (!this.#log.isOpen || this.#parts.changes.isDelayed) return 0
     try {
       await reader.learnTimes()
       let surplus = choose()
@@ -407,7 +389,7 @@ export class LogTrimmer {
   async #deleteFirst([first]: readonly Segment[]): Promise<number> {
     const { segments, files } = this.#parts
     let sizeBytes = 0
-    await this.#turns.run(async () => {
+    await this.#parts.changes.run(async () => {
       const second = segments.at(1)
       if (first === undefined || first !== segments.at(0) || second === undefined) return
       sizeBytes = first.sizeBytes
@@ -420,164 +402,15 @@ export class LogTrimmer {
     return sizeBytes
   }
 
-  // The end of the log.
-
-  async truncateTo(offset: number): Promise<void> {
-    const { writer, epochs } = this.#parts
-    if (offset < this.startOffset) throw new KafkaError(ErrorCode.OFFSET_OUT_OF_RANGE)
-    if (offset >= writer.endOffset) {
-      // An epoch without records starts at the log end. The next leader does not know it, so it
-      // must not stay.
-      epochs.truncateFromEnd(offset)
-      return
-    }
-    await this.#cut(offset, () => this.#removeFrom(offset))
-  }
-
-  restartAt(offset: number, history?: RemoteHistory): Promise<void> {
-    return this.#cut(Math.min(offset, this.startOffset), () => this.#removeAll(offset, history))
-  }
-
-  /**
-   * Runs `work`, which removes the records from `cutOffset` on. The log refuses appends until it is
-   * done.
-   */
-  async #cut(cutOffset: number, work: () => Promise<void>): Promise<void> {
-    const { files, writer, reader } = this.#parts
-    this.#log.pause()
-    files.areOutdated = true
-    this.cutCount++
-    // Limits recovery points that are checkpointed in the meantime.
-    this.cutOffset = cutOffset
-    try {
-      await this.#turns.run(async () => {
-        await writer.settled()
-        await work()
-        this.#endCut()
-      })
-    } catch (error) {
-      // The log is half truncated and cannot be used any more.
-      const isHalfCut = this.cutOffset < Number.POSITIVE_INFINITY && this.#log.isPaused
-      if (error instanceof DiskError && isHalfCut) writer.fail(error)
-      throw reader.translate(error)
-    }
-    this.#log.progressed()
-  }
-
-  #endCut(): void {
-    this.cutOffset = Number.POSITIVE_INFINITY
-    this.#log.resume()
-  }
-
-  /**
-   * Leaves the write-ahead log and records the new recovery point before anything is removed. If a
-   * full disk prevents that, the log stays as it is.
-   */
-  async #prepareCut(recoveryPoint: number): Promise<void> {
-    const { files, home, writer } = this.#parts
-    try {
-      await writer.leaveWal()
-      if (recoveryPoint > this.startOffset) await files.storeRest()
-      await home.persistRecoveryPoint(this.#log, recoveryPoint)
-    } catch (error) {
-      this.#endCut()
-      throw error
-    }
-    await writer.comeToRest()
-  }
-
-  async #removeFrom(offset: number): Promise<void> {
-    const { context, home, segments, epochs, damaged, files, writer, reader } = this.#parts
-    const indexIntervalBytes = this.#log.config['index.interval.bytes']
-    const cut = { segments, context, files, indexIntervalBytes, insist: this.#insist }
-    // Recovery takes missing records below the recovery point for damage, so it must not be inside
-    // the batch that goes.
-    this.cutOffset = await endAfterCut(cut, Math.min(offset, writer.writtenOffset))
-    await this.#prepareCut(Math.min(this.cutOffset, writer.recoveryPoint))
-    // Batches that were never written have been dropped already.
-    const endOffset = await cutSegments(cut, Math.min(offset, writer.writtenOffset))
-    writer.truncated(Math.max(endOffset, this.startOffset))
-    epochs.truncateFromEnd(endOffset)
-    damaged.clip(this.startOffset, endOffset)
-    reader.forgetHints()
-    await this.#insist(() => files.removeSnapshots((snapshot) => snapshot > endOffset))
-    await this.#insist(() => this.#reloadProducers(endOffset))
-    await writer.attempt(() => files.persistSmallFiles())
-    if (endOffset >= this.startOffset) return
-    // The log start was inside a batch that is gone. Recovery accepts the gap before the next one
-    // only below the recovery point.
-    this.cutOffset = this.startOffset
-    await this.#insist(() => home.persistRecoveryPoint(this.#log, this.startOffset))
-  }
-
-  async #reloadProducers(offset: number): Promise<void> {
-    const { context, files, producers } = this.#parts
-    const segments = this.#parts.segments.toArray()
-    const { disk } = context.env
-    let start: ProducersAt | undefined
-    for (const snapshot of files.snapshots.upTo(offset)) {
-      if (!canReplayFrom(segments, snapshot.offset, disk)) continue
-      start = snapshot
-      break
-    }
-    producers.takeOver(await replayProducers(segments, start, context))
-  }
-
-  async #removeAll(offset: number, history: RemoteHistory | undefined): Promise<void> {
-    const { home, segments, files, writer } = this.#parts
-    // Never above the new start: the checkpoint of the log start is written first.
-    await this.#prepareCut(this.cutOffset)
-    if (files.startMarkers.length > 0) {
-      await this.#insist(() => home.persistLogStart(this.#log, this.startOffset))
-      await this.#insist(() => files.unmarkStart())
-    }
-    const removed = segments.popFrom(0)
-    // A crash may leave the log empty at its local start, where transactions may be open.
-    const part = history?.part ?? this.#nothingBelow(offset)
-    const isTiered = this.remotePart !== undefined || part !== undefined
-    const kept = isTiered ? (removed.at(-1)?.baseOffset ?? this.startOffset) : -1
-    await this.#insist(() => files.retire(removed, 0, kept))
-    await this.#insist(() => files.removeSnapshots((snapshot) => snapshot !== kept))
-    // Otherwise the new offset would pass to a later topic of the same name.
-    await this.#insist(async () => files.prepareFolder())
-    await this.#insist(() => files.syncDirectories())
-    if (history !== undefined) {
-      files.snapshots.add(offset, history.producers)
-      await this.#insist(() => files.writeSnapshots())
-      await this.#insist(() => files.storeRemotePart(history.part))
-    }
-    await this.#insist(() => home.persistRestart(this.#log, offset))
-    if (isTiered) {
-      // Not earlier: a crash would have moved the log start up to the local one.
-      if (history === undefined) await this.#insist(() => files.storeRemotePart(part))
-      const isOutdated = (snapshot: number) => history === undefined || snapshot !== offset
-      await this.#insist(() => files.removeSnapshots(isOutdated))
-    }
-    this.remotePart = part
-    this.#emptied(offset, history)
-    await writer.attempt(() => files.persistSmallFiles())
-  }
-
-  #emptied(offset: number, history: RemoteHistory | undefined): void {
-    const { epochs, damaged, producers, writer, reader } = this.#parts
-    this.startOffset = offset
-    writer.restarted(offset)
-    epochs.truncateFromEnd(0)
-    if (history !== undefined) epochs.prepend(history.part.epochs, offset)
-    damaged.clip(offset, offset)
-    producers.takeOver((history && decodeProducers(history.producers)) ?? new ProducerState())
-    reader.forgetHints()
-  }
-
   // Compaction.
 
   async replaceSegments({ old, cleaned, cutCount, isStopping }: Replacement): Promise<boolean> {
     const { context, segments, files, writer } = this.#parts
     const log = this.#log
     let isReplaced = false
-    await this.#turns.run(async () => {
+    await this.#parts.changes.run(async () => {
       if (!log.isOpen || log.isBeingCopied || !segments.has(old)) return
-      if (cutCount !== this.cutCount) return
+      if (cutCount !== this.#parts.changes.cutCount) return
       isReplaced = true
       files.areOutdated = true
       const swap = {
@@ -586,7 +419,7 @@ export class LogTrimmer {
         segments,
         files,
         deleteDelayMs: log.config['file.delete.delay.ms'],
-        insist: (work: () => Promise<void>) => this.#insist(work, isStopping),
+        insist: (work: () => Promise<void>) => this.#parts.changes.insist(work, isStopping),
       }
       try {
         await swapSegments(swap, old, cleaned)
@@ -597,26 +430,5 @@ export class LogTrimmer {
       }
     })
     return isReplaced
-  }
-
-  /**
-   * Retries `work` while it fails for lack of space or file descriptors, until the log is closed or
-   * about to be. Used inside a truncation or a swap of segments, which cannot be undone halfway.
-   */
-  readonly #insist = async <T>(work: () => Promise<T>, isStopping = () => false): Promise<T> => {
-    const { clock, logger } = this.#parts.context.env
-    for (;;) {
-      try {
-        return await work()
-      } catch (error) {
-        const isOver = !this.#log.isOpen && !this.#log.isPaused
-        if (!isPassing(error) || isOver || isStopping()) throw error
-        const fields = { err: error, directory: this.#log.directory }
-        logger.warn(fields, 'a truncation or segment swap was interrupted; will retry')
-      }
-      this.#isDelayed = true
-      await pause(clock, RETRY_MS)
-      this.#isDelayed = false
-    }
   }
 }

@@ -35,6 +35,7 @@ import type { LogHome } from './log-home.ts'
 import { LogReader, type OffsetRange } from './log-reader.ts'
 import { epochsChecksum, type LogBounds, type LogSummary, segmentsChecksum } from './log-summary.ts'
 import { type LogParts, LogTrimmer, type Replacement } from './log-trimmer.ts'
+import { LogTruncator } from './log-truncator.ts'
 import { LogWriter } from './log-writer.ts'
 import { dropFindings, findingsOf } from './plain-records.ts'
 import { encodeProducers } from './producer-snapshot.ts'
@@ -44,6 +45,7 @@ import { type LogHints, recoverLog } from './recovery.ts'
 import type { RemoteHistory, RemotePart } from './remote-part.ts'
 import { producersAt, type SealedRange, sealedRange } from './sealed-range.ts'
 import type { Segment } from './segment.ts'
+import { SegmentChanges } from './segment-changes.ts'
 import { SegmentList } from './segment-list.ts'
 import type { BatchTime, TimestampOffset } from './timestamp-lookup.ts'
 import type { AbortedTransaction } from './transaction-index.ts'
@@ -158,6 +160,7 @@ export class Log {
   readonly #writer: LogWriter
   readonly #reader: LogReader
   readonly #trimmer: LogTrimmer
+  readonly #truncator: LogTruncator
   readonly #parts: LogParts
   readonly #keys: IndexSwitch
   /** From the last checkpoint; used until an owner provides a newer one. */
@@ -205,8 +208,21 @@ export class Log {
       progress: () => this.progressed(),
       failed: (error) => this.#deviceFailed(error),
     })
-    const parts = { context, home, segments, epochs, damaged, producers, files, writer, reader }
+    const changes = new SegmentChanges(context, this)
+    const parts = {
+      context,
+      home,
+      segments,
+      epochs,
+      damaged,
+      producers,
+      files,
+      writer,
+      reader,
+      changes,
+    }
     this.#trimmer = new LogTrimmer(this, found, parts)
+    this.#truncator = new LogTruncator(this, this.#trimmer, parts)
     this.#parts = parts
     this.#keys = new IndexSwitch(context, this, found.hasKeyIndexFiles)
     this.#context = context
@@ -323,7 +339,7 @@ export class Log {
   get durableHighWatermark(): number {
     const hasOpenGap = this.firstOpenGap < Number.POSITIVE_INFINITY
     const stored = hasOpenGap ? this.#trimmer.startOffset : this.#storedOffset
-    return Math.min(this.highWatermark, stored, this.#trimmer.cutOffset)
+    return Math.min(this.highWatermark, stored, this.#truncator.cutOffset)
   }
 
   get #storedOffset(): number {
@@ -793,7 +809,7 @@ export class Log {
   truncateTo(offset: number): Promise<void> {
     const removesRecords = offset >= this.localLogStartOffset && offset < this.logEndOffset
     if (removesRecords) this.#keys.index?.cut(offset)
-    return this.#trimmer.truncateTo(offset)
+    return this.#truncator.truncateTo(offset)
   }
 
   /**
@@ -804,12 +820,12 @@ export class Log {
    */
   restartAt(offset: number, history?: RemoteHistory): Promise<void> {
     this.#keys.index?.cut(0)
-    return this.#trimmer.restartAt(offset, history)
+    return this.#truncator.restartAt(offset, history)
   }
 
   /** Number of truncations and restarts. After each, offsets that were read before may be gone. */
   get cutCount(): number {
-    return this.#trimmer.cutCount
+    return this.#parts.changes.cutCount
   }
 
   /**
@@ -1015,7 +1031,7 @@ export class Log {
       // at once.
       if (active !== undefined || !this.#damaged.isEmpty) await this.#files.storeRest()
       if (this.isAbandoned) return undefined
-      return Math.min(recoveryPoint, this.recoveryPoint, this.#trimmer.cutOffset)
+      return Math.min(recoveryPoint, this.recoveryPoint, this.#truncator.cutOffset)
     } catch (error) {
       this.#writer.tolerate(error)
       return undefined
@@ -1061,7 +1077,7 @@ export class Log {
     this.#writer.stop()
     if (this.#keys.isUsed) await this.#keys.close(false)
     await this.#writer.settled()
-    await this.#trimmer.idle()
+    await this.#parts.changes.idle()
     await this.#files.close()
     this.#closeFiles()
   }
@@ -1073,11 +1089,11 @@ export class Log {
   async close(): Promise<void> {
     if (this.#refusal === isClosed) return
     this.#refuseForGood()
-    await this.#trimmer.idle()
+    await this.#parts.changes.idle()
     if (this.#keys.isUsed) await this.#keys.close(true)
     await this.#writer.settled()
     try {
-      const isWhole = this.#trimmer.cutOffset === Number.POSITIVE_INFINITY
+      const isWhole = this.#truncator.cutOffset === Number.POSITIVE_INFINITY
       if (this.failed === undefined && !this.#writer.isStalled && isWhole) {
         await this.#completeFiles()
         this.isClean = true
