@@ -375,7 +375,7 @@ export class FollowerFetcher {
   ): Promise<void> {
     bigBuffers.retain(batch)
     try {
-      await followed.partition.restartAt(baseOffsetOf(batch, 0))
+      await followed.partition.truncation.restartAt(baseOffsetOf(batch, 0))
       if (followed.isCurrent) await this.#append(followed, fetched)
     } finally {
       bigBuffers.release(batch)
@@ -434,7 +434,7 @@ export class FollowerFetcher {
         isFromEnd,
       )
       if (!followed.isCurrent) return
-      await partition.restartAt(offset, history)
+      await partition.truncation.restartAt(offset, history)
       events.add('info', partition, { leaderId }, 'logs restarted behind their part in the bucket')
       followed.resumeMs = Number.NEGATIVE_INFINITY
     } catch (error) {

@@ -1,7 +1,6 @@
 import { ErrorCode, KafkaError } from '#protocol'
 import { assert } from '../../base/assert.ts'
 import type { TopicConfig } from '../../config/topic-config.ts'
-import { within } from '../../env/pause.ts'
 import {
   HEADER_BYTES,
   isControl,
@@ -16,15 +15,14 @@ import type { Admission } from '../log/append-check.ts'
 import { type AppendResult, refused } from '../log/append-result.ts'
 import type { KeySource } from '../log/keys/indexed-log.ts'
 import type { KeyPage, KeyQuery } from '../log/keys/key-query.ts'
-import type { EpochEnd, FlushPolicy, Log, ProducerSnapshot } from '../log/log.ts'
-import type { RemoteHistory } from '../log/remote-part.ts'
+import type { FlushPolicy, Log, ProducerSnapshot } from '../log/log.ts'
 import type { MirroredTopicImage, PartitionImage } from '../metadata/image.ts'
 import { readWhole } from '../tiered/reading/whole-log.ts'
 import type { RemoteLog } from '../tiered/remote-log.ts'
-import type { FollowerState } from './follower-state.ts'
+import { FollowerTruncation } from './follower-truncation.ts'
+import { LeaderState } from './leader-state.ts'
 import { refusalOfMirror } from './mirror-refusal.ts'
 import { type PendingAppend, PendingAppends } from './pending-appends.ts'
-import { RemoteReplicas } from './remote-replicas.ts'
 import type { FollowerIdentity, Replication } from './replication.ts'
 import { SharedReads } from './shared-reads.ts'
 import { Verifications } from './verifications.ts'
@@ -85,6 +83,8 @@ export class Partition {
   reads: SharedReads
   /** Undefined unless this broker has a bucket, and the topic is or was tiered. */
   remoteLog: RemoteLog | undefined = undefined
+  readonly leaderState: LeaderState
+  readonly truncation: FollowerTruncation
   readonly verifications = new Verifications()
   /** Fetches parked on this partition. */
   readonly waiting = new WaitingFetches()
@@ -130,13 +130,6 @@ export class Partition {
   failedFetchRequests = 0
   /** Set while the log is being truncated or moved; resolves when it can be used again. */
   changing: Promise<void> | undefined = undefined
-  #replicas = 0
-  #inSyncReplicas = 0
-  /**
-   * Undefined unless this replica leads and has followers, so that partitions with one replica pay
-   * nothing for replication.
-   */
-  #remote: RemoteReplicas | undefined
   #markOffset: number
   #markBytes = 0
   readonly #config: () => TopicConfig
@@ -148,7 +141,6 @@ export class Partition {
   readonly #onProgress: (partition: Partition) => void
   readonly #awaitingLeader = new PendingAppends()
   readonly #awaitingCommit = new PendingAppends()
-  readonly #awaitingDeletion = new PendingAppends()
 
   constructor(options: PartitionOptions) {
     this.topic = options.topic
@@ -170,6 +162,8 @@ export class Partition {
         }
     this.#replication = options.replication
     this.#onProgress = options.onProgress
+    this.leaderState = new LeaderState(options.replication, this)
+    this.truncation = new FollowerTruncation(options.replication.logger, this)
     this.highWatermark = this.log.highWatermark
     this.#markOffset = this.log.logEndOffset
     this.#attach()
@@ -184,7 +178,7 @@ export class Partition {
       onProgress: () => this.#progressed(),
       highWatermark: () => this.highWatermark,
       onPause: (done) => {
-        void this.#untilDone(done)
+        void this.untilDone(done)
       },
       onMoved: (log) => {
         this.log = log
@@ -200,13 +194,9 @@ export class Partition {
    * log and the high watermark stay as they are, and appends are stamped with the new epoch.
    */
   lead(image: PartitionImage): void {
-    const { leaderEpoch, replicas, addingReplicas } = image
-    // Replicas that a reassignment is adding do not count, or producers would have to wait for
-    // them.
-    this.#replicas = replicas.length - addingReplicas.length
+    const { leaderEpoch } = image
     if (this.isLeader && this.leaderEpoch === leaderEpoch) {
-      if (this.#remote === undefined || replicas.length === 1) this.#meetFollowers(image)
-      else this.#remote.update(image)
+      this.leaderState.update(image)
       this.inSyncChanged()
       return
     }
@@ -215,16 +205,10 @@ export class Partition {
     this.leaderEpoch = leaderEpoch
     this.leaderEpochStartOffset = this.log.logEndOffset
     this.log.startEpoch(leaderEpoch)
-    this.#meetFollowers(image)
+    this.leaderState.begin(image)
     this.inSyncChanged()
     // Wakes parked fetches that carry the previous epoch, so that they are fenced.
     this.#onProgress(this)
-  }
-
-  #meetFollowers(image: PartitionImage): void {
-    this.#inSyncReplicas = image.inSyncReplicas.length
-    this.#remote =
-      image.replicas.length === 1 ? undefined : new RemoteReplicas(this.#replication, this, image)
   }
 
   /**
@@ -232,8 +216,7 @@ export class Partition {
    * replicas.
    */
   inSyncChanged(): void {
-    if (this.#remote !== undefined) this.#inSyncReplicas = this.#remote.inSync.length
-    this.#settleDeletions()
+    this.leaderState.inSyncChanged()
     this.#progressed()
   }
 
@@ -258,7 +241,7 @@ export class Partition {
     this.isLeader = false
     this.leaderId = -1
     this.leaderEpoch = leaderEpoch
-    this.#remote = undefined
+    this.leaderState.remote = undefined
     this.verifications.outdate()
     this.#giveUp(ErrorCode.NOT_LEADER_OR_FOLLOWER)
   }
@@ -270,7 +253,7 @@ export class Partition {
   close(errorCode: ErrorCode): void {
     this.isLeader = false
     this.leaderId = -1
-    this.#remote = undefined
+    this.leaderState.remote = undefined
     this.closed = true
     this.#giveUp(errorCode)
   }
@@ -290,14 +273,7 @@ export class Partition {
 
   /** The committed ISR. Empty unless this replica leads. */
   get inSyncReplicas(): readonly number[] {
-    return this.#remote?.inSync ?? (this.isLeader ? [this.leaderId] : [])
-  }
-
-  /** Followers in the committed ISR. Empty unless this replica leads. */
-  get inSyncFollowers(): readonly FollowerState[] {
-    const remote = this.#remote
-    if (remote === undefined) return []
-    return remote.followers.filter(({ brokerId }) => remote.inSync.includes(brokerId))
+    return this.leaderState.remote?.inSync ?? (this.isLeader ? [this.leaderId] : [])
   }
 
   /** Exclusive upper bound for consumers with isolation level read_committed. */
@@ -318,25 +294,11 @@ export class Partition {
         : ErrorCode.UNKNOWN_LEADER_EPOCH
     }
     const mayServe = this.isLeader
-      ? requester === 'follower' || this.#isSureToLead()
+      ? requester === 'follower' || this.leaderState.isSureToLead
       : requester === 'near consumer' && this.isFollower
     if (!mayServe) return ErrorCode.NOT_LEADER_OR_FOLLOWER
     if (this.log.failed !== undefined) return ErrorCode.KAFKA_STORAGE_ERROR
     return ErrorCode.NONE
-  }
-
-  /**
-   * Reports whether no other broker can have become leader. While this broker is cut off from the
-   * controller, a new leader may exist whose records and commits are unknown here. As long as the
-   * followers keep fetching from this leader there is none, so the cluster serves clients without a
-   * controller, too.
-   */
-  #isSureToLead(): boolean {
-    const { isInTouch, hasYielded } = this.#replication
-    const remote = this.#remote
-    if (remote === undefined) return true
-    if (remote.hasYielded || remote.isAskingFollowers) return false
-    return isInTouch() || (!hasYielded() && remote.isFollowed)
   }
 
   /** Throws the error that `refusal` returns, if any. */
@@ -446,45 +408,11 @@ export class Partition {
   // The leader's side of replication.
 
   /**
-   * Returns UNKNOWN_LEADER_EPOCH for a broker that is not a replica, since newer metadata may make
-   * it one.
-   */
-  refusalOf(follower: FollowerIdentity): ErrorCode {
-    return this.#remote?.find(follower.brokerId) === undefined
-      ? ErrorCode.UNKNOWN_LEADER_EPOCH
-      : ErrorCode.NONE
-  }
-
-  /**
-   * After an unclean election, reports whether the follower should lead instead, because its
-   * records are of a later epoch or it has more of the same epoch. Until it does, it is sent no
-   * records and truncates nothing.
-   */
-  yieldsTo(follower: FollowerIdentity, fetchOffset: number, lastFetchedEpoch: number): boolean {
-    const remote = this.#remote
-    if (!remote?.mayYield) return false
-    const ownEnd = this.leaderEpochStartOffset
-    // Includes records accepted in this turn, which are not written yet.
-    if (this.log.logEndOffset > ownEnd) return false
-    const ownEpoch = this.log.epochAt(ownEnd - 1)
-    const hasMore =
-      fetchOffset > ownEnd
-        ? lastFetchedEpoch >= Math.max(0, ownEpoch)
-        : ownEpoch !== -1 && lastFetchedEpoch > ownEpoch
-    return hasMore && remote.yieldsTo(follower)
-  }
-
-  /**
    * Records a follower's fetch, which acknowledges that everything before `fetchOffset` is durable
    * there.
    */
   fetchedBy(identity: FollowerIdentity, fetchOffset: number, logStartOffset: number): void {
-    const remote = this.#remote
-    const follower = remote?.find(identity.brokerId)
-    if (remote === undefined || follower === undefined) return
-    follower.logStartOffset = logStartOffset
-    if (!this.#awaitingDeletion.isEmpty) this.#settleDeletions()
-    remote.fetched(follower, identity, fetchOffset)
+    if (!this.leaderState.fetchedBy(identity, fetchOffset, logStartOffset)) return
     this.#advanceHighWatermark()
   }
 
@@ -495,30 +423,19 @@ export class Partition {
   lookAfterFollowers(): void {
     if (!this.isLeader) return
     if (this.log.failed !== undefined) {
-      this.#remote?.leave()
+      this.leaderState.remote?.leave()
       return
     }
     // As a follower, it fetches the damaged batches again.
-    if (this.log.damage.length > 0) this.#remote?.leave()
-    this.#remote?.expireLagging()
+    if (this.log.damage.length > 0) this.leaderState.remote?.leave()
+    this.leaderState.remote?.expireLagging()
     this.#advanceHighWatermark()
     // Clients that wait for this leader should look for another one.
-    if (!this.#isSureToLead()) this.#giveUp(ErrorCode.NOT_LEADER_OR_FOLLOWER)
-  }
-
-  /** Reports whether another replica or the bucket may soon serve this damaged offset. */
-  hasOtherCopyOf(offset: number): boolean {
-    if (!this.log.damage.some(({ from, to }) => from <= offset && offset < to)) return false
-    // One that has not fetched yet may have it too.
-    const mayHave = ({ logEndOffset }: FollowerState) =>
-      logEndOffset === -1 || logEndOffset > offset
-    if (this.isFollower || this.#remote?.followers.some(mayHave)) return true
-    const isTiered = this.config['remote.storage.enable'] && this.remoteLog !== undefined
-    return isTiered && offset < (this.remoteLog?.endOffset ?? Number.POSITIVE_INFINITY)
+    if (!this.leaderState.isSureToLead) this.#giveUp(ErrorCode.NOT_LEADER_OR_FOLLOWER)
   }
 
   get hasFollowers(): boolean {
-    return this.#remote !== undefined
+    return this.leaderState.remote !== undefined
   }
 
   // The follower's side of replication.
@@ -557,43 +474,8 @@ export class Partition {
       : this.#awaitingLeader.until(this.log.logEndOffset).catch(goOn)
   }
 
-  /**
-   * Waits while the log is moving to another directory. Throws if the replica has another role or
-   * epoch by then.
-   */
-  async #mayChange(): Promise<void> {
-    const { leaderEpoch } = this
-    while (this.changing !== undefined) await this.changing
-    if (leaderEpoch !== this.leaderEpoch || !this.isFollower) {
-      throw new KafkaError(ErrorCode.NOT_LEADER_OR_FOLLOWER)
-    }
-  }
-
-  /**
-   * Truncates the log to `offset`, removing what the leader does not have. Rejects with the errors
-   * of the log.
-   */
-  async truncateTo(offset: number): Promise<void> {
-    if (this.changing !== undefined) await this.#mayChange()
-    const { logStartOffset, localLogStartOffset } = this.log
-    // The state of the producers inside the bucket is unknown here. The leader says where to go on.
-    if (Math.max(offset, logStartOffset) < localLogStartOffset)
-      return this.restartAt(logStartOffset)
-    if (offset < this.highWatermark) this.#giveUpCommitted(offset)
-    await this.#change(this.log.truncateTo(Math.max(offset, logStartOffset)))
-  }
-
-  /** Discards the log and restarts it, empty, at `offset`. Rejects with the errors of the log. */
-  async restartAt(offset: number, history?: RemoteHistory): Promise<void> {
-    if (this.changing !== undefined) await this.#mayChange()
-    const isEmpty = this.log.logStartOffset === this.log.logEndOffset
-    if (isEmpty) this.#lowerHighWatermark(Math.min(offset, this.highWatermark))
-    else if (offset < this.highWatermark) this.#giveUpCommitted(offset)
-    await this.#change(this.log.restartAt(offset, history))
-    if (offset > this.highWatermark) this.#raiseHighWatermark(offset)
-  }
-
-  #untilDone(work: Promise<void>): Promise<void> {
+  /** Sets `changing` while the work goes on. */
+  untilDone(work: Promise<void>): Promise<void> {
     const done = work.finally(() => {
       if (this.changing === settled) this.changing = undefined
     })
@@ -602,22 +484,7 @@ export class Partition {
     return done
   }
 
-  async #change(work: Promise<void>): Promise<void> {
-    await this.#untilDone(work)
-    // Batches are removed whole, so the log may now end before the offset asked for.
-    const { logEndOffset } = this.log
-    if (logEndOffset < this.highWatermark) this.#giveUpCommitted(logEndOffset)
-  }
-
-  /** Happens only after an unclean election, or when the local log is damaged. */
-  #giveUpCommitted(offset: number): void {
-    const { topic, index: partition, highWatermark, leaderId, leaderEpoch } = this
-    const fields = { topic, partition, highWatermark, offset, leaderId, leaderEpoch }
-    this.#replication.logger.error(fields, 'committed records are truncated to follow the leader')
-    this.#lowerHighWatermark(offset)
-  }
-
-  #lowerHighWatermark(offset: number): void {
+  lowerHighWatermark(offset: number): void {
     this.highWatermark = offset
     this.#markOffset = offset
   }
@@ -651,14 +518,6 @@ export class Partition {
     return ErrorCode.NONE
   }
 
-  /**
-   * Returns the largest epoch in the log that is not above `epoch`, and its end offset; -1 and -1
-   * if there is none.
-   */
-  endOffsetForEpoch(epoch: number): EpochEnd {
-    return this.log.endOffsetForEpoch(epoch)
-  }
-
   /** Returns the idempotent and transactional producers that the log remembers. */
   producers(): ProducerSnapshot[] {
     return this.log.producers()
@@ -683,35 +542,17 @@ export class Partition {
     return this.log.logStartOffset
   }
 
-  /**
-   * Resolves when the records below `offset` are deleted on all in-sync replicas, since the next
-   * leader could otherwise bring them back. Rejects with REQUEST_TIMED_OUT after `timeoutMs`.
-   */
-  async whenDeletedBelow(offset: number, timeoutMs: number): Promise<void> {
-    this.requireLeader()
-    if (this.#remote === undefined || this.#remote.deletedUpTo >= offset) return
-    const deleted = this.#awaitingDeletion.until(offset)
-    await within(this.#replication.clock, timeoutMs, deleted, () =>
-      Promise.reject(new KafkaError(ErrorCode.REQUEST_TIMED_OUT)),
-    )
-  }
-
-  #settleDeletions(): void {
-    const offset = this.#remote?.deletedUpTo ?? Number.POSITIVE_INFINITY
-    this.#awaitingDeletion.settleUpTo(offset, ErrorCode.NONE)
-  }
-
   /** Called when the written or synced end of the log has advanced, or the log has failed. */
   #progressed(): void {
     if (this.closed) return
     if (this.log.failed !== undefined) {
       this.#giveUp(ErrorCode.KAFKA_STORAGE_ERROR)
-      this.#remote?.leave()
+      this.leaderState.remote?.leave()
       return
     }
     if (this.isLeader) this.#advanceHighWatermark()
     // Followers read everything that is written, committed or not.
-    if (this.#remote !== undefined) this.#onProgress(this)
+    if (this.leaderState.remote !== undefined) this.#onProgress(this)
     // After the high watermark has moved: with one in-sync replica, the end offset must at once
     // include what acks=1 acknowledges.
     this.#awaitingLeader.settleUpTo(this.#durableOffset(), ErrorCode.NONE)
@@ -723,9 +564,9 @@ export class Partition {
    */
   #advanceHighWatermark(): void {
     let offset = this.#durableOffset()
-    if (this.#remote !== undefined) {
-      if (!this.#remote.isElrKnown) return
-      offset = this.#remote.committedUpTo(offset)
+    if (this.leaderState.remote !== undefined) {
+      if (!this.leaderState.remote.isElrKnown) return
+      offset = this.leaderState.remote.committedUpTo(offset)
       if (!this.hasEnoughInSync) {
         // The records are stored, but on fewer replicas than the producer asked for.
         this.#awaitingCommit.settleUpTo(offset, ErrorCode.NOT_ENOUGH_REPLICAS_AFTER_APPEND)
@@ -758,16 +599,14 @@ export class Partition {
     return Math.min(writtenCounts ? log.writtenOffset : log.durableOffset, log.firstOpenGap)
   }
 
-  /** A topic cannot require more in-sync replicas than it has, as in Kafka 4. */
   get hasEnoughInSync(): boolean {
-    if (this.#remote?.hasEligibleOutsiders) return false
-    return this.#inSyncReplicas >= Math.min(this.config['min.insync.replicas'], this.#replicas)
+    return this.leaderState.hasEnoughInSync
   }
 
   #giveUp(errorCode: ErrorCode): void {
     this.#awaitingLeader.settleAll(errorCode)
     this.#awaitingCommit.settleAll(errorCode)
-    this.#awaitingDeletion.settleAll(errorCode)
+    this.leaderState.awaitingDeletion.settleAll(errorCode)
     this.#onProgress(this)
   }
 }

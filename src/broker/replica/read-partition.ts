@@ -6,6 +6,7 @@ import { isRemote } from '../tiered/reading/whole-log.ts'
 import { readMessages } from './down-conversion.ts'
 import type { FetchOptions } from './fetch-options.ts'
 import { type FetchResponseBuilder, readFailure, TURN_BYTES } from './fetch-response-builder.ts'
+import type { FollowerState } from './follower-state.ts'
 import type { Partition } from './partition.ts'
 import type { PartitionFetch } from './partition-fetch.ts'
 import { readRemote } from './read-remote.ts'
@@ -48,7 +49,7 @@ export function readPartition(
   const { follower, rackId } = fetch.options
   if (
     follower !== undefined &&
-    partition.yieldsTo(follower, fetchOffset, target.lastFetchedEpoch)
+    partition.leaderState.yieldsTo(follower, fetchOffset, target.lastFetchedEpoch)
   ) {
     fetch.addError(target, ErrorCode.NOT_LEADER_OR_FOLLOWER)
     return undefined
@@ -88,7 +89,7 @@ export function refusalOfFetch(
     return partition.refusal(currentLeaderEpoch, rackId === '' ? 'client' : 'near consumer')
   }
   const refusal = partition.refusal(currentLeaderEpoch, 'follower')
-  return refusal === ErrorCode.NONE ? partition.refusalOf(follower) : refusal
+  return refusal === ErrorCode.NONE ? partition.leaderState.refusalOf(follower) : refusal
 }
 
 /** Returns the exclusive upper bound of what may be read. */
@@ -120,7 +121,7 @@ function diverges(
   partition: Partition,
 ): boolean {
   if (target.lastFetchedEpoch < 0) return false
-  const { epoch, endOffset } = partition.endOffsetForEpoch(target.lastFetchedEpoch)
+  const { epoch, endOffset } = partition.log.endOffsetForEpoch(target.lastFetchedEpoch)
   if (epoch === -1 || target.fetchOffset < partition.log.logStartOffset) {
     reportOutOfRange(fetch, target, partition)
     return true
@@ -220,7 +221,7 @@ function readRecords(
 function failureOf(error: unknown, target: PartitionFetch, partition: Partition): ErrorCode {
   const errorCode = readFailure(error)
   const isPassing =
-    errorCode === ErrorCode.CORRUPT_MESSAGE && partition.hasOtherCopyOf(target.fetchOffset)
+    errorCode === ErrorCode.CORRUPT_MESSAGE && hasOtherCopyOf(partition, target.fetchOffset)
   return isPassing ? ErrorCode.KAFKA_STORAGE_ERROR : errorCode
 }
 
@@ -279,4 +280,14 @@ async function readOn(
  */
 function isCutShort(slice: LogSlice, limit: number, upTo: number): boolean {
   return limit > TURN_BYTES && slice.sizeBytes < limit && slice.nextOffset < upTo
+}
+
+/** Reports whether another replica or the bucket may soon serve this damaged offset. */
+function hasOtherCopyOf(partition: Partition, offset: number): boolean {
+  if (!partition.log.damage.some(({ from, to }) => from <= offset && offset < to)) return false
+  // One that has not fetched yet may have it too.
+  const mayHave = ({ logEndOffset }: FollowerState) => logEndOffset === -1 || logEndOffset > offset
+  if (partition.isFollower || partition.leaderState.remote?.followers.some(mayHave)) return true
+  const isTiered = partition.config['remote.storage.enable'] && partition.remoteLog !== undefined
+  return isTiered && offset < (partition.remoteLog?.endOffset ?? Number.POSITIVE_INFINITY)
 }

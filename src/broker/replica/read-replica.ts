@@ -32,7 +32,7 @@ export function readReplicaFor(
   const { brokers } = metadata.current
   if (!partition.isLeader || brokers.get(brokerId)?.rack === rackId) return HERE
   let best: FollowerState | undefined
-  for (const follower of partition.inSyncFollowers) {
+  for (const follower of partition.leaderState.inSyncFollowers) {
     const broker = brokers.get(follower.brokerId)
     if (broker === undefined || broker.fenced || broker.rack !== rackId) continue
     if (follower.logEndOffset < fetchOffset || follower.logStartOffset > fetchOffset) continue

@@ -138,7 +138,7 @@ export class ReplicaManager {
    */
   leaveFollowers(): void {
     for (const partition of this.partitions()) {
-      if (partition.inSyncFollowers.length > 0) partition.resign(partition.leaderEpoch)
+      if (partition.leaderState.inSyncFollowers.length > 0) partition.resign(partition.leaderEpoch)
     }
   }
 

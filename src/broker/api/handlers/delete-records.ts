@@ -36,7 +36,9 @@ export const deleteRecords: Handler<'DeleteRecords'> = async (context, request) 
       const { partitionIndex, lowWatermark, errorCode } = result
       if (errorCode !== ErrorCode.NONE) return result
       const leftMs = Math.max(0, untilMs - clock.monotonicMs())
-      await replicas.leaderOf(topic, partitionIndex).whenDeletedBelow(lowWatermark, leftMs)
+      await replicas
+        .leaderOf(topic, partitionIndex)
+        .leaderState.whenDeletedBelow(lowWatermark, leftMs)
       return result
     },
     notDeleted,

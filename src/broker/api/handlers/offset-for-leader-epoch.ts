@@ -15,7 +15,7 @@ export const offsetForLeaderEpoch: Handler<'OffsetForLeaderEpoch'> = async (cont
     request.topics.map(({ topic, partitions }) => ({ name: topic, partitions })),
     (topic, { partition, currentLeaderEpoch, leaderEpoch }): EpochEnd => {
       const replica = context.broker.replicas.leaderOf(topic, partition, currentLeaderEpoch)
-      const end = replica.endOffsetForEpoch(leaderEpoch)
+      const end = replica.log.endOffsetForEpoch(leaderEpoch)
       return {
         errorCode: ErrorCode.NONE,
         partition,

@@ -58,5 +58,5 @@ function followAndTruncate(this: Partition, image: Parameters<Partition['follow'
   const isNew = this.leaderEpoch !== image.leaderEpoch
   follow.call(this, image)
   if (isNew && this.highWatermark >= this.log.logStartOffset)
-    void this.truncateTo(this.highWatermark)
+    void this.truncation.truncateTo(this.highWatermark)
 }

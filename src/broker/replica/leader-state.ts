@@ -1,0 +1,144 @@
+import { ErrorCode, KafkaError } from '#protocol'
+import { within } from '../../env/pause.ts'
+import type { PartitionImage } from '../metadata/image.ts'
+import type { FollowerState } from './follower-state.ts'
+import type { Partition } from './partition.ts'
+import { PendingAppends } from './pending-appends.ts'
+import type { LeaderPartition } from './remote-replicas.ts'
+import { RemoteReplicas } from './remote-replicas.ts'
+import type { FollowerIdentity, Replication } from './replication.ts'
+
+type LedPartition = LeaderPartition & Pick<Partition, 'config' | 'requireLeader'>
+
+/** What the leader of a partition knows of its replicas, and the deletions that wait for them. */
+export class LeaderState {
+  #replicas = 0
+  #inSyncReplicas = 0
+  /**
+   * Undefined unless this replica leads and has followers, so that partitions with one replica pay
+   * nothing for replication.
+   */
+  remote: RemoteReplicas | undefined
+  readonly awaitingDeletion = new PendingAppends()
+  readonly #replication: Replication
+  readonly #partition: LedPartition
+
+  constructor(replication: Replication, partition: LedPartition) {
+    this.#replication = replication
+    this.#partition = partition
+  }
+
+  /** Called at the start of a leader epoch. */
+  begin(image: PartitionImage): void {
+    this.#replicas = countedReplicas(image)
+    this.#inSyncReplicas = image.inSyncReplicas.length
+    this.remote =
+      image.replicas.length === 1
+        ? undefined
+        : new RemoteReplicas(this.#replication, this.#partition, image)
+  }
+
+  /** Called for new metadata of the same epoch. */
+  update(image: PartitionImage): void {
+    this.#replicas = countedReplicas(image)
+    if (this.remote === undefined || image.replicas.length === 1) this.begin(image)
+    else this.remote.update(image)
+  }
+
+  inSyncChanged(): void {
+    if (this.remote !== undefined) this.#inSyncReplicas = this.remote.inSync.length
+    this.#settleDeletions()
+  }
+  /** Followers in the committed ISR. Empty unless this replica leads. */
+  get inSyncFollowers(): readonly FollowerState[] {
+    const remote = this.remote
+    if (remote === undefined) return []
+    return remote.followers.filter(({ brokerId }) => remote.inSync.includes(brokerId))
+  }
+
+  /** A topic cannot require more in-sync replicas than it has, as in Kafka 4. */
+  get hasEnoughInSync(): boolean {
+    if (this.remote?.hasEligibleOutsiders) return false
+    return (
+      this.#inSyncReplicas >=
+      Math.min(this.#partition.config['min.insync.replicas'], this.#replicas)
+    )
+  }
+
+  /**
+   * Reports whether no other broker can have become leader. While this broker is cut off from the
+   * controller, a new leader may exist whose records and commits are unknown here. As long as the
+   * followers keep fetching from this leader there is none, so the cluster serves clients without a
+   * controller, too.
+   */
+  get isSureToLead(): boolean {
+    const { isInTouch, hasYielded } = this.#replication
+    const remote = this.remote
+    if (remote === undefined) return true
+    if (remote.hasYielded || remote.isAskingFollowers) return false
+    return isInTouch() || (!hasYielded() && remote.isFollowed)
+  }
+
+  /**
+   * Returns UNKNOWN_LEADER_EPOCH for a broker that is not a replica, since newer metadata may make
+   * it one.
+   */
+  refusalOf(follower: FollowerIdentity): ErrorCode {
+    return this.remote?.find(follower.brokerId) === undefined
+      ? ErrorCode.UNKNOWN_LEADER_EPOCH
+      : ErrorCode.NONE
+  }
+
+  /**
+   * After an unclean election, reports whether the follower should lead instead, because its
+   * records are of a later epoch or it has more of the same epoch. Until it does, it is sent no
+   * records and truncates nothing.
+   */
+  yieldsTo(follower: FollowerIdentity, fetchOffset: number, lastFetchedEpoch: number): boolean {
+    const remote = this.remote
+    if (!remote?.mayYield) return false
+    const ownEnd = this.#partition.leaderEpochStartOffset
+    // Includes records accepted in this turn, which are not written yet.
+    if (this.#partition.log.logEndOffset > ownEnd) return false
+    const ownEpoch = this.#partition.log.epochAt(ownEnd - 1)
+    const hasMore =
+      fetchOffset > ownEnd
+        ? lastFetchedEpoch >= Math.max(0, ownEpoch)
+        : ownEpoch !== -1 && lastFetchedEpoch > ownEpoch
+    return hasMore && remote.yieldsTo(follower)
+  }
+
+  /** Returns false if the broker is no follower. */
+  fetchedBy(identity: FollowerIdentity, fetchOffset: number, logStartOffset: number): boolean {
+    const remote = this.remote
+    const follower = remote?.find(identity.brokerId)
+    if (remote === undefined || follower === undefined) return false
+    follower.logStartOffset = logStartOffset
+    if (!this.awaitingDeletion.isEmpty) this.#settleDeletions()
+    remote.fetched(follower, identity, fetchOffset)
+    return true
+  }
+
+  /**
+   * Resolves when the records below `offset` are deleted on all in-sync replicas, since the next
+   * leader could otherwise bring them back. Rejects with REQUEST_TIMED_OUT after `timeoutMs`.
+   */
+  async whenDeletedBelow(offset: number, timeoutMs: number): Promise<void> {
+    this.#partition.requireLeader()
+    if (this.remote === undefined || this.remote.deletedUpTo >= offset) return
+    const deleted = this.awaitingDeletion.until(offset)
+    await within(this.#replication.clock, timeoutMs, deleted, () =>
+      Promise.reject(new KafkaError(ErrorCode.REQUEST_TIMED_OUT)),
+    )
+  }
+
+  #settleDeletions(): void {
+    const offset = this.remote?.deletedUpTo ?? Number.POSITIVE_INFINITY
+    this.awaitingDeletion.settleUpTo(offset, ErrorCode.NONE)
+  }
+}
+
+/** Replicas that a reassignment is adding do not count, or producers would have to wait for them. */
+function countedReplicas({ replicas, addingReplicas }: PartitionImage): number {
+  return replicas.length - addingReplicas.length
+}
