@@ -90,7 +90,7 @@ export async function openLarge(): Promise<string[]> {
     lines.push(`${SEGMENTS} segments after a crash: open after ${first.text}`)
     const log = await first.result.create('t', 0, TOPIC_ID, owner)
     if (log.logEndOffset !== SEGMENTS) throw new Error(`it ends at ${log.logEndOffset}`)
-    const lookup = await timed(() => log.learnTimes())
+    const lookup = await timed(() => log.compaction.learnTimes())
     lines.push(`the times of all of them: ${lookup.text}`)
     await first.result.close()
     const again = await timed(() => open(join(folder, 'segments')))

@@ -80,7 +80,7 @@ export class CheckpointWriter {
       for (const folder of offsets.keys()) if (!this.#logs.has(folder)) offsets.delete(folder)
     }
     const summaryOf = (folder: string) =>
-      this.#logs.get(folder)?.summary({
+      this.#logs.get(folder)?.checkpoints.summary({
         logStartOffset: logStarts.get(folder) ?? 0,
         recoveryPoint: recoveryPoints.get(folder) ?? 0,
       })

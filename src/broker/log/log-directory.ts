@@ -384,8 +384,8 @@ export class LogDirectory implements LogHome {
     for (const [folder, log] of [...this.logs]) {
       if (budget.isOver()) await budget.pause()
       const isNoted = this.#checkpoints.recoveryPoints.get(folder) === log.recoveryPoint
-      if (isNoted && !log.hasUnstoredIndexes) continue
-      const offset = await log.prepareCheckpoint()
+      if (isNoted && !log.checkpoints.hasUnstoredIndexes) continue
+      const offset = await log.checkpoints.prepareCheckpoint()
       if (offset !== undefined && this.logs.has(folder))
         this.#checkpoints.recoveryPoints.set(folder, offset)
     }

@@ -8,7 +8,7 @@ export interface CheckpointedLog {
   readonly sizeBytes: number
   readonly localLogStartOffset: number
   readonly recoveryPoint: number
-  noteRecoveryPoint(): Promise<void>
+  readonly checkpoints: { noteRecoveryPoint(): Promise<void> }
 }
 
 /** What a log needs from the directory that contains it. */

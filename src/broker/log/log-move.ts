@@ -168,8 +168,12 @@ export class LogMove {
 
   async #restart(future: Log): Promise<void> {
     const { source } = this.#options
-    const { localLogStartOffset: offset, remotePart: part } = source
-    await future.restartAt(offset, part && { part, producers: await source.producersAt(offset) })
+    const offset = source.localLogStartOffset
+    const part = source.tiering.remotePart
+    await future.restartAt(
+      offset,
+      part && { part, producers: await source.tiering.producersAt(offset) },
+    )
   }
 
   /** Returns undefined if the source was truncated during the read. */
@@ -243,7 +247,7 @@ export class LogMove {
     if (future.localLogStartOffset < source.localLogStartOffset) {
       await future.advanceLogStart(source.localLogStartOffset)
     }
-    await future.adoptRemotePart(source.remotePart)
+    await future.tiering.adoptRemotePart(source.tiering.remotePart)
     future.takeOver(source)
     await future.close()
     if (!future.isClean) throw storageError()

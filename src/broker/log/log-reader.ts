@@ -13,7 +13,9 @@ import {
   type SendableSlice,
 } from './batch-reader.ts'
 import { scanBatches } from './batch-scan.ts'
+import type { DamagedOffsets } from './damaged-offsets.ts'
 import { isPassing, storageError } from './disk-errors.ts'
+import type { Log } from './log.ts'
 import type { LogContext } from './log-context.ts'
 import type { LogFiles } from './log-files.ts'
 import { replayProducers } from './producer-replay.ts'
@@ -33,15 +35,14 @@ import type { AbortedTransaction, TransactionIndex } from './transaction-index.t
 /** Number of segment files examined per turn of the event loop. */
 const REQUESTS_AT_ONCE = 128
 const HEADERS_AT_ONCE_BYTES = 64 * 1024
+const NO_DAMAGE: readonly OffsetRange[] = []
 
 /** What the reader needs from its log. */
 export interface ReaderHost {
   readonly indexIntervalBytes: () => number
   /** Called when a read fails. The device is not used again. */
   readonly diskFailed: (error: DiskError) => void
-  readonly cutCount: () => number
-  /** Called when the segment cannot be read at this offset. */
-  readonly damageFound: (segment: Segment, offset: number, reason: string) => void
+  readonly state: Pick<Log, 'directory' | 'isOpen' | 'isClosed' | 'cutCount'>
 }
 
 /** Offsets [from, to) of a log. */
@@ -57,6 +58,8 @@ export class LogReader {
   readonly #files: LogFiles
   readonly #host: ReaderHost
   readonly #batches: BatchReader
+  /** Segments with a `damagedOffset`. The next process finds these by reading again. */
+  readonly #unreadable: Segment[] = []
 
   constructor(context: LogContext, segments: SegmentList, files: LogFiles, host: ReaderHost) {
     this.#context = context
@@ -178,11 +181,31 @@ export class LogReader {
     if (
       error instanceof BatchDamage &&
       !segment.removed &&
-      request.cutCount === this.#host.cutCount()
+      request.cutCount === this.#host.state.cutCount
     ) {
-      this.#host.damageFound(segment, Math.max(request.offset, segment.baseOffset), error.message)
+      this.#damageFound(segment, Math.max(request.offset, segment.baseOffset), error.message)
     }
     throw this.translate(error)
+  }
+
+  #damageFound(segment: Segment, offset: number, reason: string): void {
+    if (!this.#host.state.isOpen || segment.damagedOffset !== undefined) return
+    segment.damagedOffset = offset
+    this.#unreadable.push(segment)
+    const fields = { directory: this.#host.state.directory, offset, reason }
+    this.#context.env.logger.error(fields, 'stored batches are damaged and cannot be served')
+  }
+
+  /** Returns what recovery and reads have found within the offsets; see `Log.damage`. */
+  damage(damaged: DamagedOffsets, startOffset: number, endOffset: number): readonly OffsetRange[] {
+    if (damaged.isEmpty && this.#unreadable.length === 0) return NO_DAMAGE
+    const found = this.#unreadable.flatMap(({ baseOffset, damagedOffset, removed }) =>
+      removed || damagedOffset === undefined ? [] : { from: baseOffset, to: damagedOffset + 1 },
+    )
+    return [...damaged.ranges, ...found]
+      .map(({ from, to }) => ({ from: Math.max(from, startOffset), to }))
+      .filter(({ from, to }) => from < Math.min(to, endOffset))
+      .sort((a, b) => a.from - b.from)
   }
 
   async #readAnew(segment: Segment, request: ReadRequest): Promise<LogSlice> {
@@ -224,6 +247,17 @@ export class LogReader {
     if (!(error instanceof DiskError)) return error
     if (!isPassing(error)) this.#host.diskFailed(error)
     return storageError()
+  }
+
+  /** Rejects with the `KafkaError` that a client should get if the work fails. */
+  async translated<Result>(work: Promise<Result>): Promise<Result> {
+    try {
+      return await work
+    } catch (error) {
+      // A closed log may find its folder gone, which is no failure of the device.
+      if (this.#host.state.isClosed) throw new KafkaError(ErrorCode.NOT_LEADER_OR_FOLLOWER)
+      throw this.translate(error)
+    }
   }
 
   /**

@@ -1,17 +1,10 @@
 import { ErrorCode, KafkaError } from '#protocol'
 import type { TopicConfig } from '../../config/topic-config.ts'
-import { DiskError } from '../../env/env.ts'
-import type { DamagedOffsets } from './damaged-offsets.ts'
 import { isPassing } from './disk-errors.ts'
-import type { LeaderEpochs } from './leader-epochs.ts'
-import type { LogContext } from './log-context.ts'
-import type { LogFiles } from './log-files.ts'
-import type { CheckpointedLog, LogHome } from './log-home.ts'
-import type { LogReader } from './log-reader.ts'
-import type { LogWriter } from './log-writer.ts'
+import type { CheckpointedLog } from './log-home.ts'
+import type { LogParts } from './log-parts.ts'
 import { replayProducers } from './producer-replay.ts'
 import { encodeProducers } from './producer-snapshot.ts'
-import type { ProducerState } from './producer-state.ts'
 import type { RecoveredLog } from './recovered-log.ts'
 import {
   agreeBelow,
@@ -22,9 +15,6 @@ import {
 } from './remote-part.ts'
 import { localRetentionOf, segmentsToDelete } from './retention.ts'
 import type { Segment } from './segment.ts'
-import type { SegmentChanges } from './segment-changes.ts'
-import type { SegmentList } from './segment-list.ts'
-import { swapSegments } from './segment-swap.ts'
 
 /**
  * Kafka Streams deletes the records that it has read every 30 seconds. A new segment takes files
@@ -40,38 +30,12 @@ export interface TrimmedLog extends CheckpointedLog {
   readonly isOpen: boolean
   readonly isClosed: boolean
   readonly isAbandoned: boolean
-  readonly isBeingCopied: boolean
   progressed(): void
 }
 
-/** The parts of a log that must agree about the offsets it contains. */
-export interface LogParts {
-  readonly context: LogContext
-  readonly home: LogHome
-  readonly segments: SegmentList
-  readonly epochs: LeaderEpochs
-  readonly damaged: DamagedOffsets
-  readonly producers: ProducerState
-  readonly files: LogFiles
-  readonly writer: LogWriter
-  readonly reader: LogReader
-  readonly changes: SegmentChanges
-}
-
-/** The result of a compaction. */
-export interface Replacement {
-  readonly old: readonly Segment[]
-  /** Made from the old segments. */
-  readonly cleaned: Segment
-  /** `Log.cutCount` when the compaction began. */
-  readonly cutCount: number
-  /** Reports that the log is about to be closed. */
-  readonly isStopping: () => boolean
-}
-
 /**
- * Removes records from a log: old ones (retention, DeleteRecords), and those that compaction leaves
- * out. A crash at any point leaves a log that recovery accepts.
+ * Moves the start of a log, for retention, DeleteRecords and tiering, and deletes the segments
+ * below it. A crash at any point leaves a log that recovery accepts.
  */
 export class LogTrimmer {
   /** The local log start. */
@@ -400,35 +364,5 @@ export class LogTrimmer {
       await this.#retireOldest([first], second.baseOffset)
     })
     return sizeBytes
-  }
-
-  // Compaction.
-
-  async replaceSegments({ old, cleaned, cutCount, isStopping }: Replacement): Promise<boolean> {
-    const { context, segments, files, writer } = this.#parts
-    const log = this.#log
-    let isReplaced = false
-    await this.#parts.changes.run(async () => {
-      if (!log.isOpen || log.isBeingCopied || !segments.has(old)) return
-      if (cutCount !== this.#parts.changes.cutCount) return
-      isReplaced = true
-      files.areOutdated = true
-      const swap = {
-        disk: context.env.disk,
-        directory: log.directory,
-        segments,
-        files,
-        deleteDelayMs: log.config['file.delete.delay.ms'],
-        insist: (work: () => Promise<void>) => this.#parts.changes.insist(work, isStopping),
-      }
-      try {
-        await swapSegments(swap, old, cleaned)
-      } catch (error) {
-        // Only recovery can complete half a swap.
-        if (error instanceof DiskError && !isPassing(error)) writer.fail(error)
-        throw error
-      }
-    })
-    return isReplaced
   }
 }

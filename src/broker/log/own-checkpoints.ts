@@ -98,7 +98,7 @@ export class OwnCheckpoints implements LogHome {
     this.#notedBytes = Math.min(this.#notedBytes, sizeBytes)
     if (sizeBytes - this.#notedBytes < BYTES_BETWEEN_NOTES) return
     this.#notedBytes = sizeBytes
-    void log.noteRecoveryPoint()
+    void log.checkpoints.noteRecoveryPoint()
   }
 
   settled(): Promise<void> {

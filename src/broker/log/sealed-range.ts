@@ -1,5 +1,5 @@
 import { lastOffsetOf } from '../../records/batch.ts'
-import type { LogParts } from './log-trimmer.ts'
+import type { LogParts } from './log-parts.ts'
 import { encodeProducers } from './producer-snapshot.ts'
 import { type EndedTransaction, ProducerState } from './producer-state.ts'
 import { forEachBatchOf } from './segment-batches.ts'

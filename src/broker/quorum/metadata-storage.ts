@@ -289,7 +289,7 @@ export class MetadataStorage {
     if (!log?.isOpen || log.recoveryPoint === this.#checkpointedOffset) return
     this.#timer ??= this.#options.env.clock.after(CHECKPOINT_AFTER_MS, () => {
       this.#checkpointedOffset = log.recoveryPoint
-      this.#checkpoint = log.noteRecoveryPoint().then(() => {
+      this.#checkpoint = log.checkpoints.noteRecoveryPoint().then(() => {
         this.#timer = undefined
         this.#scheduleCheckpoint()
       })

@@ -24,7 +24,7 @@ export function checkAhead(
   batch: Buffer,
 ): Check | undefined {
   if (!needsCheck(partition, batch)) return undefined
-  const rules = partition.log.currentRules()
+  const rules = partition.log.appends.currentRules()
   return isLarge(batch, rules) ? pool.submit(connection, batch, rules) : undefined
 }
 
@@ -41,7 +41,7 @@ export function checkNow(
   finished: Check | undefined,
 ): Admission | Check | undefined {
   if (pool === undefined || !needsCheck(partition, batch)) return undefined
-  const rules = partition.log.currentRules()
+  const rules = partition.log.appends.currentRules()
   if (finished?.rules.config === rules.config) return finished.apply(batch)
   return admitIfQuick(batch, rules) ?? pool.submit(connection, keepBatch(batch), rules)
 }

@@ -105,7 +105,9 @@ function firstKeyRefusal(deferred: readonly DeferredBatch[]): AppendResult | und
   for (const { partition, checked } of deferred) {
     const { log } = partition
     if (!Buffer.isBuffer(checked) || partition.refusal(-1) !== ErrorCode.NONE) continue
-    const refusal = log.isRetry(checked) ? undefined : log.keyIndex?.batches.check(checked, true)
+    const refusal = log.appends.isRetry(checked)
+      ? undefined
+      : log.keyIndex?.batches.check(checked, true)
     if (refusal !== undefined) return refusal
   }
   return undefined

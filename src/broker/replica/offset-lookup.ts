@@ -108,7 +108,7 @@ export function startsBefore(
   reader: Reader,
 ): number[] {
   const { log } = partition
-  const starts = timestamp === EARLIEST ? [] : log.segmentStarts(timestamp)
+  const starts = timestamp === EARLIEST ? [] : log.lookups.segmentStarts(timestamp)
   const end = endFor(partition, reader)
   const offsets = starts.map((start) => Math.max(start, log.localLogStartOffset))
   // All that is in the bucket counts as one segment.

@@ -596,7 +596,7 @@ export class Partition {
   #durableOffset(): number {
     const { log } = this
     const writtenCounts = !this.internal && this.#flushPolicy() === 'os'
-    return Math.min(writtenCounts ? log.writtenOffset : log.durableOffset, log.firstOpenGap)
+    return Math.min(writtenCounts ? log.writtenOffset : log.durableOffset, log.appends.firstOpenGap)
   }
 
   get hasEnoughInSync(): boolean {

@@ -167,7 +167,7 @@ export class Produce {
     const { appends } = this
     const batch = batchOfMessages(messages, {
       maxBatchBytes: partition.config['max.message.bytes'],
-      limits: partition.log.currentRules().limits,
+      limits: partition.log.appends.currentRules().limits,
       gzipLevel: partition.config['compression.gzip.level'],
     })
     if ('errorCode' in batch) return appends.refuse(partition.index, batch.errorCode, batch.message)

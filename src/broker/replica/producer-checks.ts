@@ -50,7 +50,7 @@ export class ProducerChecks {
     const errorCode = partition.refusal(-1)
     if (errorCode !== ErrorCode.NONE) return refused(errorCode)
     // The log refuses the one. The other is stored, and its producer must learn that.
-    if (batch.length < HEADER_BYTES || partition.log.isRetry(batch)) return undefined
+    if (batch.length < HEADER_BYTES || partition.log.appends.isRetry(batch)) return undefined
     if (checked.refusal !== undefined) return checked.refusal
     const held = this.backPressure.refusalOf(checked)
     if (checked.isWaiting) return undefined
@@ -71,7 +71,7 @@ export class ProducerChecks {
 function lookUpKeys(checked: CheckedBatch, misplacedKeys: MisplacedKeys): void {
   const { log } = checked.partition
   if (log.keyIndex === undefined) return
-  checked.admitted ??= admit(checked.batch, log.currentRules())
+  checked.admitted ??= admit(checked.batch, log.appends.currentRules())
   if (!Buffer.isBuffer(checked.admitted)) return
   const work =
     misplacedKeys.check(checked, checked.admitted) ??

@@ -111,7 +111,7 @@ export class ReplicaManager {
 
   #reportUntiered(): void {
     const isTiered = ({ config, log }: Partition) =>
-      config['remote.storage.enable'] || log.remotePart !== undefined
+      config['remote.storage.enable'] || log.tiering.remotePart !== undefined
     const topics = new Set([...this.partitions()].filter(isTiered).map(({ topic }) => topic))
     if (topics.size === 0) return
     const [example] = topics

@@ -95,7 +95,7 @@ export class SchemaChecks {
     const { topic, config, log } = checked.partition
     // No schema could ever be registered.
     if (!validatesSchemas(config) || topic === this.#schemasTopic) return undefined
-    const rules = log.currentRules()
+    const rules = log.appends.currentRules()
     checked.admitted ??= admit(checked.batch, rules)
     const { admitted } = checked
     if (!Buffer.isBuffer(admitted)) return undefined

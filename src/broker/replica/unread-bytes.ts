@@ -55,16 +55,18 @@ export class UnreadBytes {
     const { log } = partition
     if (offset >= log.logEndOffset) return -partition.acceptedBytes
     const inBucket = offset < log.localLogStartOffset ? await remoteBytes(partition, offset) : 0
-    const [segment] = log.segmentsFrom(offset)
+    const [segment] = log.tiering.segmentsFrom(offset)
     // The folder of a deleted log is gone, which must not look like a failed disk.
     if (!log.isOpen) throw new KafkaError(ErrorCode.NOT_LEADER_OR_FOLLOWER)
     if (segment === undefined) return inBucket - partition.acceptedBytes
     if (this.#place?.offset !== offset || this.#place.segment !== segment) {
-      const position = await log.positionOf(segment, offset)
+      const position = await log.lookups.positionOf(segment, offset)
       if (position === undefined || segment.removed) return this.bytesBeforeAccepted(offset)
       this.#place = { offset, segment, position }
     }
-    const local = log.segmentsFrom(offset).reduce((sum, { sizeBytes }) => sum + sizeBytes, 0)
+    const local = log.tiering
+      .segmentsFrom(offset)
+      .reduce((sum, { sizeBytes }) => sum + sizeBytes, 0)
     return inBucket + local - this.#place.position - partition.acceptedBytes
   }
 }

@@ -150,7 +150,7 @@ export async function searchUnread(
   const upperOffset = remote?.upperOffset ?? highWatermark
   try {
     const batch = await (remote === undefined
-      ? log.timeOfNextBatch(fromOffset, upperOffset)
+      ? log.lookups.timeOfNextBatch(fromOffset, upperOffset)
       : readerOf(partition).times.nextBatch(remote))
     if (!log.isOpen) return undefined
     if (batch === undefined) return { offset: upperOffset - 1, found: { nextOffset: upperOffset } }

@@ -136,7 +136,8 @@ export class Fence {
   async #requireNoOther(): Promise<void> {
     const { store, metadata, replicas } = this.#options
     const tiered = [...replicas.partitions()].find(
-      ({ log }) => log.remotePart !== undefined && log.remotePart !== MISSING_REMOTE_PART,
+      ({ log }) =>
+        log.tiering.remotePart !== undefined && log.tiering.remotePart !== MISSING_REMOTE_PART,
     )
     if (tiered === undefined) return
     if ((await listTopicIds(store, metadata.current.clusterId)).length > 0) return

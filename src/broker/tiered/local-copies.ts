@@ -22,7 +22,7 @@ export async function checkedEndOf(remote: RemoteLog): Promise<number> {
     return await withSecondTry(remote, async () => {
       const endOffset = Math.max(
         surplusEndOf(remote),
-        partition.log.endOfDamageBelow(remote.endOffset ?? 0),
+        partition.log.tiering.endOfDamageBelow(remote.endOffset ?? 0),
       )
       const entries = remote.stored?.manifest.entries ?? []
       const isDue = (entry: Entry) => entry.endOffset > offset && entry.baseOffset < endOffset
@@ -42,7 +42,7 @@ export async function checkedEndOf(remote: RemoteLog): Promise<number> {
 /** Returns the end of the segments that local retention deletes, by the loaded manifest. */
 function surplusEndOf({ partition: { log }, bucket, endOffset = 0 }: RemoteLog): number {
   const { localLogStartOffset: logStartOffset, logEndOffset } = log
-  const segments = log.segmentsFrom(logStartOffset)
+  const segments = log.tiering.segmentsFrom(logStartOffset)
   const config = localRetentionOf(log.config)
   const bounds = { logStartOffset, upperOffset: endOffset, logEndOffset }
   const count = segmentsToDelete({ segments, config, nowMs: bucket.clock.now(), ...bounds })

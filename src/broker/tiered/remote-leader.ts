@@ -133,15 +133,15 @@ export class RemoteLeader {
     const { found, defect } = await this.#read()
     const { log, config } = remote.partition
     if (found === undefined && !config['remote.storage.enable']) {
-      log.trustStart()
+      log.tiering.trustStart()
       return undefined
     }
     await this.#writer.requireWritable()
     this.#requireCurrent()
     const manifest = found?.manifest
     const repair = this.#repair
-    const isInDoubt = log.remotePart === MISSING_REMOTE_PART && !manifest?.entries.length
-    if (isInDoubt && !(await repair.hasOlderSegments())) log.trustStart()
+    const isInDoubt = log.tiering.remotePart === MISSING_REMOTE_PART && !manifest?.entries.length
+    if (isInDoubt && !(await repair.hasOlderSegments())) log.tiering.trustStart()
     const generation = generationOf(remote.bucket.metadata.current.offset)
     if (generationOf(manifest?.metadataOffset ?? 0) < generation) await repair.recallAborts()
     if (manifest === undefined) {
@@ -220,7 +220,7 @@ export class RemoteLeader {
   #completeMsOf({ endOffset, appendedMs }: StableRange, { newestMs }: Entry): number {
     const { log } = this.#remote.partition
     // The rest of its segment was left out.
-    const isCut = log.segmentsFrom(endOffset)[0]?.baseOffset !== endOffset
+    const isCut = log.tiering.segmentsFrom(endOffset)[0]?.baseOffset !== endOffset
     if (isCut && endOffset < log.logEndOffset) return -1
     const isOwn = endOffset > this.#remote.partition.leaderEpochStartOffset
     return Math.floor(isOwn ? appendedMs : Math.min(appendedMs, newestMs))
@@ -268,7 +268,7 @@ export class RemoteLeader {
   get #isOff(): boolean {
     const { log, config } = this.#remote.partition
     const isGivenUp = !config['remote.storage.enable'] && config['remote.log.delete.on.disable']
-    return isGivenUp && log.remotePart === undefined
+    return isGivenUp && log.tiering.remotePart === undefined
   }
 
   /** An idle partition says that it is still complete: at intervals that double, up to an hour. */
@@ -285,7 +285,9 @@ export class RemoteLeader {
     const endOffset = entries.at(-1)?.endOffset
     if (endOffset === undefined || !config['cleanup.policy'].includes('delete')) return
     // A segment that the bucket has in part is not counted twice.
-    const local = log.segmentsFrom(endOffset).filter(({ baseOffset }) => baseOffset >= endOffset)
+    const local = log.tiering
+      .segmentsFrom(endOffset)
+      .filter(({ baseOffset }) => baseOffset >= endOffset)
     const retention = {
       beforeMs: ms < 0 ? Number.NEGATIVE_INFINITY : this.#nowMs - ms,
       surplusBytes: bytes < 0 ? -1 : bytesOf(entries) + bytesOf(local) - bytes,

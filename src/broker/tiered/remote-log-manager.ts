@@ -110,7 +110,7 @@ export class RemoteLogManager {
   attach(partition: TieredPartition): RemoteLog | undefined {
     const { config, log, topicId, index, internal } = partition
     const isConcerned = config['remote.storage.enable'] || config['remote.log.delete.on.disable']
-    if (internal || (!isConcerned && log.remotePart === undefined)) return undefined
+    if (internal || (!isConcerned && log.tiering.remotePart === undefined)) return undefined
     const task = new TieringTask(this.#host, new RemoteLog(this.bucket, partition))
     this.#tasks.set(topicId, (this.#tasks.get(topicId) ?? new Map()).set(index, task))
     this.#runSoon([task])
@@ -124,7 +124,7 @@ export class RemoteLogManager {
     if (!this.isRehearsal) this.writer.lease.start()
     if (!this.isTiering) return
     // A log may have been opened with metadata from before its topic became tiered.
-    for (const { remote } of this.tasks()) remote.partition.log.doubtStart()
+    for (const { remote } of this.tasks()) remote.partition.log.tiering.doubtStart()
     this.#state = 'running'
     this.bucket.metadata.subscribe((_image, delta) => this.#follow(delta))
     this.#tick()

@@ -43,16 +43,16 @@ export async function localContent(
   let sizeBytes = 0
   for await (const chunk of batchesOf(log, range)) sizeBytes += chunk.length
   const aborted = await abortsIn(log, baseOffset, endOffset)
-  const producers = await log.producersAt(endOffset)
+  const producers = await log.tiering.producersAt(endOffset)
   return { sizeBytes, appendedMs, aborted, producers, batches: batchesOf(log, range), ...range }
 }
 
 /** Returns the aborted transactions that reach into [from, to). It may close the active segment. */
 export async function abortsIn(log: Log, from: number, to: number): Promise<AbortedRange[]> {
-  if (from < to && log.segmentsFrom(to - 1).length === 1) await log.seal()
+  if (from < to && log.tiering.segmentsFrom(to - 1).length === 1) await log.tiering.seal()
   const found = new Map<number, AbortedRange>()
   for (let offset = from; offset < to; ) {
-    const range = await log.sealedRange(offset)
+    const range = await log.tiering.sealedRange(offset)
     if (range === undefined) throw new KafkaError(ErrorCode.OFFSET_OUT_OF_RANGE)
     for (const { producerId, firstOffset, lastOffset } of range.aborted) {
       if (firstOffset < to) found.set(firstOffset, { producerId, firstOffset, lastOffset })

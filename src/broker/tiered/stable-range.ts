@@ -10,9 +10,9 @@ export type StableRange = Omit<SegmentContent, 'batches'>
  */
 export async function stableRange(log: Log, baseOffset: number): Promise<StableRange | undefined> {
   const endOffset = log.stableOffset
-  const [segment, next] = log.segmentsFrom(baseOffset)
+  const [segment, next] = log.tiering.segmentsFrom(baseOffset)
   if (segment === undefined) return undefined
-  if (next !== undefined && next.baseOffset <= endOffset) return log.sealedRange(baseOffset)
+  if (next !== undefined && next.baseOffset <= endOffset) return log.tiering.sealedRange(baseOffset)
   const isWhole = segment.baseOffset === baseOffset && endOffset === log.logEndOffset
   let sizeBytes = isWhole ? segment.sizeBytes : 0
   // A power failure must not take from the log what the bucket has.
@@ -23,14 +23,14 @@ export async function stableRange(log: Log, baseOffset: number): Promise<StableR
   if (sizeBytes === 0) return undefined
   const aborted = await abortedIn(log, baseOffset, endOffset)
   if (aborted === undefined) return undefined
-  const producers = await log.producersAt(endOffset)
+  const producers = await log.tiering.producersAt(endOffset)
   return { baseOffset, endOffset, sizeBytes, appendedMs: segment.appendedMs, aborted, producers }
 }
 
 /** Only a sealed segment tells where its aborted transactions end. */
 async function abortedIn(log: Log, baseOffset: number, endOffset: number) {
   if ((await log.abortedTransactions(baseOffset, endOffset)).length === 0) return []
-  if (log.segmentsFrom(baseOffset).length === 1) await log.seal()
-  const whole = await log.sealedRange(baseOffset)
+  if (log.tiering.segmentsFrom(baseOffset).length === 1) await log.tiering.seal()
+  const whole = await log.tiering.sealedRange(baseOffset)
   return whole?.aborted.filter(({ firstOffset }) => firstOffset < endOffset)
 }

@@ -40,9 +40,9 @@ export async function takeOver(
   // Only a later leader may have replaced what this one has deleted. Else it is an old bucket.
   const isReplaced =
     divergence < localStart && epochAt(manifest, divergence) > log.epochAt(divergence)
-  const lacksStart = log.remotePart !== undefined && log.epochAt(logStartOffset) === -1
+  const lacksStart = log.tiering.remotePart !== undefined && log.epochAt(logStartOffset) === -1
   if (lacksStart && (isReplaced || goodEnd >= localStart)) {
-    await log.adoptRemotePart({ ...remotePartOf(manifest), startOffset: logStartOffset })
+    await log.tiering.adoptRemotePart({ ...remotePartOf(manifest), startOffset: logStartOffset })
   }
   if (isRelated && goodEnd >= Math.max(manifest.endOffset, localStart)) return manifest.entries
 
@@ -72,7 +72,7 @@ export async function takeOver(
   }
   // The start of that segment is on no disk any more.
   const prefix = await prefixOf(store, manifest, cut, Math.min(goodEnd, localStart))
-  const producers = await log.producersAt(localStart)
+  const producers = await log.tiering.producersAt(localStart)
   const appendedMs = cut?.newestMs ?? clock.now()
   return [
     ...kept,

@@ -79,13 +79,13 @@ export class TieringTask {
   async followStart(): Promise<void> {
     const { remote } = this
     const { log, closed } = remote.partition
-    if (closed || log.remotePart === undefined || this.#isTending) return
+    if (closed || log.tiering.remotePart === undefined || this.#isTending) return
     this.#isTending = true
     this.failure = await this.#attempt(async () => {
       await this.#host.writer.chores.run(() => remote.load())
       if (remote.stored === undefined) return
       const { entries, logStartOffset } = remote.stored.manifest
-      if (entries.length === 0) log.trustStart()
+      if (entries.length === 0) log.tiering.trustStart()
       await log.advanceLogStart(Math.min(logStartOffset, log.localLogStartOffset))
     })
     this.#isTending = false
@@ -142,7 +142,8 @@ export class TieringTask {
         await log.advanceLogStart(log.localLogStartOffset)
       }
       const nowMs = this.remote.bucket.clock.now()
-      if (isCopying(config) && isDueToSeal(log, nowMs, this.#host.intervalMs())) await log.seal()
+      if (isCopying(config) && isDueToSeal(log, nowMs, this.#host.intervalMs()))
+        await log.tiering.seal()
     })
     this.#isTending = false
     if (failure !== undefined) this.#host.onFailure(this, failure)
@@ -170,7 +171,8 @@ export class TieringTask {
       !writer.isStopping &&
       (!partition.isLeader || this.#leader?.hasClaimed === true)
     const isDue = async () =>
-      partition.log.damage.length > 0 || partition.log.exceedsLocalRetention(bucket.clock.now())
+      partition.log.damage.length > 0 ||
+      partition.log.tiering.exceedsLocalRetention(bucket.clock.now())
     if (!isWanted() || !(await isDue())) return
     // A leader knows when there is nothing new in the bucket.
     if (partition.isLeader && this.#uploadedUpTo <= partition.log.localLogStartOffset) return
@@ -180,8 +182,11 @@ export class TieringTask {
     })
     if (!isWanted() || remote.isTakenOver) return
     const tieredEnd = remote.endOffset ?? 0
-    await partition.log.leaveDamageToBucket(tieredEnd, checkedEnd)
-    await partition.log.applyLocalRetention(bucket.clock.now(), Math.min(checkedEnd, tieredEnd))
+    await partition.log.tiering.leaveDamageToBucket(tieredEnd, checkedEnd)
+    await partition.log.tiering.applyLocalRetention(
+      bucket.clock.now(),
+      Math.min(checkedEnd, tieredEnd),
+    )
   }
 
   /** Resolves to the error of `work`, unless that only means that the role has changed. */

@@ -24,7 +24,7 @@ export function isCopying(config: TopicConfig): boolean {
  * too long on the disk alone, or because only that keeps local retention from deleting it.
  */
 export function isDueToSeal(log: Log, nowMs: number, checkMs: number): boolean {
-  const [active] = log.segmentsFrom(log.logEndOffset)
+  const [active] = log.tiering.segmentsFrom(log.logEndOffset)
   if (active === undefined || active.sizeBytes === 0) return false
   const { ms, bytes } = localRetention(log.config)
   if (bytes === 0 || (ms >= 0 && nowMs - active.newestMs > ms)) return true
@@ -34,7 +34,7 @@ export function isDueToSeal(log: Log, nowMs: number, checkMs: number): boolean {
 
 /** Reports whether the segment with `offset` is sealed, stable, and old enough (KIP-1241). */
 export function isDueToUpload(log: Log, offset: number, nowMs: number): boolean {
-  const [segment, ...newer] = log.segmentsFrom(offset)
+  const [segment, ...newer] = log.tiering.segmentsFrom(offset)
   const [next] = newer
   if (segment === undefined || next === undefined || next.baseOffset > log.stableOffset)
     return false
@@ -48,7 +48,7 @@ export function isDueToUpload(log: Log, offset: number, nowMs: number): boolean 
 }
 
 export function lagOf(log: Log, tieredEnd: number, nowMs: number): UploadLag {
-  const segments = tieredEnd < log.logEndOffset ? log.segmentsFrom(tieredEnd) : []
+  const segments = tieredEnd < log.logEndOffset ? log.tiering.segmentsFrom(tieredEnd) : []
   const sealed = segments.slice(0, -1)
   const ms = Math.max(0, nowMs - (segments[0]?.oldestMs ?? nowMs))
   return { bytes: bytesOf(sealed), segments: sealed.length, allBytes: bytesOf(segments), ms }

@@ -109,7 +109,7 @@ async function busyState(): Promise<State> {
     const { log } = broker.context.replicas.leaderOf('plain', 0)
     for (const key of ['a', 'b', 'c', 'd', 'e']) {
       // The first writes are synced in the segment, while the write-ahead log is being created.
-      if (key === 'c') await log.makeRecoveryPointDurable(log.logEndOffset)
+      if (key === 'c') await log.checkpoints.makeRecoveryPointDurable(log.logEndOffset)
       const value = `busy ${'.'.repeat(220)}`
       plain.push({
         offset: await append(client, 'plain', key, value),

@@ -34,7 +34,7 @@ export class Cleaning {
   async run(): Promise<Cleaned> {
     const { log, cleanable, runJob } = this.#options
     // Recovery takes gaps above the recovery point for damage.
-    await log.makeRecoveryPointDurable(cleanable.endOffset)
+    await log.checkpoints.makeRecoveryPointDurable(cleanable.endOffset)
     const job = this.#jobOf(await this.#findAborted())
     return runJob(job, (file) => this.#putInPlace(file))
   }
@@ -51,7 +51,7 @@ export class Cleaning {
       endOffset: cleanable.endOffset,
       firstDirtyOffset: cleanable.firstDirtyOffset,
       aborted,
-      lastBatches: log.lastBatches(),
+      lastBatches: log.compaction.lastBatches(),
       config: log.config,
       limits: context.decompressionLimits,
       nowMs: context.env.clock.now(),
@@ -65,7 +65,7 @@ export class Cleaning {
     // Rebuilds damaged indexes.
     await log.abortedTransactions(log.localLogStartOffset, cleanable.endOffset)
     const aborted: EndedTransaction[] = []
-    for (const segment of log.segmentsToClean()) {
+    for (const segment of log.compaction.segmentsToClean()) {
       const index = segment.loadTransactionIndex(context.env.disk)
       for (const transaction of index?.entries() ?? []) {
         if (transaction.firstOffset < cleanable.endOffset) aborted.push(transaction)
@@ -80,6 +80,6 @@ export class Cleaning {
     const old = cleanable.segments.filter(({ baseOffset }) => bases.has(baseOffset))
     const cleaned = segmentOf(file, log.directory)
     cleaned.appendedMs = old.at(-1)?.appendedMs ?? cleaned.createdMs
-    return log.isOpen && log.replaceSegments({ old, cleaned, cutCount, isStopping })
+    return log.isOpen && log.compaction.replaceSegments({ old, cleaned, cutCount, isStopping })
   }
 }

@@ -149,9 +149,9 @@ export class LogCleaner {
     if (this.#uncleanable.has(log) || log.keyIndex?.isReady === false) return undefined
     if (!log.config['cleanup.policy'].includes('compact')) return undefined
     try {
-      await log.learnTimes()
+      await log.compaction.learnTimes()
       const cleanable = cleanableOf({
-        segments: log.segmentsToClean(),
+        segments: log.compaction.segmentsToClean(),
         config: log.config,
         nowMs: context.env.clock.now(),
         logStartOffset: log.localLogStartOffset,
@@ -160,7 +160,7 @@ export class LogCleaner {
         firstTimestampOf: (segment) => this.#firstTimestampOf(segment),
       })
       // The damaged records may include the latest of some key.
-      return cleanable !== undefined && log.hasDamageBelow(cleanable.endOffset)
+      return cleanable !== undefined && log.compaction.hasDamageBelow(cleanable.endOffset)
         ? undefined
         : cleanable
     } catch (error) {

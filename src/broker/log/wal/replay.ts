@@ -85,7 +85,7 @@ async function replay(
       const log = byKey.get(key)
       if (log === undefined) continue
       for (const batch of batchesOf(batches)) {
-        if (!log.replay(batch)) continue
+        if (!log.appends.replay(batch)) continue
         appended.add(log)
         replayedBytes += batch.length
       }

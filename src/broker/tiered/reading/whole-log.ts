@@ -10,8 +10,7 @@ type Starts = Pick<Log, 'logStartOffset' | 'localLogStartOffset'>
 
 /** A replica with what it has on disk and in the bucket. */
 export interface WholeLog {
-  readonly log: Starts &
-    Pick<Log, 'read' | 'abortedTransactions' | 'offsetForTimestamp' | 'offsetOfMaxTimestamp'>
+  readonly log: Starts & Pick<Log, 'read' | 'abortedTransactions' | 'lookups'>
   readonly remoteLog: { readonly reader: RemoteReader } | undefined
 }
 
@@ -84,7 +83,7 @@ export function offsetForTimestamp(
 ): Promise<TimestampOffset | undefined> {
   return searchBoth(source, upperOffset, async (remote) => {
     const found = remote && (await readerOf(source).times.firstAtOrAfter(timestampMs, remote))
-    return found ?? source.log.offsetForTimestamp(timestampMs, upperOffset)
+    return found ?? source.log.lookups.offsetForTimestamp(timestampMs, upperOffset)
   })
 }
 
@@ -94,7 +93,7 @@ export function offsetOfMaxTimestamp(
   upperOffset: number,
 ): Promise<TimestampOffset | undefined> {
   return searchBoth(source, upperOffset, async (remote) => {
-    const local = await source.log.offsetOfMaxTimestamp(upperOffset)
+    const local = await source.log.lookups.offsetOfMaxTimestamp(upperOffset)
     if (remote === undefined) return local
     return (await readerOf(source).times.maxTimestamp(local?.timestampMs ?? 0, remote)) ?? local
   })

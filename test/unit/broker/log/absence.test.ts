@@ -114,8 +114,8 @@ describe('a missing segment', () => {
     const { disk, open } = await filled()
     await disk.remove(segment(2))
     const { log } = await open()
-    expect(await log.offsetForTimestamp(NOW_MS + 3, 8)).toMatchObject({ offset: 2 })
-    await expect(log.sealedRange(0)).rejects.toThrow('offset 2 is damaged')
+    expect(await log.lookups.offsetForTimestamp(NOW_MS + 3, 8)).toMatchObject({ offset: 2 })
+    await expect(log.tiering.sealedRange(0)).rejects.toThrow('offset 2 is damaged')
   })
 })
 

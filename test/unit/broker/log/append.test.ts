@@ -301,7 +301,7 @@ describe('append changes', () => {
       const [stored] = await readAll(log)
       expect(maxTimestampOf(stored!.bytes, 0)).toBe(NOW_MS)
       expect(stored!.bytes.subarray(61)).toEqual(packed.subarray(61))
-      expect(await log.offsetForTimestamp(NOW_MS - 1, 3)).toMatchObject({ offset: 1 })
+      expect(await log.lookups.offsetForTimestamp(NOW_MS - 1, 3)).toMatchObject({ offset: 1 })
     },
   )
 
@@ -314,7 +314,7 @@ describe('append changes', () => {
     await log.flush()
     const [stored] = await readAll(log)
     expect(maxTimestampOf(stored!.bytes, 0)).toBe(NOW_MS - 10)
-    expect(await log.offsetForTimestamp(NOW_MS - 10, 1)).toMatchObject({ offset: 0 })
+    expect(await log.lookups.offsetForTimestamp(NOW_MS - 10, 1)).toMatchObject({ offset: 0 })
   })
 
   it.each(['gzip', 'snappy', 'lz4', 'zstd', 'uncompressed'])(

@@ -356,7 +356,7 @@ describe('compaction', () => {
   it('waits for min.compaction.lag.ms, and ignores the dirty ratio after max.compaction.lag.ms', async () => {
     const young = await compactedLog({ 'min.compaction.lag.ms': String(HOUR_MS) })
     await young.put(['a', '1'], ['a', '2'])
-    await young.seal()
+    await young.tiering.seal()
     expect(await young.compacted.logs.cleanOne()).toBe(false)
     // The wall clock alone, so that no timer starts another cleaner at the same time.
     young.env.clock.wallClockShiftMs += HOUR_MS + 1
@@ -368,7 +368,7 @@ describe('compaction', () => {
       'max.compaction.lag.ms': String(HOUR_MS),
     })
     await overdue.put(['a', '1'], ['a', '2'])
-    await overdue.seal()
+    await overdue.tiering.seal()
     expect(await overdue.compacted.logs.cleanOne()).toBe(false)
     overdue.env.clock.wallClockShiftMs += HOUR_MS + 1
     expect(await overdue.compacted.logs.cleanOne()).toBe(true)
@@ -443,7 +443,10 @@ describe('compaction', () => {
     await put(['a', 'new'])
     await seal()
     await compacted.cleanAll()
-    const found = await compacted.log.offsetForTimestamp(startMs, compacted.log.logEndOffset)
+    const found = await compacted.log.lookups.offsetForTimestamp(
+      startMs,
+      compacted.log.logEndOffset,
+    )
     expect(found).toMatchObject({ offset: 1, timestampMs: startMs })
   })
 
@@ -556,8 +559,8 @@ describe('compaction', () => {
   })
 
   it.each([
-    ['a time', (log: Log) => log.offsetForTimestamp(1, 4)],
-    ['the largest time', (log: Log) => log.offsetOfMaxTimestamp(2)],
+    ['a time', (log: Log) => log.lookups.offsetForTimestamp(1, 4)],
+    ['the largest time', (log: Log) => log.lookups.offsetOfMaxTimestamp(2)],
   ])('hides no record from a lookup of %s during the rebuild of an index', async (_, lookUp) => {
     let isHolding = false
     let letGo: (() => void) | undefined

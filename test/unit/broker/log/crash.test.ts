@@ -112,7 +112,7 @@ describe('a log', () => {
     await turn()
     put(50)
     await log.flush()
-    await until(() => log.firstOpenGap === Number.POSITIVE_INFINITY)
+    await until(() => log.appends.firstOpenGap === Number.POSITIVE_INFINITY)
     env.disk.cutPower('lost')
     expect((await started(env)).logEndOffset).toBe(51)
   })

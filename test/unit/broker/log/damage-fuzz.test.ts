@@ -95,8 +95,8 @@ describe('a partition with damaged files', () => {
     const slice = await log.read(baseOffset, 1_000, log.logEndOffset, true)
     expect(batchesIn(slice.chunks)[0]?.baseOffset).toBe(baseOffset)
     await Promise.allSettled([
-      log.offsetForTimestamp(1_699_999_999_500, log.logEndOffset),
-      log.offsetOfMaxTimestamp(log.logEndOffset),
+      log.lookups.offsetForTimestamp(1_699_999_999_500, log.logEndOffset),
+      log.lookups.offsetOfMaxTimestamp(log.logEndOffset),
       log.applyRetention(env.clock.now()),
     ])
     await logs.close()

@@ -18,7 +18,7 @@ describe('damage below the recovery point', () => {
     const log = await openLog(env, { overrides: settings })
     for (let i = 0; i < 40; i++) append(log, `${i}`.padEnd(20))
     await log.flush()
-    await log.noteRecoveryPoint()
+    await log.checkpoints.noteRecoveryPoint()
     const active = env.disk
       .list('/data/t-0')
       .filter(({ name }) => name.endsWith('.log'))

@@ -303,10 +303,10 @@ describe('a log on a disk that was full when its process was killed', () => {
     const full = env.disk.inject({ operation: 'write', path: /index$|epoch/, code: 'ENOSPC' })
     const log = await openLog(env, { overrides: { ...overrides, 'index.interval.bytes': '0' } })
     const noted = () => env.disk.readWhole('/data/t-0/own-offsets-checkpoint')?.toString()
-    await log.noteRecoveryPoint()
+    await log.checkpoints.noteRecoveryPoint()
     expect(noted()).toBeUndefined()
     full()
-    await log.noteRecoveryPoint()
+    await log.checkpoints.noteRecoveryPoint()
     expect(noted()).toContain('0 5')
     const times = files(env.disk, '.timeindex').slice(0, 4)
     expect(times.map((name) => env.disk.readWhole(`/data/t-0/${name}`)?.length)).toEqual([
@@ -350,7 +350,7 @@ describe('indexes that are rebuilt on a full disk', () => {
     const full = env.disk.inject({ operation: 'write', code: 'ENOSPC' })
     expect(await readAll(again)).toHaveLength(6)
     full()
-    await again.noteRecoveryPoint()
+    await again.checkpoints.noteRecoveryPoint()
     expect(env.disk.readWhole(index)).toEqual(content)
   })
 
@@ -367,7 +367,7 @@ describe('indexes that are rebuilt on a full disk', () => {
     // The log was not closed, as if the process had been killed.
     const again = await openLog(testEnv(disk), { overrides })
     for (let i = 0; i < 12; i++) {
-      expect(await again.offsetForTimestamp(NOW_MS + i, 12)).toMatchObject({ offset: i })
+      expect(await again.lookups.offsetForTimestamp(NOW_MS + i, 12)).toMatchObject({ offset: i })
     }
   })
 })

@@ -181,12 +181,12 @@ export class LogUnderTest {
   async #checkTimes(visible: readonly StoredBatch[]): Promise<void> {
     const { log } = this
     const times = visible.map(({ bytes }) => maxTimestampOf(bytes, 0))
-    const max = await log.offsetOfMaxTimestamp(log.logEndOffset)
+    const max = await log.lookups.offsetOfMaxTimestamp(log.logEndOffset)
     expect(max?.timestampMs).toBe(times.length === 0 ? undefined : Math.max(...times))
     for (let round = 0; round < 5; round++) {
       const wanted = this.env.clock.now() - this.#random.below(1_000_000)
       const expected = visible[times.findIndex((time) => time >= wanted)]
-      const found = await log.offsetForTimestamp(wanted, log.logEndOffset)
+      const found = await log.lookups.offsetForTimestamp(wanted, log.logEndOffset)
       const offset = expected && Math.max(expected.baseOffset, log.logStartOffset)
       expect(found?.offset).toBe(offset)
     }

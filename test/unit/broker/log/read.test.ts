@@ -402,7 +402,7 @@ describe('a log with more segments than open files', () => {
     await written.close()
     const { log } = await longLog(env.disk, { maxIndexBytes: 1_000 })
     expect((await readAll(log)).length).toBe(300)
-    const sealed = log.segmentsToClean().slice(0, -1)
+    const sealed = log.compaction.segmentsToClean().slice(0, -1)
     const indexBytes = sealed.map((segment) => segment.indexBytes)
     expect(indexBytes.length).toBeGreaterThan(10)
     expect(indexBytes.reduce((sum, bytes) => sum + bytes)).toBeLessThanOrEqual(1_000)
@@ -412,14 +412,14 @@ describe('a log with more segments than open files', () => {
   it('continues in the last segment that a crash left', async () => {
     const { env, log: written } = await longLog()
     await fill(written)
-    const [, second, third] = written.segmentsToClean()
+    const [, second, third] = written.compaction.segmentsToClean()
     const file = env.disk.open(second!.path('.log'), 'existing')
     file.truncate(file.sizeBytes() - 1)
     env.clock.kill()
     await env.disk.remove('/data/t-0/own-offsets-checkpoint')
     const { log } = await longLog(env.disk)
     expect(log.logEndOffset).toBe(third!.baseOffset - 1)
-    expect(log.segmentsToClean().map(({ sealed }) => sealed)).toEqual([true, false])
+    expect(log.compaction.segmentsToClean().map(({ sealed }) => sealed)).toEqual([true, false])
   })
 
   it('stores the indexes that had to be rebuilt after a crash', async () => {
@@ -514,13 +514,13 @@ describe('damage on disk', () => {
     letGo()
     await read
     for (let i = 0; i < 9; i++) {
-      const found = await log.offsetForTimestamp(1_700_000_000_001 + i, EVERYTHING)
+      const found = await log.lookups.offsetForTimestamp(1_700_000_000_001 + i, EVERYTHING)
       expect(found?.offset).toBe(60 + i)
     }
     expect(await readAll(log)).toHaveLength(69)
     expect(env.lines).toHaveLength(1)
     await log.truncateTo(66)
-    expect((await log.offsetOfMaxTimestamp(EVERYTHING))?.offset).toBe(65)
+    expect((await log.lookups.offsetOfMaxTimestamp(EVERYTHING))?.offset).toBe(65)
   })
 
   it.each(['missing', 'cut', 'zeros'])(
@@ -535,8 +535,10 @@ describe('damage on disk', () => {
         else overwrite(env.disk, file, 0)
       }
       const log = await openLog(env)
-      expect(await log.offsetForTimestamp(1_600_000_000_000, 60)).toMatchObject({ offset: 0 })
-      expect(await log.offsetForTimestamp(1_700_000_000_001, 60)).toBeUndefined()
+      expect(await log.lookups.offsetForTimestamp(1_600_000_000_000, 60)).toMatchObject({
+        offset: 0,
+      })
+      expect(await log.lookups.offsetForTimestamp(1_700_000_000_001, 60)).toBeUndefined()
     },
   )
 
@@ -588,7 +590,7 @@ describe('lookups by timestamp', () => {
     for (let time = 0; time < 1_800; time += 7) {
       const upper = 20 + random.below(log.logEndOffset - 19)
       const expected = records.find((r) => r.time >= time && r.offset >= 20 && r.offset < upper)
-      const found = await log.offsetForTimestamp(BASE + time, upper)
+      const found = await log.lookups.offsetForTimestamp(BASE + time, upper)
       expect(found?.offset).toBe(expected?.offset)
       if (expected !== undefined) {
         expect(found).toEqual({
@@ -601,7 +603,7 @@ describe('lookups by timestamp', () => {
     const visible = records.filter(({ offset }) => offset >= 20)
     const max = Math.max(...visible.map(({ time }) => time))
     const first = visible.find(({ time }) => time === max)
-    expect(await log.offsetOfMaxTimestamp(log.logEndOffset)).toMatchObject({
+    expect(await log.lookups.offsetOfMaxTimestamp(log.logEndOffset)).toMatchObject({
       offset: first?.offset,
       timestampMs: BASE + max,
     })
@@ -611,9 +613,12 @@ describe('lookups by timestamp', () => {
     const log = await memoryLog()
     for (const time of [5, 9, 7, 20]) log.append(withTimes([time]), 'client', 0)
     await log.flush()
-    expect(await log.offsetOfMaxTimestamp(4)).toMatchObject({ offset: 3 })
-    expect(await log.offsetOfMaxTimestamp(3)).toMatchObject({ offset: 1, timestampMs: BASE + 9 })
-    expect(await log.offsetOfMaxTimestamp(0)).toBeUndefined()
+    expect(await log.lookups.offsetOfMaxTimestamp(4)).toMatchObject({ offset: 3 })
+    expect(await log.lookups.offsetOfMaxTimestamp(3)).toMatchObject({
+      offset: 1,
+      timestampMs: BASE + 9,
+    })
+    expect(await log.lookups.offsetOfMaxTimestamp(0)).toBeUndefined()
   })
 
   it.each([
@@ -641,7 +646,10 @@ describe('lookups by timestamp', () => {
     const value = 'v'.repeat(valueBytes)
     log.append(batchOf([value, value], { timestampMs: BASE }), 'client', 0)
     await log.flush()
-    expect(await log.offsetForTimestamp(BASE, 2)).toMatchObject({ offset: 0, timestampMs: BASE })
+    expect(await log.lookups.offsetForTimestamp(BASE, 2)).toMatchObject({
+      offset: 0,
+      timestampMs: BASE,
+    })
     expect(reads).toBe(expected)
   })
 
@@ -649,7 +657,7 @@ describe('lookups by timestamp', () => {
     const log = await memoryLog({ overrides: { 'message.timestamp.type': 'LogAppendTime' } })
     log.append(batchOf(['a', 'b']), 'client', 0)
     await log.flush()
-    const found = await log.offsetForTimestamp(1_700_000_000_000, 2)
+    const found = await log.lookups.offsetForTimestamp(1_700_000_000_000, 2)
     expect(found).toEqual({ offset: 0, timestampMs: 1_700_000_000_000, leaderEpoch: 0 })
   })
 
@@ -661,6 +669,6 @@ describe('lookups by timestamp', () => {
     stampCrc(batch)
     log.append(batch, 'coordinator', 0)
     await log.flush()
-    expect(await log.offsetForTimestamp(BASE + 2, 3)).toMatchObject({ offset: 0 })
+    expect(await log.lookups.offsetForTimestamp(BASE + 2, 3)).toMatchObject({ offset: 0 })
   })
 })

@@ -247,7 +247,7 @@ describe('truncateTo', () => {
     const latest = batches.at(-1)?.bytes.readInt32BE(12) ?? -1
     expect(log.latestEpoch).toBe(latest)
     const times = batches.map(({ bytes }) => Number(bytes.readBigInt64BE(35)))
-    const max = await log.offsetOfMaxTimestamp(log.logEndOffset)
+    const max = await log.lookups.offsetOfMaxTimestamp(log.logEndOffset)
     expect(max?.timestampMs).toBe(times.length === 0 ? undefined : Math.max(...times))
   }
 
@@ -268,7 +268,7 @@ describe('truncateTo', () => {
     append(log, 'x'.repeat(380))
     await log.flush()
     expect(files(env.disk, '.log')).toHaveLength(2)
-    await log.noteRecoveryPoint()
+    await log.checkpoints.noteRecoveryPoint()
     await log.truncateTo(1)
     for (let i = 0; i < 3; i++) append(log, 'new')
     await log.flush()

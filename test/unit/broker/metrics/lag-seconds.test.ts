@@ -90,7 +90,7 @@ describe('the time of the next unread record', () => {
     const { world, log, write, timesAt } = await lagging()
     const offsets = Array.from({ length: 500 }, (_, offset) => offset)
     await write(...offsets.map((offset) => offset * 10))
-    const reads = vi.spyOn(log, 'timeOfNextBatch')
+    const reads = vi.spyOn(log.lookups, 'timeOfNextBatch')
     const times = await timesAt(...offsets)
     const errorsMs = times.map((timeMs, offset) => Math.abs(timeMs - offset * 10))
     expect(Math.max(...errorsMs)).toBeLessThanOrEqual(1_000)
@@ -110,7 +110,7 @@ describe('the time of the next unread record', () => {
     const hanging = new Promise<undefined>((resolve) => {
       release = () => resolve(undefined)
     })
-    vi.spyOn(log, 'timeOfNextBatch').mockReturnValueOnce(hanging)
+    vi.spyOn(log.lookups, 'timeOfNextBatch').mockReturnValueOnce(hanging)
     const backlog = backlogAt(0)
     await turns()
     world.clock.advance(2_000)

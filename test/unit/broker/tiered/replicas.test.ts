@@ -131,7 +131,7 @@ describe('a new leader', () => {
   it('continues inside a segment of its own, and the old one cannot write any more', async () => {
     const cluster = await TieredCluster.with([1, 2], { 'local.retention.bytes': '-2' })
     await cluster.write(2)
-    await cluster.finish(cluster.replica().log.seal(), 'a roll')
+    await cluster.finish(cluster.replica().log.tiering.seal(), 'a roll')
     await cluster.until(() => cluster.manifest?.endOffset === 2, 'the upload')
     cluster.bucket.faultOf = ({ operation, key }) =>
       operation === 'write' && key.endsWith('manifest') ? 'hang' : undefined
@@ -156,7 +156,7 @@ describe('a new leader', () => {
   async function behind(): Promise<TieredCluster> {
     const cluster = await TieredCluster.with([1, 2])
     await cluster.write(2)
-    await cluster.finish(cluster.replica(2).log.seal(), 'a roll')
+    await cluster.finish(cluster.replica(2).log.tiering.seal(), 'a roll')
     await cluster.write(2)
     await cluster.untilLocalStart(2, 2)
     cluster.node(2).crash('power')
@@ -184,7 +184,7 @@ describe('a new leader', () => {
   it('uploads a missing segment again, although its own are cut elsewhere', async () => {
     const cluster = await TieredCluster.with([1, 2], { 'local.retention.bytes': '-2' })
     await cluster.write(1)
-    await cluster.finish(cluster.replica(2).log.seal(), 'a roll')
+    await cluster.finish(cluster.replica(2).log.tiering.seal(), 'a roll')
     beginTransaction(cluster)
     await cluster.write(4, 'b')
     abort(cluster)
@@ -203,7 +203,7 @@ describe('a new leader', () => {
   it('keeps the start of a segment that it has only in the bucket', async () => {
     const cluster = await TieredCluster.with([1, 2])
     await cluster.write(1)
-    await cluster.finish(cluster.replica(2).log.seal(), 'a roll')
+    await cluster.finish(cluster.replica(2).log.tiering.seal(), 'a roll')
     await cluster.write(1)
     await cluster.until(() => cluster.isInSync('t'), 'both know the high watermark')
     cluster.isolate(2)

@@ -103,7 +103,7 @@ describe('a conditional append', () => {
       await t.fill(40, 40)
       const keys = Array.from({ length: 10 }, (_, index) => record(`k${index}`, 'v', index + 1))
       const batch = t.batch([...keys, record('held', 'v', -1)])
-      admit(batch, t.log.currentRules())
+      admit(batch, t.log.appends.currentRules())
       let slowMs = 0
       vi.spyOn(t.clock, 'monotonicMs').mockImplementation(() => t.world.nowMs + slowMs++)
       const work = t.log.keyIndex?.batches.lookAhead(batch)

@@ -1,0 +1,102 @@
+import { DiskError } from '../../env/env.ts'
+import { isPassing } from './disk-errors.ts'
+import type { Log } from './log.ts'
+import type { LogParts } from './log-parts.ts'
+import type { LastBatch } from './producer-state.ts'
+import type { Segment } from './segment.ts'
+import { swapSegments } from './segment-swap.ts'
+
+type Host = Pick<
+  Log,
+  | 'config'
+  | 'directory'
+  | 'isBeingCopied'
+  | 'isOpen'
+  | 'firstDamagedOffset'
+  | 'keyIndex'
+  | 'logEndOffset'
+>
+
+/** The result of a compaction. */
+export interface Replacement {
+  readonly old: readonly Segment[]
+  /** Made from the old segments. */
+  readonly cleaned: Segment
+  /** `Log.cutCount` when the compaction began. */
+  readonly cutCount: number
+  /** Reports that the log is about to be closed. */
+  readonly isStopping: () => boolean
+}
+
+/** What the cleaner asks of a log. */
+export class LogCompaction {
+  readonly #log: Host
+  readonly #parts: LogParts
+
+  constructor(log: Host, parts: LogParts) {
+    this.#log = log
+    this.#parts = parts
+  }
+
+  /** Returns all segments, oldest first; the last one is active. */
+  segmentsToClean(): Segment[] {
+    return this.#parts.segments.toArray()
+  }
+
+  /** Loads the largest timestamp of every segment. */
+  learnTimes(): Promise<void> {
+    return this.#parts.reader.learnTimes()
+  }
+
+  /** The last batch of each producer, by producer id. */
+  lastBatches(): Map<number, LastBatch> {
+    return this.#parts.producers.lastBatches()
+  }
+
+  hasDamageBelow(offset: number): boolean {
+    return (this.#log.firstDamagedOffset ?? offset) < offset
+  }
+
+  /**
+   * Replaces segments with the cleaned one that was made from them. They must be below the
+   * checkpointed recovery point. Returns false, without any change, if they are not part of the log
+   * any more, or if the log was truncated since: the cleaned segment lacks records whose successors
+   * may be gone.
+   */
+  async replaceSegments(replacement: Replacement): Promise<boolean> {
+    const index = this.#log.keyIndex
+    if (index !== undefined) {
+      const last = replacement.old.at(-1)
+      const end = (last && this.#parts.segments.behind(last))?.baseOffset ?? this.#log.logEndOffset
+      if (!(await index.mayCompact(end))) return false
+    }
+    return this.#swap(replacement)
+  }
+
+  async #swap({ old, cleaned, cutCount, isStopping }: Replacement): Promise<boolean> {
+    const { context, segments, files, writer, changes } = this.#parts
+    let isReplaced = false
+    await changes.run(async () => {
+      if (!this.#log.isOpen || this.#log.isBeingCopied || !segments.has(old)) return
+      if (cutCount !== changes.cutCount) return
+      isReplaced = true
+      files.areOutdated = true
+      const swap = {
+        disk: context.env.disk,
+        directory: this.#log.directory,
+        segments,
+        files,
+        deleteDelayMs: this.#log.config['file.delete.delay.ms'],
+        insist: (work: () => Promise<void>) => changes.insist(work, isStopping),
+      }
+      try {
+        await swapSegments(swap, old, cleaned)
+      } catch (error) {
+        // Only recovery can complete half a swap.
+        if (error instanceof DiskError && !isPassing(error)) writer.fail(error)
+        throw error
+      }
+    })
+    return isReplaced
+  }
+}

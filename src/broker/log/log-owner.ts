@@ -1,0 +1,50 @@
+import type { TopicConfig } from '../../config/topic-config.ts'
+import type { KeySource } from './keys/indexed-log.ts'
+import type { Log } from './log.ts'
+import type { LogContext } from './log-context.ts'
+import type { LogHome } from './log-home.ts'
+import type { LogHints } from './recovery.ts'
+
+export type FlushPolicy = 'sync' | 'os'
+
+/** What a log needs from the code that is responsible for the partition. */
+export interface LogOwner {
+  readonly config: () => TopicConfig
+  readonly flushPolicy: () => FlushPolicy
+  /**
+   * Called after `writtenOffset` or `durableOffset` has advanced, and when the log has failed;
+   * never from inside `append`. All batches of one turn of the event loop share one call.
+   */
+  readonly onProgress: () => void
+  /**
+   * Retention deletes nothing above it. Default: that of the last checkpoint; for a new log, the
+   * written offset with flush policy `os`, else the durable offset.
+   */
+  readonly highWatermark?: () => number
+  /**
+   * False while a replica is not in sync. Compaction then keeps all tombstones and markers: without
+   * them, records that they end would return when that replica becomes leader. Default: true.
+   */
+  readonly areAllInSync?: () => boolean
+  /**
+   * The log is about to move to another directory. Until `done` resolves, it refuses appends and
+   * must not be truncated.
+   */
+  readonly onPause?: (done: Promise<void>) => void
+  /** The move is complete: `log` has the same content and replaces this one. */
+  readonly onMoved?: (log: Log) => void
+  /** Without it, the log has no key index, whatever its config says. */
+  readonly keySource?: KeySource | undefined
+}
+
+export interface LogOptions extends LogOwner {
+  readonly context: LogContext
+  readonly home: LogHome
+  /** From the checkpoints of `home`. */
+  readonly hints: LogHints
+  readonly directory: string
+  readonly topic: string
+  readonly partition: number
+  /** Undefined when the folder has no `partition.metadata`; see `LogManager`. */
+  readonly topicId: string | undefined
+}
