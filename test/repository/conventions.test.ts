@@ -89,6 +89,17 @@ describe('conventions', () => {
     )
   })
 
+  it('no source file has more than 600 lines, except those that are one thing', () => {
+    const exceptions = {
+      'src/broker/quorum/raft.ts': 'one state machine, whose safety is judged as a whole',
+      'src/config/keys/group.ts': 'a table of keys',
+      'src/config/keys/log.ts': 'a table of keys',
+      'src/embed/contract.ts': 'the published types of the library, with their documentation',
+    }
+    const long = sourcesBelow('src').filter(({ text }) => text.trimEnd().split('\n').length > 600)
+    expect(long.map(({ path }) => path).sort()).toEqual(Object.keys(exceptions))
+  })
+
   it('files are kebab-case', () => {
     const names = everything.map((source) => source.path.split('/').at(-1)!)
     expect(

@@ -1,4 +1,3 @@
-import { basename, dirname } from 'node:path'
 import { assert } from '../../base/assert.ts'
 import { type DirectoryLock, type Disk, DiskError } from '../../env/env.ts'
 import { endOfTurn } from '../../env/pause.ts'
@@ -12,6 +11,7 @@ import type { FlushPolicy, Log } from './log.ts'
 import type { LogContext, LogEnv } from './log-context.ts'
 import type { CheckpointedLog, LogHome } from './log-home.ts'
 import { lostFolders, topicIdOf } from './lost-folders.ts'
+import { makeLogDirectory } from './make-directory.ts'
 import { claimDirectory } from './meta-properties.ts'
 import { OWN_CHECKPOINT, OwnCheckpoints } from './own-checkpoints.ts'
 import { PARTITION_METADATA, parsePartitionMetadata } from './partition-metadata.ts'
@@ -114,18 +114,8 @@ export class LogDirectory implements LogHome {
   /** Creates the directory if it is missing, and locks it. */
   async lock(): Promise<void> {
     const wasInUse = this.#disk.readWhole(`${this.path}/${CLEAN_SHUTDOWN}`) !== undefined
-    if (!wasInUse) await this.#makeDurable()
+    if (!wasInUse) await makeLogDirectory(this.#disk, this.path)
     this.#lock = await this.#disk.lockDirectory(this.path)
-  }
-
-  async #makeDurable(): Promise<void> {
-    try {
-      await makeDurableDirectory(this.#disk, this.path)
-    } catch (error) {
-      // Somebody else has created the directory, in one that this process may enter, but not read.
-      if (!(error instanceof DiskError && error.code === 'EACCES')) throw error
-      this.#disk.makeDirectory(this.path)
-    }
   }
 
   unlock(): void {
@@ -586,18 +576,4 @@ export class LogDirectory implements LogHome {
       )
     }
   }
-}
-
-/**
- * Creates a directory if it is missing, one level at a time, and syncs the parent: a log is lost if
- * the name of its directory is. A directory that exists may have been created by a process that was
- * killed before the sync.
- */
-async function makeDurableDirectory(disk: Disk, path: string): Promise<void> {
-  const parent = dirname(path)
-  if (parent === path) return
-  const exists = disk.list(parent).some(({ name }) => name === basename(path))
-  if (!exists) await makeDurableDirectory(disk, parent)
-  disk.makeDirectory(path)
-  await disk.syncDirectory(parent)
 }

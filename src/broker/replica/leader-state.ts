@@ -10,7 +10,7 @@ import type { FollowerIdentity, Replication } from './replication.ts'
 
 type LedPartition = LeaderPartition & Pick<Partition, 'config' | 'requireLeader'>
 
-/** What the leader of a partition knows of its replicas, and the deletions that wait for them. */
+/** What the leader of a partition knows of its replicas, and deletions, which wait for them. */
 export class LeaderState {
   #replicas = 0
   #inSyncReplicas = 0
@@ -117,6 +117,26 @@ export class LeaderState {
     if (!this.awaitingDeletion.isEmpty) this.#settleDeletions()
     remote.fetched(follower, identity, fetchOffset)
     return true
+  }
+
+  /**
+   * Deletes the records before `offset`; -1 stands for the high watermark (KIP-107). Returns the
+   * new log start offset.
+   */
+  async deleteRecordsBefore(offset: number): Promise<number> {
+    const partition = this.#partition
+    partition.requireLeader()
+    const policy = partition.config['cleanup.policy']
+    if (policy.includes('compact') && !policy.includes('delete')) {
+      throw new KafkaError(ErrorCode.POLICY_VIOLATION, 'the topic is only compacted')
+    }
+    const before = offset === -1 ? partition.highWatermark : offset
+    if (before < 0 || before > partition.highWatermark) {
+      throw new KafkaError(ErrorCode.OFFSET_OUT_OF_RANGE)
+    }
+    // Repeats the call if the log has moved to another directory in the meantime.
+    while (before > partition.log.logStartOffset) await partition.log.advanceLogStart(before)
+    return partition.log.logStartOffset
   }
 
   /**

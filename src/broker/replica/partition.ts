@@ -523,25 +523,6 @@ export class Partition {
     return this.log.producers()
   }
 
-  /**
-   * Deletes the records before `offset`; -1 stands for the high watermark (KIP-107). Returns the
-   * new log start offset.
-   */
-  async deleteRecordsBefore(offset: number): Promise<number> {
-    this.requireLeader()
-    const policy = this.config['cleanup.policy']
-    if (policy.includes('compact') && !policy.includes('delete')) {
-      throw new KafkaError(ErrorCode.POLICY_VIOLATION, 'the topic is only compacted')
-    }
-    const before = offset === -1 ? this.highWatermark : offset
-    if (before < 0 || before > this.highWatermark) {
-      throw new KafkaError(ErrorCode.OFFSET_OUT_OF_RANGE)
-    }
-    // Repeats the call if the log has moved to another directory in the meantime.
-    while (before > this.log.logStartOffset) await this.log.advanceLogStart(before)
-    return this.log.logStartOffset
-  }
-
   /** Called when the written or synced end of the log has advanced, or the log has failed. */
   #progressed(): void {
     if (this.closed) return

@@ -23,7 +23,7 @@ export const deleteRecords: Handler<'DeleteRecords'> = async (context, request) 
       if (partition.internal) throw new KafkaError(ErrorCode.INVALID_TOPIC_EXCEPTION)
       const readOnly = refusalOfMirror(partition)
       if (readOnly !== undefined) throw new KafkaError(readOnly.errorCode)
-      const lowWatermark = await partition.deleteRecordsBefore(offset)
+      const lowWatermark = await partition.leaderState.deleteRecordsBefore(offset)
       return { partitionIndex, lowWatermark, errorCode: ErrorCode.NONE }
     },
     notDeleted,

@@ -98,7 +98,7 @@ describe('Fetch', () => {
     it('below the log start offset or beyond the log end offset return OFFSET_OUT_OF_RANGE', async () => {
       const world = await World.with({ a: 1 })
       await world.append('a', 0, batchOf(['x']), batchOf(['y']))
-      await world.partition('a').deleteRecordsBefore(1)
+      await world.partition('a').leaderState.deleteRecordsBefore(1)
       const code = async (fetchOffset: number) => {
         const [partition] = partitionsOf(await send(world.call(11), request([{ fetchOffset }])))
         return partition
@@ -699,7 +699,7 @@ describe('Fetch', () => {
       const changed = request([{ fetchOffset: 2 }]).topics
       const high = await next(world, sessionId, 1, { topics: changed })
       expect(partitionsOf(high)).toMatchObject([{ partitionIndex: 0, highWatermark: 2 }])
-      await world.partition('a').deleteRecordsBefore(1)
+      await world.partition('a').leaderState.deleteRecordsBefore(1)
       const low = await next(world, sessionId, 2)
       expect(partitionsOf(low)).toMatchObject([{ partitionIndex: 0, logStartOffset: 1 }])
       expect(partitionsOf(await next(world, sessionId, 3))).toEqual([])

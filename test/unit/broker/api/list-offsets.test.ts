@@ -90,7 +90,7 @@ describe('ListOffsets', () => {
 
   it('without tiered storage, -4 is the earliest offset, and -5 and -6 find nothing', async () => {
     const world = await history()
-    await world.partition('a').deleteRecordsBefore(1)
+    await world.partition('a').leaderState.deleteRecordsBefore(1)
     expect(await exchange(world, 8, request(-4))).toMatchObject({ offset: 1, timestamp: -1 })
     expect(await exchange(world, 9, request(-5))).toMatchObject(nothing)
     expect(await exchange(world, 11, request(-6))).toMatchObject(nothing)

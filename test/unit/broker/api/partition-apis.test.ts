@@ -66,7 +66,7 @@ describe('OffsetForLeaderEpoch', () => {
 
   it('returns the start of the first epoch for an older one', async () => {
     const world = await history()
-    await world.partition('a').deleteRecordsBefore(2)
+    await world.partition('a').leaderState.deleteRecordsBefore(2)
     expect(await request(world, 2)).toMatchObject({ leaderEpoch: 2, endOffset: 2 })
   })
 

@@ -67,9 +67,9 @@ describe('the time of the next unread record', () => {
     for (const timestampMs of [10_000, 20_000, 30_000]) await write(timestampMs)
     expect(log.segmentCount).toBe(3)
     expect(await timesAt(0, 1, 2)).toEqual([10_000, 20_000, 30_000])
-    await world.partition('t').deleteRecordsBefore(2)
+    await world.partition('t').leaderState.deleteRecordsBefore(2)
     expect(await timesAt(0)).toEqual([30_000])
-    await world.partition('t').deleteRecordsBefore(3)
+    await world.partition('t').leaderState.deleteRecordsBefore(3)
     expect(await timesAt(0)).toEqual([NOTHING_UNREAD])
   })
 

@@ -100,7 +100,7 @@ it('lets one batch at a time through a limit below its size, and forgets deleted
   await commit(1)
   await goesOn()
   expect(await codes(1)).toEqual([HELD])
-  await partition.deleteRecordsBefore(2)
+  await partition.leaderState.deleteRecordsBefore(2)
   await goesOn()
 })
 

@@ -105,7 +105,7 @@ describe('InternalTopicStore', () => {
   it('loads only in its leader epoch, and skips deleted records', async () => {
     const { world, store } = await opened()
     await store.append(0, 0, [record('a', '1'), record('b', '2')])
-    await world.partition(TOPIC).deleteRecordsBefore(1)
+    await world.partition(TOPIC).leaderState.deleteRecordsBefore(1)
     expect(await loaded(store)).toMatchObject([['b', '2', expect.any(Number)]])
     expect(await codeOf(loaded(store, 0, 3))).toBe(ErrorCode.NOT_LEADER_OR_FOLLOWER)
   })

@@ -373,7 +373,7 @@ describe('Partition', () => {
       await append(world, partition, `${round}`)
       check()
       if (round % 7 === 0) {
-        const deleted = Promise.allSettled([partition.deleteRecordsBefore(-1)])
+        const deleted = Promise.allSettled([partition.leaderState.deleteRecordsBefore(-1)])
         // It waits for a sync of the segment.
         await (disk.holdSyncs ? turns() : deleted)
       }

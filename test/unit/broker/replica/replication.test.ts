@@ -354,7 +354,7 @@ describe('replication', () => {
     for (let round = 0; round < 10; round++) {
       await cluster.finish(cluster.node(1).produce('t', ['x'.repeat(300)]), 'append')
     }
-    await cluster.finish(cluster.node(1).find('t')!.deleteRecordsBefore(7), 'delete')
+    await cluster.finish(cluster.node(1).find('t')!.leaderState.deleteRecordsBefore(7), 'delete')
     await cluster.finish(cluster.node(3).start(), 'start')
     await cluster.until(() => cluster.isInSync('t') && startsAt(cluster, 7), 'all have it')
     await expectEqual(cluster, 't')
@@ -364,7 +364,7 @@ describe('replication', () => {
     const cluster = await created(12)
     cluster.node(3).crash('process')
     await cluster.finish(cluster.node(1).produce('t', ['a', 'b', 'c', 'd']), 'append')
-    await cluster.finish(cluster.node(1).find('t')!.deleteRecordsBefore(2), 'delete')
+    await cluster.finish(cluster.node(1).find('t')!.leaderState.deleteRecordsBefore(2), 'delete')
     await cluster.finish(cluster.node(3).start(), 'start')
     await cluster.until(() => cluster.isInSync('t') && startsAt(cluster, 2), 'all have it')
     await cluster.finish(cluster.node(1).produce('t', ['e']), 'append')
