@@ -39,7 +39,7 @@ export interface ReadRequest {
   readonly offset: number
   /** Batches that end at or above it are left out. */
   readonly upperOffset: number
-  /** Offset up to which the log, or the segment, is written. */
+  /** Offset up to which the log is written. */
   readonly endOffset: number
   readonly epochs: Pick<LeaderEpochs, 'epochAt'>
   /** `Log.cutCount` when the read began. */
@@ -92,6 +92,8 @@ interface Source {
   readonly file: DiskFile
   readonly limit: number
   readonly request: ReadRequest
+  /** Offset up to which the segment is written. */
+  readonly endOffset: number
   /**
    * The hints at the start of the read. A truncation replaces them, so that late results do not
    * count.
@@ -99,7 +101,7 @@ interface Source {
   readonly hints: (Hint | undefined)[]
 }
 
-type Walked = Pick<Source, 'segment' | 'file' | 'request'>
+type Walked = Pick<Source, 'segment' | 'file' | 'request' | 'endOffset'>
 
 /** The result of `walk`: batches between two positions of the segment. */
 interface Found {
@@ -150,15 +152,18 @@ export class BatchReader {
   read(
     segment: Segment,
     request: ReadRequest,
+    endOffset: number,
   ): (LogSlice | undefined) | Promise<LogSlice | undefined> {
     const end = segment.writtenBytes
     const ceiling = Math.min(end, segment.ceilingPosition(request.upperOffset))
-    const slice = this.#readUpTo(segment, request, ceiling)
+    const slice = this.#readUpTo(segment, request, endOffset, ceiling)
     if (ceiling === end) return slice
     // The ceiling only limits how much is read. If its index entry is damaged, it may be before the
     // wanted batch.
     const orAgain = (found: LogSlice | undefined) =>
-      found === undefined || found.sizeBytes === 0 ? this.#readUpTo(segment, request, end) : found
+      found === undefined || found.sizeBytes === 0
+        ? this.#readUpTo(segment, request, endOffset, end)
+        : found
     return slice instanceof Promise ? slice.then(orAgain) : orAgain(slice)
   }
 
@@ -167,7 +172,12 @@ export class BatchReader {
    * page cache, with checksums that are known to be valid. Returns undefined if they have to be
    * read instead.
    */
-  locate(segment: Segment, request: ReadRequest, isOneOfMany: boolean): SendableSlice | undefined {
+  locate(
+    segment: Segment,
+    request: ReadRequest,
+    endOffset: number,
+    isOneOfMany: boolean,
+  ): SendableSlice | undefined {
     const { offset, upperOffset, maxBytes } = request
     const hinted = this.#hintedPosition(segment, offset)
     const from = hinted ?? segment.floorPosition(offset)
@@ -179,7 +189,12 @@ export class BatchReader {
     const window = scratch.subarray(0, PROBE_BYTES)
     let filled = file.readSync(window, from)
     const fromOffset = hinted === undefined ? undefined : offset
-    const first = walk({ segment, file, request }, window.subarray(0, filled), from, fromOffset)
+    const first = walk(
+      { segment, file, request, endOffset },
+      window.subarray(0, filled),
+      from,
+      fromOffset,
+    )
     const position = first.start
     const isFound = first.end > position || first.neededBytes > 0
     // Clients take a response without records for the end of the log (see `LogReader`).
@@ -215,13 +230,14 @@ export class BatchReader {
   #readUpTo(
     segment: Segment,
     request: ReadRequest,
+    endOffset: number,
     limit: number,
   ): (LogSlice | undefined) | Promise<LogSlice | undefined> {
     const file = this.#context.openFiles.use(segment)
     const hinted = this.#hintedPosition(segment, request.offset)
     const start = hinted ?? segment.floorPosition(request.offset)
     const { reads } = this.#context.pace
-    const source = { segment, file, limit, request, hints: this.#hints }
+    const source = { segment, file, limit, request, endOffset, hints: this.#hints }
     const fromOffset = hinted === undefined ? undefined : request.offset
     if (!reads.allowsSync && !isHot(segment, start))
       return this.#readLater(source, start, fromOffset)
@@ -379,7 +395,7 @@ function walk(
     // Offsets are not checksummed: a wrong one shows only by comparison with its neighbours.
     const baseOffset = baseOffsetOf(bytes, at)
     const isDoubtful = baseOffset > expected && !isTrusted(segment, position + at)
-    const inOrder = baseOffset >= expected && lastOffset < request.endOffset
+    const inOrder = baseOffset >= expected && lastOffset < source.endOffset
     if (
       !isPlausibleHeader(bytes, at) ||
       !inOrder ||

@@ -95,7 +95,7 @@ export class LogReader {
     const segment = this.#segments.at(this.#segments.floorIndex(request.offset))
     try {
       if (segment?.loadIndexes(this.#context.env.disk)) {
-        return this.#batches.locate(segment, this.#within(segment, request), isOneOfMany)
+        return this.#batches.locate(segment, request, this.#endOf(segment, request), isOneOfMany)
       }
     } catch (error) {
       // Reading meets the same problem, and deals with it.
@@ -137,7 +137,7 @@ export class LogReader {
     while (segment !== undefined && segment.baseOffset < request.upperOffset) {
       try {
         if (!segment.loadIndexes(this.#context.env.disk)) return this.#readAnew(segment, request)
-        const slice = this.#batches.read(segment, this.#within(segment, request))
+        const slice = this.#batches.read(segment, request, this.#endOf(segment, request))
         if (slice instanceof Promise) return this.#readOn(slice, segment, request)
         if (slice !== undefined) return slice
       } catch (error) {
@@ -169,10 +169,10 @@ export class LogReader {
     return this.#readFrom(this.#segments.behind(segment), request)
   }
 
-  #within(segment: Segment, request: ReadRequest): ReadRequest {
+  /** Returns the offset up to which the segment is written. */
+  #endOf(segment: Segment, { endOffset }: ReadRequest): number {
     const next = segment.sealed && !segment.removed ? this.#segments.behind(segment) : undefined
-    if (next === undefined || next.baseOffset >= request.endOffset) return request
-    return { ...request, endOffset: next.baseOffset }
+    return next === undefined ? endOffset : Math.min(next.baseOffset, endOffset)
   }
 
   #afterFailure(error: unknown, segment: Segment, request: ReadRequest): Promise<LogSlice> {
