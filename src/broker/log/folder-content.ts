@@ -30,7 +30,7 @@ export interface FolderContent {
 /** Lists segments and snapshots, and completes deletions that an earlier process had started. */
 export async function readFolder(options: RecoveryOptions): Promise<FolderContent> {
   const { context, directory, isNew, hints } = options
-  const { disk, clock } = context.env
+  const { disk, clock, logger } = context.env
   const entries = isNew ? [] : await finishSwaps(disk, directory)
   const names = entries.map(({ name }) => name)
   const present = new Set(names)
@@ -55,7 +55,11 @@ export async function readFolder(options: RecoveryOptions): Promise<FolderConten
     segments.push(segment)
   }
   for (const segment of segments.slice(0, -1)) segment.sealed = true
-  const logStartOffset = logStartOf(hints, names, epochs)
+  const logStartOffset = logStartOf(hints, names, epochs, ({ from, to }) => {
+    const message =
+      'the segments are taken for copied from elsewhere: the log starts at the first one'
+    logger.warn({ directory, fromOffset: from, toOffset: to }, message)
+  })
   const expected = segments.length === 0 ? undefined : hints.summary?.epochs
   const epochsAreWhole =
     epochs !== undefined &&

@@ -18,17 +18,22 @@ export function startMarkersIn(names: readonly string[]): number[] {
 /**
  * Returns the local start of the log whose folder has these files. With a summary it is what was
  * recorded, whichever segments there are. Kafka and earlier releases may not have recorded it.
+ * `onCopied` is told the offsets that the start skips because the files came from elsewhere.
  */
 export function logStartOf(
   hints: Known,
   names: readonly string[],
   epochs: LeaderEpochs | undefined,
+  onCopied?: (skipped: OffsetRange) => void,
 ): number {
   const recorded = Math.max(hints.logStartOffset, ...startMarkersIn(names))
   const first = names.find((name) => offsetOfName(name, '.log') !== undefined)
   const firstOffset = Number.parseInt(first ?? '0', 10)
   // A clean stop leaves no segment beyond the recovery point, so the files were copied here.
-  if (hints.clean && firstOffset > hints.recoveryPoint) return Math.max(recorded, firstOffset)
+  if (hints.clean && firstOffset > hints.recoveryPoint) {
+    if (firstOffset > recorded) onCopied?.({ from: recorded, to: firstOffset })
+    return Math.max(recorded, firstOffset)
+  }
   if (hints.summary !== undefined) return recorded
   // A log that was never checkpointed has deleted nothing, unless a restore has left it.
   const isNew = !names.includes(LEADER_EPOCH_CHECKPOINT) && !names.includes(REMOTE_PART)

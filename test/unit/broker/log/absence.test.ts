@@ -86,6 +86,18 @@ describe('a missing segment', () => {
     expect({ logStartOffset, damage }).toEqual(expected)
   })
 
+  it('is named in a warning, once, if the log start moves past it', async () => {
+    const copied = (await filled()).disk.readWhole(segment(4))!
+    const { env, disk, open } = await filled(0)
+    await disk.replaceWhole('/data/t-0/partition.metadata', formatPartitionMetadata(TOPIC_ID))
+    await disk.replaceWhole(segment(4), copied)
+    await (await open()).logs.close()
+    expect((await open()).log.logStartOffset).toBe(4)
+    expect(env.lines).toMatchObject([
+      { level: 'warn', fields: { directory: '/data/t-0', fromOffset: 0, toOffset: 4 } },
+    ])
+  })
+
   it('is no damage if retention has deleted it on a full disk', async () => {
     const { disk, open, cutPower } = await filled()
     const { log } = await open({ 'retention.bytes': '1' })
