@@ -53,7 +53,7 @@ export class Logs {
   ): Promise<Log> {
     const policy = topic === COMPACTED ? 'compact' : 'delete'
     const topicConfig = config.topicConfig(new Map([['cleanup.policy', policy]]))
-    this.manager.prefer(topic, 0, this.manager.directories[0]!)
+    this.manager.placement.prefer(topic, 0, this.manager.directories[0]!)
     return this.manager.create(topic, 0, topicId, {
       config: () => topicConfig,
       flushPolicy: () => 'sync',

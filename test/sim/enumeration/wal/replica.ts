@@ -36,7 +36,7 @@ export class Replica {
 
   /** What a partition would acknowledge. */
   get #acknowledged(): number {
-    return Math.min(this.log.durableOffset, this.log.firstOpenGap)
+    return Math.min(this.log.durableOffset, this.log.appends.firstOpenGap)
   }
 
   /** True if nothing more will become durable. */
