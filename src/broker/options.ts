@@ -1,5 +1,5 @@
 import type { BrokerConfig } from '../config/broker-config.ts'
-import type { Clock, Env, StartThread, Whereabouts } from '../env/env.ts'
+import type { Clock, Env, PeerLocation, StartThread } from '../env/env.ts'
 import type { LogLevels } from '../env/log-levels.ts'
 import type { OpenObjectStore } from '../env/object-store.ts'
 import type { HttpGet } from '../security/sasl/key-set.ts'
@@ -47,7 +47,7 @@ export interface BrokerOptions {
   /** The name by which other machines reach this one. Default: localhost. */
   readonly hostname?: string
   /** Tells whether an address may be the host of this container. */
-  readonly whereaboutsOf?: (address: string) => Whereabouts | undefined
+  readonly whereaboutsOf?: (address: string) => PeerLocation | undefined
   /** Reads files that the configuration names, such as key and trust stores. */
   readonly readFile?: (path: string) => Buffer
   /** Fetches the keys that verify tokens, if the configuration names a URL. */

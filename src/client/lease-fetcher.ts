@@ -197,8 +197,8 @@ export class LeaseFetcher {
       void this.#route()
     })
     // The first failures are usually those of a leader that moves.
-    const isPassing = error instanceof BrokerError && error.isRetriable
-    if (error instanceof Error && (!isPassing || this.#pauseMs === MAX_PAUSE_MS)) {
+    const isRetriable = error instanceof BrokerError && error.isRetriable
+    if (error instanceof Error && (!isRetriable || this.#pauseMs === MAX_PAUSE_MS)) {
       this.#options.onError(error)
     }
     this.#pauseMs = Math.min(MAX_PAUSE_MS, this.#pauseMs * 2)

@@ -123,7 +123,7 @@ export interface DiskFile {
 }
 
 /** Location of another machine: in a directly connected network, the default gateway, or beyond. */
-export type Whereabouts = 'neighbour' | 'gateway' | 'beyond'
+export type PeerLocation = 'neighbour' | 'gateway' | 'beyond'
 
 export interface Network {
   /**

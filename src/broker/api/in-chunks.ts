@@ -8,7 +8,7 @@ import { orKafkaError } from './responses.ts'
 /** Changes on which the controller decides in one turn of the event loop: about 10 ms. */
 const CHUNK_SIZE = 250
 
-interface Means {
+interface ChunkOptions {
   readonly clock: Clock
   readonly controller: Pick<Controller, 'openBatch'>
   readonly whole?: boolean
@@ -37,7 +37,7 @@ interface Change {
  * the chunk gets the result of `failed`.
  */
 export async function inChunks<Changed extends Change, Result>(
-  { clock, controller, whole = false, validateOnly = false }: Means,
+  { clock, controller, whole = false, validateOnly = false }: ChunkOptions,
   changes: readonly Changed[],
   change: (chunk: readonly Changed[]) => Promise<Iterable<Result>>,
   failed: (change: Changed, error: KafkaError) => Result,

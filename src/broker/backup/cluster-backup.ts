@@ -6,11 +6,11 @@ import { type ObjectStore, ObjectStoreError, pagesOf } from '../../env/object-st
 import { within } from '../../env/pause.ts'
 import { CodecError } from '../../records/codecs/codec.ts'
 import type { BucketWriter } from '../tiered/bucket-writer.ts'
-import { Duties, type DutyOptions } from './duties.ts'
+import { BackupUploads, type BackupUploadsOptions } from './backup-uploads.ts'
 import { TooLarge } from './format.ts'
 import type { Upload } from './upload.ts'
 
-export interface ClusterBackupOptions extends DutyOptions {
+export interface ClusterBackupOptions extends BackupUploadsOptions {
   readonly logger: Logger
   readonly writer: BucketWriter
 }
@@ -33,7 +33,7 @@ export class ClusterBackup {
   failures = 0
   uploadedBytes = 0
   readonly #options: ClusterBackupOptions
-  #duties: Duties | undefined
+  #uploads: BackupUploads | undefined
   #timer: Timer | undefined
   #running: Promise<void> = Promise.resolve()
   /** When the last round began that left nothing out. */
@@ -64,29 +64,29 @@ export class ClusterBackup {
 
   /** Must be called when the broker is in service. */
   start(): void {
-    this.#duties = new Duties(this.#options)
+    this.#uploads = new BackupUploads(this.#options)
     this.#options.metadata.subscribe((_image, { deleted }) => {
       if (deleted.some(({ name }) => name.startsWith('_'))) this.#mayHaveStrays = true
     })
-    this.#look(this.#duties)
+    this.#look(this.#uploads)
   }
 
   /** Uploads what has changed, and warns if that fails or takes longer than `limitMs`. */
   async stop(limitMs: number): Promise<void> {
     const { clock, logger } = this.#options
-    const duties = this.#duties
+    const uploads = this.#uploads
     this.#isStopping = true
     this.#timer?.cancel()
-    if (duties !== undefined) {
+    if (uploads !== undefined) {
       const last = async () => {
         await this.#running
-        duties.isStopping = true
+        uploads.isStopping = true
         this.#lastFailure = undefined
-        await this.#round(duties, true)
+        await this.#round(uploads, true)
         // Nodes that stop together may write the same object.
         if (this.#lastFailure !== undefined) {
           this.#lastFailure = undefined
-          await this.#round(duties, true)
+          await this.#round(uploads, true)
         }
         return this.#lastFailure
       }
@@ -103,25 +103,25 @@ export class ClusterBackup {
     return this.#options.config.get('ottla.remote.backup.interval.ms')
   }
 
-  #look(duties: Duties): void {
+  #look(uploads: BackupUploads): void {
     const { clock } = this.#options
     const nowMs = clock.monotonicMs()
     // The interval may have been shortened.
     this.#nextCompleteMs = Math.min(this.#nextCompleteMs, nowMs + this.#intervalMs)
-    this.#running = this.#round(duties, nowMs >= this.#nextCompleteMs).then(() => {
+    this.#running = this.#round(uploads, nowMs >= this.#nextCompleteMs).then(() => {
       if (this.#isStopping) return
-      this.#timer = clock.after(Math.min(LOOK_MS, this.#intervalMs), () => this.#look(duties))
+      this.#timer = clock.after(Math.min(LOOK_MS, this.#intervalMs), () => this.#look(uploads))
     })
   }
 
   /** Uploads all that has changed, or only what is urgent. Never rejects. */
-  async #round(duties: Duties, isComplete: boolean): Promise<void> {
+  async #round(uploads: BackupUploads, isComplete: boolean): Promise<void> {
     if (this.#isClosed || (this.#isWaiting && !isComplete)) return
     const { clock, writer } = this.#options
     const { store } = writer.bucket
     const startMs = clock.monotonicMs()
     try {
-      const due = duties
+      const due = uploads
         .current()
         .filter((each) => (isComplete ? each.isBehind : each.isPressing()))
       if (!isComplete && due.length === 0) return
@@ -132,7 +132,7 @@ export class ClusterBackup {
       this.#isWaiting = false
       if (!isComplete || this.failures > failures) return
       this.#completed(startMs)
-      if (duties.hasMetadata && this.#mayHaveStrays) await this.#deleteStrays(duties)
+      if (uploads.hasMetadata && this.#mayHaveStrays) await this.#deleteStrays(uploads)
     } catch (error) {
       this.#isWaiting = true
       this.#nextCompleteMs = clock.monotonicMs() + Math.min(RETRY_MS, this.#intervalMs)
@@ -157,7 +157,7 @@ export class ClusterBackup {
   }
 
   /** Deletes the copies of topics whose deletion is on record, since they may have secrets. */
-  async #deleteStrays({ keys }: Duties): Promise<void> {
+  async #deleteStrays({ keys }: BackupUploads): Promise<void> {
     const { metadata, writer } = this.#options
     this.#mayHaveStrays = false
     try {

@@ -5,7 +5,7 @@ import { MAX_OBJECT_BYTES, TooLarge } from './format.ts'
 const MAX_KEYS = 2_000_000
 
 /** Bytes are kept as text, which takes far less memory than a buffer for each. */
-interface Kept {
+interface LatestRecord {
   readonly value: string
   readonly timestampMs: number
   readonly headers: RecordToBuild['headers']
@@ -16,7 +16,7 @@ interface Kept {
 export class LatestRecords {
   readonly what: string
   sizeBytes = 0
-  readonly #byKey = new Map<string, Kept>()
+  readonly #byKey = new Map<string, LatestRecord>()
 
   constructor(what: string) {
     this.what = what

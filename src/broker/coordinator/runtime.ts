@@ -17,7 +17,7 @@ export interface RuntimeOptions<M extends CoordinatorShard<R>, R> extends ShardO
 }
 
 /** State of one partition of the internal topic. */
-interface Seat<M extends CoordinatorShard<R>, R> {
+interface ShardState<M extends CoordinatorShard<R>, R> {
   /** Latest leader epoch seen. Events of older epochs are ignored. */
   leaderEpoch: number
   /** Undefined unless this broker leads the partition. */
@@ -45,7 +45,7 @@ interface Waiter {
  */
 export class CoordinatorRuntime<M extends CoordinatorShard<R>, R> {
   readonly #options: RuntimeOptions<M, R>
-  readonly #seats = new Map<number, Seat<M, R>>()
+  readonly #shardStates = new Map<number, ShardState<M, R>>()
   readonly #waiters = new Set<Waiter>()
   readonly #reloads: ReloadLog
   #stopped = false
@@ -57,17 +57,17 @@ export class CoordinatorRuntime<M extends CoordinatorShard<R>, R> {
 
   /** Called when this broker leads the partition in `leaderEpoch`. */
   lead(partition: number, leaderEpoch: number): void {
-    const seat = this.#newerEvent(partition, leaderEpoch)
-    if (seat === undefined) return
-    this.#vacate(seat, ErrorCode.NOT_COORDINATOR)
-    this.#start(partition, seat)
+    const shardState = this.#newerEvent(partition, leaderEpoch)
+    if (shardState === undefined) return
+    this.#unload(shardState, ErrorCode.NOT_COORDINATOR)
+    this.#start(partition, shardState)
   }
 
   /** Called when another broker, or none, leads the partition in `leaderEpoch`. */
   resign(partition: number, leaderEpoch: number): void {
-    const seat = this.#newerEvent(partition, leaderEpoch)
-    if (seat === undefined) return
-    this.#vacate(seat, ErrorCode.NOT_COORDINATOR)
+    const shardState = this.#newerEvent(partition, leaderEpoch)
+    if (shardState === undefined) return
+    this.#unload(shardState, ErrorCode.NOT_COORDINATOR)
     this.#reloads.forget(partition)
   }
 
@@ -75,11 +75,11 @@ export class CoordinatorRuntime<M extends CoordinatorShard<R>, R> {
    * Called when the topic has been deleted. A new one with the same name starts at epoch 0 again.
    */
   forget(partition: number): void {
-    const seat = this.#seats.get(partition)
-    if (seat === undefined) return
-    this.#vacate(seat, ErrorCode.NOT_COORDINATOR)
+    const shardState = this.#shardStates.get(partition)
+    if (shardState === undefined) return
+    this.#unload(shardState, ErrorCode.NOT_COORDINATOR)
     this.#reloads.forget(partition)
-    this.#seats.delete(partition)
+    this.#shardStates.delete(partition)
   }
 
   /**
@@ -138,8 +138,8 @@ export class CoordinatorRuntime<M extends CoordinatorShard<R>, R> {
    * Returns the partitions that this broker coordinates, including those that are still loading.
    */
   ledPartitions(): number[] {
-    return [...this.#seats]
-      .filter(([, seat]) => seat.context !== undefined)
+    return [...this.#shardStates]
+      .filter(([, shardState]) => shardState.context !== undefined)
       .map(([partition]) => partition)
       .sort((a, b) => a - b)
   }
@@ -149,7 +149,7 @@ export class CoordinatorRuntime<M extends CoordinatorShard<R>, R> {
    * answer.
    */
   async whenActive(partition: number, timeoutMs: number): Promise<boolean> {
-    if (this.#seats.get(partition)?.context?.isActive) return true
+    if (this.#shardStates.get(partition)?.context?.isActive) return true
     if (this.#stopped) return false
     return new Promise((resolve) => {
       const waiter: Waiter = {
@@ -168,7 +168,8 @@ export class CoordinatorRuntime<M extends CoordinatorShard<R>, R> {
   stop(): void {
     this.#stopped = true
     this.#reloads.stop()
-    for (const seat of this.#seats.values()) this.#vacate(seat, ErrorCode.COORDINATOR_NOT_AVAILABLE)
+    for (const shardState of this.#shardStates.values())
+      this.#unload(shardState, ErrorCode.COORDINATOR_NOT_AVAILABLE)
     for (const waiter of this.#waiters) this.#wake(waiter, false)
   }
 
@@ -176,55 +177,55 @@ export class CoordinatorRuntime<M extends CoordinatorShard<R>, R> {
     return this.#options.retryClock ?? this.#options.clock
   }
 
-  #newerEvent(partition: number, leaderEpoch: number): Seat<M, R> | undefined {
+  #newerEvent(partition: number, leaderEpoch: number): ShardState<M, R> | undefined {
     if (this.#stopped) return undefined
-    let seat = this.#seats.get(partition)
-    if (seat === undefined) {
-      seat = {
+    let shardState = this.#shardStates.get(partition)
+    if (shardState === undefined) {
+      shardState = {
         leaderEpoch,
         context: undefined,
         retry: undefined,
         retryDelayMs: FIRST_RELOAD_DELAY_MS,
       }
-      this.#seats.set(partition, seat)
-      return seat
+      this.#shardStates.set(partition, shardState)
+      return shardState
     }
-    if (leaderEpoch <= seat.leaderEpoch) return undefined
-    seat.leaderEpoch = leaderEpoch
-    return seat
+    if (leaderEpoch <= shardState.leaderEpoch) return undefined
+    shardState.leaderEpoch = leaderEpoch
+    return shardState
   }
 
-  #vacate(seat: Seat<M, R>, code: ErrorCode): void {
-    seat.retry?.cancel()
-    seat.retry = undefined
-    seat.retryDelayMs = FIRST_RELOAD_DELAY_MS
-    const { context } = seat
-    seat.context = undefined
+  #unload(shardState: ShardState<M, R>, code: ErrorCode): void {
+    shardState.retry?.cancel()
+    shardState.retry = undefined
+    shardState.retryDelayMs = FIRST_RELOAD_DELAY_MS
+    const { context } = shardState
+    shardState.context = undefined
     context?.drop(new KafkaError(code))
   }
 
-  #start(partition: number, seat: Seat<M, R>): void {
+  #start(partition: number, shardState: ShardState<M, R>): void {
     const context = new CoordinatorContext<M, R>({
       ...this.#options,
       partition,
-      leaderEpoch: seat.leaderEpoch,
+      leaderEpoch: shardState.leaderEpoch,
       failed: (error) => {
         this.#reloads.failed(partition, error)
-        this.#replace(partition, seat, context, error)
+        this.#replace(partition, shardState, context, error)
       },
     })
-    seat.context = context
-    this.#load(partition, seat, context)
+    shardState.context = context
+    this.#load(partition, shardState, context)
   }
 
-  #load(partition: number, seat: Seat<M, R>, context: CoordinatorContext<M, R>): void {
+  #load(partition: number, shardState: ShardState<M, R>, context: CoordinatorContext<M, R>): void {
     const { clock, logger } = this.#options
-    const { leaderEpoch } = seat
+    const { leaderEpoch } = shardState
     const startMs = clock.monotonicMs()
     context.load().then(
       (unreadable) => {
         if (context.isDropped) return
-        seat.retryDelayMs = FIRST_RELOAD_DELAY_MS
+        shardState.retryDelayMs = FIRST_RELOAD_DELAY_MS
         const tookMs = Math.round(clock.monotonicMs() - startMs)
         logger.debug({ partition, leaderEpoch, tookMs }, 'coordinator state loaded')
         this.#reloads.loaded(partition)
@@ -240,11 +241,11 @@ export class CoordinatorRuntime<M extends CoordinatorShard<R>, R> {
       },
       (error: unknown) => {
         if (context.isDropped) return
-        const delayMs = seat.retryDelayMs
-        seat.retryDelayMs = Math.min(2 * delayMs, MAX_RELOAD_DELAY_MS)
+        const delayMs = shardState.retryDelayMs
+        shardState.retryDelayMs = Math.min(2 * delayMs, MAX_RELOAD_DELAY_MS)
         this.#reloads.failed(partition, error)
-        seat.retry = this.#retryClock.after(delayMs, () =>
-          this.#replace(partition, seat, context, error),
+        shardState.retry = this.#retryClock.after(delayMs, () =>
+          this.#replace(partition, shardState, context, error),
         )
       },
     )
@@ -256,17 +257,17 @@ export class CoordinatorRuntime<M extends CoordinatorShard<R>, R> {
    */
   #replace(
     partition: number,
-    seat: Seat<M, R>,
+    shardState: ShardState<M, R>,
     context: CoordinatorContext<M, R>,
     error: unknown,
   ): void {
-    seat.retry = undefined
+    shardState.retry = undefined
     context.drop(responseForFailedAppend(error))
-    if (seat.context === context) this.#start(partition, seat)
+    if (shardState.context === context) this.#start(partition, shardState)
   }
 
   #active(partition: number): CoordinatorContext<M, R> {
-    const context = this.#seats.get(partition)?.context
+    const context = this.#shardStates.get(partition)?.context
     if (context === undefined) {
       throw new KafkaError(
         this.#stopped ? ErrorCode.COORDINATOR_NOT_AVAILABLE : ErrorCode.NOT_COORDINATOR,

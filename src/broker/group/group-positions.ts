@@ -29,7 +29,7 @@ interface Positions {
   readonly hasMembers: boolean
 }
 
-interface Question {
+interface PositionsQuery {
   readonly partitions: number[]
   readonly answer: Promise<Positions | undefined>
 }
@@ -41,7 +41,7 @@ const TIMEOUT_MS = 2_000
 export class GroupPositions {
   readonly #options: GroupPositionsOptions
   /** Those of this turn, by topic and group. */
-  readonly #questions = new Map<string, Question>()
+  readonly #questions = new Map<string, PositionsQuery>()
 
   constructor(options: GroupPositionsOptions) {
     this.#options = options

@@ -2,7 +2,7 @@ import type { Clock } from '../../env/env.ts'
 import type { CurrentAssignment } from './consumer/reconciliation.ts'
 import { EAGER_HEARTBEAT_MS } from './limits.ts'
 
-interface Beating {
+interface HeartbeatingMember {
   readonly epoch: number
   readonly members: { readonly size: number }
 }
@@ -15,14 +15,14 @@ interface Beating {
  */
 export class HeartbeatPace {
   readonly #clock: Clock
-  readonly #changedMs = new WeakMap<Beating, number>()
+  readonly #changedMs = new WeakMap<HeartbeatingMember, number>()
 
   constructor(clock: Clock) {
     this.#clock = clock
   }
 
   /** Records that the group epoch has changed. */
-  changed(group: Beating): void {
+  changed(group: HeartbeatingMember): void {
     this.#changedMs.set(group, this.#clock.monotonicMs())
   }
 
@@ -31,7 +31,7 @@ export class HeartbeatPace {
    * values after this heartbeat.
    */
   of(
-    group: Beating,
+    group: HeartbeatingMember,
     { state, memberEpoch }: Pick<CurrentAssignment, 'state' | 'memberEpoch'>,
     usualMs: number,
   ): number {

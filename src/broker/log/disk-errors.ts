@@ -5,14 +5,14 @@ import { DiskError } from '../../env/env.ts'
 export const RETRY_MS = 1_000
 
 const NO_DESCRIPTOR = ['EMFILE', 'ENFILE']
-const PASSING = ['ENOSPC', 'EDQUOT', ...NO_DESCRIPTOR]
+const RETRIABLE = ['ENOSPC', 'EDQUOT', ...NO_DESCRIPTOR]
 
 /**
  * Reports a lack of space, quota or file descriptors: it may end at any time, and does not mean
  * that the device has failed.
  */
-export function isPassing(error: unknown): boolean {
-  return error instanceof DiskError && PASSING.includes(error.code)
+export function isRetriable(error: unknown): boolean {
+  return error instanceof DiskError && RETRIABLE.includes(error.code)
 }
 
 /**

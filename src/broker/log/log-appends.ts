@@ -19,7 +19,7 @@ import { type Admission, type AppendRules, admit, admitAgain } from './append-ch
 import { type AppendResult, accepted, duplicate, refused, refusedFor } from './append-result.ts'
 import { RETRY_MS } from './disk-errors.ts'
 import { reusesSequence } from './keys/client-batches.ts'
-import type { IndexSwitch } from './keys/index-switch.ts'
+import type { IndexLifecycle } from './keys/index-lifecycle.ts'
 import type { Log } from './log.ts'
 import type { LogParts } from './log-parts.ts'
 import { dropFindings, findingsOf } from './plain-records.ts'
@@ -50,9 +50,9 @@ export class LogAppends {
   readonly #rules: AppendRules
   readonly #log: Host
   readonly #parts: LogParts
-  readonly #keys: IndexSwitch
+  readonly #keys: IndexLifecycle
 
-  constructor(log: Host, parts: LogParts, keys: IndexSwitch) {
+  constructor(log: Host, parts: LogParts, keys: IndexLifecycle) {
     this.#log = log
     this.#parts = parts
     this.#keys = keys

@@ -1,5 +1,5 @@
 import { DiskError } from '../../env/env.ts'
-import { isPassing } from './disk-errors.ts'
+import { isRetriable } from './disk-errors.ts'
 import type { Log } from './log.ts'
 import type { LogParts } from './log-parts.ts'
 import type { LastBatch } from './producer-state.ts'
@@ -93,7 +93,7 @@ export class LogCompaction {
         await swapSegments(swap, old, cleaned)
       } catch (error) {
         // Only recovery can complete half a swap.
-        if (error instanceof DiskError && !isPassing(error)) writer.fail(error)
+        if (error instanceof DiskError && !isRetriable(error)) writer.fail(error)
         throw error
       }
     })

@@ -6,7 +6,7 @@ import {
 } from '../../records/codecs/codec.ts'
 import { BlockPool } from './block-pool.ts'
 import { DiskPace } from './disk-pace.ts'
-import { SharedByIndexes } from './keys/shared.ts'
+import { KeyIndexResources } from './keys/shared.ts'
 import { OpenFiles } from './open-files.ts'
 import { ProducerIds } from './producer-ids.ts'
 import { SerialQueue } from './serial-queue.ts'
@@ -31,7 +31,7 @@ export interface LogContext {
    */
   readonly validatesCompressed: boolean
   readonly producerIds: ProducerIds
-  readonly keyIndexes: SharedByIndexes
+  readonly keyIndexes: KeyIndexResources
   /**
    * Called during recovery with the number of bytes checked since the last call. After a crash
    * there may be gigabytes.
@@ -72,7 +72,7 @@ export function makeContext(env: LogEnv, limits: ContextLimits = {}): LogContext
       limits.maxProducerIdsPerLog ?? DEFAULT_MAX_PRODUCER_IDS_PER_LOG,
       limits.maxProducerIds ?? DEFAULT_MAX_PRODUCER_IDS,
     ),
-    keyIndexes: new SharedByIndexes(env.disk, env.clock),
+    keyIndexes: new KeyIndexResources(env.disk, env.clock),
     onChecked: limits.onChecked ?? (() => undefined),
   }
 }

@@ -4,7 +4,7 @@ import { endOfTurn } from '../../env/pause.ts'
 import { TimeBudget } from '../../env/time-budget.ts'
 import { CheckpointWriter } from './checkpoint-writer.ts'
 import { Checkpoints } from './checkpoints.ts'
-import { isPassing } from './disk-errors.ts'
+import { isRetriable } from './disk-errors.ts'
 import { deletedFolderName, folderName, isDeletedFolder, strayFolderName } from './file-names.ts'
 import { FolderRemover } from './folder-remover.ts'
 import type { FlushPolicy, Log } from './log.ts'
@@ -403,7 +403,7 @@ export class LogDirectory implements LogHome {
       if (this.offline === undefined) throw error
       return
     }
-    if (!isPassing(error)) {
+    if (!isRetriable(error)) {
       this.fail(error)
       return
     }

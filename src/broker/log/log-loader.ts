@@ -2,7 +2,7 @@ import { randomUuid } from '#protocol'
 import { assert } from '../../base/assert.ts'
 import { DiskError } from '../../env/env.ts'
 import { TimeBudget } from '../../env/time-budget.ts'
-import { isPassing } from './disk-errors.ts'
+import { isRetriable } from './disk-errors.ts'
 import { folderOfFuture, partitionOfFolder } from './file-names.ts'
 import { Log } from './log.ts'
 import type { LogContext } from './log-context.ts'
@@ -127,7 +127,7 @@ export class LogLoader {
       })
       directory.add(log)
     } catch (error) {
-      if (!(error instanceof DiskError) || isPassing(error)) throw error
+      if (!(error instanceof DiskError) || isRetriable(error)) throw error
       directory.fail(error)
     }
   }

@@ -6,7 +6,7 @@ import { within } from '../../env/pause.ts'
 import { TimeBudget } from '../../env/time-budget.ts'
 import { LogCleaner } from './cleaner/log-cleaner.ts'
 import { cordonedProblem } from './cordoned-directories.ts'
-import { isPassing, storageError } from './disk-errors.ts'
+import { isRetriable, storageError } from './disk-errors.ts'
 import { folderName, partitionOfFolder } from './file-names.ts'
 import { Log, type LogOwner } from './log.ts'
 import { type LogContext, type LogEnv, makeContext } from './log-context.ts'
@@ -391,7 +391,7 @@ export class LogManager {
  */
 function refusalOf(error: unknown, directory: LogDirectory | undefined): unknown {
   if (!(error instanceof DiskError)) return error
-  if (!isPassing(error)) directory?.fail(error)
+  if (!isRetriable(error)) directory?.fail(error)
   return storageError()
 }
 

@@ -14,7 +14,7 @@ import {
 } from './batch-reader.ts'
 import { scanBatches } from './batch-scan.ts'
 import type { DamagedOffsets } from './damaged-offsets.ts'
-import { isPassing, storageError } from './disk-errors.ts'
+import { isRetriable, storageError } from './disk-errors.ts'
 import type { Log } from './log.ts'
 import type { LogContext } from './log-context.ts'
 import type { LogFiles } from './log-files.ts'
@@ -245,7 +245,7 @@ export class LogReader {
    */
   translate(error: unknown): unknown {
     if (!(error instanceof DiskError)) return error
-    if (!isPassing(error)) this.#host.diskFailed(error)
+    if (!isRetriable(error)) this.#host.diskFailed(error)
     return storageError()
   }
 

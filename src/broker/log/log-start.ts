@@ -5,7 +5,7 @@ import type { LogBounds, LogSummary } from './log-summary.ts'
 import { REMOTE_PART } from './remote-part.ts'
 
 /** See `LogHints`. */
-interface Known extends LogBounds {
+interface KnownOffsets extends LogBounds {
   readonly clean: boolean
   readonly cleanedOffset?: number | undefined
   readonly summary?: LogSummary | undefined
@@ -21,7 +21,7 @@ export function startMarkersIn(names: readonly string[]): number[] {
  * `onCopied` is told the offsets that the start skips because the files came from elsewhere.
  */
 export function logStartOf(
-  hints: Known,
+  hints: KnownOffsets,
   names: readonly string[],
   epochs: LeaderEpochs | undefined,
   onCopied?: (skipped: OffsetRange) => void,
@@ -49,7 +49,7 @@ export function logStartOf(
  * Reports whether a batch is known to end at the recovery point. One that begins there after a gap
  * is then that batch, with a damaged offset.
  */
-export function endsBatch(hints: Known, damaged: readonly OffsetRange[]): boolean {
+export function endsBatch(hints: KnownOffsets, damaged: readonly OffsetRange[]): boolean {
   const { recoveryPoint, logStartOffset, summary } = hints
   if (summary === undefined || recoveryPoint <= logStartOffset) return false
   return ![...summary.gaps, ...damaged].some(({ to }) => to === recoveryPoint)

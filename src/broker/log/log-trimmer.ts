@@ -1,6 +1,6 @@
 import { ErrorCode, KafkaError } from '#protocol'
 import type { TopicConfig } from '../../config/topic-config.ts'
-import { isPassing } from './disk-errors.ts'
+import { isRetriable } from './disk-errors.ts'
 import type { CheckpointedLog } from './log-home.ts'
 import type { LogParts } from './log-parts.ts'
 import { replayProducers } from './producer-replay.ts'
@@ -98,7 +98,7 @@ export class LogTrimmer {
     try {
       await this.#noteRemote(part)
     } catch (error) {
-      if (!isPassing(error)) throw error
+      if (!isRetriable(error)) throw error
       // Retention must free a full disk. Without the file, the next start asks the bucket.
       await this.#noteRemote(undefined)
     }
@@ -309,7 +309,7 @@ export class LogTrimmer {
       try {
         if (isNew) await moveStart(start, surplus)
       } catch (error) {
-        if (!isPassing(error) || !isRemotePartRight(start)) throw error
+        if (!isRetriable(error) || !isRemotePartRight(start)) throw error
         return await this.#deleteFirst(surplus)
       }
       // The whole log is deleted: an empty segment records the log end offset.

@@ -4,7 +4,7 @@ import type { TopicConfig } from '../../config/topic-config.ts'
 import { DiskError, type DiskFile, type Timer } from '../../env/env.ts'
 import { lastOffsetOf } from '../../records/batch.ts'
 import { Appender, type WrittenBatches } from './appender.ts'
-import { isPassing, RETRY_MS, storageError } from './disk-errors.ts'
+import { isRetriable, RETRY_MS, storageError } from './disk-errors.ts'
 import { Flusher } from './flusher.ts'
 import type { LogContext } from './log-context.ts'
 import type { LogFiles } from './log-files.ts'
@@ -274,7 +274,7 @@ export class LogWriter {
       await this.#files.writeSnapshots()
       return true
     } catch (error) {
-      if (!isPassing(error)) throw error
+      if (!isRetriable(error)) throw error
       this.#retryLater()
       return false
     }
@@ -301,7 +301,7 @@ export class LogWriter {
   }
 
   #writeFailed(error: DiskError): void {
-    if (!isPassing(error)) {
+    if (!isRetriable(error)) {
       this.fail(error)
       return
     }
@@ -344,7 +344,7 @@ export class LogWriter {
    */
   tolerate(error: unknown): void {
     if (!(error instanceof DiskError)) throw error
-    if (!isPassing(error)) {
+    if (!isRetriable(error)) {
       this.fail(error)
       return
     }

@@ -5,7 +5,7 @@ import type { DiskError } from '../../env/env.ts'
 import type { Admission } from './append-check.ts'
 import { type AppendResult, refused } from './append-result.ts'
 import type { LogSlice, SendableSlice } from './batch-reader.ts'
-import { IndexSwitch } from './keys/index-switch.ts'
+import { IndexLifecycle } from './keys/index-lifecycle.ts'
 import type { KeyIndex } from './keys/key-index.ts'
 import type { KeyPage, KeyQuery } from './keys/key-query.ts'
 import type { EpochEnd, EpochStart } from './leader-epochs.ts'
@@ -92,7 +92,7 @@ export class Log {
   readonly #trimmer: LogTrimmer
   readonly #truncator: LogTruncator
   readonly #parts: LogParts
-  readonly #keys: IndexSwitch
+  readonly #keys: IndexLifecycle
   /** From the last checkpoint; used until an owner provides a newer one. */
   #hintedHighWatermark: number | undefined
   #owner: LogOwner
@@ -132,7 +132,7 @@ export class Log {
     this.#trimmer = new LogTrimmer(this, found, parts)
     this.#truncator = new LogTruncator(this, this.#trimmer, parts)
     this.#parts = parts
-    this.#keys = new IndexSwitch(context, this, found.hasKeyIndexFiles)
+    this.#keys = new IndexLifecycle(context, this, found.hasKeyIndexFiles)
     this.appends = new LogAppends(this, parts, this.#keys)
     this.lookups = new LogLookups(this, parts)
     this.checkpoints = new LogCheckpoints(this, parts, this.#truncator)

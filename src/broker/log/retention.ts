@@ -4,7 +4,7 @@ import { lastOffsetOf, maxTimestampOf } from '../../records/batch.ts'
 import { OFFSET_ENTRY_BYTES, TIME_ENTRY_BYTES } from './index-tables.ts'
 import { MAX_OFFSETS, type Segment } from './segment.ts'
 
-export interface RetentionQuestion {
+export interface RetentionInput {
   readonly segments: readonly Segment[]
   readonly config: TopicConfig
   readonly nowMs: number
@@ -19,8 +19,8 @@ export interface RetentionQuestion {
  * policy `delete`, those that are too old or exceed the size limit. The active segment may be among
  * them, unless it is empty.
  */
-export function segmentsToDelete(question: RetentionQuestion): number {
-  const { segments, config, logStartOffset, upperOffset, logEndOffset } = question
+export function segmentsToDelete(input: RetentionInput): number {
+  const { segments, config, logStartOffset, upperOffset, logEndOffset } = input
   const deletes = config['cleanup.policy'].includes('delete')
   let sizeBytes = 0
   for (const segment of segments) sizeBytes += segment.sizeBytes
@@ -31,8 +31,7 @@ export function segmentsToDelete(question: RetentionQuestion): number {
     const isBelowStart = next !== undefined && endOffset <= logStartOffset
     const isUnused = next === undefined && segment.sizeBytes === 0
     const mayGo = deletes && endOffset <= upperOffset && !isUnused
-    const isSurplus =
-      mayGo && (isTooOld(segment, question) || isTooMuch(segment, sizeBytes, config))
+    const isSurplus = mayGo && (isTooOld(segment, input) || isTooMuch(segment, sizeBytes, config))
     if (!isBelowStart && !isSurplus) break
     sizeBytes -= segment.sizeBytes
     count++
@@ -46,7 +45,7 @@ export function localRetentionOf(config: TopicConfig): TopicConfig {
   return { ...config, 'cleanup.policy': ['delete'], 'retention.ms': ms, 'retention.bytes': bytes }
 }
 
-function isTooOld(segment: Segment, { config, nowMs }: RetentionQuestion): boolean {
+function isTooOld(segment: Segment, { config, nowMs }: RetentionInput): boolean {
   const retentionMs = config['retention.ms']
   return retentionMs >= 0 && nowMs - segment.newestMs > retentionMs
 }

@@ -1,5 +1,5 @@
 import { pause } from '../../env/pause.ts'
-import { isPassing, RETRY_MS } from './disk-errors.ts'
+import { isRetriable, RETRY_MS } from './disk-errors.ts'
 import type { Log } from './log.ts'
 import type { LogContext } from './log-context.ts'
 import { SerialQueue } from './serial-queue.ts'
@@ -32,7 +32,7 @@ export class SegmentChanges extends SerialQueue {
         return await work()
       } catch (error) {
         const isOver = !this.#log.isOpen && !this.#log.isPaused
-        if (!isPassing(error) || isOver || isStopping()) throw error
+        if (!isRetriable(error) || isOver || isStopping()) throw error
         const fields = { err: error, directory: this.#log.directory }
         logger.warn(fields, 'a truncation or segment swap was interrupted; will retry')
       }

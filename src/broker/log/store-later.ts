@@ -1,4 +1,4 @@
-import { isPassing } from './disk-errors.ts'
+import { isRetriable } from './disk-errors.ts'
 import type { LogEnv } from './log-context.ts'
 
 /**
@@ -14,7 +14,7 @@ export async function storeIfRoom(
     await write()
     return true
   } catch (error) {
-    if (!isPassing(error)) throw error
+    if (!isRetriable(error)) throw error
     logger.warn({ err: error, directory }, 'a file could not be written; will retry')
     return false
   }

@@ -18,7 +18,7 @@ import { buildMarker } from '../../records/transaction-marker.ts'
 import { MAX_SOURCE_EPOCH } from '../controller/limits.ts'
 import type { Partition } from '../replica/partition.ts'
 
-export interface CopyWorld {
+export interface CopyContext {
   readonly clock: Clock
   /** The time for timestamps of batches. */
   readonly now: () => number
@@ -57,7 +57,7 @@ export class Copy {
   /** Of the last batch that this leader has appended; -1 before. */
   lastTimestampMs = -1
   readonly #partition: Partition
-  readonly #world: CopyWorld
+  readonly #context: CopyContext
   /** Where the source's log starts, if that is beyond the end of this one. */
   #skipsTo = 0
   /** The end of the log before the last append. */
@@ -68,9 +68,9 @@ export class Copy {
   #isDeleting = false
   #sealedEpoch = -1
 
-  constructor(partition: Partition, world: CopyWorld) {
+  constructor(partition: Partition, context: CopyContext) {
     this.#partition = partition
-    this.#world = world
+    this.#context = context
   }
 
   get endOffset(): number {
@@ -96,7 +96,7 @@ export class Copy {
   get hindrance(): string | undefined {
     if (!this.#partition.isLeader) return 'this broker no longer leads it'
     if (this.#partition.log.failed !== undefined) return 'its log directory here has failed'
-    if (this.#world.isFull()) return 'its log directory here is full'
+    if (this.#context.isFull()) return 'its log directory here is full'
     if (this.#partition.hasEnoughInSync) return undefined
     return 'its in-sync replicas here are fewer than min.insync.replicas'
   }
@@ -125,7 +125,7 @@ export class Copy {
 
   /** Appends what the source has sent for `fetchOffset`, unless that is outdated. */
   async append(fetchOffset: number, fetched: Fetched): Promise<Obstacle | undefined> {
-    const budget = new TimeBudget(this.#world.clock)
+    const budget = new TimeBudget(this.#context.clock)
     const batches = wholeBatches(fetched.records)
     let next = batches.next()
     if (!this.#isAt(fetchOffset)) return OUTDATED
@@ -136,10 +136,11 @@ export class Copy {
     for (; !next.done; next = batches.next()) {
       const obstacle = this.#appendBatch(next.value)
       if (obstacle !== undefined) return obstacle
-      const lagging = this.#world.whenDisksKeepUp()
+      const lagging = this.#context.whenDisksKeepUp()
       if (lagging === undefined && !budget.isOver(next.value.length > LARGE_BYTES)) continue
       const { fetchOffset: reached } = this
-      for (let wait = lagging; wait !== undefined; wait = this.#world.whenDisksKeepUp()) await wait
+      for (let wait = lagging; wait !== undefined; wait = this.#context.whenDisksKeepUp())
+        await wait
       await budget.pause()
       if (!this.#isAt(reached)) return OUTDATED
     }
@@ -160,7 +161,7 @@ export class Copy {
     const { log } = this.#partition
     const offset = Math.min(this.#skipsTo, nextOffset)
     if (offset <= log.logEndOffset) return undefined
-    const reset = buildProducerReset(this.#world.now())
+    const reset = buildProducerReset(this.#context.now())
     stampOffset(reset, offset - 1, -1)
     return this.#store(reset)
   }
@@ -262,7 +263,7 @@ export class Copy {
 
   /** A log that has never had a record needs none. */
   #sealingBatches(): Buffer[] {
-    const nowMs = this.#world.now()
+    const nowMs = this.#context.now()
     const producers = this.#partition.log.producers()
     const aborts = producers
       .filter(({ transactionStartOffset }) => transactionStartOffset !== -1)

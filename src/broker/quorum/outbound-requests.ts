@@ -3,7 +3,7 @@ import { hostPort } from '../../base/host-port.ts'
 import type { BrokerConfig } from '../../config/broker-config.ts'
 import { type Env, NetworkError } from '../../env/env.ts'
 import { within } from '../../env/pause.ts'
-import { isPassing } from '../log/disk-errors.ts'
+import { isRetriable } from '../log/disk-errors.ts'
 import { FETCH_WAIT_MS, MAX_FETCH_BYTES } from './inbound-requests.ts'
 import type { MetadataStorage } from './metadata-storage.ts'
 import type { Raft } from './raft.ts'
@@ -88,7 +88,7 @@ export class OutboundRequests {
     }
     if (!isCommitted) return
     origin.commit(id).catch((error: unknown) => {
-      if (!isPassing(error)) this.#options.failed(error)
+      if (!isRetriable(error)) this.#options.failed(error)
     })
   }
 

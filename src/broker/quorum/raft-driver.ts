@@ -10,7 +10,7 @@ import type { BrokerConfig } from '../../config/broker-config.ts'
 import type { Env, Timer } from '../../env/env.ts'
 import { pause } from '../../env/pause.ts'
 import { refused } from '../log/append-result.ts'
-import { isPassing } from '../log/disk-errors.ts'
+import { isRetriable } from '../log/disk-errors.ts'
 import type { Peers } from '../peer/peers.ts'
 import { AppliedWaits } from './applied-waits.ts'
 import { controlBatch, votersOf } from './control-records.ts'
@@ -403,7 +403,7 @@ export class RaftDriver implements MetadataLog {
     const next = this.#actions.waiting.find(({ type }) => type !== 'changed')
     if (next?.type === 'persist') return undefined
     return this.#storage.persist(state).catch((error: unknown) => {
-      if (!isPassing(error)) throw error
+      if (!isRetriable(error)) throw error
       return this.#retryLater({ type: 'persist', state })
     })
   }

@@ -1,7 +1,7 @@
 import type { ControlRequestBody, ControlResponse } from '#protocol'
 import { DiskError, type Env } from '../../env/env.ts'
 import { pause } from '../../env/pause.ts'
-import { isPassing } from '../log/disk-errors.ts'
+import { isRetriable } from '../log/disk-errors.ts'
 import type { SnapshotId } from './log-shape.ts'
 import type { MetadataListener } from './metadata-log.ts'
 import type { MetadataStorage } from './metadata-storage.ts'
@@ -58,7 +58,7 @@ export class SnapshotLoader {
     } catch (error) {
       logger.warn({ ...id, err: error }, 'a snapshot could not be fetched')
       // There may be disk space for it soon.
-      if (isPassing(error)) await pause(clock, this.#options.diskRetryMs)
+      if (isRetriable(error)) await pause(clock, this.#options.diskRetryMs)
       raft.snapshotFailed(id, clock.monotonicMs())
     }
     clock.endOfTick(() => actions.work())
@@ -78,7 +78,7 @@ export class SnapshotLoader {
       await this.#replaceLog(id, content)
       actions.resume()
     } catch (error) {
-      const isDiskBroken = error instanceof DiskError && !isPassing(error)
+      const isDiskBroken = error instanceof DiskError && !isRetriable(error)
       if (isKept || isDiskBroken) {
         failed(error)
         return

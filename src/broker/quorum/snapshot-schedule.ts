@@ -1,7 +1,7 @@
 import { KafkaError } from '#protocol'
 import type { BrokerConfig } from '../../config/broker-config.ts'
 import type { Logger } from '../../env/env.ts'
-import { isPassing } from '../log/disk-errors.ts'
+import { isRetriable } from '../log/disk-errors.ts'
 import type { MetadataListener } from './metadata-log.ts'
 import type { MetadataStorage } from './metadata-storage.ts'
 import type { Raft } from './raft.ts'
@@ -59,7 +59,7 @@ export class SnapshotSchedule {
       await snapshots.write(id, records, raft.voterHistory.below(endOffset))
     } catch (error) {
       // A log that has failed for good reports that itself.
-      if (!(error instanceof KafkaError) && !isPassing(error)) throw error
+      if (!(error instanceof KafkaError) && !isRetriable(error)) throw error
       this.#logger.warn(
         { err: error },
         'no disk space for a snapshot; the metadata log keeps growing',

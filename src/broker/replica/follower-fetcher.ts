@@ -388,7 +388,7 @@ export class FollowerFetcher {
     followed.postpone(clock.monotonicMs(), config.get('replica.fetch.backoff.ms'))
     const fields = { topic, partition, leaderId, errorCode, reason }
     logger.debug(fields, 'a partition could not be fetched')
-    if (isPassing(errorCode)) return
+    if (isRetriable(errorCode)) return
     const cause = { leaderId, error: errorName(errorCode), reason }
     events.add('warn', followed.partition, cause, 'partitions could not be fetched')
   }
@@ -461,7 +461,7 @@ function releaseFrame({ responses }: FetchResponse): void {
 }
 
 /** Reports whether the error is normal for a moment after a failover. */
-function isPassing(errorCode: number): boolean {
+function isRetriable(errorCode: number): boolean {
   return (
     errorCode === ErrorCode.UNKNOWN_LEADER_EPOCH ||
     errorCode === ErrorCode.FENCED_LEADER_EPOCH ||

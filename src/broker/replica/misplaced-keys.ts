@@ -35,7 +35,7 @@ type MisplacedKeysRequest = controlWire.control.MisplacedKeysRequest.$Properties
 type SearchedPartition = controlWire.control.SearchedPartition.$Properties
 
 /** What the leaders of a topic have said. */
-interface Known {
+interface CleanPartitions {
   readonly partitionCount: number
   /** The partitions that have no record of another partition's key, and can get none. */
   readonly clean: Set<number>
@@ -55,7 +55,7 @@ const AGAIN_MS = 50
 export class MisplacedKeys {
   readonly #options: MisplacedKeysOptions
   /** By topic id. */
-  readonly #known = new Map<string, Known>()
+  readonly #known = new Map<string, CleanPartitions>()
   #isStopped = false
 
   constructor(options: MisplacedKeysOptions) {
@@ -219,7 +219,7 @@ export class MisplacedKeys {
   }
 }
 
-function nothingKnown({ partitions }: TopicImage): Known {
+function nothingKnown({ partitions }: TopicImage): CleanPartitions {
   return { partitionCount: partitions.length, clean: new Set(), wasClean: new Set() }
 }
 

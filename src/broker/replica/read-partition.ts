@@ -220,9 +220,9 @@ function readRecords(
 /** Clients retry after KAFKA_STORAGE_ERROR, and give up at CORRUPT_MESSAGE. */
 function failureOf(error: unknown, target: PartitionFetch, partition: Partition): ErrorCode {
   const errorCode = readFailure(error)
-  const isPassing =
+  const isRetriable =
     errorCode === ErrorCode.CORRUPT_MESSAGE && hasOtherCopyOf(partition, target.fetchOffset)
-  return isPassing ? ErrorCode.KAFKA_STORAGE_ERROR : errorCode
+  return isRetriable ? ErrorCode.KAFKA_STORAGE_ERROR : errorCode
 }
 
 /**

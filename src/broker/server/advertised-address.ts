@@ -1,4 +1,4 @@
-import type { SocketAddresses, Whereabouts } from '../../env/env.ts'
+import type { PeerLocation, SocketAddresses } from '../../env/env.ts'
 import type { ListenerOptions } from './server-options.ts'
 
 export interface Address {
@@ -19,7 +19,7 @@ export function advertisedAddress(
   listener: ListenerOptions,
   listenerPort: number,
   ends: Omit<SocketAddresses, 'remotePort'>,
-  remoteIs: Whereabouts | undefined,
+  remoteIs: PeerLocation | undefined,
 ): Address {
   const { advertised, published } = listener
   if (advertised !== undefined) {

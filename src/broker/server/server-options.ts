@@ -1,6 +1,6 @@
 import type { BrokerConfig } from '../../config/broker-config.ts'
 import type { SecurityProtocol } from '../../config/listeners.ts'
-import type { Clock, Logger, Network, Whereabouts } from '../../env/env.ts'
+import type { Clock, Logger, Network, PeerLocation } from '../../env/env.ts'
 import type { ReadFile } from '../../security/listener-tls.ts'
 import type { SaslMechanisms } from '../../security/sasl/session.ts'
 import type { ApiTable } from '../api/api-row.ts'
@@ -51,7 +51,7 @@ export interface ServerOptions {
    * Called once per connection that needs it. Without it, no client is taken for the host of this
    * container.
    */
-  readonly whereaboutsOf?: ((address: string) => Whereabouts | undefined) | undefined
+  readonly whereaboutsOf?: ((address: string) => PeerLocation | undefined) | undefined
   /**
    * Returns the SASL mechanisms of a listener; called at startup and after changes. May throw
    * `ConfigError`.

@@ -25,7 +25,7 @@ export interface InFlightOptions {
   /**
    * Reports whether records that are given up are returned by `takeDead` before they count as done.
    */
-  readonly buriesDead: () => boolean
+  readonly writesDeadLetters: () => boolean
   /** Returns the time before which a record that is released now does not return; 0 for none. */
   readonly retryAtMs?: (deliveryCount: number) => number
 }
@@ -393,7 +393,7 @@ export class InFlight {
   }
 
   /** Called when the dead letters of these records have been written. */
-  buried(ranges: readonly OffsetRange[]): void {
+  deadLettersWritten(ranges: readonly OffsetRange[]): void {
     for (const { firstOffset, lastOffset } of ranges) {
       this.change(firstOffset, lastOffset, (run) => {
         const isDying = run.state === Delivery.acquired && run.holder === undefined
@@ -516,7 +516,7 @@ export class InFlight {
   }
 
   #giveUp(run: Run, isRejected: boolean): void {
-    if (!this.#options.buriesDead()) {
+    if (!this.#options.writesDeadLetters()) {
       this.finish(run, Delivery.archived)
       return
     }

@@ -7,7 +7,6 @@ import { offsetForTimestamp } from '../tiered/reading/whole-log.ts'
 import type { Taken } from './acquired-records-builder.ts'
 import { Acquirer, type AcquirerOptions } from './acquirer.ts'
 import { Alarm } from './alarm.ts'
-import { Burials } from './burials.ts'
 import type { DeadLetters } from './dead-letters.ts'
 import { backoffMs } from './delays.ts'
 import type { AcknowledgedBatch } from './delivery.ts'
@@ -18,6 +17,7 @@ import {
   isLease,
   type LeaseSettlement,
 } from './in-flight.ts'
+import { PendingDeadLetters } from './pending-dead-letters.ts'
 import type { Holder } from './runs.ts'
 import { NOT_BEGUN, type ShareKey, type ShareState } from './state-records.ts'
 import { type StateStore, StateWriter } from './state-writer.ts'
@@ -59,7 +59,7 @@ export class SharePartition {
   /** Requests waiting for records, oldest first. */
   readonly #waiting = new Set<() => void>()
   readonly #logMoved = () => this.wakeNext()
-  readonly #burials = new Burials((ranges) => this.#bury(ranges))
+  readonly #pendingDeadLetters = new PendingDeadLetters((ranges) => this.#writeDeadLetters(ranges))
   readonly #acquirer: Acquirer
   readonly #locks: Alarm
   readonly #leases: Alarm
@@ -299,7 +299,7 @@ export class SharePartition {
 
   /** Resolves when the state is stored, and all dead letters are written. */
   async whenIdle(): Promise<void> {
-    await this.#burials.whenIdle()
+    await this.#pendingDeadLetters.whenIdle()
     await this.#writer.whenIdle()
   }
 
@@ -360,7 +360,7 @@ export class SharePartition {
       // Stored before any record is delivered: a group that starts at
       // the end would otherwise start at a later end after a restart.
       if (isNew) await this.#writer.stored()
-      this.#burials.add(records.takeDead())
+      this.#pendingDeadLetters.add(records.takeDead())
       this.#delays.set(records.nextDueMs)
       return records
     } catch (error) {
@@ -378,7 +378,7 @@ export class SharePartition {
     }
     return new InFlight(startOffset, batches, {
       deliveryLimit: () => config()['share.delivery.count.limit'],
-      buriesDead: () => deadLetters.isWanted(config()),
+      writesDeadLetters: () => deadLetters.isWanted(config()),
       retryAtMs: (deliveryCount) => {
         const pauseMs = backoffMs(config(), deliveryCount)
         return pauseMs === 0 ? 0 : Math.floor(clock.now() + pauseMs)
@@ -419,17 +419,17 @@ export class SharePartition {
   }
 
   #afterChange(records: InFlight): void {
-    this.#burials.add(records.takeDead())
+    this.#pendingDeadLetters.add(records.takeDead())
     this.#delays.set(records.nextDueMs)
     this.wakeNext()
   }
 
-  async #bury(ranges: readonly DeadRange[]): Promise<void> {
+  async #writeDeadLetters(ranges: readonly DeadRange[]): Promise<void> {
     const { source, config, deadLetters } = this.#options
     const letters = { groupId: this.key.groupId, source, ranges }
     await deadLetters.write(letters, config, () => this.isClosed)
     if (this.isClosed) return
-    this.#records!.buried(ranges)
+    this.#records!.deadLettersWritten(ranges)
     this.#writer.changed()
     this.wakeNext()
   }

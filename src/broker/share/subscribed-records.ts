@@ -65,7 +65,7 @@ export class SubscribedRecords extends InFlight {
   ) {
     super(startOffset, batches, {
       deliveryLimit: () => Number.POSITIVE_INFINITY,
-      buriesDead: () => false,
+      writesDeadLetters: () => false,
     })
     this.#terms = terms
     this.#clock = clock

@@ -209,7 +209,7 @@ export class Mover {
       try {
         return await step()
       } catch (error) {
-        if (!isPassing(error) || clock.monotonicMs() > endMs) throw error
+        if (!isRetriableOrAway(error) || clock.monotonicMs() > endMs) throw error
         this.#report(error.message)
         await pause(clock, LOOK_MS)
       }
@@ -251,7 +251,7 @@ function isDeleted({ code }: BrokerError): boolean {
   return code === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
 }
 
-function isPassing(error: unknown): error is Error {
+function isRetriableOrAway(error: unknown): error is Error {
   const isAway = error instanceof BrokerError && error.code === ErrorCode.BROKER_NOT_AVAILABLE
   return isAway || (error instanceof Error && isRetriable(error))
 }

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs'
 import { hostname } from 'node:os'
-import type { Whereabouts } from '../env.ts'
+import type { PeerLocation } from '../env.ts'
 
 /** The name by which other machines are most likely to reach this one. */
 export { hostname }
@@ -10,9 +10,9 @@ export { hostname }
  * inside a container is the host, and thus also the address of clients that come through a
  * published port. Undefined on other systems.
  */
-export function whereaboutsOf(address: string): Whereabouts | undefined {
+export function whereaboutsOf(address: string): PeerLocation | undefined {
   const table = readIfPresent('/proc/net/route')
-  return table === undefined ? undefined : whereaboutsIn(table, address)
+  return table === undefined ? undefined : peerLocationIn(table, address)
 }
 
 /**
@@ -28,8 +28,8 @@ export function openFileLimit(): number | undefined {
  * Lines have interface, destination, gateway, …, mask. Numbers are hexadecimal, in the byte order
  * of the machine.
  */
-export function whereaboutsIn(routeTable: string, address: string): Whereabouts {
-  let result: Whereabouts = 'beyond'
+export function peerLocationIn(routeTable: string, address: string): PeerLocation {
+  let result: PeerLocation = 'beyond'
   for (const line of routeTable.split('\n').slice(1)) {
     const [, destination = '', gateway = '', , , , , mask = ''] = line.split('\t')
     if (destination === '00000000' && ipv4Of(gateway).join('.') === address) return 'gateway'

@@ -4,7 +4,7 @@ import type { Listener, Socket, SocketReceiver } from '../../../src/env/env.ts'
 import { NetworkError } from '../../../src/env/env.ts'
 import { EarlyPorts } from '../../../src/env/node/early-ports.ts'
 import { NodeNetwork } from '../../../src/env/node/network.ts'
-import { openFileLimitOf, whereaboutsIn } from '../../../src/env/node/network-host.ts'
+import { openFileLimitOf, peerLocationIn } from '../../../src/env/node/network-host.ts'
 import { detachHandle } from '../../../src/env/node/network-socket.ts'
 import { quietLogger } from '../../../src/env/quiet-logger.ts'
 import { HOST } from '../../host.ts'
@@ -293,13 +293,13 @@ test('the route table distinguishes the gateway, neighbours and other machines',
     'eth0\t00000000\t010012AC\t0003\t0\t0\t0\t00000000\t0\t0\t0',
   ].join('\n')
   const addresses = ['172.18.0.1', '172.18.255.3', '172.19.0.1', 'fe80::1']
-  expect(addresses.map((address) => whereaboutsIn(table, address))).toEqual([
+  expect(addresses.map((address) => peerLocationIn(table, address))).toEqual([
     'gateway',
     'neighbour',
     'beyond',
     'beyond',
   ])
-  expect(whereaboutsIn(table.split('\n').slice(0, 2).join('\n'), '172.18.0.1')).toBe('neighbour')
+  expect(peerLocationIn(table.split('\n').slice(0, 2).join('\n'), '172.18.0.1')).toBe('neighbour')
 })
 
 test('the open file limit is the soft limit', () => {

@@ -31,7 +31,7 @@ export const joinGroup: Handler<'JoinGroup'> = (context, request) => {
   return responseTo(context, { groupId, memberId, isStatic: groupInstanceId !== null }, joining)
 }
 
-interface Joiner {
+interface JoiningMember {
   readonly groupId: string
   readonly memberId: string
   readonly isStatic: boolean
@@ -43,7 +43,7 @@ interface Joiner {
  */
 async function responseTo(
   context: RequestContext,
-  { groupId, memberId, isStatic }: Joiner,
+  { groupId, memberId, isStatic }: JoiningMember,
   joining: Promise<JoinResponse>,
 ): Promise<JoinGroupResponseDraft> {
   const withoutProtocol = context.apiVersion < 7 ? '' : null

@@ -33,7 +33,7 @@ export const CONCERNS_NODES: ReadonlySet<number | undefined> = new Set([
 ])
 
 /** Errors after which the same batch succeeds at the new leader, or later. */
-const PASSING: ReadonlySet<number | undefined> = new Set([
+const RETRIABLE: ReadonlySet<number | undefined> = new Set([
   ErrorCode.NOT_LEADER_OR_FOLLOWER,
   ErrorCode.NOT_ENOUGH_REPLICAS,
 ])
@@ -80,12 +80,12 @@ function isOfNode(context: RequestContext): boolean {
 }
 
 /** A batch as it arrived: the log writes into the header of the one it gets. */
-interface Kept {
+interface KeptBatch {
   readonly header: Buffer
   readonly records: Buffer
 }
 
-function keep(batch: Buffer): Kept {
+function keep(batch: Buffer): KeptBatch {
   const own = keepBatch(batch)
   return {
     header: Buffer.from(batch.subarray(0, HEADER_BYTES)),
@@ -96,7 +96,7 @@ function keep(batch: Buffer): Kept {
 async function delivered(
   context: RequestContext,
   { topicData, transactionalId, acks }: ProduceRequest,
-  kept: readonly (readonly (Kept | undefined)[])[],
+  kept: readonly (readonly (KeptBatch | undefined)[])[],
   appended: HandlerResult<'Produce'> | Promise<HandlerResult<'Produce'>>,
   previous: Promise<void> | undefined,
 ): Promise<HandlerResult<'Produce'>> {
@@ -108,7 +108,7 @@ async function delivered(
     const { name: topic } = topicData[position]!
     const partitionResponses = response.partitionResponses.map((refused, place) => {
       const batch = kept[position]![place]
-      if (!PASSING.has(refused.errorCode) || batch === undefined) return refused
+      if (!RETRIABLE.has(refused.errorCode) || batch === undefined) return refused
       const records = Buffer.concat([batch.header, batch.records])
       const { index } = refused
       return deliver(context, { topic, index, records, transactionalId, acks }, refused)
@@ -119,7 +119,7 @@ async function delivered(
 }
 
 function canPass({ partitionResponses }: { partitionResponses: readonly PartitionResponse[] }) {
-  return partitionResponses.some(({ errorCode }) => PASSING.has(errorCode))
+  return partitionResponses.some(({ errorCode }) => RETRIABLE.has(errorCode))
 }
 
 /**
@@ -139,7 +139,7 @@ async function deliver(
     try {
       const response = await partitionLeaders.deliver(batch)
       if (CONCERNS_NODES.has(response.errorCode)) return refused
-      if (!PASSING.has(response.errorCode)) return response
+      if (!RETRIABLE.has(response.errorCode)) return response
       // A leader that has lost touch with the others, or stops together with them, will not take it
       // later either.
       const isLeaving = leaderId === brokerId || brokers.get(leaderId)?.inControlledShutdown

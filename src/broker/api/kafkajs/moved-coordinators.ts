@@ -20,7 +20,7 @@ const RETRY_FOR_MS = 20_000
  * Errors that pass once the transaction has a coordinator again, and the previous transaction is
  * completed.
  */
-const PASSING: ReadonlySet<number | undefined> = new Set([
+const RETRIABLE: ReadonlySet<number | undefined> = new Set([
   ErrorCode.COORDINATOR_LOAD_IN_PROGRESS,
   ErrorCode.COORDINATOR_NOT_AVAILABLE,
   ErrorCode.NOT_COORDINATOR,
@@ -84,7 +84,7 @@ function following<Name extends ApiName>(api: TransactionApi<Name>): Handler<Nam
     caller.endsBetweenRequests = true
     const endMs = broker.clock.monotonicMs() + RETRY_FOR_MS
     let response = await api.handle(context, request)
-    while (PASSING.has(errorOf(api, response))) {
+    while (RETRIABLE.has(errorOf(api, response))) {
       await pause(broker.clock, RETRY_MS)
       const leftMs = endMs - broker.clock.monotonicMs()
       if (caller.closed || leftMs <= 0) return response

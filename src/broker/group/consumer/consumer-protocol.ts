@@ -52,7 +52,7 @@ export interface Sender {
 }
 
 /** The content of the request. */
-interface Said {
+interface HeartbeatContent {
   readonly facts: MemberFacts
   /** The topics that match the member's regular expression. */
   readonly pattern: ResolvedPattern | undefined
@@ -167,7 +167,7 @@ export class ConsumerProtocol {
   advance(
     group: ConsumerGroup,
     sender: Sender,
-    { facts, pattern, owned }: Said,
+    { facts, pattern, owned }: HeartbeatContent,
   ): { readonly records: readonly ConsumerRecord[]; readonly next: CurrentAssignment } {
     const { memberId, member, predecessor, current } = sender
     const { groupId } = group

@@ -41,7 +41,7 @@ export interface TopicPlan {
 type Topics = ReadonlyMap<string, TopicImage>
 
 /** Thrown if the existing topics do not fit the topology. */
-class Misfit extends Error {
+class TopicMismatch extends Error {
   readonly statusCode: number
 
   constructor(statusCode: number, message: string) {
@@ -74,7 +74,7 @@ export function planTopics(topology: Topology, topicsByName: Topics): TopicPlan 
     const problem = { statusCode: StatusCode.missingInternalTopics, statusDetail }
     return { ...none, problem, missing }
   } catch (error) {
-    if (!(error instanceof Misfit)) throw error
+    if (!(error instanceof TopicMismatch)) throw error
     const problem = { statusCode: error.statusCode, statusDetail: error.message }
     return { ...none, problem }
   }
@@ -96,7 +96,10 @@ function requireSourceTopics({ subtopologies }: Topology, topicsByName: Topics):
   const names = subtopologies.flatMap(({ sourceTopics }) => sourceTopics)
   const missing = names.filter((name) => !topicsByName.has(name))
   if (missing.length === 0) return
-  throw new Misfit(StatusCode.missingSourceTopics, `Source topics ${listed(missing)} are missing.`)
+  throw new TopicMismatch(
+    StatusCode.missingSourceTopics,
+    `Source topics ${listed(missing)} are missing.`,
+  )
 }
 
 /** Determines how many partitions the topics of a topology have, or will have. */
@@ -201,7 +204,7 @@ class PartitionCounts {
     const isUneven = leading.length > 0 && counts.some((each) => each !== count)
     if (isUneven || fixed.some((name) => this.#decided.get(name) !== count)) {
       const all = names.map((name) => `${name}=${this.#countOf(name)}`).sort()
-      throw new Misfit(
+      throw new TopicMismatch(
         StatusCode.incorrectlyPartitionedTopics,
         `Following topics do not have the same number of partitions: [{${all.join(', ')}}]`,
       )
@@ -261,7 +264,7 @@ function missingTopics(
         configs: topicConfigs.map(({ key, value }) => ({ name: key, value })),
       })
     } else if (found !== partitionCount) {
-      throw new Misfit(
+      throw new TopicMismatch(
         StatusCode.incorrectlyPartitionedTopics,
         `Existing topic ${name} has different number of partitions: expected ${partitionCount}, found ${found}`,
       )

@@ -1,7 +1,7 @@
 import type { TopicConfig } from '../../../config/topic-config.ts'
 import { MAX_OFFSETS, type Segment } from '../segment.ts'
 
-export interface CleanableQuestion {
+export interface CleanableInput {
   /**
    * All segments of the log, oldest first, with their largest timestamps loaded. The last one is
    * active.
@@ -38,10 +38,10 @@ export interface Cleanable {
 }
 
 /** Returns undefined if there is nothing to compact. */
-export function cleanableOf(question: CleanableQuestion): Cleanable | undefined {
-  const { segments, config, nowMs } = question
-  const firstDirtyOffset = firstDirtyOf(question)
-  const end = endIndexOf(question, firstDirtyOffset)
+export function cleanableOf(input: CleanableInput): Cleanable | undefined {
+  const { segments, config, nowMs } = input
+  const firstDirtyOffset = firstDirtyOf(input)
+  const end = endIndexOf(input, firstDirtyOffset)
   const endOffset = segments[end]?.baseOffset ?? 0
   if (endOffset <= firstDirtyOffset) return undefined
   let cleanBytes = 0
@@ -57,7 +57,7 @@ export function cleanableOf(question: CleanableQuestion): Cleanable | undefined 
     dirtyBytes += segment.sizeBytes
     // No record can be that old, so the segments need not be opened.
     if (nowMs <= config['max.compaction.lag.ms']) continue
-    const firstMs = question.firstTimestampOf(segment)
+    const firstMs = input.firstTimestampOf(segment)
     if (firstMs >= 0 && nowMs - firstMs > config['max.compaction.lag.ms']) isOverdue = true
   }
   if (dirtyBytes === 0) return undefined
@@ -66,15 +66,15 @@ export function cleanableOf(question: CleanableQuestion): Cleanable | undefined 
 }
 
 /** Returns the log start offset if the checkpoint does not fit the log, as after a truncation. */
-function firstDirtyOf({ segments, cleanedOffset, logStartOffset }: CleanableQuestion): number {
+function firstDirtyOf({ segments, cleanedOffset, logStartOffset }: CleanableInput): number {
   const activeOffset = segments.at(-1)?.baseOffset ?? 0
   if (cleanedOffset === undefined || cleanedOffset > activeOffset) return logStartOffset
   return Math.max(cleanedOffset, logStartOffset)
 }
 
 /** Returns the number of segments that may be compacted. The active one is never among them. */
-function endIndexOf(question: CleanableQuestion, firstDirtyOffset: number): number {
-  const { segments, config, nowMs, stableOffset } = question
+function endIndexOf(input: CleanableInput, firstDirtyOffset: number): number {
+  const { segments, config, nowMs, stableOffset } = input
   const youngestMs = nowMs - config['min.compaction.lag.ms']
   let end = 0
   for (const [index, segment] of segments.entries()) {

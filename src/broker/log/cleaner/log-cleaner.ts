@@ -4,7 +4,7 @@ import { DiskError, type StartThread, type Timer } from '../../../env/env.ts'
 import { TimeBudget } from '../../../env/time-budget.ts'
 import { HEADER_BYTES, maxTimestampOf } from '../../../records/batch.ts'
 import { isPlausibleHeader } from '../batch-scan.ts'
-import { isPassing } from '../disk-errors.ts'
+import { isRetriable } from '../disk-errors.ts'
 import type { Log } from '../log.ts'
 import type { LogContext } from '../log-context.ts'
 import type { LogDirectory } from '../log-directory.ts'
@@ -246,7 +246,7 @@ export class LogCleaner {
   #tolerate(log: Log, error: unknown): void {
     if (error instanceof CleaningEnded || error instanceof KafkaError || !log.isOpen) return
     if (!(error instanceof DiskError || error instanceof NoThread)) throw error
-    if (error instanceof DiskError && !isPassing(error)) {
+    if (error instanceof DiskError && !isRetriable(error)) {
       log.fail(error)
       return
     }

@@ -71,7 +71,7 @@ export async function reportPartition(
   const recoveryPoint = endsBatch(known, ranges) ? known.recoveryPoint : undefined
   for (const [index, { baseOffset, sizeBytes }] of bases.entries()) {
     const limitOffset = bases[index + 1]?.baseOffset ?? Number.POSITIVE_INFINITY
-    const question = {
+    const input = {
       disk,
       directory: path,
       baseOffset,
@@ -80,7 +80,7 @@ export async function reportPartition(
       recoveryPoint,
       deep,
     }
-    segments.push(await reportSegment(question))
+    segments.push(await reportSegment(input))
   }
   const check = new PartitionCheck(segments, { explained, ...known }, logged)
   const findings = [
@@ -127,7 +127,7 @@ function hintsOf(disk: Disk, path: string, checkpoints: Checkpoints, names: stri
   }
 }
 
-interface Known extends LogHints {
+interface KnownOffsets extends LogHints {
   /** Offsets that may be missing before or between the segments. */
   readonly explained: readonly OffsetRange[]
 }
@@ -141,10 +141,10 @@ class PartitionCheck {
   lostOffsets = 0
   readonly #logged: LoggedOffsets
   readonly #segments: readonly SegmentReport[]
-  readonly #known: Known
+  readonly #known: KnownOffsets
   readonly #findings: Finding[] = []
 
-  constructor(segments: readonly SegmentReport[], known: Known, logged: LoggedOffsets) {
+  constructor(segments: readonly SegmentReport[], known: KnownOffsets, logged: LoggedOffsets) {
     this.#logged = logged
     this.#segments = segments
     this.#known = known

@@ -15,9 +15,9 @@ import { WAL_FILES } from '../wal/format.ts'
 import { copyParts, type FilePart } from './copy-parts.ts'
 import { type Finding, offsetsText, rangesText } from './finding.ts'
 import type { PartitionReport } from './partition-report.ts'
+import { writePlaceholders } from './placeholders.ts'
 import type { DamagedBytes, SegmentReport } from './segment-report.ts'
 import { makeIndexes, rewriteSegment, type SegmentPlace, syncFile } from './segment-rewrite.ts'
-import { writeStandIns } from './stand-ins.ts'
 import { isWalOutdated } from './wal-report.ts'
 
 export interface RepairOptions {
@@ -72,7 +72,7 @@ class PartitionRepair {
     if (raised > recoveryPoint) await this.#completeBelow(raised)
     this.#noteMissing()
     await this.#repairEnd()
-    if (giveUpDamaged) await writeStandIns(this.#report, this.#epochs(), this.#options)
+    if (giveUpDamaged) await writePlaceholders(this.#report, this.#epochs(), this.#options)
     // Recovery accepts batches after a gap only below the recovery point.
     await this.#checkpoint(Math.max(recoveryPoint, raised))
     for (const finding of findings) {

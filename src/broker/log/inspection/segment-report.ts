@@ -48,7 +48,7 @@ export interface SegmentReport {
   readonly wrongIndexes: { readonly suffix: '.index' | '.timeindex'; readonly why: string }[]
 }
 
-export interface SegmentQuestion {
+export interface SegmentInput {
   readonly disk: Disk
   readonly directory: string
   readonly baseOffset: number
@@ -62,8 +62,8 @@ export interface SegmentQuestion {
 }
 
 /** Reads a complete segment and compares it with its indexes. */
-export async function reportSegment(question: SegmentQuestion): Promise<SegmentReport> {
-  const { disk, directory, baseOffset, sizeBytes } = question
+export async function reportSegment(input: SegmentInput): Promise<SegmentReport> {
+  const { disk, directory, baseOffset, sizeBytes } = input
   const report: SegmentReport = {
     baseOffset,
     sizeBytes,
@@ -79,12 +79,12 @@ export async function reportSegment(question: SegmentQuestion): Promise<SegmentR
     epochs: [],
     wrongIndexes: [],
   }
-  const indexes = new IndexCheck(question)
+  const indexes = new IndexCheck(input)
   const file = disk.open(`${directory}/${fileName(baseOffset, '.log')}`, 'read')
   try {
     const walk = new SegmentWalk(file, sizeBytes)
-    while (await goOn(walk, report, question)) {
-      enter(walk, report, question.deep)
+    while (await goOn(walk, report, input)) {
+      enter(walk, report, input.deep)
       indexes.see(walk)
     }
   } finally {
@@ -100,12 +100,12 @@ export async function reportSegment(question: SegmentQuestion): Promise<SegmentR
 async function goOn(
   walk: SegmentWalk,
   report: SegmentReport,
-  question: SegmentQuestion,
+  input: SegmentInput,
 ): Promise<boolean> {
-  const limit = question.limitOffset
+  const limit = input.limitOffset
   const isThere = await walk.next()
   if (walk.restBytes === 0) return false
-  if (isThere && (await isIntact(walk, report.endOffset, question))) return true
+  if (isThere && (await isIntact(walk, report.endOffset, input))) return true
   const { position } = walk
   if (!(await walk.seek(report.endOffset, limit))) {
     report.tailBytes = report.sizeBytes - position
@@ -121,9 +121,9 @@ async function goOn(
 async function isIntact(
   walk: SegmentWalk,
   fromOffset: number,
-  question: SegmentQuestion,
+  input: SegmentInput,
 ): Promise<boolean> {
-  const { limitOffset: limit, recoveryPoint = 0 } = question
+  const { limitOffset: limit, recoveryPoint = 0 } = input
   const { bytes, at } = walk
   const baseOffset = baseOffsetOf(bytes, at)
   const endOffset = lastOffsetOf(bytes, at) + 1
@@ -168,7 +168,7 @@ class IndexCheck {
   #nextOffsetEntry = 0
   #nextTimeEntry = 0
 
-  constructor({ disk, directory, baseOffset, sizeBytes }: SegmentQuestion) {
+  constructor({ disk, directory, baseOffset, sizeBytes }: SegmentInput) {
     const read = (suffix: '.index' | '.timeindex', entryBytes: number) => {
       const content = disk.readWhole(`${directory}/${fileName(baseOffset, suffix)}`)
       return content && withoutPadding(content, entryBytes)

@@ -5,12 +5,12 @@ import { partitionOfKey } from '../../../records/key-partition.ts'
 import { type AppendResult, refused } from '../append-result.ts'
 import type { LogContext } from '../log-context.ts'
 import { admittedRecords, findingsOf, noteFindings } from '../plain-records.ts'
-import { compare, type Demands, demandsOf, refusalOf } from './conditions.ts'
+import { type BatchConditions, compare, conditionsOf, refusalOf } from './conditions.ts'
 import type { Hash } from './entries.ts'
+import type { IndexMaintenance } from './index-maintenance.ts'
 import type { IndexedLog, KeySource } from './indexed-log.ts'
 import type { KeyLimit } from './key-limit.ts'
 import type { Tables } from './tables.ts'
-import type { Upkeep } from './upkeep.ts'
 
 export const NOT_READY = 'the key index is being built; try again'
 // All clients retry this error.
@@ -23,7 +23,7 @@ export const reusesSequence = refused(
 
 export interface IndexParts {
   readonly tables: Tables
-  readonly upkeep: Upkeep
+  readonly maintenance: IndexMaintenance
   readonly limit: KeyLimit
 }
 
@@ -62,7 +62,7 @@ export class ClientBatches {
     }
     if (errors.length > 0) return refusalOf(batch, errors)
     if (ready === undefined) return expected === undefined ? undefined : notReady
-    if (ready.upkeep.backlog > 1) return isBehind
+    if (ready.maintenance.backlog > 1) return isBehind
     try {
       const { tables } = ready
       const entries = keyIndexes.batch
@@ -148,12 +148,12 @@ export class ClientBatches {
   }
 
   /** If the index is ready, this also fills the shared `BatchEntries`. */
-  #read(batch: Buffer): Demands {
+  #read(batch: Buffer): BatchConditions {
     const { context, log, source, ready } = this.#host
     const entries = context.keyIndexes.batch
     entries.begin(batch, 0, log.logEndOffset)
     const place = { partition: log.partition, partitionCount: source.partitionCount() }
     const records = admittedRecords(batch, context.decompressionLimits)
-    return demandsOf(records, place, entries, ready()?.tables.hasher)
+    return conditionsOf(records, place, entries, ready()?.tables.hasher)
   }
 }

@@ -38,7 +38,7 @@ function full(maxKeys: number): string {
 }
 
 /** What the records of a batch say, before the index is asked. */
-export interface Demands {
+export interface BatchConditions {
   /** The expected offsets, by the index of their record. Undefined if no record has one. */
   expected: (number | undefined)[] | undefined
   readonly errors: RecordError[]
@@ -52,14 +52,14 @@ export interface Placement {
 }
 
 /** Checks each record by itself. With a `hasher`, it fills `batch` in the same pass. */
-export function demandsOf(
+export function conditionsOf(
   records: RecordCursor,
   { partition, partitionCount }: Placement,
   batch: BatchEntries,
   hasher: KeyHasher | undefined,
-): Demands {
-  const demands: Demands = { expected: undefined, errors: [] }
-  const { errors } = demands
+): BatchConditions {
+  const conditions: BatchConditions = { expected: undefined, errors: [] }
+  const { errors } = conditions
   while (errors.length < MAX_RECORD_ERRORS && records.next()) {
     const { index: batchIndex, bytes, keyStart, keyEnd } = records
     if (keyStart < 0) {
@@ -70,24 +70,24 @@ export function demandsOf(
       partitionCount === 1 ? partition : partitionOfKey(bytes, keyStart, keyEnd, partitionCount)
     const expected = records.headerCount === 0 ? undefined : expectedOffsetAt(records)
     if (wanted !== partition) {
-      demands.misplaced = misplaced(partition, wanted)
-      errors.push({ batchIndex, message: demands.misplaced })
+      conditions.misplaced = misplaced(partition, wanted)
+      errors.push({ batchIndex, message: conditions.misplaced })
     } else if (expected === 'malformed') errors.push({ batchIndex, message: MALFORMED })
     else if (expected === 'repeated') errors.push({ batchIndex, message: REPEATED })
     else if (expected !== undefined) {
-      demands.expected ??= []
-      demands.expected[batchIndex] = expected
+      conditions.expected ??= []
+      conditions.expected[batchIndex] = expected
     }
     if (hasher !== undefined) batch.add(records, hasher, expected !== undefined)
   }
-  return demands
+  return conditions
 }
 
 export interface Comparison {
   readonly batch: Buffer
   /** One for each record. */
   readonly entries: BatchEntries
-  readonly expected: Demands['expected']
+  readonly expected: BatchConditions['expected']
   readonly tables: Tables
   readonly lookedUp: LookedUp | undefined
   /** Undefined unless new keys must be counted. */

@@ -2,10 +2,11 @@ import { ErrorCode, KafkaError } from '#protocol'
 import { DiskError, type Timer } from '../../../env/env.ts'
 import { within } from '../../../env/pause.ts'
 import { baseOffsetOf, lastOffsetOf } from '../../../records/batch.ts'
-import { isPassing, RETRY_MS } from '../disk-errors.ts'
+import { isRetriable, RETRY_MS } from '../disk-errors.ts'
 import type { LogContext } from '../log-context.ts'
 import { CatchUp, OutdatedRuns } from './catch-up.ts'
 import { ClientBatches, type IndexParts, NOT_READY } from './client-batches.ts'
+import { IndexMaintenance } from './index-maintenance.ts'
 import type { IndexedLog, KeySource } from './indexed-log.ts'
 import { KeyHasher, SECRET_BYTES } from './key-hasher.ts'
 import { KeyLimit } from './key-limit.ts'
@@ -14,7 +15,6 @@ import type { Run } from './run.ts'
 import { DamagedRun } from './run-format.ts'
 import { readStoredBatch } from './stored-batch.ts'
 import { Tables } from './tables.ts'
-import { Upkeep } from './upkeep.ts'
 
 /** Less than this is quicker to read at the next start than to store. */
 const WORTH_STORING_BYTES = 256 * 1024
@@ -120,13 +120,13 @@ export class KeyIndex {
     }
     this.#add(ready, batch, 0, isChecked)
     // A follower cannot refuse batches. It reads them again when the disk has caught up.
-    if (!isChecked && ready.upkeep.backlog > 2) this.#restart(Number.POSITIVE_INFINITY)
+    if (!isChecked && ready.maintenance.backlog > 2) this.#restart(Number.POSITIVE_INFINITY)
   }
 
-  #add({ tables, upkeep }: IndexParts, bytes: Buffer, at: number, isChecked: boolean): void {
+  #add({ tables, maintenance }: IndexParts, bytes: Buffer, at: number, isChecked: boolean): void {
     if (!isChecked) this.#readStored(tables, bytes, at)
     tables.add(bytes, at, this.#context.keyIndexes.batch)
-    upkeep.added()
+    maintenance.added()
   }
 
   #readStored(tables: Tables, bytes: Buffer, at: number): void {
@@ -186,7 +186,7 @@ export class KeyIndex {
       if (log.isOpen) void this.#start()
       return
     }
-    parts?.upkeep.review()
+    parts?.maintenance.review()
   }
 
   /** Must be called before the records from `offset` on are removed. */
@@ -207,8 +207,8 @@ export class KeyIndex {
     if (ready === undefined) return false
     const end = Math.min(offset, ready.tables.to)
     if (ready.tables.storedTo < end) {
-      ready.upkeep.storeSoon()
-      await Promise.allSettled([ready.upkeep.store()])
+      ready.maintenance.storeSoon()
+      await Promise.allSettled([ready.maintenance.store()])
     }
     ready.tables.compactionCount++
     return ready === this.#ready && ready.tables.storedTo >= end
@@ -222,15 +222,15 @@ export class KeyIndex {
     const { localLogStartOffset } = this.#log
     const parts = this.#generation?.parts
     if (parts === undefined) return localLogStartOffset
-    const { tables, upkeep } = parts
+    const { tables, maintenance } = parts
     if (tables.to < localLogStartOffset) return offset
-    if (tables.active.from < offset) upkeep.storeSoon()
+    if (tables.active.from < offset) maintenance.storeSoon()
     return Math.min(offset, tables.storedTo)
   }
 
   /** Called when a compaction of the records below `offset` has ended. */
   compacted(offset: number): void {
-    this.#generation?.parts?.upkeep.compacted(offset)
+    this.#generation?.parts?.maintenance.compacted(offset)
   }
 
   /** Stores what would slow the next start down, and stops. */
@@ -238,7 +238,7 @@ export class KeyIndex {
     const parts = this.#generation?.parts
     if (parts !== undefined) {
       if (parts.tables.active.logBytes >= WORTH_STORING_BYTES) parts.tables.freeze()
-      await Promise.allSettled([parts.upkeep.store()])
+      await Promise.allSettled([parts.maintenance.store()])
     }
     await this.stop()
   }
@@ -263,7 +263,7 @@ export class KeyIndex {
     this.#generation = undefined
     this.#ready = undefined
     parts?.tables.close()
-    this.#quiet = Promise.all([this.#quiet, parts?.upkeep.stop()]).then(() => undefined)
+    this.#quiet = Promise.all([this.#quiet, parts?.maintenance.stop()]).then(() => undefined)
     for (const [timer, wake] of this.#retries) {
       timer.cancel()
       wake()
@@ -306,7 +306,7 @@ export class KeyIndex {
     return new CatchUp({
       tables: parts.tables,
       add: (bytes, at) => this.#add(parts, bytes, at, false),
-      isBacklogged: () => parts.upkeep.backlog > 0.5,
+      isBacklogged: () => parts.maintenance.backlog > 0.5,
       refusesGaps: runs.length > 0 && parts.tables.to < this.#uncompactedFrom,
       ...place,
     })
@@ -317,8 +317,10 @@ export class KeyIndex {
     const hasher = new KeyHasher(runs[0]?.summary.secret ?? env.random.bytes(SECRET_BYTES))
     const tables = new Tables(this.#log, keyIndexes, hasher, runs, this.source.partitionCount())
     const build = { tables, ...this.#placeOf(generation) }
-    const upkeep = new Upkeep(build, (error, pauseMs) => this.#failed(generation, error, pauseMs))
-    generation.parts = { tables, upkeep, limit: new KeyLimit(this.#log, tables) }
+    const maintenance = new IndexMaintenance(build, (error, pauseMs) =>
+      this.#failed(generation, error, pauseMs),
+    )
+    generation.parts = { tables, maintenance, limit: new KeyLimit(this.#log, tables) }
     return generation.parts
   }
 
@@ -328,7 +330,7 @@ export class KeyIndex {
     this.#ready = ready
     // The next start must not need the bucket.
     if (ready !== undefined && ready.tables.storedTo < this.#log.localLogStartOffset) {
-      ready.upkeep.storeSoon()
+      ready.maintenance.storeSoon()
     }
     for (const wake of this.#waiters) wake()
     this.review()
@@ -357,7 +359,7 @@ export class KeyIndex {
       const isLost = isMissing && this.#context.env.disk.list(this.#log.directory).length === 0
       if (isLost) this.#log.fail(error)
       this.#restart(0)
-    } else if (error instanceof KafkaError || isPassing(error)) {
+    } else if (error instanceof KafkaError || isRetriable(error)) {
       if (!this.#log.isOpen || !this.#mayWarn()) return
       logger.warn({ err: error, ...this.#fields }, 'the key index was interrupted; will retry')
     } else if (error instanceof DiskError) {

@@ -12,7 +12,7 @@ const FILES_AT_ONCE = 8
 const MAX_WARNINGS = 10_000
 
 /** What the key indexes of a broker share, so that its limits do not grow with their number. */
-export class SharedByIndexes {
+export class KeyIndexResources {
   readonly files: RunFiles
   readonly batch = new BatchEntries()
   readonly resent = new ResentBatches()

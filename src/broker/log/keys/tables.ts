@@ -28,7 +28,7 @@ import type { LookedUp } from './look-ahead.ts'
 import { Memtable } from './memtable.ts'
 import type { Run } from './run.ts'
 import type { Flaws, TableEnd } from './run-format.ts'
-import type { SharedByIndexes } from './shared.ts'
+import type { KeyIndexResources } from './shared.ts'
 import { Transactions } from './transactions.ts'
 
 /** A memtable that gets no more entries, and waits to be written. */
@@ -66,7 +66,7 @@ export class Tables {
   compactionCount = 0
   flaws: Flaws
   readonly #log: IndexedLog
-  readonly #shared: SharedByIndexes
+  readonly #shared: KeyIndexResources
   /** Oldest first. */
   #all: Table[] = []
   #aborted = new Set<number>()
@@ -75,7 +75,7 @@ export class Tables {
 
   constructor(
     log: IndexedLog,
-    shared: SharedByIndexes,
+    shared: KeyIndexResources,
     hasher: KeyHasher,
     runs: Run[],
     partitionCount: number,

@@ -1,6 +1,6 @@
 import { dirname } from 'node:path'
 import type { DiskFile } from '../../../env/env.ts'
-import { isPassing } from '../disk-errors.ts'
+import { isRetriable } from '../disk-errors.ts'
 import type { LogContext } from '../log-context.ts'
 import { encodeHeader, PAGE_BYTES, SALT_BYTES, wholePages } from './format.ts'
 import type { Frame, SyncedLog } from './frame.ts'
@@ -124,7 +124,7 @@ export class WalFile {
       await file.write(zerosOf(PAGE_BYTES), 0)
     } catch (error) {
       // A file system that copies on write needs space even to overwrite.
-      if (!isPassing(error)) throw error
+      if (!isRetriable(error)) throw error
       file.truncate(0)
       this.sizeBytes = 0
     }

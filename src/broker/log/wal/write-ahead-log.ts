@@ -1,7 +1,7 @@
 import { KafkaError } from '#protocol'
 import { DiskError, type Timer } from '../../../env/env.ts'
 import { endOfTurn } from '../../../env/pause.ts'
-import { isPassing, RETRY_MS, storageError } from '../disk-errors.ts'
+import { isRetriable, RETRY_MS, storageError } from '../disk-errors.ts'
 import type { LogContext } from '../log-context.ts'
 import { SerialQueue } from '../serial-queue.ts'
 import { WalFile } from './file.ts'
@@ -271,7 +271,7 @@ export class WriteAheadLog {
 
   #tolerate(error: unknown): void {
     if (!(error instanceof DiskError || error instanceof KafkaError)) throw error
-    if (error instanceof DiskError && !isPassing(error)) this.#fail(error)
+    if (error instanceof DiskError && !isRetriable(error)) this.#fail(error)
     if (this.#isStopped || this.#retryTimer !== undefined) return
     this.#reportShortage(error)
     this.#retryTimer = this.#context.env.clock.after(RETRY_MS, () => {

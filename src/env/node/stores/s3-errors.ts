@@ -30,8 +30,8 @@ const MISTAKES: Readonly<Record<string, string>> = {
   CredentialsProviderError:
     'no credentials are found, such as AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY',
 }
-/** Passing failures with a status below 500. */
-const PASSING = /^(RequestTimeout|ExpiredToken|BadDigest|IncompleteBody|NoSuchUpload|SlowDown)$/
+/** Retriable failures with a status below 500. */
+const RETRIABLE = /^(RequestTimeout|ExpiredToken|BadDigest|IncompleteBody|NoSuchUpload|SlowDown)$/
 
 /** Returns what the store has answered, if it has. */
 export function answerOf(error: unknown): { code: string; status: number | undefined } {
@@ -65,6 +65,6 @@ function diagnose(error: unknown, { isConditional }: S3Call): [ObjectStoreFailur
   }
   const isFromS3 = !/^(Error|Unknown|UnknownError|SyntaxError|\d+)$/.test(code)
   const reason = isFromS3 ? `${code} (status ${status})` : `status ${status}, not in the form of S3`
-  const mayPass = status >= 500 || [408, 409, 429].includes(status) || PASSING.test(code)
-  return [mayPass ? 'unavailable' : 'settings', reason]
+  const isRetriable = status >= 500 || [408, 409, 429].includes(status) || RETRIABLE.test(code)
+  return [isRetriable ? 'unavailable' : 'settings', reason]
 }

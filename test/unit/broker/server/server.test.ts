@@ -7,7 +7,7 @@ import {
   ListenerError,
   type ListenerOptions,
 } from '../../../../src/broker/server/server-options.ts'
-import type { Listener, Socket, Whereabouts } from '../../../../src/env/env.ts'
+import type { Listener, PeerLocation, Socket } from '../../../../src/env/env.ts'
 import { NodeNetwork } from '../../../../src/env/node/network.ts'
 import { quietLogger } from '../../../../src/env/quiet-logger.ts'
 import { HOST } from '../../../host.ts'
@@ -239,7 +239,7 @@ describe('advertised address', () => {
   const host = { ...sibling, remoteAddress: '172.18.0.1' }
   const inside = { remoteAddress: '127.0.0.1', localAddress: '127.0.0.1', localPort: 9092 }
   const published = { ...anywhere, published: { host: 'docker', port: 32_768 } }
-  const whereabouts = new Map<string, Whereabouts>([
+  const whereabouts = new Map<string, PeerLocation>([
     ['172.18.0.1', 'gateway'],
     ['172.18.0.3', 'neighbour'],
     ['10.1.2.3', 'beyond'],

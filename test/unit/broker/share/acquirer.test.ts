@@ -8,7 +8,7 @@ import { baseOffsetOf, lastOffsetOf, sizeOf } from '../../../../src/records/batc
 import { buildBatch } from '../../../../src/records/build.ts'
 import { NOW_MS } from '../../manual-clock.ts'
 
-const OPTIONS = { deliveryLimit: () => 5, buriesDead: () => false }
+const OPTIONS = { deliveryLimit: () => 5, writesDeadLetters: () => false }
 const config = new BrokerConfig()
 
 interface Batch {

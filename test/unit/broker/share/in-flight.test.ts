@@ -7,7 +7,7 @@ import { codeOf } from '../../code-of.ts'
 import { RecordByRecord } from './record-by-record.ts'
 
 const LIMIT = 3
-const options = { deliveryLimit: () => LIMIT, buriesDead: () => false }
+const options = { deliveryLimit: () => LIMIT, writesDeadLetters: () => false }
 const batch = (firstOffset: number, lastOffset: number) => ({ firstOffset, lastOffset })
 
 function by(memberId: string, more: Partial<Acquisition> = {}): Acquisition {
@@ -152,7 +152,7 @@ describe('records in flight', () => {
   })
 
   it('wait until their dead letter is written', () => {
-    const records = new InFlight(0, [], { ...options, buriesDead: () => true })
+    const records = new InFlight(0, [], { ...options, writesDeadLetters: () => true })
     records.acquire(batch(0, 2), by('a'), 100)
     records.acknowledge('a', [accept(0, 2, Acknowledge.reject)], 0)
     const dead = [{ firstOffset: 0, lastOffset: 2, deliveryCount: 1, isRejected: true }]
@@ -161,9 +161,9 @@ describe('records in flight', () => {
     expect(records.acquire(batch(0, 2), by('b'), 100)).toEqual([])
     expect(records.expire(Number.MAX_SAFE_INTEGER)).toBe(false)
     // The next leader writes the dead letter.
-    const next = new InFlight(0, records.toBatches(), { ...options, buriesDead: () => true })
+    const next = new InFlight(0, records.toBatches(), { ...options, writesDeadLetters: () => true })
     expect(next.takeDead()).toEqual(dead)
-    next.buried(dead)
+    next.deadLettersWritten(dead)
     expect([next.startOffset, next.openCount]).toEqual([3, 0])
   })
 
@@ -226,8 +226,8 @@ describe('records in flight', () => {
       fc.record({ do: fc.constant('restart' as const) }),
     )
     fc.assert(
-      fc.property(fc.boolean(), fc.array(step, { maxLength: 60 }), (buriesDead, steps) => {
-        const both = new RecordByRecord(LIMIT, buriesDead)
+      fc.property(fc.boolean(), fc.array(step, { maxLength: 60 }), (writesDeadLetters, steps) => {
+        const both = new RecordByRecord(LIMIT, writesDeadLetters)
         for (const each of steps) both.take(each)
       }),
       { numRuns: 100 },

@@ -42,21 +42,21 @@ const LOCK_MS = 100
  */
 export class RecordByRecord {
   readonly #limit: number
-  readonly #buriesDead: boolean
+  readonly #writesDeadLetters: boolean
   #subject: InFlight
   /** By offset; the log is read from offset 0. */
   #records: Single[] = []
   #startOffset = 0
   #nowMs = 0
 
-  constructor(limit: number, buriesDead: boolean) {
+  constructor(limit: number, writesDeadLetters: boolean) {
     this.#limit = limit
-    this.#buriesDead = buriesDead
+    this.#writesDeadLetters = writesDeadLetters
     this.#subject = new InFlight(0, [], this.#options)
   }
 
   get #options() {
-    return { deliveryLimit: () => this.#limit, buriesDead: () => this.#buriesDead }
+    return { deliveryLimit: () => this.#limit, writesDeadLetters: () => this.#writesDeadLetters }
   }
 
   take(step: Step): void {
@@ -90,7 +90,7 @@ export class RecordByRecord {
         }
         break
       case 'bury':
-        this.#subject.buried(this.#subject.takeDead())
+        this.#subject.deadLettersWritten(this.#subject.takeDead())
         this.#each((record) => {
           if (record.state === 'dying') record.state = 'done'
         })
@@ -116,7 +116,7 @@ export class RecordByRecord {
   }
 
   #giveUp(record: Single): void {
-    record.state = this.#buriesDead ? 'dying' : 'done'
+    record.state = this.#writesDeadLetters ? 'dying' : 'done'
   }
 
   #lookAt(first: number, last: number, room: number): void {

@@ -6,7 +6,7 @@ import { MAX_WAITING, Window } from '../../../../src/broker/share/window.ts'
 import { BrokerConfig } from '../../../../src/config/broker-config.ts'
 import { groupKeyRows } from '../../../../src/config/keys.ts'
 
-const OPTIONS = { deliveryLimit: () => 5, buriesDead: () => false }
+const OPTIONS = { deliveryLimit: () => 5, writesDeadLetters: () => false }
 const BATCH = 4
 
 interface Logged {

@@ -1,7 +1,7 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import { ErrorCode } from '#protocol'
+import { IndexMaintenance } from '../../../../../src/broker/log/keys/index-maintenance.ts'
 import { runsToMerge } from '../../../../../src/broker/log/keys/merge-policy.ts'
-import { Upkeep } from '../../../../../src/broker/log/keys/upkeep.ts'
 import { stampOffset } from '../../../../../src/records/batch.ts'
 import { conflictMessage } from '../../../../../src/records/expected-offset.ts'
 import { SeededRandom } from '../../../../sim/seeded-random.ts'
@@ -177,7 +177,7 @@ describe('the files of a key index', () => {
   it('hold producers back, and a follower reads again, while they cannot be written', () =>
     Indexed.run({}, async (t) => {
       t.append([record('a')])
-      const backlog = vi.spyOn(Upkeep.prototype, 'backlog', 'get').mockReturnValue(3)
+      const backlog = vi.spyOn(IndexMaintenance.prototype, 'backlog', 'get').mockReturnValue(3)
       onTestFinished(() => backlog.mockRestore())
       expect(t.append([record('a')]).message).toBe('the key index waits for the disk')
       const fetched = t.batch([record('a')])

@@ -17,7 +17,7 @@ import { rewriteSegment, type SegmentPlace } from './segment-rewrite.ts'
  * of an aborted transaction they would skip the producer's later records too, and without a batch
  * at the last offset they would never reach the end. The segments must have no damage left.
  */
-export async function writeStandIns(
+export async function writePlaceholders(
   { path, lost, recoveryPoint, segments }: PartitionReport,
   epochs: LeaderEpochs,
   options: Omit<SegmentPlace, 'directory' | 'baseOffset'>,

@@ -2,13 +2,13 @@ import { pushAll } from '../../base/push-all.ts'
 import type { DeadRange } from './in-flight.ts'
 
 /** A member may reject every other one of thousands of records with a single request. */
-const RANGES_PER_BURIAL = 100
+const RANGES_PER_WRITE = 100
 
 /**
  * The records of one share partition whose dead letters are still to be written. Those of nearby
  * records share a read of the log, and a write.
  */
-export class Burials {
+export class PendingDeadLetters {
   readonly #write: (ranges: readonly DeadRange[]) => Promise<void>
   readonly #dead: DeadRange[] = []
   #current: Promise<void> | undefined
@@ -20,7 +20,7 @@ export class Burials {
   add(dead: readonly DeadRange[]): void {
     pushAll(this.#dead, dead)
     if (this.#current !== undefined || this.#dead.length === 0) return
-    const ranges = this.#dead.splice(0, RANGES_PER_BURIAL)
+    const ranges = this.#dead.splice(0, RANGES_PER_WRITE)
     ranges.sort((left, right) => left.firstOffset - right.firstOffset)
     this.#current = this.#write(ranges).then(() => {
       this.#current = undefined

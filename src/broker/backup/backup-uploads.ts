@@ -14,7 +14,7 @@ import { isInBackup, LogPart } from './log-part.ts'
 import { metadataPart } from './metadata-part.ts'
 import { Upload } from './upload.ts'
 
-export interface DutyOptions {
+export interface BackupUploadsOptions {
   /** For intervals and deadlines. */
   readonly clock: Clock
   /** For the times that are stored. */
@@ -34,11 +34,11 @@ const MAX_KEPT_BYTES = 128 * MIB
  * The parts of the backup that this broker uploads: its own, the logs that it leads, and the
  * metadata if it has the lowest id in service. So nodes that are only controllers need no bucket.
  */
-export class Duties {
+export class BackupUploads {
   readonly keys: BackupKeys
   /** From then on, it also has the parts that it has given up and no other broker has got. */
   isStopping = false
-  readonly #options: DutyOptions
+  readonly #options: BackupUploadsOptions
   readonly #ofBroker: Upload
   readonly #turns = new SerialQueue()
   #ofMetadata: Upload | undefined
@@ -46,7 +46,7 @@ export class Duties {
   #image: ClusterImage | undefined
   #topics: readonly TopicImage[] = []
 
-  constructor(options: DutyOptions) {
+  constructor(options: BackupUploadsOptions) {
     const { clusterId, offset } = options.metadata.current
     this.#options = options
     this.keys = new BackupKeys(clusterId, generationOf(offset))

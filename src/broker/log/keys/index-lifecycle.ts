@@ -10,7 +10,7 @@ import { removeRuns } from './load-runs.ts'
 import { readKey } from './read-key.ts'
 
 /** Creates and removes the key index of a log, as `ottla.key.index` says. */
-export class IndexSwitch {
+export class IndexLifecycle {
   index: KeyIndex | undefined
   readonly #context: LogContext
   readonly #log: IndexedLog

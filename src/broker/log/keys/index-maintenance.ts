@@ -17,7 +17,7 @@ const PAUSE_FACTOR = 10
 type Failed = (error: unknown, pauseMs?: number) => Promise<void>
 
 /** Writes the memtables of one index, and merges and trims its runs, in the background. */
-export class Upkeep {
+export class IndexMaintenance {
   readonly #build: Build
   readonly #failed: Failed
   readonly #stores = new SerialQueue()
