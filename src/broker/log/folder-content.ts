@@ -56,8 +56,7 @@ export async function readFolder(options: RecoveryOptions): Promise<FolderConten
   }
   for (const segment of segments.slice(0, -1)) segment.sealed = true
   const logStartOffset = logStartOf(hints, names, epochs, ({ from, to }) => {
-    const message =
-      'the segments are taken for copied from elsewhere: the log starts at the first one'
+    const message = 'the log start is moved to the first segment, which seems to be copied here'
     logger.warn({ directory, fromOffset: from, toOffset: to }, message)
   })
   const expected = segments.length === 0 ? undefined : hints.summary?.epochs

@@ -10,7 +10,7 @@ import type { RecoveredLog } from './recovered-log.ts'
 type Host = CheckpointedLog &
   Pick<Log, 'failed' | 'flush' | 'isAbandoned' | 'logEndOffset' | 'recoveryPoint' | 'topicId'>
 
-/** Makes durable what the checkpoints of one log rely on: after recovery, in use, and at the end. */
+/** Makes durable what the checkpoints of one log rely on. */
 export class LogCheckpoints {
   readonly #log: Host
   readonly #parts: LogParts

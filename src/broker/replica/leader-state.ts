@@ -158,7 +158,7 @@ export class LeaderState {
   }
 }
 
-/** Replicas that a reassignment is adding do not count, or producers would have to wait for them. */
+/** Those that a reassignment is adding do not count, or producers would have to wait for them. */
 function countedReplicas({ replicas, addingReplicas }: PartitionImage): number {
   return replicas.length - addingReplicas.length
 }

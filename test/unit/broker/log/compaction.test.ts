@@ -356,7 +356,7 @@ describe('compaction', () => {
   it('waits for min.compaction.lag.ms, and ignores the dirty ratio after max.compaction.lag.ms', async () => {
     const young = await compactedLog({ 'min.compaction.lag.ms': String(HOUR_MS) })
     await young.put(['a', '1'], ['a', '2'])
-    await young.tiering.seal()
+    await young.seal()
     expect(await young.compacted.logs.cleanOne()).toBe(false)
     // The wall clock alone, so that no timer starts another cleaner at the same time.
     young.env.clock.wallClockShiftMs += HOUR_MS + 1
@@ -368,7 +368,7 @@ describe('compaction', () => {
       'max.compaction.lag.ms': String(HOUR_MS),
     })
     await overdue.put(['a', '1'], ['a', '2'])
-    await overdue.tiering.seal()
+    await overdue.seal()
     expect(await overdue.compacted.logs.cleanOne()).toBe(false)
     overdue.env.clock.wallClockShiftMs += HOUR_MS + 1
     expect(await overdue.compacted.logs.cleanOne()).toBe(true)
