@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 import { describe, expect, it } from 'vitest'
 import { readGroupMetadataValue, readJoinGroupRequest, readRequestHeader, Writer } from '#protocol'
-import type { LogHints } from '../../src/broker/log/recovery.ts'
+import type { LogHints } from '../../src/broker/log/recovery-options.ts'
 import {
   type AbortedTransaction,
   TransactionIndex,

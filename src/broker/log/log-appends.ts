@@ -20,22 +20,9 @@ import { type AppendResult, accepted, duplicate, refused, refusedFor } from './a
 import { RETRY_MS } from './disk-errors.ts'
 import { reusesSequence } from './keys/client-batches.ts'
 import type { IndexLifecycle } from './keys/index-lifecycle.ts'
-import type { Log } from './log.ts'
 import type { LogParts } from './log-parts.ts'
+import type { LogState } from './log-state.ts'
 import { dropFindings, findingsOf } from './plain-records.ts'
-
-type Host = Pick<
-  Log,
-  | 'checkpoints'
-  | 'hasOpenTransaction'
-  | 'highWatermark'
-  | 'isOpen'
-  | 'isPaused'
-  | 'latestEpoch'
-  | 'logEndOffset'
-  | 'owner'
-  | 'topicId'
->
 
 /** Checks batches by the rules of their origin, and accepts them. See `Log.append`. */
 export class LogAppends {
@@ -48,11 +35,11 @@ export class LogAppends {
   #gapCount = 0
   /** Reused for every append, so that the hot path allocates only its result. */
   readonly #rules: AppendRules
-  readonly #log: Host
+  readonly #log: LogState
   readonly #parts: LogParts
   readonly #keys: IndexLifecycle
 
-  constructor(log: Host, parts: LogParts, keys: IndexLifecycle) {
+  constructor(log: LogState, parts: LogParts, keys: IndexLifecycle) {
     this.#log = log
     this.#parts = parts
     this.#keys = keys
@@ -119,7 +106,10 @@ export class LogAppends {
   #reusesSequence(batch: Buffer, baseOffset: number): boolean {
     const { index } = this.#keys
     if (index === undefined) return false
-    const isOpen = this.#log.hasOpenTransaction(producerIdOf(batch, 0), producerEpochOf(batch, 0))
+    const isOpen = this.#parts.producers.hasOpenTransaction(
+      producerIdOf(batch, 0),
+      producerEpochOf(batch, 0),
+    )
     return (isTransactional(batch, 0) && !isOpen) || index.batches.differsFrom(batch, baseOffset)
   }
 

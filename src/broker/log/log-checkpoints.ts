@@ -1,22 +1,18 @@
 import { storageError } from './disk-errors.ts'
-import type { Log } from './log.ts'
-import type { CheckpointedLog } from './log-home.ts'
 import type { LogParts } from './log-parts.ts'
+import type { LogState } from './log-state.ts'
 import { epochsChecksum, type LogBounds, type LogSummary, segmentsChecksum } from './log-summary.ts'
 import type { LogTruncator } from './log-truncator.ts'
 import { encodeProducers } from './producer-snapshot.ts'
 import type { RecoveredLog } from './recovered-log.ts'
 
-type Host = CheckpointedLog &
-  Pick<Log, 'failed' | 'flush' | 'isAbandoned' | 'logEndOffset' | 'recoveryPoint' | 'topicId'>
-
 /** Makes durable what the checkpoints of one log rely on. */
 export class LogCheckpoints {
-  readonly #log: Host
+  readonly #log: LogState
   readonly #parts: LogParts
   readonly #truncator: Pick<LogTruncator, 'cutOffset'>
 
-  constructor(log: Host, parts: LogParts, truncator: Pick<LogTruncator, 'cutOffset'>) {
+  constructor(log: LogState, parts: LogParts, truncator: Pick<LogTruncator, 'cutOffset'>) {
     this.#log = log
     this.#parts = parts
     this.#truncator = truncator
@@ -43,7 +39,7 @@ export class LogCheckpoints {
 
   /** Resolves once the checkpoint on disk has a recovery point of at least `offset`. */
   async makeRecoveryPointDurable(offset: number): Promise<void> {
-    if (this.#log.recoveryPoint < offset) await this.#log.flush()
+    if (this.#log.recoveryPoint < offset) await this.#parts.writer.flush()
     const prepared = await this.prepareCheckpoint()
     if (prepared === undefined || prepared < offset) throw storageError()
     await this.#parts.home.persistRecoveryPoint(this.#log, prepared)
@@ -103,7 +99,7 @@ export class LogCheckpoints {
   /** Stores all that lets the next start skip recovery. */
   async completeFiles(): Promise<void> {
     const { segments, files, producers, home } = this.#parts
-    await this.#log.flush()
+    await this.#parts.writer.flush()
     const { active } = segments
     if (active === undefined || !files.areOutdated) return
     active.completeTimeIndex()

@@ -1,21 +1,10 @@
 import { DiskError } from '../../env/env.ts'
 import { isRetriable } from './disk-errors.ts'
-import type { Log } from './log.ts'
 import type { LogParts } from './log-parts.ts'
+import type { LogState } from './log-state.ts'
 import type { LastBatch } from './producer-state.ts'
 import type { Segment } from './segment.ts'
 import { swapSegments } from './segment-swap.ts'
-
-type Host = Pick<
-  Log,
-  | 'config'
-  | 'directory'
-  | 'isBeingCopied'
-  | 'isOpen'
-  | 'firstDamagedOffset'
-  | 'keyIndex'
-  | 'logEndOffset'
->
 
 /** The result of a compaction. */
 export interface Replacement {
@@ -30,10 +19,10 @@ export interface Replacement {
 
 /** What the cleaner asks of a log. */
 export class LogCompaction {
-  readonly #log: Host
+  readonly #log: LogState
   readonly #parts: LogParts
 
-  constructor(log: Host, parts: LogParts) {
+  constructor(log: LogState, parts: LogParts) {
     this.#log = log
     this.#parts = parts
   }
@@ -54,7 +43,7 @@ export class LogCompaction {
   }
 
   hasDamageBelow(offset: number): boolean {
-    return (this.#log.firstDamagedOffset ?? offset) < offset
+    return (this.#log.damage[0]?.from ?? offset) < offset
   }
 
   /**

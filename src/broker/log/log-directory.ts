@@ -15,7 +15,7 @@ import { makeLogDirectory } from './make-directory.ts'
 import { claimDirectory } from './meta-properties.ts'
 import { OWN_CHECKPOINT, OwnCheckpoints } from './own-checkpoints.ts'
 import { PARTITION_METADATA, parsePartitionMetadata } from './partition-metadata.ts'
-import type { LogHints } from './recovery.ts'
+import type { LogHints } from './recovery-options.ts'
 import {
   clearSyncFailure,
   hasSyncFailure,

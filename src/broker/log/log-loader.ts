@@ -7,7 +7,7 @@ import { folderOfFuture, partitionOfFolder } from './file-names.ts'
 import { Log } from './log.ts'
 import type { LogContext } from './log-context.ts'
 import type { LogDirectory } from './log-directory.ts'
-import type { LogManagerOptions } from './log-manager.ts'
+import type { LogManagerOptions } from './log-manager-options.ts'
 import type { BegunCopy } from './log-moves.ts'
 import { ForeignDirectory, readMetaProperties } from './meta-properties.ts'
 

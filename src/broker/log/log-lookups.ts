@@ -1,17 +1,15 @@
-import type { Log } from './log.ts'
 import type { LogParts } from './log-parts.ts'
 import type { OffsetRange } from './log-reader.ts'
+import type { LogState } from './log-state.ts'
 import type { Segment } from './segment.ts'
 import type { BatchTime, TimestampOffset } from './timestamp-lookup.ts'
 
-type Host = Pick<Log, 'epochAt' | 'isOpen' | 'localLogStartOffset'>
-
 /** Finds offsets by time, and positions by offset. */
 export class LogLookups {
-  readonly #log: Host
+  readonly #log: LogState
   readonly #parts: LogParts
 
-  constructor(log: Host, parts: LogParts) {
+  constructor(log: LogState, parts: LogParts) {
     this.#log = log
     this.#parts = parts
   }
@@ -26,7 +24,7 @@ export class LogLookups {
     // The wanted record may be among lost ones, of which the consumer must learn.
     const lost = this.#parts.damaged.ranges.find(({ to }) => to === (found?.offset ?? visible.to))
     if (lost === undefined) return found
-    return { offset: lost.from, timestampMs, leaderEpoch: this.#log.epochAt(lost.from) }
+    return { offset: lost.from, timestampMs, leaderEpoch: this.#parts.epochs.epochAt(lost.from) }
   }
 
   /** Finds the first record with the largest timestamp below `upperOffset` (KIP-734). */

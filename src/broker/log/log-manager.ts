@@ -1,7 +1,6 @@
 import { ErrorCode, KafkaError } from '#protocol'
 import { assert } from '../../base/assert.ts'
-import type { BrokerConfig } from '../../config/broker-config.ts'
-import { DiskError, type StartThread } from '../../env/env.ts'
+import { DiskError } from '../../env/env.ts'
 import { within } from '../../env/pause.ts'
 import { TimeBudget } from '../../env/time-budget.ts'
 import { LogCleaner } from './cleaner/log-cleaner.ts'
@@ -9,54 +8,15 @@ import { cordonedProblem } from './cordoned-directories.ts'
 import { isRetriable, storageError } from './disk-errors.ts'
 import { folderName, partitionOfFolder } from './file-names.ts'
 import { Log, type LogOwner } from './log.ts'
-import { type LogContext, type LogEnv, makeContext } from './log-context.ts'
+import { type LogContext, makeContext } from './log-context.ts'
 import { LogDirectory } from './log-directory.ts'
 import { claimDirectories, LogLoader, mainFirst } from './log-loader.ts'
+import type { LogManagerOptions } from './log-manager-options.ts'
 import { type BegunCopy, LogMoves } from './log-moves.ts'
 import { LogPlacement } from './log-placement.ts'
 import { LogTasks } from './log-tasks.ts'
 import { MissingLogs } from './missing-logs.ts'
 import { NO_HINTS } from './recovery.ts'
-
-export interface LogManagerOptions {
-  readonly env: LogEnv
-  readonly config: BrokerConfig
-  readonly directories: readonly string[]
-  readonly nodeId: number
-  /**
-   * Directories of another cluster are refused. Default: the cluster id found in the directories,
-   * else a new one.
-   */
-  readonly clusterId?: string | undefined
-  /** Cluster id to use when the directories have none. */
-  readonly newClusterId?: string | undefined
-  /**
-   * Folders that are managed elsewhere, such as the metadata log. The directory that has them is
-   * used as the first.
-   */
-  readonly foreignFolders?: readonly string[]
-  /**
-   * True if no other node has the metadata log. If it is missing while other directories are in
-   * use, `open` then rejects with `ForeignDirectory`.
-   */
-  readonly isAlone?: boolean
-  /**
-   * Called before anything in the directories changes, with the path of the first one. May reject
-   * with the reason why nothing should. `isNew` is true if none of them belongs to a cluster yet.
-   */
-  readonly inspect?: (directory: string, isNew: boolean) => Promise<void>
-  /**
-   * Called as logs are opened at startup. `checkedBytes` is the amount of data that recovery has
-   * read so far.
-   */
-  readonly onProgress?: (opened: number, total: number, checkedBytes: number) => void
-  readonly onDirectoryFailed?: (directory: LogDirectory) => void
-  /**
-   * Starts the compaction thread. Undefined if other threads cannot access the disk, as with
-   * `--memory`.
-   */
-  readonly startCleaner?: StartThread | undefined
-}
 
 /**
  * After this time, retention continues with the next log. Each log that takes longer halves it: a

@@ -1,14 +1,13 @@
 import type { TopicConfig } from '../../config/topic-config.ts'
 import type { KeySource } from './keys/indexed-log.ts'
-import type { Log } from './log.ts'
 import type { LogContext } from './log-context.ts'
 import type { LogHome } from './log-home.ts'
-import type { LogHints } from './recovery.ts'
+import type { LogHints } from './recovery-options.ts'
 
 export type FlushPolicy = 'sync' | 'os'
 
 /** What a log needs from the code that is responsible for the partition. */
-export interface LogOwner {
+export interface OwnerOf<Log> {
   readonly config: () => TopicConfig
   readonly flushPolicy: () => FlushPolicy
   /**
@@ -37,7 +36,8 @@ export interface LogOwner {
   readonly keySource?: KeySource | undefined
 }
 
-export interface LogOptions extends LogOwner {
+/** Where a log is, and what is known of it. */
+export interface LogLocation {
   readonly context: LogContext
   readonly home: LogHome
   /** From the checkpoints of `home`. */

@@ -2,7 +2,7 @@ import { keepNewest } from '../../base/keep-newest.ts'
 import { storageError } from './disk-errors.ts'
 import { folderName } from './file-names.ts'
 import type { LogDirectory } from './log-directory.ts'
-import type { LogManagerOptions } from './log-manager.ts'
+import type { LogManagerOptions } from './log-manager-options.ts'
 
 /**
  * Limit on preferred directories for partitions that do not exist yet; the oldest entry is dropped.

@@ -15,9 +15,9 @@ import {
 import { scanBatches } from './batch-scan.ts'
 import type { DamagedOffsets } from './damaged-offsets.ts'
 import { isRetriable, storageError } from './disk-errors.ts'
-import type { Log } from './log.ts'
 import type { LogContext } from './log-context.ts'
 import type { LogFiles } from './log-files.ts'
+import type { LogState } from './log-state.ts'
 import { replayProducers } from './producer-replay.ts'
 import type { EndedTransaction } from './producer-state.ts'
 import type { Segment } from './segment.ts'
@@ -42,7 +42,7 @@ export interface ReaderHost {
   readonly indexIntervalBytes: () => number
   /** Called when a read fails. The device is not used again. */
   readonly diskFailed: (error: DiskError) => void
-  readonly state: Pick<Log, 'directory' | 'isOpen' | 'isClosed' | 'cutCount'>
+  readonly state: LogState
 }
 
 /** Offsets [from, to) of a log. */

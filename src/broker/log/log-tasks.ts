@@ -1,7 +1,7 @@
 import type { Timer } from '../../env/env.ts'
 import { TimeBudget } from '../../env/time-budget.ts'
 import type { LogDirectory } from './log-directory.ts'
-import type { LogManagerOptions } from './log-manager.ts'
+import type { LogManagerOptions } from './log-manager-options.ts'
 
 const SPACE_CHECK_MS = 2_000
 const MIN_INTERVAL_MS = 100

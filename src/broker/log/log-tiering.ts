@@ -1,21 +1,19 @@
 import { ErrorCode, KafkaError } from '#protocol'
-import type { Log } from './log.ts'
 import type { LogParts } from './log-parts.ts'
+import type { LogState } from './log-state.ts'
 import type { LogTrimmer } from './log-trimmer.ts'
 import { encodeProducers } from './producer-snapshot.ts'
 import type { RemotePart } from './remote-part.ts'
 import { producersAt, type SealedRange, sealedRange } from './sealed-range.ts'
 import type { Segment } from './segment.ts'
 
-type Host = Pick<Log, 'damage' | 'directory' | 'keyIndex' | 'localLogStartOffset'>
-
 /** What tiered storage asks of a log. */
 export class LogTiering {
-  readonly #log: Host
+  readonly #log: LogState
   readonly #parts: LogParts
   readonly #trimmer: LogTrimmer
 
-  constructor(log: Host, parts: LogParts, trimmer: LogTrimmer) {
+  constructor(log: LogState, parts: LogParts, trimmer: LogTrimmer) {
     this.#log = log
     this.#parts = parts
     this.#trimmer = trimmer

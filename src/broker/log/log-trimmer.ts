@@ -1,8 +1,8 @@
 import { ErrorCode, KafkaError } from '#protocol'
 import type { TopicConfig } from '../../config/topic-config.ts'
 import { isRetriable } from './disk-errors.ts'
-import type { CheckpointedLog } from './log-home.ts'
 import type { LogParts } from './log-parts.ts'
+import type { LogState } from './log-state.ts'
 import { replayProducers } from './producer-replay.ts'
 import { encodeProducers } from './producer-snapshot.ts'
 import type { RecoveredLog } from './recovered-log.ts'
@@ -22,17 +22,6 @@ import type { Segment } from './segment.ts'
  */
 const WORTH_ROLLING_BYTES = 1024 * 1024
 
-/** A log as its trimmer sees it. */
-export interface TrimmedLog extends CheckpointedLog {
-  readonly directory: string
-  readonly config: TopicConfig
-  readonly highWatermark: number
-  readonly isOpen: boolean
-  readonly isClosed: boolean
-  readonly isAbandoned: boolean
-  progressed(): void
-}
-
 /**
  * Moves the start of a log, for retention, DeleteRecords and tiering, and deletes the segments
  * below it. A crash at any point leaves a log that recovery accepts.
@@ -42,10 +31,10 @@ export class LogTrimmer {
   startOffset: number
   /** As the folder has it. In a tiered log, it is stored before the local start moves. */
   remotePart: RemotePart | undefined
-  readonly #log: TrimmedLog
+  readonly #log: LogState
   readonly #parts: LogParts
 
-  constructor(log: TrimmedLog, found: RecoveredLog, parts: LogParts) {
+  constructor(log: LogState, found: RecoveredLog, parts: LogParts) {
     this.#log = log
     this.startOffset = found.logStartOffset
     this.remotePart = found.remotePart

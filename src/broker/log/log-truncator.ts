@@ -1,8 +1,7 @@
 import { ErrorCode, KafkaError } from '#protocol'
 import { DiskError } from '../../env/env.ts'
-import type { Log } from './log.ts'
-import type { CheckpointedLog } from './log-home.ts'
 import type { LogParts } from './log-parts.ts'
+import type { LogState } from './log-state.ts'
 import type { LogTrimmer } from './log-trimmer.ts'
 import { canReplayFrom, type ProducersAt, replayProducers } from './producer-replay.ts'
 import { decodeProducers } from './producer-snapshot.ts'
@@ -10,8 +9,6 @@ import { ProducerState } from './producer-state.ts'
 import type { RemoteHistory } from './remote-part.ts'
 import { cutSegments, endAfterCut } from './truncation.ts'
 
-type TruncatedLog = CheckpointedLog &
-  Pick<Log, 'config' | 'isPaused' | 'pause' | 'resume' | 'progressed'>
 type LogStart = Pick<LogTrimmer, 'startOffset' | 'remotePart' | 'nothingBelow'>
 
 /**
@@ -21,12 +18,12 @@ type LogStart = Pick<LogTrimmer, 'startOffset' | 'remotePart' | 'nothingBelow'>
 export class LogTruncator {
   /** Target offset of the truncation in progress, or infinity. */
   cutOffset = Number.POSITIVE_INFINITY
-  readonly #log: TruncatedLog
+  readonly #log: LogState
   readonly #start: LogStart
   readonly #parts: LogParts
   readonly #insist: LogParts['changes']['insist']
 
-  constructor(log: TruncatedLog, start: LogStart, parts: LogParts) {
+  constructor(log: LogState, start: LogStart, parts: LogParts) {
     this.#log = log
     this.#start = start
     this.#parts = parts

@@ -14,7 +14,7 @@ import { LogCheckpoints } from './log-checkpoints.ts'
 import { LogCompaction } from './log-compaction.ts'
 import { LogFiles } from './log-files.ts'
 import { LogLookups } from './log-lookups.ts'
-import type { LogOptions, LogOwner } from './log-owner.ts'
+import type { LogLocation, OwnerOf } from './log-owner.ts'
 import type { LogParts } from './log-parts.ts'
 import { LogReader, type OffsetRange } from './log-reader.ts'
 import { LogTiering } from './log-tiering.ts'
@@ -34,10 +34,13 @@ import type { AbortedTransaction } from './transaction-index.ts'
 export type { AppendResult } from './append-result.ts'
 export { ADOPTED_FROM_BYTES } from './appender.ts'
 export type { LogSlice, SendableSlice } from './batch-reader.ts'
-export type { FlushPolicy, LogOptions, LogOwner } from './log-owner.ts'
+export type { FlushPolicy } from './log-owner.ts'
 export type { ProducerSnapshot } from './producer-state.ts'
 export type { TimestampOffset } from './timestamp-lookup.ts'
 export type { AbortedTransaction } from './transaction-index.ts'
+
+export type LogOwner = OwnerOf<Log>
+export type LogOptions = LogOwner & LogLocation
 
 /**
  * `client`: fully validated; `coordinator`: written by this broker; `replication`: fetched from the

@@ -3,7 +3,7 @@ import { checksumOf, formatCheckpoint, parsePairs } from './checkpoint-files.ts'
 import type { LogEnv } from './log-context.ts'
 import type { CheckpointedLog, LogHome } from './log-home.ts'
 import type { LogBounds } from './log-summary.ts'
-import type { LogHints } from './recovery.ts'
+import type { LogHints } from './recovery-options.ts'
 import { SerialQueue } from './serial-queue.ts'
 import { clearSyncFailure, hasSyncFailure, markSyncFailure } from './sync-failure-marker.ts'
 

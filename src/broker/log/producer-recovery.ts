@@ -2,7 +2,7 @@ import type { DamagedOffsets } from './damaged-offsets.ts'
 import type { LogContext } from './log-context.ts'
 import { canReplayFrom, type ProducersAt, replayProducers } from './producer-replay.ts'
 import type { ProducerState } from './producer-state.ts'
-import type { LogHints } from './recovery.ts'
+import type { LogHints } from './recovery-options.ts'
 import type { Segment } from './segment.ts'
 import type { SnapshotFiles } from './snapshot-files.ts'
 

@@ -1,12 +1,12 @@
 import { ErrorCode, KafkaError } from '#protocol'
 import type { ReadRequest } from './batch-reader.ts'
 import { storageError } from './disk-errors.ts'
-import type { Log } from './log.ts'
 import type { LogParts } from './log-parts.ts'
+import type { LogState } from './log-state.ts'
 
 /** Limits a read to what the log can serve at this moment. Throws as `Log.read` does. */
 export function readRequest(
-  log: Pick<Log, 'isAbandoned' | 'failed' | 'localLogStartOffset'>,
+  log: LogState,
   { writer, damaged, epochs, changes }: LogParts,
   offset: number,
   maxBytes: number,

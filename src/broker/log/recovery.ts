@@ -12,13 +12,13 @@ import { isPlausibleHeader, overlapsNext, quickest, scanBatches } from './batch-
 import type { DamagedOffsets, OffsetRange } from './damaged-offsets.ts'
 import { type FolderContent, readFolder } from './folder-content.ts'
 import { LeaderEpochs } from './leader-epochs.ts'
-import type { LogContext } from './log-context.ts'
 import { endsBatch } from './log-start.ts'
-import { type LogSummary, segmentsChecksum, uncovered } from './log-summary.ts'
+import { segmentsChecksum, uncovered } from './log-summary.ts'
 import { loadProducers } from './producer-recovery.ts'
 import { type ProducersAt, replayProducers } from './producer-replay.ts'
 import { encodeProducers } from './producer-snapshot.ts'
 import type { RecoveredLog } from './recovered-log.ts'
+import type { LogHints, RecoveryOptions } from './recovery-options.ts'
 import { REMOTE_PART, UNKNOWN_REMOTE_PART } from './remote-part.ts'
 import { MAX_OFFSETS, NO_CHECKSUM, Segment } from './segment.ts'
 import { forEachBatchOf } from './segment-batches.ts'
@@ -28,40 +28,7 @@ import { storeIfRoom } from './store-later.ts'
 
 const PROGRESS_BYTES = 16 * 1024 * 1024
 
-/** What the checkpoints say about one log. */
-export interface LogHints {
-  /** Everything below it was durable, including index entries and leader epochs. */
-  readonly recoveryPoint: number
-  /** The local one: the folder itself knows what lies before it in the bucket. */
-  readonly logStartOffset: number
-  /** Undefined if there was no checkpoint of it. */
-  readonly highWatermark?: number | undefined
-  /**
-   * Below it, compaction may have left gaps even above the recovery point: a Kafka broker that was
-   * killed leaves such checkpoints.
-   */
-  readonly cleanedOffset?: number | undefined
-  /** True after a clean shutdown: the log ends where its files end. */
-  readonly clean: boolean
-  /**
-   * True after a failed sync: what is read above the recovery point may never have reached the disk
-   * (see `sync-failure-marker.ts`).
-   */
-  readonly syncFailed?: boolean
-  /** Undefined for a new log, and for one that Kafka or an earlier release has left. */
-  readonly summary?: LogSummary | undefined
-}
-
 export const NO_HINTS: LogHints = { recoveryPoint: 0, logStartOffset: 0, clean: false }
-
-export interface RecoveryOptions {
-  readonly context: LogContext
-  readonly directory: string
-  /** True if the folder was just created, so that it need not be read. */
-  readonly isNew: boolean
-  readonly hints: LogHints
-  readonly indexIntervalBytes: number
-}
 
 /**
  * Recovers the content of a partition's folder. After a clean shutdown the files are taken as they

@@ -1,10 +1,8 @@
 import { pause } from '../../env/pause.ts'
 import { isRetriable, RETRY_MS } from './disk-errors.ts'
-import type { Log } from './log.ts'
 import type { LogContext } from './log-context.ts'
+import type { LogState } from './log-state.ts'
 import { SerialQueue } from './serial-queue.ts'
-
-type ChangedLog = Pick<Log, 'directory' | 'isOpen' | 'isPaused'>
 
 /** Runs the operations that remove or replace segments of a log, one at a time. */
 export class SegmentChanges extends SerialQueue {
@@ -13,9 +11,9 @@ export class SegmentChanges extends SerialQueue {
   /** True while a truncation or a swap of segments waits for disk space or file descriptors. */
   isDelayed = false
   readonly #env: LogContext['env']
-  readonly #log: ChangedLog
+  readonly #log: LogState
 
-  constructor({ env }: LogContext, log: ChangedLog) {
+  constructor({ env }: LogContext, log: LogState) {
     super()
     this.#env = env
     this.#log = log

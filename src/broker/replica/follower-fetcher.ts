@@ -7,26 +7,24 @@ import {
   KafkaError,
 } from '#protocol'
 import { bigBuffers } from '../../base/big-buffers.ts'
-import type { BrokerConfig } from '../../config/broker-config.ts'
-import { type Clock, DiskError, type Logger, NetworkError, type Timer } from '../../env/env.ts'
+import { DiskError, NetworkError, type Timer } from '../../env/env.ts'
 import { othersTurn, within } from '../../env/pause.ts'
 import { baseOffsetOf, HEADER_BYTES, lastOffsetOf, sizeOf } from '../../records/batch.ts'
 import { codecWork } from '../../records/decompress.ts'
 import { FollowedPartition } from './followed-partition.ts'
 import { FollowerSession, keyOf } from './follower-session.ts'
-import { refetchDamaged, startOver, truncateToLeader } from './follower-truncation.ts'
+import {
+  refetchDamaged,
+  startOver,
+  type TruncationOptions,
+  truncateToLeader,
+} from './follower-truncation.ts'
 import type { LeaderEndpoint } from './leader-endpoint.ts'
 import type { Partition } from './partition.ts'
-import type { PartitionEvents } from './partition-events.ts'
 import type { ReplicationThrottle } from './replication-throttle.ts'
 
-export interface FollowerFetcherOptions {
-  readonly clock: Clock
-  readonly logger: Logger
-  readonly events: PartitionEvents
-  readonly config: BrokerConfig
+export interface FollowerFetcherOptions extends TruncationOptions {
   readonly leader: LeaderEndpoint
-  readonly leaderId: number
   readonly brokerId: number
   /** Epoch of this broker, -1 before it is registered. */
   readonly brokerEpoch: () => number

@@ -1,17 +1,19 @@
 import { ErrorCode, KafkaError } from '#protocol'
 import type { BrokerConfig } from '../../config/broker-config.ts'
 import type { TopicConfig } from '../../config/topic-config.ts'
-import type { Timer } from '../../env/env.ts'
+import type { Clock, Disk, Logger, Timer } from '../../env/env.ts'
 import { folderName } from '../log/file-names.ts'
 import type { FlushPolicy, Log } from '../log/log.ts'
-import type { BrokerImage, ImageDelta, TopicImage } from '../metadata/image.ts'
+import type { LogManager } from '../log/log-manager.ts'
+import type { BrokerImage, ImageDelta, MetadataView, TopicImage } from '../metadata/image.ts'
 import { FetchWakeups } from './fetch-wakeups.ts'
 import { FolderQueue } from './folder-queue.ts'
 import { FollowerFetchers } from './follower-fetchers.ts'
+import type { PartitionAlterations } from './isr-changes.ts'
 import { IsrChanges } from './isr-changes.ts'
+import type { ConnectToLeader } from './leader-endpoint.ts'
 import { Partition } from './partition.ts'
 import { PartitionEvents } from './partition-events.ts'
-import type { ReplicaManagerOptions } from './replica-manager.ts'
 import type { Replication } from './replication.ts'
 import { RoleChanges } from './role-changes.ts'
 
@@ -30,6 +32,22 @@ const MIN_LAG_CHECK_MS = 10
  * following.
  */
 const FETCH_PAUSES = 3
+
+export interface ReplicaManagerOptions {
+  readonly clock: Clock
+  readonly disk: Disk
+  readonly logger: Logger
+  readonly config: BrokerConfig
+  readonly logs: LogManager
+  readonly metadata: MetadataView
+  readonly brokerId: number
+  /** Sends ISR changes to the controller. */
+  readonly alterations: PartitionAlterations
+  readonly connect: ConnectToLeader
+  /** See `Replication`. */
+  readonly isInTouch: () => boolean
+  readonly hasYielded: () => boolean
+}
 
 /** The partitions of one topic on this broker. */
 class HostedTopic {

@@ -1,14 +1,17 @@
 import { ErrorCode, KafkaError } from '#protocol'
+import type { TopicConfig } from '../../config/topic-config.ts'
 import { within } from '../../env/pause.ts'
 import type { PartitionImage } from '../metadata/image.ts'
 import type { FollowerState } from './follower-state.ts'
-import type { Partition } from './partition.ts'
 import { PendingAppends } from './pending-appends.ts'
 import type { LeaderPartition } from './remote-replicas.ts'
 import { RemoteReplicas } from './remote-replicas.ts'
 import type { FollowerIdentity, Replication } from './replication.ts'
 
-type LedPartition = LeaderPartition & Pick<Partition, 'config' | 'requireLeader'>
+interface LedPartition extends LeaderPartition {
+  readonly config: TopicConfig
+  requireLeader(): void
+}
 
 /** What the leader of a partition knows of its replicas, and deletions, which wait for them. */
 export class LeaderState {

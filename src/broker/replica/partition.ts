@@ -19,9 +19,9 @@ import type { FlushPolicy, Log, ProducerSnapshot } from '../log/log.ts'
 import type { MirroredTopicImage, PartitionImage } from '../metadata/image.ts'
 import { readWhole } from '../tiered/reading/whole-log.ts'
 import type { RemoteLog } from '../tiered/remote-log.ts'
-import { FollowerTruncation } from './follower-truncation.ts'
 import { LeaderState } from './leader-state.ts'
 import { refusalOfMirror } from './mirror-refusal.ts'
+import { PartitionTruncation } from './partition-truncation.ts'
 import { type PendingAppend, PendingAppends } from './pending-appends.ts'
 import type { FollowerIdentity, Replication } from './replication.ts'
 import { SharedReads } from './shared-reads.ts'
@@ -84,7 +84,7 @@ export class Partition {
   /** Undefined unless this broker has a bucket, and the topic is or was tiered. */
   remoteLog: RemoteLog | undefined = undefined
   readonly leaderState: LeaderState
-  readonly truncation: FollowerTruncation
+  readonly truncation: PartitionTruncation
   readonly verifications = new Verifications()
   /** Fetches parked on this partition. */
   readonly waiting = new WaitingFetches()
@@ -163,7 +163,7 @@ export class Partition {
     this.#replication = options.replication
     this.#onProgress = options.onProgress
     this.leaderState = new LeaderState(options.replication, this)
-    this.truncation = new FollowerTruncation(options.replication.logger, this)
+    this.truncation = new PartitionTruncation(options.replication.logger, this)
     this.highWatermark = this.log.highWatermark
     this.#markOffset = this.log.logEndOffset
     this.#attach()

@@ -1,14 +1,9 @@
 import { ErrorCode, KafkaError } from '#protocol'
-import type { BrokerConfig } from '../../config/broker-config.ts'
-import { type Clock, type Disk, DiskError, type Logger } from '../../env/env.ts'
+import { type Disk, DiskError } from '../../env/env.ts'
 import { pause } from '../../env/pause.ts'
-import type { LogManager } from '../log/log-manager.ts'
-import type { MetadataView } from '../metadata/image.ts'
 import type { RemoteLogManager } from '../tiered/remote-log-manager.ts'
 import { FetchMemory } from './fetch-memory.ts'
-import { HostedTopics } from './hosted-topics.ts'
-import type { PartitionAlterations } from './isr-changes.ts'
-import type { ConnectToLeader } from './leader-endpoint.ts'
+import { HostedTopics, type ReplicaManagerOptions } from './hosted-topics.ts'
 import type { Partition } from './partition.ts'
 import type { ProducerChecks } from './producer-checks.ts'
 import { readReplicaFor } from './read-replica.ts'
@@ -26,22 +21,6 @@ const DISK_LAG_CHECK_MS = 10
  * wait behind theirs.
  */
 const MAX_PAUSE_MS = 250
-
-export interface ReplicaManagerOptions {
-  readonly clock: Clock
-  readonly disk: Disk
-  readonly logger: Logger
-  readonly config: BrokerConfig
-  readonly logs: LogManager
-  readonly metadata: MetadataView
-  readonly brokerId: number
-  /** Sends ISR changes to the controller. */
-  readonly alterations: PartitionAlterations
-  readonly connect: ConnectToLeader
-  /** See `Replication`. */
-  readonly isInTouch: () => boolean
-  readonly hasYielded: () => boolean
-}
 
 /** A log directory as reported by DescribeLogDirs. */
 export interface HostingDirectory {

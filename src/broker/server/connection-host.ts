@@ -8,12 +8,11 @@ import type { ClientQuotas } from '../quota/client-quotas.ts'
 import type { ApiEntry } from './api-entries.ts'
 import type { BurstQueue } from './burst-queue.ts'
 import type { CloseReason } from './closing-log.ts'
-import type { Connection } from './connection.ts'
 import type { Forwarder } from './forwarder.ts'
 import type { ServerLimits } from './server-limits.ts'
 
 /** The server as its connections see it. */
-export interface ConnectionHost {
+export interface ConnectionHost<Connection> {
   readonly entries: readonly (ApiEntry | undefined)[]
   readonly context: BrokerContext
   /** Undefined if this node is the only possible controller. */

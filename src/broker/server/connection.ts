@@ -51,7 +51,7 @@ export class Connection implements SocketReceiver {
   readonly client: ConnectedClient
   readonly socket: Socket
   readonly unsent: UnsentResponses
-  readonly #host: ConnectionHost
+  readonly #host: ConnectionHost<Connection>
   readonly #decoder: FrameDecoder
   readonly #dispatcher: RequestDispatcher
   readonly #sasl: SaslAuthenticator | undefined
@@ -81,7 +81,7 @@ export class Connection implements SocketReceiver {
   readonly #receiveDeadline = new ReceiveDeadline()
   #lastActiveAtMs: number
 
-  constructor(host: ConnectionHost, socket: Socket, client: ConnectedClient) {
+  constructor(host: ConnectionHost<Connection>, socket: Socket, client: ConnectedClient) {
     this.#host = host
     this.socket = socket
     this.client = client

@@ -57,7 +57,7 @@ export interface OpenListener {
  * The listeners and connections of this broker: reads requests, calls their handlers, sends the
  * responses.
  */
-export class Server implements ConnectionHost {
+export class Server implements ConnectionHost<Connection> {
   readonly entries: readonly (ApiEntry | undefined)[]
   readonly context: BrokerContext
   readonly forwarder: Forwarder | undefined

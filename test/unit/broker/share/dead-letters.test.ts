@@ -58,7 +58,7 @@ async function bury(readableUpTo: () => number): Promise<readonly string[]> {
           ? { chunks: [batch], sizeBytes: batch.length, nextOffset: 1 }
           : { chunks: [], sizeBytes: 0, nextOffset: offset },
       abortedTransactions: () => [],
-      offsetForTimestamp: () => Promise.resolve(undefined),
+      lookups: { offsetForTimestamp: () => Promise.resolve(undefined) },
     },
     watchers: new Set<() => void>(),
     consumedBytes: 0,

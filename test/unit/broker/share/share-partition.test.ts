@@ -56,7 +56,7 @@ function partitionWith(parts: {
         return { chunks: [batch], sizeBytes: batch.length, nextOffset }
       },
       abortedTransactions: () => [],
-      offsetForTimestamp: () => Promise.resolve(undefined),
+      lookups: { offsetForTimestamp: () => Promise.resolve(undefined) },
     },
     watchers: new Set<() => void>(),
     consumedBytes: 0,

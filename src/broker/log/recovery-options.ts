@@ -1,0 +1,35 @@
+import type { LogContext } from './log-context.ts'
+import type { LogSummary } from './log-summary.ts'
+
+/** What the checkpoints say about one log. */
+export interface LogHints {
+  /** Everything below it was durable, including index entries and leader epochs. */
+  readonly recoveryPoint: number
+  /** The local one: the folder itself knows what lies before it in the bucket. */
+  readonly logStartOffset: number
+  /** Undefined if there was no checkpoint of it. */
+  readonly highWatermark?: number | undefined
+  /**
+   * Below it, compaction may have left gaps even above the recovery point: a Kafka broker that was
+   * killed leaves such checkpoints.
+   */
+  readonly cleanedOffset?: number | undefined
+  /** True after a clean shutdown: the log ends where its files end. */
+  readonly clean: boolean
+  /**
+   * True after a failed sync: what is read above the recovery point may never have reached the disk
+   * (see `sync-failure-marker.ts`).
+   */
+  readonly syncFailed?: boolean
+  /** Undefined for a new log, and for one that Kafka or an earlier release has left. */
+  readonly summary?: LogSummary | undefined
+}
+
+export interface RecoveryOptions {
+  readonly context: LogContext
+  readonly directory: string
+  /** True if the folder was just created, so that it need not be read. */
+  readonly isNew: boolean
+  readonly hints: LogHints
+  readonly indexIntervalBytes: number
+}

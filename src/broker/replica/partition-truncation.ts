@@ -1,0 +1,81 @@
+import { ErrorCode, KafkaError } from '#protocol'
+import type { Logger } from '../../env/env.ts'
+import type { Log } from '../log/log.ts'
+import type { RemoteHistory } from '../log/remote-part.ts'
+
+/** A partition as its truncation sees it. */
+interface Follower {
+  readonly topic: string
+  readonly index: number
+  readonly log: Log
+  readonly leaderId: number
+  readonly leaderEpoch: number
+  readonly isFollower: boolean
+  readonly changing: Promise<void> | undefined
+  readonly highWatermark: number
+  untilDone(work: Promise<void>): Promise<void>
+  lowerHighWatermark(offset: number): void
+  followHighWatermark(offset: number): void
+}
+
+/** Truncates or restarts the log of one replica, and takes its high watermark along. */
+export class PartitionTruncation {
+  readonly #logger: Logger
+  readonly #partition: Follower
+
+  constructor(logger: Logger, partition: Follower) {
+    this.#logger = logger
+    this.#partition = partition
+  }
+
+  /**
+   * Waits while the log is moving to another directory. Throws if the replica has another role or
+   * epoch by then.
+   */
+  async #mayChange(): Promise<void> {
+    const { leaderEpoch } = this.#partition
+    while (this.#partition.changing !== undefined) await this.#partition.changing
+    if (leaderEpoch !== this.#partition.leaderEpoch || !this.#partition.isFollower) {
+      throw new KafkaError(ErrorCode.NOT_LEADER_OR_FOLLOWER)
+    }
+  }
+
+  /**
+   * Truncates the log to `offset`, removing what the leader does not have. Rejects with the errors
+   * of the log.
+   */
+  async truncateTo(offset: number): Promise<void> {
+    if (this.#partition.changing !== undefined) await this.#mayChange()
+    const { logStartOffset, localLogStartOffset } = this.#partition.log
+    // The state of the producers inside the bucket is unknown here. The leader says where to go on.
+    if (Math.max(offset, logStartOffset) < localLogStartOffset)
+      return this.restartAt(logStartOffset)
+    if (offset < this.#partition.highWatermark) this.#giveUpCommitted(offset)
+    await this.#change(this.#partition.log.truncateTo(Math.max(offset, logStartOffset)))
+  }
+
+  /** Discards the log and restarts it, empty, at `offset`. Rejects with the errors of the log. */
+  async restartAt(offset: number, history?: RemoteHistory): Promise<void> {
+    if (this.#partition.changing !== undefined) await this.#mayChange()
+    const isEmpty = this.#partition.log.logStartOffset === this.#partition.log.logEndOffset
+    if (isEmpty) this.#partition.lowerHighWatermark(Math.min(offset, this.#partition.highWatermark))
+    else if (offset < this.#partition.highWatermark) this.#giveUpCommitted(offset)
+    await this.#change(this.#partition.log.restartAt(offset, history))
+    this.#partition.followHighWatermark(offset)
+  }
+
+  async #change(work: Promise<void>): Promise<void> {
+    await this.#partition.untilDone(work)
+    // Batches are removed whole, so the log may now end before the offset asked for.
+    const { logEndOffset } = this.#partition.log
+    if (logEndOffset < this.#partition.highWatermark) this.#giveUpCommitted(logEndOffset)
+  }
+
+  /** Happens only after an unclean election, or when the local log is damaged. */
+  #giveUpCommitted(offset: number): void {
+    const { topic, index: partition, highWatermark, leaderId, leaderEpoch } = this.#partition
+    const fields = { topic, partition, highWatermark, offset, leaderId, leaderEpoch }
+    this.#logger.error(fields, 'committed records are truncated to follow the leader')
+    this.#partition.lowerHighWatermark(offset)
+  }
+}
