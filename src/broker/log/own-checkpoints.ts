@@ -3,7 +3,7 @@ import { checksumOf, formatCheckpoint, parsePairs } from './checkpoint-files.ts'
 import type { LogEnv } from './log-context.ts'
 import type { CheckpointedLog, LogHome } from './log-home.ts'
 import type { LogBounds } from './log-summary.ts'
-import type { LogHints } from './recovery.ts'
+import type { LogHints } from './recovery-options.ts'
 import { SerialQueue } from './serial-queue.ts'
 import { clearSyncFailure, hasSyncFailure, markSyncFailure } from './sync-failure-marker.ts'
 
@@ -98,7 +98,7 @@ export class OwnCheckpoints implements LogHome {
     this.#notedBytes = Math.min(this.#notedBytes, sizeBytes)
     if (sizeBytes - this.#notedBytes < BYTES_BETWEEN_NOTES) return
     this.#notedBytes = sizeBytes
-    void log.noteRecoveryPoint()
+    void log.checkpoints.noteRecoveryPoint()
   }
 
   settled(): Promise<void> {

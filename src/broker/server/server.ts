@@ -25,7 +25,8 @@ import { type ApiEntry, apiEntries } from './api-entries.ts'
 import { BurstQueue } from './burst-queue.ts'
 import { type CloseReason, ClosingLog } from './closing-log.ts'
 import { ConnectedClient, type Origin } from './connected-client.ts'
-import { Connection, type ConnectionHost } from './connection.ts'
+import { Connection } from './connection.ts'
+import type { ConnectionHost } from './connection-host.ts'
 import { ConnectionQuotas } from './connection-quotas.ts'
 import type { Forwarder } from './forwarder.ts'
 import { ReadThrottle } from './read-throttle.ts'
@@ -56,7 +57,7 @@ export interface OpenListener {
  * The listeners and connections of this broker: reads requests, calls their handlers, sends the
  * responses.
  */
-export class Server implements ConnectionHost {
+export class Server implements ConnectionHost<Connection> {
   readonly entries: readonly (ApiEntry | undefined)[]
   readonly context: BrokerContext
   readonly forwarder: Forwarder | undefined

@@ -443,7 +443,10 @@ describe('compaction', () => {
     await put(['a', 'new'])
     await seal()
     await compacted.cleanAll()
-    const found = await compacted.log.offsetForTimestamp(startMs, compacted.log.logEndOffset)
+    const found = await compacted.log.lookups.offsetForTimestamp(
+      startMs,
+      compacted.log.logEndOffset,
+    )
     expect(found).toMatchObject({ offset: 1, timestampMs: startMs })
   })
 
@@ -556,8 +559,8 @@ describe('compaction', () => {
   })
 
   it.each([
-    ['a time', (log: Log) => log.offsetForTimestamp(1, 4)],
-    ['the largest time', (log: Log) => log.offsetOfMaxTimestamp(2)],
+    ['a time', (log: Log) => log.lookups.offsetForTimestamp(1, 4)],
+    ['the largest time', (log: Log) => log.lookups.offsetOfMaxTimestamp(2)],
   ])('hides no record from a lookup of %s during the rebuild of an index', async (_, lookUp) => {
     let isHolding = false
     let letGo: (() => void) | undefined
