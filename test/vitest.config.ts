@@ -24,7 +24,7 @@ const SLOW = [
 /** They run a second time, with the services in a process of their own, as in `ottla serve`. */
 const OF_GATEWAYS = ['test/unit/gateways/**/*.test.ts']
 /** These start no broker. */
-const OF_PARTS = ['**/{answers-first,json-records,json-splitter,messages,packets,parts}.test.ts']
+const OF_PARTS = ['**/{json-records,messages,packets,parts,response-order}.test.ts']
 
 export default defineConfig(({ mode }) => {
   const root = fileURLToPath(new URL('..', import.meta.url))

@@ -268,7 +268,7 @@ function makeServer(
     logger: env.logger.child({ room: 'server' }),
     config,
     openFiles: options.openFiles,
-    whereaboutsOf: options.whereaboutsOf,
+    peerLocationOf: options.peerLocationOf,
     saslOf: (listener, inForce) => saslOf(listener, inForce, options, metadata),
     readFile: options.readFile,
     forwarder,

@@ -47,7 +47,7 @@ export interface BrokerOptions {
   /** The name by which other machines reach this one. Default: localhost. */
   readonly hostname?: string
   /** Tells whether an address may be the host of this container. */
-  readonly whereaboutsOf?: (address: string) => PeerLocation | undefined
+  readonly peerLocationOf?: (address: string) => PeerLocation | undefined
   /** Reads files that the configuration names, such as key and trust stores. */
   readonly readFile?: (path: string) => Buffer
   /** Fetches the keys that verify tokens, if the configuration names a URL. */

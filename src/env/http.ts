@@ -30,6 +30,8 @@ export interface HttpRequest {
   /** Without the query, and still percent-encoded. */
   readonly path: string
   readonly query: URLSearchParams
+  /** The query as it was sent, still percent-encoded. */
+  readonly search?: string
   readonly isHttp2: boolean
   /** `name` is in lower case. With HTTP/2, `host` gives `:authority`. */
   header(name: string): string | undefined

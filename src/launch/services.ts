@@ -1,28 +1,16 @@
 import { reachableHostPort } from '../base/host-port.ts'
-import type { Broker } from '../broker/broker.ts'
 import type { BrokerConfig } from '../config/broker-config.ts'
 import { ConfigError } from '../config/config-error.ts'
 import { EVENT_HUBS } from '../config/event-hubs.ts'
 import { hasRole } from '../config/node-roles.ts'
 import { isOpenToOthers } from '../config/open-listener.ts'
-import type { Clock, Env, StartWorker } from '../env/env.ts'
 import { listenerForUsers } from '../services/user-listener.ts'
+import type { NodeOfServices } from './node-of-services.ts'
 import type { RunningServices } from './service-host.ts'
 import type { ServiceSupervisor } from './service-process/supervisor.ts'
 import { enabledServices, type Service } from './table.ts'
 
 const ALLOW_ANONYMOUS = 'ottla.gateways.allow.anonymous'
-
-export interface NodeOfServices {
-  readonly env: Env
-  readonly config: BrokerConfig
-  /** The clock of the broker's connections, if that is not the one of `env`. */
-  readonly connectionClock?: Clock | undefined
-  /** A function, because a test may replace the broker while its services go on. */
-  readonly broker: () => Broker
-  /** For the simulation. Default: a child process. */
-  readonly startWorker?: StartWorker
-}
 
 const NONE: RunningServices = {
   urls: {},

@@ -51,7 +51,7 @@ export interface ServerOptions {
    * Called once per connection that needs it. Without it, no client is taken for the host of this
    * container.
    */
-  readonly whereaboutsOf?: ((address: string) => PeerLocation | undefined) | undefined
+  readonly peerLocationOf?: ((address: string) => PeerLocation | undefined) | undefined
   /**
    * Returns the SASL mechanisms of a listener; called at startup and after changes. May throw
    * `ConfigError`.

@@ -411,7 +411,7 @@ export class Server implements ConnectionHost<Connection> {
     // Reading the routing table takes as long as answering several requests, and these clients do
     // not need it.
     const isKnown = advertised !== undefined || ends.remoteAddress === ends.localAddress
-    const remoteIs = isKnown ? undefined : this.#options.whereaboutsOf?.(ends.remoteAddress)
+    const remoteIs = isKnown ? undefined : this.#options.peerLocationOf?.(ends.remoteAddress)
     const address = advertisedAddress(
       advertised === undefined ? listener : { ...listener, advertised },
       this.#running.get(listener)?.port ?? ends.localPort,

@@ -23,7 +23,7 @@ import { nodeHttp } from '../../env/node/http.ts'
 import { keptAlive } from '../../env/node/kept-alive.ts'
 import { ProcessLog } from '../../env/node/logger.ts'
 import { NodeNetwork } from '../../env/node/network.ts'
-import { hostname, openFileLimit, whereaboutsOf } from '../../env/node/network-host.ts'
+import { hostname, openFileLimit, peerLocationOf } from '../../env/node/network-host.ts'
 import { NodeRandom } from '../../env/node/random.ts'
 import { openObjectStore } from '../../env/node/stores/open-store.ts'
 import { threadsOf } from '../../env/node/thread.ts'
@@ -206,7 +206,7 @@ function machineFor(config: BrokerConfig) {
   return {
     openFiles: openFileLimit(),
     hostname: hostname(),
-    whereaboutsOf,
+    peerLocationOf,
     readFile: readConfigFile,
     startCleaner: hasThreads ? bundledThreads('cleaner-thread.js') : undefined,
     startChecker: hasThreads ? bundledThreads('checker-thread.js') : undefined,

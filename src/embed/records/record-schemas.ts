@@ -60,11 +60,8 @@ export class RecordSchemas {
     }
     const parsed = this.#parse(schema)
     const encoding = schema.schemaType === 'AVRO' ? 'latin1' : 'base64'
-    return (value) => {
-      const data = parsed.fromJson?.(jsonText(value, encoding), messageName)
-      if (data === undefined) throw new Error('schemas of this type cannot encode')
-      return withSchemaId(schema.id, data)
-    }
+    return (value) =>
+      withSchemaId(schema.id, parsed.fromJson(jsonText(value, encoding), messageName))
   }
 
   #versionsOf(subject: string): readonly StoredSchema[] {

@@ -80,7 +80,18 @@ export function joinSupervisor(heard: (message: unknown) => void): (message: obj
   // Where memory runs out for all, Linux shall end this process and not the broker.
   if (process.platform === 'linux') writeFile('/proc/self/oom_score_adj', '900', () => undefined)
   for (const signal of STOP_SIGNALS) process.on(signal, () => undefined)
-  process.on('disconnect', () => process.exit(0))
+  process.on('disconnect', leaveSupervisor)
   process.on('message', heard)
   return (message) => void process.send?.(message, undefined, {}, () => undefined)
+}
+
+/** Ends this process. */
+export function leaveSupervisor(): void {
+  process.exit(0)
+}
+
+/** What this process has used. */
+export function resourceUse(): { readonly residentBytes: number; readonly cpuSeconds: number } {
+  const { user, system } = process.cpuUsage()
+  return { residentBytes: process.memoryUsage.rss(), cpuSeconds: (user + system) / 1e6 }
 }

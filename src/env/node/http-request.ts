@@ -8,7 +8,7 @@ export class NodeHttpRequest implements HttpRequest {
   readonly isHttp2 = false
   readonly certificate: Buffer | undefined
   readonly remoteAddress: string
-  readonly #search: string
+  readonly search: string
   #query: URLSearchParams | undefined
   readonly #incoming: IncomingMessage
   readonly #outgoing: ServerResponse
@@ -33,7 +33,7 @@ export class NodeHttpRequest implements HttpRequest {
   ) {
     this.method = incoming.method ?? 'GET'
     this.path = target.pathname
-    this.#search = target.search
+    this.search = target.search
     this.certificate = certificate
     this.remoteAddress = printedAddress(incoming.socket.remoteAddress)
     this.#incoming = incoming
@@ -41,7 +41,7 @@ export class NodeHttpRequest implements HttpRequest {
   }
 
   get query(): URLSearchParams {
-    this.#query ??= new URLSearchParams(this.#search)
+    this.#query ??= new URLSearchParams(this.search)
     return this.#query
   }
 

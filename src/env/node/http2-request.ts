@@ -17,7 +17,7 @@ export class Http2Request implements HttpRequest, AsyncIterableIterator<Buffer> 
   isComplete: boolean
   readonly #stream: ServerHttp2Stream
   readonly #headers: IncomingHttpHeaders
-  readonly #search: string
+  readonly search: string
   #query: URLSearchParams | undefined
   #chunks: Buffer[] = []
   #bytes = 0
@@ -43,7 +43,7 @@ export class Http2Request implements HttpRequest, AsyncIterableIterator<Buffer> 
     this.isComplete = stream.endAfterHeaders
     this.#stream = stream
     this.#headers = headers
-    this.#search = target?.search ?? ''
+    this.search = target?.search ?? ''
     stream.on('data', (chunk: Buffer) => this.#arrived(chunk))
     stream.on('end', () => {
       // A reset ends the stream too.
@@ -53,7 +53,7 @@ export class Http2Request implements HttpRequest, AsyncIterableIterator<Buffer> 
   }
 
   get query(): URLSearchParams {
-    this.#query ??= new URLSearchParams(this.#search)
+    this.#query ??= new URLSearchParams(this.search)
     return this.#query
   }
 

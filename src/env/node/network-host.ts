@@ -10,7 +10,7 @@ export { hostname }
  * inside a container is the host, and thus also the address of clients that come through a
  * published port. Undefined on other systems.
  */
-export function whereaboutsOf(address: string): PeerLocation | undefined {
+export function peerLocationOf(address: string): PeerLocation | undefined {
   const table = readIfPresent('/proc/net/route')
   return table === undefined ? undefined : peerLocationIn(table, address)
 }

@@ -4,7 +4,7 @@ import { ControllableClock } from '../../env/controllable/clock.ts'
 import { ControllableNetwork } from '../../env/controllable/network.ts'
 import type { Clock } from '../../env/env.ts'
 import { brokerInProcess, type LocalBroker } from '../local-broker.ts'
-import type { NodeOfServices } from '../services.ts'
+import type { NodeOfServices } from '../node-of-services.ts'
 import type { Calls } from './calls.ts'
 import { sendingSums } from './charge-sums.ts'
 import {

@@ -4,7 +4,7 @@ import { BrokerConfig } from '../../config/broker-config.ts'
 import { ControllableClock } from '../../env/controllable/clock.ts'
 import { ControllableNetwork } from '../../env/controllable/network.ts'
 import { NodeClock } from '../../env/node/clock.ts'
-import { joinSupervisor } from '../../env/node/guarded-process.ts'
+import { joinSupervisor, leaveSupervisor, resourceUse } from '../../env/node/guarded-process.ts'
 import { nodeHttp } from '../../env/node/http.ts'
 import { NodeNetwork } from '../../env/node/network.ts'
 import { keepFreedMemory } from '../../env/node/network-memory.ts'
@@ -64,17 +64,14 @@ const functions: ServiceFunctions = {
   },
   start,
   update,
-  ping: () => {
-    const { user, system } = process.cpuUsage()
-    return { residentBytes: process.memoryUsage.rss(), cpuSeconds: (user + system) / 1e6 }
-  },
+  ping: resourceUse,
   charge: (charges) => broker?.charge(charges),
   followClock: (state) => testClock.follow(state),
   metrics: () => running().metrics(),
   restored: (how) => running().restored(how),
   declared: () => running().declared(),
   close: () => running().close(),
-  exit: () => process.exit(0),
+  exit: leaveSupervisor,
 }
 
 const calls: Calls<BrokerFunctions, ServiceFunctions> = new Calls(

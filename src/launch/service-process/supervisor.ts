@@ -9,8 +9,8 @@ import { openPrivatePort, type PrivatePort } from '../../env/node/private-port.t
 import { totalMemoryBytes } from '../../env/node/usable-memory.ts'
 import { pause, within } from '../../env/pause.ts'
 import type { Metric } from '../../services/service.ts'
+import type { NodeOfServices } from '../node-of-services.ts'
 import type { RunningServices } from '../service-host.ts'
-import type { NodeOfServices } from '../services.ts'
 import { type Service, type ServiceUrls, serviceNamed } from '../table.ts'
 import { BrokerLink, type CallsToServices } from './broker-link.ts'
 import { WatchedProcess } from './watched-process.ts'
@@ -36,7 +36,7 @@ export class ServiceSupervisor {
   readonly #maxMemoryBytes: number
   readonly #clock = new NodeClock()
   #serving: Serving | undefined
-  #process: WatchedProcess
+  #child: WatchedProcess
   /** Completes "the process of the services …". Undefined while they run. */
   #whyDown: string | undefined = 'is starting'
   #restarts = 0
@@ -48,7 +48,7 @@ export class ServiceSupervisor {
     this.#maxMemoryBytes =
       config.get('ottla.services.memory.bytes') ??
       Math.max(MIN_DEFAULT_MEMORY_BYTES, Math.floor(totalMemoryBytes() / 2))
-    this.#process = this.#spawn()
+    this.#child = this.#spawn()
   }
 
   /** Resolves when the services have opened their ports. Rejects like `startServices`. */
@@ -78,20 +78,20 @@ export class ServiceSupervisor {
   }
 
   get #running(): CallsToServices | undefined {
-    return this.#whyDown === undefined ? this.#process.calls : undefined
+    return this.#whyDown === undefined ? this.#child.calls : undefined
   }
 
   #whyNotReady(): readonly string[] {
-    const reason = this.#whyDown ?? (this.#process.isSlow ? 'does not answer' : undefined)
+    const reason = this.#whyDown ?? (this.#child.isSlow ? 'does not answer' : undefined)
     return reason === undefined ? [] : [`the process of the services ${reason}`]
   }
 
   /** Without those of the services themselves, unless they answer in time. */
   async #metrics(): Promise<readonly Metric[]> {
     const isUp = () => this.#whyNotReady().length === 0
-    const asked = isUp() ? this.#process.calls.call('metrics').catch(() => []) : Promise.resolve([])
+    const asked = isUp() ? this.#child.calls.call('metrics').catch(() => []) : Promise.resolve([])
     const theirs = await within(this.#clock, METRICS_TIMEOUT_MS, asked, () => [])
-    const { residentBytes, cpuSeconds } = this.#process.use
+    const { residentBytes, cpuSeconds } = this.#child.use
     const rows = [
       ['up', 'gauge', 'Whether the process of the services runs and answers.', Number(isUp())],
       ['restarts_total', 'counter', 'How often that process was started again.', this.#restarts],
@@ -111,7 +111,7 @@ export class ServiceSupervisor {
   }
 
   async #close(): Promise<void> {
-    const running = this.#process
+    const running = this.#child
     if (this.#whyDown === undefined) {
       running.hurry()
       const late = () => Promise.reject(new Error(`it took more than ${CLOSE_TIMEOUT_MS} ms`))
@@ -141,7 +141,7 @@ export class ServiceSupervisor {
   }
 
   async #startServices({ node, link, port }: Serving): Promise<ServiceUrls> {
-    const { calls, pid } = this.#process
+    const { calls, pid } = this.#child
     const urls = await calls.call('start', {
       names: this.#names,
       settings: [...node.config.settings, ...this.#chosenPorts(node.config)],
@@ -167,7 +167,7 @@ export class ServiceSupervisor {
     let pauseMs = FIRST_PAUSE_MS
     for (;;) {
       const startMs = this.#clock.monotonicMs()
-      const { reason, stderr } = await this.#process.ended
+      const { reason, stderr } = await this.#child.ended
       if (this.#closed !== undefined) return
       serving.link.detach()
       this.#whyDown = `${reason}, and is started again`
@@ -178,10 +178,10 @@ export class ServiceSupervisor {
       if (this.#closed !== undefined) return
       pauseMs = Math.min(2 * pauseMs, MAX_PAUSE_MS)
       this.#restarts++
-      this.#process = this.#spawn()
+      this.#child = this.#spawn()
       await this.#startServices(serving).then(
         () => logger.info({ restarts: this.#restarts }, 'the services run again'),
-        (error: unknown) => this.#process.kill(`could not start them: ${errorText(error)}`),
+        (error: unknown) => this.#child.kill(`could not start them: ${errorText(error)}`),
       )
     }
   }

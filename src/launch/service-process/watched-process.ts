@@ -31,7 +31,7 @@ export class WatchedProcess {
   /** As of its last answer. */
   use: ResourceUse = { residentBytes: 0, cpuSeconds: 0 }
   readonly #options: WatchedProcessOptions
-  readonly #process: GuardedProcess
+  readonly #child: GuardedProcess
   /** Counted in pings: the time in which this process was suspended is not the fault of that one. */
   #silentMs = 0
   #maxSilentMs = HUNG_MS
@@ -41,9 +41,9 @@ export class WatchedProcess {
   constructor(options: WatchedProcessOptions) {
     const { maxMemoryBytes, functions } = options
     this.#options = options
-    this.calls = new Calls((message) => this.#process.tell(message), functions)
-    this.#process = startGuardedProcess('services-main.js', maxMemoryBytes, this.calls.heard)
-    this.ended = this.#process.ended.then(({ isOutOfMemory, how, stderr }) => {
+    this.calls = new Calls((message) => this.#child.tell(message), functions)
+    this.#child = startGuardedProcess('services-main.js', maxMemoryBytes, this.calls.heard)
+    this.ended = this.#child.ended.then(({ isOutOfMemory, how, stderr }) => {
       this.#timer?.cancel()
       const reason = this.#whyKilled ?? (isOutOfMemory ? 'ran out of memory' : `ended with ${how}`)
       this.calls.end(new Error(`the process of the services ${reason}\n${stderr}`.trim()))
@@ -53,7 +53,7 @@ export class WatchedProcess {
   }
 
   get pid(): number | undefined {
-    return this.#process.pid
+    return this.#child.pid
   }
 
   get isSlow(): boolean {
@@ -73,7 +73,7 @@ export class WatchedProcess {
 
   kill(reason: string): void {
     this.#whyKilled ??= reason
-    this.#process.kill()
+    this.#child.kill()
   }
 
   #pingLater(): void {
@@ -98,7 +98,7 @@ export class WatchedProcess {
     if (this.#silentMs > this.#maxSilentMs) {
       this.kill(`did not answer for ${this.#maxSilentMs / 1_000} s`)
     }
-    if ((this.#process.residentBytes() ?? this.use.residentBytes) > maxMemoryBytes) {
+    if ((this.#child.residentBytes() ?? this.use.residentBytes) > maxMemoryBytes) {
       this.kill(`took more memory than ottla.services.memory.bytes=${maxMemoryBytes}`)
     }
   }

@@ -94,10 +94,6 @@ function textOf(string: string): string {
 }
 
 /** Returns a string as its UTF-8, and any other value as its JSON. Throws `InputError`. */
-export function bytesOfJson(json: string | undefined): Buffer | null {
-  return atOnce(bytesInSteps(json))
-}
-
 export function* bytesInSteps(json: string | undefined): Steps<Buffer | null> {
   if (json === undefined || json === 'null') return null
   if (!json.startsWith('"')) return Buffer.from(/[\s\\]/.test(json) ? yield* compact(json) : json)

@@ -1,10 +1,6 @@
 import { ErrorCode } from '#protocol'
-import { BrokerError, errorOfLeader } from '../../client/broker-error.ts'
+import { errorOfLeader, hasCode } from '../../client/broker-error.ts'
 import type { KafkaClient } from '../../client/kafka-client.ts'
-
-export function hasCode(error: unknown, ...codes: readonly number[]): boolean {
-  return error instanceof BrokerError && codes.includes(error.code)
-}
 
 export function isUnknownTopic(error: unknown): boolean {
   return hasCode(error, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, ErrorCode.UNKNOWN_TOPIC_ID)

@@ -119,8 +119,8 @@ describe('the resources of Pub/Sub in a cluster', () => {
     await expect.poll(left, { timeout: 60_000 }).toContain(btoa('1'))
     expect((await rest('PUT topics/gone', {})).status).toBe(200)
     expect((await at(leader + 1)('POST topics/gone:publish', one)).status).toBe(200)
-    const misfit = { messages: [{ data: btoa('"text"') }] }
-    expect((await rest('POST topics/orders:publish', misfit)).status).toBe(400)
+    const mismatch = { messages: [{ data: btoa('"text"') }] }
+    expect((await rest('POST topics/orders:publish', mismatch)).status).toBe(400)
     expect(published.size).toBe(6)
     const received = new Map<string, string>()
     while ([...published.keys()].some((id) => !received.has(id))) {

@@ -1,4 +1,4 @@
-import { mkdtempSync, rmSync } from 'node:fs'
+import { mkdtempSync, readdirSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { describe, expect, it, onTestFinished } from 'vitest'
@@ -75,14 +75,27 @@ describe('--with', () => {
   })
 })
 
-it('a broker without services does not load them', async () => {
-  const report = `process.on('exit', () => console.error(Object.keys(require.cache).join('\\n')))`
-  const preload = `import { createRequire } from 'node:module'; const require = createRequire('/'); ${report}`
+it('only the process of the services loads them', async () => {
+  const directory = mkdtempSync(join(tmpdir(), 'ottla-loaded-'))
+  onTestFinished(() => rmSync(directory, { recursive: true }))
+  const preload = `
+    import { createRequire } from 'node:module'
+    const require = createRequire('/')
+    process.on('exit', () => {
+      if (!Object.keys(require.cache).some((path) => path.endsWith('services.js'))) return
+      require('node:fs').writeFileSync(require('node:path').basename(process.argv[1]), '')
+    })`
   const NODE_OPTIONS = `--import=data:text/javascript,${encodeURIComponent(preload)}`
-  const loaded = async (...options: string[]) =>
-    (await ottla(['run', ...options, '--', process.execPath, '-v'], { NODE_OPTIONS }).end()).stderr
-  expect(await loaded('--with', 'console')).toContain('services.js')
-  expect(await loaded()).not.toContain('services.js')
+  const loaders = async (...options: string[]) => {
+    await ottla(
+      ['run', ...options, '--', process.execPath, '-v'],
+      { NODE_OPTIONS },
+      directory,
+    ).end()
+    return readdirSync(directory)
+  }
+  expect(await loaders()).toEqual([])
+  expect(await loaders('--with', 'console')).toEqual(['services-main.js'])
 })
 
 describe('every HTTP port', () => {

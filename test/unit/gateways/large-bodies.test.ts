@@ -6,7 +6,7 @@ import { recordsOfBody } from '../../../src/gateways/http/native/body-records.ts
 import { recordOptionsOf } from '../../../src/gateways/http/native/record-options.ts'
 import { SlowUploads } from '../../../src/gateways/http/slow-uploads.ts'
 import { readBody } from '../../../src/http/request-body.ts'
-import { bytesOfJson, elementsOf } from '../../../src/services/input/json-members.ts'
+import { bytesInSteps, elementsOf } from '../../../src/services/input/json-members.ts'
 
 function requestWith(headers: Record<string, string>, more: object = {}): HttpRequest {
   return { header: (name: string) => headers[name], ...more } as HttpRequest
@@ -44,7 +44,7 @@ describe('one large record', () => {
         const all = [' '.repeat(STEP_LENGTH - shift), ...tail]
         const json = JSON.stringify(all, null, 1)
         expect(elementsOf(json)?.map((each) => JSON.parse(each))).toEqual(all)
-        expect(String(bytesOfJson(json))).toBe(JSON.stringify(all))
+        expect(String(atOnce(bytesInSteps(json)))).toBe(JSON.stringify(all))
       }),
     )
   })

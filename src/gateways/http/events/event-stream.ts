@@ -44,7 +44,7 @@ async function subscribe(
   topic: string,
 ): Promise<HttpResponse> {
   checkSpelling(request.query)
-  checkEncoding(request.query)
+  checkEncoding(request)
   const options = parseOptions(topic, optionsOf(request))
   if (options.groupId !== undefined) refuseEmbedding(request)
   const writer = new ConnectionWriter(hub)
@@ -82,7 +82,9 @@ function checkSpelling(query: URLSearchParams): void {
 }
 
 /** Bytes that are not UTF-8 have become U+FFFD, with which the selection would match nothing. */
-function checkEncoding(query: URLSearchParams): void {
+function checkEncoding({ query, search = '' }: HttpRequest): void {
+  // A key may really have that character.
+  if (/%EF%BF%BD/i.test(search)) return
   for (const name of ['key', 'filter', 'fields']) {
     if (query.getAll(name).some((value) => value.includes('\ufffd'))) {
       refuse(name, 'is not valid UTF-8; encode ü as %C3%BC')

@@ -214,7 +214,7 @@ describe('listeners', () => {
         },
       },
       {
-        whereaboutsOf: (address) => {
+        peerLocationOf: (address) => {
           located.push(address)
           return 'beyond'
         },

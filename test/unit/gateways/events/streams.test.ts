@@ -335,6 +335,7 @@ describe('an event stream', () => {
     ['group=g&from=0', 400, '"from" is start or end in a group'],
     ['group=g&prefetch=0', 400, '"prefetch" is a whole number from 1 to 1000'],
     ['', 404, 'there is no topic missing'],
+    ['key=%EF%BF%BD', 404, 'there is no topic missing'],
     ['group=g', 404, 'there is no topic missing'],
   ])('with %s is refused with %i', async (query, status, message) => {
     const path = `/v1/topics/missing/events?${query}`
