@@ -1,6 +1,7 @@
 import { deepEqual, equal, match, ok, rejects } from 'node:assert/strict'
 import type { IncomingMessage } from 'node:http'
 import { get } from 'node:https'
+import { text } from 'node:stream/consumers'
 import { Kafka, type KafkaConfig, logLevel } from 'kafkajs'
 import { selfSigned } from '../../src/security/self-signed.ts'
 import { check } from '../runner/check.ts'
@@ -204,22 +205,22 @@ async function checkSecurity(set: StatefulSet): Promise<void> {
     'security',
     'the services have the certificate and the users of the secrets',
     async () => {
-      const statusOf = async (service: string, path: string, auth: string) => {
+      const requireStatus = async (status: number, service: string, path: string, auth: string) => {
         // On a loopback address, a port answers only to the names of this machine.
         const place = { host: set.host, servername: set.host, headers: { host: 'localhost' } }
         const request = { ...place, port: pod.port(service), path, auth, ca: certificate }
         const response = await new Promise<IncomingMessage>((resolve, reject) => {
           get(request, resolve).once('error', reject)
         })
-        return response.resume().statusCode
+        equal(response.statusCode, status, `${service}: ${await text(response)}`)
       }
       for (const [service, path] of Object.entries({
         registry: '/subjects',
         console: '/api/topics',
         http: '/topics',
       })) {
-        equal(await statusOf(service, path, `admin:${PASSWORDS.admin}`), 200, service)
-        equal(await statusOf(service, path, 'admin:wrong'), 401, service)
+        await requireStatus(200, service, path, `admin:${PASSWORDS.admin}`)
+        await requireStatus(401, service, path, 'admin:wrong')
       }
     },
   )

@@ -17,7 +17,7 @@ export interface GuardedProcess {
 /** The share of the memory limit from which V8 collects all garbage. */
 const HEAP_SHARE = 0.75
 /** With these flags a process runs or debugs other code, and they may have their values apart. */
-const NOT_FOR_A_CHILD = /^(-[epr]|--(eval|print|inspect|import|require|loader|test|watch))/
+const NOT_FOR_A_CHILD = /^(-[ep]|--(eval|print|inspect|input-type|test|watch))/
 /** A terminal and systemd send them to the parent too, which then stops its child in order. */
 const STOP_SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP']
 

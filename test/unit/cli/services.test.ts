@@ -82,7 +82,7 @@ it('only the process of the services loads them', async () => {
     import { createRequire } from 'node:module'
     const require = createRequire('/')
     process.on('exit', () => {
-      if (!Object.keys(require.cache).some((path) => path.endsWith('services.js'))) return
+      if (!Object.keys(require.cache).some((path) => /services(-process)?.js$/.test(path))) return
       require('node:fs').writeFileSync(require('node:path').basename(process.argv[1]), '')
     })`
   const NODE_OPTIONS = `--import=data:text/javascript,${encodeURIComponent(preload)}`
