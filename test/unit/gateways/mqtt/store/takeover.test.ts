@@ -19,7 +19,7 @@ async function recordsOf(topic: string, keyEnd: string) {
 
 /** Writes the record of a session again, as another node does. */
 async function rewriteSession(clientId: string, change: (text: string) => string) {
-  const { key, value } = (await recordsOf(STATE_TOPIC, clientId)).at(-1)!
+  const { key, value } = (await recordsOf(STATE_TOPIC, `"${clientId}"]`)).at(-1)!
   await broker.produce(STATE_TOPIC, [{ key, value: change(`${value}`) }])
 }
 
