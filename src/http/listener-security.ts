@@ -1,4 +1,4 @@
-import type { HttpRequest, Listener, TlsServerSettings } from '../env/env.ts'
+import type { HttpRequest, Listener, Timer, TlsServerSettings } from '../env/env.ts'
 import type { Signed } from '../security/access-keys.ts'
 import type { Operation, ResourceType } from '../security/acls/acl.ts'
 import { ANONYMOUS, type Principal } from '../security/principal.ts'
@@ -38,10 +38,20 @@ export interface EndUser {
   readonly principal: Principal
   /** After how long a connection would have to log in again. Absent or 0: never. */
   readonly lifetimeMs?: number
+  /** With the ACLs of the moment. A deleted user may do nothing. */
   may(operation: Operation, resourceType: ResourceType, name: string): boolean
+  /** Never true of a user who has only a certificate or a token. */
+  isDeleted(): boolean
+  /**
+   * For connections and streams: calls `ended` once and later, when the user is deleted or
+   * `lifetimeMs` has passed. The caller cancels the result when it ends for another reason.
+   */
+  watch(ended: (why: LoginEnd) => void): Timer
   /** Returns the quotas for one request; undefined if none apply. */
   quota(clientId: string): Quota | undefined
 }
+
+export type LoginEnd = 'the user is deleted' | 'the login has expired'
 
 export interface Quota {
   produced(bytes: number): void
@@ -56,7 +66,13 @@ export interface Quota {
 }
 
 /** May do everything. */
-export const ANYBODY: EndUser = { principal: ANONYMOUS, may: () => true, quota: () => undefined }
+export const ANYBODY: EndUser = {
+  principal: ANONYMOUS,
+  may: () => true,
+  isDeleted: () => false,
+  watch: () => ({ cancel: () => undefined }),
+  quota: () => undefined,
+}
 
 /** For a port without TLS, on which everybody may do everything. */
 export function withoutSecurity(host: string): ListenerSecurity {

@@ -16,6 +16,7 @@ import { ANONYMOUS, type Principal, user } from '../security/principal.ts'
 import { RecentLogins } from '../security/sasl/recent-logins.ts'
 import { lifetimeOf } from '../security/sasl/session.ts'
 import type { LocalBroker, Login } from './local-broker.ts'
+import { LoginWatch } from './login-watch.ts'
 import type { Service } from './table.ts'
 
 /** Lends the security of a broker's listeners to its services. */
@@ -24,12 +25,22 @@ export class BrokerSecurity {
   readonly #config: BrokerConfig
   readonly #clock: Clock
   readonly #authorizer: Authorizer | undefined
+  readonly #watch: LoginWatch
+  /** Whether no listener takes OAuth or certificates, so that every user has a password. */
+  readonly #hasOnlyPasswords: boolean
 
   constructor(broker: LocalBroker, config: BrokerConfig, clock: Clock) {
     this.#broker = broker
     this.#config = config
     this.#clock = clock
     this.#authorizer = configuredAuthorizer(config)
+    this.#watch = new LoginWatch(clock, broker.users)
+    this.#hasOnlyPasswords = servedListeners(config).ofClients.every(
+      ({ name, securityProtocol }) =>
+        usesSasl(securityProtocol)
+          ? !/oauthbearer/i.test(config.getFor(name, 'sasl.enabled.mechanisms').join())
+          : !usesTls(securityProtocol) || config.getFor(name, 'ssl.client.auth') === 'none',
+    )
   }
 
   /** Throws `ConfigError` if the key names something else than a listener for clients. */
@@ -71,7 +82,9 @@ export class BrokerSecurity {
       has: (keyId) => this.#broker.hasAccessKey(name, keyId),
       logIn: async (keyId, signed, remoteAddress) => {
         const principal = await this.#broker.signerOf(name, keyId, signed)
-        return principal && this.userOf(principal, remoteAddress)
+        if (principal === undefined) return undefined
+        const hasPassword = this.#hasPassword(principal)
+        return this.userOf({ hasPassword, ...principal }, remoteAddress)
       },
     }
   }
@@ -88,7 +101,7 @@ export class BrokerSecurity {
       const principals = new CertificatePrincipals(this.#config, name)
       return async ({ certificate, remoteAddress }) => {
         const principal = principals.principalOf(certificate)
-        return principal && this.userOf(principal, remoteAddress)
+        return principal && this.userOf({ hasPassword: false, ...principal }, remoteAddress)
       }
     }
     const logins = new RecentLogins<Login>(this.#clock)
@@ -99,17 +112,31 @@ export class BrokerSecurity {
       )
       if (found === undefined) return undefined
       const lifetimeMs = lifetimeOf(found.expiresAtMs, found, this.#clock)
-      return { ...this.userOf(user(found.name), remoteAddress), lifetimeMs }
+      const isOauth = login === undefined && /^bearer /i.test(authorization ?? '')
+      const hasPassword = !isOauth && this.#hasPassword(found)
+      return this.userOf({ hasPassword, ...user(found.name) }, remoteAddress, lifetimeMs)
     }
   }
 
+  /** The owner of a delegation token need not have a password. */
+  #hasPassword({ name, byToken }: Pick<Principal, 'name' | 'byToken'>): boolean {
+    return byToken !== true || this.#broker.users()?.has(name) === true
+  }
+
   /** Implements `ServiceContext.userOf`. */
-  userOf(principal: Principal, remoteAddress: string): EndUser {
+  userOf(principal: Principal, remoteAddress: string, lifetimeMs = 0): EndUser {
     const requester = { principal, remoteAddress }
+    // Stored work may not say how its owner logged in.
+    const { name, hasPassword = this.#hasOnlyPasswords && name !== ANONYMOUS.name } = principal
+    const isDeleted = () => hasPassword && this.#broker.users()?.has(name) === false
     return {
       principal,
+      lifetimeMs,
+      isDeleted,
+      watch: (ended) => this.#watch.add({ isDeleted, lifetimeMs }, ended),
       // With the ACLs of the moment, since a request may stream for hours.
       may: (operation, resourceType, name) => {
+        if (isDeleted()) return false
         const access = this.#authorizer?.accessOf(requester, this.#broker.acls())
         return access?.may(operation, resourceType, name) ?? true
       },

@@ -7,6 +7,7 @@ import { AccessKeys, type Signed } from '../security/access-keys.ts'
 import type { Principal } from '../security/principal.ts'
 import type { Authenticated } from '../security/sasl/exchange.ts'
 import { type HttpClient, HttpLogin } from '../security/sasl/http-login.ts'
+import { type PasswordUsers, passwordUsersOf } from './password-users.ts'
 
 export interface Login extends Authenticated {
   /** After how long the listener's connections must log in again. 0: never. */
@@ -33,6 +34,8 @@ export interface LocalBroker extends ListenerUsers {
   topicVersion(name: string): object | undefined
   /** A change gives a new map. */
   acls(): ReadonlyMap<string, AclImage>
+  /** A change gives a new map. */
+  users(): PasswordUsers
   /** Returns objects of which one is replaced whenever a password or a token may have changed. */
   usersVersion(listener: string): readonly object[]
   quotaOf(user: string, clientId: string): Quota | undefined
@@ -42,8 +45,8 @@ export interface LocalBroker extends ListenerUsers {
     open: (settings: TlsServerSettings) => Promise<Opened>,
   ): Promise<Opened>
   /**
-   * Resolves when `acls` and `usersVersion` have every change that the broker has confirmed to a
-   * client. Absent where they never lag.
+   * Resolves when `acls`, `users` and `usersVersion` have every change that the broker has
+   * confirmed to a client. Absent where they never lag.
    */
   readonly caughtUp?: () => Promise<void>
 }
@@ -62,6 +65,7 @@ export function brokerInProcess(broker: () => Broker, clock: Clock, random: Rand
     whyNotReady: () => broker().whyNotReady(),
     topicVersion: (name) => image().topicsByName.get(name),
     acls: () => image().acls,
+    users: passwordUsersOf(broker),
     // Passwords and delegation tokens are in the metadata.
     usersVersion: (listener) => [broker().saslOf(listener) ?? {}, image()],
     quotaOf: (user, clientId) => broker().quotas.usageOf(user, clientId),

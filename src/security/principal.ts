@@ -7,6 +7,11 @@ export interface Principal {
    * further tokens.
    */
   readonly byToken?: boolean
+  /**
+   * Whether the cluster had a password of this user at a login to a service. Only then can it tell
+   * later that the user is deleted: of OAuth and certificates it keeps no list.
+   */
+  readonly hasPassword?: boolean
 }
 
 /** The principal of clients without authentication. */

@@ -58,8 +58,7 @@ export function charge(
 /** Returns a security under which no user may do anything with the topics that have secrets. */
 export function hidingSecretTopics(security: ListenerSecurity): ListenerSecurity {
   const hiding = (user: EndUser): EndUser => ({
-    principal: user.principal,
-    quota: (clientId) => user.quota(clientId),
+    ...user,
     may: (operation, type, name) =>
       !(type === ResourceType.TOPIC && ownTopic(name)?.secret) && user.may(operation, type, name),
   })

@@ -5,6 +5,7 @@ import { ControllableNetwork } from '../../env/controllable/network.ts'
 import type { Clock } from '../../env/env.ts'
 import { brokerInProcess, type LocalBroker } from '../local-broker.ts'
 import type { NodeOfServices } from '../node-of-services.ts'
+import type { PasswordUsers } from '../password-users.ts'
 import type { Calls } from './calls.ts'
 import { sendingSums } from './charge-sums.ts'
 import {
@@ -31,6 +32,7 @@ export class BrokerLink {
   #calls: CallsToServices | undefined
   #followed: Broker | undefined
   #sent: ClusterImage | undefined
+  #sentUsers: PasswordUsers
   #unfollow: (() => void)[] = []
 
   constructor(node: NodeOfServices, clock: Clock) {
@@ -53,6 +55,7 @@ export class BrokerLink {
     const { clock, network } = this.#node.env
     this.#calls = calls
     this.#sent = undefined
+    this.#sentUsers = undefined
     if (network instanceof ControllableNetwork) {
       this.#unfollow.push(network.onChange(() => this.update()))
     }
@@ -78,8 +81,11 @@ export class BrokerLink {
     const { env, broker: current } = this.#node
     const broker = current()
     if (broker !== this.#followed) this.#follow(broker)
+    const [sentUsers, users] = [this.#sentUsers, this.#local.users()]
+    this.#sentUsers = users
     return {
       metadata: this.#changesUpTo(broker.context.metadata.current),
+      users: users && changesOf(sentUsers, users),
       whyNotReady: broker.whyNotReady(),
       logLevel: env.logger.level,
       isCut: env.network instanceof ControllableNetwork && env.network.isCut,

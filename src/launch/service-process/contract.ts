@@ -23,6 +23,8 @@ export interface MetadataChanges {
 export interface BrokerState {
   /** Since the last state. Undefined if the metadata is the same. */
   readonly metadata: MetadataChanges | undefined
+  /** Since the last state. Undefined if no listener has SASL. */
+  readonly users: MapChanges<true> | undefined
   readonly whyNotReady: readonly string[]
   readonly logLevel: string
   /** Whether `ottla cluster` or a test has isolated the node. */

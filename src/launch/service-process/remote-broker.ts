@@ -9,6 +9,7 @@ import { connectPrivately } from '../../env/node/private-port.ts'
 import { othersTurn } from '../../env/pause.ts'
 import { quietLogger } from '../../env/quiet-logger.ts'
 import type { LocalBroker } from '../local-broker.ts'
+import type { PasswordUsers } from '../password-users.ts'
 import type { Calls } from './calls.ts'
 import { sendingSums } from './charge-sums.ts'
 import {
@@ -37,6 +38,7 @@ export class RemoteBroker implements LocalBroker {
   #clientQuotas: ReadonlyMap<string, ClientQuotaImage> = new Map()
   #brokerConfigs: ReadonlyMap<string, ReadonlyMap<string, string>> = new Map()
   readonly #topics = new Map<string, object>()
+  #users: PasswordUsers
   #incarnationId: string | undefined
   #whyNotReady: readonly string[] = []
   /** The access keys that are known to exist. It is replaced with each change of the metadata. */
@@ -51,7 +53,8 @@ export class RemoteBroker implements LocalBroker {
   }
 
   /** The broker calls it several times a second, also without a change. */
-  update({ metadata, whyNotReady }: BrokerState): void {
+  update({ metadata, users, whyNotReady }: BrokerState): void {
+    this.#users = users && withChanges(this.#users ?? new Map(), users)
     this.#whyNotReady = whyNotReady
     if (metadata !== undefined) this.#apply(metadata)
     this.#tls.sweep(this.#options.clock.monotonicMs())
@@ -91,6 +94,7 @@ export class RemoteBroker implements LocalBroker {
   readonly whyNotReady = () => this.#whyNotReady
   readonly topicVersion = (name: string) => this.#topics.get(name)
   readonly acls = () => this.#acls
+  readonly users = () => this.#users
   readonly usersVersion = () => [this.#accessKeys]
   readonly quotaOf = (user: string, clientId: string) => this.#quotas.usageOf(user, clientId)
 

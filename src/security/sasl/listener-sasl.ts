@@ -114,6 +114,11 @@ export class ListenerSasl implements SaslMechanisms {
     }
   }
 
+  get configuredUsers(): readonly string[] {
+    if (this.names.includes('PLAIN')) return [...this.#passwords.keys()]
+    return this.names.some((name) => name !== 'OAUTHBEARER') ? [...this.#ownUsers.keys()] : []
+  }
+
   get maxSessionMs(): number {
     return this.#get('connections.max.reauth.ms')
   }

@@ -11,6 +11,8 @@ export interface KnownPassword extends Authenticated {
 /** The SASL mechanisms of a listener. */
 export interface SaslMechanisms {
   readonly names: readonly string[]
+  /** Those who can log in with a password from the configuration of this listener. */
+  readonly configuredUsers?: readonly string[]
   /** Starts an authentication. Returns undefined if the mechanism is not enabled. */
   begin(mechanism: string): SaslExchange | undefined
   /**

@@ -1,7 +1,12 @@
 import type { KafkaClient } from '../../client/kafka-client.ts'
 import { Publisher } from '../../client/publisher.ts'
 import type { HttpRequest } from '../../env/env.ts'
-import { type EndUser, type ListenerSecurity, logIn } from '../../http/listener-security.ts'
+import {
+  ANYBODY,
+  type EndUser,
+  type ListenerSecurity,
+  logIn,
+} from '../../http/listener-security.ts'
 import { Operation, ResourceType } from '../../security/acls/acl.ts'
 import { ANONYMOUS } from '../../security/principal.ts'
 import { ClusterLogins, mayRead } from './cluster-logins.ts'
@@ -76,7 +81,7 @@ export class ConsoleLogin {
     const { principal, client, publisher } = await logins.of(request, REALM)
     return {
       // The cluster applies the ACLs and quotas.
-      user: { principal, may: () => true, quota: () => undefined },
+      user: { ...ANYBODY, principal },
       client,
       publisher,
       whyReadOnly: undefined,

@@ -1,3 +1,4 @@
+import type { EndUser } from '../../../http/listener-security.ts'
 import type { Access, Sessions } from '../model/sessions.ts'
 
 /** What is known of a client when its CONNECT has arrived. */
@@ -11,7 +12,7 @@ export interface LoginRequest {
   readonly remoteAddress: string
 }
 
-export interface ClientAccess extends Access {
+export interface ClientAccess extends Access, Pick<EndUser, 'watch'> {
   /** Returns 0, or the reason for SUBACK. The filter is valid, and may be a shared one. */
   refusalToSubscribe(filter: string): number
   /** Asked after each PUBLISH: for how long the client is not read, because of a quota. */

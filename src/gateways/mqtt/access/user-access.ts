@@ -1,5 +1,6 @@
 import { isUtf8 } from 'node:buffer'
-import type { EndUser } from '../../../http/listener-security.ts'
+import type { Timer } from '../../../env/env.ts'
+import type { EndUser, LoginEnd } from '../../../http/listener-security.ts'
 import { Operation, ResourceType } from '../../../security/acls/acl.ts'
 import { partsOfFilter } from '../model/filters.ts'
 import { Reason } from '../model/reasons.ts'
@@ -38,6 +39,10 @@ export class UserAccess implements ClientAccess {
     if (message.payloadFormat === 1 && !isUtf8(message.payload)) return Reason.payloadFormatInvalid
     this.#charge(sizeOf(message))
     return Reason.success
+  }
+
+  watch(ended: (why: LoginEnd) => void): Timer {
+    return this.#user.watch(ended)
   }
 
   pauseMs(): number {

@@ -1,4 +1,5 @@
 import type { Socket, Timer } from '../../../env/env.ts'
+import type { LoginEnd } from '../../../http/listener-security.ts'
 import { protocolError, Reason, Violation } from '../model/reasons.ts'
 import { type Delivery, type Link, Refusal, type Session } from '../model/sessions.ts'
 import {
@@ -33,6 +34,10 @@ const LINGER_ROUNDS = new Map<number, number>([
   [Reason.receiveMaximumExceeded, 120],
 ])
 const LINGER_ROUND_MS = 500
+const REASONS_OF_LOGIN_ENDS: Readonly<Record<LoginEnd, number>> = {
+  'the user is deleted': Reason.notAuthorized,
+  'the login has expired': Reason.maximumConnectTime,
+}
 const UNKNOWN_CLIENT = recipientOf(4)
 
 type Ending = Parameters<Session['end']>[0]
@@ -64,6 +69,7 @@ export class Connection implements Link, ReaderListener, WriterListener, Respond
   /** Limits first the wait for CONNECT, then the keep-alive, and at last the closing. */
   #timer: Timer
   #loginTimer: Timer | undefined
+  #loginWatch: Timer | undefined
   #admission: Promise<void> | undefined
   #isSocketClosed = false
 
@@ -177,10 +183,11 @@ export class Connection implements Link, ReaderListener, WriterListener, Respond
     this.reader.release(Hold.login)
     const keepAliveSeconds = connack.keepAliveSeconds ?? connect.keepAliveSeconds
     if (keepAliveSeconds > 0) this.#keepAlive(keepAliveSeconds * 1_500)
+    const logOut = (why: LoginEnd) => this.disconnect(REASONS_OF_LOGIN_ENDS[why], why)
+    this.#loginWatch = access.watch(logOut)
     if (lifetimeMs) {
-      this.#loginTimer = this.#context.brokerClock.after(lifetimeMs, () =>
-        this.disconnect(Reason.maximumConnectTime, 'the login has expired'),
-      )
+      const { brokerClock } = this.#context
+      this.#loginTimer = brokerClock.after(lifetimeMs, () => logOut('the login has expired'))
     }
     session.start()
   }
@@ -232,6 +239,7 @@ export class Connection implements Link, ReaderListener, WriterListener, Respond
     this.isOver = true
     this.#timer.cancel()
     this.#loginTimer?.cancel()
+    this.#loginWatch?.cancel()
     this.reader.stop()
     this.#writer.close()
     this.#requests?.close()
