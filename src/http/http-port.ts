@@ -8,6 +8,7 @@ import type {
   Listener,
   TlsServerSettings,
 } from '../env/env.ts'
+import { TooManyLogins } from '../security/sasl/exchange.ts'
 import { HttpError } from './http-error.ts'
 import { type Allowed, OriginGuard, preflightResponse } from './origin-guard.ts'
 import { withHeaders } from './responses.ts'
@@ -57,6 +58,7 @@ const LIMITS: HttpLimits = {
 
 /** Responses contain users' text, which a browser must not take for a page or a script. */
 const HEADERS = { 'cache-control': 'no-store', 'x-content-type-options': 'nosniff' }
+const RETRY_SOON = { 'retry-after': '1' }
 
 /**
  * Opens a port with the guards and limits that all HTTP ports have. Rejects with `NetworkError` if
@@ -73,6 +75,12 @@ export async function openHttpPort(
   // On other ports, the limit on connections is one on responses too.
   const unread = place.http2 === true ? new UnreadResponses() : undefined
   const failed = (error: unknown) => logger.error({ err: error }, `${name} failed`)
+  const refusalFor = (error: unknown) => {
+    if (error instanceof HttpError) return error
+    if (error instanceof TooManyLogins) return new HttpError(503, error.message, RETRY_SOON)
+    failed(error)
+    return new HttpError(500, `${name} failed; its log says why`)
+  }
   const route = (request: HttpRequest) => {
     const { handler, parameters } = router.match(request.method, request.path)
     return handler(request, parameters)
@@ -85,9 +93,7 @@ export async function openHttpPort(
       unread?.hold(request, response)
       return withHeaders(response, headers)
     } catch (error) {
-      const isExpected = error instanceof HttpError
-      if (!isExpected) failed(error)
-      const refusal = isExpected ? error : new HttpError(500, `${name} failed; its log says why`)
+      const refusal = refusalFor(error)
       return withHeaders(errorResponse(refusal, request), { ...refusal.headers, ...headers })
     }
   }

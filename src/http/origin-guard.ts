@@ -23,8 +23,8 @@ const PREFLIGHT_SECONDS = 600
 
 /**
  * Keeps web pages of other sites from using a port through their visitor's browser, which reaches
- * loopback and private networks. Browsers send `Origin` with all requests that could change
- * something; other programs send none.
+ * loopback and private networks. Browsers send `Origin` with all requests but the GET of an image, a
+ * script or a link, which `Sec-Fetch-Site` tells apart. Other programs send neither.
  */
 export class OriginGuard {
   readonly #origins: ReadonlySet<string>
@@ -54,6 +54,7 @@ export class OriginGuard {
     if (host !== undefined && host !== this.#goodHost) this.#checkHost(host)
     this.#goodHost = host
     const origin = request.header('origin')
+    if (origin === undefined) this.#checkSite(request)
     if (origin === undefined || isSameOrigin(origin, host)) return {}
     const cors = { 'access-control-expose-headers': '*', vary: 'origin' }
     if (this.#origins.has(origin)) {
@@ -63,6 +64,20 @@ export class OriginGuard {
     if (this.#origins.has('*')) return { 'access-control-allow-origin': '*', ...cors }
     const reason = `pages from ${origin} may not use this port; see ottla.http.allowed.origins`
     throw new HttpError(403, reason)
+  }
+
+  /**
+   * A page cannot read the response to such a GET, but the poll of a consumer takes records all the
+   * same. Any page may link to the front page of a port, which changes nothing.
+   */
+  #checkSite(request: HttpRequest): void {
+    const site = request.header('sec-fetch-site')
+    if (site !== 'cross-site' && site !== 'same-site') return
+    if (request.path === '/' && request.header('sec-fetch-mode') === 'navigate') return
+    const page = asBrowsersSend(request.header('referer') ?? '')
+    if (this.#origins.has(page) || this.#origins.has('*')) return
+    const reason = 'pages of other sites may only link to / of this port'
+    throw new HttpError(403, `${reason}; see ottla.http.allowed.origins`)
   }
 
   /**

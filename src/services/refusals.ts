@@ -4,6 +4,7 @@ import { UnknownOutcome } from '../client/publisher.ts'
 import { ConflictError } from '../client/refused-records.ts'
 import { NetworkError } from '../env/env.ts'
 import { HttpError } from '../http/http-error.ts'
+import { TooManyLogins } from '../security/sasl/exchange.ts'
 import { RegistryError } from './schemas/registry-error.ts'
 
 const CODES_BY_STATUS: readonly (readonly [number, readonly number[]])[] = [
@@ -44,6 +45,7 @@ const CODES_BY_STATUS: readonly (readonly [number, readonly number[]])[] = [
 /** Returns what to tell the visitor of an error; undefined for a bug. */
 export function refusalFor(error: unknown): HttpError | undefined {
   if (error instanceof HttpError) return error
+  if (error instanceof TooManyLogins) return new HttpError(503, error.message)
   if (error instanceof RegistryError) return new HttpError(error.status, error.message)
   if (error instanceof NetworkError || error instanceof UnknownOutcome) {
     return new HttpError(503, error.message)

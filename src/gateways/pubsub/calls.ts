@@ -2,6 +2,7 @@ import type { Env, HttpRequest, Timer } from '../../env/env.ts'
 import { HttpError } from '../../http/http-error.ts'
 import { clientName, type EndUser, type ListenerSecurity } from '../../http/listener-security.ts'
 import { Shares } from '../../http/shares.ts'
+import { TooManyLogins } from '../../security/sasl/exchange.ts'
 import type { Call } from './methods.ts'
 import { type Code, StatusError, statusOf } from './status.ts'
 
@@ -58,6 +59,7 @@ export class Calls {
 
   /** Returns what to tell the caller. Logs a bug. */
   statusOf(error: unknown): StatusError {
+    if (error instanceof TooManyLogins) return new StatusError('UNAVAILABLE', error.message)
     if (error instanceof HttpError) {
       return new StatusError(OF_HTTP_STATUS.get(error.status) ?? 'INTERNAL', error.message)
     }

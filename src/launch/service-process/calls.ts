@@ -1,9 +1,11 @@
 import { ConfigError } from '../../config/config-error.ts'
+import { TooManyLogins } from '../../security/sasl/exchange.ts'
 
 /** Functions whose arguments and results are plain data. */
 type Functions<Table> = { readonly [Name in keyof Table]: (...args: never[]) => unknown }
 
 type Failure =
+  | 'TooManyLogins'
   | Pick<ConfigError, 'key' | 'value' | 'reason' | 'source'>
   | { readonly message: string; readonly stack: string | undefined }
 
@@ -25,7 +27,7 @@ export class Calls<Theirs extends Functions<Theirs>, Ours extends Functions<Ours
     this.#ours = ours
   }
 
-  /** Rejects with the error of the function, of which only `ConfigError` keeps its class. */
+  /** Rejects with the error of the function. `ConfigError` and `TooManyLogins` keep their class. */
   call<Name extends keyof Theirs & string>(
     name: Name,
     ...args: Parameters<Theirs[Name]>
@@ -81,6 +83,7 @@ interface PromiseSettlers {
 }
 
 function failureOf(error: unknown): Failure {
+  if (error instanceof TooManyLogins) return error.name
   if (error instanceof ConfigError) {
     const { key, value, reason, source } = error
     return { key, value, reason, source }
@@ -90,6 +93,7 @@ function failureOf(error: unknown): Failure {
 }
 
 function errorOf(failure: Failure): Error {
+  if (failure === 'TooManyLogins') return new TooManyLogins()
   if ('key' in failure) {
     return new ConfigError(failure.key, failure.value, failure.reason, failure.source)
   }

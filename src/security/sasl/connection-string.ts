@@ -1,7 +1,8 @@
+import { ErrorCode, KafkaError } from '#protocol'
 import { EMULATOR_LOGIN } from '../../config/event-hubs.ts'
 import type { Clock, Random } from '../../env/env.ts'
 import { ANONYMOUS } from '../principal.ts'
-import { type SaslExchange, SaslFailure, type SaslStep } from './exchange.ts'
+import { type SaslExchange, SaslFailure, type SaslStep, TooManyLogins } from './exchange.ts'
 import { HttpLogin } from './http-login.ts'
 import type { SaslMechanisms } from './session.ts'
 
@@ -70,8 +71,14 @@ export class ConnectionStringSasl implements SaslMechanisms {
     }
     if (keyName.includes(':')) return undefined
     const authorization = `Basic ${Buffer.from(`${keyName}:${key}`).toString('base64')}`
-    // An exchange does not know its client, so all of them share one turn at salting passwords.
-    return this.#login.userOf({ authorization, remoteAddress: USER }, this.#users)
+    try {
+      // An exchange does not know the address of its client, so only users take turns.
+      return await this.#login.userOf({ authorization, remoteAddress: USER }, this.#users)
+    } catch (error) {
+      if (!(error instanceof TooManyLogins)) throw error
+      // After SASL_AUTHENTICATION_FAILED, clients give up.
+      throw new KafkaError(ErrorCode.THROTTLING_QUOTA_EXCEEDED, error.message)
+    }
   }
 }
 

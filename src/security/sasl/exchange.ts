@@ -29,3 +29,9 @@ export interface Authenticated {
 export class SaslFailure extends Error {
   override readonly name = 'SaslFailure'
 }
+
+/** A password was not checked, because too many wait. It may be right, so the client tries again. */
+export class TooManyLogins extends Error {
+  override readonly name = 'TooManyLogins'
+  override readonly message = 'too many logins at a time; try again'
+}

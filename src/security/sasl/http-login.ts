@@ -34,7 +34,7 @@ export class HttpLogin {
 
   /**
    * Resolves to the name of the user. Undefined without valid credentials, if there are some after
-   * the delay for failures.
+   * the delay for failures. Rejects with `TooManyLogins`.
    */
   async userOf(client: HttpClient, mechanisms: SaslMechanisms): Promise<string | undefined> {
     return (await this.authenticate(client, mechanisms))?.name
@@ -46,10 +46,11 @@ export class HttpLogin {
     mechanisms: SaslMechanisms,
   ): Promise<Authenticated | undefined> {
     if (authorization === undefined && login === undefined) return undefined
-    const salting = this.#salting.for(remoteAddress)
-    for (const credentials of login
-      ? withEachMechanism(login)
-      : credentialsIn(authorization ?? '')) {
+    const attempts = login ? withEachMechanism(login) : credentialsIn(authorization ?? '')
+    const [first] = attempts
+    const username = first !== undefined && 'username' in first ? first.username : ''
+    const salting = this.#salting.for(remoteAddress, username)
+    for (const credentials of attempts) {
       const user = await this.#attempt(credentials, salting.salt, mechanisms)
       if (user === undefined) continue
       // Also those for mechanisms without this user, which the next request tries first again.

@@ -1,24 +1,32 @@
 import { createHmac, pbkdf2 } from 'node:crypto'
 import { promisify } from 'node:util'
+import { getOrMake } from '../../base/get-or-make.ts'
 import { keepNewest } from '../../base/keep-newest.ts'
 import type { Random } from '../../env/env.ts'
-import { SaslFailure } from './exchange.ts'
+import { TooManyLogins } from './exchange.ts'
 import type { SaltPassword } from './sasl-client.ts'
 import { hashOf } from './scram.ts'
 
 type Password = Parameters<SaltPassword>
 
+/** The passwords that wait at one address, by user. */
+interface Waiting {
+  count: number
+  readonly users: Map<string, (() => Promise<void>)[]>
+}
+
 const derive = promisify(pbkdf2)
-/** More than connections at a time: only clients that leave without the response get so far. */
-const MAX_WAITING_PASSWORDS = 256
+const MAX_WAITING_OF_USER = 256
+const MAX_WAITING_OF_ADDRESS = 4096
 const MAX_CACHED_PASSWORDS = 1000
 
 /**
  * Salts passwords for SCRAM in another thread, and one at a time: the disk needs these threads,
- * too. Clients take turns, so that whoever guesses passwords delays nobody else.
+ * too. Addresses take turns, and so do the users at one address, such as the devices behind a
+ * router. So whoever guesses passwords delays nobody else.
  */
 export class PasswordSalting {
-  readonly #waiting = new Map<string, (() => Promise<void>)[]>()
+  readonly #waiting = new Map<string, Waiting>()
   #isWorking = false
   /**
    * Salted passwords. To the broker they are as good as the password, so they can only be read with
@@ -32,16 +40,16 @@ export class PasswordSalting {
   }
 
   /**
-   * For one login of a client. `keep` makes the next one with the same password fast, and is for
-   * successful ones.
+   * For one login. `salt` rejects with `TooManyLogins`. `keep` makes the next login with the same
+   * password fast, and is for successful ones.
    */
-  for(client: string): { readonly salt: SaltPassword; keep(): void } {
+  for(address: string, user: string): { readonly salt: SaltPassword; keep(): void } {
     const salted: (readonly [Password, Buffer])[] = []
     return {
       salt: async (...password) => {
         const kept = this.#kept.get(this.#nameOf(password))
         if (kept !== undefined) return this.#masked(kept, password)
-        const fresh = await this.#inTurn(client, password)
+        const fresh = await this.#inTurn(address, user, password)
         salted.push([password, fresh])
         return fresh
       },
@@ -51,27 +59,32 @@ export class PasswordSalting {
     }
   }
 
-  #inTurn(client: string, [mechanism, password, salt, iterations]: Password): Promise<Buffer> {
-    const own = this.#waiting.get(client) ?? []
-    if (own.length >= MAX_WAITING_PASSWORDS) throw new SaslFailure('too many logins at a time')
+  #inTurn(address: string, user: string, given: Password): Promise<Buffer> {
+    const [mechanism, password, salt, iterations] = given
+    const waiting = getOrMake(this.#waiting, address, () => ({ count: 0, users: new Map() }))
+    const own = waiting.users.get(user) ?? []
+    if (own.length >= MAX_WAITING_OF_USER || waiting.count >= MAX_WAITING_OF_ADDRESS) {
+      throw new TooManyLogins()
+    }
     const { name, length } = hashOf(mechanism)
     return new Promise((resolve, reject) => {
       const run = () =>
         derive(password.normalize('NFKC'), salt, iterations, length, name).then(resolve, reject)
-      this.#waiting.set(client, [...own, run])
+      waiting.users.set(user, [...own, run])
+      waiting.count++
       if (!this.#isWorking) void this.#work()
     })
   }
 
   async #work(): Promise<void> {
     this.#isWorking = true
-    for (;;) {
-      const [next] = this.#waiting
-      if (next === undefined) break
-      const [client, [run, ...others]] = next
-      this.#waiting.delete(client)
-      // Behind all other clients.
-      if (others.length > 0) this.#waiting.set(client, others)
+    // The loop also reaches what is set while it runs, which comes behind all others.
+    for (const [address, waiting] of this.#waiting) {
+      const [[user, [run, ...others]] = ['', []]] = waiting.users
+      waiting.users.delete(user)
+      if (others.length > 0) waiting.users.set(user, others)
+      this.#waiting.delete(address)
+      if (--waiting.count > 0) this.#waiting.set(address, waiting)
       await run?.()
     }
     this.#isWorking = false

@@ -8,6 +8,7 @@ import { type HttpApi, openHttpPort } from '../../../src/http/http-port.ts'
 import type { Allowed } from '../../../src/http/origin-guard.ts'
 import { readText } from '../../../src/http/request-body.ts'
 import { jsonResponse, textResponse } from '../../../src/http/responses.ts'
+import { TooManyLogins } from '../../../src/security/sasl/exchange.ts'
 import { httpRequest } from '../../raw-http.ts'
 
 /** Listens on loopback in any case, and reports the address that was asked for. */
@@ -32,6 +33,7 @@ async function open(allowed: Partial<Allowed> = {}, host = '127.0.0.1') {
         '/notes',
         async (request) => jsonResponse(201, stored.push(await readText(request, 100))),
       ],
+      ['GET', '/crowd', () => Promise.reject(new TooManyLogins())],
       ['GET', '/bug', () => Promise.reject(new Error('a secret'))],
     ],
     errorResponse: ({ status, message }) => textResponse(status, message),
@@ -65,6 +67,12 @@ describe('routes', () => {
 
   it('name the methods that a path has', async () => {
     expect((await httpRequest(`${(await open()).url}/notes`)).headers['allow']).toBe('POST')
+  })
+
+  it('ask a client to try again whose password could not be checked', async () => {
+    const { url, logged } = await open()
+    const { status, headers } = await httpRequest(`${url}/crowd`)
+    expect([status, headers['retry-after'], logged]).toEqual([503, '1', []])
   })
 
   it('log a bug, and do not show it', async () => {
@@ -154,6 +162,21 @@ describe('origins', () => {
     for (const other of ['https://app.test', 'http://app.test:81', 'null']) {
       expect((await post({ origin: other })).status).toBe(403)
     }
+  })
+
+  it.each([
+    ['/notes/a/lines/1', 'cross-site', 'no-cors', 'http://other.test/', 403],
+    ['/notes/a/lines/1', 'same-site', 'no-cors', '', 403],
+    ['/notes/a/lines/1', 'cross-site', 'navigate', 'http://other.test/', 403],
+    ['/', 'cross-site', 'no-cors', 'http://other.test/', 403],
+    ['/', 'cross-site', 'navigate', 'http://other.test/', 200],
+    ['/notes/a/lines/1', 'cross-site', 'no-cors', 'http://app.test/page', 200],
+    ['/notes/a/lines/1', 'same-origin', 'no-cors', '', 200],
+    ['/notes/a/lines/1', 'none', 'navigate', '', 200],
+  ])('are missing from GET %s, %s, %s, from "%s": %i', async (path, site, mode, referer, code) => {
+    const { url } = await open({ origins: ['http://app.test'] })
+    const headers = { 'sec-fetch-site': site, 'sec-fetch-mode': mode, referer }
+    expect((await httpRequest(url + path, { headers })).status).toBe(code)
   })
 
   it('are all allowed by *, but not with the login of their visitor', async () => {

@@ -1,6 +1,7 @@
 import { didYouMean } from '../../../base/nearest.ts'
 import type { HttpRequest, HttpResponse } from '../../../env/env.ts'
 import { HttpError } from '../../../http/http-error.ts'
+import { TooManyLogins } from '../../../security/sasl/exchange.ts'
 import { refuse } from '../parameters.ts'
 import type { Caller } from './caller.ts'
 import { logInCaller } from './caller.ts'
@@ -25,12 +26,13 @@ export async function eventStream(
   request: HttpRequest,
   topic: string,
 ): Promise<HttpResponse> {
-  const caller = await logInCaller(hub.gateway.security, request)
   try {
+    const caller = await logInCaller(hub.gateway.security, request)
     return await subscribe(hub, request, caller, topic)
-  } catch (error) {
+  } catch (thrown) {
+    const error = thrown instanceof TooManyLogins ? new HttpError(503, thrown.message) : thrown
     const isTemporary = error instanceof HttpError && [429, 503].includes(error.status)
-    if (!isTemporary || !isReconnecting(request)) throw error
+    if (!isTemporary || !isReconnecting(request)) throw thrown
     // After any other status, an EventSource gives up for good.
     const body = `retry: ${retryMs(hub) * 3}\n${streamText(failure(error))}`
     return { status: 200, headers: HEADERS, body }
@@ -46,7 +48,6 @@ async function subscribe(
   checkSpelling(request.query)
   checkEncoding(request)
   const options = parseOptions(topic, optionsOf(request))
-  if (options.groupId !== undefined) refuseEmbedding(request)
   const writer = new ConnectionWriter(hub)
   const free = hub.subscriberLimit.take(caller)
   const destination = { caller, writer, name: undefined, failed: () => writer.end() }
@@ -109,11 +110,4 @@ function isReconnecting(request: HttpRequest): boolean {
 
 function retryMs({ client }: Hub): number {
   return RETRY_MS + client.world.random.below(RETRY_MS)
-}
-
-/** A group's stream takes records from others, and images and links are loaded without `Origin`. */
-function refuseEmbedding(request: HttpRequest): void {
-  const isForeign = /^(cross|same)-site$/.test(request.header('sec-fetch-site') ?? '')
-  if (!isForeign || request.header('origin') !== undefined) return
-  throw new HttpError(403, 'a page of another origin reads in a group with EventSource or fetch')
 }

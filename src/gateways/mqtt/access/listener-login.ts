@@ -3,6 +3,7 @@ import type { BrokerConfig } from '../../../config/broker-config.ts'
 import { parseTopicRule } from '../../../config/keys/mqtt.ts'
 import type { Credentials, EndUser, ListenerSecurity } from '../../../http/listener-security.ts'
 import { ANONYMOUS, printPrincipal } from '../../../security/principal.ts'
+import { TooManyLogins } from '../../../security/sasl/exchange.ts'
 import { Reason } from '../model/reasons.ts'
 import { Refusal, type Sessions } from '../model/sessions.ts'
 import type { Login, LoginRequest } from './login.ts'
@@ -21,7 +22,9 @@ export function listenerLogin(
   const isConfined = confinementOf(config)
   return async (request) => {
     const { clientId } = request
-    const user = await userOf(security, request)
+    const user = await userOf(security, request).catch((error: unknown) => {
+      throw error instanceof TooManyLogins ? new Refusal(Reason.serverBusy, error.message) : error
+    })
     const principal = printPrincipal(user.principal)
     // The user name of CONNECT is only a claim: without SASL nothing has checked it.
     const name = principal === printPrincipal(ANONYMOUS) ? undefined : user.principal.name
