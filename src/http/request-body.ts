@@ -1,3 +1,4 @@
+import { type Json, JsonLimitError, parseJson } from '../base/json/json.ts'
 import { fileText } from '../config/file-text.ts'
 import { type HttpRequest, NetworkError } from '../env/env.ts'
 import { HttpError } from './http-error.ts'
@@ -44,4 +45,14 @@ export async function readBody(
  */
 export async function readText(request: HttpRequest, maxBytes?: number): Promise<string> {
   return fileText(await readBody(request, maxBytes))
+}
+
+/** Undefined if the body is not JSON. Throws `HttpError` if it is beyond the limits of JSON. */
+export function jsonOfBody(body: string): Json | undefined {
+  try {
+    return parseJson(body)
+  } catch (error) {
+    if (error instanceof JsonLimitError) throw new HttpError(400, `the body ${error.message}`)
+    return undefined
+  }
 }

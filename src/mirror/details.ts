@@ -1,4 +1,5 @@
 import type { MirrorStop, NewMirror } from '#protocol'
+import { isObject, MAX_VALUES, parsedJson } from '../base/json/json.ts'
 import { refusal } from './problems.ts'
 
 // Checks what clients send.
@@ -51,12 +52,10 @@ function fieldsIn(details: Buffer): ReadonlyMap<string, unknown> {
   if (details.length > MAX_DETAILS_BYTES) {
     throw refusal(`the request has more than ${MAX_DETAILS_BYTES} bytes`)
   }
-  try {
-    return new Map(Object.entries(JSON.parse(details.toString())))
-  } catch {
-    // The message of the parser may quote a secret.
-    throw refusal('the details of the request are not a JSON object')
-  }
+  // The message of the parser may quote a secret.
+  const json = parsedJson(details.toString())
+  if (isObject(json)) return new Map(Object.entries(json))
+  throw refusal(`the details of the request are not a JSON object of at most ${MAX_VALUES} values`)
 }
 
 function textsOf(value: unknown, what: string, maxCount: number, maxLength: number): string[] {

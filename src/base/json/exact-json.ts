@@ -1,3 +1,4 @@
+import { MAX_LONG_NAMES, TOO_MANY_LONG_NAMES } from '../long-names.ts'
 import { MAX_NESTED } from './json.ts'
 import { JsonFault, JsonTokenizer, type Token } from './json-tokenizer.ts'
 
@@ -15,6 +16,8 @@ export type ExactObject = { readonly [key: string]: ExactJson }
 
 /** As in Jackson, with which Java reads schemas. Arithmetic on longer numbers is slow. */
 export const MAX_NUMBER_LENGTH = 1_000
+/** For a record, which is far larger than a request may be. */
+const MAX_VALUES = 5_000_000
 const MAX_EXCERPT = 200
 
 /** Throws a `SyntaxError` that names the line and the column. Skips a byte order mark. */
@@ -71,6 +74,8 @@ export function sorted(json: ExactJson): ExactJson {
 
 /** Reads the value that begins with this token. */
 function valueFrom(token: Token, tokens: JsonTokenizer, text: string): ExactJson {
+  if (tokens.valueCount > MAX_VALUES) tokens.refuse(`it has more than ${MAX_VALUES} values`)
+  if (tokens.longNameCount > MAX_LONG_NAMES) tokens.refuse(`it has ${TOO_MANY_LONG_NAMES}`)
   switch (token) {
     case 'string':
       return tokens.stringIn(text)

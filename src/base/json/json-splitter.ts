@@ -43,6 +43,11 @@ export class JsonSplitter {
     return this.#tokens.isDone
   }
 
+  /** In all records so far. */
+  get longNameCount(): number {
+    return this.#tokens.longNameCount
+  }
+
   get line(): number {
     return this.#tokens.line
   }

@@ -1,3 +1,5 @@
+import { MAX_HASHED_LENGTH } from '../long-names.ts'
+
 /** `close` ends an object or an array. `pause` says that `allow` or `feed` must come first. */
 export type Token =
   | 'object'
@@ -74,6 +76,8 @@ export class JsonTokenizer {
   line = 1
   /** Of those that have begun. */
   valueCount = 0
+  /** Of those that have ended, and are too long to be hashed. */
+  longNameCount = 0
   layoutBytes = 0
   allowsComments = false
   /**
@@ -320,7 +324,9 @@ export class JsonTokenizer {
   #string(token: 'name' | 'string'): Token {
     const hasEnded = this.#checkString()
     this.#unfinished = hasEnded ? undefined : token
-    return hasEnded ? token : this.#stop()
+    if (!hasEnded) return this.#stop()
+    if (token === 'name' && this.at - this.start - 2 > MAX_HASHED_LENGTH) this.longNameCount++
+    return token
   }
 
   /** Goes on in a string, and reports whether it has reached the end. */

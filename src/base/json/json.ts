@@ -1,3 +1,5 @@
+import { MAX_HASHED_LENGTH, MAX_LONG_NAMES, TOO_MANY_LONG_NAMES } from '../long-names.ts'
+
 export type Json = null | boolean | number | string | readonly Json[] | JsonObject
 
 export type JsonObject = { readonly [key: string]: Json }
@@ -8,23 +10,38 @@ export type JsonObject = { readonly [key: string]: Json }
  */
 export const MAX_NESTED = 300
 
-/** Undefined if the text is not valid JSON, or is nested too deeply. */
-export function parsedJson(text: string): Json | undefined {
+/** A value takes up to 4 µs and 100 bytes to build, however short it is written. */
+export const MAX_VALUES = 100_000
+
+/** The message goes on from a subject, such as "the body". It quotes no data. */
+export class JsonLimitError extends SyntaxError {}
+
+/**
+ * Builds JSON from outside. Throws `SyntaxError`, which is a `JsonLimitError` if the text has too
+ * many values or long names, or is nested too deeply.
+ */
+export function parseJson(text: string, maxValues?: number): Json {
+  checkJsonLimits(text, maxValues)
+  return JSON.parse(text)
+}
+
+/** Undefined where `parseJson` throws. What a node has stored may have any number of values. */
+export function parsedJson(text: string, maxValues?: number): Json | undefined {
   try {
-    const json: Json = JSON.parse(text)
-    return isDeeper(json, MAX_NESTED) ? undefined : json
+    return parseJson(text, maxValues)
   } catch {
     return undefined
   }
 }
 
-export function isObject(value: Json | undefined): value is JsonObject {
-  return typeof value === 'object' && value !== null && !Array.isArray(value)
+/** Returns what a string of JSON, with its quotes, stands for. Throws `SyntaxError`. */
+export function parseJsonString(quoted: string): string {
+  if (!quoted.startsWith('"')) throw new SyntaxError('a string is expected')
+  return JSON.parse(quoted)
 }
 
-function isDeeper(json: Json, levels: number): boolean {
-  if (typeof json !== 'object' || json === null) return false
-  return levels === 0 || Object.values(json).some((each) => isDeeper(each, levels - 1))
+export function isObject(value: Json | undefined): value is JsonObject {
+  return typeof value === 'object' && value !== null && !Array.isArray(value)
 }
 
 const STRING = /"[^"\\]*(?:\\.[^"\\]*)*"/
@@ -39,4 +56,53 @@ export function withoutLayout(text: string): string {
     if (!token.startsWith('"')) return ''
     return token.includes('\\') ? JSON.stringify(JSON.parse(token)) : token
   })
+}
+
+const SPACE = 0x20
+const QUOTE = 0x22
+const COMMA = 0x2c
+const COLON = 0x3a
+const BACKSLASH = 0x5c
+/** With this bit set, square brackets are braces. */
+const BRACE_BIT = 0x20
+const OPEN = 0x7b
+const CLOSE = 0x7d
+
+/**
+ * Throws `JsonLimitError` if building the text would cost far more than its length suggests. It
+ * does not check the syntax, and so passes over a string several times faster than the tokenizer.
+ */
+export function checkJsonLimits(text: string, maxValues = MAX_VALUES): void {
+  let values = 1
+  let depth = 0
+  let longNames = 0
+  let stringLength = 0
+  let previous = 0
+  for (let at = 0; at < text.length; at++) {
+    const code = text.charCodeAt(at)
+    if (code <= SPACE) continue
+    const bracket = code | BRACE_BIT
+    if (code === COMMA || (previous === OPEN && bracket !== CLOSE)) values++
+    previous = bracket
+    if (code === QUOTE) {
+      stringLength = closingQuote(text, at + 1) - at - 1
+      at += stringLength + 1
+    } else if (bracket === OPEN) depth++
+    else if (bracket === CLOSE) depth--
+    else if (code === COLON && stringLength > MAX_HASHED_LENGTH) longNames++
+    if (values > maxValues) throw new JsonLimitError(`has more than ${maxValues} JSON values`)
+    if (depth > MAX_NESTED) throw new JsonLimitError(`is nested more than ${MAX_NESTED} deep`)
+    if (longNames > MAX_LONG_NAMES) throw new JsonLimitError(`has ${TOO_MANY_LONG_NAMES}`)
+  }
+}
+
+/** Returns an index at or beyond the end for a string that has none. */
+function closingQuote(text: string, start: number): number {
+  let at = text.indexOf('"', start)
+  if (at < 0) return text.length
+  if (text.charCodeAt(at - 1) !== BACKSLASH) return at
+  for (at = start; at < text.length && text.charCodeAt(at) !== QUOTE; at++) {
+    if (text.charCodeAt(at) === BACKSLASH) at++
+  }
+  return at
 }

@@ -1,5 +1,6 @@
 import { assert } from '../../base/assert.ts'
 import { errorText } from '../../base/error-text.ts'
+import { JsonLimitError, parseJson } from '../../base/json/json.ts'
 import { loggable } from '../../base/loggable.ts'
 import type { Clock, Logger } from '../../env/env.ts'
 import type { ReadFile } from '../listener-tls.ts'
@@ -37,6 +38,7 @@ export interface KeySetOptions {
 }
 
 const MAX_KEY_SET_BYTES = 1024 * 1024
+const MAX_KEY_SET_VALUES = 20_000
 const MAX_KEYS_LOGGED = 10
 const GET_TIMEOUT_MS = 5_000
 /**
@@ -165,9 +167,9 @@ function parseKeySet(content: Buffer): PublishedKeys {
     throw new KeySetError(`has more than ${MAX_KEY_SET_BYTES} bytes`)
   let parsed: unknown
   try {
-    parsed = JSON.parse(content.toString('utf8').replace(/^\ufeff/, ''))
-  } catch {
-    throw new KeySetError('does not contain JSON')
+    parsed = parseJson(content.toString('utf8').replace(/^\ufeff/, ''), MAX_KEY_SET_VALUES)
+  } catch (error) {
+    throw new KeySetError(error instanceof JsonLimitError ? error.message : 'does not contain JSON')
   }
   const keys = typeof parsed === 'object' && parsed !== null && 'keys' in parsed && parsed.keys
   if (!Array.isArray(keys) || !keys.every((key) => typeof key === 'object' && key !== null)) {

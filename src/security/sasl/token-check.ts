@@ -7,6 +7,7 @@ import {
   UnsecuredJWT,
 } from 'jose'
 import { errorText } from '../../base/error-text.ts'
+import { checkJsonLimits, JsonLimitError } from '../../base/json/json.ts'
 import type { Clock } from '../../env/env.ts'
 import { dateAt } from '../../env/node/date-at.ts'
 import type { Authenticated } from './exchange.ts'
@@ -35,6 +36,8 @@ const ALGORITHMS = [
 ]
 /** Maximum number of keys tried for a token that does not name its key. */
 const MAX_KEYS_TRIED = 8
+/** Of the header, and of the claims, which may list thousands of groups. */
+const MAX_VALUES = 10_000
 
 type KeyOf = ReturnType<typeof createLocalJWKSet>
 
@@ -50,8 +53,12 @@ export class TokenCheck {
   /** Rejects with `TokenRefused`. */
   async check(token: string): Promise<Authenticated> {
     try {
+      for (const part of token.split('.', 2)) {
+        checkJsonLimits(Buffer.from(part, 'base64url').toString(), MAX_VALUES)
+      }
       return this.#authenticated(await this.#payloadOf(token))
     } catch (error) {
+      if (error instanceof JsonLimitError) throw new TokenRefused(`it ${error.message}`)
       if (error instanceof KeySetError) throw new TokenRefused(`the key set ${error.message}`)
       if (!(error instanceof errors.JOSEError)) throw error
       throw new TokenRefused(error.message)

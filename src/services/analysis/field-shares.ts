@@ -1,3 +1,4 @@
+import { parseJsonString } from '../../base/json/json.ts'
 import { crc32c } from '../../records/crc32c.ts'
 import { BinarySizes } from './binary-sizes.ts'
 import { type Visitor, walkJson } from './json-walk.ts'
@@ -161,7 +162,7 @@ export class FieldShares {
 function pathOf({ path }: Field, written: string): string {
   if (written === ITEMS) return path + ITEMS
   const whole: string =
-    written === OTHERS ? OTHERS : JSON.parse(Buffer.from(written, 'latin1').toString())
+    written === OTHERS ? OTHERS : parseJsonString(Buffer.from(written, 'latin1').toString())
   const name = whole.length > MAX_NAME_LENGTH ? `${whole.slice(0, MAX_NAME_LENGTH)}…` : whole
   const isPlain = written === OTHERS || /^[\p{L}\p{N}_$@-]+$/u.test(name)
   return `${path}${path === '' ? '' : '.'}${isPlain ? name : JSON.stringify(name)}`

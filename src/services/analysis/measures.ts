@@ -1,4 +1,5 @@
 import { inChunks } from '../../base/in-chunks.ts'
+import { isJson } from '../../base/json/is-json.ts'
 import type { ReceivedRecord } from '../../client/received-records.ts'
 import type { TimeBudget } from '../../env/time-budget.ts'
 import { DATA_START, schemaIdOf } from '../schemas/wire-format.ts'
@@ -106,11 +107,5 @@ export class Measures {
 
 function isJsonWithFields(bytes: Buffer): boolean {
   // An error takes longer to throw than most values take to parse.
-  if (!/^\s*[{[]/.test(bytes.toString('latin1', 0, 64))) return false
-  try {
-    JSON.parse(bytes.toString('latin1'))
-    return true
-  } catch {
-    return false
-  }
+  return /^\s*[{[]/.test(bytes.toString('latin1', 0, 64)) && isJson(bytes.toString('latin1'))
 }

@@ -1,5 +1,6 @@
-import { isObject, type Json, type JsonObject, parsedJson } from '../../base/json/json.ts'
+import { isObject, type Json, type JsonObject } from '../../base/json/json.ts'
 import { HttpError } from '../../http/http-error.ts'
+import { jsonOfBody } from '../../http/request-body.ts'
 
 const MAX_INT32 = 2 ** 31 - 1
 
@@ -13,7 +14,7 @@ export class Body {
   }
 
   static of(text: string): Body {
-    return new Body(text === '' ? {} : parsedJson(text), 'the body')
+    return new Body(text === '' ? {} : jsonOfBody(text), 'the body')
   }
 
   /** Null counts as missing. */

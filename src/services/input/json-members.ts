@@ -1,4 +1,4 @@
-import { withoutLayout } from '../../base/json/json.ts'
+import { parseJsonString, withoutLayout } from '../../base/json/json.ts'
 import { atOnce, endsStep, STEP_LENGTH, type Steps } from '../../base/steps.ts'
 import { InputError } from './input-error.ts'
 
@@ -90,7 +90,7 @@ function isEscaped(json: string, at: number): boolean {
 }
 
 function textOf(string: string): string {
-  return string.includes('\\') ? JSON.parse(string) : string.slice(1, -1)
+  return string.includes('\\') ? parseJsonString(string) : string.slice(1, -1)
 }
 
 /** Returns a string as its UTF-8, and any other value as its JSON. Throws `InputError`. */

@@ -1,3 +1,4 @@
+import { isJson } from '../../base/json/is-json.ts'
 import { atOnce, endsStep, type Steps } from '../../base/steps.ts'
 import { InputError, shown } from './input-error.ts'
 import { bytesInSteps, membersInSteps } from './json-members.ts'
@@ -21,13 +22,7 @@ export function* keyInSteps(json: string, path: string): Steps<KeyInField> {
 
 /** Returns a key as JSON, for a schema. Nobody writes one such as `alice` in quotes. */
 export function keyAsJson(text: string): string {
-  try {
-    if (!/^\s*[[{"]/.test(text)) return JSON.stringify(text)
-    JSON.parse(text)
-    return text
-  } catch {
-    return JSON.stringify(text)
-  }
+  return /^\s*[[{"]/.test(text) && isJson(text) ? text : JSON.stringify(text)
 }
 
 /** `customer.id` is the field of this name, or else `id` in the object `customer`. */

@@ -1,3 +1,4 @@
+import { parseJsonString } from '../../base/json/json.ts'
 import { atOnce, endsStep, type Steps } from '../../base/steps.ts'
 import type { RecordToBuild } from '../../records/build.ts'
 import { InputError, shown } from './input-error.ts'
@@ -113,7 +114,8 @@ function* bytesIn(members: Members, name: string): Steps<Buffer | null> {
 
 /** Undefined unless the JSON is a string in Base64. Node would skip what is not. */
 export function bytesOfBase64(json: string): Buffer | undefined {
-  const text: unknown = JSON.parse(json)
-  const isBase64 = typeof text === 'string' && /^[\w+/\s-]*(=\s*){0,2}$/.test(text)
+  if (!json.startsWith('"')) return undefined
+  const text = parseJsonString(json)
+  const isBase64 = /^[\w+/\s-]*(=\s*){0,2}$/.test(text)
   return isBase64 ? Buffer.from(text, 'base64') : undefined
 }

@@ -1,4 +1,5 @@
 import { isUtf8 } from 'node:buffer'
+import { isJson } from '../../base/json/is-json.ts'
 import type { ReceivedRecord } from '../../client/received-records.ts'
 
 /**
@@ -40,19 +41,13 @@ function valueMembers(value: Buffer | null): string {
     return `"valueType":"binary","value":null,"valueBase64":"${value.toString('base64')}"`
   }
   // In valid JSON, line ends can only stand between tokens.
-  if (isJson(text)) return `"valueType":"json","value":${text.replace(/[\r\n]/g, ' ')}`
+  if (holdsJson(text)) return `"valueType":"json","value":${text.replace(/[\r\n]/g, ' ')}`
   return `"valueType":"text","value":${JSON.stringify(text)}`
 }
 
-function isJson(text: string): boolean {
+function holdsJson(text: string): boolean {
   // Saves most texts the cost of an exception.
-  if (!/^\s*[[{"\dtfn-]/.test(text)) return false
-  try {
-    JSON.parse(text)
-    return true
-  } catch {
-    return false
-  }
+  return /^\s*[[{"\dtfn-]/.test(text) && isJson(text)
 }
 
 function textOf(bytes: Buffer | null): string | null {

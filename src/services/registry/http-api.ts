@@ -1,11 +1,11 @@
-import { isObject, type JsonObject, parsedJson } from '../../base/json/json.ts'
+import { isObject, type JsonObject } from '../../base/json/json.ts'
 import { BrokerError } from '../../client/broker-error.ts'
 import { type Clock, type HttpRequest, type HttpResponse, NetworkError } from '../../env/env.ts'
 import { othersTurn } from '../../env/pause.ts'
 import { HttpError } from '../../http/http-error.ts'
 import type { HttpApi } from '../../http/http-port.ts'
 import { clientName, type ListenerSecurity, logIn } from '../../http/listener-security.ts'
-import { readText } from '../../http/request-body.ts'
+import { jsonOfBody, readText } from '../../http/request-body.ts'
 import { response } from '../../http/responses.ts'
 import type { PathParameters, Route } from '../../http/router.ts'
 import { Operation, ResourceType } from '../../security/acls/acl.ts'
@@ -78,7 +78,7 @@ function isChange([method, path]: Route<RegistryHandler>): boolean {
 
 function parsed(body: string): JsonObject {
   if (body === '') return {}
-  const json = parsedJson(body)
+  const json = jsonOfBody(body)
   if (isObject(json)) return json
   throw new HttpError(400, 'The body of the request is not a JSON object')
 }

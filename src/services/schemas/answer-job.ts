@@ -1,5 +1,6 @@
 import { isUtf8 } from 'node:buffer'
 import { errorText } from '../../base/error-text.ts'
+import { isJson } from '../../base/json/is-json.ts'
 import { checkRecords } from './check-records.ts'
 import { InvalidSchema, type JsonForm, type ParsedSchema } from './formats/format.ts'
 import { protoTokens } from './formats/proto-text.ts'
@@ -118,7 +119,7 @@ function jsonOf(schema: ParsedSchema, bytes: Buffer, form?: JsonForm): string | 
   try {
     const json = schema.toJson(bytes, form)
     // It is embedded in a response as it is, and a record of JSON Schema may be any text.
-    if (form === 'standard') JSON.parse(json)
+    if (form === 'standard' && !isJson(json)) return undefined
     const allowed = JSON_CHARACTERS + JSON_CHARACTERS_PER_BYTE * bytes.length
     return json.length > Math.min(allowed, MAX_TEXT_CHARACTERS) ? undefined : json
   } catch {

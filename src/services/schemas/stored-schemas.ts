@@ -160,7 +160,7 @@ export class StoredSchemas implements LogState {
     const about = parsedJson(key)
     if (!isObject(about)) return
     const subject = typeof about['subject'] === 'string' ? about['subject'] : DEFAULT_CONTEXT
-    const content = value === null ? undefined : parsedJson(value)
+    const content = value === null ? undefined : parsedJson(value, Number.POSITIVE_INFINITY)
     const fields = isObject(content) ? content : undefined
     switch (about['keytype']) {
       case 'SCHEMA': {

@@ -1,8 +1,8 @@
-import { isObject, type JsonObject, parsedJson } from '../../base/json/json.ts'
+import { isObject, type JsonObject } from '../../base/json/json.ts'
 import type { HttpRequest } from '../../env/env.ts'
 import { HttpError } from '../../http/http-error.ts'
 import { clientName, type EndUser } from '../../http/listener-security.ts'
-import { readText } from '../../http/request-body.ts'
+import { jsonOfBody, readText } from '../../http/request-body.ts'
 import { ANONYMOUS, printPrincipal } from '../../security/principal.ts'
 import { type Failure, JobError } from '../jobs/messages.ts'
 import { refusalFor } from '../refusals.ts'
@@ -34,7 +34,7 @@ export function errorData(error: HttpError): ErrorData {
 /** The body is SQL, or a JSON object with it. Rejects with `HttpError`. */
 export async function sqlIn(request: HttpRequest): Promise<JsonObject & { readonly sql: string }> {
   const text = await readText(request)
-  const json = /^\s*\{/.test(text) ? parsedJson(text) : { sql: text }
+  const json = /^\s*\{/.test(text) ? jsonOfBody(text) : { sql: text }
   if (!isObject(json) || typeof json['sql'] !== 'string') {
     throw new HttpError(400, 'the body must be SQL, or a JSON object with the text sql')
   }

@@ -1,10 +1,13 @@
 import { isUtf8 } from 'node:buffer'
 import { getOrMake } from '../../../base/get-or-make.ts'
+import { isJson } from '../../../base/json/is-json.ts'
+import { checkJsonLimits } from '../../../base/json/json.ts'
 import { elementsOf, membersOf } from '../../../services/input/json-members.ts'
 import { refuse } from '../parameters.ts'
 
 const MAX_CHARACTERS = 4_096
 const MAX_DEPTH = 8
+const MAX_VALUES = 1_000_000
 
 /** Some fields of an object, and in turn some of theirs. */
 export interface Fields {
@@ -28,18 +31,22 @@ export function parseFields(text: string): Fields {
 
 /**
  * Cuts a JSON object, or each object of an array, down to the fields, which keep their text.
- * Returns any other value as it is.
+ * Returns any other value as it is, and one beyond the limits of JSON.
  */
 export function withOnly(fields: Fields, value: Buffer | null): Buffer | null {
   if (value === null || !isUtf8(value)) return value
   const json = value.toString()
-  if (!/^\s*[[{]/.test(json)) return value
-  try {
-    JSON.parse(json)
-  } catch {
-    return value
-  }
+  if (!/^\s*[[{]/.test(json) || !canBeCut(json)) return value
   return Buffer.from(cut(fields, json) ?? json)
+}
+
+function canBeCut(json: string): boolean {
+  try {
+    checkJsonLimits(json, MAX_VALUES)
+  } catch {
+    return false
+  }
+  return isJson(json)
 }
 
 function cut(fields: Fields, json: string): string | undefined {

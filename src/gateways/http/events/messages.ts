@@ -1,4 +1,5 @@
 import { errorText } from '../../../base/error-text.ts'
+import { JsonLimitError, parseJson } from '../../../base/json/json.ts'
 import { HttpError } from '../../../http/http-error.ts'
 import { shown } from '../../../services/input/input-error.ts'
 import { refuse } from '../parameters.ts'
@@ -11,8 +12,9 @@ export type Message = Readonly<Record<string, unknown>>
 export function parseMessage(text: string, what: string): Message {
   let value: unknown
   try {
-    value = JSON.parse(text)
+    value = parseJson(text)
   } catch (error) {
+    if (error instanceof JsonLimitError) throw new HttpError(400, `${what} ${error.message}`)
     throw new HttpError(400, `${what} is not JSON: ${errorText(error)}`)
   }
   if (isMessage(value)) return value

@@ -1,6 +1,7 @@
 import { isUtf8 } from 'node:buffer'
 import { JsonSplitter, type Span } from '../../../base/json/json-splitter.ts'
 import { JsonFault } from '../../../base/json/json-tokenizer.ts'
+import { MAX_LONG_NAMES, TOO_MANY_LONG_NAMES } from '../../../base/long-names.ts'
 import { STEP_LENGTH, type Steps } from '../../../base/steps.ts'
 import { HttpError } from '../../../http/http-error.ts'
 import { InputError } from '../../../services/input/input-error.ts'
@@ -45,6 +46,9 @@ export function* jsonRecords(
       splitter.scan(STEP_LENGTH, spans)
       if (spans.length > MAX_RECORDS) {
         throw new HttpError(413, `a request has at most ${MAX_RECORDS} records`)
+      }
+      if (recordOf !== undefined && splitter.longNameCount > MAX_LONG_NAMES) {
+        throw new HttpError(413, `the body has ${TOO_MANY_LONG_NAMES}`)
       }
       for (const span of spans.slice(records.length)) {
         const value = bytes.subarray(span.start, span.end)

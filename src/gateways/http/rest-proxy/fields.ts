@@ -1,3 +1,4 @@
+import { parseJsonString } from '../../../base/json/json.ts'
 import { didYouMean } from '../../../base/nearest.ts'
 import { parseDate } from '../../../env/node/date-at.ts'
 import { readBody } from '../../../http/request-body.ts'
@@ -74,7 +75,7 @@ export class Fields {
   text(name: string): string | undefined {
     const json = this.json(name)
     if (json === undefined) return undefined
-    return json.startsWith('"') ? JSON.parse(json) : this.refuse(name, 'must be a string')
+    return json.startsWith('"') ? parseJsonString(json) : this.refuse(name, 'must be a string')
   }
 
   /** A short string, or a number or a boolean as it was written. */
@@ -83,7 +84,7 @@ export class Fields {
     if (json === undefined) return undefined
     if (/^[[{]/.test(json)) this.refuse(name, 'must not be a list or an object')
     if (Buffer.byteLength(json) > MAX_WORD_BYTES) this.refuse(name, 'is too long')
-    return json.startsWith('"') ? JSON.parse(json) : json
+    return json.startsWith('"') ? parseJsonString(json) : json
   }
 
   /** Also takes one in a string, as Confluent's does. */
@@ -139,7 +140,7 @@ export class Fields {
 
   texts(name: string): string[] | undefined {
     return this.#items(name)?.map((json) =>
-      json.startsWith('"') ? JSON.parse(json) : this.refuse(name, 'must be a list of strings'),
+      json.startsWith('"') ? parseJsonString(json) : this.refuse(name, 'must be a list of strings'),
     )
   }
 

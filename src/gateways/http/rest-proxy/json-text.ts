@@ -1,6 +1,7 @@
 import { isUtf8 } from 'node:buffer'
 import { JsonSplitter, type Span } from '../../../base/json/json-splitter.ts'
 import { JsonFault } from '../../../base/json/json-tokenizer.ts'
+import { MAX_LONG_NAMES, TOO_MANY_LONG_NAMES } from '../../../base/long-names.ts'
 import type { Clock } from '../../../env/env.ts'
 import { othersTurn } from '../../../env/pause.ts'
 import { HttpError } from '../../../http/http-error.ts'
@@ -16,6 +17,9 @@ export async function jsonText(bytes: Buffer, clock: Clock): Promise<string | un
   const spans: Span[] = []
   for (scan(splitter, spans); !splitter.isDone; scan(splitter, spans)) {
     await othersTurn(clock)
+  }
+  if (splitter.longNameCount > MAX_LONG_NAMES) {
+    throw new HttpError(413, `this has ${TOO_MANY_LONG_NAMES}`)
   }
   const [span] = spans
   if (span === undefined) return undefined

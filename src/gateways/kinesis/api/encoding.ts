@@ -1,4 +1,8 @@
+import { JsonLimitError, parseJson } from '../../../base/json/json.ts'
 import { serializationError } from './errors.ts'
+
+/** Ten times those of a put with 500 records. */
+export const MAX_VALUES = 20_000
 
 /** JSON or CBOR. A response has the encoding of its request. */
 export interface Encoding {
@@ -17,8 +21,9 @@ export const JSON_ENCODING: Encoding = {
   contentType: 'application/x-amz-json-1.1',
   decode(body) {
     try {
-      return JSON.parse(body.toString())
-    } catch {
+      return parseJson(body.toString(), MAX_VALUES)
+    } catch (error) {
+      if (error instanceof JsonLimitError) throw serializationError(`The body ${error.message}.`)
       throw serializationError('The body is not valid JSON.')
     }
   },

@@ -1,4 +1,5 @@
 import { isUtf8 } from 'node:buffer'
+import { MAX_HASHED_LENGTH, MAX_LONG_NAMES, TOO_MANY_LONG_NAMES } from '../../../base/long-names.ts'
 import { invalid } from '../status.ts'
 import {
   type Field,
@@ -13,9 +14,10 @@ import { DELIMITED, FIXED_32, FIXED_64, VARINT, wireTypeOf } from './wire-types.
 
 /**
  * The fields of one request, at all levels. An empty message takes two bytes on the wire and a
- * hundred in memory. The largest valid request, 1,000 messages with 100 attributes, has a third.
+ * hundred in memory. The largest valid request, 1,000 messages with 100 attributes, has 304,000.
+ * No type contains itself, so the definitions limit the depth.
  */
-export const MAX_FIELDS = 1_000_000
+export const MAX_FIELDS = 400_000
 
 /** Reads Protobuf's binary format. Bytes are views of the input. Throws `StatusError`. */
 export function decode<Name extends MessageName>(name: Name, bytes: Buffer): Message<Name> {
@@ -29,6 +31,7 @@ class Reader {
   readonly #bytes: Buffer
   #at = 0
   #fields = 0
+  #longNames = 0
   /** The upper 32 bits of the last varint. */
   #high = 0
 
@@ -110,6 +113,9 @@ class Reader {
       else this.#skip(tag & 7, end)
     }
     if (this.#at > end) throw malformed('an entry of a map is cut off')
+    if (key.length > MAX_HASHED_LENGTH && ++this.#longNames > MAX_LONG_NAMES) {
+      throw invalid(`The request has ${TOO_MANY_LONG_NAMES}.`)
+    }
     return map.set(key, value)
   }
 

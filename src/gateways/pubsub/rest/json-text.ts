@@ -1,13 +1,14 @@
 import { isUtf8 } from 'node:buffer'
 import { errorText } from '../../../base/error-text.ts'
-import { MAX_FIELDS } from '../messages/decode.ts'
+import { JsonLimitError, parseJson } from '../../../base/json/json.ts'
 import { invalid, type StatusError } from '../status.ts'
 
+/** The largest valid request, 1,000 messages with 100 attributes, has two thirds. */
+const MAX_VALUES = 150_000
 /** Only a body that is short enough to be typed by hand is parsed leniently. */
 const MAX_LENIENT_LENGTH = 64 * 1024
 /** A string in either quotes, a word with the colon that may follow, or a comma before an end. */
 const LOOSE = /"(?:[^"\\]|\\.)*"?|'((?:[^'\\]|\\.)*)(')?|([\w$]+)(\s*:)?|,(?=\s*[}\]])/gs
-const [QUOTE, BACKSLASH, COMMA, BRACKET, BRACE] = Buffer.from('"\\,[{')
 
 export function invalidPayload(reason: string): StatusError {
   return invalid(`Invalid JSON payload received. ${reason}`)
@@ -17,17 +18,15 @@ export function invalidPayload(reason: string): StatusError {
  * Like Google's parser, accepts single quotes, keys without quotes and a comma at the end. Returns
  * undefined for an empty body. Throws `StatusError`.
  */
-export function parseJson(bytes: Buffer): unknown {
+export function parseBody(bytes: Buffer): unknown {
   const text = textOf(bytes)
   if (text.trim() === '') return undefined
-  if (bytes.length > MAX_FIELDS && hasTooManyValues(bytes)) {
-    throw invalid(`A request has at most ${MAX_FIELDS} fields.`)
-  }
   try {
-    return JSON.parse(text)
+    return parseJson(text, MAX_VALUES)
   } catch (error) {
+    if (error instanceof JsonLimitError) throw invalid(`The request ${error.message}.`)
     try {
-      if (text.length <= MAX_LENIENT_LENGTH) return JSON.parse(strict(text))
+      if (text.length <= MAX_LENIENT_LENGTH) return parseJson(strict(text))
     } catch {
       // The first error is about the text that the caller knows.
     }
@@ -53,17 +52,4 @@ function strict(text: string): string {
       return all === ',' ? '' : all
     },
   )
-}
-
-/** Millions of empty objects would keep the parser busy for seconds. */
-function hasTooManyValues(bytes: Buffer): boolean {
-  let count = 0
-  let isInString = false
-  for (let at = 0; at < bytes.length && count <= MAX_FIELDS; at++) {
-    const byte = bytes[at]
-    if (byte === QUOTE) isInString = !isInString
-    else if (isInString) at += byte === BACKSLASH ? 1 : 0
-    else if (byte === COMMA || byte === BRACKET || byte === BRACE) count++
-  }
-  return count > MAX_FIELDS
 }

@@ -5,7 +5,7 @@ import { typeOf } from '../messages/types.ts'
 import type { Method } from '../methods.ts'
 import { invalid, StatusError } from '../status.ts'
 import { errorResponse, jsonResponse } from './error-response.ts'
-import { parseJson } from './json-text.ts'
+import { parseBody } from './json-text.ts'
 import { requestMessage } from './request-message.ts'
 import { matchRule } from './rules.ts'
 import { writeMessage } from './write-message.ts'
@@ -41,7 +41,7 @@ export class RestServer {
     const call = await this.#calls.begin(request)
     try {
       const result = await this.#bodies.with(request, call.user, (body) => {
-        const message = requestMessage(typeOf(method.request), match, query, parseJson(body))
+        const message = requestMessage(typeOf(method.request), match, query, parseBody(body))
         return method.handle(message, call)
       })
       return jsonResponse(

@@ -1,5 +1,5 @@
 import { type ExactJson, JsonNumber } from '../../../base/json/exact-json.ts'
-import { MAX_NESTED } from '../../../base/json/json.ts'
+import { MAX_NESTED, parseJsonString } from '../../../base/json/json.ts'
 import { DataError } from '../errors.ts'
 
 export const QUOTE = 0x22
@@ -185,7 +185,7 @@ export class JsonScanner {
 
   #unescaped(start: number, end: number): string {
     try {
-      return JSON.parse(this.text.slice(start, end))
+      return parseJsonString(this.text.slice(start, end))
     } catch {
       throw this.#expected('a string without control characters and unknown escapes')
     }

@@ -1,4 +1,5 @@
 import { isUtf8 } from 'node:buffer'
+import { parseJsonString } from '../../../base/json/json.ts'
 
 // Numbers and strings as .proto files write them.
 
@@ -54,7 +55,7 @@ export function unescaped(text: string): Buffer {
     (_, octal?: string, hex?: string, units?: string, point?: string, other = '') => {
       if (octal !== undefined) return String.fromCharCode(Number.parseInt(octal, 8) & 0xff)
       if (hex !== undefined) return String.fromCharCode(Number.parseInt(hex, 16))
-      if (units !== undefined) return asBytes(JSON.parse(`"\\${units}"`))
+      if (units !== undefined) return asBytes(parseJsonString(`"\\${units}"`))
       if (point !== undefined) return asBytes(String.fromCodePoint(Number.parseInt(point, 16)))
       return ESCAPED[ESCAPES.indexOf(other)] ?? other
     },

@@ -1,5 +1,5 @@
 import { isUtf8 } from 'node:buffer'
-import { MAX_NESTED } from '../../../base/json/json.ts'
+import { MAX_NESTED, parseJsonString } from '../../../base/json/json.ts'
 import type { DataType } from '../topics/data-type.ts'
 import type { ByteList } from './byte-list.ts'
 import { afterBlanks, INVALID, JsonWords, startsAt } from './json-words.ts'
@@ -184,5 +184,5 @@ export class JsonScanner {
 
 function nameOf(bytes: Buffer, start: number, end: number): string {
   const name = bytes.toString('utf8', start + 1, end - 1)
-  return name.includes('\\') ? JSON.parse(`"${name}"`) : name
+  return name.includes('\\') ? parseJsonString(`"${name}"`) : name
 }

@@ -1,4 +1,5 @@
 import { isUtf8 } from 'node:buffer'
+import { parseJsonString } from '../../../base/json/json.ts'
 import type { ReceivedRecord } from '../../../client/received-records.ts'
 import { foldName, isQuotable } from '../engine/quoting.ts'
 import { blobText } from '../topics/scalar-texts.ts'
@@ -122,7 +123,7 @@ export class TopicRows {
     const decoded = key === null ? undefined : this.#decoder.decode(key)
     if (decoded === undefined || 'reason' in decoded) return key
     const { json, type } = decoded
-    return Buffer.from(type !== undefined && json.startsWith('"') ? JSON.parse(json) : json)
+    return Buffer.from(type !== undefined && json.startsWith('"') ? parseJsonString(json) : json)
   }
 
   #addHeaders(list: ByteList, record: ReceivedRecord): void {

@@ -3,9 +3,11 @@ import { join } from 'node:path'
 import protobuf from 'protobufjs'
 import { describe, expect, it } from 'vitest'
 import { decode, MAX_FIELDS } from '../../../../src/gateways/pubsub/messages/decode.ts'
+import { MESSAGES } from '../../../../src/gateways/pubsub/messages/definitions.ts'
 import { encode, encodeFields } from '../../../../src/gateways/pubsub/messages/encode.ts'
 import {
   type Field,
+  type MessageName,
   type MessageType,
   typeOf,
 } from '../../../../src/gateways/pubsub/messages/types.ts'
@@ -116,6 +118,22 @@ describe('the messages of Pub/Sub', () => {
     expect(decode('Topic', encode('Topic', { name: '\ufffd' })).name).toBe('\ufffd')
     const many = Buffer.alloc(2 * (MAX_FIELDS + 1), '1200', 'hex')
     expect(() => decode('AcknowledgeRequest', many)).toThrow('at most')
+  })
+
+  it('are refused with many keys that are too long to be hashed', () => {
+    const withKeys = (length: number) => {
+      const attributes = new Map(Array.from({ length }, (_, at) => [`${at}`.padStart(16_384), '']))
+      return decode('PublishRequest', encode('PublishRequest', { messages: [{ attributes }] }))
+    }
+    expect(withKeys(16).messages[0]?.attributes.size).toBe(16)
+    expect(() => withKeys(17)).toThrow('more than 16 names')
+  })
+
+  it('have no type that contains itself, which would need a limit on depth', () => {
+    const depthOf = ({ fields }: MessageType): number =>
+      1 + Math.max(0, ...fields.map((field) => (field.kind === 'message' ? depthOf(field.of) : 0)))
+    const depths = Object.keys(MESSAGES).map((name) => depthOf(typeOf(name as MessageName)))
+    expect(Math.max(...depths)).toBeLessThan(10)
   })
 })
 

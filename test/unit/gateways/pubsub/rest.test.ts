@@ -136,7 +136,7 @@ describe('a request by REST', () => {
 
   it('is refused with too many values, before they are parsed', async () => {
     const { json } = await send(PUBLISH, `{"messages": [${'{},'.repeat(600_000)}{}]}`)
-    expect(json.error.message).toContain('at most 1000000 fields')
+    expect(json.error.message).toContain('more than 150000 JSON values')
   })
 
   it('is refused for IAM, for an unknown path, and without a login', async () => {

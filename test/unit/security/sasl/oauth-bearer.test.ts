@@ -176,6 +176,7 @@ describe('tokens', () => {
     ['of an unknown key', () => token({}, { alg: 'RS256', kid: 'x' }), /no applicable key/],
     ['without a signature', () => unsigned(), /"alg"/],
     ['signed with the public key', () => token({}, { alg: 'HS256' }, sharedSecret), /"alg"/],
+    ['with too many values', () => token({ groups: Array(10_000).fill(0) }), /10000 JSON values/],
     ['malformed', () => 'abc', /Invalid Compact JWS/],
     [
       'altered',

@@ -1,4 +1,5 @@
 import { isUtf8 } from 'node:buffer'
+import { isJson } from '../../../../base/json/is-json.ts'
 import { fetchedBatches } from '../../../../client/fetched-batches.ts'
 import type { FetchedPartition } from '../../../../client/fetcher.ts'
 import {
@@ -175,10 +176,5 @@ function validJson(bytes: Buffer | null): Json {
   const text = isUtf8(bytes) ? bytes.toString() : ''
   // Spares most plain keys an exception.
   if (!/^\s*([[{"]|-?\d[\d.eE+-]*\s*$|true|false|null)/.test(text)) return undefined
-  try {
-    JSON.parse(text)
-    return text
-  } catch {
-    return undefined
-  }
+  return isJson(text) ? text : undefined
 }

@@ -1,7 +1,7 @@
-import { isObject, type JsonObject, parsedJson } from '../../../../base/json/json.ts'
+import { isObject, type JsonObject } from '../../../../base/json/json.ts'
 import type { HttpRequest, HttpResponse } from '../../../../env/env.ts'
 import type { EndUser } from '../../../../http/listener-security.ts'
-import { readText } from '../../../../http/request-body.ts'
+import { jsonOfBody, readText } from '../../../../http/request-body.ts'
 import { jsonResponse, withHeaders } from '../../../../http/responses.ts'
 import { CLUSTER_NAME, Operation, ResourceType } from '../../../../security/acls/acl.ts'
 import { printPrincipal } from '../../../../security/principal.ts'
@@ -76,7 +76,7 @@ export async function textBody(call: Call): Promise<string> {
 
 /** An empty body counts as an empty object. */
 export function objectIn(body: string): JsonObject {
-  const json = body.trim() === '' ? {} : parsedJson(body)
+  const json = body.trim() === '' ? {} : jsonOfBody(body)
   if (!isObject(json)) throw invalid('the body must be a JSON object')
   return json
 }

@@ -31,7 +31,7 @@ export function encodeCheckpoint(checkpoint: Checkpoint): Buffer {
 
 /** Throws `QueryError`. */
 export function decodeCheckpoint(bytes: Buffer, topic: string): Checkpoint {
-  const json = parsedJson(bytes.toString())
+  const json = parsedJson(bytes.toString(), Number.POSITIVE_INFINITY)
   const fields = isObject(json) ? json : {}
   const { version } = fields
   if (typeof version === 'number' && version > STATE_VERSION) {
