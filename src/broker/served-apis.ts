@@ -14,5 +14,5 @@ export function audited(
   table: ApiTable,
 ): ApiTable {
   if (!config.get('ottla.audit.log.enable')) return table
-  return auditedApis(table, env.logger.child({ name: 'audit' }), connectionClock ?? env.clock)
+  return auditedApis(table, env.logger, connectionClock ?? env.clock)
 }

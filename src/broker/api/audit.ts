@@ -1,6 +1,8 @@
 import { type ApiName, ErrorCode, errorName, type Requests } from '#protocol'
 import { loggable } from '../../base/loggable.ts'
 import type { Clock, Logger } from '../../env/env.ts'
+import { AuditLog } from '../../security/audit-log.ts'
+import { printPrincipal } from '../../security/principal.ts'
 import { type ApiRow, type ApiTable, withRows } from './api-row.ts'
 import type { RequestContext } from './request-context.ts'
 import { onResponse } from './responses.ts'
@@ -78,24 +80,20 @@ const REFUSALS: ReadonlySet<number> = new Set([
   ErrorCode.DELEGATION_TOKEN_AUTHORIZATION_FAILED,
   ErrorCode.SASL_AUTHENTICATION_FAILED,
 ])
-const MAX_SUBJECTS = 20
-/** The same refusal is logged at most once in this time, with the number of repetitions. */
-const SILENCE_MS = 10_000
-const MAX_REMEMBERED = 1_000
 
 /**
  * Wraps the APIs so that each requested change and each refusal is logged: the principal, its
  * address, the resources and the errors. A forwarded request is logged by the node that handles it.
  */
 export function auditedApis(apis: ApiTable, logger: Logger, clock: Clock): ApiTable {
-  const audit = new Audit(logger, clock)
+  const audit = new AuditLog(logger, clock)
   return withRows(apis, (name, row) => auditedRow(name, row, audit))
 }
 
 function auditedRow<Name extends ApiName>(
   name: Name,
   row: ApiRow<Name>,
-  audit: Audit,
+  audit: AuditLog,
 ): ApiRow<Name> {
   if (row.nodesOnly) return row
   const subjectsOf: Subjects[Name] = subjects[name]
@@ -104,67 +102,34 @@ function auditedRow<Name extends ApiName>(
     handle: (context, request) => {
       const what = subjectsOf?.(request)
       return onResponse(row.handle(context, request), (response) => {
-        audit.responded(name, context, what, response)
+        record(audit, name, context, what, response)
         return response
       })
     },
   }
 }
 
-class Audit {
-  readonly #logger: Logger
-  readonly #clock: Clock
-  readonly #refusals = new Map<string, { toldAtMs: number; suppressed: number }>()
-
-  constructor(logger: Logger, clock: Clock) {
-    this.#logger = logger
-    this.#clock = clock
+function record(
+  audit: AuditLog,
+  api: ApiName,
+  { caller, clientId }: RequestContext,
+  what: readonly string[] | undefined,
+  response: unknown,
+): void {
+  const codes = new Set<number>()
+  collectErrors(response, codes)
+  const isRefused = [...codes].some((code) => REFUSALS.has(code))
+  if (what === undefined && !isRefused) return
+  const entry = {
+    api,
+    principal: printPrincipal(caller.principal),
+    remoteAddress: caller.remoteAddress,
+    what,
+    errors: [...codes].map((code) => errorName(code)),
+    more: { clientId: loggable(clientId) },
   }
-
-  responded(
-    api: ApiName,
-    { caller, clientId }: RequestContext,
-    what: readonly string[] | undefined,
-    response: unknown,
-  ): void {
-    const codes = new Set<number>()
-    collectErrors(response, codes)
-    const isRefused = [...codes].some((code) => REFUSALS.has(code))
-    if (what === undefined && !isRefused) return
-    const { principal, remoteAddress } = caller
-    const who = { principal: `${principal.type}:${principal.name}`, remoteAddress }
-    const errors = [...codes].map((code) => errorName(code))
-    const fields = {
-      api,
-      ...who,
-      clientId: loggable(clientId),
-      ...(what === undefined ? {} : { what: what.slice(0, MAX_SUBJECTS).map(loggable) }),
-      ...(what !== undefined && what.length > MAX_SUBJECTS ? { count: what.length } : {}),
-      ...(errors.length === 0 ? {} : { errors }),
-    }
-    if (!isRefused) {
-      this.#logger.info(fields, errors.length === 0 ? 'changed' : 'change failed, at least in part')
-      return
-    }
-    const suppressed = this.#suppressed([api, who.principal, remoteAddress, ...errors].join(' '))
-    if (suppressed !== undefined) this.#logger.warn({ ...fields, suppressed }, 'refused')
-  }
-
-  /**
-   * Returns how many repetitions were suppressed since the last line, or undefined if this one is
-   * suppressed too.
-   */
-  #suppressed(refusal: string): number | undefined {
-    const nowMs = this.#clock.monotonicMs()
-    const before = this.#refusals.get(refusal)
-    if (before !== undefined && nowMs - before.toldAtMs < SILENCE_MS) {
-      before.suppressed++
-      return undefined
-    }
-    if (this.#refusals.size >= MAX_REMEMBERED) this.#refusals.clear()
-    this.#refusals.set(refusal, { toldAtMs: nowMs, suppressed: 0 })
-    return before?.suppressed ?? 0
-  }
+  if (isRefused) audit.refused(entry, api)
+  else audit.changed(entry)
 }
 
 /** Names of error code fields; AddPartitionsToTxn has one of its own. */
