@@ -1,11 +1,13 @@
 import type { BrokerConfig } from '../config/broker-config.ts'
+import { whoMayUsePorts } from '../launch/access-rule.ts'
 import { shownVariables } from '../launch/client-facts.ts'
 import { SERVICES, type ServiceUrls } from '../launch/table.ts'
 import type { Style } from './style.ts'
 
 export interface BannerFacts {
   readonly version: string
-  readonly addresses: readonly string[]
+  /** The address of each listener for clients, and who may use it. */
+  readonly clients: readonly { readonly address: string; readonly who: string }[]
   readonly dataDirs: readonly string[]
   /** URL of the admin port, if enabled. */
   readonly admin?: string
@@ -26,32 +28,33 @@ export const REHEARSAL =
 /** Returns the summary that is printed when a broker is ready. */
 export function banner(style: Style, config: BrokerConfig, facts: BannerFacts): string {
   const inMemory = config.get('ottla.storage') === 'memory'
+  const { admin, metrics, services = {} } = facts
+  const who = whoMayUsePorts(config, { admin, metrics, ...services })
+  const port = (name: string, address: string, users = '') => [
+    name,
+    `${address}  ${style.dim(`for ${users}`)}`,
+  ]
+  const variables = shownVariables(services, config)
   const rows = [
-    ['clients', facts.addresses.map((address) => style.accent(address)).join('  ')],
+    ...facts.clients.map(({ address, who }, index) =>
+      port(index === 0 ? 'clients' : '', style.accent(address), who),
+    ),
     ['data', inMemory ? 'in memory, lost when the broker stops' : facts.dataDirs.join('  ')],
     ...(inMemory ? [] : [['flush', FLUSH_POLICIES[config.get('ottla.flush.policy')]]]),
     ...(config.get('ottla.rehearsal') ? [['rehearsal', REHEARSAL]] : []),
-    ...(facts.admin === undefined ? [] : [['admin', style.accent(facts.admin)]]),
-    ...(facts.metrics === undefined ? [] : [['metrics', style.accent(facts.metrics)]]),
-    ...serviceRows(style, config, facts.services ?? {}),
+    ...(admin === undefined ? [] : [port('admin', style.accent(admin), who.admin)]),
+    ...(metrics === undefined ? [] : [port('metrics', style.accent(metrics), who.metrics)]),
+    ...SERVICES.filter(({ name }) => name in who).flatMap(({ name, urlVariable }) => {
+      // The SDKs of cloud services are pointed at a gateway by a variable, so that is shown.
+      const variable = name === 'kinesis' || name === 'pubsub' ? `${urlVariable}=` : ''
+      const row = port(name, variable + style.accent(variables[urlVariable] ?? ''), who[name])
+      if (name !== 'eventhubs') return [row]
+      const connection = variables['EVENTHUB_CONNECTION_STRING'] ?? ''
+      return [row, ['', 'for Kafka clients; AMQP is not spoken'], ['', connection]]
+    }),
     ['ready', `after ${Math.round(facts.startMs)} ms`],
   ]
   const width = Math.max(8, ...rows.map(([name = '']) => name.length))
   const body = rows.map(([name = '', text]) => `  ${style.dim(name.padEnd(width))} ${text}`)
   return ['', `  ${style.bold('Ottla')} ${facts.version}`, ...body, '', ''].join('\n')
-}
-
-/** The SDKs of cloud services are pointed at a gateway by a variable, so that is shown. */
-function serviceRows(style: Style, config: BrokerConfig, urls: ServiceUrls): string[][] {
-  const variables = shownVariables(urls, config)
-  return SERVICES.flatMap(({ name, urlVariable }) => {
-    if (urls[name] === undefined) return []
-    const address = style.accent(variables[urlVariable] ?? '')
-    if (name === 'kinesis' || name === 'pubsub') return [[name, `${urlVariable}=${address}`]]
-    if (name !== 'eventhubs') return [[name, address]]
-    return [
-      [name, `${address}, for Kafka clients; AMQP is not spoken`],
-      ['', variables['EVENTHUB_CONNECTION_STRING'] ?? ''],
-    ]
-  })
 }

@@ -14,19 +14,13 @@ type Configs = Readonly<Record<string, string | number | boolean>>
 export interface OwnTopic {
   /** Completes "the state of". */
   readonly owner: string
-  /** What a wildcard ACL does not allow: it takes one whose name begins with `OWN_PREFIX`. */
-  readonly guarded?: readonly ('READ' | 'WRITE')[]
   /** No HTTP port reads or changes a topic with secrets. `tool` is what to use instead. */
   readonly secret?: { readonly tool: string }
   /** Its settings, unless they are the cluster's. It is compacted unless they say otherwise. */
   readonly configs?: Configs
 }
 
-/**
- * Records of queries and connectors say with whose rights they run, so whoever writes there can act
- * as anybody, or move another's offsets. Segments are small, because only full ones are compacted,
- * and a start reads all that is not.
- */
+/** Segments are small, because only full ones are compacted, and a start reads all that is not. */
 export const OWN_TOPICS = {
   webhooks: {
     name: '_ottla_subscriptions',
@@ -38,20 +32,17 @@ export const OWN_TOPICS = {
     name: '_ottla_queries',
     owner: 'continuous queries',
     configs: { 'segment.bytes': 4 * MIB },
-    guarded: ['WRITE'],
   },
   connectors: {
     name: '_ottla_connectors',
     owner: 'connectors',
     configs: { 'segment.bytes': 4 * MIB },
-    guarded: ['READ', 'WRITE'],
     secret: { tool: 'ottla connector' },
   },
   connectOffsets: {
     name: '_ottla_connect_offsets',
     owner: 'connectors',
     configs: { 'segment.bytes': 4 * MIB, 'delete.retention.ms': 10 * MINUTE_MS },
-    guarded: ['WRITE'],
   },
   kinesis: {
     name: '_ottla_kinesis',
@@ -61,19 +52,16 @@ export const OWN_TOPICS = {
       'max.message.bytes': 16 * MIB,
       'segment.bytes': 32 * MIB,
     },
-    guarded: ['WRITE'],
   },
   kinesisClaims: {
     name: '_ottla_kinesis_subscriptions',
     owner: 'Kinesis consumers',
     configs: { 'segment.bytes': 4 * MIB },
-    guarded: ['WRITE'],
   },
   pubsub: {
     name: '_ottla_pubsub',
     owner: 'Pub/Sub subscriptions',
     configs: { 'segment.bytes': 16 * MIB, 'max.message.bytes': 8 * MIB },
-    guarded: ['READ', 'WRITE'],
     secret: { tool: 'a client of Pub/Sub' },
   },
   mqtt: {
@@ -90,14 +78,12 @@ export const OWN_TOPICS = {
       'message.timestamp.type': 'CreateTime',
       'message.timestamp.before.max.ms': Number.MAX_SAFE_INTEGER,
     },
-    guarded: ['READ', 'WRITE'],
     secret: { tool: 'a client of MQTT' },
   },
   devices: {
     name: '_ottla_devices',
     owner: 'devices',
     configs: { 'ottla.key.index': true, 'segment.bytes': 16 * MIB, 'max.message.bytes': 4 * MIB },
-    guarded: ['READ', 'WRITE'],
     secret: { tool: 'ottla device' },
   },
   deviceCalls: {
@@ -109,7 +95,6 @@ export const OWN_TOPICS = {
       'segment.ms': 10 * MINUTE_MS,
       'segment.bytes': 16 * MIB,
     },
-    guarded: ['READ', 'WRITE'],
     secret: { tool: 'ottla device' },
   },
 } as const satisfies Record<string, OwnTopic & { readonly name: string }>

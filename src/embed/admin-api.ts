@@ -47,16 +47,16 @@ export const adminRoutes: readonly PortRoute[] = [
 
 /**
  * The functions of the embedded broker over HTTP, for tests in any language, and the probes.
- * `served` resolves to undefined when the node stops.
+ * `served` resolves to undefined when the node stops, and rejects if the caller may not use it.
  */
 export function adminApi(
-  served: () => Promise<AdminBrokers | undefined>,
+  served: (request: HttpRequest) => Promise<AdminBrokers | undefined>,
   whyNotReady: WhyNotReady,
 ): HttpApi {
   const whenServed =
     (route: PortRoute): Handler =>
     async (request, parameters) => {
-      const brokers = await served()
+      const brokers = await served(request)
       if (brokers === undefined) return notReadyResponse(whyNotReady())
       try {
         return await route.handle(brokers, await givenIn(request, route), parameters)

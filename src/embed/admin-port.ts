@@ -1,10 +1,19 @@
 import type { Broker } from '../broker/broker.ts'
+import type { BrokerConfig } from '../config/broker-config.ts'
 import type { TopicToCreate } from '../config/create-topics.ts'
-import type { Env } from '../env/env.ts'
+import { type ListenerConfig, usesTls } from '../config/listeners.ts'
+import type { Env, HttpRequest } from '../env/env.ts'
 import { NodeClock } from '../env/node/clock.ts'
+import { readConfigFile } from '../env/node/config-file.ts'
+import { HttpError } from '../http/http-error.ts'
 import { type HttpPort, type HttpPortOptions, openHttpPort } from '../http/http-port.ts'
+import { type ListenerSecurity, logIn } from '../http/listener-security.ts'
+import { BrokerSecurity } from '../launch/broker-security.ts'
+import { brokerInProcess } from '../launch/local-broker.ts'
 import type { WhyNotReady } from '../launch/probes.ts'
 import type { RunningServices } from '../launch/service-host.ts'
+import { CLUSTER_NAME, Operation, ResourceType } from '../security/acls/acl.ts'
+import { ListenerTls } from '../security/listener-tls.ts'
 import { adminApi } from './admin-api.ts'
 import { AdminBrokers } from './admin-brokers.ts'
 import { Instruments } from './instruments.ts'
@@ -26,14 +35,20 @@ export class AdminPort {
   /** The broker must be started with these instruments. */
   readonly instruments = new Instruments(new NodeClock())
   readonly #port: number
+  readonly #config: BrokerConfig
+  readonly #listener: ListenerConfig | undefined
+  #security: ListenerSecurity | undefined
   /** Requests wait for it, so that a test which has found the port open may go ahead. */
   readonly #served: Promise<void>
   #isServed: () => void = () => undefined
   #brokers: AdminBrokers | undefined
   #http: HttpPort | undefined
 
-  constructor(port: number) {
+  /** With `listener`, it has its address, TLS and users, and needs ALTER on the cluster. */
+  constructor(port: number, config: BrokerConfig, listener: ListenerConfig | undefined) {
     this.#port = port
+    this.#config = config
+    this.#listener = listener
     this.#served = new Promise((resolve) => {
       this.#isServed = resolve
     })
@@ -45,12 +60,32 @@ export class AdminPort {
     options: Omit<HttpPortOptions, 'port'>,
     whyNotReady: WhyNotReady,
   ): Promise<string> {
-    const api = adminApi(() => this.#served.then(() => this.#brokers), whyNotReady)
-    this.#http = await openHttpPort(env, api, { ...options, port: this.#port })
+    const api = adminApi((request) => this.#brokersFor(request), whyNotReady)
+    const { name = '', host = options.host, securityProtocol = 'PLAINTEXT' } = this.#listener ?? {}
+    const tls = usesTls(securityProtocol)
+      ? await new ListenerTls(this.#config, readConfigFile, name).settings()
+      : undefined
+    this.#http = await openHttpPort(env, api, { ...options, host, tls, port: this.#port })
     return this.#http.url
   }
 
-  serve({ broker, env, dataDirs, services, topics }: AdministeredBroker): void {
+  async #brokersFor(request: HttpRequest): Promise<AdminBrokers | undefined> {
+    await this.#served
+    const user = this.#security && (await logIn(this.#security, request, 'admin'))
+    if (user?.may(Operation.ALTER, ResourceType.CLUSTER, CLUSTER_NAME) === false) {
+      throw new HttpError(403, 'the admin port needs ALTER on the cluster')
+    }
+    return this.#brokers
+  }
+
+  async serve({ broker, env, dataDirs, services, topics }: AdministeredBroker): Promise<void> {
+    if (this.#listener !== undefined && this.#http !== undefined) {
+      const [http, clock] = [this.#http, this.instruments.machineClock]
+      const local = brokerInProcess(() => broker, clock, env.random)
+      this.#security = new BrokerSecurity(local, broker.context.config, clock).of(this.#listener)
+      // The port is open already, and gets renewed certificates from here on.
+      await this.#security.open(async () => http)
+    }
     const { host = '127.0.0.1', port = 0 } = broker.listeners[0] ?? {}
     const launch = new ForeignLaunch(port, env.disk, dataDirs)
     const { instruments } = this

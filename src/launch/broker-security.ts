@@ -1,5 +1,4 @@
 import type { BrokerConfig } from '../config/broker-config.ts'
-import { ConfigError } from '../config/config-error.ts'
 import { type ListenerConfig, usesSasl, usesTls } from '../config/listeners.ts'
 import { servedListeners } from '../config/node-roles.ts'
 import type { Clock } from '../env/env.ts'
@@ -17,7 +16,6 @@ import { RecentLogins } from '../security/sasl/recent-logins.ts'
 import { lifetimeOf } from '../security/sasl/session.ts'
 import type { LocalBroker, Login } from './local-broker.ts'
 import { LoginWatch } from './login-watch.ts'
-import type { Service } from './table.ts'
 
 /** Lends the security of a broker's listeners to its services. */
 export class BrokerSecurity {
@@ -29,11 +27,11 @@ export class BrokerSecurity {
   /** Whether no listener takes OAuth or certificates, so that every user has a password. */
   readonly #hasOnlyPasswords: boolean
 
-  constructor(broker: LocalBroker, config: BrokerConfig, clock: Clock) {
+  constructor(broker: LocalBroker, config: BrokerConfig, clock: Clock, { isForMqtt = false } = {}) {
     this.#broker = broker
     this.#config = config
     this.#clock = clock
-    this.#authorizer = configuredAuthorizer(config)
+    this.#authorizer = configuredAuthorizer(config, { isForMqtt })
     this.#watch = new LoginWatch(clock, broker.users)
     this.#hasOnlyPasswords = servedListeners(config).ofClients.every(
       ({ name, securityProtocol }) =>
@@ -43,18 +41,9 @@ export class BrokerSecurity {
     )
   }
 
-  /** Throws `ConfigError` if the key names something else than a listener for clients. */
-  check(key: Service['listenerKey']): void {
-    const name = this.#config.get(key)
-    if (name === null || this.#listenerNamed(name) !== undefined) return
-    throw new ConfigError(key, name, 'is not a listener for clients', this.#config.sourceOf(key))
-  }
-
   /** Implements `ServiceContext.security`. */
-  of(name: string | null): ListenerSecurity {
-    if (name === null) return withoutSecurity(this.#broker.host())
-    const listener = this.#listenerNamed(name)
-    if (listener === undefined) throw new RangeError(`${name} is not a listener for clients`)
+  of(listener: ListenerConfig | undefined): ListenerSecurity {
+    if (listener === undefined) return withoutSecurity(this.#broker.host())
     return {
       host: listener.host,
       open: (listen) =>
@@ -87,10 +76,6 @@ export class BrokerSecurity {
         return this.userOf({ hasPassword, ...principal }, remoteAddress)
       },
     }
-  }
-
-  #listenerNamed(name: string): ListenerConfig | undefined {
-    return servedListeners(this.#config).ofClients.find((each) => each.name === name.toUpperCase())
   }
 
   #loginOf({ name, securityProtocol }: ListenerConfig): ListenerSecurity['logIn'] {

@@ -1,8 +1,7 @@
 import type { BrokerConfig } from '../config/broker-config.ts'
 import { usesSasl } from '../config/listeners.ts'
-import { servedListeners } from '../config/node-roles.ts'
 import { usersOf } from '../config/users.ts'
-import { listenerForUsers } from '../services/user-listener.ts'
+import { listenerOf } from './access-rule.ts'
 import type { ServiceUrls } from './table.ts'
 import { addressVariables, type ClientFacts, connectionString } from './variables.ts'
 
@@ -13,9 +12,7 @@ const ANY_USER = { username: 'USER', password: 'PASSWORD' }
 export function clientFacts(config: BrokerConfig): ClientFacts {
   const project = config.get('ottla.pubsub.default.project')
   const hasEventHubs = config.get('ottla.eventhubs.port') !== null
-  const key = hasEventHubs ? 'ottla.eventhubs.listener' : 'ottla.kinesis.listener'
-  const wanted = config.get(key)?.toUpperCase() ?? listenerForUsers(config)
-  const listener = servedListeners(config).ofClients.find(({ name }) => name === wanted)
+  const listener = listenerOf(config, hasEventHubs ? 'eventhubs' : 'kinesis')
   if (listener === undefined || !usesSasl(listener.securityProtocol)) return { project }
   const [first] = usersOf(config.getFor(listener.name, 'ottla.sasl.users'))
   return { project, user: first ? { username: first[0], password: first[1] } : ANY_USER }

@@ -3,11 +3,11 @@ import type { Broker } from '../broker/broker.ts'
 import type { Obstacle } from '../broker/quorum/start-watch.ts'
 import type { BrokerConfig } from '../config/broker-config.ts'
 import { acceptsUnknownHosts } from '../config/listeners.ts'
-import { servedListeners } from '../config/node-roles.ts'
 import { type Env, isUnknownName } from '../env/env.ts'
 import { NodeClock } from '../env/node/clock.ts'
 import { watchProcess } from '../env/node/process-figures.ts'
 import { allowedBy } from '../http/origin-guard.ts'
+import { firstHost } from './access-rule.ts'
 import type { MetricsPort } from './metrics-port.ts'
 import type { RunningServices } from './service-host.ts'
 
@@ -52,8 +52,7 @@ export class ProbePorts {
    * available.
    */
   async open(env: Env, config: BrokerConfig): Promise<void> {
-    const { ofClients, ofController } = servedListeners(config)
-    const { host } = ofClients[0] ?? ofController[0] ?? { host: '127.0.0.1' }
+    const host = firstHost(config)
     const allowed = allowedBy(config)
     const open = (port: ProbePort | undefined) =>
       port?.open(env, { host, allowed }, this.#whyNotReady).catch((error: unknown) => {

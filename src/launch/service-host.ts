@@ -1,10 +1,12 @@
 // The entry of the bundle with the client and the services, which only a process with a service
 // loads. Of the classes of the other bundles it shares only the errors of `env` and `config`.
+
 import { errorText } from '../base/error-text.ts'
 import { KafkaClient, type KafkaClientOptions } from '../client/kafka-client.ts'
 import { ConfigError } from '../config/config-error.ts'
 import { type Clock, NetworkError, type StartWorker } from '../env/env.ts'
 import { startWorker as startProcess } from '../env/node/worker-process.ts'
+import { AuditLog } from '../security/audit-log.ts'
 import { SharedSchemas } from '../services/schemas/shared-schemas.ts'
 import type {
   LocalCall,
@@ -14,11 +16,13 @@ import type {
   ServiceContext,
 } from '../services/service.ts'
 import { StateReview } from '../services/state/review.ts'
+import { listenerOf } from './access-rule.ts'
 import { BrokerSecurity } from './broker-security.ts'
 import type { LocalBroker } from './local-broker.ts'
 import { nodeClientOptions } from './node-client.ts'
 import type { registerSchema as RegisterSchema } from './register-schema.ts'
 import type { registryOfVariables as RegistryOfVariables } from './registry-variables.ts'
+import { audited } from './service-audit.ts'
 import type { Standalone } from './standalone.ts'
 import { SERVICES, type Service, type ServiceRow, type ServiceUrls, serviceNamed } from './table.ts'
 
@@ -62,18 +66,27 @@ export async function startBesideBroker(
   names: readonly Service['name'][],
   { env, config, clock, broker, startWorker = startProcess }: HostingNode,
 ): Promise<RunningServices> {
-  const lent = new BrokerSecurity(broker, config, clock)
-  for (const name of names) lent.check(serviceNamed(name).listenerKey)
+  const audit = config.get('ottla.audit.log.enable') ? new AuditLog(env.logger, clock) : undefined
   const { connect, incarnationId, whyNotReady, topicVersion } = broker
   const node = { env, config, clock, connect, incarnationId }
-  const [security, userOf] = [lent.of.bind(lent), lent.userOf.bind(lent)]
   const review = new StateReview(new KafkaClient(await nodeClientOptions(node)), config, env.logger)
   // The registry writes through the shared cache, and may have a login of its own for that.
   const registry = names.includes('registry') ? serviceNamed('registry') : undefined
   const shared = { config, startWorker, clients: await nodeClientOptions(node, registry) }
   const running = await startAll(names, shared, async (service, schemas) => {
     const clients = await nodeClientOptions(node, service)
-    const context = { env, config, security, userOf, whyNotReady, topicVersion, clients }
+    const lent = new BrokerSecurity(broker, config, clock, { isForMqtt: service.name === 'mqtt' })
+    const listener = listenerOf(config, service.name)
+    const ports = { env, security: lent.of(listener) }
+    const context = {
+      config,
+      listener,
+      userOf: lent.userOf.bind(lent),
+      whyNotReady,
+      topicVersion,
+      clients,
+      ...(audit === undefined ? ports : audited(ports, audit, service.name, config)),
+    }
     return startOne(service, { schemas, startWorker, ...context }).catch((error: unknown) => {
       if (!(error instanceof NetworkError)) throw error
       const key = service.portKey

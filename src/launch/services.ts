@@ -1,16 +1,12 @@
 import { reachableHostPort } from '../base/host-port.ts'
 import type { BrokerConfig } from '../config/broker-config.ts'
-import { ConfigError } from '../config/config-error.ts'
 import { EVENT_HUBS } from '../config/event-hubs.ts'
 import { hasRole } from '../config/node-roles.ts'
-import { isOpenToOthers } from '../config/open-listener.ts'
-import { listenerForUsers } from '../services/user-listener.ts'
+import { checkAccessRule, warnOfOpenPorts } from './access-rule.ts'
 import type { NodeOfServices } from './node-of-services.ts'
 import type { RunningServices } from './service-host.ts'
 import type { ServiceSupervisor } from './service-process/supervisor.ts'
 import { enabledServices, type Service } from './table.ts'
-
-const ALLOW_ANONYMOUS = 'ottla.gateways.allow.anonymous'
 
 const NONE: RunningServices = {
   urls: {},
@@ -50,24 +46,12 @@ export async function startServices(
 ): Promise<RunningServices> {
   const { config, broker } = node
   if (!hasRole(config, 'broker')) return NONE
-  requireSecuredGateways(config)
+  warnOfOpenPorts(checkAccessRule(config), node.env.logger)
   const running = await (supervisor?.start(node) ?? startHere(node))
   const own = broker().listeners.find(({ name }) => name === EVENT_HUBS)
   if (own === undefined || config.get('ottla.eventhubs.port') === null) return running
   const eventhubs = `sb://${reachableHostPort(own.host, own.port)}`
   return { ...running, urls: { ...running.urls, eventhubs } }
-}
-
-/** Throws `ConfigError` if a gateway would let other machines do everything without a login. */
-export function requireSecuredGateways(config: BrokerConfig): void {
-  if (config.get(ALLOW_ANONYMOUS)) return
-  for (const service of enabledServices(config)) {
-    const { name, portKey, listenerKey } = service
-    if (!('needsSecurity' in service)) continue
-    if (!isOpenToOthers(config, config.get(listenerKey) ?? listenerForUsers(config))) continue
-    const reason = `would open ${name} to other machines without a login; add users, or set ${ALLOW_ANONYMOUS}=true (OTTLA_GATEWAYS_ALLOW_ANONYMOUS=true)`
-    throw new ConfigError(portKey, String(config.get(portKey)), reason, config.sourceOf(portKey))
-  }
 }
 
 async function startHere(node: NodeOfServices): Promise<RunningServices> {

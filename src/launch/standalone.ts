@@ -13,6 +13,7 @@ import { quietLogger } from '../env/quiet-logger.ts'
 import { ANYBODY, withoutSecurity } from '../http/listener-security.ts'
 import { ListenerTls } from '../security/listener-tls.ts'
 import type { ServiceContext } from '../services/service.ts'
+import { checkAccessRuleAlone, warnOfOpenPorts } from './access-rule.ts'
 import { loginAmong } from './standalone-users.ts'
 import type { Service } from './table.ts'
 
@@ -42,7 +43,7 @@ export interface Standalone {
 
 /** Throws `ConfigError`. */
 export function standaloneContext(
-  { portKey }: Service,
+  { name, portKey }: Service,
   options: Standalone,
 ): Omit<ServiceContext, 'client' | 'startWorker' | 'schemas'> & {
   readonly clients: KafkaClientOptions
@@ -59,16 +60,19 @@ export function standaloneContext(
     logger: { ...logger, info: inform, warn },
   }
   const config = new BrokerConfig(settings, [{ key: portKey, value: String(port), source: 'port' }])
+  const hasCertificates = hasTls && config.get('ssl.client.auth') === 'required'
+  const hasLogin = options.users !== undefined || hasCertificates
+  warnOfOpenPorts(checkAccessRuleAlone(config, name, { host, hasLogin }), env.logger)
   const tls = hasTls ? new ListenerTls(config, readConfigFile, 'https') : undefined
   return {
     env,
     config,
     isStandalone: true,
-    security: () => ({
+    security: {
       ...withoutSecurity(host),
       ...(options.users && { logIn: loginAmong(options.users) }),
       open: async (listen) => listen(await tls?.settings()),
-    }),
+    },
     userOf: () => ANYBODY,
     clients: { world: env, settings: client },
   }

@@ -11,8 +11,6 @@ export interface ServiceRow {
   readonly usualPort: number
   /** That of the first node of a local cluster, if not `usualPort`. */
   readonly clusterPort?: number
-  /** Beyond loopback, it needs a listener with security, or an explicit setting. */
-  readonly needsSecurity?: true
   /** Names the listener whose security the service has. */
   readonly listenerKey: BrokerKey
   /** Names a file with a login for other nodes, in place of that of this node. */
@@ -83,7 +81,6 @@ export const SERVICES = [
     name: 'kinesis',
     portKey: 'ottla.kinesis.port',
     usualPort: 4567,
-    needsSecurity: true,
     listenerKey: 'ottla.kinesis.listener',
     option: 'kinesis',
     urlVariable: 'AWS_ENDPOINT_URL_KINESIS',
@@ -93,7 +90,6 @@ export const SERVICES = [
     name: 'pubsub',
     portKey: 'ottla.pubsub.port',
     usualPort: 8085,
-    needsSecurity: true,
     listenerKey: 'ottla.pubsub.listener',
     option: 'pubsub',
     urlVariable: 'PUBSUB_EMULATOR_HOST',
@@ -103,7 +99,6 @@ export const SERVICES = [
     name: 'mqtt',
     portKey: 'ottla.mqtt.port',
     usualPort: 1883,
-    needsSecurity: true,
     listenerKey: 'ottla.mqtt.listener',
     option: 'mqtt',
     urlVariable: 'MQTT_URL',
@@ -115,7 +110,6 @@ export const SERVICES = [
     usualPort: 9093,
     // The usual port is that of the second node.
     clusterPort: 9193,
-    needsSecurity: true,
     listenerKey: 'ottla.eventhubs.listener',
     option: 'eventHubs',
     urlVariable: 'EVENTHUB_BOOTSTRAP_SERVERS',

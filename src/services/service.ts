@@ -1,5 +1,6 @@
 import type { KafkaClient } from '../client/kafka-client.ts'
 import type { BrokerConfig } from '../config/broker-config.ts'
+import type { ListenerConfig } from '../config/listeners.ts'
 import type { Env, StartWorker } from '../env/env.ts'
 import type { EndUser, ListenerSecurity } from '../http/listener-security.ts'
 import type { Principal } from '../security/principal.ts'
@@ -27,11 +28,10 @@ export interface ServiceContext {
   readonly schemas: Omit<SharedSchemas, 'close'>
   /** Returns a new client with the rights of the node. It is closed after the service. */
   client(clientId: string): KafkaClient
-  /**
-   * Returns the security of the listener for clients with this name. For null: none, on the address
-   * of the first listener.
-   */
-  security(listener: string | null): ListenerSecurity
+  /** The listener whose security the service has. Absent if it has none. */
+  readonly listener?: ListenerConfig | undefined
+  /** The address, TLS and login of its port. `launch/access-rule.ts` decides whose they are. */
+  readonly security: ListenerSecurity
   /** For work that goes on after its user has left. Without a broker, the user may do everything. */
   userOf(principal: Principal, remoteAddress: string): EndUser
 }

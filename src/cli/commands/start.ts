@@ -9,7 +9,7 @@ import type { BrokerOptions } from '../../broker/options.ts'
 import type { OnWaiting } from '../../broker/quorum/start-watch.ts'
 import type { BrokerConfig } from '../../config/broker-config.ts'
 import type { Setting } from '../../config/config-error.ts'
-import { lenderOf, strayListenerKeys } from '../../config/listeners.ts'
+import { lenderOf, listenersOf, strayListenerKeys } from '../../config/listeners.ts'
 import type { UnusedVariables } from '../../config/variable-names.ts'
 import type { AdminPort } from '../../embed/admin-port.ts'
 import { limitMemory } from '../../embed/memory-limit.ts'
@@ -27,14 +27,22 @@ import { hostname, openFileLimit, peerLocationOf } from '../../env/node/network-
 import { NodeRandom } from '../../env/node/random.ts'
 import { openObjectStore } from '../../env/node/stores/open-store.ts'
 import { threadsOf } from '../../env/node/thread.ts'
+import {
+  checkAccessRule,
+  checkPort,
+  listenerOf,
+  warnOfOpenPorts,
+  whoMayUse,
+  whoMayUsePorts,
+} from '../../launch/access-rule.ts'
 import { checkPorts } from '../../launch/check-ports.ts'
 import { shownVariables } from '../../launch/client-facts.ts'
 import { startMirroring } from '../../launch/mirroring.ts'
 import { ProbePorts } from '../../launch/probe-ports.ts'
 import { startSchemaValidator } from '../../launch/schema-validation.ts'
-import { requireSecuredGateways, serviceProcessFor, startServices } from '../../launch/services.ts'
+import { serviceProcessFor, startServices } from '../../launch/services.ts'
 import { type ServiceUrls, urlsBy } from '../../launch/table.ts'
-import { banner, REHEARSAL } from '../banner.ts'
+import { type BannerFacts, banner, REHEARSAL } from '../banner.ts'
 import { ADVERTISED_LINE, READY_LINES, type ServeOptions } from '../options.ts'
 import { StartProgress } from '../start-progress.ts'
 import { styleFor, wantsColour } from '../style.ts'
@@ -83,12 +91,13 @@ export async function start(
   const hasColour = wantsColour(isTerminal, process.env)
   const log = new ProcessLog({ level: logLevel, format, hasColour, fileDescriptor: logTo })
   openLogs.add(log)
-  requireSecuredGateways(given)
+  checkAccessRule(given)
+  if (options.adminPort !== undefined) warnOfOpenPorts(checkPort(given, 'admin'), log.logger)
   await checkPorts(given, earlyPorts)
   // A node that joins a cluster may wait for it, and a crash leaves the file of the last start.
   const readyFile = new ReadyFile(options.readyFile)
   readyFile.remove()
-  const admin = await adminPortFor(options)
+  const admin = await adminPortFor(options, given)
   const ports = await ProbePorts.of(given, admin)
   const instruments = admin?.instruments
   const network = wrapNetwork(new NodeNetwork({ logger: log.logger, earlyPorts }))
@@ -138,15 +147,14 @@ export async function start(
     const connectionClock = instruments?.machineClock
     const node = { env, config, connectionClock, broker: () => broker }
     const services = await startServices(node, supervisor)
-    const addresses = broker.listeners
-      .filter(({ name }) => lenderOf(config, name) === undefined)
-      .map(({ host, port }) => reachableHostPort(host, port))
+    const clients = clientPorts(broker, config)
+    const addresses = clients.map(({ address }) => address)
     ports.started(broker, services)
-    admin?.serve({ broker, env, dataDirs, services, topics })
+    await admin?.serve({ broker, env, dataDirs, services, topics })
     readyFile.write(addresses)
-    return { broker, config, addresses, serviceUrls: services.urls }
+    return { broker, config, clients, addresses, serviceUrls: services.urls }
   }
-  const { broker, config, addresses, serviceUrls } = await startAll().catch(
+  const { broker, config, clients, addresses, serviceUrls } = await startAll().catch(
     async (error: unknown) => {
       await stop()
       throw error
@@ -174,19 +182,35 @@ export async function start(
       const urls = urlsBy(({ option }) => option, serviceUrls)
       const env = shownVariables(serviceUrls, config)
       const services = Object.keys(env).length === 0 ? {} : { ...urls, env }
-      log.logger.info({ ...facts, ...services, ...durabilityOf(config) }, 'ready')
+      const access = {
+        ...Object.fromEntries(clients.map(({ address, who }) => [address, who])),
+        ...whoMayUsePorts(config, { admin: adminUrl, metrics: metricsUrl, ...serviceUrls }),
+      }
+      log.logger.info({ ...facts, ...services, access, ...durabilityOf(config) }, 'ready')
     } else if (log.logger.isLevelEnabled('info')) {
-      log.print(banner(styleFor(hasColour), config, { ...facts, services: serviceUrls }))
+      log.print(banner(styleFor(hasColour), config, { ...facts, clients, services: serviceUrls }))
     }
   }
   return { broker, log, addresses, adminUrl, serviceUrls, stop, readyFile, announce }
 }
 
+function clientPorts(broker: Broker, config: BrokerConfig): BannerFacts['clients'] {
+  const configured = listenersOf(config)
+  const own = broker.listeners.filter(({ name }) => lenderOf(config, name) === undefined)
+  return own.map(({ name, host, port }) => {
+    const listener = configured.find((each) => each.name === name)
+    return { address: reachableHostPort(host, port), who: whoMayUse(config, listener) }
+  })
+}
+
 /** Imports it only if it is enabled. */
-async function adminPortFor({ adminPort }: ServeOptions): Promise<AdminPort | undefined> {
+async function adminPortFor(
+  { adminPort }: ServeOptions,
+  config: BrokerConfig,
+): Promise<AdminPort | undefined> {
   if (adminPort === undefined) return undefined
   const { AdminPort } = await import('../../embed/admin-port.ts')
-  return new AdminPort(adminPort)
+  return new AdminPort(adminPort, config, listenerOf(config, 'admin'))
 }
 
 /** Returns the settings with which this node joins a cluster. */

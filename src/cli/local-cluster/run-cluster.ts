@@ -22,13 +22,13 @@ import {
 import { freePorts, requireFreePorts } from '../../env/free-ports.ts'
 import type { Child, ChildOptions } from '../../env/node/child-process.ts'
 import { openHttpPort } from '../../http/http-port.ts'
+import { checkAccessRule } from '../../launch/access-rule.ts'
 import {
   serviceSettings,
   servicesNamed,
   settingOfNode,
   usualPortOfNode,
 } from '../../launch/service-settings.ts'
-import { requireSecuredGateways } from '../../launch/services.ts'
 import { enabledServices, type Service } from '../../launch/table.ts'
 import { configuredAuthorizer } from '../../security/acls/configured-authorizer.ts'
 import type { ClusterOptions } from '../cluster-options.ts'
@@ -128,7 +128,7 @@ async function requireSettings(
   for (const node of plan.nodes) {
     const config = new BrokerConfig(clusterSettings(plan, node), givenSettings(options, node.id))
     configuredAuthorizer(config)
-    requireSecuredGateways(config)
+    checkAccessRule(config)
     for (const { portKey } of enabledServices(config)) {
       const port = config.get(portKey) ?? 0
       await requireFreePorts(network, node.host, [port]).catch((error: unknown) => {

@@ -36,6 +36,11 @@ export const securityKeys = {
     max: 1_000_000,
     doc: 'Maximum number of ACLs. Further ones are refused.',
   },
+  'ottla.security.strict.enable': {
+    type: 'boolean',
+    default: false,
+    doc: 'Whether no port is exempt from the login of a listener. The Schema Registry and the admin port then have its TLS, users and ACLs, and a node does not start with a port that other machines could use without a login or ACLs.',
+  },
   'ottla.audit.log.enable': {
     type: 'boolean',
     default: false,

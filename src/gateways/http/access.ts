@@ -2,6 +2,7 @@ import { ownTopic } from '../../config/own-topics.ts'
 import { HttpError } from '../../http/http-error.ts'
 import type { EndUser, ListenerSecurity, Quota } from '../../http/listener-security.ts'
 import { CLUSTER_NAME, Operation, ResourceType } from '../../security/acls/acl.ts'
+import { mayManageTopic } from '../../security/acls/topic-rights.ts'
 import { CodedError } from './errors.ts'
 import type { Gateway } from './gateway.ts'
 
@@ -39,7 +40,7 @@ export function checkMayRead(user: EndUser, topic: string, groupId?: string): vo
 }
 
 export function mayCreateTopic(user: EndUser, topic: string): boolean {
-  return may(user, 'CREATE', 'TOPIC', topic) || may(user, 'CREATE', 'CLUSTER')
+  return mayManageTopic(user, 'CREATE', topic)
 }
 
 /** Throws `HttpError` if the user has a quota, and `take` finds it used up. */

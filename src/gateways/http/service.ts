@@ -4,7 +4,6 @@ import { allowedBy } from '../../http/origin-guard.ts'
 import { RequestBodies } from '../../http/request-bodies.ts'
 import type { Route } from '../../http/router.ts'
 import type { StartService } from '../../services/service.ts'
-import { listenerForUsers } from '../../services/user-listener.ts'
 import { hidingSecretTopics } from './access.ts'
 import { documentRoutes } from './document.ts'
 import { asHttpError, errorResponse } from './errors.ts'
@@ -31,8 +30,7 @@ const MAX_OTHER_CONNECTIONS = 4_096
 /** The log over HTTP: the REST Proxy, native routes, event streams, WebSocket and webhooks. */
 export const start: StartService = async (context) => {
   const { env, config } = context
-  const listener = config.get('ottla.http.listener') ?? listenerForUsers(config)
-  const security = hidingSecretTopics(context.security(listener))
+  const security = hidingSecretTopics(context.security)
   const client = context.client('ottla-http')
   const bodies = new RequestBodies(config.get('ottla.http.max.body.bytes'))
   const gateway: Gateway = { context, client, security, bodies, publisher: new Publisher(client) }

@@ -2,7 +2,6 @@ import { Publisher } from '../../client/publisher.ts'
 import { type HttpApi, openHttpPort } from '../../http/http-port.ts'
 import { allowedBy } from '../../http/origin-guard.ts'
 import type { StartService } from '../../services/service.ts'
-import { listenerForUsers } from '../../services/user-listener.ts'
 import { BodyMemory } from './api/body-memory.ts'
 import { startFanOut } from './consumers/fan-out.ts'
 import type { Gateway } from './gateway.ts'
@@ -26,10 +25,7 @@ const START_WAIT_MS = 1_000
 
 /** The API of Kinesis Data Streams, in which each topic is a stream. */
 export const start: StartService = async (context) => {
-  const { env, config } = context
-  const security = context.security(
-    config.get('ottla.kinesis.listener') ?? listenerForUsers(config),
-  )
+  const { env, config, security } = context
   const client = context.client('ottla-kinesis')
   const publisher = new Publisher(client, undefined, { looksUpWhenIdle: false })
   const streams = new Streams(context, client, publisher)

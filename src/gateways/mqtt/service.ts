@@ -1,5 +1,4 @@
 import type { StartService } from '../../services/service.ts'
-import { listenerForUsers } from '../../services/user-listener.ts'
 import { listenerLogin } from './access/listener-login.ts'
 import { Connections } from './connection/connections.ts'
 import { iotHubOnDemand } from './iot-hub/on-demand.ts'
@@ -8,11 +7,9 @@ import { createSessions } from './store/sessions.ts'
 
 /** The log over MQTT. */
 export const start: StartService = async (context) => {
-  const { env, config } = context
-  const listenerName = config.get('ottla.mqtt.listener') ?? listenerForUsers(config)
-  const security = context.security(listenerName)
+  const { env, config, security } = context
   const sessions = createSessions(context)
-  const hub = iotHubOnDemand({ context, sessions, listenerName, security })
+  const hub = iotHubOnDemand({ context, sessions, security })
   const connections = new Connections({
     clock: context.client('ottla-mqtt').world.clock,
     brokerClock: env.clock,

@@ -1,5 +1,6 @@
 import type { EndUser } from '../../http/listener-security.ts'
 import { CLUSTER_NAME, Operation, ResourceType } from '../../security/acls/acl.ts'
+import { mayManageTopic } from '../../security/acls/topic-rights.ts'
 import { StatusError } from './status.ts'
 
 export type Right = keyof typeof Operation
@@ -33,5 +34,5 @@ export function authorize(
 
 /** Throws PERMISSION_DENIED unless the user may create a topic or a schema with this name. */
 export function authorizeCreation(user: EndUser, name: string): void {
-  if (!may(user, 'CREATE', 'CLUSTER')) authorize(user, 'CREATE', 'TOPIC', name)
+  if (!mayManageTopic(user, 'CREATE', name)) authorize(user, 'CREATE', 'TOPIC', name)
 }

@@ -2,7 +2,6 @@ import { Publisher } from '../../client/publisher.ts'
 import { isAlone } from '../../config/node-roles.ts'
 import { within } from '../../env/pause.ts'
 import type { StartService } from '../../services/service.ts'
-import { listenerForUsers } from '../../services/user-listener.ts'
 import { Declared } from './declared.ts'
 import { Delivery } from './delivery/delivery.ts'
 import { Directory } from './directory.ts'
@@ -24,8 +23,7 @@ const DECLARING_MS = 10_000
 
 /** The API of Google Pub/Sub, by gRPC and REST. */
 export const start: StartService = async (context) => {
-  const { env, config } = context
-  const security = context.security(config.get('ottla.pubsub.listener') ?? listenerForUsers(config))
+  const { env, config, security } = context
   const client = context.client('ottla-pubsub')
   const { clock } = client.world
   const names = new Names(config.get('ottla.pubsub.default.project'))

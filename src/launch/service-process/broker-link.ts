@@ -3,6 +3,7 @@ import type { ClusterImage } from '../../broker/metadata/image.ts'
 import { ControllableClock } from '../../env/controllable/clock.ts'
 import { ControllableNetwork } from '../../env/controllable/network.ts'
 import type { Clock } from '../../env/env.ts'
+import { AUDIT } from '../../security/audit-log.ts'
 import { brokerInProcess, type LocalBroker } from '../local-broker.ts'
 import type { NodeOfServices } from '../node-of-services.ts'
 import type { PasswordUsers } from '../password-users.ts'
@@ -16,7 +17,7 @@ import {
   type ServiceFunctions,
   type Start,
 } from './contract.ts'
-import { fieldsOf } from './log-lines.ts'
+import { fieldsOf, isAudit } from './log-lines.ts'
 
 export type CallsToServices = Calls<ServiceFunctions, BrokerFunctions>
 
@@ -41,12 +42,17 @@ export class BrokerLink {
     this.#clock = clock
     this.#local = brokerInProcess(broker, clock, env.random)
     const { authenticate, hasAccessKey, signerOf } = this.#local
+    const audit = env.logger.child({ name: AUDIT })
     this.functions = {
       authenticate,
       hasAccessKey,
       signerOf,
       charge: (charges) => broker().quotas.add(charges),
-      log: (level, fields, message) => env.logger[level](fieldsOf(fields), message),
+      log: (level, json, message) => {
+        const fields = fieldsOf(json)
+        if (isAudit(fields)) audit[level]({ ...fields, name: undefined }, message)
+        else env.logger[level](fields, message)
+      },
     }
   }
 

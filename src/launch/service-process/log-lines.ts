@@ -1,5 +1,7 @@
 // The log of the services goes through that of the broker, which has the format and the file.
+
 import type { Logger } from '../../env/env.ts'
+import { AUDIT } from '../../security/audit-log.ts'
 import type { BrokerFunctions } from './contract.ts'
 
 const LEVELS = ['trace', 'debug', 'info', 'warn', 'error', 'fatal', 'silent']
@@ -24,8 +26,14 @@ export function sendingLogger(
     warn: at('warn'),
     error: at('error'),
     isLevelEnabled,
-    child: (more) => sendingLogger(send, level, { ...bindings, ...more }),
+    // Those whom the audit log records must not be able to turn it off by changing the level.
+    child: (more) =>
+      sendingLogger(send, isAudit(more) ? () => 'info' : level, { ...bindings, ...more }),
   }
+}
+
+export function isAudit(fields: object): boolean {
+  return Reflect.get(fields, 'name') === AUDIT
 }
 
 function asJson(fields: object): string {

@@ -1,5 +1,5 @@
 import { getOrMake } from '../../base/get-or-make.ts'
-import { OWN_PREFIX, ownTopic } from '../../config/own-topics.ts'
+import { OWN_PREFIX } from '../../config/own-topics.ts'
 import { NODE, type Principal, printPrincipal } from '../principal.ts'
 import {
   type Acl,
@@ -13,12 +13,15 @@ import {
   WILDCARD,
 } from './acl.ts'
 import { AclIndex } from './acl-index.ts'
+import { type Confinement, principalsIn } from './confinement.ts'
 
 export interface AuthorizerRules {
   /** `super.users`, for example `User:ann;User:CN=bob,O=x`. */
   readonly superUsers: string
   /** `allow.everyone.if.no.acl.found`. */
   readonly allowWithoutAcls: boolean
+  /** Absent for the MQTT port, which holds devices to their own MQTT topics. */
+  readonly confinement?: Confinement | undefined
 }
 
 /** The principal to authorize, and the address it connects from. */
@@ -27,21 +30,16 @@ export interface Requester {
   readonly remoteAddress: string
 }
 
-function superUsersOf(text: string): ReadonlySet<string> {
-  const entries = text.split(';').map((entry) => entry.trim())
-  return new Set(entries.filter((entry) => entry !== ''))
-}
-
 /** Authorizes by ACLs, with the rules of Kafka's StandardAuthorizer (KIP-801). */
 export class Authorizer {
   readonly #superUsers: ReadonlySet<string>
-  readonly #allowWithoutAcls: boolean
+  readonly #rules: AuthorizerRules
   readonly #indexes = new WeakMap<object, AclIndex>()
   readonly #accesses = new WeakMap<Requester, Access>()
 
-  constructor({ superUsers, allowWithoutAcls }: AuthorizerRules) {
-    this.#superUsers = new Set([...superUsersOf(superUsers), printPrincipal(NODE)])
-    this.#allowWithoutAcls = allowWithoutAcls
+  constructor(rules: AuthorizerRules) {
+    this.#superUsers = new Set([...principalsIn(rules.superUsers), printPrincipal(NODE)])
+    this.#rules = rules
   }
 
   /**
@@ -58,7 +56,7 @@ export class Authorizer {
       acls,
       this.#indexOf(acls),
       this.#superUsers.has(printPrincipal(requester.principal)),
-      this.#allowWithoutAcls,
+      this.#rules,
     )
     this.#accesses.set(requester, access)
     return access
@@ -72,17 +70,21 @@ export class Authorizer {
 /** Maximum number of cached decisions per connection. At the limit the cache is cleared. */
 const MAX_CACHED_DECISIONS = 4_096
 const OPERATION_CODES = 16
-/** The ACLs of a subscription have its own name, so those for other groups must not reach these. */
-const GUARDED_GROUP_PREFIX = 'ottla-pubsub-'
+/**
+ * How the names of the services' groups begin. Their members and offsets decide what is delivered,
+ * and by which node. The ACLs of a subscription of Pub/Sub have its own name.
+ */
+const OWN_GROUP_PREFIXES = ['ottla-pubsub-', 'ottla-webhook', 'ottla-queries', 'ottla-connectors']
 
-/** Returns how the name in an ACL must begin to allow this; empty if it is not guarded. */
-function guardOf(operation: Operation, resourceType: ResourceType, name: string): string {
-  if (resourceType === ResourceType.TOPIC) {
-    return ownTopic(name)?.guarded?.some((each) => Operation[each] === operation) ? OWN_PREFIX : ''
-  }
-  const isChange = operation === Operation.READ || operation === Operation.DELETE
-  const isOwn = resourceType === ResourceType.GROUP && name.startsWith(GUARDED_GROUP_PREFIX)
-  return isChange && isOwn ? GUARDED_GROUP_PREFIX : ''
+/**
+ * Returns how the name in an ACL must begin to allow this; undefined if any ACL will do. The topics
+ * of services have secrets, and say with whose rights a job runs.
+ */
+function guardOf(operation: Operation, type: ResourceType, name: string): string | undefined {
+  if (type === ResourceType.TOPIC) return name.startsWith(OWN_PREFIX) ? OWN_PREFIX : undefined
+  const isLook = operation === Operation.DESCRIBE || operation === Operation.DESCRIBE_CONFIGS
+  if (type !== ResourceType.GROUP || isLook) return undefined
+  return OWN_GROUP_PREFIXES.find((prefix) => name.startsWith(prefix))
 }
 
 /** Permissions of one principal from one host, under one set of ACLs. */
@@ -91,7 +93,7 @@ export class Access {
   readonly asksFor: Principal
   readonly #index: AclIndex
   readonly #isSuperUser: boolean
-  readonly #allowWithoutAcls: boolean
+  readonly #rules: AuthorizerRules
   readonly #principal: string
   readonly #host: string
   /** Cached decisions by resource type and operation, then by name. */
@@ -103,13 +105,13 @@ export class Access {
     acls: ReadonlyMap<string, Acl>,
     index: AclIndex,
     isSuperUser: boolean,
-    allowWithoutAcls: boolean,
+    rules: AuthorizerRules,
   ) {
     this.acls = acls
     this.asksFor = principal
     this.#index = index
     this.#isSuperUser = isSuperUser
-    this.#allowWithoutAcls = allowWithoutAcls
+    this.#rules = rules
     this.#principal = printPrincipal(principal)
     this.#host = remoteAddress
   }
@@ -171,12 +173,19 @@ export class Access {
 
   /**
    * Decides by the ACLs that match the resource. DENY takes precedence over ALLOW. If no ACL
-   * matches the resource, `allow.everyone.if.no.acl.found` decides. Guarded topics and
-   * groups are only for nodes, and for those whose ACL names Ottla's own.
+   * matches the resource, `allow.everyone.if.no.acl.found` decides. Guarded topics and groups are
+   * only for nodes, and for those whose ACL names Ottla's own.
    */
   #decide(operation: Operation, resourceType: ResourceType, name: string): boolean {
+    const { allowWithoutAcls, confinement } = this.#rules
+    const isBarred =
+      resourceType === ResourceType.TOPIC &&
+      operation !== Operation.DESCRIBE &&
+      confinement?.topics.has(name) &&
+      confinement.appliesTo(this.#principal)
+    if (isBarred && !this.mayOnCluster(Operation.CLUSTER_ACTION)) return false
     const guard = guardOf(operation, resourceType, name)
-    const isGuarded = guard !== '' && !this.mayOnCluster(Operation.CLUSTER_ACTION)
+    const isGuarded = guard !== undefined && !this.mayOnCluster(Operation.CLUSTER_ACTION)
     let covered = false
     let allowed = false
     for (const byPrincipal of this.#index.matching(resourceType, name)) {
@@ -189,7 +198,7 @@ export class Access {
         }
       }
     }
-    return allowed || (!covered && !isGuarded && this.#allowWithoutAcls)
+    return allowed || (!covered && !isGuarded && allowWithoutAcls)
   }
 
   #isMeant({ principal, host }: Acl): boolean {

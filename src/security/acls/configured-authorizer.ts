@@ -5,17 +5,22 @@ import { hasRole } from '../../config/node-roles.ts'
 import { ANONYMOUS, printPrincipal } from '../principal.ts'
 import { Operation } from './acl.ts'
 import { Authorizer } from './authorizer.ts'
+import { confinementOf } from './confinement.ts'
 
 /**
  * Returns the configured authorizer, or undefined if there is none. Throws `ConfigError` if the
  * controllers would refuse each other and never form a quorum, since a node without metadata knows
  * no ACLs.
  */
-export function configuredAuthorizer(config: BrokerConfig): Authorizer | undefined {
+export function configuredAuthorizer(
+  config: BrokerConfig,
+  { isForMqtt = false } = {},
+): Authorizer | undefined {
   if (config.get('authorizer.class.name') === '') return undefined
   const superUsers = config.get('super.users')
   const allowWithoutAcls = config.get('allow.everyone.if.no.acl.found')
-  const authorizer = new Authorizer({ superUsers, allowWithoutAcls })
+  const confinement = isForMqtt ? undefined : confinementOf(config)
+  const authorizer = new Authorizer({ superUsers, allowWithoutAcls, confinement })
   const stranger = authorizer.accessOf({ principal: ANONYMOUS, remoteAddress: '' }, new Map())
   if (comesAsStranger(config) && !stranger.mayOnCluster(Operation.CLUSTER_ACTION)) {
     const key = 'super.users'

@@ -1,16 +1,12 @@
-import { isOpenToOthers } from '../../config/open-listener.ts'
 import { openHttpPort } from '../../http/http-port.ts'
 import { allowedBy } from '../../http/origin-guard.ts'
 import type { StartService } from '../service.ts'
-import { listenerForUsers } from '../user-listener.ts'
 import { connectApi, localCall } from './rest/http-api.ts'
 import { Connectors } from './runtime/connectors.ts'
 
 /** Answers the REST API of Kafka Connect, and keeps the connectors of the cluster running. */
 export const start: StartService = async (context) => {
-  const { env, config, whyNotReady } = context
-  const listener = config.get('ottla.connect.listener') ?? listenerForUsers(config)
-  const security = context.security(listener)
+  const { env, config, security, whyNotReady } = context
   const connectors = new Connectors(context, { host: security.host })
   const worker = { connectors, client: context.client('ottla-connect'), whyNotReady }
   const api = connectApi(worker, security, env.logger)
@@ -21,13 +17,6 @@ export const start: StartService = async (context) => {
       await connectors.close()
       throw error
     })
-  if (context.isStandalone !== true && isOpenToOthers(config, listener)) {
-    const advice = 'give its listener SASL or client certificates, or set ottla.connect.listener'
-    env.logger.warn(
-      { url, advice },
-      'whoever reaches this port can read the passwords of connectors',
-    )
-  }
   return {
     url,
     call: localCall(worker),

@@ -2,7 +2,6 @@ import { openHttpPort } from '../../http/http-port.ts'
 import { allowedBy } from '../../http/origin-guard.ts'
 import type { StartService } from '../service.ts'
 import { RequestedTasks } from '../sql/requested-tasks.ts'
-import { listenerForUsers } from '../user-listener.ts'
 import { ConsoleLogin } from './console-login.ts'
 import { consoleApi } from './http-api.ts'
 import page from './page/index.html'
@@ -10,9 +9,7 @@ import { QueryStores } from './query-stores.ts'
 
 /** A web page with the topics, records and groups of the cluster. */
 export const start: StartService = async (context) => {
-  const { env, config, schemas, isStandalone = false } = context
-  const listener = config.get('ottla.console.listener') ?? listenerForUsers(config)
-  const security = context.security(listener)
+  const { env, config, security, schemas, isStandalone = false } = context
   const client = context.client('ottla-console')
   const schemasTopic = config.get('ottla.schema.registry.topic')
   const writes = config.get('ottla.console.write')

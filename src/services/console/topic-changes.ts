@@ -7,7 +7,7 @@ import { deleteRecords } from '../../client/records-deletion.ts'
 import { partitionKey } from '../../client/topic-partition.ts'
 import { createPartitions, createTopic, deleteTopics, describeTopics } from '../../client/topics.ts'
 import { HttpError } from '../../http/http-error.ts'
-import { CLUSTER_NAME, Operation, ResourceType as Resource } from '../../security/acls/acl.ts'
+import { mayManageTopic } from '../../security/acls/topic-rights.ts'
 import type { OffsetChange } from './data.ts'
 import { destinationIn } from './offset-reset.ts'
 import {
@@ -39,7 +39,7 @@ export async function create(request: ActionRequest): Promise<void> {
     .list('settings')
     .map((each) => [each.text('name'), each.text('value')] as const)
   note({ name: forLog(name) })
-  if (!user.may(Operation.CREATE, Resource.CLUSTER, CLUSTER_NAME)) {
+  if (!mayManageTopic(user, 'CREATE', name)) {
     authorize(user, 'CREATE', 'TOPIC', name)
   }
   refuseInternal(request, name)
@@ -61,10 +61,9 @@ export async function create(request: ActionRequest): Promise<void> {
 
 export async function remove(request: ActionRequest): Promise<void> {
   const { client, user, name } = request
-  const mayDelete =
-    user.may(Operation.DELETE, Resource.CLUSTER, CLUSTER_NAME) ||
-    user.may(Operation.DELETE, Resource.TOPIC, name)
-  if (!mayDelete) throw new HttpError(403, `you may not delete the topic ${name}`)
+  if (!mayManageTopic(user, 'DELETE', name)) {
+    throw new HttpError(403, `you may not delete the topic ${name}`)
+  }
   refuseInternal(request, name)
   chargePartitions(request, await partitionCountOf(request))
   await requireShownTopic(request)

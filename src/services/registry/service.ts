@@ -10,7 +10,7 @@ import { Registry } from './registry.ts'
 
 /** A Schema Registry over HTTP, which keeps its schemas in a topic. */
 export const start: StartService = async (context) => {
-  const { env, config, schemas } = context
+  const { env, config, security, schemas } = context
   const client = context.client('schema-registry')
   const { topic, log, stored, clock } = schemas.cache
   // The broker that deletes the topic warns too, but it may be on another machine, or be Kafka.
@@ -30,7 +30,6 @@ export const start: StartService = async (context) => {
     isModeMutable: config.get('ottla.schema.registry.mode.mutability'),
   })
   const clusterId = async () => (await client.metadata([])).clusterId ?? ''
-  const security = context.security(config.get('ottla.schema.registry.listener'))
   const api = registryApi(registry, { version, clusterId, topic }, security, clock)
   return security.open((tls) =>
     openHttpPort(env, api, {

@@ -2,7 +2,6 @@ import { openHttpPort } from '../../http/http-port.ts'
 import { allowedBy } from '../../http/origin-guard.ts'
 import { Jobs } from '../jobs/jobs.ts'
 import type { StartService } from '../service.ts'
-import { listenerForUsers } from '../user-listener.ts'
 import { sqlApi } from './http-api.ts'
 import { metricsOf, queryData } from './query-data.ts'
 import { queryKind } from './query-kind.ts'
@@ -11,8 +10,7 @@ import { whyNoSql } from './requests.ts'
 
 /** Answers SQL over HTTP, and keeps the continuous queries of the cluster running. */
 export const start: StartService = async (context) => {
-  const { env, config } = context
-  const security = context.security(config.get('ottla.sql.listener') ?? listenerForUsers(config))
+  const { env, config, security } = context
   const client = context.client('ottla-sql')
   const tasks = new RequestedTasks(context)
   const limitOf = (key: 'ottla.sql.max.queries' | 'ottla.sql.max.queries.per.user') => ({

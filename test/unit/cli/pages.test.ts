@@ -82,7 +82,7 @@ describe('columns', () => {
 describe('the banner', () => {
   const facts = {
     version: '1.2.3',
-    addresses: ['127.0.0.1:9092'],
+    clients: [{ address: '127.0.0.1:9092', who: 'anybody on this machine' }],
     dataDirs: ['/var/lib/ottla'],
     startMs: 63.4,
   }
@@ -92,7 +92,7 @@ describe('the banner', () => {
       [
         '',
         '  Ottla 1.2.3',
-        '  clients  127.0.0.1:9092',
+        '  clients  127.0.0.1:9092  for anybody on this machine',
         '  data     /var/lib/ottla',
         '  flush    sync: acknowledged records are on disk',
         '  ready    after 63 ms',
@@ -100,6 +100,15 @@ describe('the banner', () => {
         '',
       ].join('\n'),
     )
+  })
+
+  it('says who may use each port', () => {
+    const config = BrokerConfig.of({ listeners: 'SASL_PLAINTEXT://:9092' })
+    const services = { registry: 'http://a:1', http: 'http://a:2' }
+    const text = banner(plain, config, { ...facts, metrics: 'http://a:3', services })
+    expect(text).toContain('metrics  http://a:3  for anybody who reaches it\n')
+    expect(text).toContain('registry http://a:1  for anybody who reaches it\n')
+    expect(text).toContain('http     http://a:2  for users\n')
   })
 
   it('warns that data in memory will be lost', () => {

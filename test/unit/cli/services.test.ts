@@ -27,7 +27,9 @@ async function ready(options: readonly string[], variables = {}) {
 describe('--with', () => {
   it('starts services, and the banner lists them', async () => {
     const running = ottla([...SERVE, '--with', 'console,registry', '--log-format', 'pretty'])
-    const [, registry, page] = await running.prints(/registry (http\S+)\n +console +(http\S+)\n/)
+    const [, registry, page] = await running.prints(
+      /registry (http\S+) .*\n +console +(http\S+) .*\n/,
+    )
     expect(await (await fetch(`${registry}/subjects`)).json()).toEqual([])
     expect(await (await fetch(page!)).text()).toContain('<title>')
   })

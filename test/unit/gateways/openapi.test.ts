@@ -29,7 +29,7 @@ function routes(): string[] {
   const shared = {
     context,
     client,
-    security: context.security(null),
+    security: context.security,
     publisher: new Publisher(client),
   }
   const parts = PARTS.map((of) => of(shared))

@@ -1,27 +1,7 @@
 import { describe, expect, it } from 'vitest'
 import { BrokerConfig } from '../../../src/config/broker-config.ts'
 import { clientFacts, shownVariables } from '../../../src/launch/client-facts.ts'
-import { requireSecuredGateways } from '../../../src/launch/services.ts'
 import { brokerVariables } from '../../../src/launch/variables.ts'
-
-describe.each(['kinesis', 'pubsub', 'mqtt', 'eventhubs'])('%s', (name) => {
-  const check = (listeners: string, more = {}) =>
-    requireSecuredGateways(BrokerConfig.of({ [`ottla.${name}.port`]: '1', listeners, ...more }))
-
-  it('is not opened to other machines without a login', () => {
-    for (const listeners of ['PLAINTEXT://:9092', 'PLAINTEXT://10.0.0.1:9092', 'SSL://[::]:9092']) {
-      expect(() => check(listeners)).toThrow(`would open ${name} to other machines`)
-    }
-    const both = 'SASL_SSL://:9092,OPEN://:9094'
-    expect(() => check(both, { [`ottla.${name}.listener`]: 'open' })).toThrow('would open')
-  })
-
-  it('is served on loopback, with users, or if the setting allows it', () => {
-    expect(() => check('PLAINTEXT://localhost:9092')).not.toThrow()
-    expect(() => check('SASL_PLAINTEXT://:9092')).not.toThrow()
-    expect(() => check('A://:9092', { 'ottla.gateways.allow.anonymous': 'true' })).not.toThrow()
-  })
-})
 
 describe('the variables for clients', () => {
   const urls = { kinesis: 'http://a:1', pubsub: 'http://b:2', eventhubs: 'sb://c:3' }

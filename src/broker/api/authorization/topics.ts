@@ -9,6 +9,7 @@ import {
 } from '#protocol'
 import { CLUSTER_NAME, Operation, ResourceType } from '../../../security/acls/acl.ts'
 import type { Access } from '../../../security/acls/authorizer.ts'
+import { mayManageTopic } from '../../../security/acls/topic-rights.ts'
 import {
   CLUSTER_OPERATIONS,
   OPERATIONS_NOT_REQUESTED,
@@ -80,11 +81,7 @@ function mayAskFor(
     request.allowAutoTopicCreation &&
     config.get('auto.create.topics.enable') &&
     !metadata.current.topicsByName.has(topic)
-  return (
-    !wouldCreate ||
-    access.mayOnCluster(Operation.CREATE) ||
-    access.may(Operation.CREATE, TOPIC, topic)
-  )
+  return !wouldCreate || mayManageTopic(access, 'CREATE', topic)
 }
 
 function withOperations(access: Access, topic: MetadataTopic): MetadataTopic {
@@ -166,10 +163,8 @@ export const createTopicsAuthorization: Authorization<'CreateTopics'> = (
   request,
   handle,
 ) => {
-  const mayCreateAll = access.mayOnCluster(Operation.CREATE)
-  const { allowed, refused } = divided(
-    request.topics,
-    ({ name }) => mayCreateAll || access.may(Operation.CREATE, TOPIC, name),
+  const { allowed, refused } = divided(request.topics, ({ name }) =>
+    mayManageTopic(access, 'CREATE', name),
   )
   const hideConfigs = (topic: CreateTopicsResponseDraft['topics'][number]) => {
     const isHidden =
@@ -200,11 +195,11 @@ export const deleteTopicsAuthorization: Authorization<'DeleteTopics'> = (
   request,
   handle,
 ) => {
-  if (access.mayOnCluster(Operation.DELETE)) return handle(context, request)
-  const mayDescribe = (name: string) => access.may(Operation.DESCRIBE, TOPIC, name)
+  const mayDescribe = (name: string) =>
+    access.may(Operation.DESCRIBE, TOPIC, name) || mayManageTopic(access, 'DELETE', name)
   const { topicsByName } = context.broker.metadata.current
   const mayDelete = (name: string) =>
-    access.may(Operation.DELETE, TOPIC, name) || (!topicsByName.has(name) && mayDescribe(name))
+    mayManageTopic(access, 'DELETE', name) || (!topicsByName.has(name) && mayDescribe(name))
   if (context.apiVersion < FIRST_DELETE_BY_ID) {
     const names = divided(request.topicNames, mayDelete)
     const reply = handle(context, { ...request, topicNames: names.allowed })

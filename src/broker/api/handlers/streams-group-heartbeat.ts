@@ -1,10 +1,10 @@
 import { ErrorCode, KafkaError, type StreamsGroupHeartbeatResponseDraft } from '#protocol'
 import { NetworkError } from '../../../env/env.ts'
-import { Operation } from '../../../security/acls/acl.ts'
+import { mayManageTopic } from '../../../security/acls/topic-rights.ts'
 import type { OwnTopic } from '../../coordinator/internal-topics.ts'
 import type { StreamsHeartbeatResponse } from '../../group/streams/streams-requests.ts'
 import { assignedTasks, tasksByRole } from '../../group/streams/streams-tasks.ts'
-import { accessOf, TOPIC } from '../authorization/authorization.ts'
+import { accessOf } from '../authorization/authorization.ts'
 import { clientHostOf } from '../client-host.ts'
 import type { Handler, RequestContext } from '../request-context.ts'
 import { requireFeature } from '../required-feature.ts'
@@ -82,9 +82,7 @@ async function createTopics(
 ): Promise<ReadonlyMap<string, string>> {
   const access = accessOf(context)
   const mayCreate = ({ name }: OwnTopic) =>
-    access === undefined ||
-    access.mayOnCluster(Operation.CREATE) ||
-    access.may(Operation.CREATE, TOPIC, name)
+    access === undefined || mayManageTopic(access, 'CREATE', name)
   const refused = topics.filter((topic) => !mayCreate(topic))
   if (refused.length > 0) {
     return new Map(refused.map(({ name }) => [name, 'Unauthorized to CREATE']))

@@ -1,11 +1,7 @@
-import { getOrMake } from '../../../base/get-or-make.ts'
-import type { BrokerConfig } from '../../../config/broker-config.ts'
 import { usesTls } from '../../../config/listeners.ts'
-import { servedListeners } from '../../../config/node-roles.ts'
 import type { HttpRequest, HttpResponse } from '../../../env/env.ts'
 import type { EndUser } from '../../../http/listener-security.ts'
 import type { PathParameters, Route } from '../../../http/router.ts'
-import { listenerForUsers } from '../../../services/user-listener.ts'
 import type { Gateway } from '../gateway.ts'
 import type { Schemas } from './schemas.ts'
 
@@ -29,20 +25,11 @@ export function urlOf(call: Call, segments: readonly (string | number)[]): strin
 }
 
 function baseUrlOf({ gateway, request }: Call): string {
-  const { config } = gateway.context
+  const { config, listener } = gateway.context
   const advertised = config.get('ottla.http.advertised.url')
   if (advertised !== null) return advertised.replace(/\/+$/, '')
-  return `${schemeOf(config)}://${request.header('host') ?? 'localhost'}`
-}
-
-const schemes = new WeakMap<BrokerConfig, string>()
-
-function schemeOf(config: BrokerConfig): string {
-  return getOrMake(schemes, config, () => {
-    const name = (config.get('ottla.http.listener') ?? listenerForUsers(config))?.toUpperCase()
-    const listener = servedListeners(config).ofClients.find((each) => each.name === name)
-    return listener !== undefined && usesTls(listener.securityProtocol) ? 'https' : 'http'
-  })
+  const scheme = listener !== undefined && usesTls(listener.securityProtocol) ? 'https' : 'http'
+  return `${scheme}://${request.header('host') ?? 'localhost'}`
 }
 
 /** Undefined unless the text is a whole number that is not negative. */

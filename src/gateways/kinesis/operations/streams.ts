@@ -1,6 +1,6 @@
 import { ErrorCode } from '#protocol'
 import { BrokerError } from '../../../client/broker-error.ts'
-import { CLUSTER_NAME, Operation, ResourceType } from '../../../security/acls/acl.ts'
+import { mayManageTopic } from '../../../security/acls/topic-rights.ts'
 import { authorize, may, streamFor } from '../access.ts'
 import { streamArn } from '../api/arns.ts'
 import { inAccount, inUse, invalidArgument, limitExceeded } from '../api/errors.ts'
@@ -34,7 +34,7 @@ export const streamOperations: Operations = {
     async (input, call) => {
       const { streams } = call.gateway
       const { StreamName: name, ShardCount, MaxRecordSizeInKiB: maxRecordKiB } = input
-      if (!call.user.may(Operation.CREATE, ResourceType.CLUSTER, CLUSTER_NAME)) {
+      if (!mayManageTopic(call.user, 'CREATE', name)) {
         authorize(call, 'CREATE', name)
       }
       const mode =

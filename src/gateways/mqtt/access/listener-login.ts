@@ -2,12 +2,13 @@ import { isUtf8 } from 'node:buffer'
 import type { BrokerConfig } from '../../../config/broker-config.ts'
 import { parseTopicRule } from '../../../config/keys/mqtt.ts'
 import type { Credentials, EndUser, ListenerSecurity } from '../../../http/listener-security.ts'
+import { confinementOf } from '../../../security/acls/confinement.ts'
 import { ANONYMOUS, printPrincipal } from '../../../security/principal.ts'
 import { TooManyLogins } from '../../../security/sasl/exchange.ts'
 import { Reason } from '../model/reasons.ts'
 import { Refusal, type Sessions } from '../model/sessions.ts'
 import type { Login, LoginRequest } from './login.ts'
-import { confinementOf, OwnTopics } from './topic-rules.ts'
+import { OwnTopics } from './topic-rules.ts'
 import { UserAccess } from './user-access.ts'
 
 const JSON_WEB_TOKEN = /^eyJ[\w-]*\.[\w-]+\.[\w-]*$/
@@ -19,7 +20,7 @@ export function listenerLogin(
   sessions: Sessions,
 ): Login {
   const rules = config.get('ottla.mqtt.device.topics').map(parseTopicRule)
-  const isConfined = confinementOf(config)
+  const confinement = confinementOf(config)
   return async (request) => {
     const { clientId } = request
     const user = await userOf(security, request).catch((error: unknown) => {
@@ -28,7 +29,9 @@ export function listenerLogin(
     const principal = printPrincipal(user.principal)
     // The user name of CONNECT is only a claim: without SASL nothing has checked it.
     const name = principal === printPrincipal(ANONYMOUS) ? undefined : user.principal.name
-    const ownTopics = isConfined(principal) ? new OwnTopics(rules, name, clientId) : undefined
+    const ownTopics = confinement?.appliesTo(principal)
+      ? new OwnTopics(rules, name, clientId)
+      : undefined
     const access = new UserAccess(user, clientId, sessions, ownTopics)
     const owner = name === undefined ? '' : principal
     return { owner, access, sessions, lifetimeMs: user.lifetimeMs }

@@ -1,4 +1,3 @@
-import type { BrokerConfig } from '../../../config/broker-config.ts'
 import type { TopicRule } from '../../../config/keys/mqtt.ts'
 import { covers } from '../model/filters.ts'
 
@@ -37,17 +36,6 @@ export class OwnTopics {
   mayWrite(topic: string): boolean {
     return isCovered(topic, this.#writable)
   }
-}
-
-/** Returns whether the rules apply to a principal, such as `User:ann`. */
-export function confinementOf(config: BrokerConfig): (principal: string) => boolean {
-  const hasRules = config.get('ottla.mqtt.device.topics').length > 0
-  const unconfined = new Set(
-    [config.get('ottla.mqtt.unconfined.users'), config.get('super.users')]
-      .flatMap((list) => list?.split(';') ?? [])
-      .map((principal) => principal.trim()),
-  )
-  return (principal) => hasRules && !unconfined.has(principal)
 }
 
 function isCovered(filter: string, rules: readonly (readonly string[])[]): boolean {

@@ -1,13 +1,13 @@
 import { onceResolved } from '../../../base/once-resolved.ts'
 import type { KafkaClient } from '../../../client/kafka-client.ts'
-import { listenersOf, usesTls } from '../../../config/listeners.ts'
+import { usesTls } from '../../../config/listeners.ts'
 import type { HttpRequest, HttpResponse, TlsServerSettings } from '../../../env/env.ts'
 import { type EndUser, type ListenerSecurity, logIn } from '../../../http/listener-security.ts'
 import { jsonResponse, withHeaders } from '../../../http/responses.ts'
+import { type Confinement, confinementOf } from '../../../security/acls/confinement.ts'
 import { ANONYMOUS, printPrincipal } from '../../../security/principal.ts'
 import type { Metric, ServiceContext } from '../../../services/service.ts'
 import type { Admission, LoginRequest } from '../access/login.ts'
-import { confinementOf } from '../access/topic-rules.ts'
 import type { Sessions } from '../model/sessions.ts'
 import { ensureAuthority, serverSettings } from './authority.ts'
 import { logInDevice } from './connection/login.ts'
@@ -24,7 +24,6 @@ import type { Authority } from './state/stored.ts'
 export interface IotHubOptions {
   readonly context: ServiceContext
   readonly sessions: Sessions
-  readonly listenerName: string | null
   readonly security: ListenerSecurity
 }
 
@@ -43,7 +42,7 @@ export class IotHub {
     invokeMethod,
     describeHub: async () => jsonResponse(200, await this.#description()),
   }
-  readonly #isConfined: (principal: string) => boolean
+  readonly #confinement: Confinement | undefined
   #hub: Hub
   #secured = onceResolved(() => this.#secure())
   /** Outlives a reset, so that devices need not be told another authority after each test. */
@@ -52,7 +51,7 @@ export class IotHub {
   constructor(options: IotHubOptions) {
     this.#options = options
     this.#client = options.context.client('ottla-iot-hub')
-    this.#isConfined = confinementOf(options.context.config)
+    this.#confinement = confinementOf(options.context.config)
     this.#hub = this.#newHub()
   }
 
@@ -97,7 +96,7 @@ export class IotHub {
   #refuseDevices({ principal }: EndUser): void {
     const name = printPrincipal(principal)
     // Where nobody logs in, anybody can take any client id, and the rules keep nothing secret.
-    if (name === printPrincipal(ANONYMOUS) || !this.#isConfined(name)) return
+    if (name === printPrincipal(ANONYMOUS) || !this.#confinement?.appliesTo(name)) return
     const message = `${name} needs to be in ottla.mqtt.unconfined.users for this`
     throw new HubError('IotHubUnauthorizedAccess', message)
   }
@@ -108,10 +107,8 @@ export class IotHub {
   }
 
   async #description(): Promise<HubDescription> {
-    const { context, listenerName } = this.#options
-    const listener = listenersOf(context.config).find(
-      ({ name }) => name === listenerName?.toUpperCase(),
-    )
+    const { context } = this.#options
+    const { listener } = context
     const hasTls = listener !== undefined && usesTls(listener.securityProtocol)
     const tlsPort = context.config.get('ottla.mqtt.tls.port') || null
     const { certificate: ca = null, names = null } = hasTls ? {} : await this.#secured()

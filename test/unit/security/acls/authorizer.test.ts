@@ -1,5 +1,7 @@
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
+import { BrokerConfig } from '../../../../src/config/broker-config.ts'
+import { OWN_TOPICS } from '../../../../src/config/own-topics.ts'
 import {
   type Acl,
   aclKey,
@@ -10,6 +12,8 @@ import {
   ResourceType,
 } from '../../../../src/security/acls/acl.ts'
 import { type Access, Authorizer } from '../../../../src/security/acls/authorizer.ts'
+import { configuredAuthorizer } from '../../../../src/security/acls/configured-authorizer.ts'
+import { mayManageTopic } from '../../../../src/security/acls/topic-rights.ts'
 import { user } from '../../../../src/security/principal.ts'
 
 const { TOPIC, GROUP, CLUSTER } = ResourceType
@@ -68,14 +72,63 @@ describe('the authorizer', () => {
     expect(mayWrite([ofNode])).toBe(false)
   })
 
-  it('guards the topics of the connectors in that way, and their passwords from readers', () => {
+  it('guards all topics of services in that way, for every operation', () => {
     const all = access([allow({ operation: ALL, resourceName: '*' })])
-    expect(all.may(READ, TOPIC, '_ottla_connectors')).toBe(false)
-    expect(all.may(WRITE, TOPIC, '_ottla_connectors')).toBe(false)
-    expect(all.may(WRITE, TOPIC, '_ottla_connect_offsets')).toBe(false)
-    expect(all.may(READ, TOPIC, '_ottla_queries')).toBe(true)
-    const named = access([allow({ operation: READ, resourceName: '_ottla_connectors' })])
-    expect(named.may(READ, TOPIC, '_ottla_connectors')).toBe(true)
+    const own = allow({
+      operation: ALL,
+      patternType: PatternType.PREFIXED,
+      resourceName: '_ottla_',
+    })
+    const topics = [...Object.values(OWN_TOPICS).map(({ name }) => name), '_ottla_query_state_q']
+    for (const topic of topics) {
+      for (const operation of Object.values(Operation).filter((code) => code > ALL)) {
+        expect([topic, operation, all.may(operation, TOPIC, topic)]).not.toContain(true)
+        expect(access([own]).may(operation, TOPIC, topic)).toBe(true)
+      }
+    }
+    expect(all.may(READ, TOPIC, '_schemas')).toBe(true)
+  })
+
+  it.each(['CREATE', 'DELETE'] as const)('does not let %s on the cluster reach them', (name) => {
+    const cluster = { resourceType: CLUSTER, resourceName: 'kafka-cluster' }
+    const creator = access([allow({ operation: Operation[name], ...cluster })])
+    expect(mayManageTopic(creator, name, 'orders')).toBe(true)
+    expect(mayManageTopic(creator, name, '_ottla_queries')).toBe(false)
+    const node = access([allow({ operation: ALL, ...cluster })])
+    expect(mayManageTopic(node, name, '_ottla_queries')).toBe(true)
+  })
+
+  it.each(['ottla-webhook-a-1', 'ottla-webhooks', 'ottla-queries', 'ottla-connectors-standalone'])(
+    'lets a wildcard describe the group %s, but not join or change it',
+    (group) => {
+      const { GROUP } = ResourceType
+      const all = access([allow({ operation: ALL, resourceType: GROUP, resourceName: '*' })])
+      const changes = [READ, Operation.DELETE, Operation.ALTER_CONFIGS]
+      expect(changes.filter((operation) => all.may(operation, GROUP, group))).toEqual([])
+      expect(all.may(Operation.DESCRIBE, GROUP, group)).toBe(true)
+      const named = access([allow({ operation: READ, resourceType: GROUP, resourceName: group })])
+      expect(named.may(READ, GROUP, group)).toBe(true)
+    },
+  )
+
+  it('keeps confined users from the topics of MQTT, except for the MQTT port', () => {
+    const acls = new Map([['1', allow({ operation: ALL, principal: 'User:*', resourceName: '*' })]])
+    const config = BrokerConfig.of({
+      'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
+      'ottla.mqtt.device.topics': 'devices/%u/#',
+      'ottla.mqtt.routes': 'sensors/#=readings',
+      'ottla.mqtt.unconfined.users': 'User:backend',
+    })
+    const usable = (name: string, operation: Operation, isForMqtt = false) => {
+      const requester = { principal: user(name), remoteAddress: '' }
+      const rights = configuredAuthorizer(config, { isForMqtt })!.accessOf(requester, acls)
+      return ['mqtt', 'readings', 'orders'].filter((topic) => rights.may(operation, TOPIC, topic))
+    }
+    for (const operation of [READ, WRITE, Operation.DELETE, Operation.ALTER_CONFIGS]) {
+      expect(usable('pump', operation)).toEqual(['orders'])
+      expect(usable('pump', operation, true)).toHaveLength(3)
+      expect(usable('backend', operation)).toHaveLength(3)
+    }
   })
 
   it('does not look at the ACLs of a thousand other users for the same topics', () => {

@@ -4,7 +4,8 @@ import { isInternalTopic } from '../../../../config/internal-topics.ts'
 import type { HttpResponse } from '../../../../env/env.ts'
 import { jsonResponse, withHeaders } from '../../../../http/responses.ts'
 import { OPERATIONS_ON, Operation, ResourceType } from '../../../../security/acls/acl.ts'
-import { authorize, charge, may } from '../../access.ts'
+import { mayManageTopic } from '../../../../security/acls/topic-rights.ts'
+import { authorize, charge } from '../../access.ts'
 import { CodedError } from '../../errors.ts'
 import { NO_CONTENT } from '../call.ts'
 import { Fields, MAX_ITEMS } from '../fields.ts'
@@ -48,7 +49,7 @@ export const topicRoutes: readonly ClusterRoute[] = [
 async function create(call: ClusterCall): Promise<HttpResponse> {
   const body = (await Fields.ofBody(call, 400)).only(CREATE_FIELDS)
   const name = body.text('topic_name') ?? body.missing('topic_name')
-  if (!may(call.user, 'CREATE', 'CLUSTER')) authorize(call.user, 'CREATE', 'TOPIC', name)
+  if (!mayManageTopic(call.user, 'CREATE', name)) authorize(call.user, 'CREATE', 'TOPIC', name)
   if (!/^[\w.-]{1,249}$/.test(name)) {
     body.refuse(
       'topic_name',

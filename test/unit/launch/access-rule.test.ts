@@ -1,0 +1,130 @@
+import { describe, expect, it, onTestFinished } from 'vitest'
+import { BrokerConfig } from '../../../src/config/broker-config.ts'
+import {
+  checkAccessRule,
+  checkAccessRuleAlone,
+  checkPort,
+  listenerOf,
+  whoMayUse,
+} from '../../../src/launch/access-rule.ts'
+import { SERVICES } from '../../../src/launch/table.ts'
+import { OttlaProcess } from '../cli/process.ts'
+
+const ACLS = { 'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer' }
+const STRICT = { 'ottla.security.strict.enable': 'true' }
+const ANONYMOUS = { 'ottla.gateways.allow.anonymous': 'true' }
+const RELEASED_OPEN = ['registry', 'console', 'http', 'sql', 'connect', 'admin']
+const PORTS = [...SERVICES, { name: 'admin' } as const]
+
+describe.each(PORTS)('the $name port', (port) => {
+  const { name } = port
+  const outcome = (listeners: string, more = {}) => {
+    const own = 'portKey' in port ? { [port.portKey]: '1' } : {}
+    const config = BrokerConfig.of({ listeners, ...own, ...more })
+    try {
+      const open = name === 'admin' ? checkPort(config, name) : checkAccessRule(config)
+      return open.map((each) => `warns of ${each.port}`).join() || 'starts'
+    } catch (error) {
+      expect(String(error)).toContain(`would open ${name} to other machines`)
+      return 'refused'
+    }
+  }
+  const warns = `warns of ${name}`
+
+  it.each(['PLAINTEXT://:9092', 'PLAINTEXT://10.0.0.1:9092', 'SSL://[::]:9092'])(
+    'is open on %s only if a release allowed that, or the setting does',
+    (listeners) => {
+      expect(outcome(listeners)).toBe(RELEASED_OPEN.includes(name) ? warns : 'refused')
+      expect(outcome(listeners, STRICT)).toBe('refused')
+      expect(outcome(listeners, { ...STRICT, ...ANONYMOUS })).toBe(warns)
+    },
+  )
+
+  it('starts on loopback', () => {
+    expect(outcome('PLAINTEXT://localhost:9092')).toBe('starts')
+    expect(outcome('PLAINTEXT://localhost:9092', STRICT)).toBe('starts')
+  })
+
+  it.each([
+    ['SASL_PLAINTEXT://:9092', {}],
+    ['SASL_PLAINTEXT://localhost:9092', {}],
+    ['PLAINTEXT://:9092', ACLS],
+  ])('has the security of %s, or warns that it has not', (listeners, more) => {
+    const isExempt = name === 'registry' || name === 'admin'
+    expect(outcome(listeners, more)).toBe(isExempt ? warns : 'starts')
+    expect(outcome(listeners, { ...more, ...STRICT })).toBe('starts')
+  })
+})
+
+it.each(SERVICES)('judges $name by the listener that its key names', ({ portKey, listenerKey }) => {
+  const listeners = 'SASL_SSL://:9092,OPEN://:9094'
+  const config = BrokerConfig.of({ listeners, [portKey]: '1', [listenerKey]: 'open', ...STRICT })
+  expect(() => checkAccessRule(config)).toThrow('would open')
+})
+
+it.each([
+  ['PLAINTEXT://localhost:1', {}, 'anybody on this machine'],
+  ['PLAINTEXT://:1', {}, 'anybody who reaches it'],
+  ['PLAINTEXT://:1', ACLS, 'anybody who reaches it, by ACLs'],
+  ['SSL://:1', { 'ssl.client.auth': 'requested' }, 'anybody who reaches it'],
+  ['SSL://:1', { 'listener.name.ssl.ssl.client.auth': 'required' }, 'holders of a certificate'],
+  ['SASL_SSL://:1', ACLS, 'users, by ACLs'],
+])('says who may use a port of %s with %j', (listeners, more, who) => {
+  const config = BrokerConfig.of({ listeners, ...more })
+  expect(whoMayUse(config, listenerOf(config, 'http'))).toBe(who)
+})
+
+it('holds a service without a broker to the same rule', () => {
+  const check = (host: string, hasLogin: boolean, more = {}) =>
+    checkAccessRuleAlone(BrokerConfig.of(more), 'sql', { host, hasLogin })
+  expect(check('0.0.0.0', false)).toMatchObject([{ port: 'sql' }])
+  expect(() => check('0.0.0.0', false, STRICT)).toThrow('would open sql')
+  expect([...check('0.0.0.0', true, STRICT), ...check('127.0.0.1', false, STRICT)]).toEqual([])
+})
+
+it('tells that devices are confined on other ports only with ACLs', () => {
+  const devices = { 'ottla.mqtt.port': '1', 'ottla.mqtt.device.topics': 'devices/%u/#' }
+  const check = (more = {}) => checkAccessRule(BrokerConfig.of({ ...devices, ...more }))
+  expect(check()).toMatchObject([{ port: 'mqtt', advice: 'set authorizer.class.name' }])
+  expect(() => check(STRICT)).toThrow('confines devices only on the MQTT port')
+  expect(check({ ...STRICT, ...ACLS })).toEqual([])
+})
+
+describe('ottla serve with users and ACLs', () => {
+  const as = (name: string) => ({ authorization: `Basic ${btoa(`${name}:secret`)}` })
+  async function serve(more: object) {
+    const keys = { ...ACLS, 'super.users': 'User:admin', ...more }
+    const args = ['--user=admin:secret', '--user=ann:secret', '--with=registry', '--admin-port=0']
+    const sets = Object.entries(keys).map(([key, value]) => `--set=${key}=${value}`)
+    const serving = new OttlaProcess(['serve', '--memory', '-p', '0', ...args, ...sets], '.')
+    onTestFinished(async () => {
+      serving.process.kill()
+      await serving.end()
+    })
+    const [line] = await serving.prints(/^\{.*"msg":"ready"\}$/m)
+    const { admin, schemaRegistry, access } = JSON.parse(line)
+    const statuses = (headers = {}) =>
+      Promise.all(
+        [`${schemaRegistry}/subjects`, `${admin}/v1/test/brokers`, `${admin}/readyz`].map(
+          async (url) => (await fetch(url, { headers })).status,
+        ),
+      )
+    return { serving, access, statuses }
+  }
+
+  it('leaves the registry and the admin port open, and says so', async () => {
+    const { serving, access, statuses } = await serve({})
+    expect(await statuses()).toEqual([200, 200, 200])
+    expect(access).toMatchObject({ admin: 'anybody on this machine' })
+    await serving.prints(/ottla\.schema\.registry\.listener.*the registry port is open/)
+    await serving.prints(/ottla\.security\.strict\.enable.*the admin port is open/)
+  })
+
+  it('closes them if it is strict, but answers probes', async () => {
+    const { access, statuses } = await serve(STRICT)
+    expect(await statuses()).toEqual([401, 401, 200])
+    expect(await statuses(as('ann'))).toEqual([403, 403, 200])
+    expect(await statuses(as('admin'))).toEqual([200, 200, 200])
+    expect(new Set(Object.values(access))).toEqual(new Set(['users, by ACLs']))
+  })
+})
