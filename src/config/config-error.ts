@@ -14,7 +14,8 @@ export class ConfigError extends Error {
   readonly source: string
 
   constructor(key: string, value: string, reason: string, source: string) {
-    const shown = value.replace(/:\/\/[^/]*:.*@/s, '://[hidden]@')
+    const at = Math.max(value.lastIndexOf('@'), 0)
+    const shown = value.slice(0, at).replace(/:\/\/[^/]*:.*/s, '://[hidden]') + value.slice(at)
     super(`${source}: ${value === '' ? key : `${key}=${shown}`} ${reason}`)
     this.key = key
     this.value = value

@@ -237,7 +237,7 @@ export function strayListenerKeys(config: BrokerConfig): string[] {
     ...listenersOf(config).map(({ name }) => name),
     ...config.get('controller.listener.names'),
     ...splitList(config.get('listener.security.protocol.map')).map((pair) =>
-      pair.replace(/\s*:.*/, ''),
+      pair.replace(/(?<!\s)\s*:.*/, ''),
     ),
   ].map((name) => name.toLowerCase())
   return [...config.listenerValues.keys()].filter((written) => {

@@ -61,7 +61,7 @@ function* logicalLines(text: string): Generator<LogicalLine> {
 }
 
 function endsWithOddBackslashes(text: string): boolean {
-  const backslashes = /\\*$/.exec(text)?.[0].length ?? 0
+  const backslashes = /(?<!\\)\\*$/.exec(text)?.[0].length ?? 0
   return backslashes % 2 === 1
 }
 

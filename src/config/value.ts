@@ -42,7 +42,7 @@ function parseByType(row: KeyRow, text: string): Parsed {
     case 'long':
       return parseInteger(row.type, text)
     case 'double':
-      return /^[+-]?(\d+\.?\d*|\.\d+)(e[+-]?\d+)?$/i.test(text)
+      return /^[+-]?(\d+(?:\.\d*)?|\.\d+)(e[+-]?\d+)?$/i.test(text)
         ? { value: Number(text) }
         : { reason: 'must be a number' }
     case 'list':

@@ -44,7 +44,7 @@ const OF_SCRIPTS = /^(ALLOW_PLAINTEXT_LISTENER|BITNAMI_DEBUG|JMX_PORT|LOG4J_.+)$
  * service whose name begins with kafka.
  */
 const OF_OTHERS =
-  /^(HOME|BROKERS?|BOOTSTRAP_SERVERS?|URL|(.+_)?(SERVICE_(HOST|PORT).*|PORT(_\d+_.+)?))$/
+  /^(HOME|BROKERS?|BOOTSTRAP_SERVERS?|URL)$|(^|._)(SERVICE_(HOST|PORT)|PORT($|_\d+_.))/
 const MOOT = new RegExp(
   `^(${[
     ...[

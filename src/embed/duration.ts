@@ -22,7 +22,7 @@ export function durationMs(duration: number | string): number {
 function parsed(text: string): number {
   if (!/^(\d+(\.\d+)?(ms|[smhdw]))+$/.test(text)) return Number.NaN
   let sum = 0
-  for (const [, amount, unit] of text.matchAll(/(\d+(?:\.\d+)?)(ms|[smhdw])/g)) {
+  for (const [, amount, unit] of text.matchAll(/(\d+(?:\.\d+)?)(ms|[smhdw])/gy)) {
     sum += Number(amount) * UNIT_MS[unit!]!
   }
   return sum

@@ -32,11 +32,7 @@ export async function readStore(bytes: Buffer, passwords: StorePasswords): Promi
 
 /** Reads PEM blocks, also in the form of properties files: on a single line, or with literal \n. */
 export function readPem(text: string, keyPassword: string | null): StoreContent {
-  const blocks = [
-    ...text
-      .replaceAll('\\n', '\n')
-      .matchAll(/-----BEGIN ([A-Z0-9 ]+)-----([\s\S]*?)-----END \1-----/g),
-  ].map(([, label = '', body = '']) => ({ label, text: rewrapped(label, body) }))
+  const blocks = blocksIn(text.replaceAll('\\n', '\n'))
   const certificates = blocks.filter(({ label }) => label === 'CERTIFICATE').map(({ text }) => text)
   const key = blocks.find(({ label }) => label.endsWith('PRIVATE KEY'))
   if (key === undefined) return { identities: [], certificates }
@@ -44,6 +40,23 @@ export function readPem(text: string, keyPassword: string | null): StoreContent 
     identities: [{ privateKey: openedKey(key.text, keyPassword), certificates }],
     certificates: [],
   }
+}
+
+/** A block without its end is left out. */
+function blocksIn(text: string): { label: string; text: string }[] {
+  const ends = text.matchAll(/-----END ([A-Z0-9 ]+)(?=-----)/g)
+  const lastEnds = new Map([...ends].map(({ 1: label, index }) => [label, index]))
+  const begins = /-----BEGIN ([A-Z0-9 ]+)(?=-----)/g
+  const blocks = []
+  for (let begin = begins.exec(text); begin !== null; begin = begins.exec(text)) {
+    const [, label = ''] = begin
+    const [start, end] = [begins.lastIndex + '-----'.length, `-----END ${label}-----`]
+    if ((lastEnds.get(label) ?? 0) < start) continue
+    const body = text.slice(start, text.indexOf(end, start))
+    blocks.push({ label, text: rewrapped(label, body) })
+    begins.lastIndex = start + body.length + end.length
+  }
+  return blocks
 }
 
 /** Old encrypted keys have header lines (`Proc-Type: …`), which must stay as they are. */

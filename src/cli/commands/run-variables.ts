@@ -104,7 +104,7 @@ function unsuitable(
 
 function isOnLoopback(listeners: string): boolean {
   return splitList(unquote(listeners)).every((listener) =>
-    isLoopback(/:\/\/\[?(.*?)\]?:\d+$/.exec(listener)?.[1] ?? ''),
+    isLoopback(/^[^/]*:\/\/\[?(.*?)\]?:\d+$/.exec(listener)?.[1] ?? ''),
   )
 }
 

@@ -69,8 +69,8 @@ function looksLikeOneOfSeveral(config: BrokerConfig): boolean {
   const key = 'offsets.topic.replication.factor'
   const id = config.get('node.id')
   if (id < 2 || id > config.get(key)) return false
-  const numbered = new RegExp(`^[a-z][\\w-]*(?<!\\d)0*${id}(\\.|$)`, 'i')
-  return config.isSet(key) || advertisedHosts(config).some((host) => numbered.test(host))
+  const numberIn = (host: string) => Number(/^[a-z][\w-]*(?<!\d)(\d+)(\.|$)/i.exec(host)?.[1])
+  return config.isSet(key) || advertisedHosts(config).some((host) => numberIn(host) === id)
 }
 
 /**

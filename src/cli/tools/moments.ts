@@ -21,12 +21,15 @@ export function momentOf(text: string): number {
 }
 
 const UNIT_MS = { D: 86_400_000, H: 3_600_000, M: 60_000, S: 1_000 } as const
+const AMOUNT = String.raw`([+-]?\d+(?:\.\d+)?)`
+const DURATION = new RegExp(
+  `^([+-]?)P(?:${AMOUNT}D)?(?:T(?:${AMOUNT}H)?(?:${AMOUNT}M)?(?:${AMOUNT}S)?)?$`,
+  'i',
+)
 
 /** Parses an ISO 8601 duration like Java: `P2DT3H4M5.6S`, also with signs. Throws `UsageError`. */
 export function durationOf(text: string): number {
-  const number = '([+-]?\\d+(?:\\.\\d+)?)'
-  const pattern = `^([+-]?)P(?:${number}D)?(?:T(?:${number}H)?(?:${number}M)?(?:${number}S)?)?$`
-  const match = new RegExp(pattern, 'i').exec(text)
+  const match = DURATION.exec(text)
   const [, sign, ...amounts] = match ?? []
   if (match === null || amounts.every((amount) => amount === undefined)) {
     throw new UsageError(`"${text}" is not a duration of the form PnDTnHnMnS`)

@@ -194,7 +194,7 @@ function matchesCaller(
   if (clientId === null) return false
   return typeof rule.clientId === 'string'
     ? rule.clientId === clientId
-    : new RegExp(rule.clientId).test(clientId)
+    : clientId.search(rule.clientId) !== -1
 }
 
 function matchesPartitions(

@@ -45,7 +45,7 @@ export function startProgram(
 export function windowsCommand(words: readonly string[]): string {
   return words
     .map((word) =>
-      /^[\w.:\\@=+-]+$/.test(word) ? word : `"${word.replace(/(\\*)("|$)/g, '$1$1$2$2')}"`,
+      /^[\w.:\\@=+-]+$/.test(word) ? word : `"${word.replace(/(?<!\\)(\\*)("|$)/g, '$1$1$2$2')}"`,
     )
     .join(' ')
 }

@@ -340,7 +340,7 @@ function contextOptions(settings: TlsSettings): tls.SecureContextOptions {
  * 1.3 names are the same in both.
  */
 export function openSslName(suite: string): string {
-  const match = /^TLS_(.+)_WITH_(.+)$/.exec(suite)
+  const match = /^TLS_(.+)_WITH_(.+)$/s.exec(suite)
   if (match === null) return suite
   const [, exchange = '', cipher = ''] = match
   const name = cipher

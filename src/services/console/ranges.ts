@@ -19,7 +19,7 @@ export interface Start {
 const CURSORS: ReadonlySet<string> = new Set(['before', 'after', 'since'])
 
 export function startIn(query: URLSearchParams): Start {
-  const [, from = 'newest', at = ''] = /^(\w+):?(.*)$/.exec(query.get('from') ?? 'newest') ?? []
+  const [, from = 'newest', at = ''] = /^(\w+)\b:?(.*)$/.exec(query.get('from') ?? 'newest') ?? []
   return { from, at, given: offsetsOf(CURSORS.has(from) ? at : '') }
 }
 

@@ -29,7 +29,7 @@ export function receiverOf(subscription: Subscription): Receiver {
   return { subscription, url: new URL(url), keys: secrets.map(signingKey) }
 }
 
-const CONTENT_TYPE = /^[\w.+-]+\/[\w.+-]+[ -~]{0,200}$/
+const CONTENT_TYPE = /^[\w.+-]+\/[\w.+-]+(?![\w.+-])[ -~]{0,200}$/
 const NOTHING = Buffer.alloc(0)
 
 /** Sends one request. Never rejects for what the receiver does. */

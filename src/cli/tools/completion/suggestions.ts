@@ -132,7 +132,10 @@ async function valuesOf(option: NamedOption, typed: string, place: Place): Promi
   const [, listed, last] = LISTED.exec(doc) ?? []
   if (listed !== undefined && last !== undefined) return plain([...listed.split(', '), last])
   if (name === 'with') {
-    return prefixed(typed.replace(/[^,]*$/, ''), plain(SERVICES.map((service) => service.name)))
+    return prefixed(
+      typed.slice(0, typed.lastIndexOf(',') + 1),
+      plain(SERVICES.map((service) => service.name)),
+    )
   }
   if (name === 'topic' || name === 'group')
     return isServed ? [] : standingFor(name.toUpperCase(), place)

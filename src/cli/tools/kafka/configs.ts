@@ -209,7 +209,11 @@ async function alter(
 
 /** Parses `a=1,b=[2,3]`. Throws `UsageError`. */
 function addedConfigs(text: string): [string, string][] {
-  return text.split(/,(?=[^\]]*(?:\[|$))/).map((pair) => {
+  // No argument has a NUL, so it can stand for the commas outside of brackets.
+  const marked = text.replace(/[^[\]]+\]?/g, (part) =>
+    part.endsWith(']') ? part : part.replaceAll(',', '\0'),
+  )
+  return marked.split('\0').map((pair) => {
     const equals = pair.indexOf('=')
     if (equals < 1) {
       throw new UsageError(

@@ -89,7 +89,7 @@ function filterOf(options: ParsedOptions): Filter {
 }
 
 function ruleOf(text: string): Filter {
-  const match = /^([^:,]*)(?::(\d*)(-?)(\d*))?$/.exec(text)
+  const match = /^([^:,]*)(?::(\d*)(?:(-)(\d*))?)?$/.exec(text)
   if (match === null) throw new UsageError(`"${text}" is not of the form REGEX:PARTITIONS`)
   const [, name = '', from = '', dash = '', to = ''] = match
   const isTopic = name === '' ? () => true : topicFilter(name)

@@ -27,7 +27,7 @@ export function isAimedAt(text: string, name: string): boolean {
 
 function expressionOf(text: string): string {
   const alternatives = text.trim().replaceAll(' ', '').replaceAll(',', '|')
-  return alternatives.replace(/^["']+|["']+$/g, '')
+  return alternatives.replace(/^["']+|(?<!["'])["']+$/g, '')
 }
 
 /**

@@ -8,9 +8,8 @@ import { type Cell, facts, type Output, table } from './output.ts'
 
 const SECRET_KEY =
   /pass(w|phrase|$)|pwd|secret|token|credential|user\.info|jaas|keyfile|authorization$|(api|private|ssl|keystore|account|access)[._-]?key$/i
-/** After the user of a URL, or as a parameter. */
-const SECRET_IN_URL =
-  /(?<=:\/\/[^/@:\s]*:).+(?=@)|(?<=(?:password|pwd|secret|token|key)=)(?:'[^']*'|[^&]+)/gi
+const AFTER_USER = /(?<=:\/\/[^/@:\s]*:).+/s
+const SECRET_PARAMETER = /(?<=(?:password|pwd|secret|token|key)=)(?:'[^']*'|[^&]+)/gi
 const ONLY_PLACEHOLDER = /^\$\{[^{}]*\}$/
 const MAX_CAUSE_IN_LIST = 80
 
@@ -87,7 +86,10 @@ function lagOf(progress: ProgressData | undefined): Cell {
 export function withoutSecrets(config: Config): Config {
   const shown = (key: string, value: string) => {
     const hide = (text: string) => (ONLY_PLACEHOLDER.test(text) ? text : HIDDEN)
-    return SECRET_KEY.test(key) && value !== '' ? hide(value) : value.replace(SECRET_IN_URL, hide)
+    if (SECRET_KEY.test(key) && value !== '') return hide(value)
+    const at = Math.max(value.lastIndexOf('@'), 0)
+    const url = value.slice(0, at).replace(AFTER_USER, hide) + value.slice(at)
+    return url.replace(SECRET_PARAMETER, hide)
   }
   return Object.fromEntries(Object.entries(config).map(([key, value]) => [key, shown(key, value)]))
 }

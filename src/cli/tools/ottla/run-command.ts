@@ -102,7 +102,7 @@ const REASONS: ReadonlyMap<string, string> = new Map([
 export function reasonOf(error: unknown): string | undefined {
   if (error instanceof NetworkError && !(error instanceof TlsError)) {
     const reason = REASONS.get(error.code)
-    return reason === undefined ? error.message : `${error.message.replace(/: .*$/, '')}: ${reason}`
+    return reason === undefined ? error.message : `${error.message.replace(/: .*/, '')}: ${reason}`
   }
   const isForPeople =
     error instanceof UsageError ||

@@ -23,7 +23,11 @@ export async function overHttp(
   addresses: string,
   userInfo: string | undefined,
 ): Promise<RegistryConnection> {
-  const bases = addresses.split(/,(?=\s*https?:)|,(?![^/]*@)/).map(baseOf)
+  // NUL stands for the commas between addresses. One before an @ may be part of a password.
+  const marked = addresses.replace(/[^/@]+@?/g, (part) =>
+    part.replace(part.endsWith('@') ? /,(?=\s*https?:)/g : /,/g, '\0'),
+  )
+  const bases = marked.split('\0').map(baseOf)
   const http = await nodeHttp.client({})
   const send = async (base: URL, call: RegistryCall) => {
     const login =
@@ -75,7 +79,7 @@ function urlOf(base: URL, { route, path = {}, query }: RegistryCall): URL {
     if (/^\.{0,2}$/.test(value)) throw new UsageError(`"${value}" is not the name of a ${name}`)
     return encodeURIComponent(value)
   })
-  const url = new URL(base.origin + base.pathname.replace(/\/+$/, '') + filled)
+  const url = new URL(base.origin + base.pathname.replace(/(?<!\/)\/+$/, '') + filled)
   url.search = new URLSearchParams(query).toString()
   return url
 }

@@ -36,7 +36,7 @@ function translated(
   context: ToolContext,
   { script, file, servers, properties }: ForFlink,
 ): FlinkScript {
-  const name = /([^\\/]+?)(\.sql)?$/i.exec(file)?.[1] ?? 'query'
+  const name = /(?:^|[\\/])([^\\/]+?)(\.sql)?$/i.exec(file)?.[1] ?? 'query'
   const defaultServers = context.serversFor(undefined, properties)
   try {
     return flinkScript(script, name, { servers, defaultServers, properties })

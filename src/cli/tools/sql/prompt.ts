@@ -9,8 +9,8 @@ import { sqlFailure } from './failure.ts'
 import type { Results, TextFormat } from './results.ts'
 
 const HISTORY_FILE = '.ottla_sql_history'
-const QUIT = /^\s*(?:[.\\]?(?:exit|quit)|[.\\]q)\s*;?\s*$/i
-const ASKS_FOR_HELP = /^\s*(?:[.\\]?(?:help|\?))\s*;?\s*$/i
+const QUIT = /^\s*(?:[.\\]?(?:exit|quit)|[.\\]q)\s*(?:;\s*)?$/i
+const ASKS_FOR_HELP = /^\s*(?:[.\\]?(?:help|\?))\s*(?:;\s*)?$/i
 const HELP =
   'End a statement with ;. SHOW TABLES; lists the topics, DESCRIBE orders; the columns of one.\n' +
   'Ctrl-C ends a statement, and Ctrl-D the prompt.'

@@ -27,7 +27,7 @@ export function urlOf(call: Call, segments: readonly (string | number)[]): strin
 function baseUrlOf({ gateway, request }: Call): string {
   const { config, listener } = gateway.context
   const advertised = config.get('ottla.http.advertised.url')
-  if (advertised !== null) return advertised.replace(/\/+$/, '')
+  if (advertised !== null) return advertised.replace(/(?<!\/)\/+$/, '')
   const scheme = listener !== undefined && usesTls(listener.securityProtocol) ? 'https' : 'http'
   return `${scheme}://${request.header('host') ?? 'localhost'}`
 }

@@ -5,16 +5,24 @@ import { integer, oneOf, text, textMap } from './shapes.ts'
 // The shapes that several operations have.
 
 /** The name of a stream, a shard or a consumer. */
-export const NAME = text({ pattern: '[a-zA-Z0-9_.-]+', min: 1, max: 128 })
+export const NAME = text({
+  pattern: /^[\w.-]+$/,
+  shownPattern: '[a-zA-Z0-9_.-]+',
+  min: 1,
+  max: 128,
+})
 export const STREAM_ARN = text({
   // The pattern in AWS's model takes cubic time to refuse a text.
-  pattern: 'arn:aws[^:]*:kinesis:[^:]*:\\d{12}:stream/\\S+',
+  pattern: /^arn:aws[^:]*:kinesis:[^:]*:\d{12}:stream\/\S+$/,
   shownPattern: 'arn:aws.*:kinesis:.*:\\d{12}:stream/\\S+',
   min: 1,
   max: 2_048,
 })
-export const SEQUENCE_NUMBER = text({ pattern: '0|([1-9]\\d{0,128})' })
-export const HASH_KEY = text({ pattern: '0|([1-9]\\d{0,38})' })
+export const SEQUENCE_NUMBER = text({
+  pattern: /^(0|[1-9]\d{0,128})$/,
+  shownPattern: '0|([1-9]\\d{0,128})',
+})
+export const HASH_KEY = text({ pattern: /^(0|[1-9]\d{0,38})$/, shownPattern: '0|([1-9]\\d{0,38})' })
 export const NEXT_TOKEN = text({ min: 1, max: 1_048_576 })
 export const LIMIT = integer({ min: 1, max: 10_000 })
 export const POSITION_TYPE = oneOf(

@@ -38,15 +38,14 @@ export function readInput<Value>(shape: Shape<Value>, body: unknown, encoding: E
   return input
 }
 
-/** `pattern` is for the whole text. `shownPattern` stands for it in messages. */
+/** `shownPattern` stands for `pattern` in messages, as AWS spells it. */
 export function text(
-  rules: Bounds & { readonly pattern?: string; readonly shownPattern?: string } = {},
+  rules: Bounds & { readonly pattern?: RegExp; readonly shownPattern?: string } = {},
 ): Shape<string> {
-  const { pattern, shownPattern = pattern } = rules
-  const expression = pattern === undefined ? undefined : new RegExp(`^(?:${pattern})$`)
+  const { pattern, shownPattern } = rules
   return (value, violations) => {
     if (typeof value !== 'string') throw wrongType(value, 'an String')
-    if (expression?.test(value) === false) {
+    if (pattern?.test(value) === false) {
       violations.add(value, `Member must satisfy regular expression pattern: ${shownPattern}`)
     }
     violations.checkLength(value, value.length, rules)

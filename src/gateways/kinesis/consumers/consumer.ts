@@ -6,7 +6,7 @@ import type { Consumer, Stream } from '../streams/stream.ts'
 
 export const CONSUMER_ARN = text({
   // The pattern in AWS's model takes very long to refuse a text.
-  pattern: 'arn:aws[^:]*:kinesis:[^:]*:\\d{12}:stream/[\\w.-]+/consumer/[\\w.-]+:\\d+',
+  pattern: /^arn:aws[^:]*:kinesis:[^:]*:\d{12}:stream\/[\w.-]+\/consumer\/[\w.-]+:\d+$/,
   shownPattern:
     '^(arn):aws.*:kinesis:.*:\\d{12}:.*stream\\/[a-zA-Z0-9_.-]+\\/consumer\\/[a-zA-Z0-9_.-]+:[0-9]+',
   min: 1,

@@ -13,7 +13,7 @@ const TAG_TEXT = /^[\p{L}\p{M}\p{Z}\p{N}_.:/=+\-@%]*$/u
 const TAG_KEYS = required(texts(TAG_KEY_LENGTH, { min: 1, max: MAX_TAGS }))
 const RESOURCE_ARN = required(
   text({
-    pattern: 'arn:aws[^:]*:kinesis:[^:]*:\\d{12}:(stream|channel|queue)/\\S+',
+    pattern: /^arn:aws[^:]*:kinesis:[^:]*:\d{12}:(stream|channel|queue)\/\S+$/,
     shownPattern: 'arn:aws.*:kinesis:.*:\\d{12}:.*(stream|channel|queue)/\\S+',
     min: 1,
     max: 2_048,

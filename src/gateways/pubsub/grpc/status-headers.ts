@@ -37,7 +37,7 @@ export function statusHeaders(status: StatusError, request: HttpRequest): Header
       const metadata = new Map([...info.metadata].slice(0, entries))
       return { typeUrl: ERROR_INFO, value: encode('ErrorInfo', { ...info, metadata }) }
     })
-    const text = encode('Status', { code, message, details }).toString('base64').replace(/=+$/, '')
+    const text = encode('Status', { code, message, details }).toString('base64').replace(/==?$/, '')
     if (text.length <= room) return { 'grpc-status-details-bin': text, ...headers }
     if (entries <= 0) return headers
     entries = Math.max(0, Math.floor((entries * room) / text.length))

@@ -37,7 +37,7 @@ export function timestampText({ seconds = 0, nanos = 0 }: Partial<Time>): string
 /** With 0, 3, 6 or 9 digits. */
 function fractionOf(nanos: number): string {
   const digits = String(nanos).padStart(9, '0')
-  return nanos === 0 ? '' : `.${digits.replace(/(000)+$/, '')}`
+  return nanos === 0 ? '' : `.${digits.replace(/(000){1,2}$/, '')}`
 }
 
 export function readFieldMask(text: string): Message<'FieldMask'> {

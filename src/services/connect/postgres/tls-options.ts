@@ -59,7 +59,7 @@ function blocksOf(bytes: Buffer, kind: RegExp): string[] {
   const text = bytes.toString('latin1').replaceAll('\0', '')
   return [...text.matchAll(PEM_BLOCK)]
     .filter(([, label = '']) => kind.test(label))
-    .map(([block]) => `${block.replace(/[ \t]*(\r\n?|\n)[ \t]*/g, '\n')}\n`)
+    .map(([block]) => `${block.replace(/(?:(?<![ \t])[ \t]+)?(\r\n?|\n)[ \t]*/g, '\n')}\n`)
 }
 
 function certificatesOf(bytes: Buffer): string {

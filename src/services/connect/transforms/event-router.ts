@@ -97,7 +97,7 @@ function wrapping() {
       type: 'struct' as const,
       isOptional: false,
       name:
-        table.name?.replace(/(\.?)([^.]*)$/, (_, dot, last) => `${dot}${routedBy}.${last}`) ??
+        table.name?.replace(/(^|\.)([^.]*)$/, (_, dot, last) => `${dot}${routedBy}.${last}`) ??
         routedBy,
       version,
       fields,

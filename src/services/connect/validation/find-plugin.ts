@@ -27,7 +27,7 @@ export function whatThereIs(definitions: readonly PluginDefinition[], name: stri
 export function unknownConnector(definitions: readonly PluginDefinition[], name: string): string {
   const what = `Failed to find any class that implements Connector and which name matches ${shortened(name)}`
   const others = 'For all other connectors, run Kafka Connect itself, which works with Ottla.'
-  const webhooks = /http.*sink|sink.*http/i.test(shortened(name))
+  const webhooks = [/http/i, /sink/i].every((word) => word.test(shortened(name)))
     ? ' To send records to a URL, use a webhook: ottla subscription create --help'
     : ''
   return `${what}: ${whatThereIs(definitions, name)} ${others}${webhooks}`

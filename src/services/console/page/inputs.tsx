@@ -175,8 +175,8 @@ export function finding(query: URLSearchParams): (text: string) => boolean {
 export function pairsIn(text: string, what: string): { name: string; value: string }[] {
   const lines = text.split('\n').filter((line) => line.trim() !== '')
   return lines.map((line) => {
-    const [, name, value] = /^\s*([^=]*[^=\s])\s*= *(.*)$/.exec(line) ?? []
-    if (name !== undefined && value !== undefined) return { name, value }
+    const [, name = '', value = ''] = /^([^=]*)=(.*)$/.exec(line) ?? []
+    if (name.trim() !== '') return { name: name.trim(), value: value.replace(/^ +/, '') }
     throw new Problem(`Each line of the ${what} must be name=value, and “${line}” is not.`)
   })
 }

@@ -14,7 +14,7 @@ export function usePlace(): Place {
     changed()
     return () => removeEventListener('hashchange', changed)
   }, [])
-  const [, path = '', query = ''] = /^#?([^?]*)\??(.*)$/.exec(hash) ?? []
+  const [, path = '', query = ''] = /^#?([^?]*)(?:\?(.*))?$/.exec(hash) ?? []
   const parts = path.split('/').filter((part) => part !== '')
   return { parts: parts.map(decoded), query: new URLSearchParams(query) }
 }

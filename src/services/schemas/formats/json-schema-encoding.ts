@@ -129,6 +129,6 @@ function fromString(given: string): ExactJson | undefined {
   if (/^(?:true|false)$/i.test(text)) return text.length === 4
   if (text.length >= MAX_NUMBER_LENGTH || parseDecimal(text) === undefined) return undefined
   // JSON has no plus sign, no leading zeros, and digits on both sides of a point.
-  const [, sign = '', whole = '', rest = ''] = /^\+?(-?)0*(\d*)(.*)$/.exec(text) ?? []
+  const [, sign = '', whole = '', rest = ''] = /^\+?(-?)0*(\d*)(.*)/.exec(text) ?? []
   return new JsonNumber(`${sign}${whole || '0'}${rest.replace(/^\.(?!\d)/, '')}`)
 }

@@ -3,7 +3,7 @@ import { isOneOf, tokensOf } from './tokens.ts'
 
 /** Table functions that open files, change the database, or run SQL that is in a text. */
 const FORBIDDEN_FUNCTION =
-  /^(read_\w+|parquet_\w+|sniff_csv|glob|query|query_table|json_execute_serialized_sql|json_serialize_plan|sql_auto_complete|arrow_scan\w*|seq_scan|\w*checkpoint|(en|dis)able_\w+|\w+_external_resource\w*|duckdb_(extension\w*|temporary_files|secrets)|which_secret)$/
+  /^(read_\w+|parquet_\w+|sniff_csv|glob|query|query_table|json_execute_serialized_sql|json_serialize_plan|sql_auto_complete|arrow_scan\w*|seq_scan|\w*checkpoint|(en|dis)able_\w+|duckdb_(extension\w*|temporary_files|secrets)|which_secret)$|\w_external_resource/
 const STATEMENTS = ['copy', 'export', 'import', 'attach', 'install', 'load']
 
 /**

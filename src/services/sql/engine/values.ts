@@ -79,7 +79,7 @@ export function typeText(type: DuckDBType): string {
 
 function isExactAsDouble(text: string): boolean {
   if (/^-?\d+$/.test(text)) return Number.isSafeInteger(Number(text))
-  const digitsOf = (number: string) => number.replace(/e.*|\D/gi, '').replace(/^0+|0+$/g, '')
+  const digitsOf = (number: string) => number.replace(/e.*|\D/gi, '').replace(/^0+|(?<!0)0+$/g, '')
   return digitsOf(text) === digitsOf(String(Number(text)))
 }
 

@@ -111,9 +111,8 @@ function isAssignable(from: Type, to: ColumnType): boolean {
 
 function asChangelog(options: Options): Options {
   const { name } = formatOf(options)
-  const others = without(
-    options,
-    new RegExp(`^(value\\.)?(format$|${name.replace(/\W/g, '.')}\\.)`),
+  const others = [...without(options, /^(value\.)?format$/)].filter(
+    ([key]) => !key.replace(/^value\./, '').startsWith(`${name}.`),
   )
-  return others.set('value.format', 'debezium-json')
+  return new Map(others).set('value.format', 'debezium-json')
 }

@@ -14,7 +14,8 @@ const UNITS: readonly (readonly [RegExp, number])[] = [
 
 /** For the value of an option, such as `10 s` or `1min`. Undefined if it is no duration. */
 export function durationMs(text: string): number | undefined {
-  const [, count, name = ''] = /^\s*(\d+(?:\.\d+)?)\s*([a-z]*)\s*$/.exec(text.toLowerCase()) ?? []
+  const [, count, name = ''] =
+    /^\s*(\d+(?:\.\d+)?)\s*(?:([a-z]+)\s*)?$/.exec(text.toLowerCase()) ?? []
   const unitMs = UNITS.find(([pattern]) => pattern.test(name))?.[1]
   if (count === undefined || unitMs === undefined) return undefined
   const ms = Number(count) * unitMs

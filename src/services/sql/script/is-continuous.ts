@@ -1,6 +1,8 @@
 /** Strings, quoted names and comments. One that has no end takes the rest. */
 export const QUOTED = /'[^']*'?|"[^"]*"?|--[^\n\r]*|\/\*[\s\S]*?(?:\*\/|$)|(?:`[^`]*`?)+/g
 
+const MAX_BEFORE_SELECT = 2000
+
 const OF_FLINK = [
   /\bwatermark\s+for\b|\bdescriptor\s*\(|\bfor\s+system_time\b|\bnot\s+enforced\b/,
   /(\bwith\s*\(|(^|;)\s*set)\s*''\s*=/,
@@ -22,9 +24,22 @@ export function isContinuous(text: string): boolean {
   const declared = namesIn(/\btable\s+(?:if\s+not\s+exists\s+)?([\w.]+)\s*\(/g)
   const filled = namesIn(/\b(?:into|copy)\s+([\w.]+)/g)
   const read = namesIn(/\b(?:from|join)\s+([\w.]+)/g)
-  const selectedInto = namesIn(/\binsert\s+into\s+([\w.]+)(?=[^;]{0,2000}\bselect\b)/g)
   return (
-    [...selectedInto].some((name) => !created.has(name)) ||
+    selectedInto(bare).some((name) => !created.has(name)) ||
     [...declared].some((name) => read.has(name) && !filled.has(name))
   )
+}
+
+/** Returns the tables after `INSERT INTO` that a `SELECT` follows closely in their statement. */
+function selectedInto(bare: string): string[] {
+  const names: string[] = []
+  const waiting: { name: string; end: number }[] = []
+  const words = /\binsert\s+into\s+([\w.]+)|\bselect\b|;/g
+  for (const { 0: word, 1: name, index } of bare.matchAll(words)) {
+    if (name !== undefined) waiting.push({ name, end: index + word.length })
+    for (const table of name === undefined ? waiting.splice(0) : []) {
+      if (word === 'select' && index - table.end <= MAX_BEFORE_SELECT) names.push(table.name)
+    }
+  }
+  return names
 }

@@ -54,7 +54,7 @@ export class RegistryClient {
       })
       context.signal.addEventListener('abort', () => http.close(), { once: true })
       const headers = { accept: MEDIA_TYPE, 'content-type': MEDIA_TYPE, ...login(url, config) }
-      return { base: url.origin + url.pathname.replace(/\/+$/, ''), http, headers }
+      return { base: url.origin + url.pathname.replace(/(?<!\/)\/+$/, ''), http, headers }
     })
     return new RegistryClient(setting, await Promise.all(servers))
   }

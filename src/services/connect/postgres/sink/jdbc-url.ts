@@ -14,7 +14,7 @@ export interface Login {
 const URL_KEY = 'connection.url'
 const EXAMPLE = 'jdbc:postgresql://host:5432/database'
 const PARTS =
-  /^(?:jdbc:postgresql|postgres(?:ql)?):\/\/(?:([^:@/?]*)(?::([^/?]*))?@)?(\[[^\]/]*\]|[^:/?]*)(?::(\d{1,5}))?(?:\/([^?]*))?(?:\?(.*))?$/s
+  /^(?:jdbc:postgresql|postgres(?:ql)?):\/\/(?:([^:@/?]*)(?::([^/?]*))?@)?(\[[^\]/@]*\]|[^:@/?]*)(?::(\d{1,5}))?(?:\/([^?]*))?(?:\?(.*))?$/s
 const NON_VALIDATING = 'org.postgresql.ssl.NonValidatingFactory'
 const USED = [
   ...['user', 'password', 'currentSchema', 'options', 'ApplicationName'],

@@ -25,11 +25,11 @@ const ALL_DIGITS = 0xffff
  */
 const INTERVAL_FIELDS = [
   [12, undefined],
-  [11, /[1-9]0*\.?0*S|:\d\d:0*\.?0*[1-9]|sec/i],
-  [10, /T.*[1-9]0*\.?0*[MS]|:0*\.?0*[1-9]|sec|min/i],
-  [3, /T.*[1-9]|:0*\.?0*[1-9]|[1-9]0*:|sec|min|hour/i],
-  [1, /T.*[1-9]|:0*\.?0*[1-9]|[1-9]0*(?::|[DW]| day)|sec|min|hour|week/i],
-  [2, /T.*[1-9]|:0*\.?0*[1-9]|[1-9]0*(?::|[MDW]| day)|sec|min|hour|week|mon/i],
+  [11, /[1-9]0*(\.0*)?S|:\d\d:0*(\.0*)?[1-9]|sec/i],
+  [10, /T[^T\n\r]*[1-9]0*(\.0*)?[MS]|:0*(\.0*)?[1-9]|sec|min/i],
+  [3, /T[^T\n\r]*[1-9]|:0*(\.0*)?[1-9]|[1-9]0*:|sec|min|hour/i],
+  [1, /T[^T\n\r]*[1-9]|:0*(\.0*)?[1-9]|[1-9]0*(?::|[DW]| day)|sec|min|hour|week/i],
+  [2, /T[^T\n\r]*[1-9]|:0*(\.0*)?[1-9]|[1-9]0*(?::|[MDW]| day)|sec|min|hour|week|mon/i],
 ] as const
 
 export function fitDate(text: string): string {

@@ -100,7 +100,7 @@ export const SPARSE_VECTOR = columnType(
   (text) => {
     const dimensions = Number(text.slice(text.indexOf('/') + 1))
     if (dimensions > 32_767) throw new UnconvertibleValue('a vector of more than 32,767 dimensions')
-    const entries = text.match(/\d+:[^,}]+/g) ?? []
+    const entries = text.match(/(?<!\d)\d+:[^,}]+/g) ?? []
     return [dimensions, entries.map((entry) => entry.split(':').map(Number))]
   },
   '{}/0',
