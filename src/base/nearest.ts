@@ -1,8 +1,15 @@
+/** Pairs of letters that are compared for one hint, which takes about 10 ms. */
+const MAX_STEPS = 1_000_000
+
 /** Returns `; did you mean WORD?` with the most similar word, or `otherwise` if none is close. */
 export function didYouMean(word: string, known: Iterable<string>, otherwise = ''): string {
   let nearest: string | undefined
   let distance = Math.max(Math.min(2, Math.ceil(word.length / 3)), Math.floor(word.length / 5)) + 1
+  let steps = 0
   for (const each of known) {
+    if (Math.abs(each.length - word.length) >= distance) continue
+    steps += word.length * each.length
+    if (steps > MAX_STEPS) break
     const letters = editDistance(word, each)
     if (letters < distance) [nearest, distance] = [each, letters]
   }

@@ -1,75 +1,15 @@
 // A separate module, loaded with `import()`, so that the package is read only when the first
 // pattern is needed.
 import { RE2JS, RE2JSException, RE2JSSyntaxException } from 're2js'
+import { isTooLarge } from './pattern-size.ts'
 
 export { type RE2JS, RE2JSException }
-
-/**
- * Maximum length of a pattern whose repetitions are written out. The longest ones compile in 30 ms;
- * without a limit, 3,500 characters such as `x{1000}x{1000}` block the event loop for seconds.
- */
-const MAX_WRITTEN_OUT_LENGTH = 10_000
-
-/** A range beyond ASCII takes up to 4 ms where case is ignored, as long as this many characters. */
-const WIDE_RANGE_LENGTH = 500
-const WIDE_RANGES = /\\p|-(?:\\x|[^\0-\x7f])/gi
-
-const CLASS_CHARACTER = /(?:\\x\{\w+\}|\\x\w\w|\\[0-7]{1,3}|\\?.)/.source
-/**
- * A named class, a range or a character. Ranges tell where a class ends: `[+-[:alpha:]` is a whole
- * one.
- */
-const CLASS_ITEM = String.raw`(?:\[:\^?\w+:\]|\\[pP](?:\{\^?\w+\}|.)|\\[dswDSW]|${CLASS_CHARACTER}(?:-(?!\])${CLASS_CHARACTER})?)`
-
-const TOKENS = new RegExp(
-  [
-    // Flags and empty quoted text. A repetition after them repeats what is before them.
-    String.raw`(?<nothing>\(\?[imsU-]*\)|\\Q\\E)`,
-    String.raw`\\Q.*?(?:\\E|$)`,
-    String.raw`\\x\{\w+\}|\\.`,
-    String.raw`\[\^?${CLASS_ITEM}(?:(?!\])${CLASS_ITEM})*\]?`,
-    // With a leading zero, it is plain text.
-    String.raw`(?<repetition>[*+?]|\{(?<least>0|[1-9]\d*)(?:,(?<most>0|[1-9]\d*)?)?\})`,
-    '.',
-  ].join('|'),
-  'gsu',
-)
 
 /**
  * Compiles a pattern that matches in linear time. Throws a `RE2JSException` if it is invalid or
  * would take too long.
  */
 export function compileRe2(text: string): RE2JS {
-  // Huge repetitions can make the length NaN.
-  if (
-    !(text.length <= MAX_WRITTEN_OUT_LENGTH && writtenOutLength(text) <= MAX_WRITTEN_OUT_LENGTH)
-  ) {
-    throw new RE2JSSyntaxException('expression too large')
-  }
+  if (isTooLarge(text)) throw new RE2JSSyntaxException('expression too large')
   return RE2JS.compile(text)
-}
-
-function writtenOutLength(text: string): number {
-  /** Lengths of the groups around the current one. */
-  const outer: number[] = []
-  let length = 0
-  /** Length of what a repetition here would repeat. */
-  let repeatable = 0
-  for (const { 0: token, groups = {} } of text.matchAll(TOKENS)) {
-    const { nothing, repetition, least = 1, most = 1 } = groups
-    if (token === '(') {
-      outer.push(length)
-      length = 0
-      repeatable = 0
-    } else if (repetition !== undefined) {
-      const added =
-        token.length === 1 ? 1 : repeatable * (Math.max(Number(least), Number(most), 1) - 1)
-      length += added
-      repeatable += added
-    } else if (nothing === undefined) {
-      repeatable = token === ')' ? length + 2 : token.length
-      length = token === ')' ? (outer.pop() ?? 0) + repeatable : length + token.length
-    }
-  }
-  return length + (text.match(WIDE_RANGES)?.length ?? 0) * WIDE_RANGE_LENGTH
 }

@@ -1,3 +1,4 @@
+import type { PatternBudget } from '../base/pattern-size.ts'
 import { type Condition, clientMetricsKeys, parseCondition } from './keys/client-metrics.ts'
 import { clientMetricsKeyRows } from './keys.ts'
 import { parseValue, splitList } from './value.ts'
@@ -19,9 +20,17 @@ export interface ClientMetricsConfig {
  * Returns why `name` cannot be set to `value` on a subscription, or undefined if it can. Requires
  * `prepareLinearPatterns`.
  */
-export function validateClientMetrics(name: string, value: string): string | undefined {
+export function validateClientMetrics(
+  name: string,
+  value: string,
+  budget: PatternBudget,
+): string | undefined {
   const row = clientMetricsKeyRows.get(name)
   if (row === undefined) return 'is not a client metrics configuration'
+  for (const condition of name === 'match' ? splitList(value) : []) {
+    const refusal = budget.refusalOf(condition.slice(condition.indexOf('=') + 1).trim())
+    if (refusal !== undefined) return `is too large: ${refusal}`
+  }
   const parsed = parseValue(row, value)
   return 'reason' in parsed ? parsed.reason : undefined
 }

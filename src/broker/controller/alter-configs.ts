@@ -1,4 +1,5 @@
 import { ErrorCode, KafkaError, type MetadataRecord, Phrase, phrased } from '#protocol'
+import { PatternBudget } from '../../base/pattern-size.ts'
 import { type Alteration, alterConfigs } from '../../config/alter.ts'
 import { type BrokerConfig, isKnownKey, validateDynamic } from '../../config/broker-config.ts'
 import { validateClientMetrics } from '../../config/client-metrics.ts'
@@ -58,6 +59,7 @@ export function decideAlterConfigs(
   const repeated = repeatedIn(resources.map(({ resource }) => keyOf(resource)))
   /** How many resources of each type got their first configs. The image does not have them yet. */
   const added = new Map<number, number>()
+  const budget = new PatternBudget()
   const response = resources.map((alteration): Outcome<undefined> => {
     const outcome = outcomeOf(() => {
       const { resource, refusal } = alteration
@@ -67,7 +69,7 @@ export function decideAlterConfigs(
       }
       const addedBefore = added.get(resource.type) ?? 0
       const before = overridesOf(image, resource, addedBefore)
-      const after = alter(config, alteration, before)
+      const after = alter(config, alteration, before, budget)
       if (before.size === 0 && after.size > 0) added.set(resource.type, addedBefore + 1)
       return differences(resource, before, after)
     })
@@ -133,6 +135,7 @@ function alter(
   config: BrokerConfig,
   { resource, alterations, replaceAll }: ResourceAlteration,
   before: ReadonlyMap<string, string>,
+  budget: PatternBudget,
 ): ReadonlyMap<string, string> {
   const kind = kindOf(resource)
   const base = replaceAll ? new Map<string, string>() : before
@@ -152,7 +155,7 @@ function alter(
   for (const [name, value] of set) {
     if (Buffer.byteLength(value) > MAX_CONFIG_VALUE_BYTES)
       throw invalidConfig(name, 'has a value that is too long')
-    const reason = refusalOf(config, resource, name, value)
+    const reason = refusalOf(config, resource, name, value, budget)
     if (reason === undefined) continue
     // Kafka uses this code instead of INVALID_CONFIG for brokers, for compatibility (KAFKA-13609),
     // and for client metrics with an unknown name or an interval out of bounds.
@@ -210,6 +213,7 @@ function refusalOf(
   resource: ConfigResource,
   name: string,
   value: string,
+  budget: PatternBudget,
 ): string | undefined {
   switch (kindOf(resource)) {
     case 'topic':
@@ -217,7 +221,7 @@ function refusalOf(
     case 'group':
       return validateGroupConfig(config, name, value)
     case 'client metrics':
-      return validateClientMetrics(name, value)
+      return validateClientMetrics(name, value, budget)
     case 'broker':
       if (!isKnownKey(name)) return undefined
       if (STORE_KEY.test(name))

@@ -1,3 +1,4 @@
+import { getOrMake } from '../../base/get-or-make.ts'
 import { prepareLinearPatterns } from '../../base/linear-pattern.ts'
 import {
   type ClientMetricsConfig,
@@ -28,8 +29,8 @@ const ALL = '*'
 /** Combines all matching client metrics subscriptions into one per client. */
 export class Subscriptions {
   readonly #metadata: MetadataView
-  #parsedFrom: ReadonlyMap<string, ReadonlyMap<string, string>> | undefined
-  #parsed: readonly ClientMetricsConfig[] = []
+  /** A change of one subscription does not compile the patterns of the others again. */
+  readonly #parsed = new WeakMap<ReadonlyMap<string, string>, ClientMetricsConfig>()
 
   constructor(metadata: MetadataView) {
     this.#metadata = metadata
@@ -49,11 +50,8 @@ export class Subscriptions {
   }
 
   #current(): readonly ClientMetricsConfig[] {
-    const { clientMetricsConfigs } = this.#metadata.current
-    if (clientMetricsConfigs !== this.#parsedFrom) {
-      this.#parsed = [...clientMetricsConfigs.values()].map(clientMetricsConfig)
-      this.#parsedFrom = clientMetricsConfigs
-    }
-    return this.#parsed
+    return [...this.#metadata.current.clientMetricsConfigs.values()].map((configs) =>
+      getOrMake(this.#parsed, configs, () => clientMetricsConfig(configs)),
+    )
   }
 }

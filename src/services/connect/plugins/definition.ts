@@ -13,6 +13,8 @@ export interface ConfigKey {
   readonly values?: readonly string[]
   readonly min?: number
   readonly max?: number
+  /** Whether `check` compiles it with RE2. */
+  readonly isPattern?: boolean
 }
 
 export interface Problem {

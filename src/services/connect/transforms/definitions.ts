@@ -53,7 +53,12 @@ export const TRANSFORMS: readonly PluginDefinition[] = [
     className: REGEX_ROUTER,
     type: 'transformation',
     keys: [
-      { name: 'regex', type: 'STRING', documentation: 'Must match the whole name of the topic.' },
+      {
+        name: 'regex',
+        type: 'STRING',
+        documentation: 'Must match the whole name of the topic.',
+        isPattern: true,
+      },
       { name: 'replacement', type: 'STRING', documentation: 'The new name, with $1 for a group.' },
     ],
     check: (config) => checkRenaming(config, REGEX_ROUTER_KEYS),
@@ -77,7 +82,9 @@ export const TRANSFORMS: readonly PluginDefinition[] = [
         values: ['warn', 'error', 'fatal'],
       }),
       key('route.by.field', 'aggregatetype', 'The column that chooses the topic.'),
-      key('route.topic.regex', '(?<routedByValue>.*)', 'Must match the value of that column.'),
+      key('route.topic.regex', '(?<routedByValue>.*)', 'Must match the value of that column.', {
+        isPattern: true,
+      }),
       key('route.topic.replacement', `outbox.event.\${routedByValue}`, 'The name of the topic.'),
       key('route.tombstone.on.empty.payload', 'false', 'Whether no payload is a tombstone.', FLAG),
     ],

@@ -10,6 +10,7 @@ export type RenamingKeys = readonly [regex: string, replacement: string]
 
 const MAX_NAMES = 10_000
 const MAX_KEPT_LENGTH = 249
+const MAX_GROUP_DIGITS = 5
 const PARTS = /\\(.?)|\$(?:\{(\w+)\}|(\d+))?|[^\\$]+/gs
 
 class InvalidRenaming extends ConnectError {
@@ -46,7 +47,7 @@ export function renaming(config: Config, keys: RenamingKeys): (name: string) => 
       }
       if (digits === undefined) return [escaped ?? text]
       // Java takes as many digits as make the number of a group.
-      let length = digits.length
+      let length = Math.min(digits.length, digits.search(/[^0]|$/) + MAX_GROUP_DIGITS)
       while (length > 0 && Number(digits.slice(0, length)) > pattern.groupCount()) length--
       if (length === 0) throw refuse(`names ${text}, but the pattern has fewer groups`)
       return [Number(digits.slice(0, length)), digits.slice(length)]

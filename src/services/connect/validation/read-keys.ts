@@ -1,4 +1,5 @@
 import { didYouMean } from '../../../base/nearest.ts'
+import type { PatternBudget } from '../../../base/pattern-size.ts'
 import type {
   Config,
   ConfigKey,
@@ -20,6 +21,7 @@ export interface Section {
   readonly common: KeySet
   /** Whether the values have the text for which placeholders stood. */
   readonly isResolved: boolean
+  readonly budget: PatternBudget | undefined
 }
 
 export interface ParsedKeys {
@@ -34,7 +36,7 @@ export interface ParsedKeys {
 const MAX_HINTS = 20
 
 export function readKeys(section: Section): ParsedKeys {
-  const { prefix, given, definition, common, isResolved } = section
+  const { prefix, given, definition, common, isResolved, budget } = section
   const keys = new Map([...common.keys, ...(definition?.keys ?? [])].map((key) => [key.name, key]))
   const values = new Map<string, string>()
   const problems: Problem[] = []
@@ -56,6 +58,8 @@ export function readKeys(section: Section): ParsedKeys {
       const value = readValue(key, text)
       if (typeof value === 'string') values.set(name, value)
       else problems.push(invalid(full, text, `Expected ${value.expected}`))
+      const refusal = key.isPattern ? budget?.refusalOf(text) : undefined
+      if (refusal !== undefined) problems.push(invalid(full, text, `Too large: ${refusal}`))
     }
   }
   const config = Object.fromEntries(values)
@@ -96,8 +100,7 @@ function refusalOf(
     const how = only ? `is supported only with the value ${only}` : 'is not supported'
     return `${full} ${how}${advice === undefined ? '' : `: ${advice}`}`
   }
-  const similar = candidates.filter((key) => Math.abs(key.length - name.length) <= 8)
-  const hint = didYouMean(name, similar).replace('mean ', () => `mean ${prefix}`)
+  const hint = didYouMean(name, candidates).replace('mean ', () => `mean ${prefix}`)
   return `${full} is not supported by ${simpleName(definition.className)}${hint}`
 }
 

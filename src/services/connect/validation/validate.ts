@@ -1,3 +1,4 @@
+import type { PatternBudget } from '../../../base/pattern-size.ts'
 import { JSON_CONVERTER } from '../converters/definitions.ts'
 import type {
   Config,
@@ -6,7 +7,7 @@ import type {
   PluginDefinition,
   Problem,
 } from '../plugins/definition.ts'
-import { listIn, placeholdersIn } from '../plugins/values.ts'
+import { listIn, placeholdersIn, shortened } from '../plugins/values.ts'
 import {
   COMMON_KEYS,
   type KeySet,
@@ -29,6 +30,8 @@ export interface ValidateOptions {
    */
   readonly resolved?: Config | undefined
   readonly plugins?: Plugins | undefined
+  /** For a config that a request brings. A stored one may have patterns of any total size. */
+  readonly budget?: PatternBudget | undefined
 }
 
 export interface Validation {
@@ -46,9 +49,9 @@ const MAX_TRANSFORMS = 100
 
 /** Opens nothing, and so does not know whether a host or a password is right. */
 export function validate(config: Config, options: ValidateOptions = {}): Validation {
-  const { defaults = {}, resolved, plugins = PLUGINS } = options
+  const { defaults = {}, resolved, plugins = PLUGINS, budget } = options
   const given = resolved ?? config
-  const reader = new Reader(given, resolved !== undefined)
+  const reader = new Reader(given, resolved !== undefined, budget)
   const className = given['connector.class']?.trim() ?? ''
   const definition = findPlugin(plugins.connectors, className)
   if (definition === undefined && className !== '') {
@@ -89,10 +92,12 @@ class Reader {
   readonly keys: ConfigKey[] = []
   readonly #left: Map<string, string>
   readonly #isResolved: boolean
+  readonly #budget: PatternBudget | undefined
 
-  constructor(config: Config, isResolved: boolean) {
+  constructor(config: Config, isResolved: boolean, budget: PatternBudget | undefined) {
     this.#left = new Map(Object.entries(config))
     this.#isResolved = isResolved
+    this.#budget = budget
   }
 
   converter(key: string, known: Plugins['converters'], defaults: Config) {
@@ -176,7 +181,8 @@ class Reader {
     definition: PluginDefinition | undefined,
     common: KeySet,
   ): Config {
-    const read = readKeys({ prefix, given, definition, common, isResolved: this.#isResolved })
+    const [isResolved, budget] = [this.#isResolved, this.#budget]
+    const read = readKeys({ prefix, given, definition, common, isResolved, budget })
     this.keys.push(...read.keys)
     this.problems.push(...read.problems)
     return read.config
@@ -195,31 +201,40 @@ function asShown(
   replaced: readonly [string, string][],
   resolved: Config,
 ): Problem {
-  let shown = message.includes(key) || key === 'connector.class' ? message : `${key}: ${message}`
+  const whole = message.includes(key) || key === 'connector.class' ? message : `${key}: ${message}`
+  // Every second piece is a placeholder. It is not searched again, or the text could grow each time.
+  let pieces = [whole]
   for (const [name, written] of replaced) {
     const value = resolved[name]?.trim()
     if (!value) continue
-    const hidden = replacingWords(shown, value, written)
+    const hidden = pieces.flatMap((piece, index) =>
+      index % 2 === 0 ? replacingWords(piece, value, shortened(written)) : piece,
+    )
     // It may quote a part of the value.
-    if (name === key && hidden === shown && !shown.includes(' supported')) {
+    if (name === key && hidden.length === pieces.length && !whole.includes(' supported')) {
       return invalid(
         key,
         placeholdersIn(written).join(', '),
         'What it stands for is not valid here',
       )
     }
-    shown = hidden
+    pieces = hidden
   }
-  return { key, message: shown }
+  return { key, message: pieces.join('') }
 }
 
 /**
  * Replaces whole words only. Otherwise the password `postgres` could be guessed from what is left
  * of `jdbc:postgresql`.
  */
-function replacingWords(text: string, value: string, written: string): string {
+function replacingWords(text: string, value: string, written: string): string[] {
   const isInWord = (at: number) => at > 0 && /^\w\w$/.test(text.slice(at - 1, at + 1))
-  return text.replaceAll(value, (_, at: number) =>
-    isInWord(at) || isInWord(at + value.length) ? value : written,
-  )
+  const pieces: string[] = []
+  let start = 0
+  for (let at = text.indexOf(value); at !== -1; at = text.indexOf(value, at + value.length)) {
+    if (isInWord(at) || isInWord(at + value.length)) continue
+    pieces.push(text.slice(start, at), written)
+    start = at + value.length
+  }
+  return [...pieces, text.slice(start)]
 }

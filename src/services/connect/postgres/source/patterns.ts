@@ -1,8 +1,34 @@
 /** Debezium's lists of patterns. Each matches a whole name, without regard to case. */
+import type { LinearPattern } from '../../../../base/linear-pattern.ts'
+import { compileRe2, RE2JSException } from '../../../../base/re2.ts'
 
-export interface Pattern {
+/** It is compiled at the first match, in the process of its connector. Validating only parses it. */
+export class Pattern {
   readonly text: string
-  readonly expression: RegExp
+  #compiled: LinearPattern | undefined
+
+  /** Throws `SyntaxError`. */
+  constructor(text: string) {
+    this.text = text
+    try {
+      new RegExp(sourceOf(text))
+    } catch {
+      throw new SyntaxError(`${JSON.stringify(text.slice(0, 200))} is not a regular expression`)
+    }
+  }
+
+  matches(name: string): boolean {
+    this.#compiled ??= compiled(sourceOf(this.text))
+    return this.#compiled.matches(name)
+  }
+}
+
+/** A rule of `message.key.columns`. */
+export interface KeyRule {
+  /** For `schema.table.column`. */
+  readonly pattern: Pattern
+  /** In the order of the key. */
+  readonly columns: readonly Pattern[]
 }
 
 /** A comma within brackets or after a backslash is part of its pattern. */
@@ -10,32 +36,56 @@ const ITEM = /(?:\\.|\[(?:\\.|[^\]\\[])*\]|\{\d*,\d*\}|[^,])+/gs
 
 /** Throws `SyntaxError`. */
 export function patternsOf(list: string | undefined): Pattern[] {
-  return (list?.match(ITEM) ?? []).flatMap((item) => item.trim() || []).map(patternOf)
+  return (list?.match(ITEM) ?? [])
+    .flatMap((item) => item.trim() || [])
+    .map((text) => new Pattern(text))
 }
 
-function patternOf(text: string): Pattern {
-  const source = text
+function sourceOf(text: string): string {
+  return text
     .replace(/^\(\?i\)/, '')
     .replace(/\\Q(.*?)(?:\\E|$)/gs, (_, quoted: string) => quoted.replace(/\W/g, '\\$&'))
-  try {
-    return { text, expression: new RegExp(`^(?:${new RegExp(source).source})$`, 'is') }
-  } catch {
-    throw new SyntaxError(`${JSON.stringify(text.slice(0, 200))} is not a regular expression`)
-  }
 }
 
-/** Returns a pattern of `schema.table.column` for each column of `message.key.columns`. */
-export function keyRulesOf(rules: string | undefined): Pattern[] {
+/**
+ * JavaScript's engine gets what RE2 cannot run, such as lookaround. It also gets plain names, where
+ * it cannot backtrack and is much faster, since a list may have thousands of them.
+ */
+function compiled(source: string): LinearPattern {
+  try {
+    if (/[*+?{|]/.test(source)) return compileRe2(`(?is)${source}`)
+  } catch (error) {
+    if (!(error instanceof RE2JSException)) throw error
+  }
+  const expression = new RegExp(`^(?:${source})$`, 'is')
+  return { matches: (name) => expression.test(name) }
+}
+
+/** Throws `SyntaxError`. */
+export function keyRulesOf(rules: string | undefined): KeyRule[] {
   return (rules ?? '').split(';').flatMap((rule) => {
     if (rule.trim() === '') return []
     const colon = rule.lastIndexOf(':')
     const table = rule.slice(0, Math.max(colon, 0)).trim()
-    const columns = rule.slice(colon + 1).split(',')
-    if (table === '' || columns.some((column) => column.trim() === '')) {
+    const columns = rule
+      .slice(colon + 1)
+      .split(',')
+      .map((column) => column.trim())
+    if (table === '' || columns.includes('')) {
       throw new SyntaxError('must be like public.orders:id,region;public.items:sku')
     }
-    return columns.map((column) => patternOf(`(?:${table})\\.(?:${column.trim()})`))
+    return {
+      pattern: new Pattern(`(?:${table})\\.(?:${columns.join('|')})`),
+      columns: columns.map((column) => new Pattern(column)),
+    }
   })
+}
+
+/** Returns those columns of `schema.table` that a rule makes its key, in the order of the rule. */
+export function keyColumnsOf(rule: KeyRule, table: string, names: readonly string[]): string[] {
+  const chosen = names.filter((name) => rule.pattern.matches(`${table}.${name}`))
+  const ordered = rule.columns.flatMap((column) => chosen.filter((name) => column.matches(name)))
+  return [...new Set([...ordered, ...chosen])]
 }
 
 /** An include list and an exclude list, of which at most one has patterns. */
@@ -49,12 +99,12 @@ export class NameFilter {
   }
 
   has(name: string): boolean {
-    return this.rankOf(name) !== -1 && !this.#excluded.some((one) => one.expression.test(name))
+    return this.rankOf(name) !== -1 && !this.#excluded.some((one) => one.matches(name))
   }
 
   /** Returns the place of the first pattern that includes it, or -1. */
   rankOf(name: string): number {
     if (this.included.length === 0) return 0
-    return this.included.findIndex(({ expression }) => expression.test(name))
+    return this.included.findIndex((pattern) => pattern.matches(name))
   }
 }

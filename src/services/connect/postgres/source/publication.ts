@@ -120,8 +120,8 @@ async function runAsOwner(connection: Connection, statement: string): Promise<vo
 function checkIncluded(all: readonly ListedTable[], settings: Settings): void {
   const captured = all.filter((table) => captures(settings, table))
   const unpublished = new Set(unpublishedOf(captured, all))
-  for (const { expression } of settings.tables.included) {
-    const found = captured.filter((table) => expression.test(nameOf(table)))
+  for (const pattern of settings.tables.included) {
+    const found = captured.filter((table) => pattern.matches(nameOf(table)))
     if (found.length === 0 || found.some((table) => !unpublished.has(table))) continue
     throw new ConnectError(
       `The publication ${settings.publication} lacks ${namesOf(found)}. ` +

@@ -25,7 +25,7 @@ export function warningsOf(
   const about = (tables: readonly ListedTable[], text: (names: string) => string) =>
     tables.length === 0 ? [] : [text(namesOf(tables))]
   const unmatched = settings.tables.included.filter(
-    ({ expression }) => !captured.some((table) => expression.test(nameOf(table))),
+    (pattern) => !captured.some((table) => pattern.matches(nameOf(table))),
   )
   return [
     ...about(

@@ -3,6 +3,7 @@ import { NO_DATA } from '../../data/schema.ts'
 import { ConnectError } from '../../errors.ts'
 import { type Column, nameOf, type TableDescription } from './catalog.ts'
 import { envelopeOf } from './envelope.ts'
+import { keyColumnsOf } from './patterns.ts'
 import { type ColumnType, textual, UnconvertibleValue } from './types/column-type.ts'
 import { defaultOf } from './types/defaults.ts'
 import { columnTypeOf, placeholderOf, type TypeSettings } from './types/table.ts'
@@ -147,9 +148,7 @@ export class Table {
 
 function keyIndexesOf(description: TableDescription, { keyRules }: TypeSettings): number[] {
   const names = description.columns.map(({ name }) => name)
-  const chosen = keyRules.flatMap(({ expression }) =>
-    names.filter((name) => expression.test(`${nameOf(description)}.${name}`)),
-  )
+  const chosen = keyRules.flatMap((rule) => keyColumnsOf(rule, nameOf(description), names))
   return [...new Set(chosen.length > 0 ? chosen : description.key)]
     .map((name) => names.indexOf(name))
     .filter((index) => index !== -1)

@@ -1,4 +1,5 @@
 import type { Json } from '../../../../base/json/json.ts'
+import { shortened } from '../../plugins/values.ts'
 
 /** References such as `${env:PASSWORD}`, with their values. */
 export type Secrets = readonly (readonly [reference: string, value: string])[]
@@ -12,7 +13,7 @@ const MIN_CHARACTERS = 3
 export function redacting(secrets: Secrets): Redact {
   const references = new Map(
     secrets.flatMap(([reference, value]) =>
-      spellings(value.trim()).map((each) => [each, reference]),
+      spellings(value.trim()).map((each) => [each, shortened(reference)]),
     ),
   )
   if (references.size === 0) return (text) => text
