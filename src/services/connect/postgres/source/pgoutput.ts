@@ -58,13 +58,16 @@ export function statusUpdate(lsn: number, nowMs: number, wantsAnswer: boolean): 
   return bytes
 }
 
-/** The result keeps nothing of `bytes`. Undefined for a message that does not matter here. */
+/**
+ * The result keeps nothing of `bytes`. Undefined for a message that does not matter here. Throws
+ * `ConnectError`.
+ */
 export function decode(bytes: Buffer): Message | undefined {
   const reader = new Reader(bytes)
   const isKeepalive = reader.letter() === 'k'
   const lsn = reader.int64()
   if (lsn > Number.MAX_SAFE_INTEGER) throw new ConnectError('The log of the server is beyond 9 PB')
-  if (isKeepalive) return { kind: 'keepalive', lsn, wantsAnswer: bytes[17] === 1 }
+  if (isKeepalive) return { kind: 'keepalive', lsn, wantsAnswer: bytes[reader.skip(9) + 8] === 1 }
   reader.at = HEADER_BYTES
   switch (reader.letter()) {
     case 'I':
@@ -78,13 +81,13 @@ export function decode(bytes: Buffer): Message | undefined {
       return { kind: 'begin', commitLsn, us, id: reader.uint32() }
     }
     case 'C':
-      reader.at += 9
+      reader.skip(9)
       return { kind: 'commit', endLsn: reader.int64() }
     case 'R':
       return readRelation(reader)
     case 'T': {
       const length = reader.uint32()
-      reader.at++
+      reader.skip(1)
       return { kind: 't', lsn, oids: Array.from({ length }, () => reader.uint32()) }
     }
     case 'O':
@@ -100,7 +103,7 @@ function readRows(reader: Reader, kind: RowMessage['kind'], lsn: number): RowMes
   const first = reader.row()
   if (isNew) return { kind, lsn, oid, before: undefined, after: first }
   if (kind === 'd') return { kind, lsn, oid, before: first, after: undefined }
-  reader.at++
+  reader.skip(1)
   const after = reader.row()
   // The old row may have what the new one leaves out as unchanged.
   for (let index = 0; index < after.length; index++) {
@@ -129,18 +132,23 @@ class Reader {
     this.#bytes = bytes
   }
 
+  /** Returns where the skipped bytes begin. */
+  skip(length: number): number {
+    this.at += length
+    if (this.at > this.#bytes.length) throw new ConnectError('the message ends too early')
+    return this.at - length
+  }
+
   letter(): string {
-    return String.fromCharCode(this.#bytes.readUInt8(this.at++))
+    return String.fromCharCode(this.#bytes.readUInt8(this.skip(1)))
   }
 
   uint16(): number {
-    this.at += 2
-    return this.#bytes.readUInt16BE(this.at - 2)
+    return this.#bytes.readUInt16BE(this.skip(2))
   }
 
   uint32(): number {
-    this.at += 4
-    return this.#bytes.readUInt32BE(this.at - 4)
+    return this.#bytes.readUInt32BE(this.skip(4))
   }
 
   int64(): number {
@@ -148,9 +156,9 @@ class Reader {
   }
 
   name(): string {
-    const start = this.at
-    this.at = this.#bytes.indexOf(0, start) + 1
-    return this.#bytes.toString('utf8', start, this.at - 1)
+    const end = this.#bytes.indexOf(0, this.at)
+    const start = this.skip(end < 0 ? Infinity : end + 1 - this.at)
+    return this.#bytes.toString('utf8', start, end)
   }
 
   row(): Row {
@@ -158,9 +166,7 @@ class Reader {
     for (let index = 0; index < row.length; index++) {
       const kind = this.letter()
       if (kind === 't') {
-        const length = this.uint32()
-        row[index] = this.#bytes.toString('utf8', this.at, this.at + length)
-        this.at += length
+        row[index] = this.#bytes.toString('utf8', this.skip(this.uint32()), this.at)
       } else {
         row[index] = kind === 'n' ? null : undefined
       }

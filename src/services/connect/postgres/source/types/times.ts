@@ -156,7 +156,11 @@ const DURATION =
 const SECONDS_OF_PARTS = [31_557_600n, 2_629_800n, 86_400n, 3600n, 60n]
 
 export function interval({ intervalMode }: Settings): ColumnType {
-  const partsOf = (text: string) => (DURATION.exec(text) ?? []).slice(1).map((part) => part ?? '0')
+  const partsOf = (text: string) => {
+    const parts = DURATION.exec(text)
+    if (parts === null) throw new UnconvertibleValue('an interval that is not in ISO 8601')
+    return parts.slice(1).map((part) => part ?? '0')
+  }
   if (intervalMode === 'string') {
     const read = orInfinite(INFINITE.text, (text) => {
       const [years, months, days, hours, minutes, seconds] = partsOf(text)
