@@ -58,7 +58,8 @@ function parseInteger(type: 'short' | 'int' | 'long', text: string): Parsed {
   const value = Number(text)
   if (value >= lowest && value <= highest) return { value }
   // Many files write Long.MAX_VALUE for "no limit"; any long beyond 2^53 is equivalent.
-  if (type === 'long' && fitsLong(text)) return { value: value < 0 ? lowest : highest }
+  if (type === 'long' && Number.isFinite(value) && fitsLong(text))
+    return { value: value < 0 ? lowest : highest }
   return { reason: `is out of range for the type ${type}` }
 }
 

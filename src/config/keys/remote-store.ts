@@ -1,3 +1,4 @@
+import { parseHttpUrl } from '../../base/http-url.ts'
 import { parseStoreUrl, STORE_URL_FORMS } from '../../base/store-url.ts'
 import type { KeyRows } from './row.ts'
 
@@ -13,7 +14,7 @@ export const remoteStoreKeys = {
     type: 'string',
     default: null,
     check: (value) =>
-      /^https?:\/\/[^\s@?#/][^\s@?#]*$/i.test(value.trim()) && URL.canParse(value.trim())
+      /^https?:\/\/[^\s@?#/][^\s@?#]*$/i.test(value.trim()) && parseHttpUrl(value.trim())
         ? undefined
         : 'must be like https://HOST:PORT, without a user or a query',
     doc: "Address of a store other than Amazon's, such as http://127.0.0.1:8333. Default: AWS_ENDPOINT_URL_S3 or AWS_ENDPOINT_URL.",

@@ -1,3 +1,4 @@
+import { parseHttpUrl } from '../../base/http-url.ts'
 import type { KeyRows } from './row.ts'
 
 /** Keys of the REST Proxy in the HTTP gateway. */
@@ -6,7 +7,7 @@ export const restProxyKeys = {
     type: 'string',
     default: null,
     check: (text) =>
-      /^https?:\/\/[^?#@]+$/.test(text) && URL.canParse(text)
+      /^https?:\/\/[^?#@]+$/.test(text) && parseHttpUrl(text)
         ? undefined
         : 'must be a URL such as https://node-1.example.com:8082, without a user or a query',
     doc: 'Where clients reach the HTTP gateway of this node, for base_uri and the links of the REST Proxy. Set it behind a load balancer. Unset: the Host header of each request.',

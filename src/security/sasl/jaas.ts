@@ -98,9 +98,15 @@ function tokensOf(text: string): Token[] {
   if (text.length > MAX_TEXT_LENGTH) throw new JaasError('is too long')
   if (text.includes('\0')) throw new JaasError('is not UTF-8 text; save it in that encoding')
   const pattern =
-    /\s+|\/\/[^\r\n]*|#[^\r\n]*|\/\*[\s\S]*?\*\/|"((?:\\[\s\S]|[^"\\])*)"|'((?:\\[\s\S]|[^'\\])*)'|([{};=])|([^\s{};="']+)/y
+    /\s+|\/\/[^\r\n]*|#[^\r\n]*|"((?:\\[\s\S]|[^"\\])*)"|'((?:\\[\s\S]|[^'\\])*)'|([{};=])|([^\s{};="']+)/y
   const tokens: Token[] = []
+  const lastEnd = text.lastIndexOf('*/')
   while (pattern.lastIndex < text.length) {
+    // A comment without an end is a word, and no reason to search the rest again.
+    if (text.startsWith('/*', pattern.lastIndex) && lastEnd >= pattern.lastIndex + 2) {
+      pattern.lastIndex = text.indexOf('*/', pattern.lastIndex + 2) + 2
+      continue
+    }
     const match = pattern.exec(text)
     if (match === null) throw new JaasError('has a quote that does not end')
     const [, double, single, sign, word] = match

@@ -1,4 +1,5 @@
 import { createHash, createHmac, pbkdf2Sync, timingSafeEqual } from 'node:crypto'
+import { normalized } from '../../base/normalized.ts'
 import type { Random } from '../../env/env.ts'
 import { type SaslExchange, SaslFailure, type SaslStep } from './exchange.ts'
 
@@ -52,7 +53,7 @@ export function saltedPassword(
   iterations: number,
 ): Buffer {
   const { name, length } = hashOf(mechanism)
-  return pbkdf2Sync(password.normalize('NFKC'), salt, iterations, length, name)
+  return pbkdf2Sync(normalized(password, 'NFKC'), salt, iterations, length, name)
 }
 
 export function credentialFrom(

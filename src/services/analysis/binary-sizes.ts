@@ -4,6 +4,8 @@ type Kind = 'text' | 'base64' | 'converted'
 const QUOTE = 0x22
 /** A shorter text may be in any data by chance. */
 const TELLING_BYTES = 4
+/** The search for a longer text can take the product of both lengths. */
+const SEARCHED_BYTES = 240
 /** The size of a time or a date as a varint. */
 const TIME_BYTES = 6
 
@@ -28,8 +30,9 @@ export class BinarySizes {
     const known = this.#kinds.get(field)
     if (known !== undefined) return known
     if (text.length < TELLING_BYTES || text.includes('\\')) return 'text'
-    const isBase64 = () => data.includes(Buffer.from(text.toString(), 'base64'))
-    const kind = data.includes(text) ? 'text' : isBase64() ? 'base64' : 'converted'
+    const start = text.subarray(0, SEARCHED_BYTES)
+    const isBase64 = () => data.includes(Buffer.from(start.toString(), 'base64'))
+    const kind = data.includes(start) ? 'text' : isBase64() ? 'base64' : 'converted'
     this.#kinds.set(field, kind)
     return kind
   }

@@ -7,6 +7,7 @@ import {
   member,
   parseExactJson,
 } from '../../base/json/exact-json.ts'
+import { type Search, searchFor } from '../../base/text-search.ts'
 import type { ReceivedRecord } from '../../client/received-records.ts'
 import type { Decoded } from '../../client/record-json.ts'
 import { HttpError } from '../../http/http-error.ts'
@@ -15,7 +16,7 @@ export type Condition = (fields: RecordFields) => boolean
 
 type Part = 'key' | 'value'
 /** A field may occur several times: in the elements of a list, or as headers of one name. */
-type Test = (found: readonly string[], wanted: string) => boolean
+type Test = (found: readonly string[], wanted: string, indexIn: Search) => boolean
 
 const ordered =
   (isWanted: (order: number) => boolean): Test =>
@@ -25,15 +26,12 @@ const equals = ordered((order) => order === 0)
 
 const TESTS: ReadonlyMap<string, Test> = new Map<string, Test>([
   ['eq', equals],
-  ['ne', (found, wanted) => !equals(found, wanted)],
+  ['ne', (...all) => !equals(...all)],
   ['gt', ordered((order) => order > 0)],
   ['ge', ordered((order) => order >= 0)],
   ['lt', ordered((order) => order < 0)],
   ['le', ordered((order) => order <= 0)],
-  [
-    'has',
-    (found, wanted) => found.some((text) => text.toLowerCase().includes(wanted.toLowerCase())),
-  ],
+  ['has', (found, _, indexIn) => found.some((text) => indexIn(text.toLowerCase()) !== -1)],
   ['set', (found) => found.length > 0],
   ['unset', (found) => found.length === 0],
 ])
@@ -54,14 +52,15 @@ export function conditionOf(field: string, operator: string, wanted: string): Co
   if (field === '' || field.length > MAX_FIELD_LENGTH) {
     throw new HttpError(400, `the name of a field has 1 to ${MAX_FIELD_LENGTH} characters`)
   }
+  const indexIn = searchFor(wanted.toLowerCase())
   const [, header] = /^headers\.(.+)$/s.exec(field) ?? []
-  if (header !== undefined) return (fields) => test(fields.headers(header), wanted)
+  if (header !== undefined) return (fields) => test(fields.headers(header), wanted, indexIn)
   const [, part = 'value', path = ''] = /^(key|value)(?:\.(.+))?$/s.exec(field) ?? [
     '',
     'value',
     field,
   ]
-  return (fields) => test(fields.at(part === 'key' ? 'key' : 'value', path), wanted)
+  return (fields) => test(fields.at(part === 'key' ? 'key' : 'value', path), wanted, indexIn)
 }
 
 /** The texts in a record. Its JSON is parsed once, when a condition needs it. */
@@ -75,9 +74,10 @@ export class RecordFields {
     this.#decoded = decoded
   }
 
-  /** `wanted` is in lower case. */
-  contains(wanted: string): boolean {
-    const has = (text: string | undefined) => text?.toLowerCase().includes(wanted) === true
+  /** `indexIn` searches for a text in lower case. */
+  contains(indexIn: Search): boolean {
+    const has = (text: string | undefined) =>
+      text !== undefined && indexIn(text.toLowerCase()) !== -1
     return (
       has(this.#text('value')) ||
       has(this.#text('key')) ||

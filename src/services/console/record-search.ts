@@ -1,3 +1,4 @@
+import { searchFor } from '../../base/text-search.ts'
 import type { ReceivedRecord } from '../../client/received-records.ts'
 import type { Clock } from '../../env/env.ts'
 import { HttpError } from '../../http/http-error.ts'
@@ -21,7 +22,8 @@ const MAX_CONDITIONS = 10
 export function selectionOf(query: URLSearchParams, toJson: ToJson, clock: Clock): Selection {
   const conditions = conditionsIn(query)
   const wanted = (query.get('search') ?? '').toLowerCase()
-  if (wanted !== '') conditions.unshift((fields) => fields.contains(wanted))
+  const indexIn = searchFor(wanted)
+  if (wanted !== '') conditions.unshift((fields) => fields.contains(indexIn))
   if (conditions.length === 0) return async (records) => records
   return async (records) => {
     const selected: ReceivedRecord[] = []

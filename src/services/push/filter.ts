@@ -161,6 +161,8 @@ function tokensOf(text: string): Token[] {
     if (word !== undefined) tokens.push({ kind: 'word', text: word, at })
     else if (quoted !== undefined) tokens.push({ kind: 'string', text: unquoted(quoted), at })
     else tokens.push({ kind: 'sign', text: sign, at })
+    // A quote without an end is refused. Each further one would be read to the end again.
+    if (sign === '"' || sign === "'") break
   }
   return [...tokens, { kind: 'end', text: '', at: text.length }]
 }

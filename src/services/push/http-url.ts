@@ -1,9 +1,11 @@
+import { parseHttpUrl } from '../../base/http-url.ts'
+
 export const MAX_URL_CHARACTERS = 4_096
 
 /** Returns what is wrong with the form of a receiver's URL, to follow its name. */
 export function refuseHttpUrl(text: string): string | undefined {
-  const url = URL.parse(text)
-  if (url === null || !/^https?:$/.test(url.protocol)) {
+  const url = parseHttpUrl(text)
+  if (url === undefined) {
     return 'must be a URL that begins with http:// or https://'
   }
   if (url.username !== '' || url.password !== '') return 'must not have a user or a password'

@@ -87,9 +87,10 @@ export class ConsumerGroup extends EpochGroup<MemberFacts, CurrentAssignment, Co
     if (memberEpoch !== current.previousMemberEpoch || memberEpoch > current.memberEpoch) {
       return false
     }
+    const sets = new Map([...kept].map(([topicId, partitions]) => [topicId, new Set(partitions)]))
     return offsets.every(({ topic, partition }) => {
       const topicId = topicsByName.get(topic)?.topicId ?? ''
-      return kept.get(topicId)?.includes(partition) ?? false
+      return sets.get(topicId)?.has(partition) ?? false
     })
   }
 

@@ -1,3 +1,4 @@
+import { parseHttpUrl } from '../../../base/http-url.ts'
 import { parseStoreUrl } from '../../../base/store-url.ts'
 import type { Config, ConnectorDefinition, Location, Problem } from '../plugins/definition.ts'
 import { textKey as key } from '../plugins/key.ts'
@@ -161,7 +162,7 @@ function timeProblems(config: Config): Rule[] {
 }
 
 function endpointOf(text: string): URL | undefined {
-  const url = /^https?:\/\//i.test(text) && URL.canParse(text) ? new URL(text) : undefined
+  const url = /^https?:\/\//i.test(text) ? parseHttpUrl(text) : undefined
   return url?.username === '' && url.password === '' ? url : undefined
 }
 

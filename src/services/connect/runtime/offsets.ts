@@ -80,8 +80,9 @@ async function alterGroup(client: KafkaClient, name: string, changes: readonly S
     client.metadata([...new Set(changes.map(({ topic }) => topic))]),
   )
   const counts = new Map(topics.map((topic) => [topic.name, topic.partitions.length]))
-  const known = changes.filter(({ topic, partition }) => partition < (counts.get(topic) ?? 0))
-  const unknown = changes.find((change) => change.offset !== null && !known.includes(change))
+  const isKnown = ({ topic, partition }: SinkChange) => partition < (counts.get(topic) ?? 0)
+  const known = changes.filter(isKnown)
+  const unknown = changes.find((change) => change.offset !== null && !isKnown(change))
   if (unknown !== undefined) {
     throw new HttpError(400, `The topic ${unknown.topic} has no partition ${unknown.partition}`)
   }

@@ -138,12 +138,14 @@ function extending(config: Config, marksDeletes: boolean) {
 
 function withAdded(own: readonly Field[], added: readonly (readonly [string, Data])[]): Field[] {
   const fields = [...own]
+  const names = new Set(own.map(({ name }) => name))
   for (const [name, { schema }] of added) {
-    if (fields.some((field) => field.name === name)) {
+    if (names.has(name)) {
       throw new DataError(`the row has a field ${JSON.stringify(name)} already: see add.fields`)
     }
     const bare = { ...(schema ?? TEXT), isOptional: true, defaultValue: undefined }
     fields.push({ name, schema: bare })
+    names.add(name)
   }
   return fields
 }

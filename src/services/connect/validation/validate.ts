@@ -1,4 +1,5 @@
 import type { PatternBudget } from '../../../base/pattern-size.ts'
+import { searchFor } from '../../../base/text-search.ts'
 import { JSON_CONVERTER } from '../converters/definitions.ts'
 import type {
   Config,
@@ -228,10 +229,12 @@ function asShown(
  * of `jdbc:postgresql`.
  */
 function replacingWords(text: string, value: string, written: string): string[] {
+  if (text.length < value.length) return [text]
   const isInWord = (at: number) => at > 0 && /^\w\w$/.test(text.slice(at - 1, at + 1))
   const pieces: string[] = []
+  const indexIn = searchFor(value)
   let start = 0
-  for (let at = text.indexOf(value); at !== -1; at = text.indexOf(value, at + value.length)) {
+  for (let at = indexIn(text); at !== -1; at = indexIn(text, at + value.length)) {
     if (isInWord(at) || isInWord(at + value.length)) continue
     pieces.push(text.slice(start, at), written)
     start = at + value.length

@@ -161,6 +161,15 @@ describe('altering configs', () => {
     ])
   })
 
+  it('limits the size of all patterns of a request', async () => {
+    const node = await startNode()
+    const large = (name: string) =>
+      on(CLIENT_METRICS, name, set('match', `client_id=${'x{1000}'.repeat(8)}`))
+    const { NONE, INVALID_CONFIG } = ErrorCode
+    expect(await alter(node, ...['a', 'b', 'c'].map(large))).toEqual([NONE, NONE, INVALID_CONFIG])
+    expect(await alter(node, large('c'))).toEqual([NONE])
+  })
+
   it('sets and deletes single configs of a topic', async () => {
     const node = await withTopic({ 'retention.ms': '1', 'segment.ms': '2' })
     await alter(node, on(TOPIC, 'a', set('retention.ms', '5'), remove('segment.ms')))

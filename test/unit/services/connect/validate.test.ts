@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest'
+import { PatternBudget } from '../../../../src/base/pattern-size.ts'
 import type { Config } from '../../../../src/services/connect/plugins/definition.ts'
 import { topicPattern } from '../../../../src/services/connect/validation/topic-pattern.ts'
 import { validate } from '../../../../src/services/connect/validation/validate.ts'
@@ -53,6 +54,29 @@ describe('the validation of a connector', () => {
     const hasSchemas = (more: Config) =>
       validate({ ...LAKE, ...more }, { defaults }).settings?.valueConverter.config['schemas.enable']
     expect([hasSchemas({}), hasSchemas({ 'value.converter': 'Json' })]).toEqual(['false', 'true'])
+  })
+
+  it('limits the size of all patterns in a request, but not in a stored config', () => {
+    const routers = ['a', 'b', 'c'].flatMap((alias) => [
+      [`transforms.${alias}.type`, 'RegexRouter'],
+      [`transforms.${alias}.regex`, 'x{1000}'.repeat(8)],
+      [`transforms.${alias}.replacement`, 'y'],
+    ])
+    const config = { ...LAKE, transforms: 'a,b,c', ...Object.fromEntries(routers) }
+    expect(validate(config, { budget: new PatternBudget() }).problems).toEqual([
+      { key: 'transforms.c.regex', message: expect.stringMatching(/20000 characters together/) },
+    ])
+    expect(validate(config).problems).toEqual([])
+  })
+
+  it('does not search the placeholders that it has put into a message', () => {
+    const written = reference('true true:FLAG')
+    const keys = Array.from({ length: 10 }, (_, index) => `consumer.override.a${index}`)
+    const all = (value: string) => Object.fromEntries(keys.map((key) => [key, value]))
+    const wrong = { 'flush.size': 'true' }
+    expect(messagesFor({ ...wrong, ...all(written) }, { ...wrong, ...all('true') })).toContain(
+      `Invalid value ${written} for configuration flush.size: Expected a whole number`,
+    )
   })
 
   it.each(['S3SinkConnector', 'S3Sink'])('knows a class as %s', (name) => {

@@ -1,9 +1,10 @@
+import { parseHttpUrl } from '../../../../base/http-url.ts'
 import type { Config } from '../../plugins/definition.ts'
 
 /** Undefined unless there are some, and all are valid. */
 export function registryUrls(config: Config): URL[] | undefined {
   const texts = (config['schema.registry.url'] ?? '').split(',').map((text) => text.trim())
   const given = texts.filter((text) => text !== '')
-  const areValid = given.every((text) => /^https?:\/\//i.test(text) && URL.canParse(text))
+  const areValid = given.every((text) => /^https?:\/\//i.test(text) && parseHttpUrl(text))
   return areValid && given.length > 0 ? given.map((text) => new URL(text)) : undefined
 }

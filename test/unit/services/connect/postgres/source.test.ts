@@ -5,7 +5,11 @@ import { openObjectStore } from '../../../../../src/env/node/stores/open-store.t
 import { unscaledOf } from '../../../../../src/services/connect/data/decimals.ts'
 import { connect } from '../../../../../src/services/connect/postgres/connection.ts'
 import { storedOffsetOf } from '../../../../../src/services/connect/postgres/source/offset.ts'
-import { NameFilter } from '../../../../../src/services/connect/postgres/source/patterns.ts'
+import {
+  keyColumnsOf,
+  keyRulesOf,
+  NameFilter,
+} from '../../../../../src/services/connect/postgres/source/patterns.ts'
 import { settingsOf } from '../../../../../src/services/connect/postgres/source/settings.ts'
 import { columnTypeOf } from '../../../../../src/services/connect/postgres/source/types/table.ts'
 import { validate } from '../../../../../src/services/connect/validation/validate.ts'
@@ -74,6 +78,19 @@ describe('the config of the Postgres source', () => {
     const filter = new NameFilter(String.raw`public.a, p\.b{1,2} ,\Qx.y+\E,(?i)q\.(?!no).*`, '')
     const names = ['PUBLIC.A', 'public.ab', 'p.bb', 'p.bbb', 'x.y+', 'x.yy', 'q.yes', 'q.not']
     expect(names.filter((name) => filter.has(name))).toEqual(['PUBLIC.A', 'p.bb', 'x.y+', 'q.yes'])
+  })
+
+  it('matches a pattern that would backtrack for ever', () => {
+    const filter = new NameFilter(String.raw`public\.(a+)+b`, '')
+    const name = `PUBLIC.${'a'.repeat(60)}`
+    expect([filter.has(name), filter.has(`${name}b`)]).toEqual([false, true])
+  })
+
+  it('takes the columns of a key in the order of its rule', () => {
+    const [rule] = keyRulesOf('(.*).orders: region, id.*')
+    const names = ['id', 'total', 'id2', 'Region']
+    expect(keyColumnsOf(rule!, 'public.orders', names)).toEqual(['Region', 'id', 'id2'])
+    expect(keyColumnsOf(rule!, 'public.items', names)).toEqual([])
   })
 
   it('dials no address that is refused', async () => {
