@@ -153,6 +153,12 @@ export interface CopiedAcl {
 
 export type MirrorChange =
   | { readonly type: 'define'; readonly mirror: NewMirror; readonly sourceClusterId: string }
+  /** Stores the same properties with another encryption, unless they are no longer `expected`. */
+  | {
+      readonly type: 'encrypt'
+      readonly expected: NewMirror['properties']
+      readonly properties: NewMirror['properties']
+    }
   /** Creates copies, and gives them the partitions, epochs and configs of the source. */
   | { readonly type: 'follow'; readonly topics: readonly SourceTopic[] }
   | {

@@ -11,6 +11,7 @@ import {
   type TlsServerSettings,
 } from '../env/env.ts'
 import type { SaslMechanisms } from '../security/sasl/session.ts'
+import { requireKeysOutside, secretKeysOf } from '../security/secret-keys.ts'
 import type { ApiTable } from './api/api-row.ts'
 import type { BrokerContext } from './api/request-context.ts'
 import { controllerApis } from './api/table.ts'
@@ -176,6 +177,9 @@ interface Parts extends ReturnType<typeof makeBrokerContext> {
 
 /** Opens the logs and creates everything that depends on them. Nothing runs yet. */
 async function build(options: BrokerOptions, fail: (error: Error) => void): Promise<Parts> {
+  // Mirrors read the keys much later, and a fault should stop the start.
+  if (options.readFile !== undefined) secretKeysOf(options.config, options.readFile)
+  requireKeysOutside(options.config, options.dataDirs)
   const logs = await openLogs(options, fail)
   try {
     const open: OpenListeners = { ofController: [], ofClients: [] }

@@ -1,9 +1,13 @@
 import type { Endpoint } from '../base/host-port.ts'
 import { type Env, NetworkError, type Socket, TlsError } from '../env/env.ts'
+import type { Keyring } from '../security/keyring.ts'
 import { authenticate, type SaslRequests } from '../security/sasl/sasl-client.ts'
 import type { ClientSettings } from './client-settings.ts'
 
-export type ClientWorld = Pick<Env, 'clock' | 'network' | 'random'>
+export interface ClientWorld extends Pick<Env, 'clock' | 'network' | 'random'> {
+  /** For the secrets that services and mirrors store. The client itself encrypts nothing. */
+  readonly keyring?: Keyring
+}
 
 /** Where to connect. Of a bootstrap broker, only the address is known. */
 export interface Destination extends Endpoint {

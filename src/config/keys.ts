@@ -19,6 +19,7 @@ import { remoteStoreKeys } from './keys/remote-store.ts'
 import { replicationKeys } from './keys/replication.ts'
 import { restProxyKeys } from './keys/rest-proxy.ts'
 import type { KeyRow, Value, ValueOf } from './keys/row.ts'
+import { secretKeys } from './keys/secrets.ts'
 import { securityKeys } from './keys/security.ts'
 import { sqlKeys } from './keys/sql.ts'
 import { webhookKeys } from './keys/webhooks.ts'
@@ -35,6 +36,7 @@ const brokerParts = [
   mirrorKeys,
   groupKeys,
   securityKeys,
+  secretKeys,
   httpKeys,
   restProxyKeys,
   webhookKeys,
@@ -62,6 +64,7 @@ type BrokerRows = typeof brokerOnlyKeys &
   typeof mirrorKeys &
   typeof groupKeys &
   typeof securityKeys &
+  typeof secretKeys &
   typeof httpKeys &
   typeof iotHubKeys &
   typeof mqttStoreKeys &

@@ -1,4 +1,5 @@
 import { errorText } from '../base/error-text.ts'
+import { getOrMake } from '../base/get-or-make.ts'
 import { once } from '../base/once.ts'
 import { version } from '../base/version.ts'
 import {
@@ -13,15 +14,17 @@ import { clientFileSettings, clientProperties } from '../config/client-propertie
 import { ConfigError } from '../config/config-error.ts'
 import { fileText } from '../config/file-text.ts'
 import { nodeListeners } from '../config/listeners.ts'
-import type { Clock, Env, Socket } from '../env/env.ts'
+import type { Clock, Env, Logger, Socket } from '../env/env.ts'
 import { readConfigFile } from '../env/node/config-file.ts'
 import { environmentVariables } from '../env/node/variables.ts'
+import { Keyring } from '../security/keyring.ts'
 import { NodeLogin } from '../security/node-login.ts'
 import { SOFTWARE_OF_SERVICES } from '../security/principal.ts'
+import { secretKeysOf } from '../security/secret-keys.ts'
 import type { Service } from './table.ts'
 
 export interface LocalNode {
-  readonly env: Pick<Env, 'network' | 'random'>
+  readonly env: Pick<Env, 'network' | 'random' | 'logger'>
   readonly config: BrokerConfig
   /** The clock of connections. */
   readonly clock: Clock
@@ -44,7 +47,12 @@ export async function nodeClientOptions(
   { env, config, clock, connect, incarnationId }: LocalNode,
   service?: Service,
 ): Promise<KafkaClientOptions> {
-  const world = { clock, network: env.network, random: env.random }
+  const world = {
+    clock,
+    network: env.network,
+    random: env.random,
+    keyring: keyringFor(env, config),
+  }
   const own =
     service && 'propertiesKey' in service
       ? await settingsIn(config, service.propertiesKey)
@@ -60,6 +68,18 @@ export async function nodeClientOptions(
         ? { socket: await connect(), authenticate: undefined }
         : dialOther(node),
   }
+}
+
+/** All clients of a node share one, so that it logs each thing once. */
+const keyrings = new WeakMap<BrokerConfig, Keyring>()
+
+function keyringFor({ random, logger }: LocalNode['env'], config: BrokerConfig): Keyring {
+  const storesNothing =
+    config.get('ottla.storage') === 'memory' && config.get('ottla.remote.storage.url') === null
+  const warn: Logger['warn'] = (...line) => logger[storesNothing ? 'debug' : 'warn'](...line)
+  const error: Logger['error'] = (...line) => logger.error(...line)
+  const make = () => new Keyring(secretKeysOf(config, readConfigFile), random, { warn, error })
+  return getOrMake(keyrings, config, make)
 }
 
 function dialAsNode(

@@ -11,6 +11,7 @@ import { BrokerError } from '../client/broker-error.ts'
 import type { KafkaClient } from '../client/kafka-client.ts'
 import { mirrorAction } from '../client/mirrors.ts'
 import type { Logger } from '../env/env.ts'
+import { type Keyring, keyringOf } from '../security/keyring.ts'
 
 export type MirroredTopic = TopicImage & { readonly mirrored: MirroredTopicImage }
 
@@ -24,6 +25,7 @@ export class Cluster {
   /** May do everything. */
   readonly client: KafkaClient
   readonly logger: Logger
+  readonly keyring: Keyring
   #grouped:
     | { readonly of: unknown; readonly topics: ReadonlyMap<string, readonly MirroredTopic[]> }
     | undefined
@@ -32,6 +34,7 @@ export class Cluster {
     this.host = host
     this.client = client
     this.logger = host.env.logger.child({ room: 'mirror' })
+    this.keyring = keyringOf(client.world)
   }
 
   get image(): ClusterImage {

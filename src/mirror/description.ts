@@ -26,7 +26,7 @@ export function describeMirror(
   const running = mirrored.map((topic) => describeTopic(topic, byTopic.get(topic.name) ?? []))
   const sync = statuses.find((status) => status.sync !== null)?.sync ?? NEVER_SYNCED
   const problems = distinct([
-    ...sync.problems,
+    ...statuses.flatMap((status) => status.sync?.problems ?? []),
     ...mirrored.flatMap((topic) => problemsOf(name, topic)),
     ...copies.flatMap(({ topic, problem }) =>
       problem === null ? [] : { topic, message: problem },

@@ -1,11 +1,12 @@
-import type { MirrorStatus } from '#protocol'
+import type { MirrorStatus, SyncStatus } from '#protocol'
 import { getOrMake } from '../base/get-or-make.ts'
 import { groupBy } from '../base/group-by.ts'
 import type { MirrorImage } from '../broker/metadata/image.ts'
 import type { KafkaClient } from '../client/kafka-client.ts'
 import type { Cluster } from './cluster.ts'
 import { Confirmations } from './confirmations.ts'
-import { Coordinator } from './coordinator.ts'
+import { Coordinator, NEVER_SYNCED } from './coordinator.ts'
+import { decrypted } from './credentials.ts'
 import { type AllFetchers, Fetchers, type LedPartition } from './fetchers.ts'
 import { problemOf, someOf } from './problems.ts'
 import { sourceClient } from './source.ts'
@@ -21,6 +22,8 @@ export class RunningMirror {
   #source: KafkaClient | undefined
   #fetchers: Fetchers | undefined
   #loggedProblems: ReadonlySet<string> = new Set()
+  /** Says why the properties cannot be used on this broker. */
+  #unusable: SyncStatus | undefined
   #isStopped = false
   #isFinishing = false
 
@@ -34,7 +37,8 @@ export class RunningMirror {
 
   async #open(mirror: MirrorImage, allFetchers: AllFetchers): Promise<void> {
     try {
-      const source = await sourceClient(this.#cluster.host, mirror)
+      const properties = new Map(decrypted(this.#cluster, mirror))
+      const source = await sourceClient(this.#cluster.host, { ...mirror, properties })
       if (this.#isStopped) return
       this.#source = source
       this.#fetchers = new Fetchers(this.#cluster, mirror, source, allFetchers)
@@ -42,11 +46,14 @@ export class RunningMirror {
     } catch (error) {
       const fields = { mirror: mirror.name, reason: problemOf(error) }
       this.#cluster.logger.error(fields, 'the properties of a mirror cannot be used')
+      const message = `broker ${this.#cluster.host.brokerId} cannot run the mirror: ${fields.reason}`
+      this.#unusable = { ...NEVER_SYNCED, problems: [{ topic: null, message }] }
     }
   }
 
   get status(): MirrorStatus {
-    return { copies: this.#fetchers?.statuses ?? [], sync: this.coordinator?.status ?? null }
+    const sync = this.coordinator?.status ?? this.#unusable ?? null
+    return { copies: this.#fetchers?.statuses ?? [], sync }
   }
 
   stop(): void {

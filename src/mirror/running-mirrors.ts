@@ -10,12 +10,13 @@ import {
 } from '#protocol'
 import type { MirrorHost, Mirroring } from '../broker/mirror/mirrors.ts'
 import { BrokerError } from '../client/broker-error.ts'
-import type { KafkaClient } from '../client/kafka-client.ts'
+import { isRetriable, type KafkaClient } from '../client/kafka-client.ts'
 import { LONG_ACTION_MS, mirrorAction } from '../client/mirrors.ts'
 import { NetworkError, type Timer } from '../env/env.ts'
 import { pause } from '../env/pause.ts'
 import { Cluster } from './cluster.ts'
 import { createMirror } from './creation.ts'
+import { reencryptMirrors } from './credentials.ts'
 import { describeMirror } from './description.ts'
 import { newMirrorIn, stopIn } from './details.ts'
 import type { AllFetchers } from './fetchers.ts'
@@ -48,6 +49,21 @@ export class RunningMirrors implements Mirroring {
     this.#asking = client.fork()
     host.metadata.subscribe(() => this.#lookAfter(FIRST_LOOK_MS))
     this.#lookAfter(FIRST_LOOK_MS)
+    if (this.#cluster.keyring.isConfigured) void this.#reencrypt()
+  }
+
+  /** Only at the start, or brokers with different first keys would never end. */
+  async #reencrypt(): Promise<void> {
+    while (!this.#isStopped) {
+      try {
+        return await reencryptMirrors(this.#cluster)
+      } catch (error) {
+        if (this.#isStopped) return
+        this.#cluster.logger.warn({ reason: problemOf(error) }, 'mirrors keep their former keys')
+        // The client has waited for a controller already.
+        if (!(error instanceof Error && isRetriable(error))) return
+      }
+    }
   }
 
   stop(): void {

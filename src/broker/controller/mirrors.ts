@@ -87,6 +87,10 @@ function recordsOf(
         mirror,
         [...new Set(change.topicIds)].flatMap((topicId) => copied(topicId) ?? []),
       )
+    case 'encrypt':
+      return JSON.stringify([...mirror.properties]) === JSON.stringify(change.expected)
+        ? [{ type: 'MirrorRecord', ...mirror, properties: new Map(change.properties) }]
+        : []
     case 'end': {
       const kept = [...mirror.properties].filter(([key]) => key === 'bootstrap.servers')
       return [{ type: 'MirrorRecord', ...mirror, isStopped: true, properties: new Map(kept) }]

@@ -56,6 +56,7 @@ const STATUSES: ReadonlyMap<number, number> = new Map([
   [ErrorCode.INVALID_RECORD, 422],
   [ErrorCode.INVALID_TIMESTAMP, 422],
   [ErrorCode.TOPIC_ALREADY_EXISTS, 409],
+  [ErrorCode.UNKNOWN_SERVER_ERROR, 500],
 ])
 
 export function isClusterError(error: unknown): error is BrokerError | NetworkError {

@@ -107,8 +107,7 @@ export class JobStore {
   ): Promise<void> {
     const records = statuses.map(([{ id }, status]) => ({
       partition: 0,
-      key: Buffer.from(`status/${id}`),
-      value: Buffer.from(written(status)),
+      ...this.#log.encode({ key: `status/${id}`, value: written(status) }),
     }))
     const outcomes = await publisher.publish(this.#topic, records, { mayCreate: () => false })
     for (const outcome of outcomes) if (outcome instanceof Error) throw outcome

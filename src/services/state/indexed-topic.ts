@@ -5,6 +5,7 @@ import type { ReceivedRecord } from '../../client/received-records.ts'
 import { ConflictError } from '../../client/refused-records.ts'
 import { type Clock, type Logger, NetworkError } from '../../env/env.ts'
 import { expectedOffsetHeader, NO_RECORD } from '../../records/expected-offset.ts'
+import { TopicCipher } from './encrypted-topics.ts'
 import { type Followed, Follower } from './follower.ts'
 
 export interface IndexedTopicOptions extends Pick<Followed, 'apply' | 'begin' | 'onLoss'> {
@@ -34,15 +35,23 @@ export class IndexedTopic {
   readonly #options: IndexedTopicOptions
   readonly #follower: Follower
   readonly #keys: KeyReader
+  readonly #cipher: TopicCipher
   #isClosed = false
 
   constructor(options: IndexedTopicOptions) {
     const { client, logger, topic } = options
     this.#options = options
+    const cipher = new TopicCipher(client, topic)
+    this.#cipher = cipher
     this.#follower = new Follower(client, logger, {
       ...options,
       topic: { name: topic },
       isState: true,
+      begin: () => {
+        cipher.clear()
+        return options.begin?.()
+      },
+      apply: (records) => options.apply(records.flatMap((record) => cipher.next(record) ?? [])),
     })
     this.#keys = new KeyReader(client)
   }
@@ -56,15 +65,21 @@ export class IndexedTopic {
   async catchUp(): Promise<void> {
     await this.#follower.catchUp()
     this.#refuseIfClosed()
+    this.#cipher.requireReadable()
   }
 
   /** Asks the leader for the last record of a key. */
-  latest(key: Buffer): Promise<KeyPage> {
-    return this.#keys.read(this.#options.topic, key, { maxRecords: 1 })
+  async latest(key: Buffer): Promise<KeyPage> {
+    const page = await this.#keys.read(this.#options.topic, key, { maxRecords: 1 })
+    return { ...page, records: page.records.map((record) => this.#cipher.decrypt(record)) }
   }
 
   /** Stores a record whatever its key has. */
-  async append(record: RecordToPublish): Promise<Place> {
+  append(record: RecordToPublish): Promise<Place> {
+    return this.#store(this.#cipher.encrypt(record))
+  }
+
+  async #store(record: RecordToPublish): Promise<Place> {
     const { publisher, topic, clock } = this.#options
     const options = { mayCreate: () => false, timestampMs: clock.now() }
     const [outcome] = await publisher.publish(topic, [record], options)
@@ -82,9 +97,11 @@ export class IndexedTopic {
     onFailure = (error: unknown): Promise<void> => Promise.reject(error),
   ): Promise<number | 'conflict'> {
     const doubt = { mayBeStored: false }
+    // Once, so that each attempt has the same bytes.
+    const encrypted = this.#cipher.encrypt(change)
     for (let result: Place | 'conflict' | undefined; ; ) {
       try {
-        result ??= await this.#tryToReplace(change, doubt)
+        result ??= await this.#tryToReplace(encrypted, doubt)
         if (result === 'conflict') {
           await this.catchUp()
           return result
@@ -111,7 +128,7 @@ export class IndexedTopic {
   ): Promise<Place | 'conflict'> {
     const { key, value, expectedOffset } = change
     try {
-      const place = await this.append({
+      const place = await this.#store({
         key,
         value,
         headers: [expectedOffsetHeader(expectedOffset)],

@@ -1,4 +1,4 @@
-/** Reads the only partition of a state topic up to a known offset. */
+/** Reads a partition of a state topic, usually its only one, up to a known offset. */
 import { ErrorCode } from '#protocol'
 import { getOrMake } from '../../base/get-or-make.ts'
 import { BrokerError, errorOfLeader } from '../../client/broker-error.ts'
@@ -8,6 +8,7 @@ import type { KafkaClient } from '../../client/kafka-client.ts'
 import { listOffsets, OffsetTime } from '../../client/offsets.ts'
 import { Reader } from '../../client/reader.ts'
 import { type ReceivedRecord, recordsFrom } from '../../client/received-records.ts'
+import type { TopicPartition } from '../../client/topic-partition.ts'
 import { pause } from '../../env/pause.ts'
 import { isControl, isTransactional, lastOffsetOf, producerIdOf } from '../../records/batch.ts'
 import { DEFAULT_DECOMPRESSION_LIMITS } from '../../records/codecs/codec.ts'
@@ -29,9 +30,13 @@ const COMMIT = 1
  * Resolves to the log start and the high watermark. Compaction does not move the start, so one
  * above 0 means that records were deleted, and with them perhaps state.
  */
-export async function rangeOf(client: KafkaClient, topic: string): Promise<OffsetRange> {
-  const start = await offsetAt(client, topic, OffsetTime.earliest)
-  return { start, end: await offsetAt(client, topic, OffsetTime.latest) }
+export async function rangeOf(
+  client: KafkaClient,
+  topic: string,
+  partition = 0,
+): Promise<OffsetRange> {
+  const start = await offsetAt(client, { topic, partition }, OffsetTime.earliest)
+  return { start, end: await offsetAt(client, { topic, partition }, OffsetTime.latest) }
 }
 
 /**
@@ -41,7 +46,7 @@ export async function rangeOf(client: KafkaClient, topic: string): Promise<Offse
 export async function* readState(
   client: KafkaClient,
   topic: string,
-  { start, end }: OffsetRange,
+  { start, end, partition = 0 }: OffsetRange & { readonly partition?: number },
   partitionMaxBytes = MAX_BYTES,
 ): AsyncGenerator<readonly ReceivedRecord[]> {
   if (start === end) return
@@ -56,7 +61,7 @@ export async function* readState(
       lost = lostOffset(topic, offset)
     },
   })
-  reader.assign([{ topic, partition: 0, offset: start, endOffset: end }])
+  reader.assign([{ topic, partition, offset: start, endOffset: end }])
   try {
     for (let [reached, movedMs] = [start, clock.monotonicMs()]; !reader.isAtEnd; ) {
       const records = await reader.next(WAIT_MS)
@@ -114,8 +119,8 @@ export async function* readOwnKeys(
   }
 }
 
-async function offsetAt(client: KafkaClient, topic: string, time: number): Promise<number> {
-  const [found] = await listOffsets(client, [{ topic, partition: 0, time }])
+async function offsetAt(client: KafkaClient, place: TopicPartition, time: number): Promise<number> {
+  const [found] = await listOffsets(client, [{ time, ...place }])
   if (found !== undefined && found.offset >= 0) return found.offset
   throw errorOfLeader(ErrorCode.OFFSET_NOT_AVAILABLE)
 }

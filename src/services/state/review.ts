@@ -5,6 +5,7 @@ import type { BrokerConfig } from '../../config/broker-config.ts'
 import { hasStateConfigs, stateConfigs } from '../../config/own-topics.ts'
 import type { Logger, Timer } from '../../env/env.ts'
 import { rangeOf } from './read-state.ts'
+import { SecretReview } from './secret-review.ts'
 import { correctSettings, usualReplicas } from './topics.ts'
 
 const FIRST_PAUSE_MS = 500
@@ -13,29 +14,34 @@ const MAX_PAUSE_MS = 30_000
 /**
  * After the start of a node, gives the topics of services their settings, and as many replicas as
  * other topics get, and warns of those that have lost records. It tries until that is done, since
- * brokers may be away.
+ * brokers may be away. It also starts the review of their secrets.
  */
 export class StateReview {
   readonly #client: KafkaClient
   readonly #config: BrokerConfig
   readonly #logger: Logger
   readonly #told = new Set<string>()
+  readonly #secrets: SecretReview
   #timer: Timer | undefined
   #isClosed = false
 
   constructor(client: KafkaClient, config: BrokerConfig, logger: Logger) {
-    this.#client = client
+    // Each review closes its own client when it is done.
+    this.#client = client.fork()
     this.#config = config
     this.#logger = logger
+    this.#secrets = new SecretReview(client.fork(), logger)
   }
 
   start(): void {
     void this.#run(FIRST_PAUSE_MS)
+    this.#secrets.start()
   }
 
   close(): void {
     this.#isClosed = true
     this.#timer?.cancel()
+    this.#secrets.close()
     this.#client.close()
   }
 
@@ -45,8 +51,8 @@ export class StateReview {
       this.#logger[level]({ reason: errorText(error) }, 'the topics of services cannot be checked')
       return false
     })
-    if (isDone) this.close()
-    if (this.#isClosed) return
+    if (isDone) this.#client.close()
+    if (isDone || this.#isClosed) return
     const again = () => void this.#run(Math.min(2 * pauseMs, MAX_PAUSE_MS))
     this.#timer = this.#client.world.clock.after(pauseMs, again)
   }

@@ -3,6 +3,7 @@ import { BrokerError, errorOfLeader } from '../../client/broker-error.ts'
 import type { KafkaClient } from '../../client/kafka-client.ts'
 import { connectToLeader } from '../../client/leaders.ts'
 import { OffsetTime, offsetsOfLeader } from '../../client/offsets.ts'
+import type { ReceivedRecord } from '../../client/received-records.ts'
 import type { Position } from '../../client/topic-partition.ts'
 import {
   TransactionAbortableError,
@@ -10,6 +11,7 @@ import {
 } from '../../client/transactional-producer.ts'
 import { pause } from '../../env/pause.ts'
 import { TimeBudget } from '../../env/time-budget.ts'
+import { TopicCipher } from './encrypted-topics.ts'
 import { readState } from './read-state.ts'
 import { ensureStateTopic, findTopic } from './topics.ts'
 
@@ -30,7 +32,7 @@ export interface StateTopicOptions {
 /** What the records of the topic amount to. */
 export interface LogState {
   /** Called for each stored record, in order. */
-  apply(record: KeyAndValue): void
+  apply(record: KeyAndValue, stored: ReceivedRecord): void
   /** Called when the topic was deleted. */
   clear(): void
   /** Called before the first record. The records before the log start were deleted. */
@@ -68,6 +70,9 @@ const MARKER_PAUSES_MS = [0, 2, 4, 8]
  */
 export class StateTopic {
   readonly #options: StateTopicOptions
+  readonly #cipher: TopicCipher
+  /** `cleared`: the first read has met secrets that it cannot decrypt. */
+  #state: 'loading' | 'loaded' | 'cleared' = 'loading'
   #nextOffset = 0
   #topicId: string | undefined
   /** How often the state was cleared. */
@@ -80,9 +85,10 @@ export class StateTopic {
 
   constructor(options: StateTopicOptions) {
     this.#options = options
+    this.#cipher = new TopicCipher(options.client, options.topic)
   }
 
-  /** Applies all records that are committed by now. */
+  /** Applies all records that are committed by now. May reject with `SecretsUnreadable`. */
   catchUp(): Promise<void> {
     if (this.#catchingUp === undefined) {
       this.#catchingUp = this.#read().finally(() => {
@@ -108,6 +114,12 @@ export class StateTopic {
     const changing = this.#changing.then(run, run)
     this.#changing = changing
     return changing
+  }
+
+  /** Returns a record as it is stored, for a writer that needs no transaction. */
+  encode({ key, value }: KeyAndValue): Pick<ReceivedRecord, 'key' | 'value'> {
+    const bytes = { key: Buffer.from(key), value: value === null ? null : Buffer.from(value) }
+    return this.#cipher.encrypt(bytes)
   }
 
   /** Reads everything again the next time. */
@@ -190,8 +202,8 @@ export class StateTopic {
     const budget = new TimeBudget(client.world.clock)
     await writer.begin()
     const deliveries: Promise<Position>[] = []
-    for (const { key, value } of records) {
-      const bytes = { key: Buffer.from(key), value: value === null ? null : Buffer.from(value) }
+    for (const record of records) {
+      const bytes = this.encode(record)
       deliveries.push((await writer.send({ topic, partition: 0, ...bytes })).delivery)
       if (budget.isOver()) await budget.pause()
     }
@@ -227,7 +239,7 @@ export class StateTopic {
     }
   }
 
-  /** Resolves to false if `forget` was called meanwhile. */
+  /** Resolves to false if it has to start again, as after `forget`. */
   async #tryToRead(): Promise<boolean> {
     const { client, topic, state } = this.#options
     const leader = await this.#leader()
@@ -241,14 +253,32 @@ export class StateTopic {
     if (isFirst && starts === this.#starts) state.beginAt?.(start)
     for await (const records of readState(client, topic, { start, end })) {
       if (starts !== this.#starts) break
-      for (const { key, value, offset } of records) {
-        state.apply({ key: key?.toString() ?? '', value: value?.toString() ?? null })
-        this.#nextOffset = offset + 1
+      for (const stored of records) {
+        this.#apply(stored)
+        this.#nextOffset = stored.offset + 1
       }
     }
     if (starts !== this.#starts) return false
     this.#nextOffset = Math.max(start, end)
+    if (!this.#cipher.isReadable && this.#state === 'loading') {
+      // It may have old values of the keys whose last ones are missing, and nobody may act on those.
+      this.#state = 'cleared'
+      state.clear()
+    }
+    this.#cipher.requireReadable()
+    if (this.#state === 'cleared') {
+      this.#startAgain()
+      return false
+    }
+    this.#state = 'loaded'
     return true
+  }
+
+  #apply(stored: ReceivedRecord): void {
+    const record = this.#cipher.next(stored)
+    if (record === undefined || this.#state === 'cleared') return
+    const [key, value] = [record.key?.toString() ?? '', record.value?.toString() ?? null]
+    this.#options.state.apply({ key, value }, stored)
   }
 
   /** Undefined if there is no topic yet. Forgets what a deleted topic contained. */
@@ -280,6 +310,8 @@ export class StateTopic {
   #startAgain(): void {
     this.#nextOffset = 0
     this.#starts++
+    this.#state = 'loading'
+    this.#cipher.clear()
     this.#writer = undefined
     this.#options.state.clear()
   }

@@ -18,7 +18,8 @@ import { loggingTo, serveUntilStopped } from './standalone.ts'
 const LOOK_MS = 1_000
 /** As for a worker in a broker. That of commands is shorter than the election of a leader. */
 const MIN_TIMEOUT_MS = 10_000
-const OWN_KEYS = /^(ottla\.connect\.(?!port$|listener$)|ottla\.http\.allowed\.|ssl\.)/
+const OWN_KEYS =
+  /^(ottla\.connect\.(?!port$|listener$)|ottla\.http\.allowed\.|ottla\.secrets\.|ssl\.)/
 
 export const command: Noun = {
   examples: [

@@ -4,6 +4,7 @@ import type { ReceivedRecord } from '../../../../client/received-records.ts'
 import { OWN_TOPICS } from '../../../../config/own-topics.ts'
 import type { Logger } from '../../../../env/env.ts'
 import { pause } from '../../../../env/pause.ts'
+import { REWRITTEN } from '../../../../services/state/encrypted-topics.ts'
 import { IndexedTopic } from '../../../../services/state/indexed-topic.ts'
 import { HubError } from '../hub-error.ts'
 import {
@@ -136,9 +137,11 @@ export class Store {
     throw new HubError('ThrottlingException', `too many others are changing ${name}`)
   }
 
-  #apply({ key, value }: ReceivedRecord): void {
+  #apply({ key, value, headers }: ReceivedRecord): void {
     const [kind, id = ''] = key?.toString().split('/') ?? []
-    if (kind === 'twin') this.#listener.twinChanged(id, () => decoded(value))
+    // A device must not get its last change of desired properties again.
+    const isChange = !headers.some((header) => header.key === REWRITTEN)
+    if (kind === 'twin' && isChange) this.#listener.twinChanged(id, () => decoded(value))
     if (kind === 'session') {
       setOrDelete(this.#sessions, id, decoded(value))
       this.#listener.sessionChanged(id)

@@ -1,0 +1,56 @@
+/** The properties of a mirror as they are stored: encrypted as a whole, if the node has a key. */
+import type { NewMirror } from '#protocol'
+import { parseJson } from '../base/json/json.ts'
+import type { MirrorImage } from '../broker/metadata/image.ts'
+import { CLUSTER_METADATA_TOPIC } from '../config/internal-topics.ts'
+import { type Place, Undecryptable } from '../security/keyring.ts'
+import { NO_KEY } from '../security/secret-keys.ts'
+import type { Cluster } from './cluster.ts'
+import { refusal } from './problems.ts'
+
+type Properties = NewMirror['properties']
+
+const ENCRYPTED = 'ottla.encrypted'
+/** It is shown in descriptions, and stays when the mirror is stopped. */
+const SOURCE = 'bootstrap.servers'
+const OF_LOGIN = /^(sasl|ssl\.keystore)\./
+
+export function encrypted({ keyring }: Cluster, name: string, properties: Properties): Properties {
+  if (keyring.keyId === NO_KEY) return properties
+  const value = keyring.encrypt(Buffer.from(JSON.stringify(properties)), placeOf(name))
+  return [...properties.filter(([key]) => key === SOURCE), [ENCRYPTED, value.toString('base64')]]
+}
+
+/** Throws if this node cannot decrypt them. */
+export function decrypted({ keyring }: Cluster, { name, properties }: MirrorImage): Properties {
+  const stored = properties.get(ENCRYPTED)
+  if (stored === undefined) {
+    if ([...properties.keys()].some((key) => OF_LOGIN.test(key))) keyring.warnIfPlain('mirrors')
+    return [...properties]
+  }
+  const value = keyring.decrypt(Buffer.from(stored, 'base64'), placeOf(name))
+  if (value instanceof Undecryptable) throw refusal(`its encrypted login ${value.message}`)
+  // The encryption proves that `encrypted` has written it.
+  return parseJson(value.toString()) as [string, string][]
+}
+
+/** Stores the properties of all mirrors again that lack the first key. */
+export async function reencryptMirrors(cluster: Cluster): Promise<void> {
+  const { keyring, logger } = cluster
+  const isOutdated = ({ isStopped, properties }: MirrorImage) =>
+    !isStopped && keyring.isOutdated(Buffer.from(properties.get(ENCRYPTED) ?? '', 'base64'))
+  const outdated = () => [...cluster.image.mirrors.values()].filter(isOutdated)
+  // All are read before any is written: if a key is missing, the first may be a wrong one.
+  const due = outdated().map((mirror) => [mirror, decrypted(cluster, mirror)] as const)
+  for (const [{ name, properties: before }, plain] of due) {
+    const properties = encrypted(cluster, name, plain)
+    await cluster.alter(name, { type: 'encrypt', expected: [...before], properties })
+  }
+  if (outdated().length > 0) throw refusal('another node has other keys, or an earlier release')
+  const fields = { keyId: keyring.keyId, rewritten: due.length }
+  logger.info(fields, 'the secrets of mirrors need no key but the first')
+}
+
+function placeOf(name: string): Place {
+  return [CLUSTER_METADATA_TOPIC, Buffer.from(`mirror/${name}`)]
+}
