@@ -79,6 +79,16 @@ export function withoutSecurity(host: string): ListenerSecurity {
   return { host, open: (listen) => listen(undefined), logIn: async () => ANYBODY }
 }
 
+/** Watches the login for as long as the request lasts. `ended` gets the error for the client. */
+export function whenLoginEnds(
+  user: EndUser,
+  request: HttpRequest,
+  ended: (error: HttpError, why: LoginEnd) => void,
+): void {
+  const watch = user.watch((why) => ended(new HttpError(401, why), why))
+  request.onClose(() => watch.cancel())
+}
+
 /** Tells apart the clients of a port, for a fair share of something. */
 export function clientName({ principal }: EndUser, { remoteAddress }: HttpRequest): string {
   return JSON.stringify([principal, remoteAddress])

@@ -2,6 +2,7 @@ import type { ReceivedRecord } from '../../client/received-records.ts'
 import { type Decoded, recordToJson } from '../../client/record-json.ts'
 import { pause } from '../../env/pause.ts'
 import { HttpError } from '../../http/http-error.ts'
+import { whenLoginEnds } from '../../http/listener-security.ts'
 import { Slots } from '../../http/slots.ts'
 import { type OffsetRange, offsetsIn } from '../analysis/strata.ts'
 import { CSV_HEAD, csvRow } from './csv.ts'
@@ -92,6 +93,10 @@ async function* partsOf(
   request.http.onClose(() => {
     hasLeft = true
   })
+  let ending: HttpError | undefined
+  whenLoginEnds(user, request.http, (error) => {
+    ending = error
+  })
   let part = head
   let begun: number | undefined
   try {
@@ -101,6 +106,7 @@ async function* partsOf(
         throw new HttpError(409, `records of ${name} were deleted during its export`)
       }
       if (records.length > 0) begun = rest.partition
+      if (ending !== undefined) throw ending
       authorize(user, 'READ', 'TOPIC', name)
       for (let quota = quotaOf(request); !hasLeft && quota?.fetched(sizeOf(records)) === false; ) {
         await pause(clock, Math.max(MIN_PAUSE_MS, Math.min(quota.throttleMs, 1_000)))

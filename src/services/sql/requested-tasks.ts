@@ -2,7 +2,7 @@ import type { KafkaClient } from '../../client/kafka-client.ts'
 import type { HttpRequest, HttpResponse } from '../../env/env.ts'
 import { pause, within } from '../../env/pause.ts'
 import { HttpError } from '../../http/http-error.ts'
-import type { EndUser } from '../../http/listener-security.ts'
+import { type EndUser, whenLoginEnds } from '../../http/listener-security.ts'
 import { response } from '../../http/responses.ts'
 import { Slots } from '../../http/slots.ts'
 import { type Resources, Rights } from '../jobs/rights.ts'
@@ -114,6 +114,7 @@ export class RequestedTasks {
       this.#running.delete(ended)
     })
     this.#running.add(ended)
+    whenLoginEnds(user, request, (_, message) => worker.kill({ kind: 'denied', message }))
     // A result that waits to be read takes memory, so it keeps its slot.
     request.onClose(() => {
       worker.kill({ kind: 'unavailable', message: 'it was cancelled' })

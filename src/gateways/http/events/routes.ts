@@ -1,7 +1,7 @@
 import type { HttpRequest, HttpResponse } from '../../../env/env.ts'
 import { HttpError } from '../../../http/http-error.ts'
 import type { Handler } from '../../../http/http-port.ts'
-import { logIn } from '../../../http/listener-security.ts'
+import { logIn, whenLoginEnds } from '../../../http/listener-security.ts'
 import { readText } from '../../../http/request-body.ts'
 import { jsonResponse, withHeaders } from '../../../http/responses.ts'
 import type { Route } from '../../../http/router.ts'
@@ -47,6 +47,7 @@ async function webSocket(hub: Hub, request: HttpRequest): Promise<HttpResponse> 
       open: (socket) => {
         const session = new SocketSession(hub, caller, socket)
         request.onClose(() => session.closed())
+        whenLoginEnds(caller.user, request, (error) => session.end(error))
         return session
       },
     },

@@ -76,6 +76,14 @@ export class SocketSession implements WebSocketListener, Task {
     this.#socket.abort()
   }
 
+  /** Tells the client why, and carries out no more of its messages. */
+  end(error: HttpError): void {
+    this.#isDropped = true
+    this.#inbox = []
+    this.#socket.write([Buffer.from(JSON.stringify({ type: 'error', ...errorBody(error) }))])
+    this.#socket.end()
+  }
+
   #countReceived(): void {
     const bytes = this.#inboxBytes + (this.#isClosed ? 0 : this.#incompleteBytes)
     this.#hub.receiveLimit.set(this, this.#isDropped ? 0 : bytes)

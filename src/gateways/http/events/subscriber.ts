@@ -1,5 +1,5 @@
 import type { Clock, Timer } from '../../../env/env.ts'
-import type { HttpError } from '../../../http/http-error.ts'
+import { HttpError } from '../../../http/http-error.ts'
 import { checkMayRead } from '../access.ts'
 import type { Backlog } from './backlog.ts'
 import type { Caller } from './caller.ts'
@@ -47,12 +47,14 @@ export abstract class Subscriber<Options extends SubscriptionOptions = Subscript
   #state: 'opening' | 'greeting' | 'sending' | 'throttled' = 'opening'
   #failure: HttpError | undefined
   #throttle: Timer | undefined
+  readonly #loginWatch: Timer
   #isSlow = false
 
   constructor(context: SubscriberContext, options: Options, destination: Destination) {
     this.#context = context
     this.options = options
     this.destination = destination
+    this.#loginWatch = destination.caller.user.watch((why) => this.fail(new HttpError(401, why)))
   }
 
   get queue(): Task['queue'] {
@@ -118,6 +120,7 @@ export abstract class Subscriber<Options extends SubscriptionOptions = Subscript
     if (this.isClosed) return
     this.isClosed = true
     this.#throttle?.cancel()
+    this.#loginWatch.cancel()
     this.leave()
   }
 

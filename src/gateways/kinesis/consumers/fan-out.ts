@@ -1,9 +1,9 @@
 import { getOrMake } from '../../../base/get-or-make.ts'
-import { clientName } from '../../../http/listener-security.ts'
+import { clientName, whenLoginEnds } from '../../../http/listener-security.ts'
 import { Slots } from '../../../http/slots.ts'
 import type { Metric } from '../../../services/service.ts'
 import { authorize } from '../access.ts'
-import { endDryRun, inUse, KinesisError, limitExceeded } from '../api/errors.ts'
+import { accessDenied, endDryRun, inUse, KinesisError, limitExceeded } from '../api/errors.ts'
 import { NAME, POSITION_TYPE, SEQUENCE_NUMBER } from '../api/members.ts'
 import { flag, required, structure, timestamp } from '../api/shapes.ts'
 import type { Gateway } from '../gateway.ts'
@@ -79,6 +79,9 @@ export function startFanOut(gateway: Gateway): FanOut {
     const freeSlot = slots.take(client)
     const subscription = new Subscription(call, consumer, position, context)
     subscriptions.add(subscription)
+    whenLoginEnds(call.user, call.request, (_, why) =>
+      subscription.end(accessDenied(`The subscription has ended, since ${why}.`)),
+    )
     const isClaimed = await claims.claim(subscription).finally(() =>
       call.request.onClose(() => {
         freeSlot()

@@ -1,9 +1,10 @@
 import type { HttpRequest, HttpResponse, HttpStream } from '../../../env/env.ts'
+import { whenLoginEnds } from '../../../http/listener-security.ts'
 import type { Calls, OpenCall } from '../calls.ts'
 import { decode } from '../messages/decode.ts'
 import type { Fields } from '../messages/types.ts'
 import type { Method } from '../methods.ts'
-import type { StatusError } from '../status.ts'
+import { StatusError } from '../status.ts'
 import { type FrameReader, frameOf } from './frames.ts'
 import { HEADERS, OK, statusHeaders } from './status-headers.ts'
 import { deadlineExceeded } from './timeout.ts'
@@ -44,9 +45,14 @@ export class StreamingCall {
   }
 
   async #run(stream: HttpStream): Promise<void> {
-    const { method, call, calls, reader } = this.#options
+    const { method, request, call, calls, reader } = this.#options
     this.#stream = stream
     call.onLate = () => this.#finish(deadlineExceeded())
+    whenLoginEnds(call.user, request, (_, why) => {
+      // After UNAVAILABLE, clients open another stream, with their latest token.
+      const code = why === 'the login has expired' ? 'UNAVAILABLE' : 'UNAUTHENTICATED'
+      this.#finish(new StatusError(code, `The stream has ended, since ${why}.`))
+    })
     try {
       await method.handle(this.#requests(), (response) => this.#send(response), call)
       this.#finish()

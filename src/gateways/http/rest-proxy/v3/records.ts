@@ -3,6 +3,7 @@ import { type HttpResponse, NetworkError } from '../../../../env/env.ts'
 import { dateAt } from '../../../../env/node/date-at.ts'
 import { TimeBudget } from '../../../../env/time-budget.ts'
 import { HttpError } from '../../../../http/http-error.ts'
+import { whenLoginEnds } from '../../../../http/listener-security.ts'
 import { response } from '../../../../http/responses.ts'
 import { CodedError, errorBody } from '../../errors.ts'
 import { checkMayPublish, publish, refusalOf } from '../../publish.ts'
@@ -44,7 +45,7 @@ export class RecordStreams {
   async *#reports(call: ClusterCall): AsyncGenerator<string> {
     const stream = new JsonStream(call.gateway.context.config.get('ottla.http.max.body.bytes'))
     try {
-      for await (const chunk of call.request.body) {
+      for await (const chunk of chunksOf(call)) {
         const pieces = this.#cut(stream, chunk)
         for (let at = 0; at < pieces.length; at += MAX_RECORDS) {
           yield await reported(call, pieces.slice(at, at + MAX_RECORDS))
@@ -53,8 +54,9 @@ export class RecordStreams {
       }
       for (const piece of stream.end()) yield await reported(call, [piece])
     } catch (error) {
+      if (error instanceof HttpError) yield await reported(call, [error])
       // With this one, the client has left.
-      if (!(error instanceof NetworkError)) throw error
+      else if (!(error instanceof NetworkError)) throw error
     } finally {
       this.#heldBytes -= stream.heldBytes
     }
@@ -69,6 +71,26 @@ export class RecordStreams {
     this.#heldBytes = ofOthers + stream.heldBytes
     return pieces
   }
+}
+
+/** Yields the body as it arrives. Throws `HttpError` when the login ends, also in a silence. */
+async function* chunksOf({ user, request }: ClusterCall): AsyncGenerator<Buffer> {
+  const chunks = request.body[Symbol.asyncIterator]()
+  let ending: HttpError | undefined
+  let interrupt: (error: HttpError) => void = () => {}
+  whenLoginEnds(user, request, (error) => {
+    ending = error
+    interrupt(error)
+  })
+  while (ending === undefined) {
+    const { done, value } = await new Promise<IteratorResult<Buffer>>((resolve, reject) => {
+      interrupt = reject
+      chunks.next().then(resolve, reject)
+    })
+    if (done) return
+    yield value
+  }
+  throw ending
 }
 
 /** Resolves to a line for each piece. */
