@@ -15,6 +15,8 @@ export interface Subscriptions {
   pause(name: string): Promise<Subscription>
   /** Also for one that its receiver has disabled. */
   resume(name: string): Promise<Subscription>
+  /** Makes the caller its owner. */
+  adopt(name: string): Promise<Subscription>
   /** Begins to send each dead letter once more. `describe` shows the progress. */
   redrive(name: string): Promise<Subscription>
   delete(name: string): Promise<void>
@@ -59,6 +61,10 @@ export interface Subscription extends SubscriptionSettings {
   /** Its share group. */
   readonly group: string
   readonly createdAt: number
+  /** Whose rights it has, such as `User:ann`. Null for those of the node. */
+  readonly owner: string | null
+  /** The others who have changed `url` or `deadLetterTopic`. It needs their rights too. */
+  readonly editors: readonly string[]
   /** Records that are neither delivered nor given up. */
   readonly lag: number | null
   /** Dead letters that are not redriven. */
@@ -105,6 +111,7 @@ export function subscriptionsAt(
     rotate: (name, options) => sendFor('POST', name, '/rotate', options),
     pause: (name) => sendFor('POST', name, '/pause'),
     resume: (name) => sendFor('POST', name, '/resume'),
+    adopt: (name) => sendFor('POST', name, '/adopt'),
     redrive: (name) => sendFor('POST', name, '/redrive'),
     delete: (name) => sendFor('DELETE', name),
   }

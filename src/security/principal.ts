@@ -11,7 +11,7 @@ export interface Principal {
    * Whether the cluster had a password of this user at a login to a service. Only then can it tell
    * later that the user is deleted: of OAuth and certificates it keeps no list.
    */
-  readonly hasPassword?: boolean
+  readonly hasPassword?: boolean | undefined
 }
 
 /** The principal of clients without authentication. */

@@ -8,12 +8,14 @@ import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vites
 import { createAcls, deleteAcls } from '../../src/client/acls.ts'
 import type { KafkaClient } from '../../src/client/kafka-client.ts'
 import { createTopic, deleteTopics, listTopics } from '../../src/client/topics.ts'
+import { alterScramUser } from '../../src/client/users.ts'
 import { type EmbeddedBroker, startBroker, startCluster } from '../../src/embed/index.ts'
 import { quietLogger } from '../../src/env/quiet-logger.ts'
 import { ANYBODY } from '../../src/http/listener-security.ts'
 import { Operation, PatternType, Permission, ResourceType } from '../../src/security/acls/acl.ts'
 import { Rights } from '../../src/services/jobs/rights.ts'
 import { Worker } from '../../src/services/jobs/worker.ts'
+import { OwnerRights } from '../../src/services/owners.ts'
 import { clusterClient } from '../cluster-client.ts'
 import { HOST } from '../host.ts'
 import { OttlaProcess } from '../unit/cli/process.ts'
@@ -198,6 +200,33 @@ describe('the SQL service of a broker with users', () => {
     await expect.poll(names).not.toContain('_ottla_query_state')
   })
 
+  it('stops the queries of a deleted user, until somebody adopts them', async () => {
+    const mechanism = 'SCRAM-SHA-256'
+    await alterScramUser(admin, 'cat', { set: [{ mechanism, password: 'secret' }] })
+    await createAcls(admin, [{ ...ofAnn('*', Operation.ALL), principal: 'User:cat' }])
+    await broker.createTopics(['cats'])
+    const described = () => as('admin').call('GET', '/queries/cats')
+    await as('cat').call(
+      'PUT',
+      '/queries/cats',
+      COPY.replaceAll('orders', 'cats').replace('copies', 'kittens'),
+    )
+    const headers = { accept: 'application/x-ndjson' }
+    const endless = await as('cat').open('POST', '/sql', { body: ENDLESS, headers })
+    await expect.poll(described).toMatchObject({ state: 'running', owner: 'User:cat' })
+    await alterScramUser(admin, 'cat', { remove: [mechanism] })
+    await broker.produce('cats', orders(1))
+    expect(await endless.text()).toMatch(/"error".*is deleted/)
+    const lastError = { message: 'User:cat is deleted' }
+    await expect
+      .poll(described)
+      .toMatchObject({ state: 'retrying', lastError, counts: { read: 0 } })
+    const adopted = await as('admin').call('POST', '/queries/cats/adopt')
+    expect(adopted).toMatchObject({ owner: 'User:admin', creator: 'User:admin' })
+    await expect.poll(described).toMatchObject({ state: 'running', counts: { written: 1 } })
+    await as('admin').call('DELETE', '/queries/cats')
+  })
+
   it('says why a query fails: schemas that it may not read, and a topic that is replaced', async () => {
     const schema = JSON.stringify({
       type: 'record',
@@ -231,7 +260,7 @@ describe('the SQL service of a broker with users', () => {
     const client = await clusterClient(broker.bootstrapServers, { clock })
     const worker = new Worker({
       ...{ script: 'sql-worker.js', title: 'test', task: {}, client, logger: quietLogger },
-      ...{ rights: new Rights(ANYBODY), maxMemoryBytes: 2 ** 30, memoryKey: '' },
+      ...{ rights: new Rights(new OwnerRights(ANYBODY)), maxMemoryBytes: 2 ** 30, memoryKey: '' },
     })
     process.kill(worker.pid ?? Number.NaN, 'SIGSTOP')
     clock.advance(15_000)

@@ -4,6 +4,7 @@ import type { Draft, Fields, Message, MessageName } from './messages/types.ts'
 const PUBLISHER = 'google.pubsub.v1.Publisher'
 const SUBSCRIBER = 'google.pubsub.v1.Subscriber'
 const SCHEMAS = 'google.pubsub.v1.SchemaService'
+const OWNERS = 'ottla.pubsub.v1.Owners'
 const IAM = 'google.iam.v1.IAMPolicy'
 
 /** The service, the request and the response of each method that is served. */
@@ -49,9 +50,17 @@ export const SIGNATURES = {
   ValidateMessage: [SCHEMAS, 'ValidateMessageRequest', 'ValidateMessageResponse'],
 } as const satisfies Record<string, readonly [string, MessageName, MessageName]>
 
+/** Methods that Pub/Sub lacks, since its messages have no field for an owner. */
+export const OWN_SIGNATURES = {
+  ListSubscriptionOwners: [OWNERS, 'ListSubscriptionsRequest', 'ListSubscriptionOwnersResponse'],
+  AdoptSubscription: [OWNERS, 'GetSubscriptionRequest', 'SubscriptionOwner'],
+} as const satisfies Record<string, readonly [string, MessageName, MessageName]>
+
+const SERVED = { ...SIGNATURES, ...OWN_SIGNATURES }
+
 export const REFUSED = ['GetIamPolicy', 'SetIamPolicy', 'TestIamPermissions']
 
-export type MethodName = keyof typeof SIGNATURES
+export type MethodName = keyof typeof SERVED
 
 /** What a handler knows of its caller. */
 export interface Call {
@@ -79,8 +88,8 @@ export type Streaming<In, Out> = (
   call: Call,
 ) => Promise<void>
 
-type RequestOf<Name extends MethodName> = Message<(typeof SIGNATURES)[Name][1]>
-type ResponseOf<Name extends MethodName> = Draft<(typeof SIGNATURES)[Name][2]>
+type RequestOf<Name extends MethodName> = Message<(typeof SERVED)[Name][1]>
+type ResponseOf<Name extends MethodName> = Draft<(typeof SERVED)[Name][2]>
 
 export type Handlers = {
   readonly [Name in MethodName]: Name extends 'StreamingPull'
@@ -103,7 +112,7 @@ export type Method = { readonly service: string; readonly name: string } & (
 
 export function methodsOf(handlers: Handlers): readonly Method[] {
   const byName: Readonly<Record<string, unknown>> = handlers
-  const served = Object.entries(SIGNATURES).map(([name, [service, request, response]]) => {
+  const served = Object.entries(SERVED).map(([name, [service, request, response]]) => {
     const kind = name === 'StreamingPull' ? 'streaming' : 'unary'
     // `Handlers` ties each handler to these two types, which gRPC and REST read and write.
     return { service, name, kind, request, response, handle: byName[name] } as Method

@@ -100,8 +100,10 @@ export interface StoredSubscription extends SubscriptionSettings {
   readonly topic: TopicIdentity
   readonly createdMs: number
   readonly isDetached: boolean
-  /** Who last set `push` or `deadLetter`. Absent if that was the configuration of a node. */
+  /** Absent for one in the configuration of a node. */
   readonly owner?: Owner | undefined
+  /** The others who have chosen its push endpoint or its dead letter topic. */
+  readonly editors?: readonly Owner[] | undefined
   /** When it was last used, roughly. */
   readonly activeMs: number
   readonly backlog: Backlog

@@ -16,7 +16,7 @@ export async function connectorsData(request: ConsoleRequest): Promise<Connector
     .map((job) => {
       const described = descriptionOf(job, store.statusOf(job), nowMs)
       const connector = describeConnector(described, mayChange(user, job))
-      const { type, className, lastError, creator } = connector
+      const { type, className, lastError, owner: creator } = connector
       return {
         status: statusData(connector),
         progress: progressData(connector),

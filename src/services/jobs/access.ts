@@ -4,20 +4,20 @@ import { CLUSTER_NAME, Operation, ResourceType } from '../../security/acls/acl.t
 import { printPrincipal } from '../../security/principal.ts'
 import type { Job } from './job.ts'
 
-/** A job is its creator's, and a part of the configuration of the cluster. */
+/** A job is its owner's, and a part of the configuration of the cluster. */
 export function maySee(user: EndUser, job: Job): boolean {
-  return isCreator(user, job) || mayOnCluster(user, Operation.DESCRIBE_CONFIGS)
+  return isOwner(user, job) || mayOnCluster(user, Operation.DESCRIBE_CONFIGS)
 }
 
 export function mayChange(user: EndUser, job: Job): boolean {
-  return isCreator(user, job) || mayChangeAll(user)
+  return isOwner(user, job) || mayChangeAll(user)
 }
 
 export function mayChangeAll(user: EndUser): boolean {
   return mayOnCluster(user, Operation.ALTER_CONFIGS)
 }
 
-export function isCreator({ principal }: EndUser, { creator }: Job): boolean {
+export function isOwner({ principal }: EndUser, { creator }: Job): boolean {
   return creator !== null && printPrincipal(creator.principal) === printPrincipal(principal)
 }
 

@@ -1,11 +1,14 @@
-import { printPrincipal } from '../../security/principal.ts'
-import { isActive, type Job, RENEWAL_MS, type Status } from './job.ts'
+import { describeOwnership } from '../owners.ts'
+import { isActive, type Job, ownershipOf, RENEWAL_MS, type Status } from './job.ts'
 
 /** A job and its status, as users see them. */
 export interface JobDescription extends Omit<Status, 'generation' | 'state' | 'time'> {
   readonly name: string
   /** `unassigned` while no node has it. */
   readonly state: Status['state'] | 'stopping' | 'unassigned'
+  readonly owner: string | null
+  readonly editors: readonly string[]
+  /** The same as `owner`. */
   readonly creator: string | null
   readonly createdAt: number
   readonly reads: readonly string[]
@@ -19,6 +22,7 @@ export function descriptionOf(job: Job, status: Status | undefined, nowMs: numbe
   const { name, createdAt, reads, writes, definition } = job
   const state = stateOf(job, status, nowMs)
   const isAssigned = status !== undefined && (state === status.state || state === 'stopping')
+  const { owner, editors } = describeOwnership(ownershipOf(job))
   return {
     name,
     state,
@@ -26,7 +30,9 @@ export function descriptionOf(job: Job, status: Status | undefined, nowMs: numbe
     pid: isAssigned ? status.pid : null,
     restarts: status?.restarts ?? 0,
     lastError: status?.lastError ?? null,
-    creator: job.creator && printPrincipal(job.creator.principal),
+    owner,
+    editors,
+    creator: owner,
     createdAt,
     reads,
     writes,

@@ -1,9 +1,9 @@
 import { isObject, type Json, type JsonObject, parsedJson } from '../../base/json/json.ts'
-import type { Principal } from '../../security/principal.ts'
+import type { Ownership, StoredUser } from '../owners.ts'
 import type { Resources } from './rights.ts'
 
 /** Work that the cluster keeps running. docs/reference/query-format.md has its stored form. */
-export interface Job extends Resources {
+export interface Job extends Resources, Pick<Ownership, 'editors'> {
   /** Tells this job from an earlier or later one of the same name. */
   readonly id: string
   readonly name: string
@@ -12,10 +12,10 @@ export interface Job extends Resources {
   /** Grows with each change of `wanted`, and with each restart by a user. */
   readonly generation: number
   /**
-   * The user whose rights it has. It is null for a job of workers without a broker, which has the
-   * rights of their login.
+   * Its owner. It is null for a job of workers without a broker, which has the rights of their
+   * login.
    */
-  readonly creator: { readonly principal: Principal; readonly address: string } | null
+  readonly creator: StoredUser | null
   readonly createdAt: number
   readonly changedAt: number
   /** What its kind needs to run it. */
@@ -57,21 +57,23 @@ const isNumber = (value: Json | undefined) => typeof value === 'number'
 const isTexts = (value: Json | undefined) => Array.isArray(value) && value.every(isText)
 const isPrincipal = (value: Json | undefined) =>
   isObject(value) && isText(value['type']) && isText(value['name'])
+const isUser = (value: Json | undefined) =>
+  isObject(value) && isPrincipal(value['principal']) && isText(value['address'])
 
 const JOB: Checks<Job> = {
   id: (value) => isText(value) && /^\w+$/.test(value),
   name: isText,
   wanted: (value) => WANTED.some((each) => each === value),
   generation: isNumber,
-  creator: (value) =>
-    value === null ||
-    (isObject(value) && isPrincipal(value['principal']) && isText(value['address'])),
+  creator: (value) => value === null || isUser(value),
+  editors: (value) => value === undefined || (Array.isArray(value) && value.every(isUser)),
   createdAt: isNumber,
   changedAt: isNumber,
   reads: isTexts,
   writes: isTexts,
   groups: isTexts,
   commits: (value) => value === undefined || isTexts(value),
+  connects: (value) => value === undefined || typeof value === 'boolean',
   definition: isObject,
 }
 
@@ -85,6 +87,10 @@ const STATUS: Checks<Status> = {
     value === null || (isObject(value) && isText(value['message']) && isNumber(value['time'])),
   progress: isObject,
   time: isNumber,
+}
+
+export function ownershipOf({ creator, editors }: Pick<Job, 'creator' | 'editors'>): Ownership {
+  return { owner: creator, editors }
 }
 
 export function written(value: Job | Status): string {

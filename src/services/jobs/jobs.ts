@@ -3,10 +3,11 @@ import type { KafkaClient } from '../../client/kafka-client.ts'
 import { pause } from '../../env/pause.ts'
 import { HttpError } from '../../http/http-error.ts'
 import type { EndUser } from '../../http/listener-security.ts'
+import { editorsAfter, keepsOwner, OwnerRights, storedUser } from '../owners.ts'
 import type { ServiceContext } from '../service.ts'
-import { isCreator, mayChange, mayChangeAll, maySee } from './access.ts'
+import { isOwner, mayChange, mayChangeAll, maySee } from './access.ts'
 import { descriptionOf, type JobDescription } from './description.ts'
-import { type Job, UnreadableRecord } from './job.ts'
+import { type Job, ownershipOf, UnreadableRecord } from './job.ts'
 import { type Resources, Rights } from './rights.ts'
 import type { JobKind } from './runner.ts'
 import { JobStore } from './store.ts'
@@ -26,11 +27,10 @@ export interface NewJob {
 export interface JobChange extends Partial<Pick<Job, 'wanted' | 'definition'>> {
   /** Whether its worker is ended, and another one started if that is wanted. */
   readonly restarts: boolean
-  /**
-   * The topics and groups that the new definition uses. The user who sets it becomes the job's
-   * creator, because it would otherwise run with the rights of somebody else.
-   */
+  /** What the new definition uses, and the address of the user, who becomes one of its editors. */
   readonly uses?: { readonly resources: Resources; readonly address: string }
+  /** With `uses`: the user becomes its owner instead. */
+  readonly adopts?: boolean
 }
 
 /** The limits of a kind, with the keys that set them. */
@@ -122,7 +122,7 @@ export class Jobs {
 
   /** Rejects unless the user may use all of these. */
   async checkRights(user: EndUser, resources: Resources): Promise<void> {
-    const rights = new Rights(user, resources)
+    const rights = new Rights(new OwnerRights(user), resources)
     rights.check()
     await rights.checkMissing(this.#client)
   }
@@ -140,11 +140,13 @@ export class Jobs {
       const job = this.#changeable(user, name)
       const change = decide(job, this.#described(job))
       if (change === undefined) return job
-      const { restarts, uses, ...fields } = change
+      const { restarts, uses, adopts, ...fields } = change
+      const owners = uses && this.#ownersAfter(job, user, uses, adopts)
       return {
         ...job,
         ...fields,
-        ...(uses && { ...uses.resources, creator: this.#creatorOf(user, uses.address) }),
+        ...uses?.resources,
+        ...owners,
         changedAt: this.#client.world.clock.now(),
         generation: job.generation + Number(restarts),
       }
@@ -153,6 +155,15 @@ export class Jobs {
       await this.#waitUntil(() => this.#described(changed).state === 'stopped')
     } else if (changed.wanted === 'deleted') await this.#waitUntil(() => !this.#store.has(changed))
     return this.#described(changed)
+  }
+
+  /** Makes the user its owner. `needs` is added to what it is known to use. */
+  adopt(user: EndUser, address: string, name: string, needs?: Partial<Resources>) {
+    return this.change(user, name, (job, { state }) => {
+      const { reads, writes, groups, commits = [] } = job
+      const uses = { resources: { reads, writes, groups, commits, ...needs }, address }
+      return { uses, adopts: true, restarts: job.wanted === 'running' && state !== 'finished' }
+    })
   }
 
   /** Whether the user may change a job that was described to that user. */
@@ -192,12 +203,30 @@ export class Jobs {
   #changeable(user: EndUser, name: string): Job {
     const job = this.#visible(user, name)
     if (mayChange(user, job)) return job
-    const who = 'its creator, and users with ALTER_CONFIGS on the cluster'
+    const who = 'its owner, and users with ALTER_CONFIGS on the cluster'
     throw new HttpError(403, `the ${this.#kind.noun} ${name} can be changed only by ${who}`)
   }
 
-  #creatorOf({ principal: { type, name } }: EndUser, address: string): Job['creator'] {
-    return this.#context.isStandalone === true ? null : { principal: { type, name }, address }
+  #creatorOf(user: EndUser, address: string): Job['creator'] {
+    return this.#context.isStandalone === true ? null : storedUser(user, address)
+  }
+
+  /** Throws `HttpError` if the job could not run for them. */
+  #ownersAfter(
+    job: Job,
+    user: EndUser,
+    { resources, address }: NonNullable<JobChange['uses']>,
+    adopts = false,
+  ): Pick<Job, 'creator' | 'editors'> {
+    const creator = this.#creatorOf(user, address)
+    const owners =
+      adopts || creator === null
+        ? { creator, editors: [] }
+        : { creator: job.creator, editors: editorsAfter(ownershipOf(job), creator) }
+    const refusal = new Rights(this.#supervisor.rightsOf(owners), resources).refusal()
+    if (refusal === undefined) return owners
+    const work = `the ${this.#kind.noun} ${job.name}`
+    throw adopts ? new HttpError(403, refusal) : keepsOwner(refusal, work)
   }
 
   async #change(decide: () => Job): Promise<Job> {
@@ -264,7 +293,7 @@ export class Jobs {
     const refusal = (who: string, { max, key }: typeof all) =>
       new HttpError(429, `${who} may have at most ${max} ${this.#kind.plural} (${key})`)
     if (listed.length >= all.max) throw refusal('the cluster', all)
-    const own = listed.filter((job) => isCreator(user, job))
+    const own = listed.filter((job) => isOwner(user, job))
     if (own.length >= ofUser.max && !mayChangeAll(user)) throw refusal('a user', ofUser)
   }
 }

@@ -4,7 +4,7 @@ import { isInternalTopic } from '../../config/internal-topics.ts'
 import { ownTopic } from '../../config/own-topics.ts'
 import type { EndUser } from '../../http/listener-security.ts'
 import { CLUSTER_NAME, Operation, ResourceType } from '../../security/acls/acl.ts'
-import { printPrincipal } from '../../security/principal.ts'
+import type { OwnerRights } from '../owners.ts'
 import { JobError, type TopicUse } from './messages.ts'
 
 /** The topics that a job reads and writes, and the groups whose offsets it reads. */
@@ -14,31 +14,37 @@ export interface Resources {
   readonly groups: readonly string[]
   /** The groups whose offsets it changes. */
   readonly commits?: readonly string[]
+  /** Whether it needs the right to make a node open connections and files. */
+  readonly connects?: boolean
 }
 
 const FEW_TOPICS = 100
 
-/** The rights of the user for whom a worker acts. Its connections have those of the node. */
+/** The rights of those for whom a worker acts. Its connections have those of the node. */
 export class Rights {
-  readonly user: EndUser
+  readonly #owners: OwnerRights
   readonly #reads: Set<string>
   readonly #writes: Set<string>
-  readonly #groups: readonly string[]
-  readonly #commits: readonly string[]
+  readonly #resources: Partial<Resources>
+  /** Repeats the last question that was refused. */
+  #refused: (() => string | undefined) | undefined
 
-  constructor(user: EndUser, resources: Partial<Resources> = {}) {
-    const { reads = [], writes = [], groups = [], commits = [] } = resources
-    this.user = user
-    this.#reads = new Set(reads)
-    this.#writes = new Set(writes)
-    this.#groups = groups
-    this.#commits = commits
+  constructor(owners: OwnerRights, resources: Partial<Resources> = {}) {
+    this.#owners = owners
+    this.#reads = new Set(resources.reads)
+    this.#writes = new Set(resources.writes)
+    this.#resources = resources
+  }
+
+  /** Whose quotas apply. */
+  get user(): EndUser {
+    return this.#owners.owner
   }
 
   /** Returns why it is refused. A topic that may be read or written counts as in use from now on. */
   ask(use: TopicUse, topic: string): string | undefined {
-    if (use === 'create') return this.#creationRefusal(topic)
-    const refusal = this.#refusal(use === 'read' ? 'READ' : 'WRITE', topic)
+    if (use === 'create') return this.#noted(() => this.#creationRefusal(topic))
+    const refusal = this.#noted(() => this.#topicRefusal(use === 'read' ? 'READ' : 'WRITE', topic))
     if (refusal === undefined) (use === 'read' ? this.#reads : this.#writes).add(topic)
     return refusal
   }
@@ -52,16 +58,28 @@ export class Rights {
 
   /** Throws `JobError` unless the ACLs of this moment allow all that is in use. */
   check(): void {
-    for (const topic of this.#reads) deny(this.#refusal('READ', topic))
-    for (const topic of this.#writes) deny(this.#refusal('WRITE', topic))
-    for (const group of this.#groups) {
-      if (this.user.may(Operation.DESCRIBE, ResourceType.GROUP, group)) continue
-      deny(`${printPrincipal(this.user.principal)} may not describe the group ${group}`)
+    deny(this.#noted(() => this.refusal()))
+  }
+
+  /** Why `check` would throw. */
+  refusal(): string | undefined {
+    const owners = this.#owners
+    const { groups = [], commits = [], connects = false } = this.#resources
+    let refusal = owners.whyDeleted() ?? (connects ? owners.whyNotConnect() : undefined)
+    for (const topic of this.#reads) refusal ??= this.#topicRefusal('READ', topic)
+    for (const topic of this.#writes) refusal ??= this.#topicRefusal('WRITE', topic)
+    for (const group of commits) refusal ??= owners.whyNotInGroup(group)
+    for (const group of groups) {
+      refusal ??= owners.whyNot(`describe the group ${group}`, (user) =>
+        user.may(Operation.DESCRIBE, ResourceType.GROUP, group),
+      )
     }
-    for (const group of this.#commits) {
-      if (this.user.may(Operation.READ, ResourceType.GROUP, group)) continue
-      deny(`${printPrincipal(this.user.principal)} may not read in the group ${group}`)
-    }
+    return refusal
+  }
+
+  /** Whether what was last refused is allowed by now. */
+  isRestored(): boolean {
+    return this.#refused !== undefined && this.#refused() === undefined
   }
 
   /** Rejects with `JobError` if writing would create a topic that the user may not create. */
@@ -70,25 +88,31 @@ export class Rights {
     if (needed.length === 0) return
     const { topics } = await client.withRetries(() => client.metadata(needed))
     for (const { name, errorCode } of topics) {
-      if (errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
-        deny(this.#creationRefusal(name ?? ''))
+      if (errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION) deny(this.ask('create', name ?? ''))
     }
   }
 
+  #noted(question: () => string | undefined): string | undefined {
+    const refusal = question()
+    if (refusal !== undefined) this.#refused = question
+    return refusal
+  }
+
   #creationRefusal(topic: string): string | undefined {
-    const { user } = this
-    if (user.may(Operation.CREATE, ResourceType.CLUSTER, CLUSTER_NAME)) return undefined
-    if (user.may(Operation.CREATE, ResourceType.TOPIC, topic)) return undefined
-    return `there is no topic ${topic}, and ${printPrincipal(user.principal)} may not create it`
+    const refusal = this.#owners.whyNot(
+      'create it',
+      (user) =>
+        user.may(Operation.CREATE, ResourceType.CLUSTER, CLUSTER_NAME) ||
+        user.may(Operation.CREATE, ResourceType.TOPIC, topic),
+    )
+    return refusal && `there is no topic ${topic}, and ${refusal}`
   }
 
   /** The answer is the same whether the topic exists or not. */
-  #refusal(operation: 'READ' | 'WRITE', topic: string): string | undefined {
+  #topicRefusal(operation: 'READ' | 'WRITE', topic: string): string | undefined {
     if (ownTopic(topic) !== undefined) return `the topic ${topic} is only for Ottla's services`
     if (operation === 'WRITE' && isInternalTopic(topic)) return `only brokers write to ${topic}`
-    if (this.user.may(Operation[operation], ResourceType.TOPIC, topic)) return undefined
-    const verb = operation === 'READ' ? 'read' : 'write to'
-    return `${printPrincipal(this.user.principal)} may not ${verb} the topic ${topic}`
+    return this.#owners.whyNotOnTopic(operation, topic)
   }
 }
 

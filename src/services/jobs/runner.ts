@@ -2,7 +2,7 @@ import { errorText } from '../../base/error-text.ts'
 import type { JsonObject } from '../../base/json/json.ts'
 import type { KafkaClient } from '../../client/kafka-client.ts'
 import type { Logger, Timer } from '../../env/env.ts'
-import type { EndUser } from '../../http/listener-security.ts'
+import type { OwnerRights } from '../owners.ts'
 import type { Job, Status } from './job.ts'
 import { type Failure, JobError } from './messages.ts'
 import { Rights } from './rights.ts'
@@ -15,7 +15,10 @@ export interface JobKind extends JobNames {
   whyUnable(): string | undefined
   /** The message for a job that does not exist, if clients expect certain words. */
   missing?(name: string): string
-  /** After these failures, a job waits for a restart or another node. All others are retried. */
+  /**
+   * After these failures, a job waits for a restart, another node, or the right that it lacks. All
+   * others are retried.
+   */
   readonly permanentFailures?: readonly Failure['kind'][]
   /** Whether the first node without a broker begins before it has joined the others. */
   readonly beginsAlone?: boolean
@@ -39,7 +42,7 @@ export interface RunnerOptions {
   readonly client: KafkaClient
   readonly logger: Logger
   readonly node: number | string
-  readonly creatorOf: (job: Job) => EndUser
+  readonly rightsOf: (job: Pick<Job, 'creator' | 'editors'>) => OwnerRights
   /** Called when the state has changed. */
   readonly changed: () => void
 }
@@ -61,6 +64,8 @@ export class Runner {
   #attempt: Promise<void> | undefined
   #pause: Timer | undefined
   #pauseMs = 0
+  /** Those of the last attempt, if it has failed for lack of one. */
+  #lacking: Rights | undefined
   #isReleased = false
 
   constructor(options: RunnerOptions, job: Job, stored: Status | undefined) {
@@ -100,7 +105,8 @@ export class Runner {
       this.#worker?.stop()
     }
     if (this.#attempt !== undefined || this.#isReleased) return
-    if (isChanged) {
+    if (isChanged || this.#lacking?.isRestored()) {
+      this.#lacking = undefined
       const node = wanted === 'running' ? this.#options.node : null
       this.#set({ generation, node, state: node === null ? 'stopped' : 'starting' })
     }
@@ -122,11 +128,11 @@ export class Runner {
   }
 
   async #run(job: Job): Promise<void> {
-    const { kind, client, creatorOf } = this.#options
+    const { kind, client, rightsOf } = this.#options
     const startMs = client.world.clock.monotonicMs()
     const isWanted = () => !this.#isReleased && this.#job.generation === job.generation
+    const rights = new Rights(rightsOf(job), job)
     try {
-      const rights = new Rights(creatorOf(job), job)
       rights.check()
       await rights.checkMissing(client)
       if (!isWanted()) return
@@ -140,14 +146,14 @@ export class Runner {
       await this.#worker.result
       if (isWanted()) this.#set({ state: 'finished', node: null })
     } catch (error) {
-      if (isWanted()) this.#failed(error, client.world.clock.monotonicMs() - startMs)
+      if (isWanted()) this.#failed(error, rights, client.world.clock.monotonicMs() - startMs)
     } finally {
       this.#worker = undefined
       this.#set({ pid: null })
     }
   }
 
-  #failed(error: unknown, ranMs: number): void {
+  #failed(error: unknown, rights: Rights, ranMs: number): void {
     const { kind, client, logger } = this.#options
     const { clock } = client.world
     const message = errorText(error).slice(0, MAX_ERROR_CHARACTERS)
@@ -156,7 +162,9 @@ export class Runner {
     const cause = error instanceof JobError ? error.failure.kind : 'unavailable'
     const lastError = { message, time: clock.now() }
     if (kind.permanentFailures?.includes(cause)) {
-      logger.warn(fields, 'a worker has failed, and waits for a restart')
+      if (cause === 'denied') this.#lacking = rights
+      const awaited = cause === 'denied' ? 'the right' : 'a restart'
+      logger.warn(fields, `a worker has failed, and waits for ${awaited}`)
       this.#set({ state: 'failed', lastError })
       return
     }

@@ -3,11 +3,11 @@ import { Publisher } from '../../client/publisher.ts'
 import { isAlone } from '../../config/node-roles.ts'
 import type { Timer } from '../../env/env.ts'
 import { within } from '../../env/pause.ts'
-import { ANYBODY } from '../../http/listener-security.ts'
+import { ownerRightsIn, type StoredUser } from '../owners.ts'
 import type { ServiceContext } from '../service.ts'
 import { BackgroundTasks } from '../state/background-tasks.ts'
 import { HANDOVER_MS, NodeGroup } from '../state/node-group.ts'
-import { isActive, type Job, RENEWAL_MS, type Status } from './job.ts'
+import { isActive, type Job, ownershipOf, RENEWAL_MS, type Status } from './job.ts'
 import { type JobKind, Runner, type RunnerOptions } from './runner.ts'
 import type { JobStore } from './store.ts'
 
@@ -17,6 +17,7 @@ const PROGRESS_INTERVAL_MS = 1_000
 
 /** Has a `Runner` for each job that is this node's. The other nodes stand by. */
 export class Supervisor {
+  readonly rightsOf: RunnerOptions['rightsOf']
   readonly #context: ServiceContext
   readonly #options: RunnerOptions
   readonly #store: JobStore
@@ -31,15 +32,17 @@ export class Supervisor {
   #isClosed = false
 
   constructor(context: ServiceContext, kind: JobKind, client: KafkaClient, store: JobStore) {
-    const { env, config, isStandalone = false, userOf } = context
+    const { env, config, isStandalone = false } = context
     const { clock, random } = client.world
+    const rightsOf = ownerRightsIn(context, ({ address }: StoredUser) => address)
+    this.rightsOf = (job) => rightsOf(ownershipOf(job))
     this.#context = context
     this.#options = {
       kind,
       client,
       logger: env.logger,
       node: isStandalone ? `worker-${random.bytes(4).toString('hex')}` : config.get('node.id'),
-      creatorOf: ({ creator }) => (creator ? userOf(creator.principal, creator.address) : ANYBODY),
+      rightsOf: this.rightsOf,
       changed: () => this.reconcile(),
     }
     this.#store = store
@@ -67,7 +70,7 @@ export class Supervisor {
       this.#timer ??= client.world.clock.after(isIdle ? 2 * TICK_MS : TICK_MS, () => this.#tick())
     }
     if (!isLoaded) return
-    // Brokers run the jobs that have a creator, since only they can check that user's rights.
+    // Brokers run the jobs that have an owner, since only they can check that user's rights.
     // Workers without a broker run the others, since only they have the login for them.
     const isStandalone = this.#context.isStandalone === true
     const shared = all.filter(({ creator }) => (creator === null) === isStandalone)
@@ -141,7 +144,7 @@ export class Supervisor {
 
   /**
    * Stores the statuses that differ from the stored ones, which also corrects a status that an
-   * earlier owner has written late.
+   * earlier node has written late.
    */
   #storeStatuses(): void {
     const due = this.own.filter(

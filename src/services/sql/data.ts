@@ -71,6 +71,9 @@ export interface QueryData extends Progress {
   readonly pid: number | null
   readonly restarts: number
   readonly lastError: { readonly message: string; readonly time: number } | null
+  /** Null for a query of `ottla query worker`. */
+  readonly owner: string | null
+  /** The same as `owner`. */
   readonly creator: string | null
   readonly createdAt: number
   readonly reads: readonly string[]

@@ -54,6 +54,8 @@ export function sqlApi({ client, security, tasks, queries, logger }: SqlApiOptio
     const { isNew, job } = await queries.create(creation)
     return jsonResponse(isNew ? 201 : 200, { ...queryDataFor(user, job), isNew })
   }
+  const adopt: Handle = async ({ user, request }, name) =>
+    jsonResponse(200, queryDataFor(user, await queries.adopt(user, request.remoteAddress, name)))
   const remove: Handle = async ({ user }, name) => {
     await queries.delete(user, name)
     return { status: 204, headers: {}, body: '' }
@@ -68,6 +70,7 @@ export function sqlApi({ client, security, tasks, queries, logger }: SqlApiOptio
       ['PUT', '/queries/:name', change('create', create)],
       ['POST', '/queries/:name/stop', change('stop', describing('stop'))],
       ['POST', '/queries/:name/start', change('start', describing('start'))],
+      ['POST', '/queries/:name/adopt', change('adopt', adopt)],
       ['DELETE', '/queries/:name', change('delete', remove)],
     ],
     errorResponse: (error) => jsonResponse(error.status, errorData(error)),

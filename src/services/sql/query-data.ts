@@ -20,7 +20,7 @@ export function sqlOf(definition: JsonObject): string {
 }
 
 export function queryData(description: JobDescription): QueryData {
-  const { name, state, node, pid, progress, definition, ...more } = description
+  const { name, state, node, pid, progress, definition, editors: _, ...more } = description
   const current = state === 'running' ? progress : {}
   const { counts } = progress
   const count = (name: keyof Counts) => (isObject(counts) && numberIn(counts[name])) || 0
@@ -50,9 +50,9 @@ export function queryData(description: JobDescription): QueryData {
 /** Errors may quote records, which not everybody who sees a query may read. */
 export function queryDataFor(user: EndUser, description: JobDescription): QueryData {
   const query = queryData(description)
-  const { creator, reads, lastError } = query
+  const { owner, reads, lastError } = query
   const mayRead = (topic: string) => user.may(Operation.READ, ResourceType.TOPIC, topic)
-  if (creator === printPrincipal(user.principal) || reads.every(mayRead)) return query
+  if (owner === printPrincipal(user.principal) || reads.every(mayRead)) return query
   const message = 'it is shown only to those who may read the topics of the query'
   return { ...query, lastUnreadable: null, lastError: lastError && { ...lastError, message } }
 }

@@ -6,6 +6,7 @@ import { type EndUser, whenLoginEnds } from '../../http/listener-security.ts'
 import { response } from '../../http/responses.ts'
 import { Slots } from '../../http/slots.ts'
 import { type Resources, Rights } from '../jobs/rights.ts'
+import { OwnerRights } from '../owners.ts'
 import type { ServiceContext } from '../service.ts'
 import type { EventData, ReadingData } from './data.ts'
 import { callerName, errorData, requireDuckDb, sqlIn, sqlRefusalFor } from './requests.ts'
@@ -102,7 +103,7 @@ export class RequestedTasks {
     requireDuckDb()
     const caller = callerName(user, request)
     slots.mustHaveRoom(caller)
-    const own = { title: task.name, client, rights: new Rights(user) }
+    const own = { title: task.name, client, rights: new Rights(new OwnerRights(user)) }
     const worker = startTask(this.#context, { ...task, ...own })
     const free = slots.take(caller)
     const deadline = client.world.clock.after(limit.ms, () => {

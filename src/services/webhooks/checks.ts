@@ -46,6 +46,13 @@ export function orNull<Value>(check: Check<Value>): Check<Value | null> {
   return (value, name) => (value === null ? null : check(value, name))
 }
 
+export function orAbsent<Value, Absent>(
+  check: Check<Value>,
+  absent: Absent,
+): Check<Value | Absent> {
+  return (value, name) => (value === undefined ? absent : check(value, name))
+}
+
 export function listOf<Value>(check: Check<Value>, maxLength: number): Check<readonly Value[]> {
   return (value, name) => {
     if (!Array.isArray(value)) throw invalid(`${name} must be an array`)

@@ -3,9 +3,11 @@ import type { Publisher } from '../../client/publisher.ts'
 import type { BrokerConfig } from '../../config/broker-config.ts'
 import type { Env } from '../../env/env.ts'
 import { Targets } from '../../security/targets.ts'
+import { ownerRightsIn, type StoredUser } from '../owners.ts'
 import { trustedIn } from '../push/trusted.ts'
 import type { ServiceContext } from '../service.ts'
 import { Store } from './store.ts'
+import type { Subscription } from './subscription.ts'
 
 /** What all parts of the webhooks of a node share. */
 export interface WebhookContext {
@@ -18,6 +20,8 @@ export interface WebhookContext {
   readonly targets: Targets
   /** CA certificates, besides the well-known ones. */
   readonly trusted: string | undefined
+  /** Why its owner or an editor may not have the subscription delivered at the moment. */
+  refusalOf(subscription: Subscription): string | undefined
 }
 
 /** Throws `ConfigError`. */
@@ -26,5 +30,14 @@ export function webhookContextOf(context: ServiceContext, publisher: Publisher):
   const client = context.client('ottla-webhooks')
   const store = new Store(client, env.logger)
   const targets = Targets.of(config)
-  return { env, config, client, publisher, store, targets, trusted: trustedIn(config) }
+  const rightsOf = ownerRightsIn(context, ({ address }: StoredUser) => address)
+  const refusalOf = (subscription: Subscription) => {
+    const rights = rightsOf(subscription)
+    return (
+      rights.whyNotOnTopic('READ', subscription.topic) ??
+      rights.whyNotOnTopic('WRITE', subscription.deadLetterTopic) ??
+      rights.whyNotConnect()
+    )
+  }
+  return { env, config, client, publisher, store, targets, trusted: trustedIn(config), refusalOf }
 }

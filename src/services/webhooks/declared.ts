@@ -57,12 +57,12 @@ async function createOrChange(webhooks: Webhooks, creation: Creation): Promise<v
   const { name, topic, from: _from, ...change } = creation
   const subscription =
     (await webhooks.find(name)) ??
-    (await webhooks.create(creation).catch(async (error: unknown) => {
+    (await webhooks.create(creation, null).catch(async (error: unknown) => {
       // All nodes may have the same configuration.
       const found = error instanceof SubscriptionError ? await webhooks.find(name) : undefined
       if (found === undefined) throw error
       return found
     }))
   if (subscription.topic !== topic) throw invalid(`it exists, for the topic ${subscription.topic}`)
-  await webhooks.change(subscription, change)
+  await webhooks.change(subscription, change, null)
 }

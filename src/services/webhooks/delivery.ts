@@ -144,6 +144,8 @@ export class Delivery {
   }
 
   async #take(records: readonly LeasedRecord[]): Promise<void> {
+    // The dispatcher would notice it only at its next tick.
+    if (this.#context.refusalOf(this.#sender.subscription) !== undefined) this.#sender.stop()
     const budget = new TimeBudget(this.#context.client.world.clock)
     for (const record of records) {
       if (this.#sender.isStopped) return

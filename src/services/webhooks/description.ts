@@ -4,14 +4,18 @@ import { shareProgress } from '../../client/share-offsets.ts'
 import { topicExists } from '../../client/topic-existence.ts'
 import { NetworkError } from '../../env/env.ts'
 import { within } from '../../env/pause.ts'
+import { describeOwnership } from '../owners.ts'
 import { waitingLetters } from './dead-letters.ts'
 import { distance, groupOf, lettersToRedrive, type Subscription } from './subscription.ts'
 
 /** People ask when something is wrong, and should not wait for a node that is away. */
 const FIGURE_TIMEOUT_MS = 3_000
 
-/** Returns what users see of a subscription, which has no secret. Unknown figures are null. */
-export async function describe(client: KafkaClient, subscription: Subscription) {
+/**
+ * Returns what users see of a subscription, which has no secret. Unknown figures are null.
+ * `refusal` is that of `WebhookContext.refusalOf`.
+ */
+export async function describe(client: KafkaClient, subscription: Subscription, refusal?: string) {
   const [hasTopic, lag, deadLetters] = await Promise.all([
     ifKnown(client, topicExists(client, subscription.topic)),
     ifKnown(client, lagOf(client, subscription)),
@@ -19,12 +23,13 @@ export async function describe(client: KafkaClient, subscription: Subscription) 
   ])
   const { name, topic, url, state, filter, concurrency, orderedByKey, payload } = subscription
   const { retryDelaysMs, maxAttempts, timeoutMs, deadLetterTopic, lastFailure } = subscription
-  const problem = state === 'active' ? subscription.problem : null
+  const problem = state === 'active' ? (refusal ?? subscription.problem) : null
   return {
     ...{ name, topic, url, state, filter, concurrency, orderedByKey, payload },
     ...{ retryDelaysMs, maxAttempts, timeoutMs, deadLetterTopic },
     group: groupOf(subscription),
     createdAt: subscription.createdAt,
+    ...describeOwnership(subscription),
     lag,
     deadLetters,
     lastFailure: lastFailure && {

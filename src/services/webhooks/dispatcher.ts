@@ -4,6 +4,7 @@ import { MIB } from '../../config/keys/row.ts'
 import { isAlone } from '../../config/node-roles.ts'
 import type { Timer } from '../../env/env.ts'
 import { within } from '../../env/pause.ts'
+import { RefusedWork } from '../owners.ts'
 import { BackgroundTasks } from '../state/background-tasks.ts'
 import { HANDOVER_MS, NodeGroup } from '../state/node-group.ts'
 import type { WebhookContext } from './context.ts'
@@ -24,6 +25,7 @@ export class Dispatcher {
   /** By share group. */
   readonly #deliveries = new Map<string, Delivery>()
   readonly #background: BackgroundTasks
+  readonly #refused: RefusedWork
   #leaving: Promise<void> | undefined
   #nodeGroup: NodeGroup | undefined
   #timer: Timer | undefined
@@ -33,6 +35,7 @@ export class Dispatcher {
   constructor(context: WebhookContext) {
     this.#context = context
     this.#background = new BackgroundTasks(context.client.world.clock, context.env.logger)
+    this.#refused = new RefusedWork(context.env.logger)
     this.#isAlone = isAlone(context.config)
     this.#tick()
   }
@@ -50,7 +53,8 @@ export class Dispatcher {
     if (!store.isLoaded) return
     if (isIdle) this.#leave()
     else if (!this.#isAlone) this.#nodeGroup ??= this.#join()
-    this.#assign(all.filter((subscription) => this.#owns(groupOf(subscription))))
+    const own = all.filter((subscription) => this.#owns(groupOf(subscription)))
+    this.#assign(this.#refused.without(own, this.#context.refusalOf))
     if (store.groupsToDelete.size > 0)
       this.#inBackground('delete groups', () => this.#deleteGroups())
   }

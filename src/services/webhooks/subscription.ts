@@ -1,5 +1,17 @@
 import type { ReceivedRecord } from '../../client/received-records.ts'
-import { count, is, listOf, matching, objectOf, oneOf, orNull, text } from './checks.ts'
+import { MAX_EDITORS, type StoredUser } from '../owners.ts'
+import {
+  count,
+  flag,
+  is,
+  listOf,
+  matching,
+  objectOf,
+  oneOf,
+  orAbsent,
+  orNull,
+  text,
+} from './checks.ts'
 import { SETTINGS, type Settings, secret, subscriptionName, topicName } from './settings.ts'
 import { invalid } from './subscription-error.ts'
 
@@ -10,6 +22,9 @@ export interface Subscription extends Settings {
   readonly id: string
   readonly topic: string
   readonly createdAt: number
+  /** See `Ownership`. */
+  readonly owner: StoredUser | null
+  readonly editors: readonly StoredUser[]
   /** `disabled` is `paused`, at the wish of the receiver. */
   readonly state: 'active' | 'paused' | 'disabled'
   readonly secret: string
@@ -54,6 +69,8 @@ const MAX_PARTITIONS = 1_000_000
 const id = matching(/^[\da-f]{16}$/, '16 hexadecimal digits')
 const offsets = listOf(count, MAX_PARTITIONS)
 const failedRecord = objectOf({ partition: count, offset: count, attempt: count })
+const principal = objectOf({ type: text, name: text, hasPassword: orAbsent(flag, undefined) })
+const user = objectOf({ principal, address: text })
 
 const stored = objectOf<Subscription>({
   name: subscriptionName,
@@ -61,6 +78,8 @@ const stored = objectOf<Subscription>({
   topic: topicName,
   ...SETTINGS,
   createdAt: count,
+  owner: orAbsent(orNull(user), null),
+  editors: orAbsent(listOf(user, MAX_EDITORS), []),
   state: oneOf('active', 'paused', 'disabled'),
   secret,
   previousSecret: orNull(objectOf({ secret, until: count })),

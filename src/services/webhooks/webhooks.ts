@@ -7,6 +7,7 @@ import { type Start, startingPoints } from '../../client/starting-points.ts'
 import { topicExists } from '../../client/topic-existence.ts'
 import { DAY_MS } from '../../config/keys/row.ts'
 import { pause } from '../../env/pause.ts'
+import { editorsAfter, keepsOwner, type StoredUser } from '../owners.ts'
 import { whenTopicIsKnown } from './cluster-answers.ts'
 import type { WebhookContext } from './context.ts'
 import { createDeadLetterTopic, waitingLetters } from './dead-letters.ts'
@@ -32,8 +33,9 @@ const DELETION_MS = 3_000
 const DELETION_LOOK_MS = 20
 
 /**
- * The webhooks of a cluster, as one node manages them. Who may do what is the caller's matter.
- * Operations reject with `SubscriptionError`, or with an error of the client.
+ * The webhooks of a cluster, as one node manages them. Who may ask for what is the caller's matter.
+ * A user is null for the configuration of a node. Operations reject with `SubscriptionError`,
+ * `HttpError`, or an error of the client.
  */
 export class Webhooks {
   readonly #context: WebhookContext
@@ -58,9 +60,9 @@ export class Webhooks {
   }
 
   /** A topic that does not exist yet is read from its start. */
-  async create(creation: Creation): Promise<Subscription> {
+  async create(creation: Creation, owner: StoredUser | null): Promise<Subscription> {
     const { client, store } = this.#context
-    const draft = this.#draftOf(creation)
+    const draft = this.#draftOf(creation, owner)
     refuseLoops(draft)
     refuseTarget(this.#context, draft.url)
     const checkRoom = () => {
@@ -88,7 +90,11 @@ export class Webhooks {
     }
   }
 
-  async change(subscription: Subscription, change: Change): Promise<Subscription> {
+  async change(
+    subscription: Subscription,
+    change: Change,
+    user: StoredUser | null,
+  ): Promise<Subscription> {
     const { secret, ...settings } = change
     const { url, deadLetterTopic: topic = subscription.deadLetterTopic } = settings
     refuseLoops({ ...subscription, ...settings })
@@ -96,10 +102,14 @@ export class Webhooks {
     const isMoved = topic !== subscription.deadLetterTopic
     const moved = isMoved ? { deadLetters: await this.#endOfDeadLetters(topic), redrive: null } : {}
     return this.#update(subscription, (now) => {
-      const changed = { ...now, ...settings, ...moved }
+      const changed = this.#editedBy(user, now, { ...now, ...settings, ...moved })
       if (changed.concurrency > now.concurrency) this.#checkLimits(changed)
       return secret === undefined ? changed : this.#withSecret(changed, secret, OVERLAP_MS)
     })
+  }
+
+  adopt(subscription: Subscription, owner: StoredUser): Promise<Subscription> {
+    return this.#update(subscription, (now) => ({ ...now, owner, editors: [] }))
   }
 
   rotate(subscription: Subscription, rotation: Rotation): Promise<Subscription> {
@@ -152,7 +162,7 @@ export class Webhooks {
     return this.#dispatcher.close()
   }
 
-  #draftOf(creation: Creation): Subscription {
+  #draftOf(creation: Creation, owner: StoredUser | null): Subscription {
     const { clock, random } = this.#context.env
     return {
       name: creation.name,
@@ -160,6 +170,8 @@ export class Webhooks {
       topic: creation.topic,
       ...settingsOfNew(creation),
       createdAt: clock.now(),
+      owner,
+      editors: [],
       state: 'active',
       secret: creation.secret ?? newSecret(random),
       previousSecret: null,
@@ -168,6 +180,16 @@ export class Webhooks {
       deadLetters: { topicId: '', offsets: [] },
       redrive: null,
     }
+  }
+
+  /** Only who chooses where records go becomes an editor. What is declared has no owner. */
+  #editedBy(user: StoredUser | null, before: Subscription, after: Subscription): Subscription {
+    if (user === null) return { ...after, owner: null, editors: [] }
+    if (after.url === before.url && after.deadLetterTopic === before.deadLetterTopic) return after
+    const edited = { ...after, editors: editorsAfter(before, user) }
+    const refusal = this.#context.refusalOf(edited)
+    if (refusal === undefined) return edited
+    throw keepsOwner(refusal, `the subscription ${after.name}`)
   }
 
   #newId(): string {

@@ -1,15 +1,10 @@
 import { mkdtempSync, readdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, inject, it, onTestFinished } from 'vitest'
-import { createAcls, deleteAcls } from '../../../src/client/acls.ts'
 import { startBroker } from '../../../src/embed/index.ts'
-import { Operation, PatternType, Permission, ResourceType } from '../../../src/security/acls/acl.ts'
-import { clusterClient } from '../../cluster-client.ts'
+import { callAt, startGuardedGateway } from '../../unit/gateways/gateway.ts'
+import { newUser } from '../../unit/gateways/users.ts'
 
-const mayRead = (resourceType: ResourceType, resourceName: string) => ({
-  ...{ resourceType, resourceName, patternType: PatternType.LITERAL, principal: 'User:ann' },
-  ...{ host: '*', operation: Operation.READ, permissionType: Permission.ALLOW },
-})
 const sinkTo = (folder: string) => ({
   ...{ 'connector.class': 'S3SinkConnector', topics: 'orders', 'store.url': `file:${folder}` },
   ...{ 'format.class': 'io.confluent.connect.s3.format.json.JsonFormat', 'flush.size': '1' },
@@ -20,51 +15,66 @@ const filesIn = (folder: string) =>
     name.endsWith('.json'),
   )
 
-it('keeps a sink to the folders of the operator and the ACLs of its creator', async () => {
+async function guardedLake() {
   const lake = mkdtempSync(join(inject('sharedFolder'), 'lake-'))
-  const broker = await startBroker({
+  const gateway = await startGuardedGateway({
     connect: true,
-    users: ['admin', 'ann'].map((username) => ({ username, password: 'secret' })),
-    topics: ['orders'],
-    properties: {
-      'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
-      'super.users': 'User:admin',
-      'ottla.connect.allowed.folders': lake,
-    },
+    topics: ['orders', 'others'],
+    properties: { 'ottla.connect.allowed.folders': lake },
   })
-  const login = {
-    'security.protocol': 'SASL_PLAINTEXT',
-    'sasl.username': 'admin',
-    'sasl.password': 'secret',
-  }
-  const admin = await clusterClient(broker.bootstrapServers, { login })
-  onTestFinished(() => broker.close().finally(() => admin.close()))
-  const headers = {
-    authorization: `Basic ${btoa('ann:secret')}`,
-    'content-type': 'application/json',
-  }
-  const call = async (method: string, path: string, body?: object) =>
+  onTestFinished(() => gateway.close())
+  const call = async (user: string, method: string, path: string, body?: object) =>
     (
-      await fetch(`${broker.connectUrl}/connectors/lake/${path}`, {
-        method,
-        headers,
-        body: JSON.stringify(body),
+      await callAt(`${gateway.broker.connectUrl}`, method, `/connectors/lake/${path}`, {
+        user,
+        body,
       })
-    ).text()
-  const put = (folder: string) => call('PUT', 'config', sinkTo(folder))
-  const files = () => filesIn(lake)
+    ).text
+  const status = () => call('admin', 'GET', 'status')
+  return { lake, gateway, broker: gateway.broker, call, status, files: () => filesIn(lake) }
+}
 
-  expect(await put(lake)).toMatch(/403.*may not read the topic orders/)
-  const ofTopic = mayRead(ResourceType.TOPIC, 'orders')
-  await createAcls(admin, [ofTopic, mayRead(ResourceType.GROUP, 'connect-lake')])
-  expect(await put(`${lake}/..`)).toMatch(/400.*ottla.connect.allowed.folders/)
-  await put(lake)
+it('keeps a sink to the folders of the operator and the rights of its owner', async () => {
+  const { lake, gateway, broker, call, status, files } = await guardedLake()
+  const owner = await newUser(gateway)
+  const put = (user: string, folder: string) => call(user, 'PUT', 'config', sinkTo(folder))
+  expect(await put('ann', lake)).toMatch(/403.*ALTER_CONFIGS on the cluster/)
+  await gateway.allow('ann', 'ALTER_CONFIGS', 'CLUSTER')
+  expect(await put('ann', lake)).toMatch(/403.*may not read the topic orders/)
+  expect(await put(owner.name, `${lake}/..`)).toMatch(/400.*ottla.connect.allowed.folders/)
+  await put(owner.name, lake)
   await broker.produce('orders', ['one'])
   await expect.poll(files).toHaveLength(1)
-  await deleteAcls(admin, [ofTopic])
+  await expect.poll(() => call('admin', 'GET', 'offsets')).toContain('"kafka_offset":1')
+
+  await owner.revoke('TOPIC')
   await broker.produce('orders', ['two'])
-  await expect.poll(() => call('GET', 'status')).toMatch(/FAILED.*User:ann may not read the topic/)
+  await expect.poll(status).toMatch(/FAILED.*User:user-\d+ may not read the topic/)
   expect(files()).toHaveLength(1)
+  await owner.grant('TOPIC')
+  await expect.poll(files).toHaveLength(2)
+
+  await owner.delete()
+  await broker.produce('orders', ['three'])
+  await expect.poll(status).toMatch(/FAILED.*User:user-\d+ is deleted/)
+  expect(files()).toHaveLength(2)
+  await call('admin', 'POST', 'adopt')
+  await expect.poll(files).toHaveLength(3)
+})
+
+it('lends an editor none of the rights of the owner', async () => {
+  const { lake, gateway, broker, call, files } = await guardedLake()
+  await gateway.allow('ann', 'ALTER_CONFIGS', 'CLUSTER')
+  await gateway.allow('ann', 'READ', 'TOPIC', 'orders')
+  await gateway.allow('ann', 'READ', 'GROUP', 'connect-lake')
+  for (const topic of ['others', 'orders']) await broker.produce(topic, ['one'])
+  await call('admin', 'PUT', 'config', sinkTo(lake))
+  await call('ann', 'PATCH', 'config', { topics: null, 'topics.regex': 'o.*' })
+  await broker.produce('orders', ['two'])
+  await expect.poll(() => call('admin', 'GET', 'offsets')).toContain('"kafka_offset":2')
+  expect(files().join()).not.toContain('others')
+  await call('admin', 'POST', 'adopt')
+  await expect.poll(() => files().join()).toContain('others')
 })
 
 it('ends its connectors at a reset, and runs those of a snapshot', async () => {

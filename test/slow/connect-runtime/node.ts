@@ -12,10 +12,13 @@ export interface NodeOptions {
   readonly settings?: Readonly<Record<string, string>>
   /** With this, it acts as a single broker would for that user. */
   readonly user?: EndUser
+  /** Other owners and editors. */
+  readonly others?: readonly EndUser[]
 }
 
 /** Runs connectors as `ottla connect` does, without the REST API. */
-export async function connectNode({ servers, script, settings = {}, user }: NodeOptions) {
+export async function connectNode(options: NodeOptions) {
+  const { servers, script, settings = {}, user, others = [] } = options
   const client = await clusterClient(servers, { timeoutMs: 30_000 })
   const log: string[] = []
   const inform = (fields: object, message: string) =>
@@ -30,10 +33,11 @@ export async function connectNode({ servers, script, settings = {}, user }: Node
     settings: Object.entries(all).map(([key, value]) => ({ key, value, source: 'test' })),
     failed: (error) => log.push(String(error)),
   })
+  const named = (name: string) => others.find(({ principal }) => principal.name === name)
   const connectors = new Connectors(
     {
       ...context,
-      ...(user && { isStandalone: false, userOf: () => user }),
+      ...(user && { isStandalone: false, userOf: ({ name }) => named(name) ?? user }),
       startWorker,
       client: (clientId) => client.fork(clientId),
     },

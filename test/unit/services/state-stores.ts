@@ -64,7 +64,7 @@ const SUBSCRIPTION = {
   ...{ id: '0'.repeat(16), topic: 'orders', createdAt: 0, previousSecret: null },
   ...{ secret: `whsec_${'A'.repeat(32)}`, lastFailure: null, problem: null, redrive: null },
   deadLetters: { topicId: '', offsets: [] },
-  state: 'paused',
+  ...{ state: 'paused', owner: null, editors: [] },
 } as const
 
 /** A topic that is added to `OWN_TOPICS` needs a row. Null is for one that has no state. */

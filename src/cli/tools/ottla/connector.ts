@@ -95,6 +95,7 @@ export const command: Noun = {
     resume: starting('PUT', '/resume', 'resumed', 'go on after pause or stop'),
     stop: halting('PUT', '/stop', 'stopped', 'end its task, so that its offsets can be changed'),
     restart: starting('POST', '/restart?includeTasks=true', 'restarted', 'start its task anew'),
+    adopt: starting('POST', '/adopt', 'adopted', 'become its owner, whose rights it has'),
     delete: halting('DELETE', '', 'deleted', 'delete a connector, but not what it has written'),
     offsets: verb('CONNECTOR', [1, 1], 'show how far it is, or change that', offsets, {
       reset: { doc: 'forget them, so that it begins anew' },

@@ -77,6 +77,11 @@ const remove: Run = async (api, { words }) => {
   return done(`deleted ${words.join(', ')}`, { deleted: words })
 }
 
+const adopt: Run = async (api, { words }) => {
+  for (const id of words.map(inPath)) await api.call('POST', `/devices/${id}/adopt`)
+  return done(`adopted ${words.join(', ')}`, { adopted: words })
+}
+
 const call: Run = async (api, options, context) => {
   const [deviceId, methodName, word] = options.words
   const responseTimeoutInSeconds = options.numberBetween('timeout', 1, MAX_SECONDS) ?? 30
@@ -139,6 +144,7 @@ export const command: Noun = {
     }),
     list: verb('', [0, 0], 'list devices', list),
     delete: verb('DEVICE…', [1, Infinity], 'delete devices, and disconnect them', remove),
+    adopt: verb('DEVICE…', [1, Infinity], 'become their owner, whose rights they have', adopt),
     'connection-string': verb('DEVICE', [1, 1], 'print its connection string', connectionString, {
       secondary: { doc: 'with the secondary key' },
       ...hostOption,

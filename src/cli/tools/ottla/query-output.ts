@@ -1,6 +1,7 @@
 import { dateAt } from '../../../env/node/date-at.ts'
 import type { QueryData } from '../../../services/sql/data.ts'
 import { facts, type Output, table } from './output.ts'
+import { ownerText } from './owner-text.ts'
 
 const UNASSIGNED = 'unassigned: no node with the SQL service and DuckDB has taken it'
 /** The end of the year 9999. */
@@ -35,7 +36,8 @@ export function descriptionOutput(query: QueryData): Output {
       'last error',
       lastError && `${timeText(lastError.time)} ${lastError.message.replace(/\s+/g, ' ')}`,
     ],
-    ['created', timeText(query.createdAt) + (query.creator ? ` by ${query.creator}` : '')],
+    ['created', timeText(query.createdAt)],
+    ['owner', ownerText({ owner: query.creator })],
   ])
   const lines = query.sql.replaceAll('\t', '  ').split('\n')
   return {

@@ -66,6 +66,9 @@ export const command: Noun = {
     start: verb('NAME', 'go on where it has stopped, or retry at once', async (call, name) =>
       done(`started ${name}`, await call('POST', '/start')),
     ),
+    adopt: verb('NAME', 'become its owner, whose rights it has', async (call, name) =>
+      done(`adopted ${name}`, await call('POST', '/adopt')),
+    ),
     delete: verb('NAME', 'delete a query and its state, but not its output', async (call, name) => {
       await call('DELETE')
       return done(`deleted ${name}`, { deleted: [name] })

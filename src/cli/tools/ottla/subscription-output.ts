@@ -1,6 +1,7 @@
 import type { Subscription } from '../../../embed/subscriptions.ts'
 import { dateAt } from '../../../env/node/date-at.ts'
 import { facts, type Output, table } from './output.ts'
+import { ownerText } from './owner-text.ts'
 
 const UNITS = [
   ['d', 86_400_000],
@@ -13,11 +14,11 @@ const UNITS = [
 
 export function listOutput(all: readonly Subscription[]): Output {
   // A path may hold a token, and is often long.
-  const rows = all.map(({ name, topic, state, problem, lag, deadLetters, url }) => [
+  const rows = all.map(({ name, topic, state, problem, lag, deadLetters, url, owner }) => [
     ...[name, topic, state === 'active' && problem !== null ? 'held up' : state],
-    ...[lag, deadLetters, new URL(url).origin],
+    ...[lag, deadLetters, new URL(url).origin, ownerText({ owner })],
   ])
-  const columns = ['name', 'topic', 'state', 'lag', 'dead letters', 'receiver']
+  const columns = ['name', 'topic', 'state', 'lag', 'dead letters', 'receiver', 'owner']
   return { json: all, text: table(columns, rows, 'no subscriptions').text }
 }
 
@@ -26,6 +27,7 @@ export function descriptionOutput(subscription: Subscription): Output {
   const { text } = facts(name, [
     ['state', state === 'disabled' ? 'disabled by its receiver (410), until it is resumed' : state],
     ...(problem === null ? [] : [['held up', problem] as const]),
+    ['owner', ownerText(subscription)],
     ['topic', subscription.topic],
     ['url', subscription.url],
     ['lag', subscription.lag],

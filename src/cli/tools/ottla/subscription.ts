@@ -72,6 +72,9 @@ export const command: Noun = {
     resume: verb('NAME', 'go on sending, also after the status 410', async (subscriptions, name) =>
       done(`resumed ${name}`, await subscriptions.resume(name)),
     ),
+    adopt: verb('NAME', 'become its owner, whose rights it has', async (subscriptions, name) =>
+      done(`adopted ${name}`, await subscriptions.adopt(name)),
+    ),
     redrive: verb('NAME', 'send each dead letter once more', redrive, {
       'no-wait': { doc: 'return at once; describe shows the progress' },
     }),

@@ -177,6 +177,7 @@ export abstract class Subscriber<Options extends SubscriptionOptions = Subscript
   }
 
   #checkRights(): void {
+    if (this.destination.caller.user.isDeleted()) throw new HttpError(401, 'the user is deleted')
     checkMayRead(this.destination.caller.user, this.options.topic, this.options.groupId)
   }
 }

@@ -72,6 +72,9 @@ export const paths = {
   '/v1/subscriptions/{name}/resume': {
     post: onOne('resumeSubscription', 'Go on sending, also after the status 410', SHOWN),
   },
+  '/v1/subscriptions/{name}/adopt': {
+    post: onOne('adoptSubscription', 'Become its owner', SHOWN),
+  },
   '/v1/subscriptions/{name}/redrive': {
     post: onOne('redriveSubscription', 'Send each dead letter once more', {
       202: answer('The redrive has begun, or one was under way.', 'Subscription'),
@@ -134,6 +137,12 @@ const shown = {
   ...settings,
   group: text('Its share group.'),
   createdAt: time,
+  owner: { type: ['string', 'null'], description: 'Whose rights it has; null for the node.' },
+  editors: {
+    type: 'array',
+    items: { type: 'string' },
+    description: 'The others who have changed url or deadLetterTopic. It needs their rights too.',
+  },
   lag: figure('Records that are neither delivered nor given up.'),
   deadLetters: figure('Dead letters that are not redriven.'),
   lastFailure: allOf(

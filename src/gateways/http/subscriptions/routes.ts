@@ -8,6 +8,7 @@ import type { Handler } from '../../../http/http-port.ts'
 import { type EndUser, logIn } from '../../../http/listener-security.ts'
 import { readText } from '../../../http/request-body.ts'
 import { jsonResponse, withHeaders } from '../../../http/responses.ts'
+import { storedUser } from '../../../services/owners.ts'
 import { type WebhookContext, webhookContextOf } from '../../../services/webhooks/context.ts'
 import { declare, declaredIn } from '../../../services/webhooks/declared.ts'
 import { describe } from '../../../services/webhooks/description.ts'
@@ -70,6 +71,7 @@ export function subscriptionRoutes(gateway: Gateway): GatewayPart {
       ['DELETE', `${PATH}/:name`, handler(MANAGE, (call) => api.delete(call))],
       ['POST', `${PATH}/:name/pause`, handler(MANAGE, (call) => api.pause(call))],
       ['POST', `${PATH}/:name/resume`, handler(MANAGE, (call) => api.resume(call))],
+      ['POST', `${PATH}/:name/adopt`, handler(MANAGE, (call) => api.adopt(call))],
       ['POST', `${PATH}/:name/redrive`, handler(MANAGE, (call) => api.redrive(call))],
       ['POST', `${PATH}/:name/rotate`, handler(MANAGE, (call) => api.rotate(call))],
     ],
@@ -91,19 +93,19 @@ class SubscriptionsApi {
   /** The broker may take long to tell a lag, and would hold up all else on that connection. */
   readonly #forFigures: KafkaClient
   readonly #webhooks: Webhooks
+  readonly #refusalOf: WebhookContext['refusalOf']
 
-  constructor({ client }: WebhookContext, webhooks: Webhooks) {
+  constructor({ client, refusalOf }: WebhookContext, webhooks: Webhooks) {
     this.#client = client
     this.#forFigures = client.fork()
     this.#webhooks = webhooks
+    this.#refusalOf = refusalOf
   }
 
   async list({ user }: Call): Promise<HttpResponse> {
     const visible = (await this.#webhooks.list()).filter((each) => maySee(user, each))
     const { clock } = this.#client.world
-    const subscriptions = await eachInChunks(clock, visible, (each) =>
-      describe(this.#forFigures, each),
-    )
+    const subscriptions = await eachInChunks(clock, visible, (each) => this.#described(each))
     return jsonResponse(200, { subscriptions })
   }
 
@@ -115,7 +117,7 @@ class SubscriptionsApi {
     if (!(await topicExists(this.#client, topic))) {
       throw new CodedError(40401, `there is no topic ${topic}`)
     }
-    const created = await this.#webhooks.create(creation)
+    const created = await this.#webhooks.create(creation, storedUser(user, request.remoteAddress))
     const response = await this.#show(201, created, { secret: created.secret })
     return withHeaders(response, { location: `${PATH}/${name}` })
   }
@@ -129,7 +131,13 @@ class SubscriptionsApi {
     const subscription = await this.#findToSend(call)
     const { deadLetterTopic: named } = change
     if (named !== undefined) await this.#requireForDeadLetters(call.user, named, named)
-    return this.#show(200, await this.#webhooks.change(subscription, change))
+    const editor = storedUser(call.user, call.request.remoteAddress)
+    return this.#show(200, await this.#webhooks.change(subscription, change, editor))
+  }
+
+  async adopt(call: Call): Promise<HttpResponse> {
+    const owner = storedUser(call.user, call.request.remoteAddress)
+    return this.#show(200, await this.#webhooks.adopt(await this.#findToSend(call), owner))
   }
 
   async delete(call: Call): Promise<HttpResponse> {
@@ -163,7 +171,7 @@ class SubscriptionsApi {
     return subscription
   }
 
-  /** For a user who makes records flow, and so needs the rights of its creator. */
+  /** For a user who makes records flow, and so needs the rights of an owner. */
   async #findToSend(call: Call): Promise<Subscription> {
     const subscription = await this.#find(call)
     authorize(call.user, 'READ', 'TOPIC', subscription.topic)
@@ -178,7 +186,11 @@ class SubscriptionsApi {
   }
 
   async #show(status: number, subscription: Subscription, more = {}): Promise<HttpResponse> {
-    return jsonResponse(status, { ...(await describe(this.#forFigures, subscription)), ...more })
+    return jsonResponse(status, { ...(await this.#described(subscription)), ...more })
+  }
+
+  #described(subscription: Subscription) {
+    return describe(this.#forFigures, subscription, this.#refusalOf(subscription))
   }
 }
 

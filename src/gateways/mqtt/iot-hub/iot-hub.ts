@@ -15,7 +15,7 @@ import { Hub } from './hub.ts'
 import { HubError } from './hub-error.ts'
 import type { RestHandler } from './rest/call.ts'
 import { sendCommand } from './rest/commands.ts'
-import { getDevice, listDevices, putDevice, removeDevice } from './rest/devices.ts'
+import { adoptDevice, getDevice, listDevices, putDevice, removeDevice } from './rest/devices.ts'
 import { invokeMethod } from './rest/methods.ts'
 import type { HubDescription, OperationName } from './rest/operations.ts'
 import { getTwin, updateTwin } from './rest/twins.ts'
@@ -36,6 +36,7 @@ export class IotHub {
     getDevice,
     putDevice,
     removeDevice,
+    adoptDevice,
     sendCommand,
     getTwin,
     updateTwin,

@@ -1,9 +1,8 @@
 import type { RecordToPublish } from '../../../client/publisher.ts'
 import { parseName } from '../names.ts'
-import { authorize } from '../rights.ts'
-import { notFound } from '../status.ts'
+import { notFound, StatusError } from '../status.ts'
 import type { StoredSubscription } from '../stored.ts'
-import { type DeliveryContext, ownerOf } from './context.ts'
+import { type DeliveryContext, whyNoDeadLetters } from './context.ts'
 import { type Leased, publishTimeOf } from './leased.ts'
 
 const PREFIX = 'CloudPubSubDeadLetterSource'
@@ -22,15 +21,15 @@ export async function writeDeadLetters(
   try {
     const topic = await directory.recentTopic(name)
     if (topic === undefined) throw notFound(name)
-    const owner = ownerOf(context, subscription)
-    authorize(owner, 'READ', 'TOPIC', subscription.topic.kafkaTopic)
-    authorize(owner, 'WRITE', 'TOPIC', topic.kafkaTopic)
+    const refusal = whyNoDeadLetters(context, subscription)
+    if (refusal !== undefined) throw new StatusError('PERMISSION_DENIED', refusal)
     const letters = messages.map((message) => letterOf(subscription, message))
     const options = { mayCreate: () => false, timestampMs: clock.now() }
     const outcomes = await publisher.publish(topic.kafkaTopic, letters, options)
     const stored = messages.filter((_, index) => !(outcomes[index] instanceof Error))
-    owner
-      .quota(client.settings.clientId)
+    context
+      .rightsOf(subscription)
+      .owner.quota(client.settings.clientId)
       ?.produced(stored.reduce((sum, { bytes }) => sum + bytes, 0))
     counts.dead_lettered += stored.length
     const failure = outcomes.find((outcome) => outcome instanceof Error)

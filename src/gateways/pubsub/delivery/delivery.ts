@@ -1,13 +1,14 @@
 import { isAlone } from '../../../config/node-roles.ts'
 import type { Timer } from '../../../env/env.ts'
+import { ownerRightsIn } from '../../../services/owners.ts'
 import type { Metric } from '../../../services/service.ts'
 import { BackgroundTasks } from '../../../services/state/background-tasks.ts'
 import type { Gateway } from '../gateway.ts'
 import type { Handlers } from '../methods.ts'
-import type { Backlog } from '../stored.ts'
+import type { Backlog, Owner, StoredSubscription } from '../stored.ts'
 import { Acknowledgements } from './acknowledge.ts'
 import { Backlogs } from './backlogs.ts'
-import type { DeliveryContext } from './context.ts'
+import { type DeliveryContext, whyNoDeadLetters, whyNotPushed } from './context.ts'
 import { Dispatchers } from './dispatchers.ts'
 import { Expiry } from './expiry.ts'
 import { Orphans } from './orphans.ts'
@@ -51,7 +52,7 @@ export class Delivery {
     const context: DeliveryContext = {
       env,
       config,
-      userOf: (principal, remoteAddress) => service.userOf(principal, remoteAddress),
+      rightsOf: ownerRightsIn(service, ({ remoteAddress }: Owner) => remoteAddress),
       clock: env.clock,
       machine: client.world.clock,
       backlogs: new Backlogs(gateway),
@@ -94,6 +95,12 @@ export class Delivery {
     const start = fromMs === undefined ? 'latest' : { timeMs: fromMs }
     const firstOffsets = await offsetsAt(this.#context, kafkaTopic, count, start)
     return { id: await backlogs.groups.create(name, kafkaTopic, firstOffsets), firstOffsets }
+  }
+
+  /** Why its owner or an editor may not have it pushed, or its dead letters written. */
+  refusalOf(subscription: StoredSubscription): string | undefined {
+    const context = this.#context
+    return whyNotPushed(context, subscription) ?? whyNoDeadLetters(context, subscription)
   }
 
   /** Deletes a share group that the store does not have, or no longer uses. Never rejects. */
@@ -156,6 +163,7 @@ export class Delivery {
       this.#wantsPushers ||= subscription !== undefined && isPushed(subscription)
     }
     this.#pushers?.reconcile()
+    if (this.#pushers?.isWaiting) this.#tickIn(TICK_MS)
     this.#loadPushers()
   }
 
@@ -181,7 +189,7 @@ export class Delivery {
     const pushers = this.#pushers
     this.#timer = undefined
     const mustRead = !this.#isAlone || !this.#isLoaded
-    if (mustRead || this.#dispatchers.all.length > 0) this.#tickIn(TICK_MS)
+    if (mustRead || this.#dispatchers.all.length > 0 || pushers?.isWaiting) this.#tickIn(TICK_MS)
     if (mustRead) {
       void this.#background.begin('read subscriptions', async () => {
         await store.catchUp()

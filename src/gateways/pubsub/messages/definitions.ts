@@ -225,10 +225,22 @@ const OF_SCHEMAS = {
   ValidateMessageResponse: {},
 } as const
 
+/** Of ottla.pubsub.v1. */
+const OF_OWNERS = {
+  SubscriptionOwner: {
+    ...ofSubscription,
+    owner: [2, 'string'],
+    editors: [3, 'string', 'repeated'],
+    problem: [4, 'string'],
+  },
+  ListSubscriptionOwnersResponse: { owners: [1, 'SubscriptionOwner', 'repeated'], ...nextPage },
+} as const
+
 export const MESSAGES = {
   ...COMMON,
   ...OF_TOPICS,
   ...OF_SUBSCRIPTIONS,
   ...OF_DELIVERY,
   ...OF_SCHEMAS,
+  ...OF_OWNERS,
 } as const

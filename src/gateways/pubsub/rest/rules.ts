@@ -7,7 +7,7 @@ import type { MethodName } from '../methods.ts'
  */
 type Rule = readonly [verb: string, path: string, nameField: string, bodyField?: string]
 
-/** The `google.api.http` options of google/pubsub/v1. */
+/** The `google.api.http` options of google/pubsub/v1, and the same for our own methods. */
 const RULES: Readonly<Record<Exclude<MethodName, 'StreamingPull'>, Rule>> = {
   CreateTopic: ['PUT', 'topics/*', 'name', '*'],
   GetTopic: ['GET', 'topics/*', 'topic'],
@@ -24,6 +24,8 @@ const RULES: Readonly<Record<Exclude<MethodName, 'StreamingPull'>, Rule>> = {
   UpdateSubscription: ['PATCH', 'subscriptions/*', 'subscription.name', '*'],
   ModifyPushConfig: ['POST', 'subscriptions/*:modifyPushConfig', 'subscription', '*'],
   DeleteSubscription: ['DELETE', 'subscriptions/*', 'subscription'],
+  ListSubscriptionOwners: ['GET', 'owners', 'project'],
+  AdoptSubscription: ['POST', 'subscriptions/*:adopt', 'subscription'],
   Pull: ['POST', 'subscriptions/*:pull', 'subscription', '*'],
   Acknowledge: ['POST', 'subscriptions/*:acknowledge', 'subscription', '*'],
   ModifyAckDeadline: ['POST', 'subscriptions/*:modifyAckDeadline', 'subscription', '*'],

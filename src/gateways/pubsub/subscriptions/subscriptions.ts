@@ -1,5 +1,6 @@
 import { getOrMake } from '../../../base/get-or-make.ts'
 import type { EndUser } from '../../../http/listener-security.ts'
+import { describeOwnership, editorsAfter, keepsOwner } from '../../../services/owners.ts'
 import type { KeyAndValue } from '../../../services/state/state-topic.ts'
 import { masked } from '../checks.ts'
 import { checkFilter, checkPushEndpoint } from '../delivery/checks.ts'
@@ -55,16 +56,17 @@ export class Subscriptions {
         return this.#describe(this.#stored(name))
       },
       ListSubscriptions: async (request, { user }) => {
-        const prefix = `projects/${parseProject(request.project)}/`
-        const isSeen = ({ name }: StoredSubscription) =>
-          name.startsWith(prefix) && may(user, 'DESCRIBE', 'GROUP', this.#groupOf(name))
-        await store.catchUp()
-        const seen = store.subscriptions.all().filter(isSeen)
-        const { items, nextPageToken } = pageOf(seen, request, ({ name }) => name)
+        const { items, nextPageToken } = await this.#list(request, user)
         const exists = new Map<string, Promise<boolean>>()
         const subscriptions = await Promise.all(items.map((each) => this.#describe(each, exists)))
         return { subscriptions, nextPageToken }
       },
+      ListSubscriptionOwners: async (request, { user }) => {
+        const { items, nextPageToken } = await this.#list(request, user)
+        return { owners: items.map((each) => this.#describeOwner(each)), nextPageToken }
+      },
+      AdoptSubscription: async ({ subscription }, call) =>
+        this.#describeOwner(await this.#adopt(subscription, call)),
       UpdateSubscription: async ({ subscription, updateMask }, call) => {
         if (subscription === undefined) {
           throw invalid('The subscription in the UpdateSubscriptionRequest must be set.')
@@ -105,7 +107,7 @@ export class Subscriptions {
       }
     }
     checkRoom()
-    const owner = await this.#ownerOf(settings, caller)
+    await this.#authorizeWork(settings, user)
     const backlog = await this.#delivery.begin(name, topic.kafkaTopic, fromMs)
     const nowMs = context.env.clock.now()
     const subscription: StoredSubscription = {
@@ -115,7 +117,7 @@ export class Subscriptions {
       createdMs: nowMs,
       activeMs: nowMs,
       isDetached: false,
-      owner,
+      owner: ownerOf(caller),
       backlog,
       ...settings,
     }
@@ -160,9 +162,12 @@ export class Subscriptions {
       const settings = settingsOf(keepingVersion(merged, before))
       if (fields.has('pushConfig') && settings.push)
         checkPushEndpoint(context.config, settings.push.endpoint)
-      const isRedirected = fields.has('pushConfig') || fields.has('deadLetterPolicy')
       const isNewTopic = fields.has('deadLetterPolicy')
-      const owner = isRedirected ? await this.#ownerOf(settings, caller, isNewTopic) : before.owner
+      if (isNewTopic || fields.has('pushConfig')) {
+        await this.#authorizeWork(settings, caller.user, isNewTopic)
+      }
+      const changed = { ...before, ...settings, activeMs: context.env.clock.now() }
+      const after = this.#editedBy(ownerOf(caller), before, changed)
       if (fields.has('messageRetentionDuration')) {
         if (given.messageRetentionDuration !== undefined) checkRetention(settings)
         const topic = await directory.topic(parseName('topics', before.topic.name))
@@ -170,7 +175,6 @@ export class Subscriptions {
           await raiseRetention(this.#gateway, topic, settings.retentionMs, caller.user)
         }
       }
-      const after = { ...before, ...settings, owner, activeMs: context.env.clock.now() }
       return { records: [store.subscriptions.put(after)], result: after }
     })
   }
@@ -183,6 +187,40 @@ export class Subscriptions {
       if (id !== undefined && id !== before.id) throw alreadyExists(name)
       return subscriptions.remove(name)
     })
+  }
+
+  async #list(request: Message<'ListSubscriptionsRequest'>, user: EndUser) {
+    const { store } = this.#gateway
+    const prefix = `projects/${parseProject(request.project)}/`
+    const isSeen = ({ name }: StoredSubscription) =>
+      name.startsWith(prefix) && may(user, 'DESCRIBE', 'GROUP', this.#groupOf(name))
+    await store.catchUp()
+    return pageOf(store.subscriptions.all().filter(isSeen), request, ({ name }) => name)
+  }
+
+  #adopt(name: string, caller: Caller): Promise<StoredSubscription> {
+    const { store } = this.#gateway
+    authorize(caller.user, 'ALTER_CONFIGS', 'GROUP', this.#groupOf(name))
+    return store.change(() => {
+      const after = { ...this.#stored(name), owner: ownerOf(caller), editors: [] }
+      authorize(caller.user, 'READ', 'TOPIC', after.topic.kafkaTopic)
+      const refusal = this.#delivery.refusalOf(after)
+      if (refusal !== undefined) throw new StatusError('PERMISSION_DENIED', refusal)
+      return { records: [store.subscriptions.put(after)], result: after }
+    })
+  }
+
+  /** Only who chooses where messages go becomes an editor. What is declared has no owner. */
+  #editedBy(user: Owner | undefined, before: StoredSubscription, after: StoredSubscription) {
+    if (user === undefined) return { ...after, owner: undefined, editors: [] }
+    const isRedirected =
+      (after.push && after.push.endpoint !== before.push?.endpoint) ||
+      (after.deadLetter && after.deadLetter.topic !== before.deadLetter?.topic)
+    if (!isRedirected) return after
+    const edited = { ...after, editors: editorsAfter(before, user) }
+    const refusal = this.#delivery.refusalOf(edited)
+    if (refusal === undefined) return edited
+    throw keepsOwner(refusal, after.name)
   }
 
   /** As in the service, this is a right on the topic. */
@@ -206,11 +244,11 @@ export class Subscriptions {
   }
 
   /** Checks the rights for what a subscription does while nobody is connected. */
-  async #ownerOf(
+  async #authorizeWork(
     { push, deadLetter }: SubscriptionSettings,
-    { user, remoteAddress }: Caller,
+    user: EndUser,
     mustExist = true,
-  ): Promise<Owner | undefined> {
+  ): Promise<void> {
     // Pushing makes brokers send requests, so it takes the same right as a webhook.
     if (push !== undefined) authorize(user, 'ALTER_CONFIGS', 'CLUSTER')
     if (deadLetter !== undefined) {
@@ -218,7 +256,6 @@ export class Subscriptions {
       authorize(user, 'WRITE', 'TOPIC', this.#gateway.directory.kafkaTopicOf(resource))
       if (mustExist) await this.#topics.find(deadLetter.topic, user, 'WRITE')
     }
-    return remoteAddress === undefined ? undefined : { principal: user.principal, remoteAddress }
   }
 
   #groupOf(name: string): string {
@@ -231,13 +268,20 @@ export class Subscriptions {
     return stored
   }
 
+  #describeOwner(stored: StoredSubscription): Draft<'SubscriptionOwner'> {
+    const { owner, editors } = describeOwnership(stored)
+    const problem = this.#delivery.refusalOf(stored) ?? ''
+    return { subscription: stored.name, owner: owner ?? '', editors, problem }
+  }
+
   /** `exists` has the answers for topics, by their ids. */
   async #describe(
     stored: StoredSubscription,
     exists = new Map<string, Promise<boolean>>(),
   ): Promise<Draft<'Subscription'>> {
     const { directory, store } = this.#gateway
-    const message = subscriptionMessageOf(stored)
+    const state = this.#delivery.refusalOf(stored) === undefined ? 'ACTIVE' : 'RESOURCE_ERROR'
+    const message = { ...subscriptionMessageOf(stored), state } as const
     const { name, topicId } = stored.topic
     if (!(await getOrMake(exists, topicId, () => directory.exists(stored.topic)))) {
       return { ...message, topic: DELETED_TOPIC }
@@ -246,6 +290,10 @@ export class Subscriptions {
     if (topic?.topicId !== topicId || topic.retentionMs === undefined) return message
     return { ...message, topicMessageRetentionDuration: timeOf(topic.retentionMs) }
   }
+}
+
+function ownerOf({ user, remoteAddress }: Caller): Owner | undefined {
+  return remoteAddress === undefined ? undefined : { principal: user.principal, remoteAddress }
 }
 
 /** A push config without a version leaves the version as it was. */

@@ -22,7 +22,7 @@ export function infoData({ name, className, config, tasks, type }: ConnectorDesc
 }
 
 export function progressData(connector: ConnectorDescription): ProgressData {
-  const { state, progress, restarts, tasks } = connector
+  const { state, progress, restarts, tasks, owner, editors } = connector
   const { counts, lag, waiting, task } = progress
   const current: JsonObject = state === 'RUNNING' ? task : {}
   const { phase, snapshot, slotLagBytes, warnings } = current
@@ -42,13 +42,15 @@ export function progressData(connector: ConnectorDescription): ProgressData {
     problem: (state === 'RESTARTING' ? tasks[0]?.trace : waiting) ?? null,
     warnings: Array.isArray(warnings) ? warnings.map(String) : waitsFor(connector),
     restarts,
+    owner,
+    editors,
     details: task,
   }
 }
 
 /** The two kinds of workers do not run each other's connectors. */
-function waitsFor({ state, connector, creator }: ConnectorDescription): string[] {
+function waitsFor({ state, connector, owner }: ConnectorDescription): string[] {
   if (state !== 'UNASSIGNED' || connector.worker_id !== '') return []
-  const kind = creator === null ? 'of ottla connect' : 'in a broker (--with connect)'
+  const kind = owner === null ? 'of ottla connect' : 'in a broker (--with connect)'
   return [`it waits for a worker ${kind}`]
 }

@@ -40,6 +40,10 @@ export interface ProgressData {
   /** What does not stop it, but needs a look. */
   readonly warnings: readonly string[]
   readonly restarts: number
+  /** Whose rights it has. Null for a connector of `ottla connect`. */
+  readonly owner: string | null
+  /** The others who have changed its config. It needs their rights too. */
+  readonly editors: readonly string[]
   /** All that the task has reported. */
   readonly details: JsonObject
 }

@@ -38,6 +38,9 @@ const action =
     return { status }
   }
 
+const adopt: RouteHandler = async ({ connectors, caller, name }) =>
+  ok(statusData(await connectors.adopt(caller, name)))
+
 const topics: RouteHandler = async ({ connectors, caller, name }) => {
   // As in Kafka Connect, one that does not exist has none.
   const used = await connectors.topics(caller, name).catch((error: unknown) => {
@@ -68,6 +71,7 @@ export const STATE_ROUTES: readonly Route[] = [
   ['PUT', '/connectors/:name/pause', action('pause', 202), 'pause a connector'],
   ['PUT', '/connectors/:name/resume', action('resume', 202), 'resume a connector'],
   ['PUT', '/connectors/:name/stop', action('stop', 204), 'stop a connector'],
+  ['POST', '/connectors/:name/adopt', adopt, 'adopt a connector'],
   ['GET', '/connectors/:name/topics', topics],
   ['PUT', '/connectors/:name/topics/reset', action('resetTopics', 202), 'reset active topics'],
   ['GET', '/connectors/:name/offsets', offsets],

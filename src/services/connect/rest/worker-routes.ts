@@ -58,7 +58,7 @@ const keys: RouteHandler = ({ name }) => {
 }
 
 const validate: RouteHandler = (request) => {
-  const { connectors, name } = request
+  const { connectors, caller, name } = request
   const config = { 'connector.class': name, ...configIn(jsonIn(request)) }
   const included = config['connector.class']
   const plugin = findPlugin(PLUGINS.connectors, included)
@@ -68,7 +68,7 @@ const validate: RouteHandler = (request) => {
     throw new HttpError(400, `Included connector type ${one} does not match request type ${other}`)
   }
   if (plugin === undefined) throw new HttpError(400, unknownConnector(PLUGINS.connectors, included))
-  return ok(validationData(included, config, connectors.validate(config)))
+  return ok(validationData(included, config, connectors.validate(caller, config)))
 }
 
 const logger: RouteHandler = ({ connectors, name }) => {

@@ -5,6 +5,7 @@ import { mayChangeAll } from '../../jobs/access.ts'
 import type { JobDescription } from '../../jobs/description.ts'
 import type { Job } from '../../jobs/job.ts'
 import { type JobChange, Jobs } from '../../jobs/jobs.ts'
+import { mayConnect } from '../../owners.ts'
 import type { Metric, ServiceContext } from '../../service.ts'
 import type { Config } from '../plugins/definition.ts'
 import type { SourceOffset } from '../plugins/task.ts'
@@ -74,8 +75,12 @@ export class Connectors {
     })
   }
 
-  /** Resolves references, and checks the operator's limits too. The result contains secrets. */
-  validate(config: Config): Validation {
+  /**
+   * Resolves references, which opens files, and checks the operator's limits too. The result
+   * contains secrets.
+   */
+  validate({ user }: Caller, config: Config): Validation {
+    requireToConnect(user)
     return prepare(config, this.#prepareContext)
   }
 
@@ -91,18 +96,19 @@ export class Connectors {
   async own(caller: Caller, name: string): Promise<ConnectorDescription & { config: Config }> {
     const { config, ...connector } = await this.describe(caller, name)
     if (config !== undefined) return { config, ...connector }
-    const who = 'its creator, and users with ALTER_CONFIGS on the cluster'
+    const who = 'its owner, and users with ALTER_CONFIGS on the cluster'
     throw new HttpError(403, `the config and the offsets of the connector ${name} are for ${who}`)
   }
 
   async create(
-    { user, address }: Caller,
+    caller: Caller,
     name: string,
     given: Config,
     state: InitialState = 'RUNNING',
   ): Promise<ConnectorDescription> {
+    const { user, address } = caller
     const config = { ...given, name }
-    const settings = this.#settingsOf(config)
+    const settings = this.#settingsOf(caller, config)
     if ((await this.#jobs.list(user)).some((job) => job.name === name)) {
       throw new HttpError(409, `Connector ${name} already exists`)
     }
@@ -141,6 +147,12 @@ export class Connectors {
     const entries = Object.entries({ ...config, ...changes })
     const kept = entries.flatMap(([key, value]) => (value === null ? [] : [[key, value] as const]))
     return this.#replace(caller, name, Object.fromEntries(kept), config)
+  }
+
+  /** Makes the caller its owner. */
+  async adopt({ user, address }: Caller, name: string): Promise<ConnectorDescription> {
+    requireToConnect(user)
+    return describeConnector(await this.#jobs.adopt(user, address, name, { connects: true }), true)
   }
 
   /** As in Kafka Connect, its offsets stay for a later connector of this name. */
@@ -237,7 +249,7 @@ export class Connectors {
   /** Replaces the config. With `basis`, it fails unless the stored config still equals that. */
   async #replace(caller: Caller, name: string, given: Config, basis?: Config) {
     const config = { ...given, name }
-    const settings = this.#settingsOf(config)
+    const settings = this.#settingsOf(caller, config)
     const { type } = settings.connector.definition
     const uses = { resources: resourcesOf(name, settings), address: caller.address }
     await this.#jobs.checkRights(caller.user, uses.resources)
@@ -250,7 +262,12 @@ export class Connectors {
       if (basis !== undefined && !isSame(stored, basis)) {
         throw new HttpError(409, `another request has changed the connector ${name}; try again`)
       }
-      return { definition: { ...definition, config, type }, uses, restarts: true }
+      return {
+        definition: { ...definition, config, type },
+        uses,
+        adopts: !runsHere,
+        restarts: true,
+      }
     })
   }
 
@@ -284,11 +301,11 @@ export class Connectors {
     return connector
   }
 
-  #settingsOf(config: Config): Settings {
+  #settingsOf(caller: Caller, config: Config): Settings {
     if (Buffer.byteLength(JSON.stringify(config)) > MAX_CONFIG_BYTES) {
       throw new HttpError(413, `the config of a connector has at most ${MAX_CONFIG_BYTES} bytes`)
     }
-    const { settings, problems } = this.validate(config)
+    const { settings, problems } = this.validate(caller, config)
     if (settings !== undefined) return settings
     const messages = [...new Set(problems.map(({ message }) => message))]
     const heading = `Connector configuration is invalid and contains the following ${messages.length} error(s):`
@@ -302,6 +319,12 @@ export class Connectors {
   #newVersion(): string {
     return this.#client.world.random.bytes(8).toString('hex')
   }
+}
+
+function requireToConnect(user: EndUser): void {
+  if (mayConnect(user)) return
+  const why = 'A connector makes a node open connections and files'
+  throw new HttpError(403, `${why}, so this needs ALTER_CONFIGS on the cluster`)
 }
 
 function isSame(one: Config, other: Config): boolean {

@@ -21,7 +21,8 @@ export interface ConnectorDescription {
   readonly restarts: number
   /** It stays when the task runs again. */
   readonly lastError: JobDescription['lastError']
-  readonly creator: string | null
+  readonly owner: string | null
+  readonly editors: readonly string[]
 }
 
 const TASK_STATES: Readonly<Record<JobDescription['state'], State>> = {
@@ -37,7 +38,7 @@ const TASK_STATES: Readonly<Record<JobDescription['state'], State>> = {
 
 /** A user who may not change it sees neither its config nor its errors, which may quote records. */
 export function describeConnector(job: JobDescription, mayChange: boolean): ConnectorDescription {
-  const { name, node, pid, restarts, creator } = job
+  const { name, node, pid, restarts, owner, editors } = job
   const { config, type, isPaused } = storedConnector(job.definition)
   const state = job.state === 'stopped' && isPaused ? 'PAUSED' : TASK_STATES[job.state]
   const lastError = mayChange ? job.lastError : null
@@ -57,7 +58,8 @@ export function describeConnector(job: JobDescription, mayChange: boolean): Conn
     pid,
     restarts,
     lastError,
-    creator,
+    owner,
+    editors,
   }
 }
 

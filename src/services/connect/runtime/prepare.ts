@@ -68,6 +68,7 @@ export function resourcesOf(name: string, { connector, topics, errors }: Setting
     writes: errors.isTolerant && errors.deadLetters ? [errors.deadLetters.topic] : [],
     groups: [],
     commits: isSink ? [groupOf(name)] : [],
+    connects: true,
   }
 }
 

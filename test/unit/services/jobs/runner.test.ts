@@ -5,6 +5,7 @@ import { descriptionOf } from '../../../../src/services/jobs/description.ts'
 import type { Job, Status } from '../../../../src/services/jobs/job.ts'
 import { type Failure, JobError } from '../../../../src/services/jobs/messages.ts'
 import { type JobKind, Runner } from '../../../../src/services/jobs/runner.ts'
+import { OwnerRights } from '../../../../src/services/owners.ts'
 import { clusterClient } from '../../../cluster-client.ts'
 import { NOW_MS, SettlingClock } from '../../manual-clock.ts'
 
@@ -32,7 +33,8 @@ async function running(stored?: Status) {
     },
   }
   const client = await clusterClient('127.0.0.1:1', { clock })
-  const options = { kind, client, logger: quietLogger, node: 1, creatorOf: () => ANYBODY }
+  const rightsOf = () => new OwnerRights(ANYBODY)
+  const options = { kind, client, logger: quietLogger, node: 1, rightsOf }
   const runner = new Runner({ ...options, changed: () => undefined }, JOB, stored)
   const follow = (changes: Partial<Job>) => {
     runner.follow({ ...JOB, ...changes })

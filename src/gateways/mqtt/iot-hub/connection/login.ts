@@ -13,7 +13,7 @@ import { DeviceConnection } from './connection.ts'
 const OWNER = 'iot-hub'
 const MAX_MODEL_ID_LENGTH = 2_048
 
-/** A device has the rights of its creator, but it subscribes only to the topics of a device. */
+/** A device has the rights of its owner, but it subscribes only to the topics of a device. */
 class DeviceAccess extends UserAccess {
   override refusalToSubscribe(filter: string): number {
     return maySubscribe(filter, this.clientId) ? Reason.success : Reason.notAuthorized
@@ -23,8 +23,10 @@ class DeviceAccess extends UserAccess {
 export async function logInDevice(hub: Hub, request: LoginRequest): Promise<Admission> {
   const identity = await identify(hub, request).catch(refuse)
   const { deviceId, device } = identity
-  const { type, name, address } = device.creator
-  const user = hub.context.userOf({ type, name }, address)
+  const { address, ...principal } = device.creator
+  const user = hub.context.userOf(principal, address)
+  if (user.isDeleted())
+    throw new Refusal(Reason.notAuthorized, 'the owner of the device is deleted')
   const access = new DeviceAccess(user, deviceId, hub.sessions, undefined)
   return {
     owner: OWNER,

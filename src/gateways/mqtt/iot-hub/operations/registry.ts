@@ -77,6 +77,20 @@ export async function updateDevice(
   return device
 }
 
+export async function changeOwner(
+  hub: Hub,
+  deviceId: string,
+  creator: Device['creator'],
+): Promise<Device> {
+  const device = await hub.store.change(
+    'device',
+    deviceId,
+    (current) => current && { ...current, etag: newEtag(hub), creator },
+  )
+  if (device === undefined) throw noSuchDevice(deviceId)
+  return device
+}
+
 export async function deleteDevice(
   { store }: Hub,
   deviceId: string,

@@ -1,9 +1,11 @@
 import { isObject, type Json, type JsonObject } from '../../../../base/json/json.ts'
 import { jsonResponse } from '../../../../http/responses.ts'
 import { ResourceType } from '../../../../security/acls/acl.ts'
+import { printPrincipal } from '../../../../security/principal.ts'
 import type { Hub } from '../hub.ts'
 import { invalid } from '../hub-error.ts'
 import {
+  changeOwner,
   createDevice,
   type DeviceChanges,
   deleteDevice,
@@ -63,17 +65,24 @@ export const putDevice: RestHandler = async (call) => {
   // The SDK for Node.js sends `*` also to create one.
   const isNew = ifMatch === undefined || (/^"?\*"?$/.test(ifMatch) && !hub.store.device(deviceId))
   const device = await (isNew
-    ? create(call, changes)
+    ? createDevice(hub, deviceId, changes, ownerOf(call))
     : updateDevice(hub, deviceId, changes, ifMatch))
   return taggedResponse(await viewOf(hub, deviceId, device, true))
 }
 
-/** The device will act with the rights of this user. */
-function create({ hub, deviceId, request, user }: Call, changes: DeviceChanges): Promise<Device> {
+export const adoptDevice: RestHandler = async (call) => {
+  const { hub, deviceId } = call
+  await admit(call, 'manage')
+  const device = await changeOwner(hub, deviceId, ownerOf(call))
+  return taggedResponse(await viewOf(hub, deviceId, device, true))
+}
+
+/** Throws unless the user has the rights with which a device acts. */
+function ownerOf({ hub, request, user }: Call): Device['creator'] {
   demand(user, 'WRITE', ResourceType.TOPIC, hub.telemetryTopic)
   demand(user, 'READ', ResourceType.TOPIC, hub.commands.topic)
-  const { type, name } = user.principal
-  return createDevice(hub, deviceId, changes, { type, name, address: request.remoteAddress })
+  const { type, name, hasPassword } = user.principal
+  return { type, name, hasPassword, address: request.remoteAddress }
 }
 
 export const removeDevice: RestHandler = async (call) => {
@@ -110,7 +119,9 @@ async function viewOf(hub: Hub, deviceId: string, device: Device, showsKeys: boo
     : { primaryKey: null, secondaryKey: null }
   const x509Thumbprint = { primaryThumbprint: null, secondaryThumbprint: null }
   const authentication = { type: 'sas', symmetricKey, x509Thumbprint }
-  return { deviceId, generationId, etag, ...(await stateOf(hub, deviceId, device)), authentication }
+  const state = await stateOf(hub, deviceId, device)
+  const owner = printPrincipal(device.creator)
+  return { deviceId, generationId, etag, ...state, authentication, owner }
 }
 
 function changesIn(body: JsonObject, id: string): DeviceChanges {

@@ -6,6 +6,7 @@ export const OPERATIONS = [
   ['GET', '/devices/:id', 'getDevice'],
   ['PUT', '/devices/:id', 'putDevice'],
   ['DELETE', '/devices/:id', 'removeDevice'],
+  ['POST', '/devices/:id/adopt', 'adoptDevice'],
   ['POST', '/devices/:id/messages/deviceBound', 'sendCommand'],
   ['POST', '/devices/:id/messages/devicebound', 'sendCommand'],
   ['GET', '/twins/:id', 'getTwin'],

@@ -1,5 +1,6 @@
 /** The values in the topic of devices, as docs/reference/device-format.md has them. */
 import type { JsonObject } from '../../../../base/json/json.ts'
+import type { Principal } from '../../../../security/principal.ts'
 import type { Cursor } from '../../../../services/state/follower.ts'
 
 /** Of stored values and of calls between nodes. A node ignores those of another. */
@@ -15,8 +16,8 @@ export interface Device {
   /** In Base64. */
   readonly primaryKey: string
   readonly secondaryKey: string
-  /** With whose ACLs and quotas it acts. */
-  readonly creator: { readonly type: string; readonly name: string; readonly address: string }
+  /** Its owner, with whose ACLs and quotas it acts. */
+  readonly creator: Principal & { readonly address: string }
   /** Earlier commands were not meant for it. */
   readonly commandsFrom: Cursor
 }

@@ -7,7 +7,7 @@ import { type Outcome, post } from '../../../../services/push/post.ts'
 import { LastingFailure } from '../../../../services/state/lasting-failure.ts'
 import type { StoredSubscription } from '../../stored.ts'
 import { type Capacity, NO_CAPACITY, orderingKeyOf } from '../batches.ts'
-import { type DeliveryContext, ownerOf } from '../context.ts'
+import { type DeliveryContext, whyNotPushed } from '../context.ts'
 import type { Dispatcher, Subscriber } from '../dispatcher.ts'
 import type { Leased } from '../leased.ts'
 import { isPushed } from '../terms.ts'
@@ -59,7 +59,7 @@ export class Pusher implements Subscriber {
   }
 
   get user(): EndUser {
-    return ownerOf(this.#context, this.#subscription)
+    return this.#context.rightsOf(this.#subscription).owner
   }
 
   get isStopped(): boolean {
@@ -138,6 +138,7 @@ export class Pusher implements Subscriber {
   /** Never rejects. */
   async #sendSequence(sequence: readonly Leased[]): Promise<void> {
     for (const [index, message] of sequence.entries()) {
+      if (whyNotPushed(this.#context, this.#subscription) !== undefined) this.end()
       if (!this.#held.has(message)) return
       const outcome = this.isStopped ? undefined : await this.#send(message)
       if (outcome?.kind === 'delivered') {

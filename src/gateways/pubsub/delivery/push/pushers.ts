@@ -2,9 +2,10 @@ import { isAlone } from '../../../../config/node-roles.ts'
 import type { OutgoingHttp } from '../../../../env/env.ts'
 import { within } from '../../../../env/pause.ts'
 import { Targets } from '../../../../security/targets.ts'
+import { RefusedWork } from '../../../../services/owners.ts'
 import { trustedIn } from '../../../../services/push/trusted.ts'
 import { HANDOVER_MS, NodeGroup } from '../../../../services/state/node-group.ts'
-import type { DeliveryContext } from '../context.ts'
+import { type DeliveryContext, whyNotPushed } from '../context.ts'
 import type { Dispatchers } from '../dispatchers.ts'
 import type { Expiry } from '../expiry.ts'
 import { isPushed } from '../terms.ts'
@@ -29,6 +30,7 @@ export class Pushers {
   readonly #expiry: Expiry
   readonly #http: OutgoingHttp
   readonly #isAlone: boolean
+  readonly #refused: RefusedWork
   /** By the name of the subscription. */
   readonly #pushers = new Map<string, Pusher>()
   /** What was stopped, and is not over yet. */
@@ -46,7 +48,13 @@ export class Pushers {
     this.#dispatchers = dispatchers
     this.#expiry = expiry
     this.#http = http
+    this.#refused = new RefusedWork(context.env.logger)
     this.#isAlone = isAlone(context.config)
+  }
+
+  /** Whether a subscription waits for a right, which only a tick finds. */
+  get isWaiting(): boolean {
+    return this.#refused.hasAny
   }
 
   /** Acts on the subscriptions as the store has them now. */
@@ -55,7 +63,8 @@ export class Pushers {
     const all = this.#context.store.subscriptions.all().filter(isPushed)
     if (all.length === 0) this.#leave()
     else if (!this.#isAlone) this.#nodeGroup ??= this.#join()
-    const own = all.filter(({ name }) => this.#isAlone || this.#nodeGroup?.owns(name))
+    const assigned = all.filter(({ name }) => this.#isAlone || this.#nodeGroup?.owns(name))
+    const own = this.#refused.without(assigned, (each) => whyNotPushed(this.#context, each))
     const names = new Set(own.map(({ name }) => name))
     for (const [name, pusher] of this.#pushers) {
       if (names.has(name) && !pusher.isStopped) continue

@@ -14,7 +14,8 @@ function as(name: string, may: Caller['user']['may']): Caller {
 }
 
 const admin = as('admin', () => true)
-const ann = as('ann', (_, type, name) => type !== ResourceType.CLUSTER && !name.includes('secret'))
+const ann = as('ann', (_operation, _type, name) => !name.includes('secret'))
+const guest = as('guest', (_, type) => type !== ResourceType.CLUSTER)
 const auditor = as('auditor', (operation) => operation === Operation.DESCRIBE_CONFIGS)
 
 describe('connectors that are stopped', () => {
@@ -23,18 +24,19 @@ describe('connectors that are stopped', () => {
 
   beforeAll(async () => {
     broker = await startBroker({ console: true, http: true, topics: ['orders'] })
-    const settings = { 'ottla.connect.max.connectors.per.user': '2' }
+    const settings = { 'ottla.connect.max.connectors': '4' }
     node = await connectNode({
       servers: broker.bootstrapServers,
       script: 'none',
       user: ANYBODY,
+      others: [admin.user, ann.user],
       settings,
     })
     await node.connectors.create(ann, 'a/b c', SOURCE, 'STOPPED')
   })
   afterAll(() => node.close().finally(() => broker.close()))
 
-  it('need the rights of their creator, a name of their own, and room', async () => {
+  it('need the rights of their owner, a name of their own, and room', async () => {
     const create = (name: string, config = SINK) =>
       node.connectors.create(ann, name, config, 'PAUSED')
     await expect(create('x', { ...SINK, topics: 'secret' })).rejects.toThrow(
@@ -44,17 +46,32 @@ describe('connectors that are stopped', () => {
     await expect(create('a\nb')).rejects.toMatchObject({ status: 400 })
     await expect(create('a/b c')).rejects.toMatchObject({ status: 409 })
     expect(await create('second')).toMatchObject({ state: 'PAUSED', tasks: [{ state: 'PAUSED' }] })
-    await expect(create('third')).rejects.toMatchObject({ status: 429 })
-    await node.connectors.delete(ann, 'second')
+    for (const name of ['third', 'fourth']) await create(name)
+    await expect(create('fifth')).rejects.toMatchObject({ status: 429 })
+    for (const name of ['second', 'third', 'fourth']) await node.connectors.delete(ann, name)
   })
 
-  it('get the rights of whoever changes their config, and no others', async () => {
+  it('are created, changed and validated only with a right on the cluster', async () => {
     const { connectors } = node
-    await connectors.create(ann, 'taken', SINK, 'STOPPED')
-    expect(await connectors.pause(admin, 'taken')).toMatchObject({ creator: 'User:ann' })
-    const patched = await connectors.patch(admin, 'taken', { topics: 'secret' })
-    expect(patched).toMatchObject({ creator: 'User:admin', state: 'PAUSED' })
-    await expect(connectors.patch(ann, 'taken', {})).rejects.toMatchObject({ status: 404 })
+    const refusal = 'needs ALTER_CONFIGS on the cluster'
+    await expect(connectors.create(guest, 'hers', SINK)).rejects.toThrow(refusal)
+    await expect(connectors.put(guest, 'hers', SINK)).rejects.toThrow(refusal)
+    expect(() => connectors.validate(guest, SINK)).toThrow(refusal)
+    const owner = as('ann', guest.user.may)
+    await expect(connectors.patch(owner, 'a/b c', { count: '1' })).rejects.toThrow(refusal)
+  })
+
+  it('keep their owner until they are adopted', async () => {
+    const { connectors } = node
+    await connectors.create(ann, 'taken', SINK, 'PAUSED')
+    const patch = (topics: string) => connectors.patch(admin, 'taken', { topics })
+    expect(await patch('more')).toMatchObject({ owner: 'User:ann', editors: ['User:admin'] })
+    await expect(patch('secret')).rejects.toThrow(/User:ann may not read .* adopts it/)
+    const adopted = await connectors.adopt(admin, 'taken')
+    expect(adopted).toMatchObject({ owner: 'User:admin', editors: [], state: 'PAUSED' })
+    await patch('secret')
+    await expect(connectors.adopt(ann, 'taken')).rejects.toThrow('may not read the topic secret')
+    await connectors.delete(admin, 'taken')
   })
 
   it('can be put twice at once, and move to the kind of worker that puts them', async () => {
@@ -65,8 +82,8 @@ describe('connectors that are stopped', () => {
     const both = await Promise.all([put(node, '1'), put(node, '2')])
     expect(both.map(({ isNew }) => isNew).sort()).toEqual([false, true])
     await node.connectors.stop(admin, 'twice')
-    expect((await put(node, '1')).connector.creator).toBe('User:admin')
-    expect((await put(worker, '1')).connector.creator).toBeNull()
+    expect((await put(node, '1')).connector.owner).toBe('User:admin')
+    expect((await put(worker, '1')).connector.owner).toBeNull()
   })
 
   it('show their passwords to no mere viewer, and on no HTTP port', async () => {
@@ -95,9 +112,9 @@ describe('connectors that are stopped', () => {
         node: 1,
         pid: null,
         restarts: 0,
-        creator: null,
         createdAt: 0,
       },
+      ...{ owner: null, editors: [], creator: null },
       ...{ reads: [], writes: [], progress: {}, definition: {} },
       lastError: { message: 'a salary of 100', time: 0 },
     } as const
@@ -156,6 +173,6 @@ describe('connectors that are stopped', () => {
       root: { level: 'INFO' },
       'test.Lines': { level: 'DEBUG' },
     })
-    expect(() => connectors.setLogLevel(ann, 'root', 'OFF')).toThrow('ALTER_CONFIGS')
+    expect(() => connectors.setLogLevel(guest, 'root', 'OFF')).toThrow('ALTER_CONFIGS')
   })
 })
