@@ -4,6 +4,7 @@ import {
   linearPattern,
   prepareLinearPatterns,
 } from '../../../base/linear-pattern.ts'
+import { TimeBudget } from '../../../env/time-budget.ts'
 import { STATE_NAMES } from '../../txn/transaction.ts'
 import type { TransactionListing } from '../../txn/transaction-coordinator-shard.ts'
 import type { Handler, RequestContext } from '../request-context.ts'
@@ -52,7 +53,14 @@ async function list(
   try {
     const ids = pattern === null || pattern === '' ? undefined : await compiled(pattern)
     const listed = await broker.transactions.list()
-    return listed.filter(({ transactionalId }) => ids?.matches(transactionalId) ?? true)
+    if (ids === undefined) return listed
+    const matching: TransactionListing[] = []
+    const budget = new TimeBudget(broker.clock)
+    for (const listing of listed) {
+      if (ids.matches(listing.transactionalId)) matching.push(listing)
+      if (budget.isOver(true)) await budget.pause()
+    }
+    return matching
   } catch (error) {
     if (error instanceof KafkaError) return error
     throw error
