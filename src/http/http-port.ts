@@ -100,8 +100,11 @@ export async function openHttpPort(
   const options = { respond, failed, limits: { ...LIMITS, ...limits }, ...place }
   const listener = await http.listen(options)
   guard.listensOn(listener.address)
+  const url = `http${tls === undefined ? '' : 's'}://${reachableHostPort(host, listener.port)}`
+  const served = routes.map(([method, path]) => `${method} ${path}`)
+  logger.debug({ api: name, url, routes: served }, 'an HTTP port is open')
   return {
-    url: `http${tls === undefined ? '' : 's'}://${reachableHostPort(host, listener.port)}`,
+    url,
     port: listener.port,
     renewTls: (settings) => listener.renewTls(settings),
     close: () => listener.close(),
