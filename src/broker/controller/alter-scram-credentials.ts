@@ -1,10 +1,12 @@
 import { ErrorCode, KafkaError, type MetadataRecord, Phrase, phrased } from '#protocol'
 import { groupBy } from '../../base/group-by.ts'
+import { printPrincipal, user } from '../../security/principal.ts'
 import {
   credentialFrom,
   MAX_ITERATIONS,
   MIN_ITERATIONS,
   mechanismOf,
+  SCRAM_CODES,
 } from '../../security/sasl/scram.ts'
 import { scramKey } from '../metadata/image.ts'
 import type { MetadataImage } from '../metadata/metadata-image.ts'
@@ -28,7 +30,8 @@ const MAX_SALTED_PASSWORD_BYTES = 1024
 
 /**
  * Changes SCRAM credentials. There is one outcome per user, in the order in which the request names
- * them.
+ * them. A user who loses the last credential also loses its delegation tokens. Kafka keeps them, but
+ * a deleted user could then log in, and renew them, for a week.
  */
 export function decideAlterScramCredentials(
   image: MetadataImage,
@@ -40,6 +43,7 @@ export function decideAlterScramCredentials(
   const response = new Map<string, Outcome<undefined>>()
   const deletionsOf = groupBy(deletions, ({ name }) => name)
   const upsertionsOf = groupBy(upsertions, ({ name }) => name)
+  const deleted = new Set<string>()
   for (const name of new Set([...deletionsOf.keys(), ...upsertionsOf.keys()])) {
     const outcome = outcomeOf(() =>
       changesOf(image, name, deletionsOf.get(name) ?? [], upsertionsOf.get(name) ?? []),
@@ -47,11 +51,22 @@ export function decideAlterScramCredentials(
     if (outcome.error === undefined) {
       records.push(...outcome.value)
       response.set(name, { value: undefined })
+      const isDeleted =
+        !upsertionsOf.has(name) && deletionsOf.get(name)?.length === countOf(image, name)
+      if (isDeleted) deleted.add(printPrincipal(user(name)))
     } else {
       response.set(name, outcome)
     }
   }
+  for (const { tokenId, owner } of image.delegationTokens.values()) {
+    if (deleted.has(owner)) records.push({ type: 'RemoveDelegationTokenRecord', tokenId })
+  }
   return { records, response }
+}
+
+function countOf({ scramCredentials }: MetadataImage, name: string): number {
+  const codes = Object.values(SCRAM_CODES)
+  return codes.filter((mechanism) => scramCredentials.has(scramKey(mechanism, name))).length
 }
 
 function changesOf(

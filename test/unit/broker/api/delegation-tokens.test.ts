@@ -87,3 +87,28 @@ test('a token for another owner requires permission, and authentication in any c
     errorCode: ErrorCode.INVALID_PRINCIPAL_TYPE,
   })
 })
+
+test('the tokens of a user end with its last password', async () => {
+  const root = await as('root')
+  const secret = { iterations: 4096, salt: Buffer.from('salt'), saltedPassword: Buffer.alloc(32) }
+  const alter = (deleted: number[], set: number[]) =>
+    root.send('AlterUserScramCredentials', 0, {
+      deletions: deleted.map((mechanism) => ({ name: 'cat', mechanism })),
+      upsertions: set.map((mechanism) => ({ name: 'cat', mechanism, ...secret })),
+    })
+  const owners = ['cat', 'dan'].map((principalName) => ({ principalType: 'User', principalName }))
+  const withTokens = async () => {
+    const { tokens } = await root.send('DescribeDelegationToken', 3, { owners })
+    return tokens.map(({ principalName }) => principalName).sort()
+  }
+  await alter([], [1, 2])
+  for (const { principalName: ownerPrincipalName } of owners) {
+    const request = { ...bobRenews, ownerPrincipalType: 'User', ownerPrincipalName }
+    await root.send('CreateDelegationToken', 3, request)
+  }
+  await alter([1], [])
+  await alter([2], [1])
+  expect(await withTokens()).toEqual(['cat', 'dan'])
+  await alter([1], [])
+  expect(await withTokens()).toEqual(['dan'])
+})
