@@ -60,12 +60,16 @@ export const parsers: readonly Parser[] = [
       'SELECT offset, a.b[1] FROM o: my-topic.v1, `x` JOIN "y""z" USING (k);\u00a0FROM t LIMIT 1',
       "EXPLAIN WITH a AS (SELECT $q$;$q$, e'\\'', 1_0.5e3 /* /* */ */) SELECT trim(x FROM y) FROM a",
     ],
+    findings: [`SELECT ${'from-'.repeat(30_000)}(`],
     isRefusal: oneOf(SqlError),
     run: readStatements,
   },
   {
     name: 'scripts',
     seeds: SCRIPTS,
+    findings: [
+      `CREATE TABLE t (${'Aa'.repeat(2000)} INT, k INT, PRIMARY KEY (${'k,'.repeat(9000)}k))`,
+    ],
     isRefusal: oneOf(SqlError),
     run: (input) => parseScript(`${input}`),
   },

@@ -25,8 +25,8 @@ const FUNCTIONS_WITH_FROM = words('extract substring trim overlay')
 const BEFORE_EXPRESSION = words(
   '( [ , . : = < > + - * / % | select distinct where and or not by on when then else case between having qualify exclude as',
 )
-/** The characters of a topic's name, up to a comment. In backticks, as Flink has it. */
-const BARE_NAME = /`([\w.-]+)`|(?:[\w.]|-(?!-))+/y
+/** What may be a topic's name, up to a comment. In backticks, as Flink has it. */
+const BARE_NAME = /`([\w.-]+)`|(?:[\w.]|-(?!-)){1,249}(?![\w.]|-(?!-))/y
 
 export function isQuery(tokens: readonly Token[]): boolean {
   return isOneOf(firstWord(tokens), ...QUERY_STARTS)

@@ -17,6 +17,7 @@ export function normalizedSql(text: string): SqlText {
   }
   const nul = sql.text.indexOf('\0')
   if (nul >= 0) throw sql.errorAt(nul, 'the SQL has a NUL character; save it as UTF-8')
+  if (sql.text.search(ODD_BLANKS) < 0 && !CURLY_QUOTE.test(sql.text)) return sql
   const words = tokensOf(sql.text).filter(({ kind }) => kind === 'word')
   return sql.edited(
     words.flatMap(({ start, end }) => {

@@ -57,22 +57,18 @@ function textOf(kind: Token['kind'], written: string): string {
 
 /** The kind is undefined for blanks and comments, and the end for an unfinished token. */
 function tokenAt(sql: string, at: number): [Token['kind'] | undefined, end: number | undefined] {
-  const endOf = (pattern: RegExp) => {
-    pattern.lastIndex = at
-    return pattern.test(sql) ? pattern.lastIndex : undefined
-  }
   const first = sql.charAt(at)
-  if (sql.startsWith('/*', at)) return [undefined, endOfComment(sql, at)]
+  if (first === '/' && sql[at + 1] === '*') return [undefined, endOfComment(sql, at)]
   if (first === '"') return ['name', endOfQuoted(sql, at, false)]
   if (first === "'") return ['string', endOfQuoted(sql, at, false)]
-  if (/[eE]/.test(first) && sql[at + 1] === "'") return ['string', endOfQuoted(sql, at + 1, true)]
-  const opened = endOf(DOLLARS)
+  if (sql[at + 1] === "'" && /[eE]/.test(first)) return ['string', endOfQuoted(sql, at + 1, true)]
+  const opened = first === '$' ? endOf(DOLLARS, sql, at) : undefined
   if (opened !== undefined) {
     const closing = sql.indexOf(sql.slice(at, opened), opened)
     return ['string', closing < 0 ? undefined : closing + opened - at]
   }
   for (const [kind, pattern] of PATTERNS) {
-    const end = endOf(pattern)
+    const end = endOf(pattern, sql, at)
     if (end !== undefined) return [kind, end]
   }
   return ['symbol', at + 1]
@@ -83,6 +79,11 @@ const PATTERNS = [
   ['word', WORD],
   ['number', NUMBER],
 ] as const
+
+function endOf(pattern: RegExp, sql: string, at: number): number | undefined {
+  pattern.lastIndex = at
+  return pattern.test(sql) ? pattern.lastIndex : undefined
+}
 
 function endOfQuoted(sql: string, start: number, hasEscapes: boolean): number | undefined {
   const quote = sql[start]

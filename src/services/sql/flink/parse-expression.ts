@@ -83,7 +83,10 @@ export abstract class ExpressionParser extends TokenReader {
 
   /** Takes the first spelling that follows, and returns it in capitals. */
   oneOf(spellings: readonly string[]): string | undefined {
-    return spellings.find((each) => this.takes(...each.split(' ')))?.toUpperCase()
+    const next = this.peek()?.text ?? ''
+    return spellings
+      .find((each) => each.startsWith(next) && this.takes(...each.split(' ')))
+      ?.toUpperCase()
   }
 
   get seesQuery(): boolean {

@@ -36,11 +36,11 @@ export function readTable(reader: TokenReader, { name, at }: Name): Table {
   const [watermark, secondWatermark] = watermarks
   if (secondWatermark) throw sql.errorAt(secondWatermark.at, 'a table can have one WATERMARK')
   if (keys[1]?.[0]) throw sql.errorAt(keys[1][0].at, 'a table can have one PRIMARY KEY')
+  const names = new Map(columns.map((each) => [foldName(each.name), each.name]))
   const declared = (wanted: Name) => {
-    const found = columns.find((each) => foldName(each.name) === foldName(wanted.name))
-    if (found !== undefined) return found.name
-    const names = columns.map((each) => each.name)
-    const reason = `${name} has no column ${wanted.name}${didYouMean(wanted.name, names)}`
+    const found = names.get(foldName(wanted.name))
+    if (found !== undefined) return found
+    const reason = `${name} has no column ${wanted.name}${didYouMean(wanted.name, names.values())}`
     throw sql.errorAt(wanted.at, reason)
   }
   return {
