@@ -119,6 +119,9 @@ export const parsers: readonly Parser[] = [
         { b: 'é', a: null },
       ),
     ],
+    findings: [
+      `{"schema":{"type":"array","items":{"type":"int8"}},"payload":[${'0e149000,'.repeat(999)}0]}`,
+    ],
     isRefusal: oneOf(DataError),
     run: convert,
   },

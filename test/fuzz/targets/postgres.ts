@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { ConnectError } from '../../../src/services/connect/errors.ts'
+import { ConnectError, DataError } from '../../../src/services/connect/errors.ts'
 import { decode } from '../../../src/services/connect/postgres/source/pgoutput.ts'
 import { settingsOf } from '../../../src/services/connect/postgres/source/settings.ts'
 import { rowOf } from '../../../src/services/connect/postgres/source/table-rows.ts'
@@ -53,7 +53,7 @@ function columnsIn(input: Buffer) {
 const isMalformed = (error: Error) =>
   error instanceof SyntaxError ||
   error instanceof RangeError ||
-  oneOf(Refused, UnconvertibleValue)(error)
+  oneOf(Refused, UnconvertibleValue, DataError)(error)
 
 export const parsers: readonly Parser[] = [
   {
@@ -103,7 +103,7 @@ export const parsers: readonly Parser[] = [
       'vector -1 [1,2.5]',
       'sparsevec -1 {1:2,3:4.5}/5',
     ],
-    findings: ['interval -1 1 day'],
+    findings: ['interval -1 1:00', `date -1 ${'9'.repeat(20)}-03-15`],
     isRefusal: isMalformed,
     run: (input) => columnsIn(input).map(({ column, text }) => column.read(text)),
   },

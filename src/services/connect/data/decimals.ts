@@ -3,6 +3,8 @@ import { DataError } from '../errors.ts'
 
 /** Postgres has up to 131,072 digits before the point and 16,383 after it. */
 const MAX_DECIMAL_DIGITS = 150_000
+/** An exponent makes many digits of few bytes. A double with a column's largest scale adds 1,308. */
+const MAX_ADDED_ZEROS = 2_000
 
 const NUMBER = /^([-+]?)(\d*)(?:\.(\d*))?(?:[eE]([-+]?\d+))?$/
 
@@ -39,12 +41,13 @@ export function javaDecimal(unscaled: bigint, scale: number): string {
   return `${unscaled < 0n ? '-' : ''}${digits[0]}${fraction}E${exponent > 0 ? '+' : ''}${exponent}`
 }
 
-/** Undefined if the text is no number, or has more digits after the point than `scale`. */
+/** Undefined if the text is no number, is too large, or has more decimals than `scale`. */
 export function unscaledFromText(text: string, scale: number): bigint | undefined {
   const [, sign = '', whole = '', fraction = '', exponent = '0'] = NUMBER.exec(text) ?? []
   const digits = whole + fraction
   const zeros = Number(exponent) - fraction.length + scale
   if (digits === '' || digits.length + Math.abs(zeros) > MAX_DECIMAL_DIGITS) return undefined
+  if (zeros > MAX_ADDED_ZEROS) return undefined
   if (zeros >= 0) return BigInt(sign + digits) * 10n ** BigInt(zeros)
   return /[^0]/.test(digits.slice(zeros)) ? undefined : BigInt(`${sign}0${digits.slice(0, zeros)}`)
 }

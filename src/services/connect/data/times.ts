@@ -1,4 +1,5 @@
 /** Dates and times as ISO 8601 has them: Gregorian in all years, of which 0 is 1 BC. */
+import { DataError } from '../errors.ts'
 
 /** How many digits of a second a unit has: milliseconds, microseconds or nanoseconds. */
 export type Digits = 3 | 6 | 9
@@ -12,11 +13,15 @@ export interface CivilDate {
 const DAYS_OF_400_YEARS = 146_097
 /** From 1 March of the year 0. Years that begin in March have their leap day last. */
 const DAYS_TO_1970 = 719_468
+/** Beyond 64 bits of milliseconds, and within the exact range of the arithmetic here. */
+const MAX_DAYS = 2 ** 44
 const UNITS_OF_DAY = { 3: 86_400_000n, 6: 86_400_000_000n, 9: 86_400_000_000_000n }
 const INSTANT =
   /^([-+]?\d{4,9})-(\d\d)-(\d\d)T(\d\d):(\d\d)(?::(\d\d)(?:\.(\d{1,9}))?)?(?:Z|([-+])(\d\d)(?::?(\d\d))?(?::(\d\d))?)$/
 
+/** Throws `DataError`. */
 export function civilDate(daysSince1970: number): CivilDate {
+  if (Math.abs(daysSince1970) > MAX_DAYS) throw new DataError('a date is out of range')
   const days = daysSince1970 + DAYS_TO_1970
   let year = Math.floor((days * 400) / DAYS_OF_400_YEARS) + 1
   while (firstOfMarch(year) > days) year--
