@@ -51,6 +51,8 @@ const parse = (text: string) => avro.parse(text, []) as AvroSchema
 const schemas = SAMPLES.map(([schema]) => parse(JSON.stringify(schema)))
 const texts = SAMPLES.map(([, value]) => JSON.stringify(value))
 const readers = schemas.map(({ type }) => readerOf(type))
+const nulls = Object.fromEntries(Array.from({ length: 300 }, (_, at) => [`f${at}`, 'null']))
+const wide = readerOf(parse(JSON.stringify({ type: 'array', items: record('Wide', nulls) })).type)
 
 /** The first byte chooses the schema. */
 const chosen = (input: Buffer) => [(input[0] ?? 0) % schemas.length, input.subarray(1)] as const
@@ -98,6 +100,13 @@ export const parsers: readonly Parser[] = [
     run: readSchema,
   },
   { name: 'records', seeds: records, isRefusal: oneOf(RangeError, DataError), run: readRecord },
+  {
+    name: 'records of a wide schema, in Connect',
+    seeds: [Buffer.of(2, 0)],
+    findings: [Buffer.from('c09a0c00', 'hex')],
+    isRefusal: oneOf(DataError),
+    run: (data) => wide.read(new Input(data)),
+  },
   {
     name: 'records from JSON',
     seeds: seeds((text) => Buffer.from(text)),

@@ -7,6 +7,9 @@ import { DataError } from '../../errors.ts'
  * without a limit a few bytes could stand for any number of them.
  */
 const FREE_ITEMS = 100_000
+/** The same for the fields of all structs in a record. A union has one for each of its types. */
+const FREE_FIELDS = 500_000
+const FIELDS_PER_BYTE = 16
 const FIRST_BYTES = 16 * 1024
 const MAX_KEPT_BYTES = 1024 * 1024
 
@@ -16,10 +19,17 @@ export class Input {
   /** How deep the reader is within records that contain themselves. */
   depth = 0
   #itemsLeft: number
+  #fieldsLeft: number
 
   constructor(bytes: Buffer) {
     this.bytes = bytes
     this.#itemsLeft = FREE_ITEMS + bytes.length
+    this.#fieldsLeft = FREE_FIELDS + FIELDS_PER_BYTE * bytes.length
+  }
+
+  countFields(count: number): void {
+    this.#fieldsLeft -= count
+    if (this.#fieldsLeft < 0) throw new DataError('they have far more fields than bytes')
   }
 
   /** Variable length, least significant bits first, with the sign in the last bit. */

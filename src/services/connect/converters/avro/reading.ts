@@ -124,7 +124,10 @@ class Translation {
         name: fullName(type).startsWith(UNNAMED) ? undefined : fullName(type),
         fields: fields.map(({ name, schema }) => ({ name, schema })),
       },
-      read: (input) => fields.map(({ read }) => read(input)),
+      read(input) {
+        input.countFields(fields.length)
+        return fields.map(({ read }) => read(input))
+      },
     }
     return reader
   }
@@ -151,7 +154,9 @@ class Translation {
       schema: { type: 'struct', isOptional, name: UNION, fields },
       read(input) {
         const place = chosen(places, input)
-        return place < 0 ? null : readers.map(({ read }, at) => (at === place ? read(input) : null))
+        if (place < 0) return null
+        input.countFields(readers.length)
+        return readers.map(({ read }, at) => (at === place ? read(input) : null))
       },
     }
   }
