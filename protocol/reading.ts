@@ -7,6 +7,24 @@ import { ProtocolError } from './protocol-error.ts'
 export const MAX_ELEMENTS = 1_000_000
 export const MAX_REQUEST_ELEMENTS = 50_000
 
+/**
+ * Of all strings in what a client sends. The name in an item of a list counts again for each item
+ * below it, as a topic for its partitions, since handlers join them into keys. 50,000 topic names
+ * of the greatest length fit.
+ */
+export const MAX_TEXT_BYTES = 16 * 1024 * 1024
+
+/**
+ * V8 hashes a string of over 16,383 characters by its length alone. In a Map or a Set, such keys are
+ * all compared with each other, which takes seconds for a few thousand. A key that is made of
+ * several names, or of an escaped one, stays below that length unless one of them is long.
+ */
+export const LONG_NAME_BYTES = 2_048
+export const MAX_LONG_NAMES = 16
+
+/** In one section. Kafka defines a handful, and unknown ones would cost time without a limit. */
+export const MAX_TAGS = 64
+
 /** Kafka's zero uuid, which means "no id". */
 export const ZERO_UUID = 'AAAAAAAAAAAAAAAAAAAAAA'
 
@@ -26,12 +44,24 @@ export function tooManyElements(): never {
   throw new ProtocolError('array with more elements than allowed')
 }
 
+export function tooMuchText(): never {
+  throw new ProtocolError(`strings of more than ${MAX_TEXT_BYTES} bytes together`)
+}
+
+export function tooManyLongNames(): never {
+  throw new ProtocolError(`more than ${MAX_LONG_NAMES} names of over ${LONG_NAME_BYTES} bytes`)
+}
+
 export function badPresence(path: string): never {
   throw new ProtocolError(`${path} is neither null nor present`)
 }
 
 export function tagsOutOfOrder(): never {
   throw new ProtocolError('tagged fields out of order')
+}
+
+export function tooManyTags(): never {
+  throw new ProtocolError(`more than ${MAX_TAGS} tagged fields in one section`)
 }
 
 export function badTagSize(path: string): never {
@@ -61,6 +91,7 @@ export function longUvarint(bytes: Buffer, position: number, end: number): numbe
 /** Returns the position after a tagged section in which no field is known. */
 export function skipTags(bytes: Buffer, position: number, end: number): number {
   const head = uvarint(bytes, position, end)
+  if (Math.floor(head / 8) > MAX_TAGS) tooManyTags()
   let at = position + (head % 8)
   let lastTag = -1
   for (let tags = Math.floor(head / 8); tags > 0; tags--) {

@@ -32,6 +32,8 @@ const ownNames = new Set([
   'version',
   'position',
   'budget',
+  'textBytes',
+  'longNames',
   'length',
   'count',
   'index',
@@ -41,6 +43,9 @@ const ownNames = new Set([
   'lastTag',
   'presence',
 ])
+
+/** Strings that nothing is looked up by, and of which a real request may have many long ones. */
+const valueFields = new Set(['value', 'committedMetadata'])
 
 export function localName(field: Field): string {
   return ownNames.has(field.name) ? `${field.name}Value` : field.name
@@ -60,6 +65,8 @@ interface Scope {
   /** Expression for the exclusive end of the readable bytes. */
   readonly end: string
   readonly depth: number
+  /** In an item with lists: the variable with the bytes of its names, and of those above it. */
+  readonly nameBytes?: string | undefined
 }
 
 class ReaderEmitter {
@@ -81,6 +88,10 @@ class ReaderEmitter {
       out.line('}')
       const limit = role === 'request' ? 'MAX_REQUEST_ELEMENTS' : 'MAX_ELEMENTS'
       if (hasArray(root.fields)) out.line(`let budget = ${limit}`)
+      if (isFromClient(this.#message) && hasString(root.fields)) {
+        out.line('let textBytes = 0')
+        out.line('let longNames = 0')
+      }
       out.line('let position = start')
       const scope: Scope = { context: validVersions, end: 'end', depth: 0 }
       this.#structFields(root.fields, scope)
@@ -231,9 +242,23 @@ class ReaderEmitter {
     this.#readLength(field, scope, 'length', plainWidth)
     this.#nullOr(field, scope, 'length', () => {
       this.#out.line(`if (length > ${scope.end} - position) truncated()`)
+      if (isFromClient(this.#message) && hasString([field])) this.#countString(field, scope)
       this.#out.line(`${localName(field)} = ${value}`)
       this.#out.line('position += length')
     })
+  }
+
+  #countString({ name }: Field, scope: Scope): void {
+    this.#countText('length', '1', !valueFields.has(name))
+    if (scope.nameBytes !== undefined) this.#out.line(`${scope.nameBytes} += length`)
+  }
+
+  #countText(bytes: string, times: string, isName: boolean): void {
+    const out = this.#out
+    out.line(`if ((textBytes += ${bytes} * ${times}) > MAX_TEXT_BYTES) tooMuchText()`)
+    if (!isName) return
+    const isTooMany = `${bytes} > LONG_NAME_BYTES && (longNames += ${times}) > MAX_LONG_NAMES`
+    out.line(`if (${isTooMany}) tooManyLongNames()`)
   }
 
   #readArray(field: Field, element: FieldType, scope: Scope): void {
@@ -247,6 +272,7 @@ class ReaderEmitter {
       out.line(`if (${size} > ${scope.end} - position) tooManyElements()`)
       out.line('budget -= count')
       out.line('if (budget < 0) tooManyElements()')
+      if (scope.nameBytes !== undefined) this.#countText(scope.nameBytes, 'count', true)
       out.line(`${name} = []`)
       const index = `index${scope.depth}`
       out.block(`for (let ${index} = 0; ${index} < count; ${index}++)`, () => {
@@ -258,14 +284,20 @@ class ReaderEmitter {
   #readElement(list: string, element: FieldType, scope: Scope): void {
     const out = this.#out
     if (element.kind === 'struct') {
-      this.#structFields(element.struct.fields, scope)
-      out.line(`${list}.push({ ${element.struct.fields.map(memberOf).join(', ')} })`)
+      const { fields } = element.struct
+      const hasNames = scope.nameBytes !== undefined || hasString(fields)
+      const isCounted = isFromClient(this.#message) && hasArray(fields) && hasNames
+      const nameBytes = isCounted ? `nameBytes${scope.depth}` : undefined
+      if (isCounted) out.line(`let ${nameBytes} = ${scope.nameBytes ?? 0}`)
+      this.#structFields(fields, { ...scope, nameBytes })
+      out.line(`${list}.push({ ${fields.map(memberOf).join(', ')} })`)
       return
     }
     const primitive = primitiveOf(element)
     const type = primitive === 'string' || primitive === 'uuid' ? 'string' : 'number'
     out.line(`let element: ${type}`)
-    this.#readPrimitive(elementField(element, scope.context), primitive, scope)
+    const inner = { ...scope, nameBytes: undefined }
+    this.#readPrimitive(elementField(element, scope.context), primitive, inner)
     out.line(`${list}.push(element)`)
   }
 
@@ -320,6 +352,7 @@ class ReaderEmitter {
     const out = this.#out
     out.line('let tags: number')
     this.#readUvarint('tags', scope)
+    out.line('if (tags > MAX_TAGS) tooManyTags()')
     out.line('let lastTag = -1')
     const end = `tagEnd${scope.depth}`
     out.block('for (; tags > 0; tags--)', () => {
@@ -337,7 +370,7 @@ class ReaderEmitter {
         const head = `if (tag === ${field.tag}${guard})`
         out.block(index === 0 ? head : `else ${head}`, () => {
           const context = intersect(field.taggedVersions, scope.context)
-          this.#readValue(field, { context, end, depth: scope.depth + 1 })
+          this.#readValue(field, { ...scope, context, end, depth: scope.depth + 1 })
           out.line(`if (position !== ${end}) badTagSize('${this.#message.name}.${field.name}')`)
         })
       })
@@ -373,6 +406,18 @@ function hasArray(fields: readonly Field[]): boolean {
   return fields.some(
     ({ type }) => type.kind === 'array' || (type.kind === 'struct' && hasArray(type.struct.fields)),
   )
+}
+
+function hasString(fields: readonly { readonly type: FieldType }[]): boolean {
+  return fields.some(({ type }) => {
+    if (type.kind === 'array') return hasString([{ type: type.element }])
+    return type.kind === 'struct' ? hasString(type.struct.fields) : type.primitive === 'string'
+  })
+}
+
+/** The subscriptions and assignments of classic consumers come inside of requests. */
+function isFromClient({ role, name }: Message): boolean {
+  return role === 'request' || name.startsWith('ConsumerProtocol')
 }
 
 function byteAt(offset: number): string {

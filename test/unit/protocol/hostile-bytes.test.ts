@@ -2,11 +2,16 @@ import { describe, expect, it } from 'vitest'
 import {
   ProtocolError,
   readApiVersionsRequest,
+  readConsumerProtocolSubscription,
   readCreateTopicsRequest,
   readFetchRequest,
   readHeartbeatRequest,
   readListOffsetsRequest,
   readMetadataRequest,
+  readOffsetFetchRequest,
+  Writer,
+  writeCreateTopicsRequest,
+  writeOffsetFetchRequest,
 } from '#protocol'
 
 // Named after the rows of hostile inputs that the decoder answers: every one of them closes the
@@ -49,6 +54,56 @@ describe('array counts', () => {
   })
 })
 
+describe('strings', () => {
+  /** A list of names, and a null. */
+  const withNames = (read: Read, count: number, length: number) => {
+    const bytes = Buffer.alloc(4 + count * (2 + length) + 4, 0xff).fill(
+      'x',
+      0,
+      4 + count * (2 + length),
+    )
+    bytes.writeInt32BE(count)
+    for (let at = 0; at < count; at++) bytes.writeInt16BE(length, 4 + at * (2 + length))
+    return () => read(bytes, 0, bytes.length, 0)
+  }
+
+  it.each<Read>([readMetadataRequest, readConsumerProtocolSubscription])(
+    'too many and too long: %o',
+    (read) => {
+      expect(withNames(read, 50_000, 249)).not.toThrow()
+      expect(withNames(read, 16, 32_767)).not.toThrow()
+      expect(withNames(read, 17, 2_049)).toThrow('more than 16 names of over 2048 bytes')
+      expect(withNames(read, 8_192, 2_048)).not.toThrow()
+      expect(withNames(read, 8_193, 2_048)).toThrow('more than 16777216 bytes together')
+    },
+  )
+
+  it('a name counts for each item below it', () => {
+    const withPartitions = (groupId: string, name: string, count: number) => {
+      const topics = [{ name, partitionIndexes: Array(count).fill(0) }]
+      const writer = new Writer()
+      writeOffsetFetchRequest(writer, { groups: [{ groupId, topics }] }, 8)
+      const bytes = Buffer.concat(writer.finish())
+      return () => readOffsetFetchRequest(bytes, 0, bytes.length, 8)
+    }
+    const long = 'x'.repeat(16_400)
+    expect(withPartitions('g'.repeat(80), 't'.repeat(249), 49_998)).not.toThrow()
+    expect(withPartitions('g', long, 15)).not.toThrow()
+    expect(withPartitions('g', long, 16)).toThrow('more than 16 names')
+    expect(withPartitions(long, 't', 16)).toThrow('more than 16 names')
+    expect(withPartitions('g', 't'.repeat(2_000), 10_000)).toThrow('bytes together')
+  })
+
+  it('the values of configs are not names', () => {
+    const configs = Array(200).fill({ name: 'n', value: 'x'.repeat(32_767) })
+    const topics = [{ name: 't', numPartitions: 1, replicationFactor: 1, assignments: [], configs }]
+    const writer = new Writer()
+    writeCreateTopicsRequest(writer, { topics, timeoutMs: 0 }, 0)
+    const bytes = Buffer.concat(writer.finish())
+    expect(readCreateTopicsRequest(bytes, 0, bytes.length, 0).topics).toEqual(topics)
+  })
+})
+
 describe('null in a field that is not nullable', () => {
   it.each<[string, Read, string, number]>([
     ['a string', readHeartbeatRequest, 'ffff 00000000 0000', 0],
@@ -79,6 +134,10 @@ describe('varints', () => {
 })
 
 describe('tagged sections', () => {
+  const unknownTags = Array.from({ length: 65 }, (_, tag) => `${(tag + 16).toString(16)}00`).join(
+    '',
+  )
+
   const heartbeat = '02 67 00000001 02 6d 00'
 
   it.each<[string, string]>([
@@ -87,6 +146,7 @@ describe('tagged sections', () => {
     ['a size behind the end', '01 04 05 00'],
     ['more tags than bytes', 'ffffffff0f 00 00'],
     ['no section at all', ''],
+    ['more than 64 tags', `41 ${unknownTags}`],
   ])('%s, in a message without known tags', (_, section) => {
     expect(reading(readHeartbeatRequest, heartbeat + section, 4)).toThrow(ProtocolError)
   })
@@ -101,6 +161,7 @@ describe('tagged sections', () => {
     ['a size smaller than the content', '01 00 01 02 63'],
     ['a size bigger than the content', '01 00 03 02 63 00'],
     ['content that reaches behind its size', '01 00 01 03 63 64'],
+    ['more than 64 tags', `41 ${unknownTags}`],
   ])('%s, in a message with known tags', (_, section) => {
     expect(reading(readFetchRequest, `${fetch} ${section}`, 12)).toThrow(ProtocolError)
   })
