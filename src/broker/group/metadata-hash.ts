@@ -15,7 +15,9 @@ export function metadataHashOf(
 ): number {
   let low = FNV_START
   let high = OTHER_START
-  for (const name of [...new Set(names)].sort()) {
+  // Members may name anything, and a set of long names is slow.
+  const known = names.filter((name) => topicsByName.has(name))
+  for (const name of [...new Set(known)].sort()) {
     const topic = topicsByName.get(name)
     if (topic === undefined) continue
     const text = `${name}:${topic.topicId}:${topic.partitions.length};`

@@ -1,3 +1,4 @@
+import { MAX_TOPIC_NAME_LENGTH } from '../metadata/topic-name.ts'
 import type { Member } from './classic/classic-group-member.ts'
 import { readSubscribedTopics } from './consumer/embedded-protocol.ts'
 
@@ -18,7 +19,8 @@ export function subscribedTopics(group: {
   for (const member of group.members.values()) {
     const own = readSubscribedTopics(member.subscriptionFor(group.protocolName))
     if (own === undefined) return undefined
-    for (const topic of own) topics.add(topic)
+    // No topic has a longer name, and many of them would make the set slow.
+    for (const topic of own) if (topic.length <= MAX_TOPIC_NAME_LENGTH) topics.add(topic)
   }
   return topics
 }

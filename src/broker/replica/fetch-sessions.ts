@@ -1,6 +1,7 @@
 import { ErrorCode, type FetchRequest } from '#protocol'
 import type { BrokerConfig } from '../../config/broker-config.ts'
 import type { Clock, Random } from '../../env/env.ts'
+import { MAX_TOPIC_NAME_LENGTH } from '../metadata/topic-name.ts'
 import type { PartitionFetched } from './fetch-response-builder.ts'
 import { FetchSession, type FetchSessionKind, targetsOf } from './fetch-session.ts'
 import type { PartitionFetch } from './partition-fetch.ts'
@@ -70,7 +71,7 @@ export class FetchSessions {
     }
     this.#close(this.#sessions.get(sessionId))
     const targets = targetsOf(request.topics, byId)
-    if (sessionEpoch === FINAL_EPOCH) return withoutSession(targets)
+    if (sessionEpoch === FINAL_EPOCH || hasLongName(request)) return withoutSession(targets)
     return {
       targets,
       incremental: false,
@@ -86,7 +87,7 @@ export class FetchSessions {
     if (session.byId !== byId) return ErrorCode.FETCH_SESSION_TOPIC_ID_ERROR
     this.#targetCount += session.update(request.topics, request.forgottenTopicsData)
     if (session.privileged) this.#pushOutConsumers(0)
-    if (this.#targetCount > MAX_TARGETS) {
+    if (this.#targetCount > MAX_TARGETS || hasLongName(request)) {
       this.#close(session)
       return ErrorCode.FETCH_SESSION_ID_NOT_FOUND
     }
@@ -191,6 +192,11 @@ export class FetchSessions {
     this.#sessions.delete(session.id)
     this.#targetCount -= session.size
   }
+}
+
+/** No topic has such a name, and a session would collect them from request to request. */
+function hasLongName({ topics }: FetchRequest): boolean {
+  return topics.some(({ topic }) => topic.length > MAX_TOPIC_NAME_LENGTH)
 }
 
 function withoutSession(targets: readonly PartitionFetch[]): FetchContext {

@@ -257,7 +257,7 @@ function isAllAssigned(
       counts.set(topicId, (counts.get(topicId) ?? 0) + length)
     }
   }
-  return [...new Set(topics)].every((name) => {
+  return topics.every((name) => {
     const topic = topicsByName.get(name)
     return topic === undefined || counts.get(topic.topicId) === topic.partitions.length
   })

@@ -303,3 +303,17 @@ describe('fetch sessions (KIP-227)', () => {
     })
   })
 })
+
+it('no session keeps a name that is too long for a topic', () => {
+  const { sessions: all } = sessions()
+  const begin = (name: string) => {
+    const context = opened(all.open(request(0, 0, { topics: [topic(name, 0)] }), false))
+    return context.responded(context.targets.map((target) => responseTo(target)))
+  }
+  const long = 'x'.repeat(250)
+  expect(begin(long)).toBe(0)
+  const next = request(begin(long.slice(1)), 1, { topics: [topic(long, 0)] })
+  expect(all.count).toBe(1)
+  expect(all.open(next, false)).toBe(ErrorCode.FETCH_SESSION_ID_NOT_FOUND)
+  expect([all.count, all.targetCount]).toEqual([0, 0])
+})
