@@ -1,3 +1,4 @@
+import { hashable } from '../../../base/name-map.ts'
 import { slashesIn } from '../model/topics.ts'
 import { firstWhere } from './first-where.ts'
 
@@ -55,10 +56,10 @@ export class TopicTree<Value> {
     let node = this.#root
     for (const level of path.split('/')) {
       node.children ??= new Map()
-      let child = node.children.get(level)
+      let child = node.children.get(hashable(level))
       if (child === undefined) {
         child = { parent: node, level, children: undefined, value: undefined }
-        node.children.set(level, child)
+        node.children.set(hashable(level), child)
         node.sorted?.splice(indexAfter(node.sorted, level), 0, child)
       }
       node = child
@@ -71,7 +72,7 @@ export class TopicTree<Value> {
     if (node !== undefined) node.value = undefined
     while (node?.parent && node.value === undefined && node.children === undefined) {
       const { parent, level } = node
-      parent.children?.delete(level)
+      parent.children?.delete(hashable(level))
       parent.sorted?.splice(indexAfter(parent.sorted, level) - 1, 1)
       if (parent.children?.size === 0) parent.children = undefined
       node = parent
@@ -86,8 +87,8 @@ export class TopicTree<Value> {
     for (let start = 0; start <= topic.length && first < nodes.length; ) {
       const slash = topic.indexOf('/', start)
       const end = slash < 0 ? topic.length : slash
-      const level = topic.slice(start, end)
-      const takesWildcards = start > 0 || level[0] !== '$'
+      const level = hashable(topic.slice(start, end))
+      const takesWildcards = start > 0 || topic[0] !== '$'
       for (const last = nodes.length; first < last; first++) {
         const children = nodes[first]?.children
         if (children === undefined) continue
@@ -132,7 +133,7 @@ export class TopicTree<Value> {
       const wanted = wantedAt(depth)
       yield wanted === undefined || wanted === '#' ? value : undefined
       if (wanted === undefined || children === undefined) continue
-      const exact = children.get(wanted)
+      const exact = children.get(hashable(wanted))
       if (wanted === '+' || wanted === '#') stack.push(inOrder(next.value))
       else if (exact !== undefined) stack.push([exact].values())
     }
@@ -140,7 +141,7 @@ export class TopicTree<Value> {
 
   #find(path: string): Node<Value> | undefined {
     let node: Node<Value> | undefined = this.#root
-    for (const level of path.split('/')) node = node?.children?.get(level)
+    for (const level of path.split('/')) node = node?.children?.get(hashable(level))
     return node
   }
 }

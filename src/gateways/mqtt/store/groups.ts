@@ -1,4 +1,5 @@
 import { getOrMake } from '../../../base/get-or-make.ts'
+import { NameMap } from '../../../base/name-map.ts'
 import type { Positions } from '../routing/positions.ts'
 import { Group, type GroupContext } from './group.ts'
 import { type GroupRecord, placeKey } from './lanes.ts'
@@ -18,9 +19,9 @@ interface Row extends Stored {
 /** The shared subscriptions of the cluster, by their filter with `$share/GROUP/`. */
 export class Groups {
   readonly #context: GroupContext
-  readonly #rows = new Map<string, Row>()
+  readonly #rows = new NameMap<Row>()
   /** The groups that have members on this node, or that it is cleaning up. */
-  readonly #local = new Map<string, Group>()
+  readonly #local = new NameMap<Group>()
   #rounds = 0
   #isRunning = false
 

@@ -1,3 +1,4 @@
+import { NameMap } from '../../../base/name-map.ts'
 import { isShared } from '../model/filters.ts'
 import { Reason } from '../model/reasons.ts'
 import type { QoS, Subscription } from '../model/sessions.ts'
@@ -41,10 +42,10 @@ interface RetainedScan {
 export class Outbound implements CursorListener, Member {
   readonly outbox: Outbox
   readonly #session: ConnectedSession
-  readonly #entries = new Map<string, Entry>()
+  readonly #entries = new NameMap<Entry>()
   #cursor: Cursor | undefined
-  #shared: Set<string> | undefined
-  #scans: Map<string, RetainedScan> | undefined
+  #shared: NameMap<true> | undefined
+  #scans: NameMap<RetainedScan> | undefined
   /** Messages of QoS 0 before these positions came while the client was away. */
   #resumedAt: Positions | undefined
   #sizeBytes = 0
@@ -206,8 +207,8 @@ export class Outbound implements CursorListener, Member {
     if (!this.#entries.has(filter)) this.#count(filter, 1)
     this.#entries.set(filter, entry)
     if (isShared(filter)) {
-      this.#shared ??= new Set()
-      this.#shared.add(filter)
+      this.#shared ??= new NameMap()
+      this.#shared.set(filter, true)
       context.groups.join(filter, this, ends)
       return
     }
@@ -228,7 +229,7 @@ export class Outbound implements CursorListener, Member {
     const { retained, feed } = this.#session.context
     if (retained.isEmpty) return
     const messages = retained.matching(subscription.filter, version, isInLog)
-    this.#scans ??= new Map()
+    this.#scans ??= new NameMap()
     this.#scans.set(subscription.filter, { subscription, messages, last })
     feed.turns.add(this.#sendRetained)
   }
@@ -265,7 +266,7 @@ export class Outbound implements CursorListener, Member {
     const { feed, groups } = this.#session.context
     if (this.#scans?.size) feed.turns.add(this.#sendRetained)
     else this.#cursor?.wake()
-    if (this.#shared !== undefined) for (const filter of this.#shared) groups.wake(filter)
+    if (this.#shared !== undefined) for (const filter of this.#shared.keys()) groups.wake(filter)
   }
 }
 

@@ -90,6 +90,14 @@ describe('matching', () => {
     const tree = treeOf([deep])
     expect([tree.matching(deep), [...tree.within('#')].filter(Boolean)]).toEqual([[deep], [deep]])
   })
+
+  it('tells apart levels that are too long to be hashed', () => {
+    const [kept, deleted] = ['a'.padStart(20_000, '$'), 'b'.padStart(20_000, '$')]
+    const tree = treeOf([kept, deleted, '+'])
+    tree.delete(deleted)
+    expect([tree.matching(kept), tree.matching(deleted)]).toEqual([[kept], []])
+    expect([tree.get(kept), ...[...tree.within(kept)].filter(Boolean)]).toEqual([kept, kept])
+  })
 })
 
 describe('routes', () => {

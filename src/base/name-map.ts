@@ -1,0 +1,61 @@
+import { createHash } from 'node:crypto'
+import { MAX_HASHED_LENGTH } from './long-names.ts'
+
+/**
+ * Returns a key that V8 hashes: the name, or the digest of a long one. That begins with half of a
+ * surrogate pair, as no name does that came in UTF-8.
+ */
+export function hashable(name: string): string {
+  if (name.length <= MAX_HASHED_LENGTH) return name
+  return `\ud800${createHash('sha256').update(name).digest('base64')}`
+}
+
+/** A map that stays quick with many long names, which clients may add one request at a time. */
+export class NameMap<Value> {
+  readonly #values = new Map<string, Value>()
+  /** By their digests. */
+  #longNames: Map<string, string> | undefined
+
+  get size(): number {
+    return this.#values.size
+  }
+
+  has(name: string): boolean {
+    return this.#values.has(hashable(name))
+  }
+
+  get(name: string): Value | undefined {
+    return this.#values.get(hashable(name))
+  }
+
+  set(name: string, value: Value): void {
+    const key = hashable(name)
+    this.#values.set(key, value)
+    if (key === name) return
+    this.#longNames ??= new Map()
+    this.#longNames.set(key, name)
+  }
+
+  delete(name: string): boolean {
+    const key = hashable(name)
+    this.#longNames?.delete(key)
+    return this.#values.delete(key)
+  }
+
+  clear(): void {
+    this.#values.clear()
+    this.#longNames = undefined
+  }
+
+  values(): Iterable<Value> {
+    return this.#values.values()
+  }
+
+  *keys(): Iterable<string> {
+    for (const [name] of this) yield name
+  }
+
+  *[Symbol.iterator](): Iterator<[string, Value]> {
+    for (const [key, value] of this.#values) yield [this.#longNames?.get(key) ?? key, value]
+  }
+}
