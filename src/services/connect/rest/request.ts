@@ -1,3 +1,5 @@
+import { checkJsonLimits, JsonLimitError } from '../../../base/json/json.ts'
+
 /** What a route gets, and what it returns. */
 
 import { type ExactJson, parseExactJson } from '../../../base/json/exact-json.ts'
@@ -43,8 +45,10 @@ export function ok(json: unknown): Answer {
 export function jsonIn({ body }: Request): ExactJson {
   if (body.trim() === '') throw new HttpError(400, 'The request needs a body in JSON')
   try {
+    checkJsonLimits(body)
     return parseExactJson(body)
   } catch (error) {
+    if (error instanceof JsonLimitError) throw new HttpError(400, `The body ${error.message}`)
     throw error instanceof SyntaxError ? new HttpError(400, `The body is ${error.message}`) : error
   }
 }
