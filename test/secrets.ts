@@ -30,17 +30,20 @@ export function urlOf(urls: Urls, kind: Kind): string {
   }[kind]
 }
 
-export async function call(method: string, url: string, json?: object) {
+export const passwordOf = (user: string) => `${user}-password`
+
+export async function call(method: string, url: string, json?: object, user?: string) {
+  const login = user && { authorization: `Basic ${btoa(`${user}:${passwordOf(user)}`)}` }
   const response = await fetch(url, {
     method,
-    headers: { 'content-type': 'application/json' },
+    headers: { 'content-type': 'application/json', ...login },
     body: json === undefined ? null : JSON.stringify(json),
   })
   return { status: response.status, text: await response.text() }
 }
 
-export async function must(method: string, url: string, json?: object): Promise<string> {
-  const { status, text } = await call(method, url, json)
+export async function must(...[method, url, ...rest]: Parameters<typeof call>): Promise<string> {
+  const { status, text } = await call(method, url, ...rest)
   if (status >= 300) throw new Error(`${method} ${url}: ${status} ${text}`)
   return text
 }
@@ -60,20 +63,21 @@ export const CONNECTOR = {
 }
 
 /** `TOPIC` must exist. The receiver gets nothing until a record is produced. */
-export async function storeSecrets(urls: Urls, receiverUrl: string): Promise<void> {
+export async function storeSecrets(urls: Urls, receiverUrl: string, user?: string): Promise<void> {
+  const send = (method: string, url: string, json?: object) => must(method, url, json, user)
   const webhook = { name: 'billing', topic: TOPIC, url: receiverUrl, secret: SECRETS.webhook }
-  await must('POST', `${urls.httpUrl}/v1/subscriptions`, webhook)
-  await must('POST', `${urls.connectUrl}/connectors`, CONNECTOR)
+  await send('POST', `${urls.httpUrl}/v1/subscriptions`, webhook)
+  await send('POST', `${urls.connectUrl}/connectors`, CONNECTOR)
   const sql = `CREATE TABLE ${TOPIC} (n INT);
 INSERT INTO totals SELECT n, '${SECRETS.query}' AS word FROM ${TOPIC}`
-  await must('PUT', urlOf(urls, 'query'), { sql })
-  await must('POST', `${urlOf(urls, 'query')}/stop`)
+  await send('PUT', urlOf(urls, 'query'), { sql })
+  await send('POST', `${urlOf(urls, 'query')}/stop`)
   const topic = 'projects/default/topics/events'
-  await must('PUT', `${urls.pubsubUrl}/v1/${topic}`, {})
+  await send('PUT', `${urls.pubsubUrl}/v1/${topic}`, {})
   const pushConfig = { pushEndpoint: `${receiverUrl}?token=${SECRETS.push}` }
-  await must('PUT', urlOf(urls, 'push'), { topic, pushConfig })
+  await send('PUT', urlOf(urls, 'push'), { topic, pushConfig })
   const symmetricKey = { primaryKey: SECRETS.device, secondaryKey: SECRETS.device }
-  await must('PUT', urlOf(urls, 'device'), { deviceId: 'pump', authentication: { symmetricKey } })
+  await send('PUT', urlOf(urls, 'device'), { deviceId: 'pump', authentication: { symmetricKey } })
 }
 
 /** Returns which of the texts any file below a folder has. */

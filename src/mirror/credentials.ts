@@ -9,20 +9,24 @@ import type { Cluster } from './cluster.ts'
 import { refusal } from './problems.ts'
 
 type Properties = NewMirror['properties']
+type Keys = Pick<Cluster, 'keyring'>
 
 const ENCRYPTED = 'ottla.encrypted'
 /** It is shown in descriptions, and stays when the mirror is stopped. */
 const SOURCE = 'bootstrap.servers'
 const OF_LOGIN = /^(sasl|ssl\.keystore)\./
 
-export function encrypted({ keyring }: Cluster, name: string, properties: Properties): Properties {
+export function encrypted({ keyring }: Keys, name: string, properties: Properties): Properties {
   if (keyring.keyId === NO_KEY) return properties
   const value = keyring.encrypt(Buffer.from(JSON.stringify(properties)), placeOf(name))
   return [...properties.filter(([key]) => key === SOURCE), [ENCRYPTED, value.toString('base64')]]
 }
 
 /** Throws if this node cannot decrypt them. */
-export function decrypted({ keyring }: Cluster, { name, properties }: MirrorImage): Properties {
+export function decrypted(
+  { keyring }: Keys,
+  { name, properties }: Pick<MirrorImage, 'name' | 'properties'>,
+): Properties {
   const stored = properties.get(ENCRYPTED)
   if (stored === undefined) {
     if ([...properties.keys()].some((key) => OF_LOGIN.test(key))) keyring.warnIfPlain('mirrors')
