@@ -113,6 +113,14 @@ export async function checkChart(): Promise<void> {
     },
   )
 
+  await check('security', 'the nodes are strict once the chart has users', async () => {
+    const isStrict = async (values: object) => {
+      const { data } = (await render(values)).one('ConfigMap')
+      return /^ottla\.security\.strict\.enable=true$/m.test(data['server.properties'] ?? '')
+    }
+    deepEqual([await isStrict({}), await isStrict(EVERYTHING)], [false, true])
+  })
+
   await check('security', 'a pod starts only with a secret that holds what it should', async () => {
     const { spec } = (await render(EVERYTHING)).one('StatefulSet').spec.template
     const [program = '', ...words] = spec.initContainers?.[0].command ?? []

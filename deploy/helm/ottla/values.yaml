@@ -33,7 +33,8 @@ tls:
   combinedKey: ''
 
 sasl:
-  # A secret turns SASL on, for clients and between nodes. Its entries:
+  # A secret turns on SASL, for clients and between nodes, and ottla.security.strict.enable.
+  # Its entries:
   #   users          NAME:PASSWORD,NAME:PASSWORD
   #   node-password  with which the nodes log in to each other; without comma, " and \
   secretName: ''
