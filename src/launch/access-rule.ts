@@ -78,9 +78,11 @@ export function checkAccessRuleAlone(
 }
 
 export function warnOfOpenPorts(open: readonly OpenPort[], logger: Logger): void {
-  for (const { port, risk, advice } of open) {
-    logger.warn({ advice }, `the ${port} port is open: whoever reaches it can ${risk}`)
-  }
+  for (const each of open) logger.warn({ advice: each.advice }, warningOf(each))
+}
+
+export function warningOf({ port, risk }: OpenPort): string {
+  return `the ${port} port is open: whoever reaches it can ${risk}`
 }
 
 /** Says who may use each port around the broker that has an address in `urls`. */
@@ -111,7 +113,7 @@ export function firstHost(config: BrokerConfig): string {
 }
 
 /** The first listener that is not reserved for other brokers, if there is one. */
-function listenerForUsers(config: BrokerConfig): ListenerConfig | undefined {
+export function listenerForUsers(config: BrokerConfig): ListenerConfig | undefined {
   const listeners = servedListeners(config).ofClients
   return listeners.find(({ internal }) => !internal) ?? listeners[0]
 }

@@ -67,7 +67,12 @@ async function show(
   }
   const draw = () => {
     if (!terminal.isTerminal || cluster === undefined) return
-    const page = statusPage(terminal.paint, healthOf(cluster.supervisor.status), events)
+    const page = statusPage(
+      terminal.paint,
+      healthOf(cluster.supervisor.status),
+      events,
+      cluster.access,
+    )
     terminal.write(`${CLEAR_SCREEN}${page}\n  ${terminal.paint.dim(HINT)}\n`)
   }
   cluster = await runCluster(options, world, clock, (nodeId, what) =>
@@ -87,7 +92,8 @@ async function show(
   }
   if (requests === 0) {
     // A terminal has them on its status page.
-    if (!terminal.isTerminal) serviceLines(healthOf(supervisor.status)).forEach(tell)
+    const lines = [...cluster.access, ...serviceLines(healthOf(supervisor.status))]
+    if (!terminal.isTerminal) lines.forEach(tell)
     tell(`ready after ${Math.round(clock.monotonicMs() - startedMs)} ms: ${bootstrapServers}`)
   }
   const refresh = () => {

@@ -35,6 +35,7 @@ import type { ClusterOptions } from '../cluster-options.ts'
 import { UsageError } from '../usage-error.ts'
 import { CLUSTER_FILE, type ClusterFile, controlApi } from './control.ts'
 import type { FromNode } from './node-process.ts'
+import { accessLines } from './status-page.ts'
 import { ClusterSupervisor } from './supervisor.ts'
 
 export interface ClusterWorld {
@@ -54,6 +55,8 @@ export interface ClusterWorld {
 export interface RunningCluster {
   readonly supervisor: ClusterSupervisor
   readonly bootstrapServers: string
+  /** Lines that say who may use its ports, and warn of open ones. */
+  readonly access: readonly string[]
   /** Stops all nodes, then releases the directory. */
   stop(): Promise<void>
 }
@@ -78,6 +81,7 @@ export async function runCluster(
     const plan = await planOf(options, clusterId, world.network)
     if (options.basePort !== 0) await requirePorts(plan, options.host, world.network)
     await requireSettings(plan, options, world.network)
+    const access = accessLines(plan.nodes.map((node) => configOf(plan, options, node)))
     const supervisor = new ClusterSupervisor({
       clock,
       plan,
@@ -103,6 +107,7 @@ export async function runCluster(
     return {
       supervisor,
       bootstrapServers: plan.nodes.map(({ host, port }) => hostPort(host, port)).join(','),
+      access,
       // A second call kills the nodes that still run. The directory is released only once.
       stop: () => {
         if (stopped !== undefined) return supervisor.stop().then(() => stopped)
@@ -116,6 +121,10 @@ export async function runCluster(
   }
 }
 
+function configOf(plan: ClusterPlan, options: ClusterOptions, node: ClusterPlan['nodes'][number]) {
+  return new BrokerConfig(clusterSettings(plan, node), givenSettings(options, node.id))
+}
+
 /**
  * Throws `ConfigError` for an invalid setting or a service's port that is in use, since the nodes
  * would only write that to their own logs.
@@ -126,7 +135,7 @@ async function requireSettings(
   network: Network,
 ): Promise<void> {
   for (const node of plan.nodes) {
-    const config = new BrokerConfig(clusterSettings(plan, node), givenSettings(options, node.id))
+    const config = configOf(plan, options, node)
     configuredAuthorizer(config)
     checkAccessRule(config)
     for (const { portKey } of enabledServices(config)) {

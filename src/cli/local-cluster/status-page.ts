@@ -1,5 +1,15 @@
 import { escapeControls } from '../../base/escape-controls.ts'
-import { SERVICES } from '../../launch/table.ts'
+import { getOrMake } from '../../base/get-or-make.ts'
+import type { BrokerConfig } from '../../config/broker-config.ts'
+import { hasRole } from '../../config/node-roles.ts'
+import {
+  checkAccessRule,
+  listenerForUsers,
+  listenerOf,
+  warningOf,
+  whoMayUse,
+} from '../../launch/access-rule.ts'
+import { enabledServices, SERVICES } from '../../launch/table.ts'
 import { connectionString, hostOf } from '../../launch/variables.ts'
 import { counted } from '../logs/words.ts'
 import type { Style } from '../style.ts'
@@ -8,7 +18,12 @@ import type { ClusterHealth, NodeHealth } from './cluster-health.ts'
 export type Paint = Pick<Style, 'bold' | 'dim' | 'accent'>
 
 /** Formats the state of the cluster: a line per node, a summary, and the latest events. */
-export function statusPage(paint: Paint, health: ClusterHealth, events: readonly string[]): string {
+export function statusPage(
+  paint: Paint,
+  health: ClusterHealth,
+  events: readonly string[],
+  access: readonly string[] = [],
+): string {
   const { nodes, controllerId } = health
   const hasRacks = nodes.some(({ rack }) => rack !== null)
   const heads = ['node', 'address', ...(hasRacks ? ['rack'] : []), 'state', 'leads', '']
@@ -30,7 +45,9 @@ export function statusPage(paint: Paint, health: ClusterHealth, events: readonly
     paint.dim(line(heads)),
     ...rows.map((row, index) => coloured(paint, nodes[index], line(row))),
     '',
-    ...[...summary(health), ...serviceLines(health)].map((text) => `  ${escapeControls(text)}`),
+    ...[...summary(health), ...serviceLines(health), ...access].map(
+      (text) => `  ${escapeControls(text)}`,
+    ),
     ...(events.length === 0
       ? []
       : ['', ...events.map((event) => `  ${paint.dim(escapeControls(event))}`)]),
@@ -46,6 +63,23 @@ export function serviceLines({ nodes }: ClusterHealth): string[] {
     if (name !== 'eventhubs') return [`${name}: ${urls.join(',')}`]
     return [`${name}: ${urls.map(hostOf).join(',')}`, `  ${connectionString(urls[0])}`]
   })
+}
+
+/** Says who may use the ports of these nodes. Their own warnings are in files that nobody sees. */
+export function accessLines(configs: readonly BrokerConfig[]): string[] {
+  const lines = configs
+    .filter((config) => hasRole(config, 'broker'))
+    .flatMap((config) => {
+      const ports = new Map([[whoMayUse(config, listenerForUsers(config)), ['clients']]])
+      for (const { name } of enabledServices(config)) {
+        getOrMake(ports, whoMayUse(config, listenerOf(config, name)), () => []).push(name)
+      }
+      return [
+        ...[...ports].map(([who, names]) => `for ${who}: ${names.join(', ')}`),
+        ...checkAccessRule(config).map((open) => `${warningOf(open)}; ${open.advice}`),
+      ]
+    })
+  return [...new Set(lines)]
 }
 
 function coloured(paint: Paint, node: NodeHealth | undefined, text: string): string {

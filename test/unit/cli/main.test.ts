@@ -477,13 +477,13 @@ describe('cluster', () => {
   })
 
   it('reports why a node does not start, and where its log is', async () => {
-    const { code, stderr } = await cluster('--set', 'inter.broker.listener.name=NOWHERE').end()
+    const { code, stderr } = await cluster('--set', 'ottla.secrets.keys.file=nowhere').end()
     expect(code).toBe(1)
     expect(stderr).toBe(
       'ottla: node 0 ended with exit code 1 before it was ready; its log is in ./cluster-data\n',
     )
     expect(readFileSync(join(directory, 'cluster-data/node-0/ottla.log'), 'utf8')).toMatch(
-      /^ottla: --set: inter\.broker\.listener\.name=NOWHERE is not/,
+      /^ottla: --set: ottla\.secrets\.keys\.file=nowhere /,
     )
   })
 

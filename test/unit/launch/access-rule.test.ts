@@ -1,4 +1,5 @@
 import { describe, expect, it, onTestFinished } from 'vitest'
+import { accessLines } from '../../../src/cli/local-cluster/status-page.ts'
 import { BrokerConfig } from '../../../src/config/broker-config.ts'
 import {
   checkAccessRule,
@@ -72,6 +73,16 @@ it.each([
 ])('says who may use a port of %s with %j', (listeners, more, who) => {
   const config = BrokerConfig.of({ listeners, ...more })
   expect(whoMayUse(config, listenerOf(config, 'http'))).toBe(who)
+})
+
+it('is told once for all nodes of a local cluster', () => {
+  const ports = { 'ottla.http.port': '1', 'ottla.schema.registry.port': '2' }
+  const config = BrokerConfig.of({ listeners: 'SASL_PLAINTEXT://localhost:9092', ...ports })
+  expect(accessLines([config, config])).toEqual([
+    'for users: clients, http',
+    'for anybody on this machine: registry',
+    expect.stringMatching(/^the registry port is open: .*ottla.schema.registry.listener/),
+  ])
 })
 
 it('holds a service without a broker to the same rule', () => {
