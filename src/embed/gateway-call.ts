@@ -41,7 +41,7 @@ export async function callGateway(
   try {
     const { status, body, header } = await http.request({
       method,
-      url: new URL(httpUrl.replace(/\/+$/, '') + path),
+      url: new URL(httpUrl.replace(/(?<!\/)\/+$/, '') + path),
       headers: { 'content-type': 'application/json', ...loginOf(user) },
       body: Buffer.isBuffer(json) ? json : Buffer.from(JSON.stringify(json) ?? ''),
       timeoutMs,

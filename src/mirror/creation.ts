@@ -1,4 +1,5 @@
 import { ErrorCode, type NewMirror } from '#protocol'
+import { PatternBudget } from '../base/pattern-size.ts'
 import type { MirrorImage } from '../broker/metadata/image.ts'
 import { BrokerError } from '../client/broker-error.ts'
 import type { KafkaClient } from '../client/kafka-client.ts'
@@ -28,7 +29,12 @@ export async function createMirror(
     properties: new Map(wanted.properties),
     stoppedTopics: before?.stoppedTopics ?? [],
   }
-  for (const text of [...patterns, ...excludedPatterns]) compiledPattern(text)
+  const budget = new PatternBudget()
+  for (const text of [...patterns, ...excludedPatterns]) {
+    const reason = budget.refusalOf(text)
+    if (reason !== undefined) throw refusal(reason)
+    compiledPattern(text)
+  }
   const internal = topics.find(isInternalTopic)
   if (internal !== undefined) throw refusal(`${internal} is internal, and cannot be copied`)
   const source = await sourceClient(cluster.host, definition)

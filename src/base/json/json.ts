@@ -44,8 +44,7 @@ export function isObject(value: Json | undefined): value is JsonObject {
   return typeof value === 'object' && value !== null && !Array.isArray(value)
 }
 
-const STRING = /"[^"\\]*(?:\\.[^"\\]*)*"/
-const STRINGS_AND_SPACES = new RegExp(`${STRING.source}|\\s+`, 'g')
+const STRINGS_AND_SPACES = /"[^"\\]*(?:\\.[^"\\]*)*"?|\s+/g
 
 /**
  * Valid JSON without layout, and with the shortest form of each string. Numbers and the order of

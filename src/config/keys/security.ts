@@ -7,7 +7,7 @@ const AUTHORIZERS: ReadonlySet<string> = new Set([
   'kafka.security.authorizer.AclAuthorizer',
   'kafka.security.auth.SimpleAclAuthorizer',
 ])
-const SUPER_USERS = /^\s*([^:;]+:[^;]+(;\s*|$))*$/
+const SUPER_USERS = /^(?:[^:;]+:[^;]+;)*(?:[^:;]+:[^;]+|\s*)$/
 
 /** Authentication, encryption and authorization. */
 export const securityKeys = {

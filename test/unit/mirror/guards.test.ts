@@ -54,6 +54,8 @@ describe('creating a mirror', () => {
     expect(await refusalOf(`m ordres ${from}`)).toContain('ordres: the source has no such topic')
     expect(await refusalOf(`m -s ${copy.address}`)).toContain('this cluster itself')
     expect(await refusalOf(`m ${from} -p (`)).toContain('not a regular expression')
+    const large = ` -p ${'x{1000}'.repeat(8)}`.repeat(3)
+    expect(await refusalOf(`m ${from}${large}`)).toContain('20000 characters together')
     expect(await refusalOf(`m __consumer_offsets ${from}`)).toContain('internal')
     expect(await refusalOf(`a/b ${from}`)).toContain('the name of a mirror')
     expect(await refusalOf('m')).toContain('--source is needed')
