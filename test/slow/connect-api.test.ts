@@ -23,6 +23,14 @@ const SINK = {
   'flush.size': '1',
   'value.converter': 'StringConverter',
 }
+const LARGE_ROUTERS = Object.fromEntries([
+  ['transforms', 'a,b,c'],
+  ...['a', 'b', 'c'].flatMap((alias) => [
+    [`transforms.${alias}.type`, 'RegexRouter'],
+    [`transforms.${alias}.regex`, 'x{1000}'.repeat(8)],
+    [`transforms.${alias}.replacement`, 'y'],
+  ]),
+])
 const WITH_SECRET = { ...SINK, 'aws.access.key.id': 'id', 'aws.secret.access.key': 'hunter2' }
 
 function callerOf(url: string | undefined, user = '') {
@@ -137,6 +145,7 @@ describe('the Connect service of a broker with users', () => {
     ['PATCH', '/connectors/lake/offsets', { offsets: [{ partition: {} }] }, 400, /Each of/],
     ['GET', '/connectors/lak', undefined, 404, /^Connector lak not found; did you mean lake/],
     ['POST', '/connectors/lake/tasks/0/restart', undefined, 404, /^Unknown task: lake-0/],
+    ['PUT', '/connectors/routed/config', { ...SINK, ...LARGE_ROUTERS }, 400, /characters together/],
     ['PUT', '/connector-plugins/JdbcSink/config/validate', SINK, 400, /does not match/],
   ])('refuses %s %s, case %#', async (method, path, json, status, message) => {
     const expected = { error_code: status, message: expect.stringMatching(message) }

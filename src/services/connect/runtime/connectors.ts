@@ -1,3 +1,4 @@
+import { PatternBudget } from '../../../base/pattern-size.ts'
 import type { KafkaClient } from '../../../client/kafka-client.ts'
 import { HttpError } from '../../../http/http-error.ts'
 import type { EndUser } from '../../../http/listener-security.ts'
@@ -81,7 +82,7 @@ export class Connectors {
    */
   validate({ user }: Caller, config: Config): Validation {
     requireToConnect(user)
-    return prepare(config, this.#prepareContext)
+    return prepare(config, this.#prepareContext, new PatternBudget())
   }
 
   async list({ user }: Caller): Promise<ConnectorDescription[]> {

@@ -1,4 +1,5 @@
 /** From the config that a user wrote to what a worker needs, within the operator's limits. */
+import type { PatternBudget } from '../../../base/pattern-size.ts'
 import type { BrokerConfig } from '../../../config/broker-config.ts'
 import type { Resources } from '../../jobs/rights.ts'
 import { CONVERTERS } from '../converters/definitions.ts'
@@ -41,10 +42,14 @@ export function defaultsOf(config: BrokerConfig): Config {
   }
 }
 
-export function prepare(config: Config, { limits, defaults, plugins }: PrepareContext): Prepared {
+export function prepare(
+  config: Config,
+  { limits, defaults, plugins }: PrepareContext,
+  budget?: PatternBudget,
+): Prepared {
   const { config: values, secrets, problems: unresolved } = resolve(config, limits)
   const resolved = unresolved.length === 0 ? values : undefined
-  const validation = validate(config, { defaults, plugins, resolved })
+  const validation = validate(config, { defaults, plugins, resolved, budget })
   const redact = redacting(secrets)
   const locations = resolved && validation.settings ? locationsOf(validation.settings) : []
   const refusals = locations.flatMap((location): Problem[] => {
