@@ -5,6 +5,7 @@ import type { KeyData, PluginData, ProgressData } from '../../../services/connec
 import { causeOf, phaseText, stateOf } from '../../../services/connect/rest/progress-text.ts'
 import type { Shown } from './connector-calls.ts'
 import { type Cell, facts, type Output, table } from './output.ts'
+import { ownerText } from './owner-text.ts'
 
 const SECRET_KEY =
   /pass(w|phrase|$)|pwd|secret|token|credential|user\.info|jaas|keyfile|authorization$|(api|private|ssl|keystore|account|access)[._-]?key$/i
@@ -31,6 +32,7 @@ export function descriptionOutput(shown: Shown, config: Config, topics: readonly
   const { status, progress } = shown
   const optional: [string, Cell][] = [
     ['worker', workersOf(shown)],
+    ['owner', progress && ownerText(progress)],
     ['tasks', status.tasks.length > 1 ? status.tasks.map((it) => it.state).join(', ') : null],
     [stateOf(status) === 'FAILED' ? 'cause' : 'doing', noteOn(shown)],
     ...(progress?.warnings ?? []).map((warning): [string, Cell] => ['warning', warning]),
