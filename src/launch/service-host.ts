@@ -112,9 +112,10 @@ export async function startStandalone(
 ): Promise<RunningServices & { readonly metricsUrl?: string }> {
   const row = serviceNamed(name)
   const { standaloneContext } = await import('./standalone.ts')
-  const context = { ...standaloneContext(row, options), startWorker: startProcess }
-  const running = await startAll([name], context, (_, schemas) =>
-    startOne(row, { schemas, ...context }),
+  const { withKeyring, withSecretReview } = await import('./standalone-secrets.ts')
+  const context = withKeyring({ ...standaloneContext(row, options), startWorker: startProcess })
+  const running = await startAll([name], context, async (_, schemas) =>
+    withSecretReview(name, context, await startOne(row, { schemas, ...context })),
   )
   const { host, metricsPort: port } = options
   if (port === undefined) return running

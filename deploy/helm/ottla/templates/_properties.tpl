@@ -91,7 +91,7 @@ ottla.security.strict.enable: true
   {{- if or (hasKey $own $key) (has $key $ofNode) }}
     {{- fail (printf "config must not have %s, which the chart sets" $key) }}
   {{- end }}
-  {{- if regexMatch "(password|secret\\.key|keystore\\.key|jaas\\.config|sasl\\.users|webhooks\\.subscriptions)$" $key }}
+  {{- if regexMatch "(password|secret\\.key|keystore\\.key|jaas\\.config|sasl\\.users|secrets\\.keys|webhooks\\.subscriptions)$" $key }}
     {{- fail (printf "config must not have %s, since it goes into a ConfigMap: set it from a secret, through extraEnv" $key) }}
   {{- end }}
   {{- $_ := set $keys $key $value }}
