@@ -8,7 +8,7 @@ import {
   LEAVES,
   STATIC_MEMBER_AWAY,
 } from './consumer/consumer-requests.ts'
-import { MAX_INSTANCE_ID_BYTES } from './limits.ts'
+import { MAX_INSTANCE_ID_BYTES, MAX_SUBSCRIPTION_LENGTH } from './limits.ts'
 import type { ShareHeartbeatRequest } from './share/share-requests.ts'
 import type { StreamsHeartbeatRequest } from './streams/streams-requests.ts'
 import { topicsOf } from './streams/streams-topics.ts'
@@ -41,6 +41,7 @@ export function requireValidConsumerHeartbeat(
     memberEpoch !== STATIC_MEMBER_AWAY || instanceId !== null,
     "InstanceId can't be null when a static member leaves for a while.",
   )
+  requireShortSubscription(request.subscribedTopicNames)
   if (memberEpoch === 0) requireValidConsumerJoin(request)
   demand(request.rebalanceTimeoutMs >= -1, 'RebalanceTimeoutMs is invalid.')
   const offered: readonly string[] = config.get('group.consumer.assignors')
@@ -73,6 +74,12 @@ export function requireValidShareHeartbeat(request: ShareHeartbeatRequest): void
     memberEpoch !== 0 || (subscribedTopicNames?.length ?? 0) > 0,
     'SubscribedTopicNames must be set in first request.',
   )
+  requireShortSubscription(subscribedTopicNames)
+}
+
+function requireShortSubscription(names: readonly string[] | null): void {
+  const length = names?.reduce((sum, name) => sum + name.length, 0) ?? 0
+  demand(length <= MAX_SUBSCRIPTION_LENGTH, 'SubscribedTopicNames is too long.')
 }
 
 export function requireValidStreamsHeartbeat(request: StreamsHeartbeatRequest): void {

@@ -19,6 +19,12 @@ export const MAX_INSTANCE_ID_BYTES = 249
 /** Maximum number of protocols per member. Real clients offer one to three. */
 export const MAX_PROTOCOLS_PER_MEMBER = 1_000
 
+/**
+ * Of all topic names of a member: four times what its record holds by default. Longer ones would be
+ * sorted and hashed for tenths of a second before the record is refused.
+ */
+export const MAX_SUBSCRIPTION_LENGTH = 4 * 1024 * 1024
+
 /** Maximum number of unused member ids (KIP-394) per group. Beyond that: GROUP_MAX_SIZE_REACHED. */
 export const MAX_PENDING_MEMBERS = 10_000
 

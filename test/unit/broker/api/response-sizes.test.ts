@@ -90,9 +90,9 @@ describe('the response to a small request stays small', () => {
   it('DeleteAcls with the same filter', async () => {
     const codes = { resourceType: TOPIC, operation: 3, permissionType: 3 }
     await client.send('CreateAcls', 2, {
-      creations: times(40, (index) => ({
+      creations: times(80, (index) => ({
         ...codes,
-        resourceName: String(index).padEnd(4_000, 'n'),
+        resourceName: String(index).padEnd(2_000, 'n'),
         resourcePatternType: 3,
         principal: 'User:a',
         host: '*',
@@ -107,7 +107,7 @@ describe('the response to a small request stays small', () => {
         patternTypeFilter: 1,
       })),
     })
-    expect(filterResults[1]?.matchingAcls).toHaveLength(40)
+    expect(filterResults[1]?.matchingAcls).toHaveLength(80)
     expect(lastSize()).toBeLessThan(2 * MIB)
   })
 

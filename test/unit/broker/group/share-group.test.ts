@@ -137,6 +137,12 @@ describe('a share group', () => {
     },
   )
 
+  it('refuses a subscription far beyond a record before it looks at the names', async () => {
+    const subscribedTopicNames = Array(20_000).fill('t'.repeat(249))
+    const joining = beat(await worldWith(), 'a', 0, { subscribedTopicNames })
+    await expect(joining).rejects.toThrow('SubscribedTopicNames is too long')
+  })
+
   it('has state for all partitions when a member joins during its deletion', async () => {
     const world = await worldWith()
     await beat(world, 'a', 0)
