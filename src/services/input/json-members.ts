@@ -4,14 +4,17 @@ import { InputError } from './input-error.ts'
 
 /**
  * Cuts a valid JSON object into its members, each as the text that it has there: `JSON.parse` would
- * round numbers. Undefined for any other value.
+ * round numbers. Undefined for any other value, and for an object with more than `maxMembers`.
  */
-export function membersOf(json: string): Map<string, string> | undefined {
-  return atOnce(membersInSteps(json))
+export function membersOf(json: string, maxMembers?: number): Map<string, string> | undefined {
+  return atOnce(membersInSteps(json, maxMembers))
 }
 
-export function* membersInSteps(json: string): Steps<Map<string, string> | undefined> {
-  const parts = yield* partsOf(json, '{')
+export function* membersInSteps(
+  json: string,
+  maxMembers = Infinity,
+): Steps<Map<string, string> | undefined> {
+  const parts = yield* partsOf(json, '{', 2 * maxMembers)
   if (parts === undefined) return undefined
   const members = new Map<string, string>()
   for (let at = 0; at < parts.length; at += 2) {
@@ -30,10 +33,11 @@ export function elementsInSteps(json: string): Steps<string[] | undefined> {
   return partsOf(json, '[')
 }
 
-function* partsOf(json: string, opening: string): Steps<string[] | undefined> {
+function* partsOf(json: string, opening: string, maxParts = Infinity): Steps<string[] | undefined> {
   if (!json.trimStart().startsWith(opening)) return undefined
   const cutter = new Cutter(json, json.indexOf(opening) + 1)
-  while (!cutter.advance()) yield
+  while (!cutter.advance() && cutter.parts.length <= maxParts) yield
+  if (cutter.parts.length > maxParts) return undefined
   return cutter.parts[0] === '' ? [] : cutter.parts
 }
 

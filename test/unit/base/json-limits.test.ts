@@ -6,6 +6,7 @@ import { JsonLimitError, parseJson } from '../../../src/base/json/json.ts'
 import { atOnce } from '../../../src/base/steps.ts'
 import { jsonRecords } from '../../../src/gateways/http/native/json-body.ts'
 import { jsonOfBody } from '../../../src/http/request-body.ts'
+import { membersOf } from '../../../src/services/input/json-members.ts'
 import { keyInSteps } from '../../../src/services/input/key-field.ts'
 
 const valuesIn = (json: unknown): number =>
@@ -37,6 +38,12 @@ describe('JSON from outside', () => {
       }),
     )
     expect(jsonOfBody('[{},')).toBeUndefined()
+  })
+
+  it('is not cut into more members than the caller takes', () => {
+    expect(membersOf(withNames(9_999, 9), 10_000)?.size).toBe(10_000)
+    expect(membersOf(withNames(10_000, 9), 10_000)).toBeUndefined()
+    expect(membersOf(withNames(30_000, 9), 10_000)).toBeUndefined()
   })
 
   const recordOf = function* (json: string) {

@@ -36,9 +36,11 @@ export class Fields {
   }
 
   private constructor(json: string, place: string, code: number) {
-    const members = membersOf(json)
-    if (members === undefined)
-      throw new CodedError(code, `${place || 'the body'} must be an object`)
+    const members = membersOf(json, MAX_ITEMS)
+    if (members === undefined) {
+      const limit = json.startsWith('{') ? ` with at most ${MAX_ITEMS} fields` : ''
+      throw new CodedError(code, `${place || 'the body'} must be an object${limit}`)
+    }
     this.#members = members
     this.#place = place
     this.#code = code
