@@ -74,6 +74,7 @@ describe('the Connect service of a broker with users', () => {
     await createAcls(admin, [
       allow('ann', Operation.READ, ResourceType.TOPIC, 'orders'),
       allow('ann', Operation.READ, ResourceType.GROUP, 'connect-lake'),
+      allow('ann', Operation.ALTER_CONFIGS, ResourceType.CLUSTER, 'kafka-cluster'),
       allow('bob', Operation.DESCRIBE_CONFIGS, ResourceType.CLUSTER, 'kafka-cluster'),
     ])
     admin.close()
@@ -97,7 +98,7 @@ describe('the Connect service of a broker with users', () => {
     const other = await as('eve')('PUT', '/connectors/other/config', SINK)
     expect(other.json).toEqual({
       error_code: 403,
-      message: 'User:eve may not read the topic orders',
+      message: expect.stringContaining('needs ALTER_CONFIGS on the cluster'),
     })
   })
 
