@@ -1,0 +1,68 @@
+import { type Door, served } from '../door.ts'
+import { HttpDoor, type HttpRow } from '../http.ts'
+
+const PROBES: HttpRow[] = [
+  ['GET /livez', 'open'],
+  ['GET /readyz', 'open'],
+  ['GET /healthz', 'open'],
+  ['GET /v1/status/ready', 'open'],
+]
+
+export const metrics: Door = {
+  name: 'metrics',
+  namesAnyTopic: false,
+  ...new HttpDoor('the metrics port').with([
+    ...PROBES,
+    ['GET /readyz/caught-up', 'open'],
+    ['GET /metrics', 'open'],
+  ]),
+}
+
+const OF_BROKER: HttpRow[] = [
+  ['GET /clock', 'cluster'],
+  ['POST /clock/freeze', 'cluster'],
+  ['POST /clock/advance', 'cluster', { duration: '1ms' }],
+  ['POST /clock/resume', 'cluster'],
+  ['POST /clock/reset', 'cluster'],
+  ['POST /topics', 'cluster', { topics: ['$topic'] }],
+  ['POST /topics/:name/records', 'cluster', { records: ['a'] }],
+  ['GET /topics/:name/records', 'cluster'],
+  ['POST /topics/:name/records/wait', 'cluster'],
+  ['POST /groups/:name/wait', 'cluster', { state: 'Dead' }],
+  ['POST /groups/:name/caught-up', 'cluster', { timeoutMs: 1 }, { served: 409 }],
+  [
+    'POST /faults',
+    'cluster',
+    { api: 'Produce', clientId: 'none', action: { error: 'REQUEST_TIMED_OUT' } },
+  ],
+  ['GET /faults', 'cluster'],
+  ['DELETE /faults', 'cluster'],
+  ['GET /recorder', 'cluster'],
+  ['DELETE /recorder', 'cluster'],
+  ['POST /snapshots', 'cluster', { name: '$id' }],
+  ['GET /snapshots', 'cluster'],
+  // The broker of `ottla serve` cannot be restored.
+  ['POST /snapshots/:name/restore', 'cluster', undefined, { served: 409 }],
+  ['DELETE /snapshots/:name', 'cluster'],
+  ['POST /reset', 'cluster'],
+]
+
+const below = (prefix: string) =>
+  OF_BROKER.map(([route, ...rest]): HttpRow => [route.replace(' ', ` ${prefix}`), ...rest])
+const port = new HttpDoor('the admin port', { brokers: '$broker', groups: 'none' })
+
+export const admin: Door = {
+  name: 'admin',
+  namesAnyTopic: false,
+  prepare: async (visit) => {
+    visit.values['broker'] = (await served(port.send(visit, 'POST /v1/test/brokers'))).id
+  },
+  ...port.with([
+    ...PROBES,
+    ['GET /v1/test/brokers', 'cluster'],
+    ['POST /v1/test/brokers', 'cluster'],
+    ...below('/v1/test/brokers/:broker'),
+    ['DELETE /v1/test/brokers/:broker', 'cluster'],
+    ...below('/v1/test'),
+  ]),
+}
