@@ -7,6 +7,7 @@ import { allowedBy } from '../../http/origin-guard.ts'
 import { jsonResponse } from '../../http/responses.ts'
 import type { Route } from '../../http/router.ts'
 import type { ServiceContext } from '../../services/service.ts'
+import { SecretsUnreadable } from '../../services/state/encrypted-topics.ts'
 
 /** Besides those of MQTT clients: HTTP requests, and clients that have yet to be refused. */
 const MAX_OTHER_CONNECTIONS = 4_096
@@ -71,7 +72,7 @@ export async function openPorts(
     return { url: urlOf(main), close: () => main.close().finally(second.close) }
   } catch (error) {
     await main.close()
-    if (!(error instanceof NetworkError)) throw error
+    if (!(error instanceof NetworkError || error instanceof SecretsUnreadable)) throw error
     const reason = `cannot be used: ${errorText(error)}`
     throw new ConfigError(tlsKey, String(tlsPort), reason, config.sourceOf(tlsKey))
   }

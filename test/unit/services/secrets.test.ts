@@ -101,4 +101,18 @@ it('secrets are encrypted later, outlast wrong keys, get a new key, and are rest
   const event = new Webhook(SECRETS.webhook).verify(body, headers as Record<string, string>)
   expect(event).toMatchObject({ value: 'paid' })
   expect(String([...(await stored()).values()])).toContain(SECRETS.connector)
+}, 120_000)
+
+it('a port that needs the stored certificate does not open without its key', async () => {
+  const storage = { dir: newFolder() }
+  const startWith = (keys: string) => {
+    const properties = { 'ottla.mqtt.tls.port': 0, 'ottla.secrets.keys': keys }
+    return startBroker({ mqtt: true, storage, properties })
+  }
+  await (await startWith(ONE)).close()
+  expect(textsIn(storage.dir, ['authority/tls', 'PRIVATE KEY'])).toEqual(['authority/tls'])
+  await expect(startWith(TWO)).rejects.toMatchObject({
+    name: 'ConfigError',
+    message: expect.stringMatching(NEEDS_KEY),
+  })
 })
