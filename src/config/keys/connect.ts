@@ -90,6 +90,7 @@ export const connectKeys = {
     type: 'int',
     default: 50,
     min: 0,
-    doc: 'Connectors of one creator, unless that one has ALTER_CONFIGS on the cluster.',
+    effect: 'none',
+    doc: 'A limit for users without ALTER_CONFIGS on the cluster. They cannot create connectors.',
   },
 } as const satisfies KeyRows

@@ -33,10 +33,10 @@ export interface JobChange extends Partial<Pick<Job, 'wanted' | 'definition'>> {
   readonly adopts?: boolean
 }
 
-/** The limits of a kind, with the keys that set them. */
-export type JobLimits = Readonly<
-  Record<'all' | 'ofUser', { readonly max: number; readonly key: string }>
->
+/** With the key that sets it. */
+type Limit = { readonly max: number; readonly key: string }
+
+export type JobLimits = { readonly all: Limit; readonly ofUser?: Limit }
 
 const NAMES = {
   pattern: /^[A-Za-z0-9][\w.-]{0,99}$/,
@@ -294,6 +294,7 @@ export class Jobs {
       new HttpError(429, `${who} may have at most ${max} ${this.#kind.plural} (${key})`)
     if (listed.length >= all.max) throw refusal('the cluster', all)
     const own = listed.filter((job) => isOwner(user, job))
-    if (own.length >= ofUser.max && !mayChangeAll(user)) throw refusal('a user', ofUser)
+    if (ofUser !== undefined && own.length >= ofUser.max && !mayChangeAll(user))
+      throw refusal('a user', ofUser)
   }
 }

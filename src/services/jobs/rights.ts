@@ -3,7 +3,8 @@ import type { KafkaClient } from '../../client/kafka-client.ts'
 import { isInternalTopic } from '../../config/internal-topics.ts'
 import { ownTopic } from '../../config/own-topics.ts'
 import type { EndUser } from '../../http/listener-security.ts'
-import { CLUSTER_NAME, Operation, ResourceType } from '../../security/acls/acl.ts'
+import { Operation, ResourceType } from '../../security/acls/acl.ts'
+import { mayManageTopic } from '../../security/acls/topic-rights.ts'
 import type { OwnerRights } from '../owners.ts'
 import { JobError, type TopicUse } from './messages.ts'
 
@@ -99,11 +100,8 @@ export class Rights {
   }
 
   #creationRefusal(topic: string): string | undefined {
-    const refusal = this.#owners.whyNot(
-      'create it',
-      (user) =>
-        user.may(Operation.CREATE, ResourceType.CLUSTER, CLUSTER_NAME) ||
-        user.may(Operation.CREATE, ResourceType.TOPIC, topic),
+    const refusal = this.#owners.whyNot('create it', (user) =>
+      mayManageTopic(user, 'CREATE', topic),
     )
     return refusal && `there is no topic ${topic}, and ${refusal}`
   }

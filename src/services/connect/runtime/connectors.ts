@@ -61,19 +61,13 @@ export class Connectors {
     const limits = limitsOf(config, host, isStandalone)
     const classNames = plugins.connectors.map(({ className }) => className)
     const loggers = new Loggers(env.logger.isLevelEnabled('debug') ? 'DEBUG' : 'INFO', classNames)
-    const limitOf = (key: `ottla.connect.max.connectors${'' | '.per.user'}`) => ({
-      key,
-      max: config.get(key),
-    })
     this.#client = client
     this.#isStandalone = isStandalone
     this.#prepareContext = { limits, defaults: defaultsOf(config), plugins }
     this.#loggers = loggers
     this.#kind = new ConnectorKind(context, { ...this.#prepareContext, client, loggers, script })
-    this.#jobs = new Jobs(context, this.#kind, {
-      all: limitOf('ottla.connect.max.connectors'),
-      ofUser: limitOf('ottla.connect.max.connectors.per.user'),
-    })
+    const key = 'ottla.connect.max.connectors'
+    this.#jobs = new Jobs(context, this.#kind, { all: { key, max: config.get(key) } })
   }
 
   /**
