@@ -3,7 +3,7 @@ import { didYouMean } from '../base/nearest.ts'
 import type { HttpRequest, HttpResponse } from '../env/env.ts'
 import { HttpError } from '../http/http-error.ts'
 import type { Handler, HttpApi } from '../http/http-port.ts'
-import { readText } from '../http/request-body.ts'
+import { jsonOfBody, readText } from '../http/request-body.ts'
 import { response, textResponse } from '../http/responses.ts'
 import type { PathParameters, Route } from '../http/router.ts'
 import { notReadyResponse, probeRoutes, type WhyNotReady } from '../launch/probes.ts'
@@ -103,12 +103,8 @@ async function givenIn(request: HttpRequest, { method, path, fields }: PortRoute
 async function bodyOf(request: HttpRequest): Promise<object> {
   const text = await readText(request)
   if (text.trim() === '') return {}
-  let value: unknown
-  try {
-    value = JSON.parse(text)
-  } catch {
-    throw new HttpError(400, 'the body is not JSON')
-  }
+  const value = jsonOfBody(text)
+  if (value === undefined) throw new HttpError(400, 'the body is not JSON')
   if (typeof value !== 'object' || value === null || Array.isArray(value)) {
     throw new HttpError(400, 'the body is not a JSON object')
   }

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest'
 import { sourcesBelow, withoutComments } from './sources.ts'
 
-const FOLDERS = ['src/http', 'src/security', 'src/services', 'src/gateways', 'src/mirror']
+const FOLDERS = ['http', 'security', 'services', 'gateways', 'mirror', 'embed']
 /** It runs in the browser. */
 const PAGE = 'src/services/console/page/'
 
@@ -21,13 +21,17 @@ const UNLIMITED = {
     'src/services/sql/continuous/output/sink-records.ts',
     'src/services/sql/engine/syntax-tree.ts',
   ],
+  'what a test reads from its own broker': [
+    'src/embed/gateway-call.ts',
+    'src/embed/records/stored-record.ts',
+  ],
   'a body of at most 64 KiB, or what was stored from one': [
     'src/services/webhooks/subscription.ts',
   ],
 }
 
 it('JSON from outside is built by `parseJson`, which has limits', () => {
-  const builders = FOLDERS.flatMap(sourcesBelow)
+  const builders = FOLDERS.flatMap((folder) => sourcesBelow(`src/${folder}`))
     .filter(({ path }) => !path.startsWith(PAGE))
     .filter(({ text }) => /\bJSON\.parse\b|\.json\(\)/.test(withoutComments(text)))
     .map(({ path }) => path)
