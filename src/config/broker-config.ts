@@ -386,7 +386,8 @@ const LISTENER_PREFIX = 'listener.name.'
  */
 export function keyOfListenerKey(text: string): BrokerKey | undefined {
   if (!isListenerKey(text)) return undefined
-  let dot = text.indexOf('.', LISTENER_PREFIX.length)
+  // No key is as long, and a lookup for each dot of a longer text would take quadratic time.
+  let dot = text.indexOf('.', Math.max(LISTENER_PREFIX.length, text.length - 200))
   while (dot !== -1) {
     const rest = text.slice(dot + 1)
     if (isBrokerKey(rest)) return rest

@@ -85,6 +85,11 @@ listener.security.protocol.map=A:PLAINTEXT,B:PLAINTEXT
 inter.broker.listener.name=A
 listener.name.a.max.connections=7`,
     ],
+    findings: [
+      Array.from({ length: 20 }, (_, at) => `listener.name.${'.'.repeat(16_000)}${at}=a\n`).join(
+        '',
+      ),
+    ],
     isRefusal: oneOf(PropertiesError, ConfigError),
     run: readFile,
   },

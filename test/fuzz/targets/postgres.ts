@@ -70,7 +70,7 @@ export const parsers: readonly Parser[] = [
     ]
       .map(message)
       .concat(Buffer.from('k'.padEnd(18, '\0'))),
-    findings: [`I${OID}N<0001>t<00000002>1`, `O${LSN}origin`].map(message),
+    findings: [`I${OID}N<0001>t<00000002>1`, `O${LSN}origin`, 'T<0200000000>'].map(message),
     isRefusal: oneOf(ConnectError),
     run: readMessage,
   },
@@ -103,7 +103,7 @@ export const parsers: readonly Parser[] = [
       'vector -1 [1,2.5]',
       'sparsevec -1 {1:2,3:4.5}/5',
     ],
-    findings: ['interval -1 1:00', `date -1 ${'9'.repeat(20)}-03-15`],
+    findings: ['interval -1 1:00', 'numeric 163848 2.E50', `date -1 ${'9'.repeat(20)}-03-15`],
     isRefusal: isMalformed,
     run: (input) => columnsIn(input).map(({ column, text }) => column.read(text)),
   },

@@ -88,7 +88,9 @@ export function decode(bytes: Buffer): Message | undefined {
     case 'T': {
       const length = reader.uint32()
       reader.skip(1)
-      return { kind: 't', lsn, oids: Array.from({ length }, () => reader.uint32()) }
+      const start = reader.skip(4 * length)
+      const oids = Array.from({ length }, (_, index) => bytes.readUInt32BE(start + 4 * index))
+      return { kind: 't', lsn, oids }
     }
     case 'O':
       return { kind: 'origin', lsn: reader.int64(), name: reader.name() }

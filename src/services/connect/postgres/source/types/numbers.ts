@@ -87,8 +87,8 @@ function unscaled(text: string, scale: number): string {
 
 /** Returns an integer in as few bytes of two's complement as it needs, the highest first. */
 function bytesOf(integer: string): Buffer {
-  if (integer.length > SHORT) return unscaledBytes(BigInt(integer))
-  const value = Number(integer)
+  const value = integer.length > SHORT ? Number.NaN : Number(integer)
+  if (!Number.isSafeInteger(value)) return unscaledBytes(BigInt(integer))
   let length = 1
   for (let limit = 128; value >= limit || value < -limit; limit *= 256) length++
   const bytes = Buffer.allocUnsafe(length)
