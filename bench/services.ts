@@ -1,11 +1,13 @@
 /**
- * npx tsx bench/services.ts OTHER_MAIN.js [--rounds 3] [--profile] [p99|rates|memory…]
+ * npx tsx bench/services.ts OTHER_MAIN.js [--rounds 3] [--profile] [--secured] [p99|rates|memory…]
  * Compares this build with another, such as a release, in turns. Linux only; needs wrk.
  *
  * p99: of 1,000 Produce requests a second to one node, while wrk saturates the HTTP gateway of that
  * node, or that of another. Both take the same processors, so the ratio is what a gateway does to
  * its own broker. rates: of each gateway. memory: of a node with all services, after each of those
  * that work with schemas has had one in each format.
+ *
+ * --secured measures only the rates of the HTTP gateway and Pub/Sub, as a user with ACLs.
  */
 import { execFile, spawn } from 'node:child_process'
 import { rmSync, writeFileSync } from 'node:fs'
@@ -26,7 +28,11 @@ import { generate, stopped } from './processes.ts'
 
 const { values: options, positionals } = parseArgs({
   allowPositionals: true,
-  options: { rounds: { type: 'string', default: '3' }, profile: { type: 'boolean' } },
+  options: {
+    rounds: { type: 'string', default: '3' },
+    profile: { type: 'boolean' },
+    secured: { type: 'boolean' },
+  },
 })
 const [other, ...parts] = positionals
 if (other === undefined) throw new Error('expected the main.js of another build')
@@ -36,10 +42,29 @@ const WARM_SECONDS = Number(process.env['OTTLA_BENCH_WARM_SECONDS'] ?? 4)
 const folder = temporaryFolder('services')
 let nodes = 0
 
+const SECURITY = [
+  '--user=admin:secret',
+  '--user=ann:secret',
+  '--set=authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer',
+  '--set=super.users=User:admin',
+]
+const HEADERS = {
+  'content-type': 'application/json',
+  ...(options.secured && { authorization: `Basic ${btoa('ann:secret')}` }),
+}
+
+async function allowAnn(main: string, address: string): Promise<void> {
+  const login = ['security.protocol=SASL_PLAINTEXT', 'sasl.username=admin', 'sasl.password=secret']
+  const words = ['acl', 'create', '--allow=ann', '--topic=*', `--brokers=${address}`]
+  const properties = login.map((each) => `--property=${each}`)
+  await promisify(execFile)(process.execPath, [main, ...words, ...properties])
+}
+
 async function startNode(main: string, services: string) {
   const flags = options.profile ? ['--cpu-prof'] : []
   const words = ['serve', '--host=127.0.0.1', '--port=0', `--with=${services}`, '--topic=bench:4']
   const storage = [`--data-dir=${join(folder, `${nodes++}`)}`, '--set=ottla.flush.policy=os']
+  if (options.secured) words.push(...SECURITY)
   const child = spawn(process.execPath, [...flags, main, ...words, ...storage], {
     env: { ...process.env, NODE_EXTRA_CA_CERTS: undefined },
     stdio: ['ignore', 'pipe', 'inherit'],
@@ -48,6 +73,7 @@ async function startNode(main: string, services: string) {
     const ready = JSON.parse(line)
     if (ready.msg !== 'ready') continue
     child.stdout.resume()
+    if (options.secured) await allowAnn(main, ready.addresses[0])
     const port = Number(ready.addresses[0].split(':')[1])
     return { ready, port, pid: child.pid!, stop: () => stopped(child) }
   }
@@ -58,7 +84,7 @@ type Node = Awaited<ReturnType<typeof startNode>>
 type Request = readonly [method: string, url: string, body: unknown, headers?: object]
 
 async function send(...[method, url, body, headers]: Request) {
-  const all = { 'content-type': 'application/json', ...headers }
+  const all = { ...HEADERS, ...headers }
   const response = await fetch(url, { method, headers: all, body: JSON.stringify(body) })
   const text = await response.text()
   if (!response.ok) throw new Error(`${method} ${url}: ${text}`)
@@ -68,7 +94,7 @@ async function send(...[method, url, body, headers]: Request) {
 /** Resolves to the requests per second. */
 async function saturate([method, url, body, headers]: Request, seconds: number): Promise<number> {
   const script = join(folder, 'request.lua')
-  const lines = Object.entries({ 'content-type': 'application/json', ...headers }).map(
+  const lines = Object.entries({ ...HEADERS, ...headers }).map(
     ([name, value]) => `wrk.headers["${name}"] = "${value}"`,
   )
   lines.push(`wrk.method = "${method}"`, `wrk.body = [==[${JSON.stringify(body)}]==]`)
@@ -210,7 +236,8 @@ async function memoryWithSchemas(main: string): Promise<number> {
 }
 
 const isWanted = (...names: string[]) =>
-  parts.length === 0 || names.some((name) => parts.includes(name))
+  (parts.length === 0 || names.some((name) => parts.includes(name))) &&
+  (!options.secured || names.some((name) => /^(http|pubsub)-/.test(name)))
 try {
   if (isWanted('p99')) for (const main of MAINS) await compareLatencies(main)
   for (const name of Object.keys(RATES)) if (isWanted('rates', name)) await compareRates(name)
