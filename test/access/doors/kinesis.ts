@@ -35,6 +35,7 @@ const ROWS: (readonly [action: string, needs: Needs, input: object])[] = [
   ['DescribeStreamConsumer', 'describe', { ConsumerARN: '$consumer' }],
   ['GetShardIterator', 'read', { ShardIteratorType: 'LATEST', ...SHARD }],
   ['GetRecords', 'read', { ShardIterator: '$iterator' }],
+  ['GetRecords (dry run)', 'read', { ShardIterator: '$iterator', DryRun: true }],
   [
     'SubscribeToShard',
     'read',
@@ -147,7 +148,7 @@ export const kinesis: Door = {
   rows: ROWS.map(([operation, needs, input]) => ({
     operation,
     needs,
-    send: (visit) => call(visit, operation, input),
+    send: (visit) => call(visit, operation.replace(/ .*/, ''), input),
   })),
   prepare: async (visit) => {
     const ask = (action: string, input: object) => served(call(visit, action, input))
