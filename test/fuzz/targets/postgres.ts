@@ -103,7 +103,12 @@ export const parsers: readonly Parser[] = [
       'vector -1 [1,2.5]',
       'sparsevec -1 {1:2,3:4.5}/5',
     ],
-    findings: ['interval -1 1:00', 'numeric 163848 2.E50', `date -1 ${'9'.repeat(20)}-03-15`],
+    findings: [
+      `_timestamptz 6 {${'N1,'.repeat(30_000)}}`,
+      'interval -1 1:00',
+      'numeric 163848 2.E50',
+      `date -1 ${'9'.repeat(20)}-03-15`,
+    ],
     isRefusal: isMalformed,
     run: (input) => columnsIn(input).map(({ column, text }) => column.read(text)),
   },

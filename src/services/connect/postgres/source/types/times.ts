@@ -51,6 +51,13 @@ function secondsAt(text: string, start: number): number {
   return 60 * minutes + numberAt(text, start + 6, 2)
 }
 
+/** In a timestamp, whose date has at least ten characters. */
+function startOfTime(text: string): number {
+  const start = text.indexOf(' ') + 1
+  if (start > 10) return start
+  throw new UnconvertibleValue('a timestamp that is not in the style ISO')
+}
+
 /** Returns where the time at `start` ends, with its fraction. */
 function endOfTime(text: string, start: number): number {
   if (text[start + 8] !== '.') return start + 8
@@ -110,7 +117,7 @@ export function timestamp(precision: number, { timeMode }: Settings): ColumnType
   const digits = digitsOf(timeMode, precision)
   const perSecond = 10 ** digits
   const read = orInfinite(digits === 3 ? INFINITE.milliseconds : INFINITE.finer, (text) => {
-    const start = text.indexOf(' ') + 1
+    const start = startOfTime(text)
     const seconds = 86_400 * daysOf(text) + secondsAt(text, start)
     const fraction = fractionAt(text, start, digits)
     if ((Math.abs(seconds) + 1) * perSecond < 2 ** 53) return seconds * perSecond + fraction
@@ -121,7 +128,7 @@ export function timestamp(precision: number, { timeMode }: Settings): ColumnType
 
 /** The fraction gets at least `digits` digits. */
 function isoTimestampOf(text: string, digits: number): string {
-  const start = text.indexOf(' ') + 1
+  const start = startOfTime(text)
   const clock = text.slice(start, endOfTime(text, start))
   const full = digits === 0 ? clock : clock.padEnd(9, '.').padEnd(9 + digits, '0')
   return `${isoDateOf(text)}T${full}Z`
