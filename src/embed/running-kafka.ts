@@ -76,10 +76,11 @@ export abstract class RunningKafka implements EmbeddedKafka {
     this.faults = faults
     this.recorder = recorder
     if (access.ca !== undefined) this.ca = access.ca
-    this.subscriptions = subscriptionsAt(() => {
+    const { adopt: _, ...subscriptions } = subscriptionsAt(() => {
       view.requireOpen()
       return this.gatewayUrl()
     }, access)
+    this.subscriptions = subscriptions
     this.clock = {
       now: () => clock.now(),
       freeze: () => clock.freeze(),

@@ -190,7 +190,6 @@ export const SUBSCRIPTIONS: Signatures<Api.Subscriptions> = {
   rotate: { takes: { name: NAME, options: OBJECT } },
   pause: { takes: { name: NAME } },
   resume: { takes: { name: NAME } },
-  adopt: { takes: { name: NAME } },
   redrive: { takes: { name: NAME } },
   delete: { takes: { name: NAME } },
 }

@@ -15,8 +15,6 @@ export interface Subscriptions {
   pause(name: string): Promise<Subscription>
   /** Also for one that its receiver has disabled. */
   resume(name: string): Promise<Subscription>
-  /** Makes the caller its owner. */
-  adopt(name: string): Promise<Subscription>
   /** Begins to send each dead letter once more. `describe` shows the progress. */
   redrive(name: string): Promise<Subscription>
   delete(name: string): Promise<void>
@@ -62,9 +60,9 @@ export interface Subscription extends SubscriptionSettings {
   readonly group: string
   readonly createdAt: number
   /** Whose rights it has, such as `User:ann`. Null for those of the node. */
-  readonly owner: string | null
+  readonly owner?: string | null
   /** The others who have changed `url` or `deadLetterTopic`. It needs their rights too. */
-  readonly editors: readonly string[]
+  readonly editors?: readonly string[]
   /** Records that are neither delivered nor given up. */
   readonly lag: number | null
   /** Dead letters that are not redriven. */
@@ -87,11 +85,14 @@ export interface Subscription extends SubscriptionSettings {
   } | null
 }
 
+/** For the command. `Subscriptions` gets no more members, since programs implement it. */
+export type AdoptableSubscriptions = Subscriptions & Record<'adopt', Subscriptions['resume']>
+
 /** `httpUrl` may be a function, for a cluster whose nodes come and go. */
 export function subscriptionsAt(
   httpUrl: string | undefined | (() => string | undefined),
   access: GatewayAccess = {},
-): Subscriptions {
+): AdoptableSubscriptions {
   const send = async <Result>(method: string, path: string, body?: object): Promise<Result> => {
     const url = typeof httpUrl === 'function' ? httpUrl() : httpUrl
     if (url === undefined) throw new Error('subscriptions need a running node with `http: true`')

@@ -1,6 +1,6 @@
 /** Both fields are absent in the answers of a node that does not know owners. */
 interface Owned {
-  readonly owner?: string | null
+  readonly owner?: string | null | undefined
   readonly editors?: readonly string[]
 }
 

@@ -1,9 +1,9 @@
 import { durationMs } from '../../../embed/duration.ts'
 import { GatewayRefusal } from '../../../embed/gateway-call.ts'
 import {
+  type AdoptableSubscriptions,
   type NewSubscription,
   type Subscription,
-  type Subscriptions,
   subscriptionsAt,
 } from '../../../embed/subscriptions.ts'
 import { pause } from '../../../env/pause.ts'
@@ -28,7 +28,7 @@ const GATEWAY: Wanted = {
 }
 
 type Run = (
-  subscriptions: Subscriptions,
+  subscriptions: AdoptableSubscriptions,
   name: string,
   options: ParsedOptions,
   context: ToolContext,
@@ -179,7 +179,7 @@ async function redrive(...[subscriptions, name, options, context]: Parameters<Ru
 
 /** Ctrl-C ends only the waiting. */
 async function afterRedrive(
-  subscriptions: Subscriptions,
+  subscriptions: AdoptableSubscriptions,
   begun: Subscription,
   { terminal, world }: ToolContext,
 ): Promise<Subscription> {
