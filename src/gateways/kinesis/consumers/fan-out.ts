@@ -1,4 +1,5 @@
 import { getOrMake } from '../../../base/get-or-make.ts'
+import { TopicWatch } from '../../../client/topic-watch.ts'
 import { clientName, whenLoginEnds } from '../../../http/listener-security.ts'
 import { Slots } from '../../../http/slots.ts'
 import type { Metric } from '../../../services/service.ts'
@@ -12,7 +13,6 @@ import { positionOf } from '../records/positions.ts'
 import { Claims, EXCLUSIVE_MS } from './claims.ts'
 import { CONSUMER_ARN, consumerIdOf, consumerIn } from './consumer.ts'
 import { EVENT_STREAM } from './event-stream.ts'
-import { StreamWatch } from './stream-watch.ts'
 import { Subscription, type SubscriptionContext } from './subscription.ts'
 
 const MAX_SUBSCRIPTIONS = 3_000
@@ -46,12 +46,15 @@ export function startFanOut(gateway: Gateway): FanOut {
   const slots = new Slots('subscriptions', MAX_SUBSCRIPTIONS, MAX_SUBSCRIPTIONS_OF_ONE)
   const subscriptions = new Set<Subscription>()
   /** By topic id. */
-  const watches = new Map<string, StreamWatch>()
+  const watches = new Map<string, TopicWatch>()
   const context: SubscriptionContext = {
     unsentBytes: 0,
     watchOf({ topicId, streamName }) {
       for (const [id, watch] of watches) if (watch.isIdle) watches.delete(id)
-      return getOrMake(watches, topicId, () => new StreamWatch(gateway, streamName))
+      const version = () => gateway.streams.recent(streamName)
+      const made = () =>
+        new TopicWatch(gateway.client, gateway.context.env.logger, streamName, version)
+      return getOrMake(watches, topicId, made)
     },
   }
   const endAll = (error?: KinesisError) => {

@@ -1,3 +1,4 @@
+import type { TopicWatch } from '../../../client/topic-watch.ts'
 import type { Clock, Timer } from '../../../env/env.ts'
 import { asKinesisError, inUse, KinesisError } from '../api/errors.ts'
 import type { Call } from '../operation.ts'
@@ -7,7 +8,6 @@ import { continuationOf, type Page, readShard } from '../records/shard-reader.ts
 import type { Claimant } from './claims.ts'
 import { type ConsumerId, consumerIn } from './consumer.ts'
 import { eventMessage, exceptionMessage } from './event-stream.ts'
-import type { StreamWatch } from './stream-watch.ts'
 
 const LIFE_MS = 300_000
 /** Without records, an empty event follows the last one after this time. */
@@ -22,7 +22,7 @@ const SMALL_EVENT_BYTES = 32 * 1024
 /** What the subscriptions of a node share. */
 export interface SubscriptionContext {
   unsentBytes: number
-  watchOf(position: ShardPosition): StreamWatch
+  watchOf(position: ShardPosition): TopicWatch
 }
 
 /** One call of SubscribeToShard. It has a position and at most one event, never a queue. */

@@ -1,11 +1,9 @@
-import { getOrMake } from '../../../base/get-or-make.ts'
-import { fetchFrom } from '../../../client/fetcher.ts'
-import type { KafkaClient } from '../../../client/kafka-client.ts'
-import { Leaders } from '../../../client/leaders.ts'
-import type { Timer } from '../../../env/env.ts'
-import { pause } from '../../../env/pause.ts'
-import type { Gateway } from '../gateway.ts'
-import type { Stream } from '../streams/stream.ts'
+import { getOrMake } from '../base/get-or-make.ts'
+import type { Logger, Timer } from '../env/env.ts'
+import { pause } from '../env/pause.ts'
+import { fetchFrom } from './fetcher.ts'
+import type { KafkaClient } from './kafka-client.ts'
+import { Leaders } from './leaders.ts'
 
 const LONG_POLL_MS = 5_000
 /** Partitions that are added within this time share one new poll. */
@@ -20,21 +18,31 @@ interface Watched {
 }
 
 /**
- * Wakes the subscriptions of a stream that have read everything: when their partition has new
- * records, and when the stream changes. All share one long poll for each leader.
+ * Wakes the readers of a topic that have read everything: when their partition has new committed
+ * records, and when the topic changes. All share one long poll for each leader.
  */
-export class StreamWatch {
-  readonly #gateway: Gateway
+export class TopicWatch {
+  readonly #client: KafkaClient
+  readonly #logger: Logger
+  readonly #versionOf: () => Promise<unknown>
   readonly #topic: string
   readonly #partitions = new Map<number, Watched>()
-  #stream: Stream | undefined
+  #version: unknown
   /** The client of the running polls. Closing it ends them. */
   #fork: KafkaClient | undefined
   #restart: Timer | undefined
   #isChecking = false
 
-  constructor(gateway: Gateway, topic: string) {
-    this.#gateway = gateway
+  /** `versionOf` resolves to another value whenever the topic has changed. */
+  constructor(
+    client: KafkaClient,
+    logger: Logger,
+    topic: string,
+    versionOf: () => Promise<unknown>,
+  ) {
+    this.#client = client
+    this.#logger = logger
+    this.#versionOf = versionOf
     this.#topic = topic
   }
 
@@ -61,23 +69,26 @@ export class StreamWatch {
   }
 
   async #checkForChanges(): Promise<void> {
-    const { streams, client } = this.#gateway
     this.#isChecking = true
     while (!this.isIdle) {
       try {
-        const stream = await streams.recent(this.#topic)
-        if (stream !== this.#stream) this.#wakeAll()
-        this.#stream = stream
+        const version = await this.#versionOf()
+        if (version !== this.#version) {
+          this.#wakeAll()
+          // A poll would wait for long at a former leader that is frozen or cut off.
+          this.#restartAfter(GATHER_MS)
+        }
+        this.#version = version
       } catch (error) {
         this.#failed(error)
       }
-      await pause(client.world.clock, CHECK_INTERVAL_MS)
+      await pause(this.#client.world.clock, CHECK_INTERVAL_MS)
     }
     this.#isChecking = false
   }
 
   #restartAfter(delayMs: number): void {
-    this.#restart ??= this.#gateway.client.world.clock.after(delayMs, () => {
+    this.#restart ??= this.#client.world.clock.after(delayMs, () => {
       this.#restart = undefined
       this.#stopPolls()
       if (!this.isIdle) void this.#startPolls()
@@ -91,10 +102,10 @@ export class StreamWatch {
 
   async #startPolls(): Promise<void> {
     const topic = this.#topic
-    const fork = this.#gateway.client.fork()
+    const fork = this.#client.fork()
     this.#fork = fork
     try {
-      const leaders = await Leaders.of(this.#gateway.client, [topic])
+      const leaders = await Leaders.of(this.#client, [topic])
       const partitions = [...this.#partitions.keys()].map((partition) => ({ topic, partition }))
       const polls = [...leaders.byLeader(partitions)].map(async ([leader, led]) => {
         const indexes = led.map(({ partition }) => partition)
@@ -129,12 +140,9 @@ export class StreamWatch {
     return true
   }
 
-  /** Wakes all subscriptions. If the error lasts, their own reads fail with it. */
+  /** Wakes all readers. If the error lasts, their own reads fail with it. */
   #failed(err: unknown): void {
-    this.#gateway.context.env.logger.debug(
-      { err, topic: this.#topic },
-      'a stream cannot be watched',
-    )
+    this.#logger.debug({ err, topic: this.#topic }, 'a topic cannot be watched')
     this.#wakeAll()
   }
 
