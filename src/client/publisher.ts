@@ -83,7 +83,7 @@ export class Publisher {
   publish(
     topic: string,
     records: readonly RecordToPublish[],
-    { mayCreate, timestampMs, onOutcome }: PublishOptions = {},
+    { mayCreate, timestampMs, onOutcome, asBatch }: PublishOptions = {},
   ): Promise<readonly Published[]> {
     return new Promise((resolve, reject) => {
       const refusal = this.#closed ?? refusalOfName(topic)
@@ -94,6 +94,7 @@ export class Publisher {
       const terms = {
         mayCreate,
         onOutcome,
+        asBatch,
         timestampMs: timestampMs ?? world.clock.now(),
         deadlineMs,
       }
@@ -104,7 +105,7 @@ export class Publisher {
       })
       this.#checkRoom(publication)
       this.#count(publication, 1)
-      formGroups(publication.entries)
+      formGroups(publication)
       this.#writerOf(topic).add(publication, nowMs)
     })
   }

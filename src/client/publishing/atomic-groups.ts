@@ -1,13 +1,17 @@
 import { groupBy } from '../../base/group-by.ts'
 import { conditionalKeys, errorOfCompanion, keyOf } from '../refused-records.ts'
-import type { Entry } from './publication.ts'
+import type { Entry, Publication } from './publication.ts'
 
 // A caller cannot know the offsets between its events of one key, so only the first has an expected
 // offset. The others depend on it: they go in the same batch, and fail with it.
 
 /** Sets `group` for the records of one call. */
-export function formGroups(entries: readonly Entry[]): void {
+export function formGroups({ entries, asBatch }: Publication): void {
   if (entries.length < 2) return
+  if (asBatch !== undefined) {
+    for (const entry of entries) entry.group = entries
+    return
+  }
   const keys = conditionalKeys(entries)
   if (keys.size === 0) return
   for (const [key, group] of groupBy(entries, keyOf)) {
@@ -55,9 +59,10 @@ export function withoutRefused(
 ): readonly Entry[] {
   const errors = entries.map(errorOf)
   const ofGroups = new Map<object, Error>()
-  for (const [position, { group }] of entries.entries()) {
+  for (const [position, { group, publication }] of entries.entries()) {
     const error = errors[position]
-    if (error && group && !ofGroups.has(group)) ofGroups.set(group, errorOfCompanion(error))
+    if (!error || !group || ofGroups.has(group)) continue
+    ofGroups.set(group, publication.asBatch ? error : errorOfCompanion(error))
   }
   return entries.filter(({ group, publication, index }, position) => {
     const error = errors[position] ?? (group && ofGroups.get(group))

@@ -1,6 +1,9 @@
 import { ErrorCode } from '#protocol'
 import { NetworkError } from '../../env/env.ts'
 import { buildBatch } from '../../records/build.ts'
+import { DEFAULT_DECOMPRESSION_LIMITS } from '../../records/codecs/codec.ts'
+import { gzip } from '../../records/codecs/gzip.ts'
+import { recompressed } from '../../records/decompress.ts'
 import { BrokerError, errorOfLeader } from '../broker-error.ts'
 import { isRetriable } from '../kafka-client.ts'
 import type { ProducerIdentity } from '../producer.ts'
@@ -94,7 +97,8 @@ export class PartitionQueue implements TopicPartition {
       if (entries.length === 0) continue
       const baseSequence = this.#sequence
       const bytes = buildBatch({ records: entries, timestampMs: 0, baseSequence, ...this.identity })
-      this.#batch = { entries, bytes }
+      const isCompressed = entries.some(({ publication }) => publication.asBatch?.isCompressed)
+      this.#batch = { entries, bytes: isCompressed ? compressed(bytes) : bytes }
     }
     return this.#batch?.bytes
   }
@@ -220,6 +224,7 @@ export class PartitionQueue implements TopicPartition {
   }
 
   #tooLarge({ code, message }: BrokerError, [entry, another]: readonly Entry[]): Error {
+    if (entry?.publication.asBatch !== undefined) return new BrokerError(code, message)
     if (another !== undefined) {
       const rule = 'with an expected offset, the records of a key must fit into one batch'
       return new BrokerError(code, `${rule}: ${message}`)
@@ -236,6 +241,11 @@ export class PartitionQueue implements TopicPartition {
     this.#entries = [...begun.filter((entry) => !isInDoubt(entry)), ...this.#entries]
     this.trouble = error
   }
+}
+
+/** With gzip, which every client can read, at its fastest level. */
+function compressed(batch: Buffer): Buffer {
+  return recompressed(batch, gzip.id, 1, DEFAULT_DECOMPRESSION_LIMITS)
 }
 
 function isWithdrawn({ isWanted }: Entry): boolean {

@@ -29,6 +29,8 @@ export interface PublishOptions {
   readonly timestampMs?: number
   /** Gets each outcome as soon as it is known, since one partition may take longer than another. */
   readonly onOutcome?: (index: number, outcome: Published) => void
+  /** Stores all records or none, one after another in this partition. They must fit in a batch. */
+  readonly asBatch?: { readonly partition: number; readonly isCompressed: boolean }
 }
 
 /** A record on its way. */
@@ -58,6 +60,7 @@ export class Publication {
   readonly sizeBytes: number
   readonly deadlineMs: number
   readonly mayCreate: PublishOptions['mayCreate']
+  readonly asBatch: PublishOptions['asBatch']
   readonly #onOutcome: PublishOptions['onOutcome']
   readonly #outcomes: Published[]
   readonly #ended: (result: readonly Published[] | Error) => void
@@ -68,6 +71,7 @@ export class Publication {
     terms: {
       mayCreate: PublishOptions['mayCreate']
       onOutcome?: PublishOptions['onOutcome']
+      asBatch?: PublishOptions['asBatch']
       timestampMs: number
       deadlineMs: number
     },
@@ -78,7 +82,7 @@ export class Publication {
       value: record.value,
       headers: record.headers ?? NO_HEADERS,
       timestampMs: record.timestampMs ?? terms.timestampMs,
-      partition: record.partition,
+      partition: terms.asBatch?.partition ?? record.partition,
       isCopy: record.isCopy === true,
       isWanted: record.isWanted,
       sizeBytes: recordBytes(record, 0, 0),
@@ -90,6 +94,7 @@ export class Publication {
     this.sizeBytes = this.entries.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0)
     this.deadlineMs = terms.deadlineMs
     this.mayCreate = terms.mayCreate
+    this.asBatch = terms.asBatch
     this.#onOutcome = terms.onOutcome
     this.#outcomes = new Array<Published>(records.length)
     this.#ended = ended
