@@ -21,7 +21,7 @@ export interface ListenerSecurity {
   readonly accessKeys?: ListenerAccessKeys | undefined
 }
 
-/** Users and delegation tokens as access keys of AWS. Their secrets stay with the broker. */
+/** Users and delegation tokens as keys of AWS or Azure. Their secrets stay with the broker. */
 export interface ListenerAccessKeys {
   has(keyId: string): Promise<boolean>
   /** Resolves to undefined unless the signature was made with the secret of this key. */

@@ -7,15 +7,15 @@ import type { SaslMechanisms } from './sasl/session.ts'
 const MAX_SIGNING_KEYS = 10_000
 
 export interface Signed {
-  /** Day, region, service and terminator, joined by slashes. */
-  readonly scope: string
+  /** Of AWS: day, region, service and terminator, joined by slashes. Azure signs without one. */
+  readonly scope?: string
   readonly stringToSign: string
   readonly signature: Buffer
 }
 
 /**
- * Verifies signatures of AWS (version 4) with the passwords of a listener as secret keys. Each
- * refusal comes after the listener's delay for failures.
+ * Verifies signatures of AWS (version 4) and of Azure, with the passwords of a listener as secret
+ * keys. Each refusal comes after the listener's delay for failures.
  */
 export class AccessKeys {
   readonly #clock: Clock
@@ -43,12 +43,13 @@ export class AccessKeys {
     return undefined
   }
 
-  #isSignedWith(password: string, { scope, stringToSign, signature }: Signed): boolean {
+  #isSignedWith(password: string, signed: Signed): boolean {
+    const { scope } = signed
+    if (scope === undefined) return isSignedWithKey(Buffer.from(password), signed)
     const name = `${scope}\n${password}`
     const kept = this.#signingKeys.get(name)
     const key = kept ?? scope.split('/').reduce(hmac, Buffer.from(`AWS4${password}`))
-    const expected = hmac(key, stringToSign)
-    if (signature.length !== expected.length || !timingSafeEqual(signature, expected)) return false
+    if (!isSignedWithKey(key, signed)) return false
     if (kept === undefined) {
       if (this.#signingKeys.size >= MAX_SIGNING_KEYS) this.#signingKeys.clear()
       this.#signingKeys.set(name, key)
@@ -60,6 +61,11 @@ export class AccessKeys {
     const delayMs = this.#mechanisms()?.failureDelayMs ?? 0
     if (delayMs > 0) await pause(this.#clock, delayMs)
   }
+}
+
+export function isSignedWithKey(key: Buffer, { stringToSign, signature }: Signed): boolean {
+  const expected = hmac(key, stringToSign)
+  return signature.length === expected.length && timingSafeEqual(signature, expected)
 }
 
 function hmac(key: Buffer, text: string): Buffer {
