@@ -1,0 +1,47 @@
+/** The conditions of AMQP and of Azure, each with the status that a reply to a request has. */
+const STATUSES = {
+  'amqp:connection:forced': 503,
+  'amqp:connection:framing-error': 400,
+  'amqp:decode-error': 400,
+  'amqp:illegal-state': 400,
+  'amqp:internal-error': 500,
+  'amqp:link:detach-forced': 503,
+  'amqp:link:message-size-exceeded': 403,
+  'amqp:link:stolen': 410,
+  'amqp:link:transfer-limit-exceeded': 403,
+  'amqp:not-allowed': 400,
+  'amqp:not-found': 404,
+  'amqp:not-implemented': 501,
+  'amqp:resource-limit-exceeded': 403,
+  'amqp:unauthorized-access': 401,
+  'com.microsoft:argument-error': 400,
+  'com.microsoft:argument-out-of-range': 400,
+  'com.microsoft:server-busy': 503,
+  'com.microsoft:timeout': 408,
+} as const
+
+export type Condition = keyof typeof STATUSES
+
+/** What a client is told. By its condition, an SDK decides whether to try again. */
+export class AmqpError extends Error {
+  override readonly name = 'AmqpError'
+  readonly condition: Condition
+
+  constructor(condition: Condition, message: string) {
+    super(message)
+    this.condition = condition
+  }
+
+  get status(): number {
+    return STATUSES[this.condition]
+  }
+}
+
+export function malformed(reason: string): AmqpError {
+  return new AmqpError('amqp:decode-error', reason)
+}
+
+/** Takes the subject of a sentence, such as "A transaction". No SDK tries again after it. */
+export function notServed(what: string): AmqpError {
+  return new AmqpError('amqp:not-implemented', `${what} is not served by Ottla.`)
+}

@@ -1,0 +1,128 @@
+import { AmqpError, notServed } from './amqp-error.ts'
+import type { Attachment, Container, Source, Target } from './contract.ts'
+import { errorField, type Performative } from './transport.ts'
+import { compositeOf, symbolsOf, textOf, ubyte, uint, ulong, type Value } from './values.ts'
+
+const MAX_ADDRESS_LENGTH = 1_024
+/** An attach that waits for its answer counts like a message of this size, which limits them. */
+const ATTACH_BYTES = 32 * 1024
+
+/** What a link needs of its session. */
+export interface LinkHost {
+  readonly channel: number
+  readonly container: Container
+  send(name: Performative, fields: readonly Value[]): void
+  sendFlow(...ofLink: readonly Value[]): void
+  /** Counts the bytes that wait for an answer, up or down. */
+  unsettled(bytes: number): void
+  /** Whether a message may be begun. If not, the links are woken when one may. */
+  hasRoom(): boolean
+  deliver(handle: number, message: Buffer, isSettled: boolean): void
+  /** Drops what is left of a message of this link. */
+  abandon(handle: number): void
+}
+
+export interface Flow {
+  readonly deliveryCount: Value | undefined
+  readonly credit: Value | undefined
+  readonly drain: boolean
+  readonly echo: boolean
+}
+
+/** What the links of both directions share: how they are attached, refused and detached. */
+export abstract class Link<Terminus extends Source | Target = Source | Target> {
+  readonly handle: number
+  protected readonly host: LinkHost
+  /** Defined from our `attach` to our `detach`. */
+  protected terminus: Terminus | undefined
+  /** The fields of the client's `attach`, until it is answered. */
+  #asked: readonly Value[] | undefined
+
+  constructor(host: LinkHost, handle: number, fields: readonly Value[]) {
+    this.host = host
+    this.handle = handle
+    this.#asked = fields
+  }
+
+  abstract flow(flow: Flow): void
+  abstract transfer(fields: readonly Value[], payload: Buffer): void
+  /** Called when the link is attached, and when its session has room again. */
+  abstract wake(): void
+  protected abstract open(attachment: Attachment): Promise<Terminus>
+
+  async attach(): Promise<void> {
+    this.host.unsettled(ATTACH_BYTES)
+    try {
+      const terminus = await this.open(attachmentOf(this.host.channel, this.#asked ?? []))
+      if (this.#asked === undefined) return terminus.detached?.()
+      this.terminus = terminus
+      this.#answer(this.#asked, terminus)
+      this.wake()
+    } catch (error) {
+      this.detach(error)
+    } finally {
+      this.host.unsettled(-ATTACH_BYTES)
+    }
+  }
+
+  check(): void {
+    try {
+      this.terminus?.check?.()
+    } catch (error) {
+      this.detach(error)
+    }
+  }
+
+  /** Does nothing if the link is detached. Its handle is in use until the client detaches too. */
+  detach(error: unknown, closes = true): void {
+    if (this.#asked !== undefined) this.#answer(this.#asked, undefined)
+    else if (this.terminus === undefined) return
+    this.end()
+    const refusal = error === undefined ? undefined : this.host.container.refusalOf(error)
+    this.host.send('detach', [uint(this.handle), closes, errorField(refusal)])
+  }
+
+  /** Ends the link without a word, as the end of its session does. */
+  end(): void {
+    const { terminus } = this
+    this.terminus = undefined
+    this.#asked = undefined
+    this.host.abandon(this.handle)
+    terminus?.detached?.()
+  }
+
+  /** A link is refused by an `attach` that lacks our end, and a `detach` after it. */
+  #answer(asked: readonly Value[], terminus: Source | Target | undefined): void {
+    const [name = null, , role, sendMode, receiveMode, source = null, target = null] = asked
+    const weSend = role === true
+    this.#asked = undefined
+    this.host.send('attach', [
+      name,
+      uint(this.handle),
+      !weSend,
+      sendMode ?? ubyte(2),
+      (weSend ? receiveMode : undefined) ?? ubyte(0),
+      terminus === undefined ? null : source,
+      terminus === undefined ? null : target,
+      null,
+      false,
+      weSend ? uint(0) : null,
+      terminus !== undefined && 'take' in terminus ? ulong(terminus.maxMessageBytes) : null,
+    ])
+  }
+}
+
+function attachmentOf(channel: number, fields: readonly Value[]): Attachment {
+  const [, , role, , , source, target, , , , , , desired, properties] = fields
+  const [kind, ours] = compositeOf(role === true ? source : target)
+  const [, theirs] = compositeOf(role === true ? target : source)
+  if (kind === 'coordinator') throw notServed('A transaction of AMQP')
+  const [address, clientAddress] = [textOf(ours[0]), textOf(theirs[0])]
+  if (address === undefined) throw notServed('A link without an address')
+  if (Math.max(address.length, clientAddress?.length ?? 0) > MAX_ADDRESS_LENGTH) {
+    const reason = `An address has at most ${MAX_ADDRESS_LENGTH} characters.`
+    throw new AmqpError('com.microsoft:argument-error', reason)
+  }
+  const desiredCapabilities = symbolsOf(desired)
+  return { channel, address, clientAddress, filters: ours[7], properties, desiredCapabilities }
+}
