@@ -30,6 +30,7 @@ import { readQuorumState } from './quorum/quorum-state.ts'
 import type { ClientQuotas } from './quota/client-quotas.ts'
 import { openRemoteStorage } from './remote-storage.ts'
 import { audited, servedApis } from './served-apis.ts'
+import type { RelayTarget } from './server/relay.ts'
 import { type OpenListener, Server } from './server/server.ts'
 
 /** How long requests in flight may take to finish when the broker stops. */
@@ -121,6 +122,11 @@ export class Broker {
   /** Like `connect`, for a connection from the process of the services. Closes it if it cannot. */
   serveAsNode(socket: Socket): void {
     if (this.#parts.server?.serveAsNode(socket) !== true) socket.destroy()
+  }
+
+  /** Says where the listener for Event Hubs sends the clients that do not speak Kafka's protocol. */
+  relayTo(target: RelayTarget): void {
+    if (this.#parts.server !== undefined) this.#parts.server.relayTarget = target
   }
 
   /** For other ports of this node, which have the quotas of clients. */

@@ -29,6 +29,8 @@ export interface ListenerConfig {
   readonly published?: Endpoint
   /** Of the listener for Event Hubs: the one whose TLS settings and users it has. */
   readonly lender?: ListenerConfig
+  /** A port that serves the same, and is not advertised. */
+  readonly secondPort?: number | undefined
 }
 
 /** In the order of Kafka's ids, which start at 0. */
@@ -137,6 +139,7 @@ export function listenersOf(config: BrokerConfig): ListenerConfig[] {
       ...added,
       securityProtocol: usesTls(lender.securityProtocol) ? 'SASL_SSL' : 'SASL_PLAINTEXT',
       lender,
+      secondPort: config.get('ottla.eventhubs.amqp.port') ?? undefined,
     },
   ]
 }

@@ -58,6 +58,11 @@ export const OWN_TOPICS = {
     owner: 'Kinesis consumers',
     configs: { 'segment.bytes': 4 * MIB },
   },
+  eventHubs: {
+    name: '_ottla_eventhubs',
+    owner: 'Event Hubs receivers',
+    configs: { 'ottla.key.index': true, 'segment.bytes': 4 * MIB, 'delete.retention.ms': HOUR_MS },
+  },
   pubsub: {
     name: '_ottla_pubsub',
     owner: 'Pub/Sub subscriptions',

@@ -39,7 +39,7 @@ export interface ServiceOptions {
   readonly pubsub?: boolean | PubSubOptions
   /** MQTT 3.1.1 and 5, with the conventions of IoT Hub. */
   readonly mqtt?: boolean
-  /** The Kafka endpoint of Azure Event Hubs. AMQP is not spoken. */
+  /** Azure Event Hubs, for its SDKs over AMQP and for Kafka clients. */
   readonly eventHubs?: boolean
 }
 

@@ -30,7 +30,7 @@ export function addressesOf(urls: ServiceUrls, config: BrokerConfig): ServiceAdd
     ...(pubsub && { pubsubEmulatorHost: hostOf(pubsub) }),
     ...(eventhubs && {
       eventHubsBootstrapServers: hostOf(eventhubs),
-      eventHubsConnectionString: connectionString(eventhubs, clientFacts(config).user),
+      eventHubsConnectionString: connectionString(eventhubs, clientFacts(config)),
     }),
   }
 }

@@ -267,6 +267,17 @@ export interface HttpPortSharing {
    * and again only if it has rejected, which is reported to `failed`.
    */
   readonly optionalTls?: (() => Promise<TlsServerSettings>) | undefined
+  /**
+   * For a port that another server has open, with its own TLS and limits on connections. Nothing
+   * listens here: this is called with the function that serves a connection.
+   */
+  readonly relayed?: ((serve: (socket: Socket, remoteAddress: string) => void) => void) | undefined
+}
+
+/** A client of a broker's listener whose bytes go to a service. */
+export interface RelayedClient {
+  readonly protocol: 'amqp' | 'http'
+  readonly remoteAddress: string
 }
 
 export interface HttpListenOptions extends HttpPortSharing {

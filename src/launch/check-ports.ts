@@ -13,25 +13,27 @@ import { TcpPort } from '../env/node/tcp-port.ts'
  */
 export async function checkPorts(config: BrokerConfig, earlyPorts?: EarlyPorts): Promise<void> {
   const { ofController, ofClients } = servedListeners(config)
-  const listeners = [...ofController, ...ofClients]
+  const listeners = [...ofController, ...ofClients].flatMap((each) =>
+    each.secondPort === undefined ? [each] : [each, { ...each, port: each.secondPort }],
+  )
   for (const { name, host, port, lender } of listeners) {
     // The usual port of Event Hubs is that of the controller in many configurations.
     const first = listeners.find((each) => each.port === port && port !== 0)
     if (lender !== undefined && first !== undefined && first.name !== name) {
-      throw eventHubsPortError(config, `the listener ${first.name} has it`)
+      throw eventHubsPortError(config, port, `the listener ${first.name} has it`)
     }
     const mayBeUnknown =
       host !== '' && canonicalAddress(host) === undefined && acceptsUnknownHosts(config)
     if (mayBeUnknown || earlyPorts?.has(host, port)) continue
     const opened = await TcpPort.open(host, port).catch((error: unknown) => {
-      throw lender === undefined ? error : eventHubsPortError(config, errorText(error))
+      throw lender === undefined ? error : eventHubsPortError(config, port, errorText(error))
     })
     opened.close()
   }
 }
 
-function eventHubsPortError(config: BrokerConfig, reason: string): ConfigError {
-  const key = 'ottla.eventhubs.port'
-  const port = String(config.get(key))
-  return new ConfigError(key, port, `cannot be used: ${reason}`, config.sourceOf(key))
+function eventHubsPortError(config: BrokerConfig, port: number, reason: string): ConfigError {
+  const isFirst = port === config.get('ottla.eventhubs.port')
+  const key = isFirst ? 'ottla.eventhubs.port' : 'ottla.eventhubs.amqp.port'
+  return new ConfigError(key, String(port), `cannot be used: ${reason}`, config.sourceOf(key))
 }

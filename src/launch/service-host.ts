@@ -41,6 +41,8 @@ export interface RunningServices {
   metrics(): Promise<readonly Metric[]>
   /** Of the first service that has one. */
   readonly call?: LocalCall | undefined
+  /** Only where the services run in this process. */
+  readonly accept?: RunningService['accept']
   /** Must be called when the broker has been replaced by one with other data. */
   restored(how: Restoring): Promise<void>
   /** Resolves when the resources in the configuration exist, or were refused. */
@@ -166,6 +168,7 @@ async function startAll(
   return {
     urls,
     call: running.find(({ call }) => call !== undefined)?.call,
+    accept: running.find(({ accept }) => accept !== undefined)?.accept,
     whyNotReady: () => [],
     metrics: async () => running.flatMap((service) => service.metrics?.() ?? []),
     restored: async (how) => {
@@ -183,10 +186,9 @@ async function startAll(
 }
 
 async function startOne(
-  { name, load }: ServiceRow,
+  { load }: ServiceRow,
   { clients: options, ...context }: HostContext,
 ): Promise<RunningService> {
-  if (load === undefined) throw new RangeError(`${name} is served by the broker`)
   const clients: KafkaClient[] = []
   const client = (clientId: string) => {
     const made = new KafkaClient({ ...options, settings: { ...options.settings, clientId } })
@@ -201,6 +203,7 @@ async function startOne(
     return {
       ...(service.url === undefined ? {} : { url: service.url }),
       call: service.call,
+      accept: service.accept,
       metrics: () => service.metrics?.() ?? [],
       restored: (how) => service.restored?.(how),
       declaring: () => service.declaring?.(),

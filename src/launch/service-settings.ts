@@ -34,13 +34,15 @@ export function usualPortOfNode({ usualPort, clusterPort }: ServiceRow, nodeId: 
   return (clusterPort ?? usualPort) + NODE_PORT_DISTANCE * nodeId
 }
 
+const OTHER_PORTS = ['ottla.metrics.port', 'ottla.mqtt.tls.port', 'ottla.eventhubs.amqp.port']
+
 /**
- * The nodes of a local cluster share an address. So of an HTTP port that is set for all of them,
+ * The nodes of a local cluster share an address. So of a service's port that is set for all of them,
  * node i gets the port + i.
  */
 export function settingOfNode(setting: Setting, nodeId: number): Setting {
   const { key, value } = setting
-  const isPort = key === 'ottla.metrics.port' || SERVICES.some(({ portKey }) => portKey === key)
+  const isPort = OTHER_PORTS.includes(key) || SERVICES.some(({ portKey }) => portKey === key)
   if (!isPort || !/^[1-9]\d*$/.test(value) || Number(value) > MAX_PORT) return setting
   return { ...setting, value: String(Number(value) + nodeId) }
 }

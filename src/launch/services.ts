@@ -1,7 +1,9 @@
 import { reachableHostPort } from '../base/host-port.ts'
+import type { RelayTarget } from '../broker/server/relay.ts'
 import type { BrokerConfig } from '../config/broker-config.ts'
 import { EVENT_HUBS } from '../config/event-hubs.ts'
 import { hasRole } from '../config/node-roles.ts'
+import { socketPair } from '../env/memory/socket-pair.ts'
 import { checkAccessRule, warnOfOpenPorts } from './access-rule.ts'
 import type { NodeOfServices } from './node-of-services.ts'
 import type { RunningServices } from './service-host.ts'
@@ -33,7 +35,7 @@ export async function serviceProcessFor(
 /** All nodes may share one configuration, but a controller has no clients. */
 function hostedServices(config: BrokerConfig): readonly Service['name'][] {
   if (!hasRole(config, 'broker')) return []
-  return enabledServices(config).flatMap((service) => ('load' in service ? [service.name] : []))
+  return enabledServices(config).map(({ name }) => name)
 }
 
 /**
@@ -51,7 +53,18 @@ export async function startServices(
   const own = broker().listeners.find(({ name }) => name === EVENT_HUBS)
   if (own === undefined || config.get('ottla.eventhubs.port') === null) return running
   const eventhubs = `sb://${reachableHostPort(own.host, own.port)}`
-  return { ...running, urls: { ...running.urls, eventhubs } }
+  const relay: RelayTarget = async (client) => {
+    if (supervisor !== undefined) return supervisor.relay(client)
+    const [ours, theirs] = socketPair(node.connectionClock ?? node.env.clock)
+    running.accept?.(theirs, client)
+    return ours
+  }
+  broker().relayTo(relay)
+  const restored: RunningServices['restored'] = (how) => {
+    broker().relayTo(relay)
+    return running.restored(how)
+  }
+  return { ...running, restored, urls: { ...running.urls, eventhubs } }
 }
 
 async function startHere(node: NodeOfServices): Promise<RunningServices> {

@@ -22,11 +22,8 @@ export interface ServiceRow {
   readonly option: string
   /** In which `ottla run` exports the address. */
   readonly urlVariable: string
-  /**
-   * Only `service-host.ts` may call it: the other bundles do not contain the services. Absent for
-   * what the broker serves itself.
-   */
-  readonly load?: () => Promise<{ readonly start: StartService }>
+  /** Only `service-host.ts` may call it: the other bundles do not contain the services. */
+  readonly load: () => Promise<{ readonly start: StartService }>
 }
 
 /** All services and gateways. They start in this order, and stop in the opposite one. */
@@ -113,6 +110,7 @@ export const SERVICES = [
     listenerKey: 'ottla.eventhubs.listener',
     option: 'eventHubs',
     urlVariable: 'EVENTHUB_BOOTSTRAP_SERVERS',
+    load: () => import('../gateways/event-hubs/service.ts'),
   },
 ] as const satisfies readonly ServiceRow[]
 

@@ -8,6 +8,8 @@ type Variables = Readonly<Record<string, string | undefined>>
 export interface ClientFacts {
   /** Absent if the gateways have no users. */
   readonly user?: UserPassword | undefined
+  /** Of Event Hubs. */
+  readonly hasTls?: boolean | undefined
   /** Of Pub/Sub. */
   readonly project: string
 }
@@ -35,7 +37,7 @@ export function addressVariables(urls: ServiceUrls): Record<string, string> {
 export function brokerVariables(
   bootstrapServers: string,
   urls: ServiceUrls,
-  { user, project }: ClientFacts,
+  { user, project, hasTls }: ClientFacts,
   inherited: Variables,
 ): Record<string, string> {
   const variables: Record<string, string> = {
@@ -60,14 +62,18 @@ export function brokerVariables(
   }
   if (urls.pubsub !== undefined) unlessSet(['GOOGLE_CLOUD_PROJECT', 'PUBSUB_PROJECT_ID'], project)
   if (urls.eventhubs !== undefined) {
-    variables['EVENTHUB_CONNECTION_STRING'] = connectionString(urls.eventhubs, user)
+    variables['EVENTHUB_CONNECTION_STRING'] = connectionString(urls.eventhubs, { user, hasTls })
   }
   return variables
 }
 
-export function connectionString(url: string, user: UserPassword = EMULATOR_LOGIN): string {
+/** `UseDevelopmentEmulator` makes the SDKs of Azure connect without TLS. */
+export function connectionString(
+  url: string,
+  { user = EMULATOR_LOGIN, hasTls }: Partial<ClientFacts> = {},
+): string {
   const key = `SharedAccessKeyName=${user.username};SharedAccessKey=${user.password}`
-  return `Endpoint=${url}/;${key};UseDevelopmentEmulator=true;`
+  return `Endpoint=${url}/;${key};${hasTls ? '' : 'UseDevelopmentEmulator=true;'}`
 }
 
 /** With its port. */

@@ -1,7 +1,7 @@
 import type { KafkaClient } from '../client/kafka-client.ts'
 import type { BrokerConfig } from '../config/broker-config.ts'
 import type { ListenerConfig } from '../config/listeners.ts'
-import type { Env, StartWorker } from '../env/env.ts'
+import type { Env, RelayedClient, Socket, StartWorker } from '../env/env.ts'
 import type { EndUser, ListenerSecurity } from '../http/listener-security.ts'
 import type { Principal } from '../security/principal.ts'
 import type { SharedSchemas } from './schemas/shared-schemas.ts'
@@ -65,6 +65,8 @@ export interface RunningService {
   restored?(how: Restoring): void
   /** While it creates the resources in its configuration, a promise of the end. It never rejects. */
   declaring?(): Promise<void> | undefined
+  /** Takes the connections that the listener for Event Hubs relays. */
+  readonly accept?: ((socket: Socket, client: RelayedClient) => void) | undefined
   /** Served with those of the node. */
   metrics?(): readonly Metric[]
   /** For the command that runs it without a broker: its HTTP API, without port and login. */

@@ -36,6 +36,7 @@ const layersIn: Record<string, string[][]> = {
     ['schemas'],
     ['state'],
   ],
+  'src/gateways/event-hubs': [['.'], ['events'], ['amqp']],
   'src/gateways/http': [
     ['service.ts'],
     ['document.ts'],

@@ -26,6 +26,8 @@ export interface ListenerOptions {
   readonly internal?: boolean
   /** True if other nodes may connect here, which enables the APIs reserved for them. */
   readonly acceptsNodes?: boolean
+  /** A port that serves the same, and is not advertised. */
+  readonly secondPort?: number | undefined
 }
 
 export interface ServerOptions {

@@ -1,4 +1,5 @@
 import { assert, type BrokenInvariant } from '../../base/assert.ts'
+import { EVENT_HUBS } from '../../config/event-hubs.ts'
 import { acceptsUnknownHosts, advertisedNow, usesSasl, usesTls } from '../../config/listeners.ts'
 import {
   type Clock,
@@ -30,6 +31,7 @@ import type { ConnectionHost } from './connection-host.ts'
 import { ConnectionQuotas } from './connection-quotas.ts'
 import type { Forwarder } from './forwarder.ts'
 import { ReadThrottle } from './read-throttle.ts'
+import { Relay, type RelayTarget } from './relay.ts'
 import { SaslListeners } from './sasl-listeners.ts'
 import {
   MAX_RESPONSE_BYTES,
@@ -46,6 +48,8 @@ import { TlsListeners } from './tls-listeners.ts'
  */
 const PAUSE_TIMEOUT_MS = 2_000
 const PAUSE_SHARE = 0.01
+/** How long a relayed client waits for its service, and may take to read the last bytes. */
+const RELAY_TIMEOUT_MS = 10_000
 
 export interface OpenListener {
   readonly name: string
@@ -71,6 +75,8 @@ export class Server implements ConnectionHost<Connection> {
   limits: ServerLimits
   nowMs: number
   turn = 0
+  /** Without it, the listener for Event Hubs serves only Kafka's protocol. */
+  relayTarget: RelayTarget | undefined
 
   readonly #options: ServerOptions
   readonly #closingLog: ClosingLog
@@ -81,6 +87,9 @@ export class Server implements ConnectionHost<Connection> {
   readonly #connections = new Set<Connection>()
   /** Those of `serveAsNode`, which no limit on connections counts. */
   readonly #ofThisNode = new Set<Connection>()
+  /** Those that a service speaks with. Only the limits on connections apply to them here. */
+  readonly #relayed = new Set<Connection>()
+  readonly #secondPorts: Listener[] = []
   readonly #connectionQuotas: ConnectionQuotas
   readonly #running = new Map<ListenerOptions, Listener>()
   /** Settles when `listen` has opened its listeners. */
@@ -205,7 +214,9 @@ export class Server implements ConnectionHost<Connection> {
 
   async #openListeners(listeners: readonly ListenerOptions[]): Promise<void> {
     for (const options of listeners) {
-      await this.#listen(options)
+      const { port, secondPort = port } = options
+      this.#running.set(options, await this.#listen(options, port))
+      if (secondPort !== port) this.#secondPorts.push(await this.#listen(options, secondPort))
       if (this.#state === 'stopped') throw new ListenerError('the server was stopped')
     }
   }
@@ -256,6 +267,7 @@ export class Server implements ConnectionHost<Connection> {
       await within(this.clock, deadlineMs, allGone, () => undefined)
     }
     for (const connection of [...this.#connections]) connection.close('shutdown')
+    for (const { socket } of this.#relayed) socket.destroy()
     this.#sweeper?.cancel()
   }
 
@@ -309,6 +321,7 @@ export class Server implements ConnectionHost<Connection> {
 
   gone(connection: Connection): void {
     this.#connections.delete(connection)
+    this.#relayed.delete(connection)
     this.#readThrottle.gone(connection)
     const { listenerName, remoteAddress } = connection.client
     if (!this.#ofThisNode.delete(connection))
@@ -354,31 +367,29 @@ export class Server implements ConnectionHost<Connection> {
     }
   }
 
-  async #listen(options: ListenerOptions): Promise<void> {
+  async #listen(options: ListenerOptions, port: number): Promise<Listener> {
     const { network, logger } = this.#options
     const accept = (socket: Socket) => this.#accept(socket, options)
     const listenOn = (host: string) =>
       usesTls(options.securityProtocol)
-        ? this.#tls.open(options.name, (tls) => network.listen(host, options.port, accept, tls))
-        : network.listen(host, options.port, accept)
-    let listener: Listener
+        ? this.#tls.open(options.name, (tls) => network.listen(host, port, accept, tls))
+        : network.listen(host, port, accept)
     try {
-      listener = await listenOn(options.host)
+      return await listenOn(options.host)
     } catch (error) {
       if (!isUnknownName(error) || !acceptsUnknownHosts(this.#options.config)) throw error
       logger.warn(
         { listener: options.name, host: options.host },
         'the host name of a listener cannot be resolved: listening on all interfaces',
       )
-      listener = await listenOn('0.0.0.0')
+      return listenOn('0.0.0.0')
     }
-    this.#running.set(options, listener)
   }
 
   async #closeListeners(): Promise<void> {
     this.#tls.close()
     this.#sasl?.close()
-    const running = [...this.#running.values()]
+    const running = [...this.#running.values(), ...this.#secondPorts.splice(0)]
     this.#running.clear()
     await Promise.all(running.map((listener) => listener.close()))
   }
@@ -401,9 +412,25 @@ export class Server implements ConnectionHost<Connection> {
     )
     const connection = new Connection(this, socket, client)
     this.#connections.add(connection)
-    socket.start(connection)
+    socket.start(listener.name === EVENT_HUBS ? this.#relayFor(connection) : connection)
     this.#readThrottle.opened(connection)
     return connection
+  }
+
+  #relayFor(connection: Connection): Relay {
+    const { socket } = connection
+    const destroyLater = () => this.clock.after(RELAY_TIMEOUT_MS, () => socket.destroy())
+    const connect: RelayTarget = async (client) => {
+      if (this.relayTarget === undefined || this.#state !== 'accepting') {
+        throw new NetworkError('ECONNREFUSED', 'the services do not run')
+      }
+      this.#connections.delete(connection)
+      this.#readThrottle.gone(connection)
+      this.#relayed.add(connection)
+      const deadline = destroyLater()
+      return this.relayTarget(client).finally(() => deadline.cancel())
+    }
+    return new Relay(socket, connection, { connect, ending: destroyLater })
   }
 
   #addressFor(ends: SocketAddresses, listener: ListenerOptions): Address {

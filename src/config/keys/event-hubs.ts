@@ -1,13 +1,20 @@
 import type { KeyRows } from './row.ts'
 
-/** Keys of the Kafka endpoint of Event Hubs, and the one that it shares with the other gateways. */
+/** Keys of Event Hubs, and the one that it shares with the other gateways. */
 export const eventHubsKeys = {
   'ottla.eventhubs.port': {
     type: 'int',
     default: null,
     min: 0,
     max: 65_535,
-    doc: 'Port of the listener EVENTHUBS, on which Kafka clients log in with a connection string of Azure Event Hubs; 0 for any free port. Unset: none.',
+    doc: 'Port of the listener EVENTHUBS, which serves the SDKs of Azure Event Hubs over AMQP, and Kafka clients with a connection string; 0 for any free port. Unset: none.',
+  },
+  'ottla.eventhubs.amqp.port': {
+    type: 'int',
+    default: null,
+    min: 1,
+    max: 65_535,
+    doc: 'A second port of the listener EVENTHUBS, for programs that expect AMQP on 5672, or on 5671 with TLS. Unset: none.',
   },
   'ottla.eventhubs.listener': {
     type: 'string',

@@ -200,7 +200,7 @@ export class StartedOttlaContainer extends AbstractStartedContainer {
   }
 
   get eventHubsConnectionString(): string {
-    return connectionString(this.#urlOf('eventhubs'), factsOf(this.#options).user)
+    return connectionString(this.#urlOf('eventhubs'), factsOf(this.#options))
   }
 
   /**

@@ -6,6 +6,7 @@ import {
   type ServerResponse,
 } from 'node:http'
 import type { AddressInfo, Server as NetServer } from 'node:net'
+import { isLoopback } from '../../base/loopback.ts'
 import {
   type HttpLimits,
   type HttpListener,
@@ -60,6 +61,12 @@ export async function listen(options: HttpListenOptions): Promise<HttpListener> 
     })
   })
   const { server, renewTls } = entrance
+  if (options.relayed !== undefined) {
+    const { serveRelayed } = await import('./relayed-http.ts')
+    serveRelayed(server, options)
+    const address = isLoopback(host) ? '127.0.0.1' : host
+    return { address, port, renewTls, close: () => close(entrance, upgrades) }
+  }
   server.maxConnections = limits.maxConnections
   limitAddresses(server, limits.maxConnectionsPerAddress)
   return new Promise((resolve, reject) => {

@@ -24,9 +24,12 @@ export interface PrivatePort {
 
 /**
  * Listens on a socket of this machine, for processes that are given its address. A connection must
- * begin with the secret. To `accept`, it looks like one over loopback.
+ * begin with the secret, and a label of `labelBytes`. To `accept`, it looks like one over loopback.
  */
-export function openPrivatePort(accept: (socket: Socket) => void): Promise<PrivatePort> {
+export function openPrivatePort(
+  accept: (socket: Socket, label: Buffer) => void,
+  labelBytes = 0,
+): Promise<PrivatePort> {
   const address = { path: newPath(), secret: randomBytes(SECRET_BYTES) }
   const waiting = new Set<net.Socket>()
   const server = net.createServer((socket) => {
@@ -39,12 +42,16 @@ export function openPrivatePort(accept: (socket: Socket) => void): Promise<Priva
       clearTimeout(timer)
     }
     const look = () => {
-      const given: Buffer | null = socket.read(SECRET_BYTES)
+      const given: Buffer | null = socket.read(SECRET_BYTES + labelBytes)
       if (given === null) return
       socket.off('readable', look)
       leave()
-      if (given.length === SECRET_BYTES && timingSafeEqual(given, address.secret)) {
-        accept(new NodeSocket({ addresses: LOCAL_ADDRESSES, socket, reading: 'user buffer' }))
+      const [secret, label] = [given.subarray(0, SECRET_BYTES), given.subarray(SECRET_BYTES)]
+      if (given.length === SECRET_BYTES + labelBytes && timingSafeEqual(secret, address.secret)) {
+        accept(
+          new NodeSocket({ addresses: LOCAL_ADDRESSES, socket, reading: 'user buffer' }),
+          label,
+        )
       } else socket.destroy()
     }
     // 'close' follows each error.
@@ -62,11 +69,11 @@ export function openPrivatePort(accept: (socket: Socket) => void): Promise<Priva
 }
 
 /** Rejects with `NetworkError`. */
-export function connectPrivately({ path, secret }: PrivateAddress): Promise<Socket> {
+export function connectPrivately({ path, secret }: PrivateAddress, label = ''): Promise<Socket> {
   return new Promise((resolve, reject) => {
     const socket = net.connect(path).pause()
     socket.on('error', (error) => reject(networkError('connect to', error)))
-    socket.write(secret, (error) => {
+    socket.write(Buffer.concat([secret, Buffer.from(label)]), (error) => {
       if (error) return
       const handle = detachHandle(socket)
       const source = handle === undefined ? ({ socket, reading: 'data' } as const) : { handle }

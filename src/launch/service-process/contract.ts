@@ -8,6 +8,8 @@ import type { Metric, Restoring } from '../../services/service.ts'
 import type { ListenerUsers } from '../local-broker.ts'
 import type { Service, ServiceUrls } from '../table.ts'
 
+export const RELAY_LABEL_BYTES = 256
+
 /** The entries that are new or different. A removed one has the value undefined. */
 export type MapChanges<Value> = readonly (readonly [key: string, value: Value | undefined])[]
 
@@ -56,6 +58,8 @@ export interface ServiceFunctions {
   charge(charges: readonly Charge[]): void
   /** See `ControllableClock.follow`. */
   followClock(state: ClockState): Promise<number>
+  /** Where relayed connections go. Each has its `RelayedClient` as a label, in padded JSON. */
+  relayAddress(): Promise<PrivateAddress>
   metrics(): Promise<readonly Metric[]>
   restored(how: Restoring): Promise<void>
   declared(): Promise<void>

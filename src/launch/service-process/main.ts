@@ -8,11 +8,18 @@ import { joinSupervisor, leaveSupervisor, resourceUse } from '../../env/node/gua
 import { nodeHttp } from '../../env/node/http.ts'
 import { NodeNetwork } from '../../env/node/network.ts'
 import { keepFreedMemory } from '../../env/node/network-memory.ts'
+import { openPrivatePort, type PrivatePort } from '../../env/node/private-port.ts'
 import { NodeRandom } from '../../env/node/random.ts'
 import { type RunningServices, startBesideBroker } from '../service-host.ts'
 import { type ServiceRow, type ServiceUrls, serviceNamed } from '../table.ts'
 import { Calls } from './calls.ts'
-import type { BrokerFunctions, BrokerState, ServiceFunctions, Start } from './contract.ts'
+import {
+  type BrokerFunctions,
+  type BrokerState,
+  RELAY_LABEL_BYTES,
+  type ServiceFunctions,
+  type Start,
+} from './contract.ts'
 import { sendingLogger } from './log-lines.ts'
 import { RemoteBroker } from './remote-broker.ts'
 
@@ -25,6 +32,7 @@ const logger = sendingLogger(
 )
 const network = new ControllableNetwork(new NodeNetwork({ logger }))
 let broker: RemoteBroker | undefined
+let relayPort: Promise<PrivatePort> | undefined
 let services: RunningServices | undefined
 
 function update(state: BrokerState): void {
@@ -60,13 +68,20 @@ function running(): RunningServices {
 
 const functions: ServiceFunctions = {
   load: (names) => {
-    for (const { load } of names.map<ServiceRow>(serviceNamed)) void load?.()
+    for (const { load } of names.map<ServiceRow>(serviceNamed)) void load()
   },
   start,
   update,
   ping: resourceUse,
   charge: (charges) => broker?.charge(charges),
   followClock: (state) => testClock.follow(state),
+  relayAddress: async () => {
+    relayPort ??= openPrivatePort(
+      (socket, label) => running().accept?.(socket, JSON.parse(String(label))),
+      RELAY_LABEL_BYTES,
+    )
+    return (await relayPort).address
+  },
   metrics: () => running().metrics(),
   restored: (how) => running().restored(how),
   declared: () => running().declared(),

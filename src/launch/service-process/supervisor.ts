@@ -3,9 +3,10 @@ import { errorText } from '../../base/error-text.ts'
 import type { BrokerConfig } from '../../config/broker-config.ts'
 import type { Setting } from '../../config/config-error.ts'
 import { MIB } from '../../config/keys/row.ts'
+import { NetworkError, type RelayedClient, type Socket } from '../../env/env.ts'
 import { NodeClock } from '../../env/node/clock.ts'
 import { keptAlive } from '../../env/node/kept-alive.ts'
-import { openPrivatePort, type PrivatePort } from '../../env/node/private-port.ts'
+import { connectPrivately, openPrivatePort, type PrivatePort } from '../../env/node/private-port.ts'
 import { totalMemoryBytes } from '../../env/node/usable-memory.ts'
 import { pause, within } from '../../env/pause.ts'
 import type { Metric } from '../../services/service.ts'
@@ -13,6 +14,7 @@ import type { NodeOfServices } from '../node-of-services.ts'
 import type { RunningServices } from '../service-host.ts'
 import { type Service, type ServiceUrls, serviceNamed } from '../table.ts'
 import { BrokerLink, type CallsToServices } from './broker-link.ts'
+import { RELAY_LABEL_BYTES } from './contract.ts'
 import { WatchedProcess } from './watched-process.ts'
 
 const FIRST_PAUSE_MS = 100
@@ -75,6 +77,13 @@ export class ServiceSupervisor {
       declared: async () => this.#running?.call('declared'),
       close: () => this.close(),
     }
+  }
+
+  /** Connects a client of the broker to the services. Rejects while they do not run. */
+  async relay(client: RelayedClient): Promise<Socket> {
+    const address = await this.#running?.call('relayAddress')
+    if (address === undefined) throw new NetworkError('ECONNREFUSED', 'the services do not run')
+    return connectPrivately(address, JSON.stringify(client).padEnd(RELAY_LABEL_BYTES))
   }
 
   get #running(): CallsToServices | undefined {

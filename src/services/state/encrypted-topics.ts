@@ -22,6 +22,7 @@ const ROWS: Record<keyof typeof OWN_TOPICS, Omit<EncryptedTopic, 'topic'> | 'has
   pubsub: { transactionalId: 'ottla-pubsub' },
   devices: { transactionalId: null },
   connectOffsets: 'has no secrets',
+  eventHubs: 'has no secrets',
   kinesis: 'has no secrets',
   kinesisClaims: 'has no secrets',
   // The messages in these two are data, like the records of any topic.

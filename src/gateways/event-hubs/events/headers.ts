@@ -1,0 +1,131 @@
+// The headers that keep what an event has beside its body and key. Values are text where they can
+// be, so that the clients of other protocols can read them.
+import { isUtf8 } from 'node:buffer'
+import { malformed } from '../amqp/amqp-error.ts'
+import { decode } from '../amqp/decoder.ts'
+import { encode } from '../amqp/encoder.ts'
+import { symbol, typed, type Value } from '../amqp/values.ts'
+
+/** A JSON object with the type of each header that is not a string. */
+export const TYPES = 'amqp.types'
+/** How the value stands for the body, unless that is one data section. */
+export const BODY = 'amqp.body'
+/** These two are maps in AMQP's encoding. */
+export const ANNOTATIONS = 'amqp.annotations'
+export const FOOTER = 'amqp.footer'
+
+export const PARTITION_KEY = 'x-opt-partition-key'
+/** The annotations that come from the record. Those that a sender gives are not stored. */
+export const OWN_ANNOTATIONS: ReadonlySet<string | undefined> = new Set([
+  PARTITION_KEY,
+  'x-opt-sequence-number',
+  'x-opt-offset',
+  'x-opt-enqueued-time',
+])
+
+/** The headers for the fields of two sections, in their order. An id has one of `ID_TYPES`. */
+export const FIELDS = {
+  header: [
+    ['amqp.durable', 'boolean'],
+    ['amqp.priority', 'ubyte'],
+    ['amqp.ttl', 'uint'],
+    ['amqp.first-acquirer', 'boolean'],
+    ['amqp.delivery-count', 'uint'],
+  ],
+  properties: [
+    ['amqp.message-id', 'id'],
+    ['amqp.user-id', 'binary'],
+    ['amqp.to', 'string'],
+    ['amqp.subject', 'string'],
+    ['amqp.reply-to', 'string'],
+    ['amqp.correlation-id', 'id'],
+    ['amqp.content-type', 'symbol'],
+    ['amqp.content-encoding', 'symbol'],
+    ['amqp.absolute-expiry-time', 'timestamp'],
+    ['amqp.creation-time', 'timestamp'],
+    ['amqp.group-id', 'string'],
+    ['amqp.group-sequence', 'uint'],
+    ['amqp.reply-to-group-id', 'string'],
+  ],
+} as const
+
+export const ID_TYPES: ReadonlySet<unknown> = new Set(['string', 'ulong', 'uuid', 'binary'])
+
+/** The headers that are not application properties. */
+export const RESERVED: ReadonlySet<string> = new Set([
+  TYPES,
+  BODY,
+  ANNOTATIONS,
+  FOOTER,
+  ...[...FIELDS.header, ...FIELDS.properties].map(([name]) => name),
+])
+
+/** The bits of each type of integer, which are negative if it has a sign. */
+const BITS = {
+  ubyte: 8,
+  ushort: 16,
+  uint: 32,
+  ulong: 64,
+  byte: -8,
+  short: -16,
+  int: -32,
+  long: -64,
+  timestamp: -64,
+} as const
+
+const UUID = /^([\da-f]{8})-?([\da-f]{4})-?([\da-f]{4})-?([\da-f]{4})-?([\da-f]{12})$/
+
+/** Returns the bytes of a header, and the type with which `valueOfHeader` reads them. */
+export function headerOf(value: Exclude<Value, null>): [bytes: Buffer, type: string] {
+  if (typeof value !== 'object') return [Buffer.from(String(value)), typeof value]
+  if (Buffer.isBuffer(value)) return [value, 'binary']
+  const found = typed(value)
+  if (found?.type === 'uuid') {
+    return [Buffer.from(found.value.toString('hex').replace(UUID, '$1-$2-$3-$4-$5')), 'uuid']
+  }
+  if (!found || found.type === 'described' || found.type === 'char') return encoded(value)
+  if (typeof found.value === 'object') return encoded(value)
+  return [Buffer.from(Object.is(found.value, -0) ? '-0' : String(found.value)), found.type]
+}
+
+function encoded(value: Value): [Buffer, string] {
+  return [encode(value), 'encoded']
+}
+
+/** Without a type, text is a string and all else a binary. Throws `AmqpError` for a wrong type. */
+export function valueOfHeader(bytes: Buffer | null, type: unknown): Value {
+  if (bytes === null || type === 'binary') return bytes
+  if (type === 'encoded') return decode(bytes)
+  const text = isUtf8(bytes) ? bytes.toString() : undefined
+  if (type === undefined) return text ?? bytes
+  const value = text === undefined ? undefined : parse(text, type)
+  if (value !== undefined) return value
+  throw malformed('A field of the message does not have the type that AMQP gives it.')
+}
+
+function parse(text: string, type: unknown): Value | undefined {
+  if (type === 'string') return text
+  if (type === 'symbol') return symbol(text)
+  if (type === 'boolean') return text === 'true' || (text === 'false' ? false : undefined)
+  if (type === 'uuid' && UUID.test(text)) {
+    return { type, value: Buffer.from(text.replaceAll('-', ''), 'hex') }
+  }
+  if (type === 'float' || type === 'double') {
+    const value = Number(text)
+    return String(value) === text || text === '-0' ? { type, value } : undefined
+  }
+  return isIntegerType(type) ? parseInteger(text, type) : undefined
+}
+
+function isIntegerType(type: unknown): type is keyof typeof BITS {
+  return typeof type === 'string' && Object.hasOwn(BITS, type)
+}
+
+function parseInteger(text: string, type: keyof typeof BITS): Value | undefined {
+  if (!/^-?\d{1,20}$/.test(text)) return undefined
+  const [value, bits] = [BigInt(text), BITS[type]]
+  const cut = bits < 0 ? BigInt.asIntN(-bits, value) : BigInt.asUintN(bits, value)
+  if (cut !== value) return undefined
+  if (type === 'ulong' || type === 'long' || type === 'timestamp') return { type, value }
+  return { type, value: Number(value) }
+}

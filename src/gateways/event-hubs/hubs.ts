@@ -1,0 +1,103 @@
+import { ErrorCode } from '#protocol'
+import { getOrMake } from '../../base/get-or-make.ts'
+import { BrokerError } from '../../client/broker-error.ts'
+import { describeConfigs, ResourceType } from '../../client/configs.ts'
+import { type Fetched, fetchFrom } from '../../client/fetcher.ts'
+import type { KafkaClient } from '../../client/kafka-client.ts'
+import { TopicWatch } from '../../client/topic-watch.ts'
+import { isListedAsInternal } from '../../config/internal-topics.ts'
+import type { ServiceContext } from '../../services/service.ts'
+import { type FoundTopic, findTopic } from '../../services/state/topics.ts'
+import { notFound } from './addresses.ts'
+import { AmqpError } from './amqp/amqp-error.ts'
+
+/** After this time without an answer, another node may be the leader. */
+const SILENCE_MS = 10_000
+
+export interface Hub extends FoundTopic {
+  readonly name: string
+}
+
+export interface HubPartition {
+  readonly topic: string
+  readonly topicId: string
+  readonly partition: number
+}
+
+/** The topics, as event hubs. Those of the broker and of its services are none. */
+export class Hubs {
+  readonly #context: ServiceContext
+  readonly #client: KafkaClient
+  /** For fetches, so that senders do not wait behind them. */
+  readonly #reading: KafkaClient
+  /** By the version of the topic. */
+  readonly #known = new WeakMap<object, Hub>()
+  /** By topic id. */
+  readonly #watches = new Map<string, TopicWatch>()
+
+  constructor(context: ServiceContext, client: KafkaClient) {
+    this.#context = context
+    this.#client = client
+    this.#reading = client.fork(undefined, SILENCE_MS)
+  }
+
+  /** Rejects with `AmqpError` if there is none. As in Azure, no client creates one by using it. */
+  async find(name: string): Promise<Hub> {
+    const version = this.#context.topicVersion?.(name)
+    const known = version && this.#known.get(version)
+    if (known !== undefined) return known
+    if (isListedAsInternal(name) || !/^[\w.-]{1,249}$/.test(name)) throw notFound(name)
+    const found = await this.#client.withRetries(() => findTopic(this.#client, name))
+    if (found === undefined) throw notFound(name, 'Create a topic of that name.')
+    const hub = { name, ...found }
+    if (version !== undefined && !found.leaders.includes(-1)) this.#known.set(version, hub)
+    return hub
+  }
+
+  /** Rejects with `AmqpError` if there is none. */
+  async partitionOf(topic: string, id: string): Promise<HubPartition> {
+    const { topicId, leaders } = await this.find(topic)
+    const partition = /^\d{1,9}$/.test(id) ? Number(id) : leaders.length
+    if (partition < leaders.length) return { topic, topicId, partition }
+    const reason = `The specified partition is invalid: ${topic} has the partitions 0 to ${leaders.length - 1}.`
+    throw new AmqpError('com.microsoft:argument-out-of-range', reason)
+  }
+
+  /** Resolves to `max.message.bytes`. */
+  async maxBatchBytes(name: string): Promise<number> {
+    const resources = [{ type: ResourceType.topic, name }]
+    const [configs] = await this.#client.withRetries(() => describeConfigs(this.#client, resources))
+    return Number(configs?.find((config) => config.name === 'max.message.bytes')?.value)
+  }
+
+  /** Fetches committed records, without waiting for any, and without a retry. */
+  async fetch(
+    place: HubPartition,
+    offset: number,
+    maxBytes: number,
+  ): Promise<Exclude<Fetched, { readonly error: unknown }>> {
+    const { topicId, leaders } = await this.find(place.topic)
+    if (topicId !== place.topicId) {
+      throw new AmqpError('amqp:link:detach-forced', 'The event hub was deleted and created again.')
+    }
+    const options = { isolation: 'read_committed', maxWaitMs: 0, maxBytes } as const
+    const leader = leaders[place.partition] ?? -1
+    const [fetched] = await fetchFrom(this.#reading, leader, [{ offset, ...place }], options)
+    if (fetched === undefined) throw new BrokerError(ErrorCode.THROTTLING_QUOTA_EXCEEDED)
+    if ('error' in fetched) throw fetched.error
+    return fetched
+  }
+
+  /** Like `TopicWatch.add`. Returns a function that ends it. */
+  watch({ topic, topicId, partition }: HubPartition, offset: number, wake: () => void): () => void {
+    const { env, topicVersion } = this.#context
+    const version = async () => topicVersion?.(topic)
+    const made = () => new TopicWatch(this.#client, env.logger, topic, version)
+    const watch = getOrMake(this.#watches, topicId, made)
+    watch.add(partition, offset, wake)
+    return () => {
+      watch.remove(partition, wake)
+      if (watch.isIdle) this.#watches.delete(topicId)
+    }
+  }
+}

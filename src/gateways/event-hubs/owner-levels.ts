@@ -1,0 +1,200 @@
+import { getOrMake } from '../../base/get-or-make.ts'
+import type { KafkaClient } from '../../client/kafka-client.ts'
+import type { Publisher } from '../../client/publisher.ts'
+import type { ReceivedRecord } from '../../client/received-records.ts'
+import { OWN_TOPICS } from '../../config/own-topics.ts'
+import type { Timer } from '../../env/env.ts'
+import { pause } from '../../env/pause.ts'
+import { NO_RECORD } from '../../records/expected-offset.ts'
+import type { ServiceContext } from '../../services/service.ts'
+import { IndexedTopic } from '../../services/state/indexed-topic.ts'
+import { LastingFailure } from '../../services/state/lasting-failure.ts'
+import { AmqpError } from './amqp/amqp-error.ts'
+
+const TOPIC = OWN_TOPICS.eventHubs.name
+/** The value of a record: the version of its format, the node, the level, and a random id. */
+const CLAIM = /^1 (\d{1,10}) (-?\d{1,20}) ([\w-]{16})$/
+const SWEEP_INTERVAL_MS = 500
+/** The node of an owner that has just left gets this long to say so. */
+const RELEASE_MS = 500
+
+export interface Receiver {
+  /** Names a partition and a consumer group. */
+  readonly key: string
+  readonly ownerLevel: bigint | undefined
+  detach(error: AmqpError): void
+}
+
+interface Claim {
+  readonly offset: number
+  readonly nodeId: number
+  readonly level: bigint
+  readonly id: string
+}
+
+/**
+ * Lets a receiver with an owner level read its partition alone in its group, on all nodes. Its
+ * claim is a record, which its node deletes when it has left. The claims of a node that is not in
+ * the cluster count for nothing, and it deletes them when it is back.
+ */
+export class OwnerLevels {
+  readonly #context: ServiceContext
+  readonly #client: KafkaClient
+  readonly #publisher: Publisher
+  readonly #nodeId: number
+  readonly #failure: LastingFailure
+  /** By key. */
+  readonly #claims = new Map<string, Claim>()
+  /** The admitted receivers of this node, by key. Each new record of the key ends them. */
+  readonly #receivers = new Map<string, Set<Receiver>>()
+  /** The ids for the claims of this node's receivers, also of those that are being admitted. */
+  readonly #ids = new Set<string>()
+  readonly #idOf = new WeakMap<Receiver, string>()
+  #topic: IndexedTopic | undefined
+  #isFollowing = false
+  #timer: Timer | undefined
+
+  constructor(context: ServiceContext, client: KafkaClient, publisher: Publisher) {
+    this.#context = context
+    this.#client = client
+    this.#publisher = publisher
+    this.#nodeId = context.config.get('node.id')
+    this.#failure = new LastingFailure(client.world.clock, context.env.logger, `tidying ${TOPIC}`)
+    this.#sweepLater()
+  }
+
+  /** Detaches those that the receiver replaces. Rejects with `AmqpError` if it must give way. */
+  async admit(receiver: Receiver): Promise<void> {
+    const id = this.#context.env.random.bytes(12).toString('base64url')
+    this.#ids.add(id)
+    this.#idOf.set(receiver, id)
+    try {
+      const { key, ownerLevel } = receiver
+      // A cluster in which nobody has used an owner level needs no topic.
+      if (ownerLevel !== undefined || this.#hasTopic) await this.#claim(receiver, id)
+      const claim = this.#claims.get(key)
+      if (claim?.id !== (ownerLevel === undefined ? undefined : id)) throw stolen(claim)
+      getOrMake(this.#receivers, key, () => new Set()).add(receiver)
+    } catch (error) {
+      this.leave(receiver)
+      throw error
+    }
+  }
+
+  leave(receiver: Receiver): void {
+    const { key } = receiver
+    const receivers = this.#receivers.get(key)
+    if (receivers?.delete(receiver) && receivers.size === 0) this.#receivers.delete(key)
+    this.#ids.delete(this.#idOf.get(receiver) ?? '')
+    this.#release(key).catch((error: unknown) => this.#failure.failed(error))
+  }
+
+  /** Begins again without claims, since the topic is gone or has other data. */
+  forget(): void {
+    this.#topic?.close()
+    this.#topic = undefined
+    this.#isFollowing = false
+    const keys = [...this.#claims.keys()]
+    this.#claims.clear()
+    const error = new AmqpError('amqp:link:detach-forced', 'The owners of partitions were reset.')
+    for (const key of keys) this.#detach(key, error)
+  }
+
+  close(): void {
+    this.#timer?.cancel()
+    this.#timer = undefined
+    this.forget()
+  }
+
+  get #hasTopic(): boolean {
+    return this.#context.topicVersion?.(TOPIC) !== undefined
+  }
+
+  async #caughtUp(): Promise<IndexedTopic> {
+    this.#topic ??= new IndexedTopic({
+      client: this.#client,
+      publisher: this.#publisher,
+      logger: this.#context.env.logger,
+      clock: this.#context.env.clock,
+      topic: TOPIC,
+      apply: (records) => {
+        for (const record of records) this.#apply(record)
+      },
+      onLoss: () => this.forget(),
+    })
+    const topic = this.#topic
+    await topic.catchUp()
+    this.#isFollowing = true
+    return topic
+  }
+
+  /** Stores the receiver's claim. For one without a level, it only deletes a claim that is void. */
+  async #claim({ key, ownerLevel }: Receiver, id: string): Promise<void> {
+    const hasLevel = ownerLevel !== undefined
+    const value = hasLevel ? Buffer.from(`1 ${this.#nodeId} ${ownerLevel} ${id}`) : null
+    for (let hasWaited = false; ; ) {
+      const topic = await this.#caughtUp()
+      const claim = this.#claims.get(key)
+      if (claim === undefined && !hasLevel) return
+      const isLower = claim !== undefined && (!hasLevel || ownerLevel < claim.level)
+      if (isLower && (await this.#holds(claim))) {
+        if (hasWaited || claim.nodeId === this.#nodeId) throw stolen(claim)
+        await pause(this.#client.world.clock, RELEASE_MS)
+        hasWaited = true
+        continue
+      }
+      const change = { key: Buffer.from(key), expectedOffset: claim?.offset ?? NO_RECORD, value }
+      if ((await topic.replace(change)) !== 'conflict') return
+    }
+  }
+
+  async #holds({ nodeId, id }: Claim): Promise<boolean> {
+    if (nodeId === this.#nodeId) return this.#ids.has(id)
+    const { brokers } = await this.#client.withRetries(() => this.#client.metadata([]))
+    return brokers.some((broker) => broker.nodeId === nodeId)
+  }
+
+  #apply({ key: bytes, value, offset }: ReceivedRecord): void {
+    const key = String(bytes)
+    // What no gateway has written is the claim of no node.
+    const [, nodeId = -1, level = 0, id = ''] = CLAIM.exec(String(value)) ?? []
+    if (value === null) this.#claims.delete(key)
+    else this.#claims.set(key, { offset, nodeId: Number(nodeId), level: BigInt(level), id })
+    if (this.#receivers.has(key)) this.#detach(key, stolen(this.#claims.get(key)))
+  }
+
+  #detach(key: string, error: AmqpError): void {
+    for (const receiver of this.#receivers.get(key) ?? []) receiver.detach(error)
+  }
+
+  #isLeftOver({ nodeId, id }: Claim): boolean {
+    return nodeId === this.#nodeId && !this.#ids.has(id)
+  }
+
+  /** Deletes the claim of a receiver of this node that has left. */
+  async #release(key: string): Promise<void> {
+    const claim = this.#claims.get(key)
+    if (claim === undefined || !this.#isLeftOver(claim)) return
+    await this.#topic?.replace({ key: Buffer.from(key), expectedOffset: claim.offset, value: null })
+  }
+
+  /** Notices when another node has created the topic, and releases what a failure has left. */
+  #sweepLater(): void {
+    this.#timer = this.#client.world.clock.after(SWEEP_INTERVAL_MS, async () => {
+      try {
+        if (!this.#isFollowing && this.#hasTopic) await this.#caughtUp()
+        const left = [...this.#claims].filter(([, claim]) => this.#isLeftOver(claim))
+        await Promise.all(left.map(([key]) => this.#release(key)))
+        this.#failure.succeeded()
+      } catch (error) {
+        this.#failure.failed(error)
+      }
+      if (this.#timer !== undefined) this.#sweepLater()
+    })
+  }
+}
+
+function stolen(claim: Claim | undefined): AmqpError {
+  const who = claim ? `A receiver with the owner level (epoch) ${claim.level}` : 'Another receiver'
+  return new AmqpError('amqp:link:stolen', `${who} has this partition in this consumer group.`)
+}

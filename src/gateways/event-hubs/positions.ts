@@ -1,0 +1,119 @@
+// Where a receiver starts, and where a partition ends. The offset of a record is both the offset
+// and the sequence number of its event.
+import { fetchedBatches, recordsOfBatch } from '../../client/fetched-batches.ts'
+import { type IsolationLevel, listOffsets, OffsetTime } from '../../client/offsets.ts'
+import { TimeBudget } from '../../env/time-budget.ts'
+import { AmqpError, notServed } from './amqp/amqp-error.ts'
+import { itemsOf, long, textOf, timestamp, typed, type Value } from './amqp/values.ts'
+import type { Caller } from './gateway.ts'
+import type { HubPartition } from './hubs.ts'
+
+const SELECTOR =
+  /^amqp\.annotation\.x-opt-(offset|sequence-number|enqueued-time) ?(>=?) ?'?(@latest|-?\d{1,19})'?$/
+/** The search for the last event gives up behind so many fetches of aborted records. */
+const MAX_FETCHES = 64
+const FETCH_BYTES = 256 * 1024
+
+export interface Start {
+  readonly offset: number
+  /** Events are skipped up to the first that has at least this time, which may be in the future. */
+  readonly timeMs?: number
+}
+
+export interface LastEvent {
+  readonly offset: number
+  readonly timestampMs: number
+}
+
+/** Resolves to the first offset with at least that time, or to one of `OffsetTime`. */
+export async function offsetAt(
+  { gateway }: Caller,
+  { topic, partition }: HubPartition,
+  time: number,
+  isolation?: IsolationLevel,
+): Promise<number> {
+  const [found] = await listOffsets(gateway.client, [{ topic, partition, time }], isolation)
+  return found?.offset ?? -1
+}
+
+/** Resolves the filter of a link. Without one, it starts at the first event. */
+export async function startOf(
+  caller: Caller,
+  place: HubPartition,
+  filters: Value | undefined,
+): Promise<Start> {
+  const [field, operator, value] = selectorIn(filters)
+  const end = await offsetAt(caller, place, OffsetTime.latest)
+  if (value === '@latest') return { offset: end }
+  const first = Math.min(Number(value) + (operator === '>' ? 1 : 0), Number.MAX_SAFE_INTEGER)
+  if (first <= 0) return { offset: await offsetAt(caller, place, OffsetTime.earliest) }
+  if (field === 'enqueued-time') {
+    const offset = await offsetAt(caller, place, first)
+    return { offset: offset < 0 ? end : offset, timeMs: first }
+  }
+  if (first <= end) return { offset: first }
+  throw beyondEnd(Number(value), end)
+}
+
+export function beyondEnd(offset: number, endOffset: number): AmqpError {
+  const reason = `The supplied offset '${offset}' is invalid. The last offset in the system is '${endOffset - 1}'.`
+  return new AmqpError('com.microsoft:argument-error', reason)
+}
+
+function selectorIn(filters: Value | undefined): readonly (string | undefined)[] {
+  const [, filter, ...others] = itemsOf(filters)
+  if (filter === undefined) return ['offset', '>', '-1']
+  if (others.length > 0) throw notServed('A link with several filters')
+  const found = typed(filter)
+  const match = SELECTOR.exec(textOf(found?.type === 'described' ? found.value : filter) ?? '')
+  if (match !== null) return match.slice(1)
+  const reason = `A filter has the form amqp.annotation.NAME > 'NUMBER', for x-opt-offset, x-opt-sequence-number or x-opt-enqueued-time.`
+  throw new AmqpError('com.microsoft:argument-error', reason)
+}
+
+/**
+ * Resolves to the last event in a range of offsets. Programs read until they have seen it, so it
+ * must not be the marker of a transaction, or a record that was aborted.
+ */
+export async function lastEventIn(
+  caller: Caller,
+  place: HubPartition,
+  startOffset: number,
+  endOffset: number,
+): Promise<LastEvent | undefined> {
+  const { client, hubs } = caller.gateway
+  const budget = new TimeBudget(client.world.clock)
+  let [from, upTo] = [endOffset - 1, endOffset]
+  let offset = from
+  let last: LastEvent | undefined
+  for (let fetches = 0; fetches < MAX_FETCHES; fetches++) {
+    if (offset >= upTo) {
+      upTo = from
+      from = offset = Math.max(startOffset, from - 2 * (endOffset - from))
+      if (last !== undefined) return last
+    }
+    if (upTo <= startOffset) return undefined
+    const fetch = () => hubs.fetch(place, offset, FETCH_BYTES)
+    const fetched = await client.withRetries(() => caller.fetches.run(fetch))
+    if (fetched.kind !== 'records') return last
+    for (const batch of fetchedBatches(fetched.data)) {
+      // Receivers report a batch that cannot be read.
+      const records = recordsOfBatch(place.topic, batch, offset, () => undefined)
+      let step = records.next()
+      for (; !step.done; step = records.next()) {
+        last = { offset: step.value.offset, timestampMs: step.value.timestampMs }
+        if (budget.isOver()) await budget.pause()
+      }
+      offset = step.value
+    }
+  }
+  return last ?? { offset: upTo - 1, timestampMs: 0 }
+}
+
+export function lastEnqueuedFields({ offset, timestampMs }: LastEvent): Record<string, Value> {
+  return {
+    last_enqueued_sequence_number: long(offset),
+    last_enqueued_offset: String(offset),
+    last_enqueued_time_utc: timestamp(timestampMs),
+  }
+}

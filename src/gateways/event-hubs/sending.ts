@@ -1,0 +1,116 @@
+import { TimeBudget } from '../../env/time-budget.ts'
+import type { EndUser } from '../../http/listener-security.ts'
+import { HEADER_BYTES } from '../../records/batch.ts'
+import { recordBytes } from '../../records/build.ts'
+import type { Entity } from './addresses.ts'
+import { AmqpError, notServed } from './amqp/amqp-error.ts'
+import type { Attachment, Target } from './amqp/contract.ts'
+import { partitionOfKey } from './events/partition-key.ts'
+import { recordsOf } from './events/to-records.ts'
+import type { Caller } from './gateway.ts'
+import type { Hub } from './hubs.ts'
+
+/** As in Azure. The SDKs fill their batches up to the size that a link announces. */
+const MAX_MESSAGE_BYTES = 1024 * 1024
+/** Each record has the key of its batch, and headers are longer than the fields that they keep. */
+const MAX_STORED_BYTES = 8 * MAX_MESSAGE_BYTES
+
+/** Opens a link on which a client sends events. Rejects with `AmqpError`. */
+export async function openSending(
+  caller: Caller,
+  entity: Entity,
+  { desiredCapabilities }: Attachment,
+): Promise<Target> {
+  const { hubs } = caller.gateway
+  if (entity.group !== undefined) {
+    throw new AmqpError('amqp:not-allowed', 'Events cannot be sent to a consumer group.')
+  }
+  caller.tokens.authorize('WRITE', entity)
+  if (desiredCapabilities.includes('com.microsoft:idempotent-producer')) {
+    throw notServed('Idempotent publishing')
+  }
+  const { partition } = await hubs.partitionOf(entity.hub, entity.partition ?? '0')
+  const chosen = entity.partition === undefined ? undefined : partition
+  return new Sending(caller, entity, chosen, await hubs.maxBatchBytes(entity.hub))
+}
+
+/** Stores each message of a link whole, in one partition, and in the order of the messages. */
+class Sending implements Target {
+  readonly maxMessageBytes: number
+  readonly #caller: Caller
+  readonly #entity: Entity
+  readonly #partition: number | undefined
+  readonly #maxBatchBytes: number
+  /** Settles when the publisher has the last message. */
+  #handedOver: Promise<unknown> = Promise.resolve()
+  #turn: number
+
+  constructor(
+    caller: Caller,
+    entity: Entity,
+    partition: number | undefined,
+    maxBatchBytes: number,
+  ) {
+    this.maxMessageBytes = Math.min(MAX_MESSAGE_BYTES, maxBatchBytes)
+    this.#caller = caller
+    this.#entity = entity
+    this.#partition = partition
+    this.#maxBatchBytes = maxBatchBytes
+    this.#turn = caller.gateway.context.env.random.below(2 ** 20)
+  }
+
+  check(): EndUser {
+    return this.#caller.tokens.authorize('WRITE', this.#entity)
+  }
+
+  async take(message: Buffer, format: number): Promise<void> {
+    const next = () => this.#handOver(message, format)
+    const handedOver = this.#handedOver.then(next, next)
+    this.#handedOver = handedOver
+    await (await handedOver).stored
+  }
+
+  async #handOver(message: Buffer, format: number): Promise<{ readonly stored: Promise<void> }> {
+    const { context, client, hubs, publisher, counts } = this.#caller.gateway
+    const user = this.check()
+    const hub = await hubs.find(this.#entity.hub)
+    const { key, records } = await recordsOf(message, format, new TimeBudget(client.world.clock))
+    const bytes = records.reduce((sum, each, at) => sum + recordBytes(each, 0, at), HEADER_BYTES)
+    if (bytes > MAX_STORED_BYTES) {
+      const reason = `As records, the events take more than ${MAX_STORED_BYTES} bytes.`
+      throw new AmqpError('amqp:link:message-size-exceeded', reason)
+    }
+    // As with Kafka clients, the message that exceeds the quota passes, and later ones do not.
+    const quota = user.quota(client.settings.clientId)
+    quota?.produced(0)
+    if (quota !== undefined && quota.throttleMs > 0) {
+      const reason = `The quota for sending is used up for ${Math.ceil(quota.throttleMs)} ms.`
+      throw new AmqpError('com.microsoft:server-busy', reason)
+    }
+    quota?.produced(bytes)
+    const published = publisher.publish(hub.name, records, {
+      mayCreate: () => false,
+      timestampMs: context.env.clock.now(),
+      asBatch: {
+        partition: this.#partition ?? this.#choose(hub, key),
+        // A batch that an SDK has filled must fit, though its records are larger than its events.
+        isCompressed: bytes > this.#maxBatchBytes,
+      },
+    })
+    const stored = published.then((outcomes) => {
+      for (const outcome of outcomes) if (outcome instanceof Error) throw outcome
+      counts.sent += outcomes.length
+    })
+    return { stored }
+  }
+
+  /** Without a key, the partitions that have a leader take turns. */
+  #choose({ leaders }: Hub, key: Buffer | null): number {
+    const { length } = leaders
+    if (key !== null) return partitionOfKey(key, length)
+    let tries = length
+    do this.#turn = (this.#turn + 1) % length
+    while (leaders[this.#turn] === -1 && --tries > 0)
+    return this.#turn
+  }
+}
