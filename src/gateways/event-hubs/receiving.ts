@@ -30,6 +30,8 @@ import {
 const PAGE_BYTES = 512 * 1024
 /** How long to wait if a fetch brought nothing, as while records come from the bucket. */
 const RETRY_MS = 50
+/** A quota that holds a receiver back may be raised meanwhile. */
+const MAX_PAUSE_MS = 1_000
 
 /** Opens a link on which a client receives the events of a partition. Rejects with `AmqpError`. */
 export async function openReceiving(
@@ -156,7 +158,8 @@ class Receiving implements Source, Receiver {
     const bytes = (data.records ?? []).reduce((sum, { length }) => sum + length, 0)
     if (bytes > 0 && quota?.fetched(bytes) !== false) await this.#deliver(data, bytes)
     if (this.#offset >= data.lastStableOffset) return true
-    if (this.#offset === from) await pause(client.world.clock, quota?.throttleMs || RETRY_MS)
+    if (this.#offset > from) return false
+    await pause(client.world.clock, Math.min(quota?.throttleMs || RETRY_MS, MAX_PAUSE_MS))
     return false
   }
 

@@ -11,7 +11,6 @@ const STATUSES = {
   'amqp:link:transfer-limit-exceeded': 403,
   'amqp:not-allowed': 400,
   'amqp:not-found': 404,
-  'amqp:not-implemented': 501,
   'amqp:resource-limit-exceeded': 403,
   'amqp:unauthorized-access': 401,
   'com.microsoft:argument-error': 400,
@@ -41,7 +40,10 @@ export function malformed(reason: string): AmqpError {
   return new AmqpError('amqp:decode-error', reason)
 }
 
-/** Takes the subject of a sentence, such as "A transaction". No SDK tries again after it. */
+/**
+ * Takes the subject of a sentence, such as "A transaction". The condition is not
+ * `amqp:not-implemented`, after which the SDKs for Go and Java try again.
+ */
 export function notServed(what: string): AmqpError {
-  return new AmqpError('amqp:not-implemented', `${what} is not served by Ottla.`)
+  return new AmqpError('amqp:not-allowed', `${what} is not served by Ottla.`)
 }
