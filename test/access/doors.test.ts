@@ -5,6 +5,7 @@ import { alterScramUser } from '../../src/client/users.ts'
 import { batchOf } from '../hostile/batches.ts'
 import { CALLERS, type Caller, OF_DEVICES, PRIVATE, passwordOf, SECRET } from './callers.ts'
 import type { Answer, Door, Row, Target, Visit } from './door.ts'
+import { amqp, amqpOverWebSocket } from './doors/amqp.ts'
 import { httpGateway } from './doors/http-gateway.ts'
 import { eventHubs, kafka } from './doors/kafka.ts'
 import { kinesis } from './doors/kinesis.ts'
@@ -17,7 +18,8 @@ import { type SecuredNode, startSecuredNode } from './node.ts'
 /** The admin port is the last, since its super user deletes everything. */
 const DOORS: readonly Door[] = [
   ...[kafka, eventHubs, registry, sql, connect, webConsole, httpGateway, kinesis],
-  ...[pubsubGrpc, pubsubRest, mqtt, mqttOverWebSocket, iotHub, metrics, admin],
+  ...[pubsubGrpc, pubsubRest, mqtt, mqttOverWebSocket, iotHub, amqp, amqpOverWebSocket],
+  ...[metrics, admin],
 ]
 const SUPER_USER = CALLERS.at(-1)!
 const MECHANISM = 'SCRAM-SHA-256'

@@ -86,12 +86,16 @@ export async function startSecuredNode(deviceTopics: readonly string[]): Promise
     }
     const client = await clusterClient(address, { timeoutMs: 30_000, login })
     await createAcls(client, ACLS)
+    const { port } = new URL(lines.find(({ msg }) => msg === 'ready').eventHubs)
     return {
       client,
       clusterId: (await client.metadata([])).clusterId ?? '',
       kafkaPort: Number(address.split(':')[1]),
-      eventHubsPort: Number(new URL(lines.find(({ msg }) => msg === 'ready').eventHubs).port),
-      httpPorts: lines.filter(({ msg }) => msg === 'an HTTP port is open'),
+      eventHubsPort: Number(port),
+      // The gateway for Event Hubs does not know which port the broker has got.
+      httpPorts: lines
+        .filter(({ msg }) => msg === 'an HTTP port is open')
+        .map((open) => ({ ...open, url: open.url.replace(/:0$/, `:${port}`) })),
       close: () => {
         client.close()
         return stop()

@@ -1,5 +1,6 @@
 import '../../cloud-sdks.ts'
 import * as aws from '@aws-sdk/client-kinesis'
+import { EventHubConsumerClient, EventHubProducerClient } from '@azure/event-hubs'
 import { PubSub } from '@google-cloud/pubsub'
 import { EventSource } from 'eventsource'
 import { Kafka, type KafkaConfig, logLevel, Partitioners } from 'kafkajs'
@@ -69,6 +70,32 @@ async function kafkaClient(kafka: Kafka, groupId: string): Promise<Client> {
       })
     },
     close: async () => void (await Promise.all([producer.disconnect(), consumer.disconnect()])),
+  }
+}
+
+async function amqpClient({ eventHubsConnectionString: connection = '' }: Node): Promise<Client> {
+  onLoopback(/sb:[^;]*/.exec(connection)?.[0])
+  const options = { retryOptions: { maxRetries: 0 } }
+  const producer = new EventHubProducerClient(connection, TOPIC, options)
+  const consumer = new EventHubConsumerClient('$Default', connection, TOPIC, options)
+  return {
+    write: ({ key: partitionKey, value: body, headers: properties }) =>
+      producer.sendBatch([{ body, properties }], { partitionKey }),
+    read: async (progress, seen, failed) => {
+      const handlers = {
+        processEvents: async (events) => {
+          for (const { partitionKey: key, body: value, properties, offset } of events) {
+            progress.position = offset
+            seen({ key, value, headers: { ...properties } })
+          }
+        },
+        processError: async (error) => failed(error),
+      }
+      const startPosition = { offset: progress.position ?? '-1' }
+      const batches = { maxBatchSize: 500, maxWaitTimeInSeconds: 0.1 }
+      consumer.subscribe('0', handlers, { startPosition, skipParsingBodyAsJson: true, ...batches })
+    },
+    close: async () => void (await Promise.all([producer.close(), consumer.close()])),
   }
 }
 
@@ -205,6 +232,7 @@ export const PROTOCOLS = {
     const login = { username: '$ConnectionString', password: eventHubsConnectionString! }
     return kafkaClient(kafkaOf(servers!, { sasl: { mechanism: 'plain', ...login } }), '$Default')
   },
+  AMQP: amqpClient,
   HTTP: httpClient,
   Kinesis: kinesisClient,
   'Pub/Sub': pubsubClient,

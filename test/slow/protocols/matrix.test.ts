@@ -132,7 +132,7 @@ describe('records that only Kafka can write', () => {
 
   it.each(NAMES)('are read through %s, but for the aborted one', async (name) => {
     const seen = await readers[NAMES.indexOf(name)]!.upTo(9)
-    const tombstone = ['Kafka', 'Event Hubs', 'HTTP'].includes(name) ? null : ''
+    const tombstone = ['Kafka', 'Event Hubs', 'AMQP', 'HTTP'].includes(name) ? null : ''
     expect(seen.filter(({ key }) => key === 'a').map(text)).toEqual([
       ...[tombstone, 'repeated', 'binary header'],
       ...['zipped 1', 'zipped 2', 'last'],

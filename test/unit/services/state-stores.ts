@@ -144,6 +144,8 @@ const OF_SERVICES: Record<keyof typeof OWN_TOPICS, Open | null> = {
   },
   // Messages between nodes, which are deleted after some minutes.
   deviceCalls: null,
+  // The claims of receivers, which end with their connections.
+  eventHubs: null,
 }
 
 function ofQuery(client: KafkaClient): Store {

@@ -1,12 +1,12 @@
 import { Kafka, type KafkaConfig, logLevel, Partitioners } from 'kafkajs'
 import { describe, expect, it, onTestFinished } from 'vitest'
-import { BrokerConfig } from '../../../src/config/broker-config.ts'
-import { listenersOf, moveListener } from '../../../src/config/listeners.ts'
-import type { EmbeddedKafka, StartBrokerOptions } from '../../../src/embed/contract.ts'
-import { startBroker, startCluster } from '../../../src/embed/index.ts'
-import { checkPorts } from '../../../src/launch/check-ports.ts'
-import { HOST } from '../../host.ts'
-import { freePort } from '../../start-node.ts'
+import { BrokerConfig } from '../../../../src/config/broker-config.ts'
+import { listenersOf, moveListener } from '../../../../src/config/listeners.ts'
+import type { EmbeddedKafka, StartBrokerOptions } from '../../../../src/embed/contract.ts'
+import { startBroker, startCluster } from '../../../../src/embed/index.ts'
+import { checkPorts } from '../../../../src/launch/check-ports.ts'
+import { HOST } from '../../../host.ts'
+import { freePort } from '../../../start-node.ts'
 
 const ANN = { username: 'ann', password: 'c2VjcmV0+/==' }
 
