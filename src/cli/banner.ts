@@ -50,7 +50,7 @@ export function banner(style: Style, config: BrokerConfig, facts: BannerFacts): 
       const row = port(name, variable + style.accent(variables[urlVariable] ?? ''), who[name])
       if (name !== 'eventhubs') return [row]
       const connection = variables['EVENTHUB_CONNECTION_STRING'] ?? ''
-      return [row, ['', 'for Kafka clients; AMQP is not spoken'], ['', connection]]
+      return [row, ['', "for Azure's SDKs and for Kafka clients"], ['', connection]]
     }),
     ['ready', `after ${Math.round(facts.startMs)} ms`],
   ]

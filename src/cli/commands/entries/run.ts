@@ -27,7 +27,7 @@ export const command: BrokerCommand = {
         ...SERVICES.map(({ name, urlVariable }): Row => {
           return [urlVariable, `${SCHEMES[name] ?? 'http://'}HOST:PORT; needs --with ${name}`]
         }),
-        ['EVENTHUB_CONNECTION_STRING', 'the password of $ConnectionString; needs --with eventhubs'],
+        ['EVENTHUB_CONNECTION_STRING', 'for SDKs and Kafka clients; needs --with eventhubs'],
       ],
     },
     {
