@@ -6,18 +6,15 @@
  * processor time, and of the ratios of each round. The loads are put-1, put-500, get-10 and
  * get-1000. `--alone` leaves out the others, for a profile. Linux only.
  */
-import { spawn } from 'node:child_process'
 import { rmSync } from 'node:fs'
 import { Agent, request } from 'node:http'
 import { join } from 'node:path'
-import { createInterface } from 'node:readline'
 import { fileURLToPath } from 'node:url'
 import { parseArgs } from 'node:util'
 import { kinesisEmulators } from '../compat-tests/kinesis/toolchain.ts'
 import { until } from '../compat-tests/servers/until.ts'
-import { onLoopback } from '../test/cloud-sdks.ts'
 import { median, pause, printLine, processorMs, temporaryFolder } from './measuring.ts'
-import { stopped } from './processes.ts'
+import { type NodeServer as Server, startNodeServer as start } from './node-server.ts'
 
 const MAIN = fileURLToPath(new URL('../dist/main.js', import.meta.url))
 const ON_LOOPBACK = fileURLToPath(new URL('baselines/on-loopback.cjs', import.meta.url))
@@ -45,35 +42,6 @@ const { values: options, positionals: names } = parseArgs({
     'node-options': { type: 'string', default: '' },
   },
 })
-
-interface Server {
-  readonly name: string
-  readonly url: URL
-  readonly pid: number
-  stop(): Promise<void>
-}
-
-/** `ready` finds the URL in a line of the output. */
-async function start(name: string, words: string[], ready: RegExp, env = {}): Promise<Server> {
-  const child = spawn(process.execPath, words, {
-    env: { ...process.env, ...env },
-    // kinesis-local warns of each request that keeps it busy.
-    stdio: ['ignore', 'pipe', name === 'kinesis-local' ? 'ignore' : 'inherit'],
-  })
-  try {
-    for await (const line of createInterface(child.stdout)) {
-      const url = ready.exec(line)?.[1]
-      if (url === undefined) continue
-      return { name, url: onLoopback(url), pid: child.pid!, stop: () => stopped(child) }
-    }
-    throw new Error(`${name} did not start`)
-  } catch (error) {
-    await stopped(child)
-    throw error
-  } finally {
-    child.stdout.resume()
-  }
-}
 
 const agent = new Agent({ keepAlive: true })
 /** The emulators want a signature, and do not verify it. */
