@@ -33,7 +33,7 @@ export class Namespace implements Container, Caller {
   readonly fetches = new Slots(() => FETCHES_AT_ONCE)
   readonly #memory: Shares
   readonly #remoteAddress: string
-  #shareName: string | undefined
+  #name: string | undefined
   readonly #requests = new Requests(
     (node, request) => perform(this, node, request),
     (error) => this.refusalOf(error),
@@ -72,14 +72,19 @@ export class Namespace implements Container, Caller {
     return openReceiving(this, entityOf(path), attachment, sender)
   }
 
-  reserve(bytes: number): boolean {
+  /** It is fixed at its first use, so that memory is released under the name that has taken it. */
+  get name(): string {
     const { firstUser } = this.tokens
-    this.#shareName ??= firstUser === undefined ? '' : `${this.#remoteAddress} ${firstUser}`
-    return this.#memory.take(this.#shareName, bytes)
+    this.#name ??= firstUser === undefined ? '' : `${this.#remoteAddress} ${firstUser}`
+    return this.#name
+  }
+
+  reserve(bytes: number): boolean {
+    return this.#memory.take(this.name, bytes)
   }
 
   release(bytes: number): void {
-    if (this.#shareName !== undefined) this.#memory.release(this.#shareName, bytes)
+    if (bytes > 0) this.#memory.release(this.name, bytes)
   }
 
   refusalOf(error: unknown): AmqpError {

@@ -196,9 +196,10 @@ class Receiving implements Source, Receiver {
   async #waitWith(pageBytes: number, { key, value }: ReceivedRecord): Promise<boolean> {
     // A record keeps its whole batch in memory, which may be much larger when decompressed.
     const bytes = pageBytes + ((value ?? key)?.buffer.byteLength ?? 0)
-    if (this.#isDetached || !this.#caller.reserve(bytes)) return false
+    const { name, gateway } = this.#caller
+    if (this.#isDetached || !gateway.pages.take(name, bytes)) return false
     await this.#untilWoken()
-    this.#caller.release(bytes)
+    gateway.pages.release(name, bytes)
     return true
   }
 

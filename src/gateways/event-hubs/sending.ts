@@ -1,3 +1,5 @@
+import { ErrorCode } from '#protocol'
+import { hasCode } from '../../client/broker-error.ts'
 import { TimeBudget } from '../../env/time-budget.ts'
 import type { EndUser } from '../../http/listener-security.ts'
 import { HEADER_BYTES } from '../../records/batch.ts'
@@ -6,7 +8,7 @@ import type { Entity } from './addresses.ts'
 import { AmqpError, notServed } from './amqp/amqp-error.ts'
 import type { Attachment, Target } from './amqp/contract.ts'
 import { partitionOfKey } from './events/partition-key.ts'
-import { recordsOf } from './events/to-records.ts'
+import { type Batch, recordsOf } from './events/to-records.ts'
 import type { Caller } from './gateway.ts'
 import type { Hub } from './hubs.ts'
 
@@ -71,7 +73,7 @@ class Sending implements Target {
   }
 
   async #handOver(message: Buffer, format: number): Promise<{ readonly stored: Promise<void> }> {
-    const { context, client, hubs, publisher, counts } = this.#caller.gateway
+    const { client, hubs } = this.#caller.gateway
     const user = this.check()
     const hub = await hubs.find(this.#entity.hub)
     const { key, records } = await recordsOf(message, format, new TimeBudget(client.world.clock))
@@ -88,20 +90,28 @@ class Sending implements Target {
       throw new AmqpError('com.microsoft:server-busy', reason)
     }
     quota?.produced(bytes)
-    const published = publisher.publish(hub.name, records, {
-      mayCreate: () => false,
-      timestampMs: context.env.clock.now(),
-      asBatch: {
-        partition: this.#partition ?? this.#choose(hub, key),
-        // A batch that an SDK has filled must fit, though its records are larger than its events.
-        isCompressed: bytes > this.#maxBatchBytes,
-      },
-    })
-    const stored = published.then((outcomes) => {
-      for (const outcome of outcomes) if (outcome instanceof Error) throw outcome
-      counts.sent += outcomes.length
-    })
+    const isOversize = bytes > this.#maxBatchBytes
+    const stored = this.#store(this.#partition ?? this.#choose(hub, key), records, isOversize)
+    // The next message must not overtake a second attempt.
+    if (isOversize) await stored
     return { stored }
+  }
+
+  /**
+   * A batch that an SDK has filled must be stored, though its records are larger than its events.
+   * Compression comes first, since the marker of a transaction leaves a gap in the offsets.
+   */
+  async #store(partition: number, records: Batch['records'], isOversize: boolean): Promise<void> {
+    const { context, publisher, splitBatches, counts } = this.#caller.gateway
+    const [topic, timestampMs] = [this.#entity.hub, context.env.clock.now()]
+    const asBatch = { partition, isCompressed: isOversize }
+    const options = { mayCreate: () => false, timestampMs, asBatch }
+    const outcomes = await publisher.publish(topic, records, options)
+    const error = outcomes.find((outcome) => outcome instanceof Error)
+    if (isOversize && records.length > 1 && hasCode(error, ErrorCode.MESSAGE_TOO_LARGE)) {
+      await splitBatches.store({ topic, partition, timestampMs }, records, this.#maxBatchBytes >> 1)
+    } else if (error !== undefined) throw error
+    counts.sent += records.length
   }
 
   /** Without a key, the partitions that have a leader take turns. */

@@ -12,9 +12,11 @@ import type { Gateway } from './gateway.ts'
 import { Hubs } from './hubs.ts'
 import { Namespace } from './namespace.ts'
 import { OwnerLevels } from './owner-levels.ts'
+import { SplitBatches } from './split-batches.ts'
 
 /** For the events that wait to be stored or to be read. */
 const MAX_MEMORY_BYTES = 256 * 1024 * 1024
+const MAX_PAGE_BYTES = 128 * 1024 * 1024
 
 type Accept = (socket: Socket, remoteAddress: string) => void
 
@@ -36,6 +38,8 @@ export const start: StartService = async (context) => {
     context,
     client,
     publisher,
+    splitBatches: new SplitBatches(client, context.config.get('node.id')),
+    pages: new Shares(MAX_PAGE_BYTES),
     hubs: new Hubs(context, client),
     owners: new OwnerLevels(context, client, publisher),
     counts: { sent: 0, received: 0, lost: 0 },

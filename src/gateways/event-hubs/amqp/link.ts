@@ -75,7 +75,7 @@ export abstract class Link<Terminus extends Source | Target = Source | Target> {
 
   /** Does nothing if the link is detached. Its handle is in use until the client detaches too. */
   detach(error: unknown, closes = true): void {
-    if (this.#asked !== undefined) this.#answer(this.#asked, undefined)
+    if (this.#asked !== undefined) this.#answer(this.#asked, undefined, error)
     else if (this.terminus === undefined) return
     this.end()
     const refusal = error === undefined ? undefined : this.host.container.refusalOf(error)
@@ -92,9 +92,12 @@ export abstract class Link<Terminus extends Source | Target = Source | Target> {
   }
 
   /** A link is refused by an `attach` that lacks our end, and a `detach` after it. */
-  #answer(asked: readonly Value[], terminus: Source | Target | undefined): void {
+  #answer(asked: readonly Value[], terminus: Source | Target | undefined, error?: unknown): void {
     const [name = null, , role, sendMode, receiveMode, source = null, target = null] = asked
     const weSend = role === true
+    // The SDK for Go takes a refusal as final only if both ends are missing. It recognizes a stolen
+    // link only if they are not.
+    const isStolen = error instanceof AmqpError && error.condition === 'amqp:link:stolen'
     this.#asked = undefined
     this.host.send('attach', [
       name,
@@ -103,7 +106,7 @@ export abstract class Link<Terminus extends Source | Target = Source | Target> {
       sendMode ?? ubyte(2),
       (weSend ? receiveMode : undefined) ?? ubyte(0),
       terminus === undefined ? null : source,
-      terminus === undefined ? null : target,
+      terminus === undefined && !isStolen ? null : target,
       null,
       false,
       weSend ? uint(0) : null,

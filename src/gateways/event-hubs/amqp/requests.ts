@@ -70,6 +70,8 @@ export class Requests {
       status = {
         'status-code': int(refusal.status),
         'status-description': refusal.message,
+        // The SDK for Python looks for this name in the replies of `$management`.
+        statusDescription: refusal.message,
         'error-condition': symbol(refusal.condition),
       }
     }

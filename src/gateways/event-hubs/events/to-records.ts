@@ -35,12 +35,16 @@ export async function recordsOf(bytes: Buffer, format: number, budget: TimeBudge
   const key = keyOf(message)
   if (format === 0) return { key, records: [recordOf(message, key)] }
   const records: RecordToBuild[] = []
+  let sharedKey = key
   for (const { name, value } of message.body) {
     if (name !== 'data' || !Buffer.isBuffer(value)) {
       throw malformed('A batch has a section that is not an event.')
     }
     const event = decodeMessage(value)
-    records.push(recordOf(event, key ?? keyOf(event)))
+    const ownKey = keyOf(event)
+    // Java's buffered producer mixes keys, and gives a batch the annotations of its first event.
+    if (ownKey !== null && records.length === 0) sharedKey = null
+    records.push(recordOf(event, ownKey ?? sharedKey))
     if (budget.isOver()) await budget.pause()
   }
   return { key, records }

@@ -1,3 +1,4 @@
+import { randomBytes } from 'node:crypto'
 import { once } from 'node:events'
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
 import { deleteRecords } from '../../../../src/client/records-deletion.ts'
@@ -34,6 +35,10 @@ afterAll(async () => {
 
 const stored = async (hub: string) => (await gateway.broker.records(hub)).map((each) => each.text())
 const batchOf = (events: Buffer[]) => Buffer.concat(events.map(event))
+const keyed = (key: string, rest = event('x')) => {
+  const annotations = mapOf({ 'x-opt-partition-key': key }, symbol)
+  return Buffer.concat([encode(described('message-annotations', annotations)), rest])
+}
 const numbers = (length: number) => Array.from({ length }, (_, at) => String(at))
 
 describe('a sender', () => {
@@ -54,14 +59,34 @@ describe('a sender', () => {
 
   it('has none of a batch stored if one event is refused or malformed', async () => {
     const { hub, link } = await sender({ 'cleanup.policy': 'compact' })
-    const key = described('message-annotations', mapOf({ 'x-opt-partition-key': 'k' }, symbol))
-    const good = Buffer.concat([encode(key), event('good')])
+    const good = keyed('k', event('good'))
     const send = (last: Buffer) => link.send(batchOf([good, last]), BATCH_FORMAT)
     await expect(send(event('no key'))).rejects.toThrow('amqp:not-allowed')
     await expect(send(good.subarray(0, -1))).rejects.toThrow('amqp:decode-error')
     expect(await stored(hub)).toEqual([])
     await send(good)
     expect(await stored(hub)).toEqual(['good', 'good'])
+  })
+
+  it('gives each event its own key, or else that of the batch', async () => {
+    const { hub, link } = await sender()
+    await link.send(keyed('a', batchOf([keyed('a'), keyed('b'), event('x')])), BATCH_FORMAT)
+    await link.send(keyed('c', batchOf([event('x'), event('x')])), BATCH_FORMAT)
+    const keys = (await gateway.broker.records(hub)).map(({ key }) => key?.toString())
+    expect(keys).toEqual(['a', 'b', undefined, 'c', 'c'])
+  })
+
+  it('has a full batch that cannot be compressed stored in order, and whole or not at all', async () => {
+    const { hub, link } = await sender({ 'cleanup.policy': 'compact' })
+    const properties = encode(described('properties', ['', Buffer.of(), '', '', '', '']))
+    const large = () => Buffer.concat([properties, event(randomBytes(104_774))])
+    const events = Array.from({ length: 9 }, () => keyed('k', large()))
+    await expect(link.send(batchOf([...events, large()]), BATCH_FORMAT)).rejects.toThrow('key')
+    link.transfer(batchOf([...events, events[0]]), { format: BATCH_FORMAT, settled: true })
+    await link.send(keyed('k'))
+    const records = await gateway.broker.waitForRecords(hub, { count: 11 })
+    expect(records.map(({ value }) => value.length)).toEqual([...Array(10).fill(104_774), 1])
+    expect(gateway.broker.recorder.requests.map(({ api }) => api)).toContain('EndTxn')
   })
 
   it('is accepted only when the log has answered, and stored once if that answer is lost', async () => {
@@ -138,6 +163,17 @@ describe('a receiver', () => {
       for (const value of ['first', ...values]) expect((await each.text()) === value).toBe(true)
       client.socket.resume()
     }
+  })
+
+  it('takes no memory from senders while it waits for credit, and goes on without its page', async () => {
+    const { hub, client, link } = await receiver(['a', 'b', 'x'.repeat(400_000)])
+    let last = link
+    for (let count = 0; count < 200; count++) {
+      last = await client.attach(true, partitionOf(hub))
+      await last.flow(1).text()
+    }
+    await (await client.attach(false, hub)).send(event('x'.repeat(1_000_000)))
+    expect(await last.flow(2).text()).toBe('b')
   })
 
   it('starts at the end as it was at the attach, or at a time that is still to come', async () => {
