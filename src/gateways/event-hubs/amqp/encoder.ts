@@ -5,16 +5,20 @@ const FIRST_BYTES = 512
 export const LIST = 0xd0
 export const MAP = 0xd1
 const ARRAY = 0xf0
+const SIGNED_CODES = { long: 0x81, timestamp: 0x83 } as const
 
 /** Writes values one after another. Throws `RangeError` for a number beyond its type. */
 export class Encoder {
   length = 0
   #bytes: Buffer = EMPTY
+  /** The next output is likely to be as long as the last, and then need not grow. */
+  #lastLength = 0
 
   /** Returns what was written, and begins again. */
   take(): Buffer {
     const written = this.#bytes.subarray(0, this.length)
     this.#bytes = EMPTY
+    this.#lastLength = this.length
     this.length = 0
     return written
   }
@@ -51,6 +55,14 @@ export class Encoder {
     return this.setUint32(this.#reserve(4), value)
   }
 
+  /** Writes a safe integer without the cost of a bigint. */
+  int64(type: 'long' | 'timestamp', value: number): this {
+    const high = Math.floor(value / 2 ** 32) >>> 0
+    return this.byte(SIGNED_CODES[type])
+      .uint32(high)
+      .uint32(value >>> 0)
+  }
+
   setUint32(at: number, value: number): this {
     this.#bytes.writeUInt32BE(value, at)
     return this
@@ -84,12 +96,12 @@ export class Encoder {
       }
       case 'long':
       case 'timestamp': {
-        const at = this.byte(typed.type === 'long' ? 0x81 : 0x83).#reserve(8)
+        const at = this.byte(SIGNED_CODES[typed.type]).#reserve(8)
         this.#bytes.writeBigInt64BE(typed.value, at)
         return this
       }
       case 'uint':
-        return this.byte(0x70).uint32(typed.value)
+        return typed.value === 0 ? this.byte(0x43) : this.byte(0x70).uint32(typed.value)
       default: {
         const { code, bytes, format } = NUMBER_TYPES[typed.type]
         const at = this.byte(code).#reserve(bytes)
@@ -121,7 +133,9 @@ export class Encoder {
     const at = this.length
     this.length += count
     if (this.length > this.#bytes.length) {
-      const larger = Buffer.allocUnsafe(Math.max(this.length + FIRST_BYTES, 2 * at))
+      const larger = Buffer.allocUnsafe(
+        Math.max(this.length, this.#lastLength, 2 * at) + FIRST_BYTES,
+      )
       if (at > 0) this.#bytes.copy(larger, 0, 0, at)
       this.#bytes = larger
     }

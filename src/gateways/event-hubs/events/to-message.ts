@@ -6,7 +6,7 @@ import { AmqpError, malformed } from '../amqp/amqp-error.ts'
 import { decode } from '../amqp/decoder.ts'
 import { Encoder, encode, MAP } from '../amqp/encoder.ts'
 import { type BodySection, decodeMessage } from '../amqp/message.ts'
-import { itemsOf, long, symbol, textOf, timestamp, type Value } from '../amqp/values.ts'
+import { itemsOf, symbol, textOf, type Value } from '../amqp/values.ts'
 import {
   ANNOTATIONS,
   BODY,
@@ -51,8 +51,8 @@ export function messageOf(record: Event, deliveryAnnotations?: Buffer): Buffer {
   const count = annotations.length + (key === null ? 6 : 8)
   const place = out.descriptor('message-annotations').begin(MAP, count)
   for (const item of annotations) out.value(item)
-  out.raw(SEQUENCE_NUMBER).value(long(offset)).raw(OFFSET).value(String(offset))
-  out.raw(ENQUEUED_TIME).value(timestamp(timestampMs))
+  out.raw(SEQUENCE_NUMBER).int64('long', offset).raw(OFFSET).value(String(offset))
+  out.raw(ENQUEUED_TIME).int64('timestamp', timestampMs)
   if (key !== null) {
     if (isUtf8(key)) out.raw(TEXT_KEY).value(key.toString())
     else out.raw(BINARY_KEY).value(key)
