@@ -1,4 +1,5 @@
 import java.io.BufferedReader;
+import java.io.IOException;
 import java.io.InputStreamReader;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -24,8 +25,9 @@ import org.apache.kafka.common.serialization.StringDeserializer;
 import org.apache.kafka.common.serialization.StringSerializer;
 
 /**
- * Transactions BOOTSTRAP TOPIC REQUEST_TIMEOUT_MS: writes transactions to three partitions until a
- * line arrives on standard input, while brokers fail, and then checks the committed records. Prints
+ * Transactions BOOTSTRAP TOPIC REQUEST_TIMEOUT_MS: writes transactions to three partitions while
+ * brokers fail. A number on standard input says after how many commits in all it waits for the next
+ * line. After the line "end", it stops writing and checks the committed records. Prints
  * "committed VALUE" or "aborted VALUE" for each transaction with a known outcome, "read VALUE
  * PARTITION" for each record of the final read, and results in the format of all suites.
  */
@@ -36,6 +38,7 @@ public final class Transactions {
   private static String bootstrap;
   private static String requestTimeoutMs;
   private static Admin admin;
+  private static int commitsWanted = Integer.MAX_VALUE;
 
   public static void main(String[] arguments) throws Exception {
     bootstrap = arguments[0];
@@ -136,7 +139,7 @@ public final class Transactions {
     TreeSet<String> aborted = new TreeSet<>();
     BufferedReader input = new BufferedReader(new InputStreamReader(System.in));
     KafkaProducer<String, String> producer = producer("java-writer");
-    for (int number = 0; !input.ready(); number++) {
+    for (int number = 0; mayGoOn(input, committed.size()); number++) {
       String value = "v" + number;
       boolean wanted = number % 5 != 4;
       Boolean isCommitted = null;
@@ -154,6 +157,16 @@ public final class Transactions {
     while (!Boolean.TRUE.equals(transact(producer, topic, "end", true))) {}
     producer.close();
     verify(topic, committed, aborted);
+  }
+
+  /** Waits until more commits are wanted. Returns false after the line "end". */
+  private static boolean mayGoOn(BufferedReader input, int commits) throws IOException {
+    while (input.ready() || commits >= commitsWanted) {
+      String line = input.readLine();
+      if (line == null || line.equals("end")) return false;
+      commitsWanted = Integer.parseInt(line);
+    }
+    return true;
   }
 
   /** Runs a transaction and returns whether it was committed. Throws if the outcome is unknown. */

@@ -28,6 +28,13 @@ export class JavaWriter implements Writer {
     }
   }
 
+  /** Has it wait after `count` further commits, until the next call. Returns the total then. */
+  pauseAfter(count: number): number {
+    const total = this.committed.length + count
+    this.#child.stdin.write(`${total}\n`)
+    return total
+  }
+
   end(): void {
     this.#child.stdin.end('end\n')
   }

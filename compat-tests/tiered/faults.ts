@@ -13,7 +13,10 @@ import { until, within } from '../servers/until.ts'
 import { eagerTiering } from './answers.ts'
 import { HoldingProxy } from './holding-proxy.ts'
 
-/** Transactions that must be committed during each fault. */
+/**
+ * Transactions that are committed during each fault. Then the writer waits: each run of the tiering
+ * task seals a segment, and a busy machine uploads fewer than a steady writer would fill.
+ */
 const STEP = 5
 const TIERED = 'remote.storage.enable=true,segment.ms=1000,local.retention.ms=1'
 /** After an outage, each segment is uploaded, and then checked by three replicas. */
@@ -51,7 +54,7 @@ class Observed {
   }
 
   async commits(why: string): Promise<void> {
-    const wanted = this.#writer.committed.length + STEP
+    const wanted = this.#writer.pauseAfter(STEP)
     await until(`commits ${why}`, () => this.#writer.committed.length >= wanted)
   }
 
@@ -77,11 +80,18 @@ export async function tierThroughFaults(seaweed: Seaweed): Promise<void> {
     ...seaweed.settingsFor('faults'),
     'ottla.remote.storage.endpoint': await proxy.listen(),
     'auto.leader.rebalance.enable': 'false',
-    // A stop waits this long for a bucket that hangs, while the writer's segments pile up.
+    // A stop waits this long for a bucket that hangs.
     'ottla.remote.stop.timeout.ms': '2000',
   })
   const writer = new JavaWriter(cluster.address, 5_000)
   const partition = new Observed(cluster, writer)
+  /** Holds up the next such write to the bucket, and leaves transactions under way. */
+  const hold = async (pattern: RegExp) => {
+    writer.pauseAfter(STEP)
+    const write = await proxy.hold(pattern)
+    writer.pauseAfter(STEP)
+    return write
+  }
   try {
     await partition.commits('at first')
     await partition.tool('kafka-configs', '--alter', '--add-config', TIERED)
@@ -89,7 +99,7 @@ export async function tierThroughFaults(seaweed: Seaweed): Promise<void> {
 
     await check('restart', 'a leader is killed while it uploads a segment', async () => {
       const { leader } = await partition.replicas()
-      const upload = await proxy.hold(/\/0\/\d+-.*\.log/)
+      const upload = await hold(/\/0\/\d+-.*\.log/)
       await leader.process.kill()
       await partition.tiers('without the leader')
       assert.equal(await upload.release(), 200)
@@ -99,7 +109,7 @@ export async function tierThroughFaults(seaweed: Seaweed): Promise<void> {
 
     await check('restart', "a suspended leader's late manifest is refused", async () => {
       const { leader } = await partition.replicas()
-      const manifest = await proxy.hold(/\/0\/manifest/)
+      const manifest = await hold(/\/0\/manifest/)
       leader.process.pause()
       partition.suspended = leader
       try {
@@ -118,6 +128,7 @@ export async function tierThroughFaults(seaweed: Seaweed): Promise<void> {
       try {
         const end = await partition.offset('latest')
         const { leader } = await partition.replicas()
+        writer.pauseAfter(STEP)
         await leader.process.stop()
         await partition.commits('without bucket and leader')
         await leader.process.start()
