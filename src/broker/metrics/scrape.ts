@@ -41,6 +41,11 @@ export async function scrape(
     ...(await groupFamilies(context)),
     ...(await producerCheckFamilies(context)),
     ...clientFamilies(context),
+    counter(
+      'ottla_share_records_lost_total',
+      'Records that were removed before a webhook, a subscription or a share group was done with them.',
+      [{ value: context.sharePartitionManager.lostCount }],
+    ),
     gauge('kafka_server_socket_server_metrics_connection_count', 'Connections of clients.', [
       { value: connectionCount },
     ]),

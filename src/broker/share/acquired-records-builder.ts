@@ -1,7 +1,7 @@
 import { bigBuffers } from '../../base/big-buffers.ts'
 import { pushAll } from '../../base/push-all.ts'
+import type { Acquisition } from './acquisition.ts'
 import type { AcquiredRange } from './delivery.ts'
-import type { Acquisition } from './in-flight.ts'
 
 /**
  * The records that a member gets from one partition: whole batches of the log, and the ranges that

@@ -8,8 +8,10 @@ import { baseOffsetOf, lastOffsetOf, sizeOf } from '../../records/batch.ts'
 import { isRemote, readWhole } from '../tiered/reading/whole-log.ts'
 import { bucketIsAway } from '../tiered/reading/whole-slice.ts'
 import { AcquiredRecordsBuilder, type Taken } from './acquired-records-builder.ts'
+import type { Acquisition, Picker } from './acquisition.ts'
 import { inspected, maxDelayMs } from './delays.ts'
-import type { Acquisition, InFlight, Picker } from './in-flight.ts'
+import type { Inspected } from './delivery.ts'
+import type { InFlight } from './in-flight.ts'
 import type { SharedLog } from './shared-log.ts'
 import type { ShareKey } from './state-records.ts'
 import { type WaitingRecords, Window } from './window.ts'
@@ -28,6 +30,11 @@ export interface AcquirerOptions {
  * have the records already.
  */
 const READ_BYTES = 128 * 1024
+/** A request that has records does not wait while a long line is read. */
+const MAX_READS_IN_VAIN = 16
+/** Any number of records may be parked, and other partitions get their turn meanwhile. */
+const MAX_READS_PAST_PARKED = 256
+const NO_ROOM = () => 0
 
 /** Reads the log of a share partition, takes its records into flight, and acquires them. */
 export class Acquirer {
@@ -71,19 +78,28 @@ export class Acquirer {
     hold: (bytes: number) => boolean,
   ): Promise<Taken> {
     const { source, clock } = this.#options
+    // Parked records come back through their lines, whoever reads now.
+    if (!records.parked.isEmpty) {
+      this.lease(true)
+      await this.#refill(records)
+    }
     const builder = new AcquiredRecordsBuilder(acquisition)
     const picker = records.picker(acquisition)
     let position = 0
+    let readsInVain = 0
     for (let reads = 0; !acquisition.isOver && builder.sizeBytes < maxBytes; reads++) {
       // Thousands of records that have to wait may come before the first that need not.
       if (reads > 0 && this.#inspects !== 'nothing') await endOfTurn(clock)
       this.#requireOpen()
-      records.beginAt(source.log.logStartOffset)
       this.#chooseInspection(records)
+      records.beginAt(source.log.logStartOffset)
       const next = picker.nextToRead(position)
       // Other requests can make earlier records due for inspection. Clients would take those of a
       // batch that is out of order in a response for gaps.
       if (!this.#mayRead(records, next) || (next < position && builder.sizeBytes > 0)) break
+      if (acquisition.count > 0 && readsInVain > MAX_READS_IN_VAIN) break
+      const passesParked = next >= records.endOffset && !records.parked.isEmpty
+      if (passesParked && readsInVain > MAX_READS_PAST_PARKED) break
       position = next
       const readBytes = Math.min(READ_BYTES, maxBytes - builder.sizeBytes)
       const slice = await this.#read(position, readBytes).catch((error: unknown) => {
@@ -101,6 +117,7 @@ export class Acquirer {
       for (const chunk of slice.chunks) {
         position = this.#takeFrom(chunk, slice.aborted, records, picker, builder, position)
       }
+      readsInVain = builder.sizeBytes > bytesBefore ? 0 : readsInVain + 1
       const mayReadOn = hold(builder.sizeBytes - bytesBefore)
       if (slice.nextOffset === next || acquisition.isOver) break
       if (position < slice.nextOffset) records.skip(position, slice.nextOffset - 1)
@@ -120,7 +137,15 @@ export class Acquirer {
    * and be woken in an endless loop.
    */
   hasMore(records: InFlight): boolean {
+    if (this.#mayRead(records, records.nextToRefill(NO_ROOM))) return true
     return this.#mayRead(records, records.nextToRead(records.startOffset))
+  }
+
+  /** Reports whether all records in flight wait, and leave no room for those that follow. */
+  isStalled(records: InFlight): boolean {
+    const { waitingCount, openCount, endOffset } = records
+    const hasLater = endOffset < this.#options.source.readableUpTo(this.#readsCommitted)
+    return hasLater && waitingCount === openCount && !this.#makeRoom(records)
   }
 
   close(): void {
@@ -129,7 +154,45 @@ export class Acquirer {
 
   #mayRead(records: InFlight, offset: number): boolean {
     if (offset >= this.#options.source.readableUpTo(this.#readsCommitted)) return false
-    return (offset < records.endOffset || this.#window.room(records) > 0) && this.#isAtHand(offset)
+    return (offset < records.endOffset || this.#makeRoom(records)) && this.#isAtHand(offset)
+  }
+
+  #makeRoom(records: InFlight): boolean {
+    while (this.#window.room(records) <= 0) if (!records.parkLine()) return false
+    return true
+  }
+
+  /** Reads parked records again, once a key has none left in flight. */
+  async #refill(records: InFlight): Promise<void> {
+    const { source, clock } = this.#options
+    const { locks } = this.#window
+    const room = () => this.#window.room(records, locks)
+    this.#chooseInspection(records)
+    for (let reads = 0; reads < MAX_READS_IN_VAIN; reads++) {
+      records.beginAt(source.log.logStartOffset)
+      const firstOffset = records.nextToRefill(reads === 0 ? NO_ROOM : room)
+      if (!this.#mayRead(records, firstOffset)) return
+      const { chunks, aborted, nextOffset } = await this.#read(firstOffset, READ_BYTES)
+      const found = this.#recordsIn(chunks, aborted, firstOffset)
+      records.refill({ firstOffset, lastOffset: nextOffset - 1 }, found, room)
+      bigBuffers.releaseAll(chunks)
+      await endOfTurn(clock)
+      this.#requireOpen()
+    }
+  }
+
+  *#recordsIn(
+    chunks: readonly Buffer[],
+    aborted: AbortedRanges,
+    from: number,
+  ): Iterable<Inspected> {
+    const { clock, source } = this.#options
+    const times = { nowMs: clock.now(), maxDelayMs: maxDelayMs(source.config) }
+    for (const chunk of chunks) {
+      for (let start = 0; start < chunk.length; start += sizeOf(chunk, start)) {
+        if (!aborted.leavesOut(chunk, start)) yield* inspected(chunk, start, from, times)
+      }
+    }
   }
 
   /**
@@ -219,9 +282,9 @@ export class Acquirer {
   }
 
   #warnIfStalled(records: InFlight): void {
-    const { waitingCount, openCount } = records
+    const { waitingCount } = records
     if (waitingCount === 0) this.#hasWarned = false
-    if (this.#hasWarned || waitingCount < openCount || this.#window.room(records) > 0) return
+    if (this.#hasWarned || !this.isStalled(records)) return
     this.#hasWarned = true
     const { key, source, logger } = this.#options
     const fields = { topic: source.topic, waitingCount, ...key }

@@ -4,7 +4,7 @@ import { baseOffsetOf, recordTimestampOf } from '../../records/batch.ts'
 import { DEFAULT_DECOMPRESSION_LIMITS } from '../../records/codecs/codec.ts'
 import { recordsOrDefect } from '../../records/decompress.ts'
 import type { RecordCursor } from '../../records/record-cursor.ts'
-import type { Inspected } from './in-flight.ts'
+import type { Inspected } from './delivery.ts'
 
 const DELIVER_AT = 'ottla-deliver-at'
 /** The rest of the retention is for the delivery. */

@@ -7,9 +7,20 @@
  * | acquired     | locked by a member for a limited time; when stored: a dead letter is pending   |
  * | acknowledged | processed                                                                      |
  * | archived     | not delivered again: rejected, delivered too often, or not in the log          |
+ * | passed       | Ottla's own, only when stored: done, except for the records of parked keys     |
  */
-export const Delivery = { available: 0, acquired: 1, acknowledged: 2, archived: 4 } as const
+export const Delivery = {
+  available: 0,
+  acquired: 1,
+  acknowledged: 2,
+  archived: 4,
+  passed: 100,
+} as const
 export type Delivery = (typeof Delivery)[keyof typeof Delivery]
+
+export function isDone(state: Delivery): boolean {
+  return state === Delivery.acknowledged || state === Delivery.archived
+}
 
 /** Acknowledgement types that members send for acquired records. */
 export const Acknowledge = { gap: 0, accept: 1, release: 2, reject: 3, renew: 4 } as const
@@ -36,4 +47,24 @@ export interface AcknowledgedBatch {
   readonly lastOffset: number
   /** One type for all offsets, or one for each. */
   readonly acknowledgeTypes: readonly number[]
+}
+
+export interface OffsetRange {
+  readonly firstOffset: number
+  readonly lastOffset: number
+}
+
+/** What the content of a record says about its delivery. */
+export interface Inspected {
+  readonly offset: number
+  readonly key: Buffer | null
+  /** A time in the future, or 0. */
+  readonly notBeforeMs: number
+}
+
+/** The records of one key within these offsets are not done, and not in flight either. */
+export interface ParkedKey extends OffsetRange {
+  /** See `keyIdOf`. */
+  readonly key: Buffer
+  readonly count: number
 }

@@ -1,18 +1,18 @@
-import { ErrorCode, KafkaError, type LEASE_SETTLEMENTS } from '#protocol'
+import { ErrorCode, KafkaError } from '#protocol'
+import type { Acquisition, LeaseSettlement, Picker } from './acquisition.ts'
 import {
   Acknowledge,
   type AcknowledgedBatch,
   type AcquiredRange,
   Delivery,
+  type Inspected,
+  type OffsetRange,
+  type ParkedKey,
   type StateBatch,
 } from './delivery.ts'
-import { KeyOrder } from './key-order.ts'
+import { KeyOrder, keyIdOf } from './key-order.ts'
+import { ParkedKeys } from './parked-keys.ts'
 import { type Holder, isDeliverable, isOpen, type Run, Runs } from './runs.ts'
-
-export interface OffsetRange {
-  readonly firstOffset: number
-  readonly lastOffset: number
-}
 
 /** Records that were given up, and for which dead letters have to be written. */
 export interface DeadRange extends AcquiredRange {
@@ -30,60 +30,6 @@ export interface InFlightOptions {
   readonly retryAtMs?: (deliveryCount: number) => number
 }
 
-/** What one request acquires, over one or more batches. */
-export interface Acquisition {
-  readonly memberId: Holder
-  readonly lockedUntilMs: number
-  readonly maxRecords: number
-  /**
-   * KIP-1206: if true, `maxRecords` is a strict limit, even within a batch; otherwise the last
-   * batch is acquired completely.
-   */
-  readonly isStrict: boolean
-  /** For subscriptions: records with fewer earlier deliveries are left. */
-  readonly minDeliveryCount?: number | undefined
-  /** Number of records acquired so far. */
-  count: number
-  /**
-   * The number of earlier deliveries that all records must have, if few of them may be delivered at
-   * once.
-   */
-  onlyDelivered?: number | undefined
-  /** True if the request must not acquire any more records. */
-  isOver: boolean
-}
-
-/** Chooses the records of one partition for one request. */
-export interface Picker {
-  /** Whether it leaves out records at the start, which the next picker does not. */
-  readonly beginsLater: boolean
-  /** See `InFlight.nextToRead`. */
-  nextToRead(from: number): number
-  /** See `InFlight.acquire`. */
-  acquire(batch: OffsetRange, room: number): AcquiredRange[]
-}
-
-/** What the content of a record says about its delivery. */
-export interface Inspected {
-  readonly offset: number
-  readonly key: Buffer | null
-  /** A time in the future, or 0. */
-  readonly notBeforeMs: number
-}
-
-/** What becomes of the lease of one record. */
-export interface LeaseSettlement {
-  readonly offset: number
-  /** Those of the lease. */
-  readonly deliveryCount: number
-  readonly leaseEpoch: number
-  readonly type: (typeof LEASE_SETTLEMENTS)[number]
-  /** For `release` and `return`: a time in the future, or 0. Default: the group's backoff, none. */
-  readonly notBeforeMs?: number | undefined
-  /** For `extend`. */
-  readonly lockedUntilMs: number
-}
-
 /**
  * The in-flight records of one partition for one share group, as a pure state machine.
  *
@@ -93,7 +39,10 @@ export interface LeaseSettlement {
  * An available record waits while its time has not come, or an earlier one of its key is not done.
  */
 export class InFlight {
-  protected runs: Runs
+  readonly parked: ParkedKeys
+  /** Records that this object has found to be removed before they were done. */
+  lostCount = 0
+  protected readonly runs: Runs
   #dead: DeadRange[] = []
   protected order: KeyOrder | undefined
   /** Offsets that `order` has let go during the current change. */
@@ -105,15 +54,22 @@ export class InFlight {
   readonly #options: InFlightOptions
 
   /** Restores the stored state. Offsets that are not in any batch are available. */
-  constructor(startOffset: number, batches: readonly StateBatch[], options: InFlightOptions) {
+  constructor(
+    startOffset: number,
+    batches: readonly StateBatch[],
+    options: InFlightOptions,
+    parked: readonly ParkedKey[] = [],
+  ) {
     const runs = new Runs(startOffset)
     this.runs = runs
+    this.parked = new ParkedKeys(runs, parked)
     this.#options = options
     for (const { firstOffset, lastOffset, deliveryState, deliveryCount, notBeforeMs } of batches) {
       if (lastOffset < runs.endOffset) continue
       const first = Math.max(firstOffset, runs.endOffset)
       if (first > runs.endOffset) runs.append(first - 1, Delivery.available)
-      runs.append(lastOffset, deliveryState, deliveryCount, this.#due(notBeforeMs ?? 0))
+      const state = deliveryState === Delivery.passed ? Delivery.archived : deliveryState
+      runs.append(lastOffset, state, deliveryCount, this.#due(notBeforeMs ?? 0))
       // The previous leader stopped before the dead letters were written.
       if (deliveryState === Delivery.acquired) {
         const isRejected = deliveryCount < options.deliveryLimit()
@@ -123,7 +79,7 @@ export class InFlight {
   }
 
   get startOffset(): number {
-    return this.runs.startOffset
+    return Math.min(this.runs.startOffset, this.parked.extent.firstOffset)
   }
 
   get endOffset(): number {
@@ -147,7 +103,7 @@ export class InFlight {
 
   /** Number of finished records after the start offset. */
   get completeCount(): number {
-    return this.endOffset - this.startOffset - this.openCount
+    return this.endOffset - this.startOffset - this.openCount - this.parked.extent.count
   }
 
   /**
@@ -213,12 +169,43 @@ export class InFlight {
     const open = this.runs.find(offset, offset, isOpen)
     if (open === undefined) return
     const isUntouched = open.deliveryCount === 0 && open.notBeforeMs === 0
-    const isBlocked = key !== null && this.order?.add(offset, key, isUntouched) === true
+    let isBlocked = false
+    if (key !== null && this.order !== undefined) {
+      const id = keyIdOf(key)
+      if (this.parked.add(offset, id)) return
+      isBlocked = this.order.add(offset, id, isUntouched)
+      if (open.deliveryCount > 0) this.order.markStuck(offset, offset)
+    }
     if (!isBlocked && notBeforeMs === 0) return
     this.change(offset, offset, (run) => {
       run.isBlocked = isBlocked
       if (run.deliveryCount === 0 && notBeforeMs !== 0) run.notBeforeMs = this.#due(notBeforeMs)
     })
+  }
+
+  /** Undefined while a record in flight may be missing in its line. */
+  get #wholeOrder(): KeyOrder | undefined {
+    return this.nextUninspected < this.endOffset ? undefined : this.order
+  }
+
+  /** Makes room. See `ParkedKeys.parkLine`. */
+  parkLine(keptCount = 1): boolean {
+    const order = this.#wholeOrder
+    return order !== undefined && this.parked.parkLine(order, keptCount)
+  }
+
+  /** Returns where the log has to be read for `refill`; infinity if nowhere. */
+  nextToRefill(room: () => number): number {
+    const order = this.parked.isEmpty ? undefined : this.#wholeOrder
+    return order === undefined ? Number.POSITIVE_INFINITY : this.parked.nextToRefill(order, room)
+  }
+
+  /** See `ParkedKeys.refill`. */
+  refill(range: OffsetRange, records: Iterable<Inspected>, room: () => number): void {
+    const order = this.#wholeOrder
+    if (order === undefined) return
+    this.#uninspectedOffset = this.endOffset
+    this.lostCount += this.parked.refill(order, range, records, room, (it) => this.#holdBack(it))
   }
 
   /**
@@ -310,6 +297,7 @@ export class InFlight {
     const isThatLease = (run: Run) =>
       run.holder === leaseEpoch && run.deliveryCount === deliveryCount
     if (this.runs.find(offset, offset, isThatLease) === undefined) return false
+    if (type === 'extend') this.order?.markStuck(offset, offset)
     this.change(offset, offset, (run) => {
       if (type === 'accept') this.finish(run, Delivery.acknowledged)
       else if (type === 'reject') this.#giveUp(run, true)
@@ -378,11 +366,24 @@ export class InFlight {
     )
   }
 
-  /** Archives records before a new log start offset. */
+  /** Archives the records before the log start offset as lost. Leased ones may still be accepted. */
   beginAt(offset: number): void {
     if (offset <= this.startOffset) return
-    this.change(this.startOffset, offset - 1, (run) => this.finish(run, Delivery.archived))
-    if (offset > this.endOffset) this.runs = new Runs(offset)
+    this.lostCount += this.parked.beginAt(offset)
+    this.#uninspectedOffset = Math.max(this.#uninspectedOffset, offset)
+    if (offset > this.endOffset) {
+      this.lostCount += offset - this.endOffset
+      this.runs.append(offset - 1, Delivery.archived)
+    }
+    this.change(this.startOffset, offset - 1, (run) => {
+      if (!isOpen(run) || this.isLeased(run)) return
+      this.lostCount += run.last - run.first + 1
+      this.finish(run, Delivery.archived)
+    })
+  }
+
+  protected isLeased({ holder }: Readonly<Run>): boolean {
+    return isLease(holder)
   }
 
   /** Returns the records that were given up since the last call, and that need dead letters. */
@@ -424,7 +425,7 @@ export class InFlight {
       }
       batches.push(notBeforeMs === 0 ? batch : { notBeforeMs, ...batch })
     }
-    return batches
+    return this.parked.withPassed(batches)
   }
 
   /** Returns the wall-clock time before which another leader must not deliver these, or 0. */
@@ -494,6 +495,7 @@ export class InFlight {
 
   protected giveBack(run: Run, notBeforeMs?: number): void {
     const { deliveryLimit, retryAtMs } = this.#options
+    this.order?.markStuck(run.first, run.last)
     if (!isLease(run.holder) && run.deliveryCount >= deliveryLimit()) this.#giveUp(run, false)
     else this.#makeAvailable(run, notBeforeMs ?? retryAtMs?.(run.deliveryCount) ?? 0)
   }

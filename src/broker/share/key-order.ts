@@ -1,7 +1,16 @@
 import { createHash } from 'node:crypto'
 
+/** The unfinished records of one key. */
+interface Line {
+  readonly id: string
+  length: number
+  lastOffset: number
+  /** Whether its first record has failed, or takes long. */
+  isStuck: boolean
+}
+
 interface Entry {
-  readonly key: string
+  readonly line: Line
   readonly offset: number
   previous: Entry | undefined
   next: Entry | undefined
@@ -10,11 +19,19 @@ interface Entry {
 
 /** Longer keys are kept as their hash. */
 const MAX_KEY_BYTES = 64
+/** Fewer records are not worth parking. */
+export const LONG_LINE = 50
+
+export function keyIdOf(key: Buffer): string {
+  if (key.length <= MAX_KEY_BYTES) return key.toString('latin1')
+  return createHash('sha256').update(key).digest('binary')
+}
 
 /** The unfinished records of a partition, in a line for each key. */
 export class KeyOrder {
   readonly #byOffset = new Map<number, Entry>()
-  readonly #lastOfKey = new Map<string, Entry>()
+  readonly #lines = new Map<string, Line>()
+  readonly #longLines = new Set<Line>()
   #adjoiningCount = 0
 
   /**
@@ -25,21 +42,37 @@ export class KeyOrder {
     return this.#adjoiningCount
   }
 
-  /** Offsets must ascend. Returns true if the record has to wait for an earlier one. */
-  add(offset: number, bytes: Buffer, isUntouched: boolean): boolean {
-    const key =
-      bytes.length > MAX_KEY_BYTES
-        ? createHash('sha256').update(bytes).digest('binary')
-        : bytes.toString('latin1')
-    const previous = this.#lastOfKey.get(key)
+  /** The offsets of a key must ascend. Returns true if the record has to wait for an earlier one. */
+  add(offset: number, id: string, isUntouched: boolean): boolean {
+    const line = this.#lines.get(id) ?? { id, length: 0, lastOffset: -1, isStuck: false }
+    const previous = this.#byOffset.get(line.lastOffset)
     const isAdjoining = isUntouched && previous?.offset === offset - 1
-    // A line keeps one copy of its key.
-    const entry = { key: previous?.key ?? key, offset, previous, next: undefined, isAdjoining }
+    const entry = { line, offset, previous, next: undefined, isAdjoining }
     if (isAdjoining) this.#adjoiningCount++
     if (previous !== undefined) previous.next = entry
-    this.#lastOfKey.set(key, entry)
+    else this.#lines.set(id, line)
+    line.lastOffset = offset
+    if (++line.length === LONG_LINE) this.#longLines.add(line)
     this.#byOffset.set(offset, entry)
     return previous !== undefined
+  }
+
+  lineOf(id: string): Readonly<Line> | undefined {
+    return this.#lines.get(id)
+  }
+
+  /** Marks the lines that begin with one of these records. */
+  markStuck(firstOffset: number, lastOffset: number): void {
+    for (let offset = firstOffset; offset <= lastOffset; offset++) {
+      const entry = this.#byOffset.get(offset)
+      if (entry !== undefined && entry.previous === undefined) entry.line.isStuck = true
+    }
+  }
+
+  /** Returns the long lines that are stuck, the longest first. */
+  stuckLines(): Readonly<Line>[] {
+    const stuck = [...this.#longLines].filter(({ isStuck }) => isStuck)
+    return stuck.sort((left, right) => right.length - left.length)
   }
 
   /** Returns the offset of the unfinished record before this one in its line. */
@@ -71,13 +104,15 @@ export class KeyOrder {
     const entry = this.#byOffset.get(offset)
     if (entry === undefined) return undefined
     this.#byOffset.delete(offset)
-    const { key, previous, next } = entry
+    const { line, previous, next } = entry
     this.#touch(entry)
     this.#touch(next)
     if (previous !== undefined) previous.next = next
+    else line.isStuck = false
     if (next !== undefined) next.previous = previous
-    else if (previous !== undefined) this.#lastOfKey.set(key, previous)
-    else this.#lastOfKey.delete(key)
+    else if (previous !== undefined) line.lastOffset = previous.offset
+    else this.#lines.delete(line.id)
+    if (line.length-- === LONG_LINE) this.#longLines.delete(line)
     return previous === undefined ? next?.offset : undefined
   }
 }

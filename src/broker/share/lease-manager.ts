@@ -10,7 +10,7 @@ import {
 import { bigBuffers } from '../../base/big-buffers.ts'
 import type { Clock, Random, Timer } from '../../env/env.ts'
 import type { MetadataView } from '../metadata/image.ts'
-import type { LeaseSettlement } from './in-flight.ts'
+import type { LeaseSettlement } from './acquisition.ts'
 import { keyText } from './share-coordinator-shard.ts'
 import {
   type PartitionTaken,
@@ -80,6 +80,7 @@ export class LeaseManager {
     if (request.request === 'subscription') {
       return this.#subscriptions.respond(request.subscription, caller)
     }
+    if (request.request === 'shareStatus') return this.#subscriptions.status(request.shareStatus)
     if (request.request === 'acquireLeases') return this.#acquire(request.acquireLeases, caller)
     return request.request === 'settleLeases' ? this.#settle(request.settleLeases) : undefined
   }

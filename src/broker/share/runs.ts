@@ -1,4 +1,4 @@
-import { Delivery } from './delivery.ts'
+import { Delivery, isDone } from './delivery.ts'
 
 /** The id of a member, or the epoch of leases: a number for the request that has acquired them. */
 export type Holder = string | number
@@ -67,19 +67,21 @@ export class Runs {
 
   /** Adds the offsets from `endOffset` to `last`. */
   append(last: number, state: Delivery, deliveryCount = 0, notBeforeMs = 0): void {
-    const run: Run = {
-      first: this.#endOffset,
-      last,
-      state,
-      deliveryCount,
-      holder: undefined,
-      lockedUntilMs: 0,
-      notBeforeMs,
-      isBlocked: false,
-    }
+    const run = runOf(this.#endOffset, last, state, deliveryCount, notBeforeMs)
     this.#endOffset = last + 1
     this.#count(run, 1)
     this.#merge(this.#runs.push(run) - 1, this.#runs.length)
+  }
+
+  /** Makes an offset that is done available, also one before `startOffset`. */
+  reopen(offset: number): void {
+    if (offset < this.#startOffset) {
+      this.#runs.unshift(runOf(offset, this.#startOffset - 1, Delivery.archived))
+      this.#startOffset = offset
+    }
+    this.change(offset, offset, (run) =>
+      Object.assign(run, runOf(offset, offset, Delivery.available)),
+    )
   }
 
   /** Returns the first run with offsets from `first` to `last` that passes the test. */
@@ -169,8 +171,27 @@ export class Runs {
   }
 }
 
+function runOf(
+  first: number,
+  last: number,
+  state: Delivery,
+  deliveryCount = 0,
+  notBeforeMs = 0,
+): Run {
+  return {
+    first,
+    last,
+    state,
+    deliveryCount,
+    holder: undefined,
+    lockedUntilMs: 0,
+    notBeforeMs,
+    isBlocked: false,
+  }
+}
+
 export function isOpen({ state }: Readonly<Run>): boolean {
-  return state !== Delivery.acknowledged && state !== Delivery.archived
+  return !isDone(state)
 }
 
 export function isDeliverable({ state, notBeforeMs, isBlocked }: Readonly<Run>): boolean {

@@ -7,6 +7,7 @@ import type { MetadataView } from '../metadata/image.ts'
 import {
   NOT_BEGUN,
   NOT_READ,
+  ownFields,
   type ShareKey,
   type ShareState,
   type ShareStateRecord,
@@ -153,7 +154,9 @@ export class ShareCoordinatorShard implements CoordinatorShard<ShareStateRecord>
     // Repeated after a lost answer, or outdated: then members must not learn that their
     // acknowledgements are stored.
     const isStored =
-      state.startOffset === before.startOffset && isDeepStrictEqual(state.batches, before.batches)
+      state.startOffset === before.startOffset &&
+      isDeepStrictEqual(state.batches, before.batches) &&
+      isDeepStrictEqual(state.parkedKeys, before.parkedKeys)
     if (isStored) return { records: [], response: before }
     throw fenced(ErrorCode.FENCED_STATE_EPOCH, state.snapshotEpoch, before.snapshotEpoch)
   }
@@ -170,7 +173,13 @@ export class ShareCoordinatorShard implements CoordinatorShard<ShareStateRecord>
     const writtenMs = this.#options.clock.now()
     const createdMs = known?.createdMs ?? writtenMs
     const value = { stateEpoch, leaderEpoch, snapshotEpoch, startOffset, completeCount, batches }
-    const record = { groupId, topicId, partition, value: { createdMs, writtenMs, ...value } }
+    const own = ownFields(state.lostCount, state.parkedKeys)
+    const record = {
+      groupId,
+      topicId,
+      partition,
+      value: { createdMs, writtenMs, ...value, ...own },
+    }
     return { records: [record], response: state }
   }
 

@@ -83,6 +83,11 @@ export class SharePartitionManager {
     for (const fetch of this.#waiting) fetch.expire()
   }
 
+  /** See `SharePartitions.lostCount`. */
+  get lostCount(): number {
+    return this.#options.partitions.lostCount
+  }
+
   configOf(groupId: string): GroupConfig {
     const { config, metadata } = this.#options
     return config.groupConfig(metadata.current.groupConfigs.get(groupId))

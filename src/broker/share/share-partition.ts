@@ -6,20 +6,15 @@ import { pause } from '../../env/pause.ts'
 import { offsetForTimestamp } from '../tiered/reading/whole-log.ts'
 import type { Taken } from './acquired-records-builder.ts'
 import { Acquirer, type AcquirerOptions } from './acquirer.ts'
+import type { Acquisition, LeaseSettlement } from './acquisition.ts'
 import { Alarm } from './alarm.ts'
 import type { DeadLetters } from './dead-letters.ts'
 import { backoffMs } from './delays.ts'
 import type { AcknowledgedBatch } from './delivery.ts'
-import {
-  type Acquisition,
-  type DeadRange,
-  InFlight,
-  isLease,
-  type LeaseSettlement,
-} from './in-flight.ts'
+import { type DeadRange, InFlight, type InFlightOptions, isLease } from './in-flight.ts'
 import { PendingDeadLetters } from './pending-dead-letters.ts'
 import type { Holder } from './runs.ts'
-import { NOT_BEGUN, type ShareKey, type ShareState } from './state-records.ts'
+import { NOT_BEGUN, ownFields, type ShareKey, type ShareState } from './state-records.ts'
 import { type StateStore, StateWriter } from './state-writer.ts'
 import { SubscribedRecords, type SubscriptionTerms } from './subscribed-records.ts'
 
@@ -28,6 +23,14 @@ export interface SharePartitionOptions extends AcquirerOptions {
   readonly deadLetters: DeadLetters
   /** For leases, and for pauses that a test must not stop. */
   readonly connectionClock: Clock
+  /** Called when it is stored that so many more records are lost. */
+  readonly onLost: (count: number) => void
+}
+
+/** See `ShareStatusResponse` in control.proto. */
+export interface ShareStatus {
+  readonly lostCount: number
+  readonly isStalled: boolean
 }
 
 /** What those who acquire leases ask of a partition. */
@@ -68,6 +71,8 @@ export class SharePartition {
   #subscription: SubscriptionTerms | undefined
   #nextWriteMs = Number.NEGATIVE_INFINITY
   #state: ShareState | undefined
+  /** The counters of `#records` as far as they are stored. */
+  #stored = { lostCount: 0, refillCount: 0 }
   /** When records were last acquired, or the stored state was last checked. */
   #confirmedAtMs = 0
   #confirming: Promise<void> | undefined
@@ -126,12 +131,15 @@ export class SharePartition {
   ): Promise<Taken> {
     const records = await this.#ready()
     await this.#confirm()
+    const { startOffset } = records
     const taken = await this.#acquirer.take(records, acquisition, maxBytes, hold)
     const { lockedUntilMs, memberId } = acquisition
     if (taken.acquired.length > 0) this.expireAt(lockedUntilMs, isLease(memberId))
+    // Markers that were skipped would otherwise count as lost, if removed before the next write.
+    else if (records.startOffset > startOffset) this.#writer.changed()
     this.#afterChange(records)
     if (taken.acquired.length > 0) {
-      await this.#storedForDelivery()?.catch(() => {
+      await this.#storedForDelivery(records)?.catch(() => {
         bigBuffers.releaseAll(taken.records)
         throw this.#failure
       })
@@ -140,8 +148,10 @@ export class SharePartition {
   }
 
   /** Returns the write that acquired records wait for before they are sent, if there is one. */
-  #storedForDelivery(): Promise<void> | undefined {
-    if (this.storesDeadlines) return this.#writer.stored()
+  #storedForDelivery({ parked }: InFlight): Promise<void> | undefined {
+    // The next leader could not accept a record that it takes for parked.
+    const isRefilled = parked.refillCount > this.#stored.refillCount
+    if (this.storesDeadlines || isRefilled) return this.#writer.stored()
     // Otherwise the next leader could deliver a record after a later one of its key. Pub/Sub
     // allows that, since the later one then comes again too.
     const keepsOrder = this.#acquirer.isOrderedByKey && this.#subscription === undefined
@@ -323,6 +333,20 @@ export class SharePartition {
     await this.#confirm()
   }
 
+  /** Loads the state only if it has to note a loss. Rejects with `KafkaError`. */
+  async status(): Promise<ShareStatus> {
+    const { states, source } = this.#options
+    if (this.#loading === undefined) {
+      const { startOffset, lostCount = 0 } = await states.read(this.key, -1)
+      const isWhole = startOffset === NOT_BEGUN || startOffset >= source.log.logStartOffset
+      if (isWhole) return { lostCount, isStalled: false }
+    }
+    const records = await this.#ready()
+    this.#afterChange(records)
+    await this.#writer.storedSoFar()
+    return { lostCount: this.#state?.lostCount ?? 0, isStalled: this.#acquirer.isStalled(records) }
+  }
+
   /** Closes this object after an error. The stored state is unknown, and has to be read again. */
   #fail(error: unknown): void {
     if (this.#failure !== undefined) return
@@ -375,21 +399,22 @@ export class SharePartition {
     }
   }
 
-  #inFlight(startOffset: number, { batches }: ShareState): InFlight {
+  #inFlight(startOffset: number, { batches, parkedKeys }: ShareState): InFlight {
     const { config, deadLetters, clock } = this.#options
     const first = this.#subscription
     if (first !== undefined) {
       const terms = () => this.#subscription ?? first
-      return new SubscribedRecords(startOffset, batches, terms, clock)
+      return new SubscribedRecords(startOffset, batches, terms, clock, parkedKeys)
     }
-    return new InFlight(startOffset, batches, {
+    const options: InFlightOptions = {
       deliveryLimit: () => config()['share.delivery.count.limit'],
       writesDeadLetters: () => deadLetters.isWanted(config()),
       retryAtMs: (deliveryCount) => {
         const pauseMs = backoffMs(config(), deliveryCount)
         return pauseMs === 0 ? 0 : Math.floor(clock.now() + pauseMs)
       },
-    })
+    }
+    return new InFlight(startOffset, batches, options, parkedKeys)
   }
 
   /** Returns the start offset of a new group. */
@@ -410,6 +435,8 @@ export class SharePartition {
     // The object that replaces this one may have read the state already.
     if (this.#failure !== undefined) throw this.#failure
     const records = this.#records!
+    const counters = { lostCount: records.lostCount, refillCount: records.parked.refillCount }
+    const newlyLost = counters.lostCount - this.#stored.lostCount
     const state: ShareState = {
       stateEpoch: this.#state!.stateEpoch,
       leaderEpoch: this.#leaderEpoch,
@@ -417,14 +444,19 @@ export class SharePartition {
       startOffset: records.startOffset,
       completeCount: records.completeCount,
       batches: records.toBatches(),
+      ...ownFields((this.#state!.lostCount ?? 0) + newlyLost, records.parked.toStored()),
     }
     this.#state = state
     const surplus = Math.min(state.batches.length, 2 * records.waitingCount) - USUAL_BATCHES
     this.#nextWriteMs = connectionClock.monotonicMs() + surplus / BATCHES_PER_MS
     await states.write(this.key, state)
+    this.#stored = counters
+    if (newlyLost > 0) this.#options.onLost(newlyLost)
   }
 
   #afterChange(records: InFlight): void {
+    records.beginAt(this.#options.source.log.logStartOffset)
+    if (records.lostCount > this.#stored.lostCount) this.#writer.changed()
     this.#pendingDeadLetters.add(records.takeDead())
     this.#delays.set(records.nextDueMs)
     this.wakeNext()

@@ -41,6 +41,8 @@ export class SharePartitions {
   readonly #options: SharePartitionsOptions
   readonly #entries = new Map<string, Entry>()
   readonly #waitingRecords: WaitingRecords = { count: 0 }
+  /** Records that were removed before their delivery, as found by this broker since its start. */
+  lostCount = 0
 
   constructor(options: SharePartitionsOptions) {
     this.#options = options
@@ -106,9 +108,15 @@ export class SharePartitions {
   #open(key: ShareKey): SharePartition {
     const { states, deadLetters, clock, connectionClock, logger, config, metadata } = this.#options
     const { groupId } = key
+    const source = this.requireLeader(key)
     return new SharePartition({
       key,
-      source: this.requireLeader(key),
+      source,
+      onLost: (lostRecords) => {
+        this.lostCount += lostRecords
+        const fields = { groupId, topic: source.topic, partition: key.partition, lostRecords }
+        logger.warn(fields, 'records were removed before their delivery')
+      },
       waitingRecords: this.#waitingRecords,
       connectionClock,
       states,

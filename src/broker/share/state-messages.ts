@@ -1,6 +1,6 @@
 import { type controlWire, ErrorCode, KafkaError, toNumber } from '#protocol'
 import type { StateAction } from './share-coordinator-shard.ts'
-import { type ShareKey, type ShareState, stateBatchOf } from './state-records.ts'
+import { ownFields, type ShareKey, type ShareState, stateBatchOf } from './state-records.ts'
 
 // Converts the share group messages of control.proto from and to the types of this module. Absent
 // fields have proto3's defaults.
@@ -57,10 +57,23 @@ function actionFromWire({ initialize, read, write, delete: deletion }: WireReque
 export function stateToWire(state: ShareState): WireState {
   const { stateEpoch, leaderEpoch, snapshotEpoch, startOffset, completeCount, batches } = state
   const epochs = { stateEpoch, leaderEpoch, snapshotEpoch }
-  return { ...epochs, startOffset, completeCount, batches: batches.map((batch) => ({ ...batch })) }
+  const own = { lostCount: state.lostCount ?? 0, parkedKeys: [...(state.parkedKeys ?? [])] }
+  return {
+    ...epochs,
+    ...own,
+    startOffset,
+    completeCount,
+    batches: batches.map((batch) => ({ ...batch })),
+  }
 }
 
 export function stateFromWire(wire: WireState): ShareState {
+  const parkedKeys = (wire.parkedKeys ?? []).map((parked) => ({
+    key: Buffer.from(parked.key ?? []),
+    firstOffset: parked.firstOffset ?? 0,
+    lastOffset: parked.lastOffset ?? 0,
+    count: parked.count ?? 0,
+  }))
   return {
     stateEpoch: wire.stateEpoch ?? 0,
     leaderEpoch: wire.leaderEpoch ?? 0,
@@ -76,5 +89,6 @@ export function stateFromWire(wire: WireState): ShareState {
         notBeforeMs: toNumber(batch.notBeforeMs ?? 0),
       }),
     ),
+    ...ownFields(wire.lostCount ?? 0, parkedKeys),
   }
 }

@@ -8,7 +8,7 @@ import {
 } from '#protocol'
 import type { RecordCodec } from '../coordinator/coordinator-shard.ts'
 import { KEY_VERSION, prefixOf, withPrefix } from '../coordinator/prefixed.ts'
-import { Delivery, type StateBatch } from './delivery.ts'
+import { Delivery, type ParkedKey, type StateBatch } from './delivery.ts'
 
 /** A partition that a share group reads. */
 export interface ShareKey {
@@ -33,6 +33,18 @@ export interface ShareState {
   /** Number of finished records after the start offset. */
   readonly completeCount: number
   readonly batches: readonly StateBatch[]
+  /** Records that were removed before they were done. */
+  readonly lostCount?: number
+  readonly parkedKeys?: readonly ParkedKey[]
+}
+
+/** Returns the fields that Kafka's states lack, as far as they are used. The keys are copied. */
+export function ownFields(
+  lostCount = 0,
+  parked: readonly ParkedKey[] = [],
+): Pick<ShareState, 'lostCount' | 'parkedKeys'> {
+  const parkedKeys = parked.map((each) => ({ ...each, key: Buffer.from(each.key) }))
+  return { ...(lostCount > 0 && { lostCount }), ...(parked.length > 0 && { parkedKeys }) }
 }
 
 export const NOT_BEGUN = -1
@@ -93,14 +105,16 @@ function encodeValue({ completeCount, createdMs, writtenMs, batches, ...state }:
 }
 
 function decodeValue(bytes: Buffer): StoredShareState {
-  const { deliveryCompleteCount, createTimestamp, writeTimestamp, stateBatches, ...state } =
+  const { deliveryCompleteCount, createTimestamp, writeTimestamp, stateBatches, ...rest } =
     readShareSnapshotValue(bytes, 2, bytes.length, prefixOf(bytes))
+  const { lostCount, parkedKeys, ...state } = rest
   return {
     completeCount: deliveryCompleteCount,
     createdMs: createTimestamp,
     writtenMs: writeTimestamp,
     batches: stateBatches.map(stateBatchOf),
     ...state,
+    ...ownFields(lostCount, parkedKeys),
   }
 }
 

@@ -1,7 +1,9 @@
 import { type LEASE_SETTLEMENTS, LeaseOutcome } from '#protocol'
 import type { Clock } from '../../env/env.ts'
-import { Delivery, type StateBatch } from './delivery.ts'
-import { type Acquisition, InFlight, isLease, type OffsetRange, type Picker } from './in-flight.ts'
+import type { Acquisition, Picker } from './acquisition.ts'
+import { Delivery, isDone, type OffsetRange, type ParkedKey, type StateBatch } from './delivery.ts'
+import { InFlight, isLease } from './in-flight.ts'
+import { BATCH_OF_KEY } from './parked-keys.ts'
 import { isDeliverable, isOpen, type Run } from './runs.ts'
 import { roomToDeliver, SubscriptionPicker } from './subscription-picker.ts'
 import { MAX_STORED } from './window.ts'
@@ -32,6 +34,8 @@ export interface RangeSettlement {
   readonly lockedUntilMs: (byMachineClock: boolean) => number
   /** For `release`: when the backoff begins. Default: now. */
   readonly failedMs?: number | undefined
+  /** For `reject`: whether the records count as lost. */
+  readonly isLost?: boolean
 }
 
 /** The deadline of a record that is accepted while an earlier one of its key is not done. */
@@ -62,11 +66,13 @@ export class SubscribedRecords extends InFlight {
     batches: readonly StateBatch[],
     terms: () => SubscriptionTerms,
     clock: Pick<Clock, 'now' | 'monotonicMs'>,
+    parked: readonly ParkedKey[] = [],
   ) {
-    super(startOffset, batches, {
+    const options = {
       deliveryLimit: () => Number.POSITIVE_INFINITY,
       writesDeadLetters: () => false,
-    })
+    }
+    super(startOffset, batches, options, parked)
     this.#terms = terms
     this.#clock = clock
   }
@@ -93,6 +99,11 @@ export class SubscribedRecords extends InFlight {
     if (roomToDeliver(this.runs) > 0) return super.nextAvailable(from)
     const isDue = (run: Readonly<Run>) => run.deliveryCount > 0 && isDeliverable(run)
     return Math.max(from, this.runs.find(from, this.endOffset, isDue)?.first ?? this.endOffset)
+  }
+
+  /** A parked record looks done to a late accept, so exactly-once keeps all that may have had a lease. */
+  override parkLine(): boolean {
+    return super.parkLine(this.#terms().isExactlyOnce ? BATCH_OF_KEY : 1)
   }
 
   /** Returns false if the keys up to this offset have to be read first: the leader is new. */
@@ -130,17 +141,18 @@ export class SubscribedRecords extends InFlight {
   progress(): number[] {
     const progress = [this.startOffset]
     let offset = this.startOffset
-    for (const run of this.runs.all) {
-      if (isOpen(run)) continue
-      progress.push(run.first - offset, run.last - run.first + 1)
-      offset = run.last + 1
+    for (const { firstOffset, lastOffset, deliveryState } of this.toBatches()) {
+      if (!isDone(deliveryState)) continue
+      progress.push(firstOffset - offset, lastOffset - firstOffset + 1)
+      offset = lastOffset + 1
     }
     return progress
   }
 
   /** Finishes what is done in the result of `progress` of another group. */
   advanceTo([startOffset = 0, ...lengths]: readonly number[]): void {
-    this.beginAt(startOffset)
+    if (startOffset > this.endOffset) this.runs.append(startOffset - 1, Delivery.archived)
+    this.#finish(0, startOffset - 1)
     let offset = startOffset
     for (const [index, length] of lengths.entries()) {
       const last = offset + length - 1
@@ -148,6 +160,10 @@ export class SubscribedRecords extends InFlight {
       if (index % 2 === 1) this.#finish(offset, last)
       offset += length
     }
+  }
+
+  protected override isLeased({ holder }: Readonly<Run>): boolean {
+    return holder !== undefined
   }
 
   protected override reservedUntilMs({
@@ -234,6 +250,7 @@ export class SubscribedRecords extends InFlight {
         else this.#finish(first, last)
         return applied
       case 'reject':
+        if (settlement.isLost) this.lostCount += last - first + 1
         if (isExactlyOnce) this.#rememberAccept(first, last, lease)
         this.#finish(first, last)
         return applied

@@ -1,5 +1,5 @@
-import { type AcquiredRange, Delivery } from './delivery.ts'
-import type { Acquisition, OffsetRange, Picker } from './in-flight.ts'
+import type { Acquisition, Picker } from './acquisition.ts'
+import { type AcquiredRange, Delivery, type OffsetRange } from './delivery.ts'
 import type { KeyOrder } from './key-order.ts'
 import type { Run, Runs } from './runs.ts'
 import { MAX_STORED } from './window.ts'
@@ -15,8 +15,6 @@ export interface PickedRecords {
 }
 
 const NOWHERE = Number.MAX_SAFE_INTEGER
-/** A request that has records does not wait while a long line is read. */
-const MAX_READS_IN_VAIN = 16
 
 /** Returns how many more records may have their first delivery: the stored state grows with each. */
 export function roomToDeliver(runs: Runs): number {
@@ -36,7 +34,6 @@ export class SubscriptionPicker implements Picker {
   readonly #tails = new Set<number>()
   #hasLeased = false
   #hasRedelivery = false
-  #readsInVain = 0
 
   constructor(acquisition: Acquisition, firstOffset: number, records: PickedRecords) {
     this.#acquisition = acquisition
@@ -55,7 +52,6 @@ export class SubscriptionPicker implements Picker {
     (deliveryCount > 0 || roomToDeliver(this.#records.runs()) > 0)
 
   nextToRead(position: number): number {
-    if (this.#acquisition.count > 0 && this.#readsInVain++ > MAX_READS_IN_VAIN) return NOWHERE
     // The first of a long line may have become due while the line is read.
     const looksBack = !this.#hasLeased && this.#records.order() !== undefined
     const from = Math.max(looksBack ? 0 : position, this.#firstOffset)
@@ -120,7 +116,6 @@ export class SubscriptionPicker implements Picker {
     })
     acquisition.count += lastOffset - firstOffset + 1
     this.#hasLeased = true
-    this.#readsInVain = 0
     this.#hasRedelivery ||= deliveredCount > 0
     if (acquisition.count >= acquisition.maxRecords) {
       acquisition.isOver = true

@@ -75,6 +75,23 @@ export class SubscriptionRequests {
     return { subscription: { results: await Promise.all(results) } }
   }
 
+  /** Answers `ShareStatusRequest`, which has terms only for a subscription. */
+  async status(
+    request: controlWire.control.ShareStatusRequest.$Properties,
+  ): Promise<ControlResponseBody> {
+    const { partitions, hold } = this.#options
+    const open: Open = request.terms ? this.#opener(termsOf(request)) : (key) => partitions.get(key)
+    const topicId = Buffer.from(request.topicId ?? []).toString('base64url')
+    const all = await Promise.all(
+      (request.partitions ?? []).map(async (partition) => {
+        const key = { groupId: request.groupId ?? '', topicId, partition }
+        hold(key)
+        return open(key).status()
+      }),
+    )
+    return { shareStatus: { partitions: all } }
+  }
+
   /** The terms are set once for each partition: those of a request that waits become outdated. */
   #opener(terms: SubscriptionTerms): Open {
     const opened = new Set<SharePartition>()
@@ -128,7 +145,12 @@ export class SubscriptionRequests {
       partition.expireAt(untilMs, byMachineClock)
       return untilMs
     }
-    const settlement = { type, lockedUntilMs, failedMs: settle.failedMs || undefined }
+    const settlement = {
+      type,
+      lockedUntilMs,
+      failedMs: settle.failedMs || undefined,
+      isLost: settle.isLost === true,
+    }
     const isOfDeadline = type === 'extend' || type === 'return'
     const isToStore = isOfDeadline ? partition.storesDeadlines : type !== 'check'
     const outcomes = await partition.changeSubscribed(
@@ -166,7 +188,7 @@ async function advance(partition: SharePartition, to: readonly number[]): Promis
   return { progress }
 }
 
-function termsOf({ terms }: Request): SubscriptionTerms {
+function termsOf({ terms }: Pick<Request, 'terms'>): SubscriptionTerms {
   return {
     isOrderedByKey: terms?.orderByKey ?? false,
     isExactlyOnce: terms?.exactlyOnce ?? false,

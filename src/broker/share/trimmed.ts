@@ -10,7 +10,7 @@ import {
   stampRecordCount,
 } from '../../records/batch.ts'
 import { RecordCursor } from '../../records/record-cursor.ts'
-import type { OffsetRange } from './in-flight.ts'
+import type { OffsetRange } from './delivery.ts'
 
 const UNCOMPRESSED = 0
 /** Smaller batches cost less to send than to cut. */

@@ -105,10 +105,21 @@ function endingAt(state: StoredShareState, endOffset: number): StoredShareState 
   const batches = state.batches
     .filter(({ firstOffset }) => firstOffset < endOffset)
     .map((batch) => ({ ...batch, lastOffset: Math.min(batch.lastOffset, endOffset - 1) }))
-  const done: readonly Delivery[] = [Delivery.acknowledged, Delivery.archived]
-  const completeCount = batches
+  const done: readonly Delivery[] = [Delivery.acknowledged, Delivery.archived, Delivery.passed]
+  const doneCount = batches
     .filter(({ deliveryState }) => done.includes(deliveryState))
     .reduce((sum, { firstOffset, lastOffset }) => sum + lastOffset - firstOffset + 1, 0)
+  const parkedKeys = (state.parkedKeys ?? [])
+    .filter(({ firstOffset }) => firstOffset < endOffset)
+    .map((parked) => {
+      const cut = Math.max(0, parked.lastOffset + 1 - endOffset)
+      return {
+        ...parked,
+        lastOffset: parked.lastOffset - cut,
+        count: Math.max(0, parked.count - cut),
+      }
+    })
+  const completeCount = parkedKeys.reduce((left, { count }) => left - count, doneCount)
   const startOffset = Math.min(state.startOffset, endOffset)
-  return { ...state, leaderEpoch: NOT_READ, startOffset, batches, completeCount }
+  return { ...state, leaderEpoch: NOT_READ, startOffset, batches, completeCount, parkedKeys }
 }

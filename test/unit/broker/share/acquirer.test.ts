@@ -1,6 +1,7 @@
 import fc from 'fast-check'
 import { expect, it } from 'vitest'
 import { Acquirer } from '../../../../src/broker/share/acquirer.ts'
+import { isDone } from '../../../../src/broker/share/delivery.ts'
 import { InFlight } from '../../../../src/broker/share/in-flight.ts'
 import { BrokerConfig } from '../../../../src/config/broker-config.ts'
 import { quietLogger } from '../../../../src/env/quiet-logger.ts'
@@ -40,6 +41,8 @@ class Partition {
   constructor(
     batches: readonly Batch[],
     readonly locks: number,
+    /** If they use up the limit of the broker, `locks` is all that can be in flight. */
+    readonly waitingElsewhere = 0,
   ) {
     for (const { kind, keys } of [...batches, { kind: 'data', keys: ['last'] }]) {
       const baseOffset = this.endOffset
@@ -65,7 +68,7 @@ class Partition {
       key: { groupId: 'g', topicId: 't', partition: 0 },
       source: { log: this.log, config: topic, readableUpTo: () => this.endOffset },
       config: () => group,
-      waitingRecords: { count: 0 },
+      waitingRecords: { count: this.waitingElsewhere },
       clock: { now: () => NOW_MS, endOfTick: (run: () => void) => this.suspended.push(run) },
       logger: quietLogger,
     }
@@ -74,7 +77,9 @@ class Partition {
 
   async failOver(): Promise<void> {
     await this.finishRequests()
-    this.records = new InFlight(this.records.startOffset, this.records.toBatches(), OPTIONS)
+    const { startOffset, parked, lostCount } = this.records
+    this.records = new InFlight(startOffset, this.records.toBatches(), OPTIONS, parked.toStored())
+    this.records.lostCount = lostCount
     this.acquirer = this.#newAcquirer()
   }
 
@@ -135,18 +140,17 @@ it('concurrent requests lease each committed record, in the order of its key', a
     const requests: Promise<unknown>[] = []
     const lease = async (count: number) => {
       for (const each of await partition.lease(count)) {
+        held.push(each)
         if (each.offset < partition.log.logStartOffset) continue
         const first = [...open].find(([, key]) => key === partition.keys.get(each.offset))
         expect(first?.[0]).toBe(each.offset)
-        held.push(each)
       }
     }
     const settle = (type: string, index: number) => {
       const [each] = held.splice(index % held.length, 1)
       if (each === undefined) return
       if (type === 'accept') open.delete(each.offset)
-      const isApplied = partition.records.settleLease({ type, ...each })
-      expect(isApplied || each.offset < partition.log.logStartOffset).toBe(true)
+      expect(partition.records.settleLease({ type, ...each })).toBe(true)
     }
     for (const [step, number] of steps) {
       if (step === 'lease') requests.push(lease(number + 1).catch((error) => error))
@@ -184,4 +188,75 @@ it('a response stays in order when another request begins to ask for order by ke
   partition.acquirer.lease(true)
   await partition.finishRequests()
   expect((await second).map(({ offset }) => offset)).toEqual([1, 2, 3, 4])
+})
+
+const FAILING = ['x', 'y'.repeat(100)]
+const longLogs = fc.array(
+  fc.record<Batch>({
+    kind: fc.constantFrom('data', 'data', 'data', 'data', 'aborted', 'compacted'),
+    keys: fc.array(fc.constantFrom('x', 'x', ...FAILING, 'a', 'b'), {
+      minLength: 8,
+      maxLength: 16,
+    }),
+  }),
+  { minLength: 50, maxLength: 60 },
+)
+
+it('failing keys hold up no others, and their records come in order or count as lost', async () => {
+  const run = async (log: Batch[], dice: number[], removes: boolean) => {
+    // Unread offsets without a record would count as lost too.
+    const partition = new Partition(
+      removes ? log.map(({ keys }) => ({ kind: 'data', keys })) : log,
+      110,
+      500_000,
+    )
+    const open = new Map(partition.keys)
+    let removedCount = 0
+    let round = 0
+    const deliver = async (fails: (key: string) => boolean) => {
+      const die = dice[round++ % dice.length]!
+      const requests = [partition.lease(3), partition.lease(1)]
+      await partition.resume(die)
+      await partition.finishRequests()
+      const leases = (await Promise.all(requests)).flat()
+      for (const { offset } of leases) {
+        expect([...open].find(([, key]) => key === open.get(offset))?.[0]).toBe(offset)
+      }
+      for (const lease of leases) {
+        const type = fails(open.get(lease.offset)!) ? 'release' : 'accept'
+        partition.records.settleLease({ type, ...lease })
+        if (type === 'accept') open.delete(lease.offset)
+      }
+      expect(partition.records.openCount).toBeLessThanOrEqual(110 + FAILING.length)
+      expect(round).toBeLessThan(3_000)
+      if (die % 10 === 0) await partition.failOver()
+      if (!removes || round % 40 > 0) return
+      const { log, endOffset } = partition
+      for (const to = Math.min(endOffset, log.logStartOffset + die); log.logStartOffset < to; ) {
+        if (open.delete(log.logStartOffset++)) removedCount++
+      }
+    }
+    const isFailing = (key: string) => FAILING.includes(key)
+    while (![...open.values()].every(isFailing)) await deliver(isFailing)
+
+    // What a release without parked keys takes for done.
+    const { records } = partition
+    const done = records.toBatches().filter(({ deliveryState }) => isDone(deliveryState))
+    const offsets = done.flatMap(({ firstOffset, lastOffset }) => range(firstOffset, lastOffset))
+    expect([...range(0, records.startOffset - 1), ...offsets].filter((it) => open.has(it))).toEqual(
+      [],
+    )
+    const lag = partition.endOffset - records.startOffset - records.completeCount
+    expect(lag + records.lostCount).toBe(open.size + removedCount)
+
+    while (open.size > 0) await deliver(() => round % 7 === 0)
+    await deliver(isFailing)
+    expect(partition.records.startOffset).toBe(partition.endOffset)
+    expect(partition.records.lostCount).toBe(removedCount)
+  }
+  const dice = fc.array(fc.nat(50), { minLength: 23, maxLength: 23 })
+  await fc.assert(fc.asyncProperty(longLogs, dice, fc.boolean(), run), {
+    numRuns: 8,
+    endOnFailure: true,
+  })
 })

@@ -1,8 +1,9 @@
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { ErrorCode } from '#protocol'
+import type { Acquisition } from '../../../../src/broker/share/acquisition.ts'
 import { Acknowledge } from '../../../../src/broker/share/delivery.ts'
-import { type Acquisition, InFlight } from '../../../../src/broker/share/in-flight.ts'
+import { InFlight } from '../../../../src/broker/share/in-flight.ts'
 import { codeOf } from '../../code-of.ts'
 import { RecordByRecord } from './record-by-record.ts'
 

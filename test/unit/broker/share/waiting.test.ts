@@ -1,6 +1,7 @@
 import fc from 'fast-check'
 import { expect, it } from 'vitest'
 import { InFlight } from '../../../../src/broker/share/in-flight.ts'
+import { MAX_PARKED_KEYS } from '../../../../src/broker/share/parked-keys.ts'
 import { shareStateCodec } from '../../../../src/broker/share/state-records.ts'
 import { MAX_WAITING, Window } from '../../../../src/broker/share/window.ts'
 import { BrokerConfig } from '../../../../src/config/broker-config.ts'
@@ -137,19 +138,27 @@ it('leases each record in the order of its key, never early, and all in the end'
 
 it('the longest state fits into a batch, and is read back', () => {
   const locks = groupKeyRows.get('share.partition.max.record.locks')!.max!
-  const batches = Array.from({ length: 2 * (locks + MAX_WAITING) }, (_, offset) => ({
-    firstOffset: offset,
-    lastOffset: offset,
-    deliveryCount: 1,
-    ...(offset % 2 === 0 ? { deliveryState: 0, notBeforeMs: 2e12 + offset } : { deliveryState: 2 }),
-  }))
+  const batches = Array.from(
+    { length: 2 * (locks + MAX_WAITING + MAX_PARKED_KEYS + 1) },
+    (_, offset) => ({
+      firstOffset: offset,
+      lastOffset: offset,
+      deliveryCount: 1,
+      ...(offset % 2 === 0
+        ? { deliveryState: 0, notBeforeMs: 2e12 + offset }
+        : { deliveryState: 2 }),
+    }),
+  )
+  const parked = { key: Buffer.alloc(64), firstOffset: 1, lastOffset: 2, count: 2 }
+  const own = { lostCount: 1, parkedKeys: Array(MAX_PARKED_KEYS).fill(parked) }
   const epochs = { stateEpoch: 1, leaderEpoch: 1, snapshotEpoch: 1 }
   const value = { startOffset: 0, completeCount: 1, createdMs: 1, writtenMs: 1, batches, ...epochs }
   const key = { groupId: 'g', topicId: Buffer.alloc(16, 1).toString('base64url'), partition: 0 }
-  const stored = shareStateCodec.encode({ value, ...key })
+  const stored = shareStateCodec.encode({ value: { ...value, ...own }, ...key })
   // With room for the longest id of a new group.
   expect(stored.value!.length + 4_096).toBeLessThan(new BrokerConfig().get('message.max.bytes'))
   expect(shareStateCodec.decode(stored)?.value?.batches.slice(-2)).toEqual(batches.slice(-2))
+  expect(shareStateCodec.decode(stored)?.value).toMatchObject(own)
 })
 
 it('records that wait need no lock, up to a limit for the partition and one for the broker', () => {
