@@ -6,7 +6,10 @@ export interface Subscriptions {
   create(subscription: NewSubscription): Promise<Subscription & { readonly secret: string }>
   list(): Promise<Subscription[]>
   describe(name: string): Promise<Subscription>
-  change(name: string, settings: Partial<SubscriptionSettings>): Promise<Subscription>
+  change(
+    name: string,
+    settings: Partial<SubscriptionSettings> & Pick<NewSubscription, 'headers'>,
+  ): Promise<Subscription>
   /** Sets a new secret. The old one also signs, by default for a day. */
   rotate(
     name: string,
@@ -38,6 +41,8 @@ export interface SubscriptionSettings {
   readonly deadLetterTopic: string
   /** `json`, the default, has the record with its key and headers; `raw` is its value alone. */
   readonly payload: 'json' | 'raw'
+  /** Whether a record that is a CloudEvent is sent as one. Default: false. */
+  readonly cloudEvents?: boolean
 }
 
 export interface NewSubscription extends Partial<SubscriptionSettings> {
@@ -46,6 +51,8 @@ export interface NewSubscription extends Partial<SubscriptionSettings> {
   readonly url: string
   /** `whsec_` and 24 to 64 bytes in Base64. Default: a random one. */
   readonly secret?: string
+  /** Sent with each request. The values are never shown. A change replaces them all. */
+  readonly headers?: Readonly<Record<string, string>>
   /** `start`, `end` (the default), or a time in ISO 8601 or in milliseconds since 1970. */
   readonly from?: string | number
 }
@@ -56,6 +63,8 @@ export interface Subscription extends SubscriptionSettings {
   readonly topic: string
   /** `disabled` after the status 410. */
   readonly state: 'active' | 'paused' | 'disabled'
+  /** Those of its `headers`, in lower case. */
+  readonly headerNames?: readonly string[]
   /** Its share group. */
   readonly group: string
   readonly createdAt: number
@@ -65,6 +74,8 @@ export interface Subscription extends SubscriptionSettings {
   readonly editors?: readonly string[]
   /** Records that are neither delivered nor given up. */
   readonly lag: number | null
+  /** Records that were removed from the topic before their delivery. */
+  readonly lostRecords?: number | null
   /** Dead letters that are not redriven. */
   readonly deadLetters: number | null
   readonly lastFailure: {

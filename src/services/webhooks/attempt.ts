@@ -1,10 +1,9 @@
 import type { KeyObject } from 'node:crypto'
 import { version } from '../../base/version.ts'
 import type { ReceivedRecord } from '../../client/received-records.ts'
-import { KIB } from '../../config/keys/row.ts'
 import type { OutgoingHttp } from '../../env/env.ts'
-import { eventJson } from '../push/event-json.ts'
 import { type Outcome, post } from '../push/post.ts'
+import { contentOf } from './content.ts'
 import type { WebhookContext } from './context.ts'
 import { signatures, signingKey } from './signature.ts'
 import { type Subscription, webhookIdOf } from './subscription.ts'
@@ -29,9 +28,6 @@ export function receiverOf(subscription: Subscription): Receiver {
   return { subscription, url: new URL(url), keys: secrets.map(signingKey) }
 }
 
-const CONTENT_TYPE = /^[\w.+-]+\/[\w.+-]+(?![\w.+-])[ -~]{0,200}$/
-const NOTHING = Buffer.alloc(0)
-
 /** Sends one request. Never rejects for what the receiver does. */
 export function attempt(
   { env, client }: WebhookContext,
@@ -49,29 +45,20 @@ export function attempt(
 /** The receiver compares the timestamp with its machine's clock. */
 function signed({ subscription, keys }: Receiver, message: Message, realMs: number, nowMs: number) {
   const { record } = message
-  const { previousSecret, payload } = subscription
+  const { previousSecret } = subscription
   const validKeys =
     previousSecret === null || nowMs < previousSecret.until ? keys : keys.slice(0, 1)
-  const body = payload === 'raw' ? (record.value ?? NOTHING) : Buffer.from(eventJson(record))
+  const { body, headers: ofContent } = contentOf(subscription, record)
   const id = webhookIdOf(subscription, record)
   const timestamp = String(Math.floor(realMs / 1_000))
   const headers = {
-    'content-type': payload === 'raw' ? contentTypeOf(record) : 'application/json',
     'user-agent': `ottla/${version}`,
     'webhook-id': id,
     'webhook-timestamp': timestamp,
     'webhook-signature': signatures(validKeys, id, timestamp, body),
     'ottla-attempt': String(message.attempt),
+    ...ofContent,
+    ...subscription.headers,
   }
-  return { body, headers: payload === 'raw' ? { ...placeOf(record), ...headers } : headers }
-}
-
-function placeOf({ topic, partition, offset }: ReceivedRecord): Record<string, string> {
-  return { 'ottla-topic': topic, 'ottla-partition': `${partition}`, 'ottla-offset': `${offset}` }
-}
-
-function contentTypeOf({ headers }: ReceivedRecord): string {
-  const header = headers.findLast(({ key }) => key.toLowerCase() === 'content-type')
-  const given = header?.value?.toString('latin1', 0, KIB) ?? ''
-  return CONTENT_TYPE.test(given) ? given : 'application/octet-stream'
+  return { body, headers }
 }

@@ -92,7 +92,7 @@ function checksIn(checks: object): [string, Check<unknown>][] {
   return Object.entries(checks)
 }
 
-function membersOf(value: unknown, name: string): ReadonlyMap<string, unknown> {
+export function membersOf(value: unknown, name: string): ReadonlyMap<string, unknown> {
   const isObject = typeof value === 'object' && value !== null && !Array.isArray(value)
   if (!isObject) throw invalid(`${name} must be a JSON object`)
   return new Map(Object.entries(value))

@@ -1,6 +1,7 @@
 import { BrokerError } from '../../client/broker-error.ts'
 import type { KafkaClient } from '../../client/kafka-client.ts'
 import { shareProgress } from '../../client/share-offsets.ts'
+import { shareStatus } from '../../client/share-status.ts'
 import { topicExists } from '../../client/topic-existence.ts'
 import { NetworkError } from '../../env/env.ts'
 import { within } from '../../env/pause.ts'
@@ -10,27 +11,40 @@ import { distance, groupOf, lettersToRedrive, type Subscription } from './subscr
 
 /** People ask when something is wrong, and should not wait for a node that is away. */
 const FIGURE_TIMEOUT_MS = 3_000
+const STALLED =
+  'too many records of a partition wait for a retry or their key; later ones are not sent'
 
 /**
  * Returns what users see of a subscription, which has no secret. Unknown figures are null.
  * `refusal` is that of `WebhookContext.refusalOf`.
  */
 export async function describe(client: KafkaClient, subscription: Subscription, refusal?: string) {
-  const [hasTopic, lag, deadLetters] = await Promise.all([
+  const group = { groupId: groupOf(subscription), topic: subscription.topic }
+  const asking = ifKnown(client, shareStatus(client, group))
+  const [status, hasTopic, lag, deadLetters] = await Promise.all([
+    asking,
     ifKnown(client, topicExists(client, subscription.topic)),
-    ifKnown(client, lagOf(client, subscription)),
+    // Records that turn out to be lost are no part of the lag.
+    ifKnown(
+      client,
+      asking.then(() => lagOf(client, subscription)),
+    ),
     ifKnown(client, deadLettersOf(client, subscription)),
   ])
   const { name, topic, url, state, filter, concurrency, orderedByKey, payload } = subscription
   const { retryDelaysMs, maxAttempts, timeoutMs, deadLetterTopic, lastFailure } = subscription
-  const problem = state === 'active' ? (refusal ?? subscription.problem) : null
+  const stalled = status?.isStalled ? STALLED : null
+  const problem = state === 'active' ? (refusal ?? subscription.problem ?? stalled) : null
   return {
     ...{ name, topic, url, state, filter, concurrency, orderedByKey, payload },
     ...{ retryDelaysMs, maxAttempts, timeoutMs, deadLetterTopic },
-    group: groupOf(subscription),
+    cloudEvents: subscription.cloudEvents,
+    headerNames: Object.keys(subscription.headers),
+    group: group.groupId,
     createdAt: subscription.createdAt,
     ...describeOwnership(subscription),
     lag,
+    lostRecords: status?.lostRecords ?? null,
     deadLetters,
     lastFailure: lastFailure && {
       time: lastFailure.time,

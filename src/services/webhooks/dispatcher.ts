@@ -5,6 +5,7 @@ import { isAlone } from '../../config/node-roles.ts'
 import type { Timer } from '../../env/env.ts'
 import { within } from '../../env/pause.ts'
 import { RefusedWork } from '../owners.ts'
+import { LossWatch, TOPIC_WAS_DELETED, type WatchedGroup } from '../push/loss-watch.ts'
 import { BackgroundTasks } from '../state/background-tasks.ts'
 import { HANDOVER_MS, NodeGroup } from '../state/node-group.ts'
 import type { WebhookContext } from './context.ts'
@@ -26,6 +27,7 @@ export class Dispatcher {
   readonly #deliveries = new Map<string, Delivery>()
   readonly #background: BackgroundTasks
   readonly #refused: RefusedWork
+  readonly #losses: LossWatch
   #leaving: Promise<void> | undefined
   #nodeGroup: NodeGroup | undefined
   #timer: Timer | undefined
@@ -36,6 +38,7 @@ export class Dispatcher {
     this.#context = context
     this.#background = new BackgroundTasks(context.client.world.clock, context.env.logger)
     this.#refused = new RefusedWork(context.env.logger)
+    this.#losses = new LossWatch(context.client, context.env.logger, () => this.#watched())
     this.#isAlone = isAlone(context.config)
     this.#tick()
   }
@@ -54,6 +57,7 @@ export class Dispatcher {
     if (isIdle) this.#leave()
     else if (!this.#isAlone) this.#nodeGroup ??= this.#join()
     const own = all.filter((subscription) => this.#owns(groupOf(subscription)))
+    if (own.length > 0) this.#losses.start()
     this.#assign(this.#refused.without(own, this.#context.refusalOf))
     if (store.groupsToDelete.size > 0)
       this.#inBackground('delete groups', () => this.#deleteGroups())
@@ -68,6 +72,7 @@ export class Dispatcher {
   async close(): Promise<void> {
     const { store, client } = this.#context
     this.#isClosed = true
+    this.#losses.close()
     this.#timer?.cancel()
     await Promise.all([...this.#deliveries.values()].map((each) => each.stop(HANDOVER_MS)))
     this.#leave()
@@ -94,6 +99,27 @@ export class Dispatcher {
 
   #owns(groupId: string): boolean {
     return this.#isAlone || this.#nodeGroup?.owns(groupId) === true
+  }
+
+  #watched(): WatchedGroup[] {
+    const all = this.#context.store.all.map((subscription) => ({
+      groupId: groupOf(subscription),
+      topic: subscription.topic,
+      onTopic: (topicId: string) => this.#noteTopic(subscription, topicId),
+    }))
+    return all.filter(({ groupId }) => this.#owns(groupId))
+  }
+
+  /** Once a deleted topic is created again, nothing else would tell of it. */
+  #noteTopic(subscription: Subscription, topicId: string): void {
+    if (topicId === subscription.topicId) return
+    const { store, env } = this.#context
+    const { name, topic } = subscription
+    store.report(subscription, 'topic', (now) => ({ ...now, topicId }))
+    if (subscription.topicId === '') return
+    const lastFailure = { time: env.clock.now(), reason: TOPIC_WAS_DELETED, record: null }
+    store.report(subscription, 'failure', (now) => ({ ...now, lastFailure }))
+    env.logger.warn({ subscription: name, topic }, 'a topic was deleted and created again')
   }
 
   #assign(own: readonly Subscription[]): void {

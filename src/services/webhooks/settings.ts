@@ -18,13 +18,14 @@ import {
   someOf,
   text,
 } from './checks.ts'
+import { type Headers, headers } from './headers.ts'
 import { isSecret, SECRET_FORM } from './signature.ts'
 import { invalid } from './subscription-error.ts'
 
 /** It has the secrets of all subscriptions. */
 export const SUBSCRIPTIONS_TOPIC = OWN_TOPICS.webhooks.name
 
-/** What can be changed in a subscription, and is shown. */
+/** What can be changed in a subscription. All is shown but the values of `headers`. */
 export interface Settings {
   readonly url: string
   readonly filter: string
@@ -36,6 +37,9 @@ export interface Settings {
   readonly timeoutMs: number
   readonly deadLetterTopic: string
   readonly payload: 'json' | 'raw'
+  /** Whether a record that is a CloudEvent is sent as one, whatever `payload` says. */
+  readonly cloudEvents: boolean
+  readonly headers: Headers
 }
 
 export type Change = Partial<Settings & { readonly secret: string }>
@@ -78,6 +82,8 @@ export function settingsOfNew(creation: Creation): Settings {
     timeoutMs: 15_000,
     deadLetterTopic: `dlq.webhooks.${name}`,
     payload: 'json',
+    cloudEvents: false,
+    headers: {},
     ...given,
   }
 }
@@ -149,6 +155,8 @@ export const SETTINGS: Checks<Settings> = {
   timeoutMs: between(1, MAX_TIMEOUT_MS),
   deadLetterTopic: topicName,
   payload: oneOf('json', 'raw'),
+  cloudEvents: flag,
+  headers,
 }
 
 const CREATION = { name: subscriptionName, topic: topicName, ...SETTINGS, secret, from }

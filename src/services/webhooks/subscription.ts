@@ -21,6 +21,8 @@ export interface Subscription extends Settings {
   /** Tells it from an earlier one of this name. */
   readonly id: string
   readonly topic: string
+  /** Of the topic that it has seen last; empty before the first. */
+  readonly topicId: string
   readonly createdAt: number
   /** See `Ownership`. */
   readonly owner: StoredUser | null
@@ -76,7 +78,10 @@ const stored = objectOf<Subscription>({
   name: subscriptionName,
   id,
   topic: topicName,
+  topicId: orAbsent(text, ''),
   ...SETTINGS,
+  cloudEvents: orAbsent(flag, false),
+  headers: orAbsent(SETTINGS.headers, {}),
   createdAt: count,
   owner: orAbsent(orNull(user), null),
   editors: orAbsent(listOf(user, MAX_EDITORS), []),

@@ -77,11 +77,11 @@ export class Webhooks {
     checkRoom()
     await store.whenWritable()
     const deadLetters = await this.#endOfDeadLetters(draft.deadLetterTopic)
-    await this.#setStart(draft, creation.from ?? 'latest')
+    const topicId = await this.#setStart(draft, creation.from ?? 'latest')
     try {
       return await this.#put(() => {
         checkRoom()
-        return store.get(draft.name) ?? { ...draft, deadLetters }
+        return store.get(draft.name) ?? { ...draft, topicId, deadLetters }
       })
     } catch (error) {
       // After other errors the subscription may be stored, and then needs its group.
@@ -102,6 +102,11 @@ export class Webhooks {
     const isMoved = topic !== subscription.deadLetterTopic
     const moved = isMoved ? { deadLetters: await this.#endOfDeadLetters(topic), redrive: null } : {}
     return this.#update(subscription, (now) => {
+      // Whoever may change the URL could otherwise read them at a receiver of their own.
+      const keepsHeaders = settings.headers === undefined && Object.keys(now.headers).length > 0
+      if (keepsHeaders && url !== undefined && url !== now.url) {
+        throw invalid('headers must be given again with another url; {} removes them')
+      }
       const changed = this.#editedBy(user, now, { ...now, ...settings, ...moved })
       if (changed.concurrency > now.concurrency) this.#checkLimits(changed)
       return secret === undefined ? changed : this.#withSecret(changed, secret, OVERLAP_MS)
@@ -168,6 +173,7 @@ export class Webhooks {
       name: creation.name,
       id: this.#newId(),
       topic: creation.topic,
+      topicId: '',
       ...settingsOfNew(creation),
       createdAt: clock.now(),
       owner,
@@ -196,15 +202,19 @@ export class Webhooks {
     return this.#context.env.random.bytes(ID_BYTES).toString('hex')
   }
 
-  /** Sets the group's offsets before any node delivers, so that no later record is missed. */
-  async #setStart(subscription: Subscription, from: Start): Promise<void> {
+  /**
+   * Sets the group's offsets before any node delivers, so that no later record is missed. Resolves
+   * to the id of the topic.
+   */
+  async #setStart(subscription: Subscription, from: Start): Promise<string> {
     const { client } = this.#context
     const { topic } = subscription
-    if (!(await topicExists(client, topic))) return
-    await whenTopicIsKnown(client, async () => {
-      const { partitions } = await Leaders.of(client, [topic])
+    if (!(await topicExists(client, topic))) return ''
+    return whenTopicIsKnown(client, async () => {
+      const { partitions, topicIds } = await Leaders.of(client, [topic])
       const positions = await startingPoints(client, partitions, from)
       await moveShareGroup(client, groupOf(subscription), positions)
+      return topicIds.get(topic) ?? ''
     })
   }
 

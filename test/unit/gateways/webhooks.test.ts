@@ -1,7 +1,9 @@
+import { CloudEvent, HTTP, Kafka as KafkaBinding } from 'cloudevents'
 import { Kafka, logLevel, type Message, Partitioners, type Producer } from 'kafkajs'
 import { Webhook } from 'standardwebhooks'
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest'
 import { listGroups } from '../../../src/client/groups.ts'
+import { deleteRecords } from '../../../src/client/records-deletion.ts'
 import { deleteTopics, listTopics } from '../../../src/client/topics.ts'
 import {
   type NewSubscription,
@@ -80,7 +82,146 @@ describe('a gateway without subscriptions', () => {
   })
 })
 
+describe('the headers of a user', () => {
+  it('are sent, never shown, and follow to no other URL', async () => {
+    const headers = { Authorization: 'Bearer t0ken', 'User-Agent': 'shop' }
+    const { name, hook, created, send, state } = await subscribe(undefined, { headers })
+    await subscriptions.change(name, { url: hook.url, concurrency: 2 })
+    await send('1')
+    const [request] = await hook.received(1)
+    expect(request!.headers).toMatchObject({ authorization: 'Bearer t0ken', 'user-agent': 'shop' })
+    await soon(state).toMatchObject({ lag: 0, headerNames: ['authorization', 'user-agent'] })
+    expect(JSON.stringify([created, await subscriptions.list(), lines])).not.toContain('t0ken')
+    const other = receiver.hook()
+    await expect(subscriptions.change(name, { url: other.url })).rejects.toThrow('given again')
+    await subscriptions.change(name, { url: other.url, headers: {} })
+    await send('2')
+    expect((await other.received(1))[0]!.headers).not.toHaveProperty('authorization')
+  })
+
+  it.each([
+    ['printable', { a: 't0ken\r\nb: 1' }],
+    ['printable', { a: 1 }],
+    ['names', { 'a: t0ken': '' }],
+    ['reserved', { Host: 't0ken' }],
+    ['reserved', { 'Content-Length': '0' }],
+    ['reserved', { 'webhook-id': 't0ken' }],
+    ['twice', { a: 't0ken', A: 't0ken' }],
+    ['8192 bytes', { a: 't0ken'.repeat(2_000) }],
+    ['at most 20', Object.fromEntries(numbers(21).map((n) => [n, 't0ken']))],
+    ['object', ['t0ken']],
+  ])('are refused without being quoted: %s', async (reason, headers) => {
+    const body = { name: 'no', topic: 'no', url: receiver.hook().url, headers }
+    const { status, text } = await gateway.call('POST', '/v1/subscriptions', { body })
+    expect([status, text]).toEqual([422, expect.stringContaining(reason)])
+    expect(text).not.toContain('t0ken')
+  })
+})
+
+describe('a stored CloudEvent', () => {
+  const event = new CloudEvent({
+    source: '/shop',
+    type: 'paid',
+    tenant: 'a',
+    datacontenttype: 'application/json',
+    data: { id: 42 },
+  })
+  // Without the headers that the SDK leaves undefined.
+  const asRecord = (mode: 'binary' | 'structured') =>
+    JSON.parse(JSON.stringify(KafkaBinding[mode](event)))
+
+  it.each(['binary', 'structured'] as const)(
+    'arrives as one in %s mode, if wanted',
+    async (mode) => {
+      const { topic, hook, created, send } = await subscribe(undefined, {
+        cloudEvents: true,
+        concurrency: 1,
+      })
+      const plain = await subscribe(undefined, { topic, name: 'plain' })
+      await gateway.call('POST', `/v1/topics/${topic}/records`, HTTP[mode](event))
+      const { headers, value } = asRecord(mode)
+      await send(
+        { headers, value: mode === 'binary' ? JSON.stringify(event.data) : value },
+        'no event',
+      )
+      const [ofHttp, ofKafka, other] = await hook.received(3)
+      for (const request of [ofHttp!, ofKafka!]) {
+        verified(created.secret, request)
+        const got = HTTP.toEvent({ headers: request.headers, body: String(request.body) })
+        const { id, time, source, type, tenant, data } = event
+        expect(got).toMatchObject({ id, time, source, type, tenant, data })
+      }
+      expect(other!.event()).toMatchObject({ value: 'no event' })
+      for (const request of await plain.hook.received(3))
+        expect(request.event()).toMatchObject({ topic })
+    },
+  )
+
+  it('has its attributes encoded, also in a redrive', async () => {
+    const { name, hook, send, state } = await subscribe(() => 500, {
+      cloudEvents: true,
+      maxAttempts: 1,
+    })
+    const headers = {
+      ...asRecord('binary').headers,
+      ce_subject: '€😀 "%\r\n',
+      'ce_a\nb': '',
+    }
+    await send({ headers, value: null })
+    await soon(state).toMatchObject({ deadLetters: 1 })
+    await subscriptions.redrive(name)
+    for (const request of await hook.received(2)) {
+      expect(request.headers['ce-subject']).toBe('%E2%82%AC%F0%9F%98%80%20%22%25%0D%0A')
+    }
+  })
+})
+
+describe('records that are removed', () => {
+  const trim = (topic: string, offset: number) =>
+    deleteRecords(gateway.client, [{ topic, partition: 0, offset }])
+
+  it('are lost unless they are delivered, also by a request in progress', async () => {
+    const answers: ((status: number) => void)[] = []
+    const { topic, hook, send, state } = await subscribe(
+      () => new Promise((resolve) => answers.push(resolve)),
+      { retryDelaysMs: [HOUR_MS] },
+    )
+    await send('1', '2', '3', '4')
+    await hook.received(4)
+    for (const status of [500, 200]) answers.shift()!(status)
+    await soon(state).toMatchObject({ lag: 3, lostRecords: 0 })
+    await trim(topic, 4)
+    await soon(state).toMatchObject({ lag: 2, lostRecords: 1 })
+    for (const status of [500, 200]) answers.shift()!(status)
+    await soon(state).toMatchObject({ lag: 0, lostRecords: 2 })
+  })
+
+  it('are told of during a pause, also with their whole topic', async () => {
+    const [trimmed, deleted] = [await subscribe(), await subscribe()]
+    for (const { name } of [trimmed, deleted]) await subscriptions.pause(name)
+    await trimmed.send('1', '2', '3')
+    await trim(trimmed.topic, 2)
+    await deleteTopics(gateway.client, [deleted.topic])
+    await gateway.broker.createTopics([deleted.topic])
+    await soon(() => lines.filter(({ fields }) => fields.lostRecords)).toMatchObject([
+      { level: 'warn', fields: { groupId: trimmed.created.group, lostRecords: 2 } },
+    ])
+    expect(await trimmed.state()).toMatchObject({ lag: 1, lostRecords: 2 })
+    await soon(deleted.state).toMatchObject({
+      lastFailure: { reason: expect.stringContaining('the topic was deleted') },
+    })
+  })
+})
+
 describe('a webhook', () => {
+  it('says so when too many records wait', async () => {
+    const topic = await gateway.topic(1, { 'ottla.delivery.max.delay.ms': HOUR_MS })
+    const { send, state } = await subscribe(undefined, { topic })
+    const headers = { 'ottla-deliver-at': `${gateway.broker.clock.now() + HOUR_MS}` }
+    await send(...numbers(12_001).map(() => ({ value: '', headers })))
+    await soon(state).toMatchObject({ problem: expect.stringContaining('too many records') })
+  })
+
   it('gets what is written after its creation, signed with a secret that is shown once', async () => {
     const topic = await gateway.topic()
     await send(topic, 'before')
@@ -419,6 +560,22 @@ describe('ottla subscription', () => {
   ])('names the option in the refusal of %s', async (option, message) => {
     const { url } = receiver.hook()
     expect((await run('create', 'no', '-t', 't', '--url', url, option)).stderr).toMatch(message)
+  })
+
+  it('takes headers, and shows only their names', async () => {
+    const [topic, hook] = [await gateway.topic(), receiver.hook()]
+    const create = (...more: string[]) =>
+      run('create', 'cli', '-t', topic, '--url', hook.url, ...more)
+    const outputs = [
+      await create('-H', 't0ken'),
+      await create('-H', 'X-Key: t0ken==', '-H', 'b=c', '--cloud-events', '-o', 'json'),
+      await run('describe', 'cli'),
+    ]
+    expect(outputs[0]!.stderr).toContain('--header must be NAME=VALUE')
+    expect(outputs[2]!.stdout).toMatch(/CloudEvents, else json\n *headers +x-key, b\n/)
+    expect(JSON.stringify(outputs)).not.toContain('t0ken')
+    await send(topic, '1')
+    expect((await hook.received(1))[0]!.headers).toMatchObject({ 'x-key': 't0ken==', b: 'c' })
   })
 
   it('says what is missing to reach a gateway', async () => {

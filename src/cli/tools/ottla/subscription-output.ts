@@ -23,7 +23,7 @@ export function listOutput(all: readonly Subscription[]): Output {
 }
 
 export function descriptionOutput(subscription: Subscription): Output {
-  const { name, state, problem, lastFailure, redrive } = subscription
+  const { name, state, problem, lastFailure, redrive, lostRecords, headerNames = [] } = subscription
   const { text } = facts(name, [
     ['state', state === 'disabled' ? 'disabled by its receiver (410), until it is resumed' : state],
     ...(problem === null ? [] : [['held up', problem] as const]),
@@ -31,11 +31,13 @@ export function descriptionOutput(subscription: Subscription): Output {
     ['topic', subscription.topic],
     ['url', subscription.url],
     ['lag', subscription.lag],
+    ...(lostRecords ? [['lost', `${lostRecords} removed before their delivery`] as const] : []),
     ['dead letters', `${subscription.deadLetters ?? '-'} in ${subscription.deadLetterTopic}`],
     ['last failure', lastFailure && failureText(lastFailure)],
     ...(redrive === null ? [] : [['redrive', redriveText(redrive)] as const]),
     ['filter', subscription.filter],
-    ['payload', subscription.payload],
+    ['payload', `${subscription.cloudEvents ? 'CloudEvents, else ' : ''}${subscription.payload}`],
+    ...(headerNames.length > 0 ? [['headers', headerNames.join(', ')] as const] : []),
     ['concurrency', subscription.concurrency],
     ['order', subscription.orderedByKey ? 'per key' : 'none'],
     ['attempts', subscription.maxAttempts],

@@ -49,6 +49,12 @@ const createOptions: OptionTable = {
   timeout: { argument: 'TIME', doc: 'of a request (default: 15s)' },
   'dead-letter-topic': { argument: 'TOPIC', doc: 'default: dlq.webhooks.NAME' },
   payload: { argument: 'FORM', doc: 'json with key and headers (default), or the raw value' },
+  'cloud-events': { doc: 'send a record that is a CloudEvent as a CloudEvent' },
+  header: {
+    short: 'H',
+    argument: 'NAME=VALUE',
+    doc: 'header of all requests, kept as a secret; repeatable',
+  },
   secret: { argument: 'SECRET', doc: 'whsec_… for signatures (default: a new one, shown once)' },
 }
 
@@ -140,11 +146,25 @@ function creationOf(name: string, options: ParsedOptions, context: ToolContext):
     timeoutMs: timeout === undefined ? undefined : millisecondsOf(timeout, 'timeout'),
     deadLetterTopic: options.one('dead-letter-topic'),
     payload: options.choice('payload', ['json', 'raw']),
+    cloudEvents: options.has('cloud-events') || undefined,
+    headers: options.has('header') ? headersOf(options.all('header')) : undefined,
     secret: options.one('secret'),
   }
   const given = Object.entries(optional).filter(([, value]) => value !== undefined)
   const required = { name, topic: options.required('topic'), url: options.required('url') }
   return { ...Object.fromEntries(given), ...required }
+}
+
+/** Its errors quote nothing, since the words have secrets. */
+function headersOf(words: readonly string[]): Record<string, string> {
+  const headers = new Map<string, string>()
+  for (const word of words) {
+    const at = word.search(/[=:]/)
+    if (at < 1) throw new UsageError('--header must be NAME=VALUE')
+    headers.set(word.slice(0, at), word.slice(at + 1))
+  }
+  if (headers.size < words.length) throw new UsageError('--header has a name twice')
+  return Object.fromEntries(headers)
 }
 
 function startOf(word: string | undefined, { world }: ToolContext): string | number | undefined {

@@ -1,4 +1,5 @@
 import { MAX_URL_CHARACTERS } from '../../../services/push/http-url.ts'
+import { MAX_HEADERS } from '../../../services/webhooks/headers.ts'
 import {
   MAX_ATTEMPTS,
   MAX_CONCURRENCY,
@@ -100,6 +101,12 @@ const text = (description: string) => ({ type: 'string', description })
 const figure = (description: string) => ({ type: ['integer', 'null'], description })
 const time = { type: 'integer', description: 'Milliseconds since 1970.' }
 const secret = text(`${SECRET_FORM}.`)
+const headers = {
+  type: 'object',
+  maxProperties: MAX_HEADERS,
+  additionalProperties: { type: 'string' },
+  description: 'Sent with each request, and never shown. Another url needs them again.',
+}
 
 const settings = {
   url: { maxLength: MAX_URL_CHARACTERS, ...text('The receiver: http or https, without a user.') },
@@ -118,6 +125,7 @@ const settings = {
   timeoutMs: whole(1, MAX_TIMEOUT_MS, 'Of a request. Default: 15000.'),
   deadLetterTopic: text('Default: dlq.webhooks.NAME.'),
   payload: { enum: ['json', 'raw'], description: 'The record as JSON, or its value alone.' },
+  cloudEvents: { type: 'boolean', description: 'A stored CloudEvent is sent as a CloudEvent.' },
 }
 
 const identity = {
@@ -135,6 +143,7 @@ const shown = {
   ...identity,
   state: { enum: ['active', 'paused', 'disabled'], description: 'disabled after the status 410.' },
   ...settings,
+  headerNames: listOf(text('The name of one of its headers.')),
   group: text('Its share group.'),
   createdAt: time,
   owner: { type: ['string', 'null'], description: 'Whose rights it has; null for the node.' },
@@ -144,6 +153,7 @@ const shown = {
     description: 'The others who have changed url or deadLetterTopic. It needs their rights too.',
   },
   lag: figure('Records that are neither delivered nor given up.'),
+  lostRecords: figure('Records that were removed from the topic before their delivery.'),
   deadLetters: figure('Dead letters that are not redriven.'),
   lastFailure: allOf(
     {
@@ -175,6 +185,7 @@ export const schemas = {
       ...identity,
       ...settings,
       secret,
+      headers,
       from: {
         type: ['string', 'integer'],
         description: 'start, end (the default), or a time in ISO 8601 or in ms since 1970.',
@@ -182,7 +193,7 @@ export const schemas = {
     }),
     required: ['name', 'topic', 'url'],
   },
-  SubscriptionChange: onlyOf({ ...settings, secret }),
+  SubscriptionChange: onlyOf({ ...settings, secret, headers }),
   SubscriptionRotation: onlyOf({
     secret,
     overlapMs: whole(0, MAX_DELAY_MS, 'How long the old secret still signs. Default: a day.'),

@@ -19,6 +19,7 @@ export type PullAction = controlWire.control.PullAction.$Properties
 export type Settlement =
   /** `reject` drops a message, and `return` takes back a delivery that was not made. */
   | { readonly type: 'check' | 'accept' | 'reject' | 'return' }
+  | { readonly type: 'reject'; readonly isLost: true }
   | { readonly type: 'extend'; readonly leaseMs: number }
   /** The backoff counts from `failedMs`. Default: now. */
   | { readonly type: 'release'; readonly failedMs?: number }

@@ -1,0 +1,38 @@
+import type { controlWire } from '#protocol'
+import { groupBy } from '../base/group-by.ts'
+import type { KafkaClient } from './kafka-client.ts'
+import { leaseRoutes, sendToLeader } from './lease-requests.ts'
+
+/** The share group of a webhook, or of a subscription of Pub/Sub. */
+export interface SubscribedGroup {
+  readonly groupId: string
+  readonly topic: string
+  /** Only for Pub/Sub. */
+  readonly terms?: controlWire.control.SubscriptionTerms.$Properties
+}
+
+export interface ShareStatus {
+  /** Records that were removed before the group was done with them. */
+  readonly lostRecords: number
+  /** Whether so many records of a partition wait that later ones are not read. */
+  readonly isStalled: boolean
+}
+
+/** Asks the leaders once, which makes them note new losses. It needs the rights of a node. */
+export async function shareStatus(
+  client: KafkaClient,
+  { groupId, topic, terms }: SubscribedGroup,
+): Promise<ShareStatus> {
+  const routes = await leaseRoutes(client, topic)
+  const topicId = Buffer.from(routes.topicId, 'base64url')
+  const byLeader = groupBy([...routes.leaders.keys()], (each) => routes.leaders.get(each) ?? -1)
+  const asking = [...byLeader].map(([leader, partitions]) => {
+    const shareStatus = { groupId, topicId, partitions, terms: terms ?? null }
+    return sendToLeader(client, routes, leader, { shareStatus })
+  })
+  const all = (await Promise.all(asking)).flatMap((each) => each.shareStatus?.partitions ?? [])
+  return {
+    lostRecords: all.reduce((sum, { lostCount }) => sum + (lostCount ?? 0), 0),
+    isStalled: all.some(({ isStalled }) => isStalled),
+  }
+}
