@@ -3,7 +3,7 @@ import type { Timer } from '../env/env.ts'
 import { within } from '../env/pause.ts'
 import { type AcquiredRecord, acquiredRecordsFrom } from './acquired-records.ts'
 import type { KafkaClient } from './kafka-client.ts'
-import { type LeasedPartition, LeaseFetcher } from './lease-fetcher.ts'
+import { type LeasedPartition, LeaseFetcher, type LocalKnowledge } from './lease-fetcher.ts'
 import { type Lease, Leases, leaseIdOf, type Settlement } from './leases.ts'
 import { describeUnreadable } from './received-records.ts'
 import { Acknowledge } from './share-session.ts'
@@ -24,6 +24,8 @@ export interface LeaseConsumerOptions {
   readonly onError?: ((error: Error) => void) | undefined
   /** How long after the death of this node its leases end. Default: 10 s. */
   readonly leaseMs?: number | undefined
+  /** Who gives it calls `followTopic` every few seconds. */
+  readonly local?: LocalKnowledge | undefined
 }
 
 export interface LeasedRecord extends AcquiredRecord, Lease {
@@ -79,6 +81,7 @@ export class LeaseConsumer {
       startAt,
       isOrderedByKey,
       leaseMs,
+      local: options.local,
       wanted: () => this.#call?.maxRecords ?? 0,
       onLeased: (partition) => this.#receive(partition),
       onReady: () => this.#markReady(),
@@ -104,6 +107,11 @@ export class LeaseConsumer {
       this.#hand()
       if (this.#call !== undefined) this.#fetcher.fetch()
     })
+  }
+
+  /** Looks up the leaders again if the topic has changed. */
+  followTopic(): void {
+    this.#fetcher.followTopic()
   }
 
   /** Like `Leases.settle`, but resolves to false instead of rejecting. */

@@ -8,7 +8,16 @@ import { ShareMember } from './share-member.ts'
 
 export type LeasedPartition = controlWire.control.LeasedPartition.$Properties
 
+/** What a caller beside a broker knows. With it, waiting for records takes few requests. */
+export interface LocalKnowledge {
+  /** Returns an object that is replaced with each change of the topic. */
+  readonly topicVersion: () => object | undefined
+  /** The shortest that a share group can have. */
+  readonly sessionTimeoutMs: number
+}
+
 export interface LeaseFetcherOptions {
+  readonly local: LocalKnowledge | undefined
   readonly groupId: string
   readonly topic: string
   readonly startAt: 'earliest' | 'latest' | undefined
@@ -22,7 +31,12 @@ export interface LeaseFetcherOptions {
   readonly onError: (error: Error) => void
 }
 
-const MAX_WAIT_MS = 1_000
+const WAIT_MS = 1_000
+/** With `local`, each request that gets nothing makes the next wait longer, up to this. */
+const MAX_WAIT_MS = 60_000
+const WAIT_GROWTH = 8
+const SESSION_PER_HEARTBEAT = 0.8
+const STEP_MS = 4_000
 const FIRST_PAUSE_MS = 50
 const MAX_PAUSE_MS = 2_000
 
@@ -43,6 +57,9 @@ export class LeaseFetcher {
   /** Left out until the next routing, so that they hold up no others. */
   readonly #failed = new Set<number>()
   readonly #busy = new Set<number>()
+  #waitMs = WAIT_MS
+  /** That of the topic when its leaders were last looked up. */
+  #routedVersion: object | undefined
   /** Partitions that come later have only records that came later too. */
   #first: { readonly topicId: string; readonly count: number } | undefined
   #retry: Timer | undefined
@@ -73,6 +90,12 @@ export class LeaseFetcher {
     }
   }
 
+  /** Finds new partitions, and leaders that have replaced silent ones. */
+  followTopic(): void {
+    const { local } = this.#options
+    if (local === undefined || local.topicVersion() !== this.#routedVersion) void this.#route()
+  }
+
   /** The broker takes back what a waiting request acquires. */
   stop(): void {
     this.#isClosed = true
@@ -89,6 +112,12 @@ export class LeaseFetcher {
     this.#client.close()
   }
 
+  /** Shortens a long wait, so that it ends with those of others: requests in a row cost far less. */
+  #inStep(waitMs: number): number {
+    const endMs = this.#client.world.clock.monotonicMs() + waitMs
+    return waitMs <= STEP_MS ? waitMs : Math.ceil(waitMs - (endMs % STEP_MS))
+  }
+
   /** A busy partition must not starve the others. */
   #inTurn(partitions: readonly number[]): number[] {
     const first = this.#client.world.random.below(partitions.length)
@@ -98,6 +127,7 @@ export class LeaseFetcher {
   async #route(): Promise<void> {
     if (this.#isRouting || this.#isClosed) return
     this.#isRouting = true
+    this.#routedVersion = this.#options.local?.topicVersion()
     try {
       const routes = await leaseRoutes(this.#client, this.#options.topic)
       const { topicId, leaders } = routes
@@ -107,6 +137,7 @@ export class LeaseFetcher {
       if (isNew) await this.#beat()
       this.#routes = routes
       this.#failed.clear()
+      this.#interrupt(routes)
     } catch (error) {
       if (error instanceof BrokerError && error.code === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION) {
         this.#first ??= { topicId: '', count: 0 }
@@ -116,6 +147,17 @@ export class LeaseFetcher {
     }
     this.#isRouting = false
     this.fetch()
+  }
+
+  /** A request that waits may lack a partition by now, or its leader may have started anew. */
+  #interrupt(routes: LeaseRoutes): void {
+    const { groupId, local } = this.#options
+    if (local === undefined) return
+    const subscription = { groupId, interrupt: {} }
+    for (const leader of this.#busy) {
+      // If this fails, so does the request on the same connection.
+      void Promise.allSettled([sendToLeader(this.#polls, routes, leader, { subscription })])
+    }
   }
 
   /** Joins, or lets the coordinator know of new partitions. Never rejects. */
@@ -129,12 +171,12 @@ export class LeaseFetcher {
   }
 
   #newMember(): ShareMember {
-    const { groupId, topic } = this.#options
+    const { groupId, topic, local } = this.#options
     const member = new ShareMember(this.#client, {
       groupId,
       topics: [topic],
-      // Finds new partitions, and leaders that have replaced silent ones.
-      onAssignment: () => void this.#route(),
+      minHeartbeatMs: local && (() => this.#inStep(local.sessionTimeoutMs * SESSION_PER_HEARTBEAT)),
+      onAssignment: () => this.followTopic(),
       onFailure: (error) => {
         if (this.#member === member) this.#member = undefined
         void Promise.allSettled([member.leave()])
@@ -157,7 +199,7 @@ export class LeaseFetcher {
     const startsLater = maxRecords > 0 || all.every(isLater)
     const partitions = all.filter((partition) => startsLater || !isLater(partition))
     const startAt = startsLater ? 'earliest' : (this.#options.startAt ?? '')
-    const limits = { maxRecords, maxWaitMs: MAX_WAIT_MS, leaseMs }
+    const limits = { maxRecords, maxWaitMs: this.#inStep(this.#waitMs), leaseMs }
     const acquireLeases = { groupId, topic, partitions, startAt, orderByKey, ...limits }
     this.#busy.add(leader)
     try {
@@ -165,7 +207,10 @@ export class LeaseFetcher {
       if (routes.topicId === this.#routes?.topicId) {
         for (const partition of partitions) this.#prepared.add(partition)
       }
-      for (const leased of response.acquireLeases?.partitions ?? []) {
+      const answered = response.acquireLeases?.partitions ?? []
+      const isIdle = this.#options.local !== undefined && maxRecords > 0 && answered.length === 0
+      this.#waitMs = isIdle ? Math.min(MAX_WAIT_MS, this.#waitMs * WAIT_GROWTH) : WAIT_MS
+      for (const leased of answered) {
         const { partitionIndex, errorCode, errorMessage } = leased
         if (errorCode) this.#fail([partitionIndex ?? 0], errorOfLeader(errorCode, errorMessage))
         else this.#options.onLeased(leased)

@@ -44,7 +44,8 @@ export async function sendToLeader(
   }
   const connection = await connectToLeader(client, leader)
   const message = encodeControlRequest(request, clusterId, NO_NODE)
-  const reply = await connection.requestIn(0, 'OttlaControl', { message })
+  const timeoutMs = client.settings.requestTimeoutMs + (request.acquireLeases?.maxWaitMs ?? 0)
+  const reply = await connection.requestIn(0, 'OttlaControl', { message }, timeoutMs)
   const response = decodeControlResponse(reply.message)
   if (response.errorCode) throw errorOfLeader(response.errorCode, response.errorMessage)
   return response

@@ -1,5 +1,6 @@
 import { ErrorCode, randomUuid } from '#protocol'
 import type { Timer } from '../env/env.ts'
+import type { BrokerConnection } from './broker-connection.ts'
 import { accepted } from './broker-error.ts'
 import type { KafkaClient } from './kafka-client.ts'
 
@@ -9,6 +10,8 @@ export type ShareAssignment = ReadonlyMap<string, readonly number[]>
 export interface ShareMemberOptions {
   readonly groupId: string
   readonly topics: readonly string[]
+  /** Applies if the coordinator asks for a shorter interval. */
+  readonly minHeartbeatMs?: (() => number) | undefined
   /** Called after each heartbeat, whether the assignment has changed or not. */
   readonly onAssignment: (assignment: ShareAssignment) => void
   /** Called if heartbeats have failed for good. */
@@ -34,6 +37,8 @@ export class ShareMember {
   /** The latest heartbeat, with its retries. Never rejects. */
   #heartbeat: Promise<void> | undefined
   #timer: Timer | undefined
+  /** With `minHeartbeatMs`: where the last heartbeat has succeeded, for the next regular one. */
+  #coordinator: BrokerConnection | undefined
   #hasLeft = false
 
   constructor(client: KafkaClient, options: ShareMemberOptions) {
@@ -53,6 +58,7 @@ export class ShareMember {
     this.#timer?.cancel()
     this.#heartbeat = (async () => {
       await before
+      this.#coordinator = undefined
       this.#timer?.cancel()
       await this.#beat()
     })()
@@ -65,6 +71,7 @@ export class ShareMember {
     this.#timer?.cancel()
     // A heartbeat that arrived later could join again.
     await this.#heartbeat
+    this.#coordinator = undefined
     if (this.#epoch === JOINING) return
     const response = await this.#send(LEAVING, null)
     if (!LOST_MEMBERSHIP.has(response.errorCode)) accepted(response)
@@ -99,12 +106,16 @@ export class ShareMember {
     if (topics !== undefined) {
       this.#assignment = new Map(topics.map(({ topicId, partitions }) => [topicId, partitions]))
     }
-    return response.heartbeatIntervalMs
+    return Math.max(response.heartbeatIntervalMs, this.#options.minHeartbeatMs?.() ?? 0)
   }
 
-  #send(memberEpoch: number, subscribedTopicNames: string[] | null) {
-    const { groupId } = this.#options
+  async #send(memberEpoch: number, subscribedTopicNames: string[] | null) {
+    const { groupId, minHeartbeatMs } = this.#options
     const request = { groupId, memberId: this.memberId, memberEpoch, subscribedTopicNames }
-    return this.#client.sendToCoordinator(groupId, 'ShareGroupHeartbeat', request)
+    const coordinator = this.#coordinator ?? (await this.#client.coordinator(groupId))
+    this.#coordinator = undefined
+    const response = await coordinator.request('ShareGroupHeartbeat', request)
+    if (minHeartbeatMs && response.errorCode === ErrorCode.NONE) this.#coordinator = coordinator
+    return response
   }
 }

@@ -53,8 +53,8 @@ const MAX_EPOCH = 2 ** 31 - 1
 export class LeaseManager {
   readonly #options: LeaseManagerOptions
   readonly #held = new Map<string, { readonly key: ShareKey; isUsed: boolean }>()
-  /** With their groups. */
-  readonly #waiting = new Map<ShareFetch, string | undefined>()
+  /** With their partitions. */
+  readonly #waiting = new Map<ShareFetch, readonly ShareKey[]>()
   readonly #subscriptions: SubscriptionRequests
   #lastEpoch: number | undefined
   #sweep: Timer | undefined
@@ -64,7 +64,7 @@ export class LeaseManager {
     this.#subscriptions = new SubscriptionRequests({
       hold: (key) => this.#hold(key),
       interrupt: (groupId) => {
-        for (const [fetch, group] of this.#waiting) if (group === groupId) fetch.interrupt()
+        for (const [fetch, [key]] of this.#waiting) if (key?.groupId === groupId) fetch.interrupt()
       },
       nextEpoch: () => this.#nextEpoch(),
       acquire: (wanted, caller) => this.#lease(wanted, caller),
@@ -130,7 +130,7 @@ export class LeaseManager {
       return partition
     }
     const fetch = new ShareFetch(connectionClock, open, { memory, isStrict: true, ...wanted })
-    this.#waiting.set(fetch, keys[0]?.groupId)
+    this.#waiting.set(fetch, keys)
     const taken = await fetch.run(keys, caller).finally(() => this.#waiting.delete(fetch))
     if (taken === undefined) for (const each of opened.values()) each.returnLeases(memberId)
     return (taken ?? []).map((each) => toWire(each, wanted))
@@ -200,6 +200,7 @@ export class LeaseManager {
 
   #dropIdle(): void {
     const { partitions, connectionClock } = this.#options
+    for (const keys of this.#waiting.values()) for (const key of keys) this.#hold(key)
     for (const [text, held] of this.#held) {
       if (!held.isUsed && partitions.known(held.key)?.hasLeases !== true) {
         this.#held.delete(text)

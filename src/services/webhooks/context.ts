@@ -17,6 +17,7 @@ export interface WebhookContext {
   readonly client: KafkaClient
   readonly publisher: Publisher
   readonly store: Store
+  readonly topicVersion: ServiceContext['topicVersion']
   readonly targets: Targets
   /** CA certificates, besides the well-known ones. */
   readonly trusted: string | undefined
@@ -26,7 +27,7 @@ export interface WebhookContext {
 
 /** Throws `ConfigError`. */
 export function webhookContextOf(context: ServiceContext, publisher: Publisher): WebhookContext {
-  const { env, config } = context
+  const { env, config, topicVersion } = context
   const client = context.client('ottla-webhooks')
   const store = new Store(client, env.logger)
   const targets = Targets.of(config)
@@ -39,5 +40,6 @@ export function webhookContextOf(context: ServiceContext, publisher: Publisher):
       rights.whyNotConnect()
     )
   }
-  return { env, config, client, publisher, store, targets, trusted: trustedIn(config), refusalOf }
+  const trusted = trustedIn(config)
+  return { env, config, client, publisher, store, topicVersion, targets, trusted, refusalOf }
 }

@@ -55,12 +55,17 @@ export class Delivery {
     this.#isOrderedByKey = subscription.orderedByKey
     this.#onEnd = onEnd
     this.#filter = parseFilter(subscription.filter)
+    const { topicVersion, config } = context
     this.#consumer = new LeaseConsumer(context.client, {
       groupId: groupOf(subscription),
       topic: subscription.topic,
       // Partitions that existed at its creation have their offsets.
       startAt: 'earliest',
       isOrderedByKey: subscription.orderedByKey,
+      local: topicVersion && {
+        topicVersion: () => topicVersion(subscription.topic),
+        sessionTimeoutMs: config.get('group.share.min.session.timeout.ms'),
+      },
       onError: (error) => this.#cannotRead(error),
     })
     this.#settlements = new Settlements(context.client.world.clock, this.#consumer)
@@ -77,6 +82,7 @@ export class Delivery {
     const { filter } = subscription
     if (filter !== this.#sender.subscription.filter) this.#filter = parseFilter(filter)
     this.#sender.update(subscription)
+    if (this.#context.topicVersion !== undefined) this.#consumer.followTopic()
     this.#maxBytes = maxBytes
     this.#wake()
     if (this.#isRedriving || lettersToRedrive(subscription) === 0) return

@@ -16,6 +16,8 @@ import { groupOf, type Subscription } from './subscription.ts'
 const TICK_MS = 500
 /** Reports are collected, since each write is a transaction and a dead receiver causes many. */
 const REPORT_INTERVAL_MS = 2_000
+/** While the store has no change, rights, nodes and topics are checked less often for many. */
+const CHECK_OF_EACH_MS = 4
 const MAX_BYTES_OF_ONE = 32 * MIB
 
 /** Keeps a delivery running for each active subscription that is this node's. */
@@ -32,6 +34,7 @@ export class Dispatcher {
   #nodeGroup: NodeGroup | undefined
   #timer: Timer | undefined
   #reportedMs = Number.NEGATIVE_INFINITY
+  #reconciled = { version: -1, untilMs: 0 }
   #isClosed = false
 
   constructor(context: WebhookContext) {
@@ -47,7 +50,9 @@ export class Dispatcher {
   reconcile(): void {
     const { store, client, config } = this.#context
     if (this.#isClosed || config.get('ottla.rehearsal')) return
-    const { all } = store
+    const { all, version } = store
+    const untilMs = client.world.clock.monotonicMs() + all.length * CHECK_OF_EACH_MS
+    this.#reconciled = { version, untilMs }
     const isIdle =
       store.isLoaded && all.length + store.groupsToDelete.size + this.#deliveries.size === 0
     if (!(isIdle && this.#isAlone)) {
@@ -85,7 +90,9 @@ export class Dispatcher {
     const { store, client } = this.#context
     this.#timer?.cancel()
     this.#timer = undefined
-    this.#inBackground('read subscriptions', () => store.catchUp().then(() => this.reconcile()))
+    this.#inBackground('read subscriptions', () =>
+      store.catchUp().then(() => this.#reconcileIfDue()),
+    )
     const nodeGroup = this.#nodeGroup
     if (nodeGroup !== undefined) this.#inBackground('look for nodes', () => nodeGroup.refresh())
     const nowMs = client.world.clock.monotonicMs()
@@ -94,7 +101,15 @@ export class Dispatcher {
       this.#inBackground('store reports', () => store.storeReports())
     }
     // The read above does not end while the topic of subscriptions has no leader.
-    this.reconcile()
+    this.#reconcileIfDue()
+  }
+
+  #reconcileIfDue(): void {
+    const { store, client } = this.#context
+    const { clock } = client.world
+    const { version, untilMs } = this.#reconciled
+    if (store.version !== version || clock.monotonicMs() >= untilMs) this.reconcile()
+    else if (!this.#isClosed) this.#timer ??= clock.after(TICK_MS, () => this.#tick())
   }
 
   #owns(groupId: string): boolean {

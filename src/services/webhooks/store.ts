@@ -29,6 +29,7 @@ export class Store {
   /** Updates from the deliveries on this node that are not stored yet, by id and by subject. */
   readonly #reports = new Map<string, Map<string, Update>>()
   #isLoaded = false
+  #version = 0
 
   constructor(client: KafkaClient, logger: Logger) {
     this.#client = client
@@ -44,6 +45,11 @@ export class Store {
   /** False until the topic has been read to its end once. */
   get isLoaded(): boolean {
     return this.#isLoaded
+  }
+
+  /** Goes up with each change. */
+  get version(): number {
+    return this.#version
   }
 
   get all(): Subscription[] {
@@ -63,6 +69,7 @@ export class Store {
   /** Reads all changes that are stored by now. */
   async catchUp(): Promise<void> {
     await this.#log.catchUp()
+    if (!this.#isLoaded) this.#version++
     this.#isLoaded = true
   }
 
@@ -105,6 +112,7 @@ export class Store {
 
   /** This node sees the update at once. It replaces an earlier one about the same subject. */
   report({ id }: Subscription, subject: string, update: Update): void {
+    this.#version++
     getOrMake(this.#reports, id, () => new Map()).set(subject, update)
   }
 
@@ -133,11 +141,13 @@ export class Store {
   }
 
   #withReports(stored: Subscription): Subscription {
-    const updates = [...(this.#reports.get(stored.id)?.values() ?? [])]
-    return updates.reduce((subscription, update) => update(subscription), stored)
+    const updates = this.#reports.get(stored.id)
+    if (updates === undefined) return stored
+    return [...updates.values()].reduce((subscription, update) => update(subscription), stored)
   }
 
   #apply({ key, value }: KeyAndValue): void {
+    this.#version++
     if (key.startsWith(GROUP_KEY + GROUP_PREFIX)) {
       this.#groupsToDelete[value === null ? 'delete' : 'add'](key.slice(GROUP_KEY.length))
     } else if (key.startsWith(SUBSCRIPTION_KEY)) {

@@ -4,7 +4,7 @@ import { Webhook } from 'standardwebhooks'
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest'
 import { listGroups } from '../../../src/client/groups.ts'
 import { deleteRecords } from '../../../src/client/records-deletion.ts'
-import { deleteTopics, listTopics } from '../../../src/client/topics.ts'
+import { createPartitions, deleteTopics, listTopics } from '../../../src/client/topics.ts'
 import {
   type NewSubscription,
   type Subscriptions,
@@ -214,6 +214,15 @@ describe('records that are removed', () => {
 })
 
 describe('a webhook', () => {
+  it('gets the records of a new partition', async () => {
+    const { topic, hook, send } = await subscribe()
+    await send('1')
+    await hook.received(1)
+    await createPartitions(gateway.client, [{ name: topic, partitionCount: 2 }])
+    await gateway.broker.produce(topic, [{ partition: 1, value: '2' }])
+    await soon(hook.values).toEqual([1, 2])
+  })
+
   it('says so when too many records wait', async () => {
     const topic = await gateway.topic(1, { 'ottla.delivery.max.delay.ms': HOUR_MS })
     const { send, state } = await subscribe(undefined, { topic })
