@@ -3,10 +3,22 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { Webhook } from 'standardwebhooks'
 import { expect, it, onTestFinished } from 'vitest'
+import { deleteRecords } from '../../src/client/records-deletion.ts'
+import { clusterClient } from '../cluster-client.ts'
 import { startReceiver } from '../receiver.ts'
+import { textsIn } from '../secrets.ts'
 import { built } from '../unit/cli/process.ts'
 import { extract } from './archives.ts'
-import { NAME, RECORDED_MS, RETRY_DELAY_MS, SECRET, startOn, TOPIC } from './webhooks.ts'
+import {
+  ENCRYPTED,
+  NAME,
+  RECORDED_MS,
+  RETRY_DELAY_MS,
+  SECRET,
+  startOn,
+  TOKEN,
+  TOPIC,
+} from './webhooks.ts'
 
 it('format 3 opens with its subscription, its dead letter and its waiting retry', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'ottla-release-'))
@@ -44,4 +56,32 @@ it('format 3 opens with its subscription, its dead letter and its waiting retry'
     [{ offset: 1, value: 'waiting' }, '3'],
     [{ offset: 0, key: 'a', value: 'given up', headers: { type: 'paid' } }, '2'],
   ])
+})
+
+it('format 8 opens with a parked key, lost records and encrypted headers', async () => {
+  const folder = mkdtempSync(join(tmpdir(), 'ottla-release-'))
+  onTestFinished(() => rmSync(folder, { recursive: true }))
+  extract('format-8', 'parked-key', folder)
+  const receiver = await startReceiver()
+  onTestFinished(() => receiver.close())
+  const broker = await startOn(built, folder, ENCRYPTED)
+  onTestFinished(() => broker.close())
+  const client = await clusterClient(broker.bootstrapServers, { timeoutMs: 30_000 })
+  onTestFinished(() => client.close())
+  const { subscriptions } = broker
+  const state = () => expect.poll(() => subscriptions.describe(NAME))
+  await state().toMatchObject({
+    lag: 13_001,
+    lostRecords: 1,
+    cloudEvents: true,
+    headerNames: ['x-key'],
+  })
+
+  const hook = receiver.hook()
+  await subscriptions.change(NAME, { url: hook.url, headers: { 'x-key': TOKEN } })
+  await deleteRecords(client, [{ topic: TOPIC, partition: 0, offset: 12_999 }])
+  await subscriptions.resume(NAME)
+  await state().toMatchObject({ lag: 0, lostRecords: 12_999 })
+  expect(hook.requests.map((request) => request.event().offset)).toEqual([12_999, 13_000, 13_002])
+  expect(textsIn(folder, [NAME, TOKEN])).toEqual([NAME])
 })

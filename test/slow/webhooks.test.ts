@@ -6,6 +6,8 @@ import { Kafka, logLevel, Partitioners } from 'kafkajs'
 import { afterAll, afterEach, beforeEach, describe, expect, it, onTestFinished } from 'vitest'
 import { randomUuid } from '#protocol'
 import { groupBy } from '../../src/base/group-by.ts'
+import { Leaders } from '../../src/client/leaders.ts'
+import { deleteRecords } from '../../src/client/records-deletion.ts'
 import { createTopic } from '../../src/client/topics.ts'
 import { clusterNodes, clusterSettings } from '../../src/config/cluster-nodes.ts'
 import { startBroker } from '../../src/embed/index.ts'
@@ -43,7 +45,8 @@ const soon = <Value>(read: () => Value) => expect.poll(read, { timeout: 60_000 }
 
 /** Node 0 has no gateway. */
 async function startNodes() {
-  const ports = await freePorts(new NodeNetwork({ logger: quietLogger }), HOST, 9)
+  const ports = await freePorts(new NodeNetwork({ logger: quietLogger }), HOST, 12)
+  const metricsPorts = ports.splice(9)
   const httpPorts = ports.splice(6)
   const plan = { clusterId: randomUuid(new NodeRandom()), nodes: clusterNodes(HOST, ports, []) }
   const start = (id: number) => {
@@ -51,6 +54,7 @@ async function startNodes() {
       ...clusterSettings(plan, plan.nodes[id]!).map(({ key, value }) => `${key}=${value}`),
       ...['offsets', 'share.coordinator.state'].map((of) => `${of}.topic.num.partitions=3`),
       ...['transaction.state.log.num.partitions=3', 'group.initial.rebalance.delay.ms=0'],
+      `ottla.metrics.port=${metricsPorts[id]}`,
       ...(id === 0 ? [] : [`ottla.http.port=${httpPorts[id]}`]),
     ]
     const options = settings.flatMap((setting) => ['--set', setting])
@@ -70,6 +74,8 @@ async function startNodes() {
     kill,
     brokers: plan.nodes.map(({ port }) => `${HOST}:${port}`),
     at: (id: number) => subscriptionsAt(`http://${HOST}:${httpPorts[id]}`),
+    metrics: async (id: number) =>
+      (await fetch(`http://${HOST}:${metricsPorts[id]}/metrics`)).text(),
     restart: async (id: number) => {
       nodes[id] = start(id)
       await nodes[id].ready()
@@ -146,6 +152,43 @@ describe('webhooks in a cluster of three processes', () => {
     expect(Math.min(...attempts.slice(before.attempts.length))).toBeGreaterThan(2)
     await at(other).change('billing', { maxAttempts: 1 })
     await soon(() => at(delivering).describe('billing')).toMatchObject({ lag: 0, deadLetters: 1 })
+  }, 180_000)
+
+  it('pass a failing key, keep its order and count its lost records, under a new leader too', async () => {
+    const { brokers, at, kill, metrics } = await startNodes()
+    const client = await clusterClient(brokers.join(), { timeoutMs: 60_000 })
+    onTestFinished(() => client.close())
+    const place = { topic: 'orders', partition: 0 }
+    const { topic } = place
+    await createTopic(client, { name: topic, partitionCount: 1, replicationFactor: 3 })
+    const leader = (await Leaders.of(client, [topic])).of(place)
+    const survivors = [2, 1, 0].filter((id) => id !== leader)
+    const subscriptions = at(survivors[0]!)
+    const state = () => soon(() => subscriptions.describe('n'))
+    const hook = receiver.hook((request) => (request.event().offset === 0 ? 500 : 200))
+    await subscriptions.create({
+      name: 'n',
+      topic,
+      url: hook.url,
+      orderedByKey: true,
+      retryDelaysMs: [3_600_000],
+    })
+    const kafka = new Kafka({ brokers, logLevel: logLevel.NOTHING })
+    const producer = kafka.producer({ createPartitioner: Partitioners.DefaultPartitioner })
+    await producer.connect()
+    const keys = [...Array(13_000).fill('bad'), 'good', 'bad', 'good']
+    await producer.send({ topic, messages: keys.map((key) => ({ key, value: '' })) })
+    await producer.disconnect()
+    await state().toMatchObject({ lag: 13_001, problem: null })
+
+    await kill(leader)
+    await state().toMatchObject({ lag: 13_001, lostRecords: 0 })
+    await deleteRecords(client, [{ ...place, offset: 12_998 }])
+    await state().toMatchObject({ lag: 0, lostRecords: 12_998 })
+    const offsets = hook.requests.map((request) => request.event().offset)
+    expect(offsets.filter(Boolean)).toEqual([13_000, 13_002, 12_998, 12_999, 13_001])
+    const texts = await Promise.all(survivors.map(metrics))
+    expect(texts.join('')).toContain('ottla_share_records_lost_total 12998')
   }, 180_000)
 })
 
