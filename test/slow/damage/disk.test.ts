@@ -290,6 +290,16 @@ async function expectRepaired(state: State, path: string, disk: MemoryDisk, home
   expect(code, text).toBe(0)
 }
 
+it('names and repairs epochs of the metadata that begin after its log', async () => {
+  const path = `/data/${CLUSTER_METADATA_FOLDER}/${FILE_NAMES.LEADER_EPOCH_CHECKPOINT}`
+  const late = String(stopped.image.get(path)).replace(/ \d+/g, (start) => ` ${Number(start) + 1}`)
+  const disk = new MemoryDisk(stopped.image)
+  await disk.replaceWhole(path, Buffer.from(late))
+  await expect(withNode(stopped, disk, async () => undefined)).rejects.toThrow('has no epoch')
+  expect(await verify(disk)).toMatchObject({ code: 1, text: expect.stringContaining('no epoch') })
+  await expectRepaired(stopped, path, disk)
+})
+
 describe.each([...new Set(cases.map(({ state }) => state))])('a node that was $name', (state) => {
   const own = sampleOf(cases).filter((damage) => damage.state === state)
   it.each(own.map((each) => [each.path, each.fault, each] as const))(

@@ -1,4 +1,5 @@
 import { basename, dirname } from 'node:path'
+import { CLUSTER_METADATA_FOLDER } from '../../../config/internal-topics.ts'
 import type { Disk } from '../../../env/env.ts'
 import { Checkpoints } from '../checkpoints.ts'
 import { DAMAGED_OFFSETS, DamagedOffsets } from '../damaged-offsets.ts'
@@ -88,6 +89,7 @@ export async function reportPartition(
     ...check.findings(ranges),
     ...checkSmallFiles(disk, path),
     ...checkSummary(disk, path, hints, epochs),
+    ...(basename(path) === CLUSTER_METADATA_FOLDER ? checkFirstEpoch(known, epochs) : []),
     ...(await checkKeyIndex(disk, path)),
     ...checkRemotePart(disk, path, check.logStartOffset, hints.clean ? epochs : undefined),
   ]
@@ -347,6 +349,14 @@ function checkSmallFiles(disk: Disk, path: string): Finding[] {
     broken(LEADER_EPOCH_CHECKPOINT, 'the leader epoch checkpoint is damaged')
   }
   return findings
+}
+
+/** For the metadata log, whose epochs have no checksum, and which needs one for each record. */
+function checkFirstEpoch(known: LogHints, epochs?: LeaderEpochs): Finding[] {
+  const { logStartOffset, recoveryPoint } = known
+  if (logStartOffset >= recoveryPoint || epochs?.epochAt(logStartOffset) !== -1) return []
+  const text = `the leader epoch checkpoint has no epoch for offset ${logStartOffset}`
+  return [{ kind: 'rebuildable', file: LEADER_EPOCH_CHECKPOINT, text }]
 }
 
 /** Only after a clean stop: otherwise the files may be newer than their checkpoint. */
