@@ -148,7 +148,12 @@ async function goOn(when: string): Promise<void> {
 }
 
 await check('restart', 'writers go on while leaders are killed and answers dropped', async () => {
-  proxies.drops = (clientId) => Math.random() < DROPPED_SHARE && dropped.add(clientId).size > 0
+  proxies.drops = (clientId) => {
+    // On a busy machine a producer writes too seldom to leave its first loss to chance.
+    const isFirst = !dropped.has(clientId)
+    dropped.add(clientId)
+    return isFirst || Math.random() < DROPPED_SHARE
+  }
   for (const [sender, names] of WRITERS) for (const name of names) counters.addWriter(sender, name)
   try {
     await goOn('at first')
@@ -168,7 +173,7 @@ await check('restart', 'writers go on while leaders are killed and answers dropp
       await goOn(`without node ${node.id}`)
       await node.process.start()
     }
-    await until('each producer has lost an answer', () => dropped.size === producers.length)
+    deepEqual(dropped, new Set(producers))
     await until('writers have had conflicts', () => counters.countOf('java', 'refused') > 0)
   } finally {
     proxies.drops = () => false
