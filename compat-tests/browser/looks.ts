@@ -1,7 +1,7 @@
 import { deepEqual } from 'node:assert/strict'
 import { join } from 'node:path'
 import type { Browser, Page } from 'playwright-core'
-import { check } from '../runner/check.ts'
+import { check, isQuick } from '../runner/check.ts'
 import type { Shop } from './shop.ts'
 import { press, rowOf, visiting } from './visit.ts'
 
@@ -87,7 +87,7 @@ export async function checkLooks(browser: Browser, shop: Shop): Promise<void> {
       const late = LATE.get(name)
       if (late !== undefined) await page.getByText(late).filter({ visible: true }).first().waitFor()
       if (name === 'letters') await rowOf(page, 'from jobs').first().click()
-      for (const [width, colorScheme] of VIEWS) {
+      for (const [width, colorScheme] of isQuick ? [VIEWS[0], VIEWS[2]] : VIEWS) {
         await page.setViewportSize({ width, height: 800 })
         await page.emulateMedia({ colorScheme })
         const scene = `${name}-${width}-${colorScheme}`

@@ -1,5 +1,5 @@
 // Tests of the container image; see README.md of compat-tests.
-import { print } from '../runner/check.ts'
+import { isQuick, print } from '../runner/check.ts'
 import { codecs } from './codecs.ts'
 import { contracts } from './contracts.ts'
 import { ottlaContainer } from './ottla-container.ts'
@@ -9,8 +9,10 @@ import { sql } from './sql.ts'
 
 print({ client: 'container image', version: '' })
 await codecs()
-await contracts()
 await ottlaContainer()
-await recipes()
-await severalNodes()
 await sql()
+if (!isQuick) {
+  await contracts()
+  await recipes()
+  await severalNodes()
+}

@@ -1,12 +1,12 @@
 import { existsSync, renameSync } from 'node:fs'
 import { join } from 'node:path'
 import { run } from '../runner/command.ts'
-import { compatFolder, kafkaVersion, toolsFolder } from '../runner/toolchains.ts'
+import { compatFolder, kafkaVersion, SHORT_LIVED_JVM, toolsFolder } from '../runner/toolchains.ts'
 import { kafkaClasspath } from '../servers/kafka-process.ts'
 
 const archive = join(toolsFolder, `kafka-classes-${kafkaVersion}.jsa`)
 /** The JVM's own log would be mixed with the output of the programs. */
-const options = ['-Xmx256m', '-XX:TieredStopAtLevel=1', '-Xlog:disable']
+const options = ['-Xmx256m', ...SHORT_LIVED_JVM, '-Xlog:disable']
 
 /**
  * Returns the `java` options for short-lived programs that use Kafka's classes; a class or source

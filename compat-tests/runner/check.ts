@@ -30,6 +30,9 @@ export const areas = [
 ] as const
 export type Area = (typeof areas)[number]
 
+/** True if the suite is to leave out its `slowPart`. */
+export const isQuick = process.env['COMPAT_QUICK'] === 'true'
+
 export function print(line: Line): void {
   process.stdout.write(`${JSON.stringify(line)}\n`)
 }

@@ -1,13 +1,13 @@
 import { spawnSync } from 'node:child_process'
 
 const ATTEMPTS = 3
-const ATTEMPT_MS = 5 * 60_000
+const ATTEMPT_MS = 10 * 60_000
 const PAUSE_MS = 5_000
 /**
  * Total time for all downloads of a run, so that an unresponsive registry does not use up the time
  * of the tests.
  */
-let leftMs = 15 * 60_000
+let leftMs = 30 * 60_000
 
 /**
  * Runs the download command of a package manager, and retries it within the time limits. The error

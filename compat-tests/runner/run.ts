@@ -10,12 +10,13 @@ import { type CheckResult, isLine } from './check.ts'
 import { keepResults, type SuiteResult } from './results.ts'
 import { inLanes, listing, select } from './schedule.ts'
 import { type Program, type Suite, suites } from './suites.ts'
-import { ToolchainMissing, toolsFolder } from './toolchains.ts'
+import { SHORT_LIVED_JVM, ToolchainMissing, toolsFolder } from './toolchains.ts'
 
 const say = (line: string) => process.stdout.write(`${line}\n`)
 
-const USAGE = `usage: compat-tests/run [--all] [--serial] [--prepare] [--list] [SUITE...]
-  --all      also runs the slow suites, except those that run only by name
+const USAGE = `usage: compat-tests/run [--all] [--quick] [--serial] [--prepare] [--list] [SUITE...]
+  --all      also runs the slow parts and suites, except those that run only by name
+  --quick    leaves out the slow parts of named suites too
   --serial   runs one suite at a time
   --prepare  only installs what the suites need, for runs without a network
   --list     shows the suites, and the code that each slow one guards`
@@ -28,7 +29,7 @@ function refuse(lines: readonly string[]): never {
 function readArguments() {
   const flag = { type: 'boolean', default: false } as const
   try {
-    const options = { all: flag, serial: flag, prepare: flag, list: flag }
+    const options = { all: flag, quick: flag, serial: flag, prepare: flag, list: flag }
     return parseArgs({ options, allowPositionals: true })
   } catch {
     return refuse([USAGE])
@@ -42,6 +43,10 @@ function chosen(names: readonly string[], all: boolean): readonly Suite[] {
 }
 
 const access = accessEnvironment()
+
+function isQuick({ name, slowPart }: Suite): boolean {
+  return slowPart !== undefined && (flags.quick || !(flags.all || names.includes(name)))
+}
 
 /** Ends and restarts the broker for a suite that has asked for it. */
 async function fulfil(wish: string, server: Server | undefined): Promise<void> {
@@ -69,7 +74,9 @@ async function runSuite(suite: Suite, program: Program): Promise<SuiteResult> {
     detached: true,
     stdio: ['pipe', 'pipe', 'pipe'],
     env: {
+      KAFKA_JVM_PERFORMANCE_OPTS: SHORT_LIVED_JVM.join(' '),
       ...process.env,
+      COMPAT_QUICK: String(isQuick(suite)),
       ...program.environment,
       ...access,
       ...(server && { BOOTSTRAP: server.address }),
@@ -226,9 +233,11 @@ await inLanes([...programs.keys()], mayOverlap, (suite) =>
 const tests = results.flatMap((result) => result.tests)
 const failed = tests.filter((test) => !test.passed).length
 // The table contains only the suites of `--all` and those marked `isListed`, without suites that
-// failed as a whole.
+// failed as a whole or ran only in part.
 const listed = new Set(
-  suites.flatMap(({ name, onDemand, isListed = onDemand !== true }) => (isListed ? [name] : [])),
+  suites
+    .filter((suite) => !isQuick(suite))
+    .flatMap(({ name, onDemand, isListed = onDemand !== true }) => (isListed ? [name] : [])),
 )
 const kept = results.filter(
   ({ suite, tests }) => listed.has(suite) && !tests.some(({ test }) => test === wholeSuite),

@@ -1,7 +1,10 @@
 // Which suites a run includes, and which of them run at the same time.
 import type { Suite } from './suites.ts'
 
-type Scheduled = Pick<Suite, 'name' | 'what' | 'guards' | 'onDemand' | 'lane' | 'limitMs'>
+type Scheduled = Pick<
+  Suite,
+  'name' | 'what' | 'guards' | 'slowPart' | 'onDemand' | 'lane' | 'limitMs'
+>
 
 function kindOf({ guards, onDemand }: Scheduled): 'default' | 'slow' | 'on demand' {
   if (onDemand === true) return 'on demand'
@@ -31,9 +34,12 @@ export function listing(suites: readonly Scheduled[]): string[] {
     heading,
     ...suites
       .filter((suite) => kindOf(suite) === kind)
-      .flatMap(({ name, what, guards }) => [
+      .flatMap(({ name, what, guards, slowPart }) => [
         `  ${name.padEnd(18)} ${what}`,
         ...(guards === undefined ? [] : [`  ${''.padEnd(18)} guards ${guards}`]),
+        ...(slowPart === undefined
+          ? []
+          : [`  ${''.padEnd(18)} by name or with --all: ${slowPart}`]),
       ]),
   ])
 }
@@ -42,7 +48,7 @@ export function listing(suites: readonly Scheduled[]): string[] {
 const RUNNERS: readonly (readonly Suite['lane'][])[] = [
   ['busy', 'waiting'],
   ['waiting', 'busy'],
-  ['waiting'],
+  ['waiting', 'busy'],
   ['waiting'],
 ]
 

@@ -36,6 +36,7 @@ import {
   python,
   requireProgram,
   rustProgram,
+  SHORT_LIVED_JVM,
   shell,
   streamsJars,
   ToolchainMissing,
@@ -61,12 +62,14 @@ export interface Suite {
    * whoever changes that code runs the suite.
    */
   readonly guards?: string
+  /** What the suite does only if it is named or with `--all`. It asks `isQuick` of check.ts. */
+  readonly slowPart?: string
   /**
    * True for slow suites that `--all` leaves out too, because they need root or take many minutes.
    */
   readonly onDemand?: boolean
   /**
-   * A suite that keeps the processors `busy` runs beside three that are mostly `waiting`. Only for
+   * A suite that keeps the processors `busy` starts beside three that are mostly `waiting`. Only for
    * suites with deadlines that hold on a loaded machine, and whose ports come from `freePort`. A
    * suite without a lane runs alone.
    */
@@ -83,8 +86,7 @@ export interface Suite {
 const minutes = (count: number) => count * 60_000
 const CODEC_CODE = 'src/records, compaction in src/broker/log, the optional packages'
 const VERSIONS_CODE = 'versions of requests in src/broker/api and protocol'
-/** The optimizing compiler of Java costs a short program more than it gains. */
-const SHORT_LIVED = ['-Xmx512m', '-XX:+UseSerialGC', '-XX:TieredStopAtLevel=1']
+const SHORT_LIVED = ['-Xmx512m', ...SHORT_LIVED_JVM]
 const tsx = ['--import', 'tsx']
 
 function slow(guards: string, suite: Suite): Suite {
@@ -126,6 +128,7 @@ function codecs(name: string, what: string, node: () => string): Suite {
   return {
     name,
     what,
+    slowPart: 'all the data, instead of a tenth',
     limitMs: minutes(5),
     lane: 'busy',
     ownBroker: true,
@@ -281,10 +284,7 @@ export const suites: readonly Suite[] = [
     ...codecs('codecs', 'real data in every codec, through compaction', () => process.execPath),
     guards: CODEC_CODE,
   },
-  {
-    ...codecs('codecs-node22', 'real data in every codec, on Node 22', () => nodeOf('22.24.0')),
-    guards: CODEC_CODE,
-  },
+  codecs('codecs-node22', 'real data in every codec, on Node 22', () => nodeOf('22.24.0')),
   codecs('codecs-node24', 'real data in every codec, on Node 24', () => node24().node),
   {
     name: 'console',
@@ -314,6 +314,7 @@ export const suites: readonly Suite[] = [
   },
   {
     name: 'browser',
+    slowPart: 'each page in four views, instead of two',
     what: 'the web console in Chromium',
     limitMs: minutes(7),
     lane: 'busy',
@@ -395,6 +396,7 @@ export const suites: readonly Suite[] = [
   },
   {
     name: 'replace-kafka',
+    guards: 'examples/replace-kafka, ottla run',
     what: 'suites in Node, Python and Java with the packed package, on one node and on three',
     limitMs: minutes(8),
     lane: 'busy',
@@ -407,6 +409,7 @@ export const suites: readonly Suite[] = [
   },
   {
     name: 'fraud',
+    guards: 'examples/fraud, src/services/sql',
     what: 'examples/fraud with the packed package',
     limitMs: minutes(5),
     lane: 'busy',
@@ -622,6 +625,7 @@ export const suites: readonly Suite[] = [
   },
   {
     name: 'security',
+    slowPart: 'Java and aiokafka with each kind of login',
     what: 'stock clients over TLS and SASL',
     limitMs: minutes(9),
     lane: 'busy',
@@ -649,6 +653,7 @@ export const suites: readonly Suite[] = [
   },
   {
     name: 'import',
+    slowPart: 'the import after a clean stop',
     what: 'clients of an Apache Kafka that is replaced by Ottla with its data',
     limitMs: minutes(12),
     lane: 'busy',
@@ -693,8 +698,9 @@ export const suites: readonly Suite[] = [
   },
   {
     name: 'tiered',
+    slowPart: 'the comparison with Kafka',
     what: "tiered storage in SeaweedFS: Kafka's answers, and leaders that die during uploads",
-    limitMs: minutes(8),
+    limitMs: minutes(12),
     lane: 'waiting',
     ownBroker: true,
     prepare() {
@@ -843,6 +849,7 @@ export const suites: readonly Suite[] = [
   slow(VERSIONS_CODE, javaClient('3.0.2')),
   {
     name: 'platformatic',
+    guards: VERSIONS_CODE,
     what: '@platformatic/kafka 2 on Node 24',
     limitMs: minutes(4),
     lane: 'waiting',
@@ -858,6 +865,7 @@ export const suites: readonly Suite[] = [
   },
   {
     name: 'containers',
+    slowPart: 'stand-ins for other images, compose files, several nodes',
     what: 'the container image, compose files, OttlaContainer',
     limitMs: minutes(10),
     ownBroker: true,

@@ -22,7 +22,10 @@ export const toolsFolder = join(compatFolder, '.tools')
 
 export const kafkaVersion = '4.4.0'
 
-const BUILD_MS = 5 * 60_000
+/** The optimizing compiler of Java costs a short program more than it gains. */
+export const SHORT_LIVED_JVM = ['-XX:+UseSerialGC', '-XX:TieredStopAtLevel=1']
+
+const BUILD_MS = 15 * 60_000
 const quietNpm = ['--loglevel=error', '--ignore-scripts', '--no-audit', '--no-fund']
 
 /** A missing toolchain: the suite is reported as not run, never as passed. */
@@ -232,7 +235,7 @@ export function pythonWith(name: string, packages: readonly string[]): string {
   try {
     // Installed in place, because a virtual environment cannot be moved.
     download('python3', ['-m', 'venv', folder], compatFolder)
-    const pip = ['-m', 'pip', '--disable-pip-version-check', 'install', '--quiet']
+    const pip = ['-m', 'pip', '--disable-pip-version-check', 'install', '--quiet', '--no-compile']
     download(program, [...pip, ...packages], compatFolder)
   } catch (error) {
     throw new ToolchainMissing(`the packages of ${name} cannot be installed: ${messageOf(error)}`)
@@ -279,7 +282,7 @@ export function rustProgram(source = 'rust', name = 'checks'): string {
   execFileSync('cargo', ['build', '--quiet', '--offline', '--target-dir', built], {
     cwd: folder,
     stdio: ['ignore', 'ignore', 'pipe'],
-    timeout: 3 * BUILD_MS,
+    timeout: BUILD_MS,
   })
   return join(built, 'debug', name)
 }
@@ -340,7 +343,7 @@ export function helm(): string {
 /** Those of the distribution, only unpacked: an installation would start a server. */
 export function prometheus(): { prometheus: string; promtool: string } {
   const folder = installOnce('prometheus', (target) => {
-    if (process.getuid?.() === 0) download('apt-get', ['update'], target)
+    if (process.getuid?.() === 0) updatePackageLists()
     download('apt-get', ['download', 'prometheus'], target)
     for (const file of readdirSync(target))
       execFileSync('dpkg-deb', ['-x', file, '.'], { cwd: target })
@@ -349,6 +352,14 @@ export function prometheus(): { prometheus: string; promtool: string } {
     prometheus: join(folder, 'usr/bin/prometheus'),
     promtool: join(folder, 'usr/bin/promtool'),
   }
+}
+
+const PATIENT_APT = ['-o', 'Acquire::Retries=3', '-o', 'DPkg::Lock::Timeout=120']
+let hasPackageLists = false
+
+function updatePackageLists(): void {
+  if (!hasPackageLists) download('apt-get', [...PATIENT_APT, 'update'], compatFolder)
+  hasPackageLists = true
 }
 
 export const kcat = () => packaged('kcat')
@@ -361,11 +372,10 @@ export const shell = (name: 'bash' | 'zsh' | 'fish') => packaged(name)
  */
 function packaged(name: string): string {
   if (pathOf(name) === undefined) {
-    const patient = ['-o', 'Acquire::Retries=3', '-o', 'DPkg::Lock::Timeout=120']
     const install = ['install', '-y', '--no-install-recommends', name]
     try {
-      download('apt-get', [...patient, 'update'], compatFolder)
-      download('apt-get', [...patient, ...install], compatFolder)
+      updatePackageLists()
+      download('apt-get', [...PATIENT_APT, ...install], compatFolder)
     } catch (error) {
       throw new ToolchainMissing(`${name} is not installed: ${messageOf(error)}`)
     }

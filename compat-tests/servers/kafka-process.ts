@@ -1,7 +1,7 @@
 import { execFileSync } from 'node:child_process'
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { kafkaJars } from '../runner/toolchains.ts'
+import { kafkaJars, SHORT_LIVED_JVM } from '../runner/toolchains.ts'
 import { BrokerProcess } from './broker-process.ts'
 import type { Settings } from './server.ts'
 
@@ -10,8 +10,12 @@ export function kafkaClasspath(): string {
   return join(kafkaJars(), '*')
 }
 
-/** JVM options of Kafka's start script. */
-const collector = ['-server', '-XX:+UseG1GC', '-XX:MaxGCPauseMillis=20']
+/** JVM options of Kafka's start script, and its variable for others. */
+const collector = process.env['KAFKA_JVM_PERFORMANCE_OPTS']?.split(' ') ?? [
+  '-server',
+  '-XX:+UseG1GC',
+  '-XX:MaxGCPauseMillis=20',
+]
 
 export interface KafkaProcessOptions {
   /** Must contain `log.dirs`. */
@@ -56,7 +60,9 @@ export function kafkaProcess({
   const classpath = [kafkaClasspath(), ...(moreJars === undefined ? [] : [moreJars])].join(':')
   const java = ['-cp', classpath, `-Dlog4j2.configurationFile=${logging}`]
   const format = ['kafka.tools.StorageTool', 'format', '-t', clusterId, '-c', configFile]
-  execFileSync('java', [...java, ...format], { stdio: ['ignore', 'pipe', 'pipe'] })
+  execFileSync('java', [...SHORT_LIVED_JVM, ...java, ...format], {
+    stdio: ['ignore', 'pipe', 'pipe'],
+  })
   return new BrokerProcess({
     kind: 'kafka',
     command: 'java',
