@@ -21,7 +21,12 @@ const SLOW = [
   'test/unit/cli/local-cluster/{health,ottla-cluster}.test.ts',
 ]
 
-/** They run a second time, with the services in a process of their own, as in `ottla serve`. */
+const LONG = {
+  name: 'long',
+  description: 'Slow tests that repeat others or test the checks. `.ci/run` needs --all for them.',
+}
+
+/** `test:slow` runs them again, with the services in their own process, as in `ottla serve`. */
 const OF_GATEWAYS = ['test/unit/gateways/**/*.test.ts']
 /** These start no broker. */
 const OF_PARTS = ['**/{json-records,messages,packets,parts,response-order}.test.ts']
@@ -41,8 +46,7 @@ export default defineConfig(({ mode }) => {
       hookTimeout: 60_000,
       // Shorter than the test timeout, so that a failure reports the condition.
       expect: { poll: { timeout: 30_000 } },
-      // More workers than processors, because some tests wait for other processes or timers.
-      maxWorkers: Math.ceil(availableParallelism() * 1.5),
+      tags: [LONG],
       // No state outlives a broker, so test files can share a process. A new process for each file
       // would take a third of the total time.
       isolate: false,
@@ -59,8 +63,11 @@ export default defineConfig(({ mode }) => {
   return {
     root,
     test: {
+      // More workers than processors, because some tests wait for other processes or timers.
+      maxWorkers: Math.ceil(availableParallelism() * 1.5),
+      tags: [LONG],
       globalSetup: ['test/global-setup.ts'],
-      projects: mode === 'slow' ? [all] : [all, apart],
+      projects: mode === 'quick' ? [all] : [all, apart],
     },
   }
 })

@@ -109,6 +109,7 @@ async function* damaged(count: number, end: 'a stop' | 'a crash', fault: FileFau
 
 describe.each(['a stop', 'a crash'] as const)('a file of the metadata after %s', (end) => {
   const faults = Object.keys(FILE_FAULTS) as FileFault[]
+  const tags = end === 'a stop' ? ['long'] : []
 
   it.each(faults)('is %s: a single node has all, or names it', async (fault) => {
     for await (const { nodes, victim, file, what } of damaged(1, end, fault)) {
@@ -123,23 +124,27 @@ describe.each(['a stop', 'a crash'] as const)('a file of the metadata after %s',
     }
   })
 
-  it.each(faults)('is %s: one node of three gets it back, and its vote', async (fault) => {
-    for await (const { nodes, victim, file, what } of damaged(3, end, fault)) {
-      const refusal = await nodes.start()
-      // Without it, the disk could be that of another node or cluster.
-      if (refusal !== undefined && file.endsWith('properties')) {
-        expect(refusal, what).toContain('meta.properties')
-        continue
+  it.each(faults)(
+    'is %s: one node of three gets it back, and its vote',
+    { tags },
+    async (fault) => {
+      for await (const { nodes, victim, file, what } of damaged(3, end, fault)) {
+        const refusal = await nodes.start()
+        // Without it, the disk could be that of another node or cluster.
+        if (refusal !== undefined && file.endsWith('properties')) {
+          expect(refusal, what).toContain('meta.properties')
+          continue
+        }
+        expect(refusal, what).toBeUndefined()
+        await expect(nodes.expectWhole(), what).resolves.toBeUndefined()
+        const other = nodes.brokers.find((each) => each !== victim)!
+        other.crash('process')
+        // That change needs both of the remaining votes.
+        const isFenced = () => victim.image!.brokers.get(nodes.brokers.indexOf(other))!.fenced
+        await nodes.world.runUntil(isFenced, LIMIT_MS, `a majority, with ${what}`)
       }
-      expect(refusal, what).toBeUndefined()
-      await expect(nodes.expectWhole(), what).resolves.toBeUndefined()
-      const other = nodes.brokers.find((each) => each !== victim)!
-      other.crash('process')
-      // That change needs both of the remaining votes.
-      const isFenced = () => victim.image!.brokers.get(nodes.brokers.indexOf(other))!.fenced
-      await nodes.world.runUntil(isFenced, LIMIT_MS, `a majority, with ${what}`)
-    }
-  })
+    },
+  )
 })
 
 it('nodes that are all damaged refuse to start, and keep their files', async () => {

@@ -6,7 +6,7 @@ import { groups } from './workload/groups.ts'
 import { records } from './workload/records.ts'
 import { transactions } from './workload/transactions.ts'
 
-/** `.ci/run` runs 25 seeds, `npm run sim -- --seeds N` any number. */
+/** `.ci/run --all` runs 15 seeds, `npm run sim -- --seeds N` any number. */
 const SEEDS = Array.from({ length: 3 }, (_, index) => index + 1)
 const TRANSACTION_SEEDS = SEEDS.slice(0, 2)
 const CLUSTER_SEEDS = [1]
@@ -82,7 +82,7 @@ test('the same seed gives the same trace', async () => {
   expect(second.history.toJsonLines()).toBe(first.history.toJsonLines())
 })
 
-test('the same seed gives the same trace of transactions', async () => {
+test('the same seed gives the same trace of transactions', { tags: ['long'] }, async () => {
   const options = { seed: 2, cast: transactions, durationMs: 2_000 }
   const first = await simulate(options)
   const second = await simulate(options)

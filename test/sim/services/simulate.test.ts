@@ -30,16 +30,12 @@ it.each<[ServiceName, string]>([
   ['mqtt', 'retained-stay'],
   ['pubsub', 'never-after-ack'],
   ['kinesis', 'puts-read-once'],
-])(
-  'the bug in %s breaks %s',
-  async (name, check) => {
-    const found: string[] = []
-    for (let seed = 1; seed <= MAX_SEEDS && !found.includes(check); seed++) {
-      const options = { seed, services: [name], durationMs: DURATION_MS, bug: bugs[name] }
-      const { broken } = await simulateServices(options)
-      found.push(...broken.map((line) => line.split(' ')[0]!))
-    }
-    expect(found).toContain(check)
-  },
-  120_000,
-)
+])('the bug in %s breaks %s', { tags: ['long'], timeout: 120_000 }, async (name, check) => {
+  const found: string[] = []
+  for (let seed = 1; seed <= MAX_SEEDS && !found.includes(check); seed++) {
+    const options = { seed, services: [name], durationMs: DURATION_MS, bug: bugs[name] }
+    const { broken } = await simulateServices(options)
+    found.push(...broken.map((line) => line.split(' ')[0]!))
+  }
+  expect(found).toContain(check)
+})
