@@ -1,6 +1,5 @@
 import { ErrorCode, randomUuid } from '#protocol'
 import type { Timer } from '../env/env.ts'
-import type { BrokerConnection } from './broker-connection.ts'
 import { accepted } from './broker-error.ts'
 import type { KafkaClient } from './kafka-client.ts'
 
@@ -37,8 +36,6 @@ export class ShareMember {
   /** The latest heartbeat, with its retries. Never rejects. */
   #heartbeat: Promise<void> | undefined
   #timer: Timer | undefined
-  /** With `minHeartbeatMs`: where the last heartbeat has succeeded, for the next regular one. */
-  #coordinator: BrokerConnection | undefined
   #hasLeft = false
 
   constructor(client: KafkaClient, options: ShareMemberOptions) {
@@ -58,7 +55,6 @@ export class ShareMember {
     this.#timer?.cancel()
     this.#heartbeat = (async () => {
       await before
-      this.#coordinator = undefined
       this.#timer?.cancel()
       await this.#beat()
     })()
@@ -71,7 +67,6 @@ export class ShareMember {
     this.#timer?.cancel()
     // A heartbeat that arrived later could join again.
     await this.#heartbeat
-    this.#coordinator = undefined
     if (this.#epoch === JOINING) return
     const response = await this.#send(LEAVING, null)
     if (!LOST_MEMBERSHIP.has(response.errorCode)) accepted(response)
@@ -109,13 +104,9 @@ export class ShareMember {
     return Math.max(response.heartbeatIntervalMs, this.#options.minHeartbeatMs?.() ?? 0)
   }
 
-  async #send(memberEpoch: number, subscribedTopicNames: string[] | null) {
-    const { groupId, minHeartbeatMs } = this.#options
+  #send(memberEpoch: number, subscribedTopicNames: string[] | null) {
+    const { groupId } = this.#options
     const request = { groupId, memberId: this.memberId, memberEpoch, subscribedTopicNames }
-    const coordinator = this.#coordinator ?? (await this.#client.coordinator(groupId))
-    this.#coordinator = undefined
-    const response = await coordinator.request('ShareGroupHeartbeat', request)
-    if (minHeartbeatMs && response.errorCode === ErrorCode.NONE) this.#coordinator = coordinator
-    return response
+    return this.#client.sendToCoordinator(groupId, 'ShareGroupHeartbeat', request)
   }
 }
