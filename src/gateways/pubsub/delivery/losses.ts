@@ -18,13 +18,13 @@ export function watchLosses({ client, env, store }: DeliveryContext): LossWatch 
 
 /** Since its creation or its last seek. Resolves to -1 if a leader or the topic is missing. */
 export async function lostRecordsOf(
-  { client, machine, backlogs }: DeliveryContext,
+  { client, env, machine, backlogs }: DeliveryContext,
   subscription: StoredSubscription,
 ): Promise<number> {
   const asking = backlogs.routes
     .recent(subscription.topic)
     .then((routes) => routes && shareStatus(client, groupOf(subscription)))
-    .catch(() => undefined)
+    .catch((err: unknown) => void env.logger.debug({ err }, 'cannot count lost messages'))
   return (await within(machine, TIMEOUT_MS, asking, () => undefined))?.lostRecords ?? -1
 }
 
