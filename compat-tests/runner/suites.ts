@@ -316,7 +316,7 @@ export const suites: readonly Suite[] = [
     name: 'browser',
     slowPart: 'each page in four views, instead of two',
     what: 'the web console in Chromium',
-    limitMs: minutes(7),
+    limitMs: minutes(12),
     lane: 'busy',
     ownBroker: true,
     prepare() {
