@@ -29,8 +29,8 @@ export interface PublishOptions {
   readonly timestampMs?: number
   /** Gets each outcome as soon as it is known, since one partition may take longer than another. */
   readonly onOutcome?: (index: number, outcome: Published) => void
-  /** Stores all records or none, one after another in this partition. They must fit in a batch. */
-  readonly asBatch?: { readonly partition: number; readonly isCompressed: boolean }
+  /** Stores all records or none, one after another. They must fit in a batch of one partition. */
+  readonly asBatch?: { readonly partition?: number; readonly isCompressed?: boolean }
 }
 
 /** A record on its way. */

@@ -23,6 +23,8 @@ export interface Replacement {
   readonly expectedOffset: number
   /** Null deletes the key. */
   readonly value: Buffer | null
+  /** Records of other keys in its partition, which are stored just before it, or not at all. */
+  readonly companions?: readonly RecordToPublish[] | undefined
 }
 
 type Place = Pick<ReceivedRecord, 'partition' | 'offset'>
@@ -79,10 +81,14 @@ export class IndexedTopic {
     return this.#store(this.#cipher.encrypt(record))
   }
 
-  async #store(record: RecordToPublish): Promise<Place> {
+  async #store(
+    record: RecordToPublish,
+    companions: readonly RecordToPublish[] = [],
+  ): Promise<Place> {
     const { publisher, topic, clock } = this.#options
-    const options = { mayCreate: () => false, timestampMs: clock.now() }
-    const [outcome] = await publisher.publish(topic, [record], options)
+    const options = { mayCreate: () => false, timestampMs: clock.now(), asBatch: {} }
+    const records = [...companions.map((each) => this.#cipher.encrypt(each)), record]
+    const outcome = (await publisher.publish(topic, records, options)).at(-1)
     if (outcome === undefined || outcome instanceof Error) throw outcome
     return outcome
   }
@@ -126,13 +132,10 @@ export class IndexedTopic {
     change: Replacement,
     doubt: { mayBeStored: boolean },
   ): Promise<Place | 'conflict'> {
-    const { key, value, expectedOffset } = change
+    const { key, value, expectedOffset, companions } = change
     try {
-      const place = await this.#store({
-        key,
-        value,
-        headers: [expectedOffsetHeader(expectedOffset)],
-      })
+      const headers = [expectedOffsetHeader(expectedOffset)]
+      const place = await this.#store({ key, value, headers }, companions)
       // The answer to a retry may lack the offset.
       if (place.offset < 0) throw new UnknownOutcome(new Error('its offset is not known'))
       return place

@@ -106,7 +106,7 @@ export class Group implements DispatcherOwner {
   }
 
   staysWith(place: Place, [name, id]: NonNullable<Pending['to']>): boolean {
-    const session = this.#context.table.recordOf(name)
+    const session = this.#context.table.ownRecordOf(name)
     // It may have been sent to a session that has ended, and must not be sent again (MQTT-4.8.2-5).
     if (session?.id !== id || session.expirySeconds === 0) return true
     const key = placeKey(place)

@@ -17,6 +17,7 @@ import { Inbound } from './inbound.ts'
 import { KeyWriter } from './key-writer.ts'
 import { Outbound } from './outbound.ts'
 import type { SessionRecord } from './session-record.ts'
+import { isTooLarge } from './state-log.ts'
 
 /** How long a subscription waits for the feed, which an open transaction may hold up. */
 const FEED_WAIT_MS = 250
@@ -198,17 +199,23 @@ export class LiveSession implements Session, ConnectedSession {
     return this.isOpen || (this.isPersistent && this.#offset !== undefined)
   }
 
-  #record(isLast: boolean): SessionRecord {
+  #record(isLast: boolean, filters?: readonly string[]): SessionRecord {
     if (!this.isPersistent) return this.#base
-    const outbound = this.#frozen ?? this.#outbound.record()
+    const outbound = this.#frozen ?? this.#outbound.record(filters)
     return { inbound: this.#inbound.record(isLast), outbound, ...this.#base }
   }
 
   async #write(): Promise<void> {
     if (this.#offset === undefined) return
-    const offset = await this.context.table
-      .replace(this.name, this.#offset, this.#record(false), true)
-      .catch(this.context.log.logFailure)
+    const { table, log } = this.context
+    const changed = this.#outbound.takeChanged()
+    const filters = table.rows.get(this.name)?.hasParts && !this.#frozen ? changed : undefined
+    const offset = await table
+      .replace(this.name, this.#offset, this.#record(false, filters), true, filters)
+      .catch((error: unknown) => {
+        if (isTooLarge(error)) this.fence(Reason.quotaExceeded, 'the session is too large to store')
+        return log.logFailure(error)
+      })
     if (offset === undefined) this.fence()
     else if (this.#offset !== undefined) this.#offset = offset
   }

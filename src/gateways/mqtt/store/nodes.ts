@@ -10,9 +10,12 @@ import { decode, encode, Kind } from './topic.ts'
 const LOOK_MS = 1_000
 /** A node is gone after so many failed checks. One may be chance, and its writes need time. */
 const MISSES = 2
+/** The format of the stored data that this release reads. */
+const FORMAT = 8
 
 interface NodeRecord {
   readonly run: string
+  readonly format?: number
   readonly positions?: Positions
 }
 
@@ -25,6 +28,8 @@ export class Nodes {
   readonly #client: KafkaClient
   readonly #log: StateLog
   readonly #runs = new Map<number, string>()
+  /** The nodes whose gateway is of a release before `FORMAT`. */
+  readonly #outdated = new Set<number>()
   readonly #progress = new Map<number, NodeRecord>()
   readonly #misses = new Map<string, number>()
   #timer: Timer | undefined
@@ -40,6 +45,8 @@ export class Nodes {
       const before = this.#runs.get(node)
       if (record === undefined) this.#runs.delete(node)
       else this.#runs.set(node, record.run)
+      if ((record?.format ?? 0) < FORMAT) this.#outdated.add(node)
+      else this.#outdated.delete(node)
       this.#lookLater()
       if (before === undefined || before === record?.run) return
       this.#misses.delete(before)
@@ -54,6 +61,11 @@ export class Nodes {
   /** How many running gateways have a lower id. */
   get rank(): number {
     return [...this.#runs].filter(([id, run]) => id < this.#id && !this.isGone(run)).length
+  }
+
+  /** False while a gateway of an earlier release runs. */
+  get areUpgraded(): boolean {
+    return this.#others().every(([id, run]) => !this.#outdated.has(id) || this.isGone(run))
   }
 
   get hasOthers(): boolean {
@@ -80,7 +92,7 @@ export class Nodes {
 
   /** Must come before any record that names the run. */
   async register(): Promise<void> {
-    await this.write(Kind.node, { run: this.run })
+    await this.write(Kind.node, { run: this.run, format: FORMAT })
   }
 
   async unregister(): Promise<void> {

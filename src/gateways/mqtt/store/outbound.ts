@@ -21,7 +21,7 @@ import type { Member, SharedMessage } from './shared-dispatcher.ts'
 const SUBSCRIPTION_BYTES = 400
 /** A shared subscription has a record of its own, which all nodes keep. */
 const GROUP_BYTES = 32 * 1024
-/** The subscriptions of a persistent session are stored with each change of it. */
+/** The subscriptions of a persistent session may all have to be stored in one batch. */
 const MAX_STORED_BYTES = 1024 * 1024
 const STORED_BYTES = 100
 /** A session takes so many steps through the retained messages in one turn. */
@@ -48,6 +48,8 @@ export class Outbound implements CursorListener, Member {
   #scans: NameMap<RetainedScan> | undefined
   /** Messages of QoS 0 before these positions came while the client was away. */
   #resumedAt: Positions | undefined
+  /** The filters whose stored form may have changed. */
+  #changed: NameMap<true> | undefined
   #sizeBytes = 0
   #storedBytes = 0
 
@@ -103,6 +105,7 @@ export class Outbound implements CursorListener, Member {
   unsubscribe(filter: string): number {
     if (!this.#entries.delete(filter)) return Reason.noSubscriptionExisted
     this.#count(filter, -1)
+    this.#change(filter)
     this.#scans?.delete(filter)
     if (this.#shared?.delete(filter)) this.#session.context.groups.leave(filter, this)
     else this.#cursor?.delete(filter)
@@ -114,10 +117,20 @@ export class Outbound implements CursorListener, Member {
     return Reason.success
   }
 
-  record(): OutboundRecord {
+  /** Returns the filters whose subscriptions have begun, changed or ended since the last call. */
+  takeChanged(): string[] {
+    const filters = [...(this.#changed?.keys() ?? [])]
+    this.#changed = undefined
+    return filters
+  }
+
+  /** It has only the subscriptions of these filters. */
+  record(filters = this.#entries.keys()): OutboundRecord {
     const positions = this.#cursor?.positions
     const subscriptions: StoredSubscription[] = []
-    for (const [filter, { subscription, from }] of this.#entries) {
+    for (const filter of filters) {
+      const { subscription, from } = this.#entries.get(filter) ?? {}
+      if (subscription === undefined) continue
       subscriptions.push({
         from: from && positions && !hasReached(positions, from) ? from : undefined,
         owesRetained: this.#scans?.has(filter) || undefined,
@@ -191,6 +204,12 @@ export class Outbound implements CursorListener, Member {
     return fits && table.sizeBytes < limits.sessionsBytes
   }
 
+  #change(filter: string): void {
+    if (!this.#session.isPersistent) return
+    this.#changed ??= new NameMap()
+    this.#changed.set(filter, true)
+  }
+
   #count(filter: string, sign: 1 | -1): void {
     const { counts } = this.#session.context
     const sizeBytes = sign * bytesOf(filter)
@@ -206,6 +225,7 @@ export class Outbound implements CursorListener, Member {
     const entry = { subscription, from }
     if (!this.#entries.has(filter)) this.#count(filter, 1)
     this.#entries.set(filter, entry)
+    this.#change(filter)
     if (isShared(filter)) {
       this.#shared ??= new NameMap()
       this.#shared.set(filter, true)
@@ -255,8 +275,10 @@ export class Outbound implements CursorListener, Member {
         if (!this.outbox.add(message, source, optionsOf(message, scan.subscription, true))) return
         scan.held = undefined
         scan.last = message.topic
+        this.#change(filter)
       }
       this.#scans?.delete(filter)
+      this.#change(filter)
       session.touch()
     }
     this.#cursor?.wake()

@@ -44,6 +44,7 @@ export class Outbox {
   #unsentBytes = 0
   #sentCount = 0
   #lastPacketId: number
+  #nextNumber = 0
   #taken: readonly Taken[]
   /** Shared messages of QoS 2 that are assigned to the session, but not yet in its record. */
   #unsaved: Set<SharedMessage> | undefined
@@ -62,7 +63,9 @@ export class Outbox {
     this.#lastPacketId = stored?.lastPacketId ?? 0
     this.#taken = stored?.taken ?? []
     for (const each of stored?.flights ?? []) {
+      this.#nextNumber = each.number ?? this.#nextNumber
       const state = {
+        number: this.#nextNumber++,
         dup: true,
         isSent: false,
         isReady: true,
@@ -100,6 +103,7 @@ export class Outbox {
       return true
     }
     const flight: InFlight = {
+      number: this.#nextNumber++,
       packetId: qos === 0 ? 0 : this.#nextPacketId(),
       qos,
       source,
@@ -172,9 +176,9 @@ export class Outbox {
   record(): Pick<OutboundRecord, 'flights' | 'lastPacketId' | 'taken'> {
     const flights: StoredInFlight[] = []
     for (const each of this.#flights.values()) {
-      const { packetId, qos, source, retain, subscriptionIds, isReleased, share } = each
+      const { number, packetId, qos, source, retain, subscriptionIds, isReleased, share } = each
       if (share !== undefined) continue
-      flights.push({ packetId, qos, source, retain, subscriptionIds, isReleased })
+      flights.push({ number, packetId, qos, source, retain, subscriptionIds, isReleased })
     }
     this.#taken = this.#taken.filter((taken) => this.#session.context.groups.isAssigned(taken))
     return { flights, lastPacketId: this.#lastPacketId, taken: this.#taken }

@@ -148,7 +148,7 @@ export class Registry implements SessionOwner, Queues {
     const will = request.will && storedWill(request.will)
     const isLarge = expirySeconds > 0 || will !== undefined
     const isFull = table.sizeBytes >= limits.sessionsBytes
-    if (isLarge && isFull && !table.recordOf(name)?.expirySeconds) {
+    if (isLarge && isFull && !table.ownRecordOf(name)?.expirySeconds) {
       const text = 'there is no room for more sessions (ottla.mqtt.sessions.max.bytes)'
       throw new Refusal(Reason.quotaExceeded, text)
     }
@@ -188,14 +188,14 @@ export class Registry implements SessionOwner, Queues {
       return holder && holder.run !== nodes.run && !nodes.isGone(holder.run) ? holder : undefined
     }
     const holder = holderNow()
-    const record = holder && table.recordOf(name)
+    const record = holder && table.ownRecordOf(name)
     // Of a clean session without a will, nothing has to be saved.
     if (!holder || (record?.expirySeconds === 0 && record.will === undefined)) return true
     await nodes.write(Kind.handover, { name, ...holder })
     const startMs = machineClock.monotonicMs()
     for (let now = holderNow(); now !== undefined; now = holderNow()) {
       if (now.run !== holder.run || now.connection !== holder.connection) return false
-      const isWriting = table.recordOf(name)?.inbound?.searchFrom !== undefined
+      const isWriting = table.ownRecordOf(name)?.inbound?.searchFrom !== undefined
       if (machineClock.monotonicMs() - startMs > (isWriting ? LONG_HANDOVER_MS : HANDOVER_MS)) break
       const changed = new Promise<void>((resolve) => this.#waiting.set(name, resolve))
       await within(machineClock, LOOK_MS, changed, () => undefined)

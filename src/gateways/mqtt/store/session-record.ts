@@ -45,6 +45,8 @@ export interface RetainedSource {
 }
 
 export interface StoredInFlight {
+  /** Orders those of a session. Formats before 8 have only the order of the list. */
+  readonly number?: number | undefined
   readonly packetId: number
   readonly qos: 0 | 1 | 2
   readonly source: Place | RetainedSource

@@ -1,5 +1,8 @@
+import { createHash } from 'node:crypto'
+import { getOrMake } from '../../../base/get-or-make.ts'
 import { NO_RECORD } from '../../../records/expected-offset.ts'
 import { isShared } from '../model/filters.ts'
+import { filterOfPart, type PartChange, SessionParts, withoutParts } from './session-parts.ts'
 import { expiresAtMs, type Holder, type SessionRecord, willAtMs } from './session-record.ts'
 import type { StateLog, Stored } from './state-log.ts'
 import { decode, encode, Kind } from './topic.ts'
@@ -9,10 +12,18 @@ export interface SessionRow extends Stored {
   readonly holder: Holder | undefined
   /** When something has to be done, unless it has a holder. */
   readonly dueMs: number
+  readonly hasParts: boolean
+  /** Without those in parts. */
   readonly sharedFilters: readonly string[]
 }
 
 const ROW_BYTES = 300
+const PART_BYTES = 100
+/** A longer session is stored in parts, so that a change writes only those that it touches. */
+const MAX_WHOLE_LENGTH = 4 * 1024
+/** An earlier release must not take such a record for the whole session. */
+const VERSION_WITH_PARTS = 2
+const DIGEST_LENGTH = 22
 const NONE: readonly string[] = []
 
 /** The sessions of the cluster, as the state topic has them. */
@@ -24,14 +35,32 @@ export class SessionTable {
   onUnused: ((filter: string) => void) | undefined
   readonly #log: StateLog
   readonly #uses = new Map<string, number>()
+  readonly #mayUseParts: () => boolean
+  /** By the digest of the session's name. */
+  readonly #parts = new Map<string, SessionParts>()
+  /** The same for changes that take effect with the record of their session, which follows them. */
+  readonly #pending = new Map<string, PartChange[]>()
 
-  constructor(log: StateLog) {
+  constructor(log: StateLog, mayUseParts = () => true) {
+    this.#mayUseParts = mayUseParts
     this.#log = log
     log.on(Kind.session, (name, { offset, value }) => this.#apply(name, offset, value?.toString()))
+    log.on(Kind.part, (key, { value }) => {
+      const changes = getOrMake(this.#pending, key.slice(0, DIGEST_LENGTH), () => [])
+      changes.push([key.slice(DIGEST_LENGTH + 1), value?.toString()])
+    })
   }
 
   recordOf(name: string): SessionRecord | undefined {
-    return decode<SessionRecord>(this.rows.get(name)?.text)
+    const own = this.ownRecordOf(name)
+    const parts = this.rows.get(name)?.hasParts ? this.#parts.get(digestOf(name)) : undefined
+    return own && parts ? parts.addedTo(own) : own
+  }
+
+  /** It lacks what a large session has in parts. */
+  ownRecordOf(name: string): SessionRecord | undefined {
+    const { text, hasParts } = this.rows.get(name) ?? {}
+    return decode<SessionRecord>(text, hasParts ? VERSION_WITH_PARTS : undefined)
   }
 
   offsetOf(name: string): number {
@@ -43,15 +72,26 @@ export class SessionTable {
     return this.#uses.has(filter)
   }
 
-  /** See `StateLog.replace`. */
+  /**
+   * See `StateLog.replace`. For a session that has parts, `filters` may say which subscriptions have
+   * changed. The record then needs no others.
+   */
   replace(
     name: string,
     expectedOffset: number,
     record: SessionRecord | undefined,
     keepsTrying: boolean,
+    filters?: readonly string[],
   ): Promise<number | undefined> {
-    const text = record && encode(record)
-    return this.#log.replace({ kind: Kind.session, name, expectedOffset, text, keepsTrying })
+    const whole = filters === undefined ? record && encode(record) : undefined
+    const isLarge = whole === undefined || (whole.length > MAX_WHOLE_LENGTH && this.#mayUseParts())
+    const large = isLarge ? record : undefined
+    const text = large ? encode(withoutParts(large), VERSION_WITH_PARTS) : whole
+    const digest = digestOf(name)
+    const parts = (this.#parts.get(digest) ?? new SessionParts())
+      .changesTo(large, filters)
+      .map(([part, value]): PartChange => [`${digest}/${part}`, value])
+    return this.#log.replace({ kind: Kind.session, name, expectedOffset, text, parts, keepsTrying })
   }
 
   #apply(name: string, offset: number, text: string | undefined): void {
@@ -60,28 +100,56 @@ export class SessionTable {
     if (row === undefined) this.rows.delete(name)
     else this.rows.set(name, row)
     this.#count(name, row, 1)
+    if (this.#pending.size > 0) this.#applyParts(digestOf(name))
     this.#count(name, before, -1)
     this.onChange?.(name, row)
+  }
+
+  #applyParts(digest: string): void {
+    const parts = getOrMake(this.#parts, digest, () => new SessionParts())
+    for (const change of this.#pending.get(digest) ?? []) {
+      const [name, text] = change
+      this.#countPart(name, text, 1)
+      this.#countPart(name, parts.apply(change), -1)
+    }
+    this.#pending.delete(digest)
+    if (parts.isEmpty) this.#parts.delete(digest)
+  }
+
+  #countPart(name: string, text: string | undefined, sign: 1 | -1): void {
+    if (text === undefined) return
+    this.sizeBytes += sign * (PART_BYTES + name.length + text.length)
+    const filter = filterOfPart(name)
+    if (filter !== undefined && isShared(filter)) this.#countUse(filter, sign)
   }
 
   #count(name: string, row: SessionRow | undefined, sign: 1 | -1): void {
     if (row === undefined) return
     this.sizeBytes += sign * (ROW_BYTES + name.length + (row.text?.length ?? 0))
-    for (const filter of row.sharedFilters) {
-      const count = (this.#uses.get(filter) ?? 0) + sign
-      if (count > 0) this.#uses.set(filter, count)
-      else {
-        this.#uses.delete(filter)
-        this.onUnused?.(filter)
-      }
+    for (const filter of row.sharedFilters) this.#countUse(filter, sign)
+  }
+
+  #countUse(filter: string, sign: 1 | -1): void {
+    const count = (this.#uses.get(filter) ?? 0) + sign
+    if (count > 0) this.#uses.set(filter, count)
+    else {
+      this.#uses.delete(filter)
+      this.onUnused?.(filter)
     }
   }
 }
 
+/** It stands for the name in the keys of parts, since a client id may be long. */
+function digestOf(name: string): string {
+  return createHash('sha256').update(name).digest('base64url').slice(0, DIGEST_LENGTH)
+}
+
 function rowOf(offset: number, text: string): SessionRow {
-  const record = decode<SessionRecord>(text)
+  const own = decode<SessionRecord>(text, VERSION_WITH_PARTS)
+  const hasParts = own !== undefined
+  const record = own ?? decode<SessionRecord>(text)
   if (record === undefined) {
-    return { offset, text, holder: undefined, dueMs: Infinity, sharedFilters: NONE }
+    return { offset, text, holder: undefined, dueMs: Infinity, hasParts, sharedFilters: NONE }
   }
   const dueMs = record.inbound?.searchFrom ? 0 : Math.min(willAtMs(record), expiresAtMs(record))
   const shared = record.outbound?.subscriptions.map(({ filter }) => filter).filter(isShared)
@@ -90,6 +158,7 @@ function rowOf(offset: number, text: string): SessionRow {
     text,
     holder: record.holder,
     dueMs,
+    hasParts,
     sharedFilters: shared?.length ? shared : NONE,
   }
 }

@@ -11,7 +11,8 @@ import { pause } from '../../../env/pause.ts'
 import { NO_RECORD } from '../../../records/expected-offset.ts'
 import { IndexedTopic } from '../../../services/state/indexed-topic.ts'
 import { ensureTopic, findTopic } from '../../../services/state/topics.ts'
-import { type Kind, STATE_TOPIC } from './topic.ts'
+import type { PartChange } from './session-parts.ts'
+import { Kind, STATE_TOPIC } from './topic.ts'
 
 const PAUSE_MS = 250
 
@@ -32,6 +33,8 @@ export interface Replacement {
   readonly expectedOffset: number
   /** Undefined deletes the key. */
   readonly text: string | undefined
+  /** Records of `Kind.part`, which are stored with it, all or none. */
+  readonly parts?: readonly PartChange[]
   /** Whether to try again after each failure, until it is known whether the record is stored. */
   readonly keepsTrying: boolean
 }
@@ -98,11 +101,15 @@ export class StateLog {
    * first. Either way this node has applied the result.
    */
   async replace(change: Replacement): Promise<number | undefined> {
-    const { kind, name, expectedOffset, text, keepsTrying } = change
-    const value = text === undefined ? null : Buffer.from(text)
+    const { kind, name, expectedOffset, text, parts, keepsTrying } = change
+    const companions = parts?.map((part) => recordOf(Kind.part, ...part))
     const offset = await this.#topic.replace(
-      { key: keyOf(kind, name), expectedOffset, value },
-      keepsTrying ? this.#pauseAfter : undefined,
+      { expectedOffset, companions, ...recordOf(kind, name, text) },
+      (error) => {
+        // A session that is too large stays so, and its client would wait for ever.
+        const givesUp = !keepsTrying || (kind === Kind.session && isTooLarge(error))
+        return givesUp ? Promise.reject(error) : this.#pauseAfter(error)
+      },
     )
     if (offset === 'conflict') return undefined
     return text === undefined ? NO_RECORD : offset
@@ -139,6 +146,15 @@ export class StateLog {
     const key = record.key?.toString() ?? ''
     if (key[1] === '/') this.#appliers.get(key.charAt(0))?.(key.slice(2), record)
   }
+}
+
+export function isTooLarge(error: unknown): boolean {
+  const code = error instanceof BrokerError ? error.code : undefined
+  return code === ErrorCode.MESSAGE_TOO_LARGE || code === ErrorCode.RECORD_LIST_TOO_LARGE
+}
+
+function recordOf(kind: Kind, name: string, text: string | undefined) {
+  return { key: keyOf(kind, name), value: text === undefined ? null : Buffer.from(text) }
 }
 
 function keyOf(kind: Kind, name: string): Buffer {

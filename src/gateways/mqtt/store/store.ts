@@ -151,7 +151,7 @@ function contextOf(
   const machineClock = client.world.clock
   const log = new StateLog(client, env, onLoss)
   const nodes = new Nodes(config.get('node.id'), client, log)
-  const table = new SessionTable(log)
+  const table = new SessionTable(log, () => nodes.areUpgraded)
   const retainedBytes = config.get('ottla.mqtt.retained.max.bytes')
   const retained = new Retained(log, clock, machineClock, retainedBytes)
   const partitions = new Partitions(client, routes.kafkaTopics)
