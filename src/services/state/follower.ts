@@ -23,6 +23,8 @@ export interface Followed {
   begin?(): void | Promise<void>
   /** With this, it closes where it would start again or create a deleted topic, and calls this. */
   onLoss?(): void
+  /** Records were removed while it was following, before it had read them. */
+  onRemoved?(partition: number, count: number): void
 }
 
 /** A place in a topic: for each partition, the next offset. */
@@ -192,6 +194,10 @@ export class Follower {
       maxWaitMs: MAX_WAIT_MS,
       partBytes: PART_BYTES,
       takesTurns: true,
+      onReset: ({ partition, offset }, next) => {
+        // It begins at 0 wherever the log starts.
+        if (offset > 0 && next > offset) this.#followed.onRemoved?.(partition, next - offset)
+      },
       onUnreadable: (batch) => this.#logger.warn({ topic }, describeUnreadable(batch)),
     })
     this.#reader = reader

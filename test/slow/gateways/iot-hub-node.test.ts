@@ -3,9 +3,11 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
+import { deleteRecords } from '../../../src/client/records-deletion.ts'
 import type { EmbeddedBroker } from '../../../src/embed/contract.ts'
 import { startBroker } from '../../../src/embed/index.ts'
 import type { Authority } from '../../../src/gateways/mqtt/iot-hub/state/stored.ts'
+import { clusterClient } from '../../cluster-client.ts'
 import { COMMANDS, soon, TestHub } from '../../unit/gateways/iot-hub/hub.ts'
 
 describe('commands beyond memory', { timeout: 120_000 }, () => {
@@ -47,7 +49,29 @@ describe('commands beyond memory', { timeout: 120_000 }, () => {
     await produce(values.slice(12_000))
     await soon(() => device.received.at(-1)?.text).toBe(values.at(-1))
     expect(device.texts).toEqual(values)
-    expect(await hub.describe(registered)).toMatchObject({ cloudToDeviceMessageCount: 0 })
+    expect(await hub.describe(registered)).toMatchObject({
+      cloudToDeviceMessageCount: 0,
+      droppedCommandCount: 0,
+    })
+  })
+
+  it('count as dropped if they are removed from the log, however many wait', async () => {
+    const registered = await hub.create()
+    const commands = Array.from({ length: 10_010 }, (_, at) => ({
+      key: registered.id,
+      value: `${at}`,
+    }))
+    const places = await broker.produce(COMMANDS, commands)
+    await hub.describe(registered)
+    const client = await clusterClient(broker.bootstrapServers, { timeoutMs: 30_000 })
+    await deleteRecords(client, [{ ...places.at(-1)!, topic: COMMANDS }]).finally(() =>
+      client.close(),
+    )
+    const device = await hub.connect(registered)
+    await device.client.subscribeAsync(`devices/${device.id}/messages/devicebound/#`, { qos: 0 })
+    await soon(() => device.received.at(-1)?.text).toBe('10009')
+    const droppedCommandCount = commands.length - device.received.length
+    await soon(() => hub.describe(registered)).toMatchObject({ droppedCommandCount })
   })
 })
 

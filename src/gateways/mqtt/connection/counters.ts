@@ -1,10 +1,8 @@
 import { loggable } from '../../../base/loggable.ts'
 import type { Clock, Logger } from '../../../env/env.ts'
 import type { Metric } from '../../../services/service.ts'
+import { logLimit } from '../model/log-limit.ts'
 import { Reason, reasonName } from '../model/reasons.ts'
-
-const LINES_PER_PERIOD = 20
-const PERIOD_MS = 10_000
 
 export interface Disconnection {
   readonly clientId: string | undefined
@@ -18,13 +16,11 @@ export class Counters {
   receivedBytes = 0
   sentBytes = 0
   readonly #disconnections = new Map<number, number>()
-  readonly #clock: Clock
   readonly #logger: Logger
-  #lines = 0
-  #periodEndMs = 0
+  readonly #mayLog: () => boolean
 
   constructor(clock: Clock, logger: Logger) {
-    this.#clock = clock
+    this.#mayLog = logLimit(clock)
     this.#logger = logger
   }
 
@@ -67,14 +63,5 @@ export class Counters {
         })),
       },
     ]
-  }
-
-  #mayLog(): boolean {
-    const nowMs = this.#clock.monotonicMs()
-    if (nowMs >= this.#periodEndMs) {
-      this.#periodEndMs = nowMs + PERIOD_MS
-      this.#lines = 0
-    }
-    return ++this.#lines <= LINES_PER_PERIOD
   }
 }

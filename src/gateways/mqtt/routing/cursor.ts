@@ -19,6 +19,8 @@ export interface CursorListener {
   take(message: LogMessage, entries: readonly Entry[]): boolean
   /** The cursor has fallen behind, or moved on from there. */
   moved(): void
+  /** These offsets were removed before it has read them. Nobody knows which of them matched. */
+  lost(partition: Partition, from: number, to: number): void
 }
 
 /** In one turn, a cursor skips at most so many digests of a partition, and reads one page. */
@@ -61,11 +63,7 @@ export class Cursor implements Reader {
 
   /** Every message before these positions was taken, or did not match. */
   get positions(): Positions {
-    return this.#feed.partitions.positions(
-      (partition) =>
-        this.#behind?.get(partition) ??
-        Math.max(partition.position, this.#floor ? offsetIn(this.#floor, partition) : 0),
-    )
+    return this.#feed.partitions.positions((partition) => this.#offsetIn(partition))
   }
 
   seek(positions: Positions): void {
@@ -116,6 +114,13 @@ export class Cursor implements Reader {
     this.#listener.moved()
   }
 
+  stay(partition: Partition): void {
+    const offset = this.#offsetIn(partition)
+    if (offset >= partition.startOffset) return
+    this.#fallBehind(partition, offset)
+    this.wake()
+  }
+
   /** Call it when the listener may have room again. */
   readonly wake = (): void => {
     if (this.#behind !== undefined) this.#feed.turns.add(this.#catchUp)
@@ -123,6 +128,11 @@ export class Cursor implements Reader {
 
   readonly #forget = (): void => {
     this.#offered = undefined
+  }
+
+  #offsetIn(partition: Partition): number {
+    const floor = this.#floor ? offsetIn(this.#floor, partition) : 0
+    return this.#behind?.get(partition) ?? Math.max(partition.position, floor)
   }
 
   #fallBehind(partition: Partition, offset: number): void {
@@ -170,16 +180,22 @@ export class Cursor implements Reader {
     const { pages } = this.#feed
     const marks = this.#marksOfFilters()
     for (let next = offset, skipped = 0; ; skipped++) {
-      if (partition.isGone || next >= partition.position) return { next, state: 'done' }
+      const { isGone, position, startOffset } = partition
+      if (next >= position) return { next, state: 'done' }
       if (skipped === TURN_SKIPS) return { next, state: 'more' }
       const after = marks === undefined ? next : pages.digests.skip(partition, next, marks)
       if (after === next) {
+        const first = isGone ? position : Math.min(startOffset, position)
+        if (next < first) {
+          this.#listener.lost(partition, next, first)
+          return { next: first, state: 'more' }
+        }
         const page = pages.get(partition, next, this.wake)
         return page === undefined
           ? { next, state: 'loading' }
           : this.#read(page, next, marks?.map(signatureOf))
       }
-      next = Math.min(after, partition.position)
+      next = Math.min(after, position)
     }
   }
 

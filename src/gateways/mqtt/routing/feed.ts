@@ -19,6 +19,8 @@ const KEPT_MESSAGES = 10_000
 /** A cursor, as the feed sees it. */
 export interface Reader {
   offer(message: LogMessage<Reader>): void
+  /** The feed skips records from its position on, and offers none of them. */
+  stay(partition: Partition): void
 }
 
 /** Reads the routed topics once for all subscribers of a node, while there are any. */
@@ -49,6 +51,9 @@ export class Feed {
     this.#follower = new Follower(client, partitions, logger, (record, partition) =>
       this.#dispatch(record, partition),
     )
+    this.#follower.onRemoved = (partition) => {
+      for (const cursor of this.cursors) cursor.stay(partition)
+    }
     partitions.onChange = () => {
       if (this.#follower.isRunning) this.#follower.start()
     }

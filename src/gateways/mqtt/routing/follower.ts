@@ -27,6 +27,8 @@ export type OnRecord = (record: ReceivedRecord, partition: Partition) => boolean
 
 /** Reads partitions from their `position` on, as records come, with a long poll for each leader. */
 export class Follower {
+  /** Called before it goes on at the `startOffset` of a partition. */
+  onRemoved: ((partition: Partition) => void) | undefined
   readonly #client: KafkaClient
   readonly #partitions: Partitions
   readonly #logger: Logger
@@ -118,8 +120,12 @@ export class Follower {
           if (this.#polling !== client) break
           const { source } = fetched.position
           if ('error' in fetched) failure ??= fetched.error
-          else if (fetched.kind !== 'records') source.position = fetched.nearestOffset
-          else if (hasBatches(fetched.data)) await this.#take(client, source, fetched.data, budget)
+          else if (fetched.kind !== 'records') {
+            source.startOffset = fetched.startOffset
+            if (source.position < source.startOffset) this.onRemoved?.(source)
+            source.position = fetched.nearestOffset
+          } else if (hasBatches(fetched.data))
+            await this.#take(client, source, fetched.data, budget)
         }
         this.#wake()
         if (failure !== undefined) throw failure

@@ -3,6 +3,7 @@ import { getOrMake } from '../../../base/get-or-make.ts'
 import { fetchFrom } from '../../../client/fetcher.ts'
 import type { KafkaClient } from '../../../client/kafka-client.ts'
 import { PackedRecords } from '../../../client/packed-records.ts'
+import { describeUnreadable } from '../../../client/received-records.ts'
 import type { Logger, Timer } from '../../../env/env.ts'
 import { othersTurn, pause } from '../../../env/pause.ts'
 import { Digests, marksOf, signatureOf } from './digests.ts'
@@ -53,8 +54,6 @@ export class Pages<Reader> {
   readonly #used = new Set<Page<Reader>>()
   /** The requests for pages, by leader, so that a leader that is down delays no other. */
   readonly #wanted = new Map<number, Map<() => void, Wanted>>()
-  /** The starts of the logs that the last warnings have named. */
-  readonly #reported = new WeakMap<Partition, number>()
   #sizeBytes = 0
   #timer: Timer | undefined
 
@@ -198,11 +197,13 @@ export class Pages<Reader> {
     if ('error' in fetched) throw fetched.error
     if (fetched.kind !== 'records') {
       const nearest = fetched.nearestOffset
-      if (nearest > offset) this.#reportDeleted(partition, nearest)
+      partition.startOffset = fetched.startOffset
       if (nearest !== offset) this.#extended(partition, offset, Math.max(nearest, offset + 1))
       return
     }
-    const packed = new PackedRecords(fetched.data, from, Number.POSITIVE_INFINITY, () => undefined)
+    const packed = new PackedRecords(fetched.data, from, Number.POSITIVE_INFINITY, (batch) =>
+      this.#logger.warn({}, `MQTT skips records: ${describeUnreadable(batch)}`),
+    )
     let start = offset
     for (const record of packed.take(MAX_LOADED_BYTES)) {
       this.add(new LogMessage(record, partition), start)
@@ -210,15 +211,6 @@ export class Pages<Reader> {
     }
     const isAll = packed.take(1).length === 0
     if (isAll && packed.nextOffset > start) this.#extended(partition, start, packed.nextOffset)
-  }
-
-  /** MQTT has no way to tell the subscribers. */
-  #reportDeleted(source: Partition, startOffset: number): void {
-    if (this.#reported.get(source) === startOffset) return
-    this.#reported.set(source, startOffset)
-    const { topic, partition } = source
-    const text = 'records were deleted before an MQTT session had read them; it goes on after them'
-    this.#logger.warn({ topic, partition, startOffset }, text)
   }
 }
 

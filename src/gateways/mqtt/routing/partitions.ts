@@ -6,9 +6,9 @@ import type { KafkaClient } from '../../../client/kafka-client.ts'
 import { connectToLeader } from '../../../client/leaders.ts'
 import { OffsetTime, offsetsOfLeader } from '../../../client/offsets.ts'
 import { createAndAwait } from '../../../client/topic-existence.ts'
-import { partitionKey } from '../../../client/topic-partition.ts'
+import { type Position, partitionKey } from '../../../client/topic-partition.ts'
 import type { TopicToCreate } from '../../../client/topics.ts'
-import type { PartitionId, Positions } from './positions.ts'
+import type { PartitionId, Place, Positions } from './positions.ts'
 
 export interface Partition extends PartitionId {
   readonly topic: string
@@ -16,6 +16,8 @@ export interface Partition extends PartitionId {
   leader: number
   /** All before it has been handed on by the follower. */
   position: number
+  /** The records before it are known to have been removed. */
+  startOffset: number
   /** Its topic was deleted. */
   isGone: boolean
 }
@@ -52,6 +54,11 @@ export class Partitions {
   find(topicId: string, partition: number): Partition | undefined {
     for (const own of this.#topics.values()) if (own[0]?.topicId === topicId) return own[partition]
     return undefined
+  }
+
+  /** For the log. A topic that was deleted has only its id. */
+  describe([topicId, partition, offset]: Place): Position {
+    return { topic: this.find(topicId, partition)?.topic ?? topicId, partition, offset }
   }
 
   positions(offsetOf: (partition: Partition) => number): Positions {
@@ -92,7 +99,16 @@ export class Partitions {
         const known = own[partition]
         hasChanged ||= known?.leader !== leader
         if (known !== undefined) known.leader = leader
-        else own[partition] = { topic, topicId, partition, leader, position: 0, isGone: false }
+        else
+          own[partition] = {
+            topic,
+            topicId,
+            partition,
+            leader,
+            position: 0,
+            startOffset: 0,
+            isGone: false,
+          }
       }
       this.#topics.set(topic, own)
     }

@@ -7,6 +7,7 @@ import type { Writer } from '../routing/writer.ts'
 import type { Groups } from './groups.ts'
 import type { Checkpoints } from './key-writer.ts'
 import type { Lease } from './lease.ts'
+import type { Losses, LossReason } from './losses.ts'
 import type { MessageWriter } from './message-writer.ts'
 import type { Nodes } from './nodes.ts'
 import type { Receipts } from './receipts.ts'
@@ -27,6 +28,7 @@ export interface StoreContext {
     readonly subscriptionsBytes: number
   }
   readonly counts: { deliveries: number; subscriptions: number; subscriptionsBytes: number }
+  readonly losses: Losses
   readonly routes: Routes
   readonly writer: Writer
   readonly feed: Feed
@@ -57,6 +59,8 @@ export interface ConnectedSession {
   touch(): void
   /** Calls back when its state is stored, or it has ended: at once if it is not persistent. */
   save(done: () => void): void
+  /** Reports messages that its client does not get. */
+  lose(reason: LossReason, count: number, fields: object): void
   /** Disconnects it, since the cluster cannot serve it now. */
   fail(error: unknown): void
 }

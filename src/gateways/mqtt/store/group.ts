@@ -1,8 +1,10 @@
+import { loggable } from '../../../base/loggable.ts'
 import type { Clock } from '../../../env/env.ts'
 import type { Feed } from '../routing/feed.ts'
 import { type Place, type Positions, withNewRoutes } from '../routing/positions.ts'
 import { type Checkpoints, KeyWriter } from './key-writer.ts'
 import { type GroupRecord, LANES, type Lane, type Pending, placeKey, spread } from './lanes.ts'
+import type { Losses } from './losses.ts'
 import type { Nodes } from './nodes.ts'
 import type { SessionTable } from './session-table.ts'
 import { type DispatcherOwner, type Member, SharedDispatcher } from './shared-dispatcher.ts'
@@ -14,6 +16,7 @@ export interface GroupContext {
   readonly log: StateLog
   readonly nodes: Nodes
   readonly table: SessionTable
+  readonly losses: Losses
   readonly feed: Feed
   readonly checkpoints: Checkpoints
 }
@@ -103,6 +106,12 @@ export class Group implements DispatcherOwner {
       done?.()
       this.#onSaved()
     })
+  }
+
+  lose(count: number, place: Place): void {
+    const { losses, feed } = this.#context
+    const filter = loggable(this.filter)
+    losses.add('removed', count, { filter, ...feed.partitions.describe(place) })
   }
 
   staysWith(place: Place, [name, id]: NonNullable<Pending['to']>): boolean {

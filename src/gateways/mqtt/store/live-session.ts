@@ -1,4 +1,5 @@
 import { errorText } from '../../../base/error-text.ts'
+import { loggable } from '../../../base/loggable.ts'
 import { isShared } from '../model/filters.ts'
 import { Reason } from '../model/reasons.ts'
 import type {
@@ -15,8 +16,9 @@ import { type Origin, originOf } from '../routing/records.ts'
 import type { ConnectedSession, StoreContext } from './context.ts'
 import { Inbound } from './inbound.ts'
 import { KeyWriter } from './key-writer.ts'
+import type { LossReason } from './losses.ts'
 import { Outbound } from './outbound.ts'
-import type { SessionRecord } from './session-record.ts'
+import { clientIdOf, type SessionRecord } from './session-record.ts'
 import { isTooLarge } from './state-log.ts'
 
 /** How long a subscription waits for the feed, which an open transaction may hold up. */
@@ -179,6 +181,10 @@ export class LiveSession implements Session, ConnectedSession {
 
   fail(error: unknown): void {
     this.disconnect(Reason.serverBusy, errorText(error))
+  }
+
+  lose(reason: LossReason, count: number, fields: object): void {
+    this.context.losses.add(reason, count, { clientId: loggable(clientIdOf(this.name)), ...fields })
   }
 
   touch(): void {

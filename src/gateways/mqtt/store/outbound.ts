@@ -3,6 +3,7 @@ import { isShared } from '../model/filters.ts'
 import { Reason } from '../model/reasons.ts'
 import type { QoS, Subscription } from '../model/sessions.ts'
 import { Cursor, type CursorListener, type Entry } from '../routing/cursor.ts'
+import type { Partition } from '../routing/partitions.ts'
 import {
   hasReached,
   laterOf,
@@ -180,6 +181,10 @@ export class Outbound implements CursorListener, Member {
 
   moved(): void {
     this.#session.touch()
+  }
+
+  lost({ topic, partition }: Partition, offset: number, to: number): void {
+    this.#session.lose('removed', to - offset, { topic, partition, offset })
   }
 
   mayReceive({ topic, record }: RecordMessage): boolean {

@@ -1,3 +1,4 @@
+import { loggable } from '../../../base/loggable.ts'
 import type { Timer } from '../../../env/env.ts'
 import { isFailure } from '../model/reasons.ts'
 import type { QoS } from '../model/sessions.ts'
@@ -254,7 +255,9 @@ export class Outbox {
   #find({ source }: InFlight): RecordMessage | null | undefined {
     const { feed, retained } = this.#session.context
     if ('topic' in source) return retained.get(source) ?? null
-    return feed.messageAt(source, this.flush)
+    const message = feed.messageAt(source, this.flush)
+    if (message === null) this.#session.lose('removed', 1, feed.partitions.describe(source))
+    return message
   }
 
   #send(flight: InFlight, message: RecordMessage | null): void {
@@ -292,6 +295,7 @@ export class Outbox {
     const delivery = { message, qos, retain, dup, packetId, subscriptionIds, expirySeconds }
     const isSent = link.publish(delivery)
     if (isSent) context.counts.deliveries++
+    else this.#session.lose('too_large', 1, { name: loggable(message.topic) })
     return isSent
   }
 

@@ -21,7 +21,7 @@ export function createSessions(context: ServiceContext): Sessions {
     open: (request, link) => store.open(request, link),
     kafkaTopicsOf: (filter) => routes.kafkaTopicsOf(filter),
     restored,
-    metrics: () => metricsOf(store.context),
+    metrics: () => [...metricsOf(store.context), store.context.losses.metric()],
     close: () => {
       isClosed = true
       return store.close()

@@ -2,6 +2,7 @@ import type { Clock } from '../../../env/env.ts'
 import { partsOfFilter } from '../model/filters.ts'
 import { Cursor, type CursorListener } from '../routing/cursor.ts'
 import type { Feed } from '../routing/feed.ts'
+import type { Partition } from '../routing/partitions.ts'
 import { laterOf, offsetIn, type Place, type Positions } from '../routing/positions.ts'
 import type { RecordMessage } from '../routing/records.ts'
 import type { LogMessage } from '../routing/subscriptions.ts'
@@ -22,6 +23,8 @@ interface MemberLoad {
 export interface DispatcherOwner {
   readonly filter: string
   touch(): void
+  /** So many records were removed, from this place on. */
+  lose(count: number, place: Place): void
   save(done: () => void): void
   /** Whether a message that was promised to this session must not go to another. */
   staysWith(place: Place, to: NonNullable<Pending['to']>): boolean
@@ -179,6 +182,17 @@ export class SharedDispatcher implements CursorListener {
     this.owner.touch()
   }
 
+  /** Each node counts the records of its own lanes. */
+  lost(source: Partition, offset: number, to: number): void {
+    let count = 0
+    for (const [lane, from] of this.#from.entries()) {
+      if (from === undefined) continue
+      const before = (end: number) => Math.ceil((end - lane) / LANES)
+      count += Math.max(0, before(to) - before(Math.max(offset, offsetIn(from, source))))
+    }
+    this.owner.lose(count, [source.topicId, source.partition, offset])
+  }
+
   /** Returns false if the message has to wait. One that no member may receive is dropped. */
   #dispatch(message: LogMessage | null, share: SharedMessage): boolean {
     let isWanted = this.members.size === 0
@@ -206,6 +220,7 @@ export class SharedDispatcher implements CursorListener {
     for (const share of this.#returned) {
       const message = this.#feed.messageAt(share.place, this.wake)
       if (message === undefined || !this.#dispatch(message, share)) return
+      if (message === null) this.owner.lose(1, share.place)
       this.#returned.delete(share)
     }
     this.#cursor?.wake()

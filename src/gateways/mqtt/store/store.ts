@@ -13,6 +13,7 @@ import type { StoreContext } from './context.ts'
 import { Groups } from './groups.ts'
 import { Checkpoints } from './key-writer.ts'
 import { Lease } from './lease.ts'
+import { Losses } from './losses.ts'
 import { MessageWriter, refusalOf } from './message-writer.ts'
 import { Nodes } from './nodes.ts'
 import { Receipts } from './receipts.ts'
@@ -159,7 +160,8 @@ function contextOf(
   const writer = new Writer(client, partitions, routes.kafkaTopics, lease.beforeRequest)
   const feed = new Feed(client, partitions, logger, (message) => retained.seen(message))
   const checkpoints = new Checkpoints(machineClock, feed, nodes)
-  const shared = { clock, log, nodes, table, feed, checkpoints }
+  const losses = new Losses(machineClock, logger)
+  const shared = { clock, losses, log, nodes, table, feed, checkpoints }
   return {
     machineClock,
     logger,

@@ -6,6 +6,7 @@ import type { Timer } from '../../../../env/env.ts'
 import { parseDate } from '../../../../env/node/date-at.ts'
 import type { ServiceContext } from '../../../../services/service.ts'
 import { type Cursor, Follower } from '../../../../services/state/follower.ts'
+import { logLimit } from '../../model/log-limit.ts'
 import { isDeviceId } from '../devices/device-id.ts'
 import { EXPIRY_HEADER } from '../devices/properties.ts'
 import type { Store } from '../state/store.ts'
@@ -25,6 +26,8 @@ export interface Backlog extends Waiting {
   /** The latest expiry of its commands. */
   expiresAtMs: number
   fromOffset: number
+  /** How many have yet to be found. Undefined once another node has delivered some. */
+  unread: number | undefined
   count: number
 }
 
@@ -53,6 +56,7 @@ export class CommandQueues {
   readonly #arrived: (deviceId: string) => void
   readonly #follower: Follower
   readonly #cache: CommandCache
+  readonly #mayLog: () => boolean
   readonly #queues = new Map<string, Waiting[]>()
   #count = 0
   #places = 0
@@ -67,6 +71,7 @@ export class CommandQueues {
     this.topic = context.config.get('ottla.iot.hub.command.topic')
     this.#context = context
     this.#store = store
+    this.#mayLog = logLimit(client.world.clock)
     this.#arrived = arrived
     this.#cache = new CommandCache(client, this.topic)
     this.#follower = new Follower(client, context.env.logger, {
@@ -78,6 +83,7 @@ export class CommandQueues {
         this.#places = 0
       },
       apply: (records) => this.#apply(records),
+      onRemoved: (partition, count) => this.drop(count, { partition, reason: 'removed' }),
     })
   }
 
@@ -110,21 +116,33 @@ export class CommandQueues {
     if (this.#queues.get(deviceId)?.[0] === command) this.#remove(deviceId, 1)
   }
 
+  /** Reports commands that cannot be delivered. */
+  drop(count: number, fields: object): void {
+    this.dropped += count
+    const level = this.#mayLog() ? 'warn' : 'debug'
+    this.#context.env.logger[level]({ count, ...fields }, 'IoT Hub has dropped commands')
+  }
+
   /** Resolves to undefined if the record was removed. */
   contentOf(command: Waiting): Promise<Command | undefined> {
     return this.#cache.read(command)
   }
 
-  /** Reads on in the log, and puts the commands that it finds in front of the backlog. */
-  async refill(deviceId: string, backlog: Backlog): Promise<void> {
+  /**
+   * Reads on in the log, and puts the commands that it finds in front of the backlog. At its end,
+   * resolves to the number of those that the log no longer had.
+   */
+  async refill(deviceId: string, backlog: Backlog): Promise<number> {
     const { topicId, partition, fromOffset } = backlog
     const offset = Math.max(fromOffset, this.#firstDue(deviceId, backlog))
     const part = await this.#cache.scan({ partition, offset }, backlog.offset + 1)
     const queue = this.#queues.get(deviceId)
-    if (queue?.[0] !== backlog || backlog.fromOffset !== fromOffset) return
+    if (queue?.[0] !== backlog || backlog.fromOffset !== fromOffset) return 0
     const own = part.records.filter((record) => deviceIdOf(record) === deviceId)
     for (const record of own) this.#cache.keep(record)
     backlog.fromOffset = part.nextOffset
+    if (offset > fromOffset) backlog.unread = undefined
+    if (backlog.unread !== undefined) backlog.unread -= own.length
     // Another node may have delivered some, so the count is only right in the end.
     const count = part.nextOffset > backlog.offset ? 0 : Math.max(1, backlog.count - own.length)
     this.#count += own.length + count - backlog.count
@@ -132,7 +150,9 @@ export class CommandQueues {
     backlog.count = count
     const found = own.map((record) => this.#placeOf(record, topicId))
     queue.splice(0, count === 0 ? 1 : 0, ...found)
-    if (count === 0) this.#places--
+    if (count > 0) return 0
+    this.#places--
+    return backlog.unread ?? 0
   }
 
   close(): void {
@@ -169,6 +189,7 @@ export class CommandQueues {
       last.offset = command.offset
       last.expiresAtMs = Math.max(last.expiresAtMs, command.expiresAtMs)
       last.count++
+      if (last.unread !== undefined) last.unread++
       return true
     }
     const hasRoom = queue.length < MAX_OF_DEVICE && this.#places < MAX_OF_ALL
@@ -228,7 +249,7 @@ function deviceIdOf({ key }: ReceivedRecord): string {
 }
 
 function backlogFrom(command: Waiting): Backlog {
-  return { ...command, fromOffset: command.offset, count: 1 }
+  return { ...command, fromOffset: command.offset, count: 1, unread: 1 }
 }
 
 function countIn(queue: readonly Waiting[]): number {

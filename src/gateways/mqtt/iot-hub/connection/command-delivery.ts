@@ -1,3 +1,4 @@
+import { coalesced } from '../../../../base/coalesced.ts'
 import type { Timer } from '../../../../env/env.ts'
 import type { Cursor } from '../../../../services/state/follower.ts'
 import { Reason } from '../../model/reasons.ts'
@@ -35,6 +36,9 @@ export class CommandDelivery {
   #packetId = 0
   #completed: Cursor = { topicId: '', offsets: {} }
   #isStoreDue = false
+  /** How many dropped commands the stored session does not count yet. */
+  #dropped = 0
+  #storeDropped: (() => Promise<void>) | undefined
   #pause: Timer | undefined
   #isRunning = false
   #hasSubscribed = false
@@ -84,7 +88,8 @@ export class CommandDelivery {
   async #send(waiting: Waiting): Promise<void> {
     const { commands } = this.#hub
     if (isBacklog(waiting)) {
-      await commands.refill(this.#deviceId, waiting)
+      const removed = await commands.refill(this.#deviceId, waiting)
+      if (removed > 0) this.#drop(removed, 'removed')
       this.#current = undefined
       return this.wake()
     }
@@ -96,7 +101,7 @@ export class CommandDelivery {
     }
     const topic = subscription.prefix + command?.bag
     if (command === undefined || topic.length > MAX_TOPIC_BYTES) {
-      commands.dropped++
+      this.#drop(1, command === undefined ? 'removed' : 'too_large')
       return this.#complete(waiting)
     }
     if (!this.#access.mayReceive(topic, commands.topic)) {
@@ -107,16 +112,27 @@ export class CommandDelivery {
     const delayMs = this.#access.delayOfDelivery(topic.length + payload.length)
     if (delayMs > 0) return this.#pauseFor(delayMs)
     if (subscription.qos === 0) {
-      this.#receiver.send({ topic, payload, tooLarge: () => commands.dropped++ })
+      this.#receiver.send({ topic, payload, tooLarge: () => this.#drop(1, 'too_large') })
       return this.#complete(waiting)
     }
     const tooLarge = () => {
-      commands.dropped++
+      this.#drop(1, 'too_large')
       this.#complete(waiting)
     }
     this.#packetId = (this.#packetId % 0xffff) + 1
     this.#sent = waiting
     this.#receiver.send({ topic, payload, packetId: this.#packetId, tooLarge })
+  }
+
+  #drop(count: number, reason: 'removed' | 'too_large'): void {
+    this.#hub.commands.drop(count, { deviceId: this.#deviceId, reason })
+    this.#dropped += count
+    this.#storeDropped ??= coalesced(async () => {
+      const dropped = this.#dropped
+      await this.#state.storeDropped(dropped)
+      this.#dropped -= dropped
+    })
+    this.#storeDropped().catch((error: unknown) => this.#hub.failed(error))
   }
 
   #complete(command: Waiting): void {

@@ -45,6 +45,7 @@ export class SessionState {
         isPersistent: expirySeconds > 0,
         subscriptions: (isResumed && last?.subscriptions) || [],
         completed: last?.completed ?? null,
+        dropped: last?.dropped,
         modelId,
       }
     })
@@ -77,6 +78,16 @@ export class SessionState {
       }
       return { ...session, completed: { topicId, offsets: furthest } }
     })
+  }
+
+  /** Adds to the number of commands that were dropped. */
+  storeDropped(count: number): Promise<unknown> {
+    const { deviceId, device } = this.#identity
+    return this.#hub.store.change('session', deviceId, (session) =>
+      session?.generationId === device.generationId
+        ? { ...session, dropped: (session.dropped ?? 0) + count }
+        : undefined,
+    )
   }
 
   end(): Promise<unknown> {

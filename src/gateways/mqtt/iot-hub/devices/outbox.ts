@@ -1,3 +1,4 @@
+import { Reason } from '../../model/reasons.ts'
 import type { Link } from '../../model/sessions.ts'
 
 export interface Outgoing {
@@ -5,10 +6,11 @@ export interface Outgoing {
   readonly payload: Buffer
   /** With one, the QoS is 1. */
   readonly packetId?: number
-  /** Called if the client takes no packet of this size. */
+  /** Called if the client takes no packet of this size. Without it, the connection ends. */
   readonly tooLarge?: () => void
 }
 
+const TOO_LARGE = "a message exceeds the device's Maximum Packet Size"
 const MAX_WAITING_BYTES = 4 * 1024 * 1024
 /** Roughly what the objects of a waiting message take. */
 const OVERHEAD_BYTES = 256
@@ -48,7 +50,9 @@ export class Outbox {
         subscriptionIds: [],
         expirySeconds: undefined,
       })
-      if (!isSent) tooLarge?.()
+      if (isSent) continue
+      if (tooLarge !== undefined) tooLarge()
+      else this.#link.disconnect(Reason.packetTooLarge, TOO_LARGE)
     }
   }
 }

@@ -140,7 +140,9 @@ export class Methods {
     const { client, connections } = this.#hub
     if (!connections.has(deviceId)) await othersTurn(client.world.clock)
     return this.#expect(`device/${deviceId}`, call, (id, settle) => {
-      const request = { topic: methodTopic(name, id), payload: Buffer.from(payload) }
+      const message = `the call exceeds the Maximum Packet Size of ${deviceId}`
+      const tooLarge = () => settle({ error: 'MessageTooLarge', message })
+      const request = { topic: methodTopic(name, id), payload: Buffer.from(payload), tooLarge }
       if (!connections.get(deviceId)?.offer(request)) settle(notOnline(deviceId))
     })
   }

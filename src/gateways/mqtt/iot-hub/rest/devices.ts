@@ -101,6 +101,7 @@ export async function stateOf({ store, nodes, commands }: Hub, deviceId: string,
     connectionState: isConnected ? 'Connected' : 'Disconnected',
     connectionStateUpdatedTime: session ? isoTime(session.changedAtMs) : NEVER,
     cloudToDeviceMessageCount: commands.countOf(deviceId),
+    droppedCommandCount: session?.dropped ?? 0,
     capabilities: { iotEdge: false },
   }
 }

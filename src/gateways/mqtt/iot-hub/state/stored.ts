@@ -38,6 +38,8 @@ export interface DeviceSession {
   readonly subscriptions: readonly (readonly [filter: string, qos: 0 | 1])[]
   /** The commands before it are completed. */
   readonly completed: Cursor | null
+  /** How many of them could not be delivered. */
+  readonly dropped?: number | undefined
   /** The model of IoT Plug and Play that the device has announced. */
   readonly modelId: string
 }

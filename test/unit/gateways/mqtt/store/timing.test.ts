@@ -66,7 +66,11 @@ it('serves a cursor that is made after the feed has stopped for want of one', as
   elapse()
   await broker.produce('lingers', ['meanwhile'])
   const got: string[] = []
-  const cursor = new Cursor(feed, { take: ({ payload }) => got.push(`${payload}`) > 0, moved() {} })
+  const cursor = new Cursor(feed, {
+    take: ({ payload }) => got.push(`${payload}`) > 0,
+    moved() {},
+    lost() {},
+  })
   const terms = { qos: 1, noLocal: false, retainAsPublished: false, retainHandling: 0 } as const
   cursor.set('#', { subscription: { filter: '#', ...terms }, from })
   await expect.poll(() => got, { interval: 1, timeout: 10_000 }).toEqual(['meanwhile'])

@@ -1,0 +1,44 @@
+import { getOrMake } from '../../../base/get-or-make.ts'
+import type { Clock, Logger } from '../../../env/env.ts'
+import type { Metric } from '../../../services/service.ts'
+import { logLimit } from '../model/log-limit.ts'
+
+const WARNINGS = {
+  removed: 'records were removed before their delivery to an MQTT subscriber',
+  too_large: 'a message exceeds the Maximum Packet Size of an MQTT subscriber, and is left out',
+  not_retained: 'MQTT could not retain records',
+} as const
+export type LossReason = keyof typeof WARNINGS
+
+/** Reports what subscribers do not get, since MQTT has no way to tell them. */
+export class Losses {
+  readonly #clock: Clock
+  readonly #logger: Logger
+  readonly #counts = { removed: 0, too_large: 0, not_retained: 0 }
+  /** By reason, so that one hides no other. */
+  readonly #limits = new Map<string, () => boolean>()
+
+  constructor(clock: Clock, logger: Logger) {
+    this.#clock = clock
+    this.#logger = logger
+  }
+
+  add(reason: LossReason, count: number, fields: object): void {
+    if (count === 0) return
+    this.#counts[reason] += count
+    const mayLog = getOrMake(this.#limits, reason, () => logLimit(this.#clock))
+    this.#logger[mayLog() ? 'warn' : 'debug']({ count, ...fields }, WARNINGS[reason])
+  }
+
+  metric(): Metric {
+    return {
+      name: 'ottla_mqtt_records_lost_total',
+      type: 'counter',
+      help: 'Records that an MQTT subscriber of this node has missed, or that were not retained.',
+      samples: Object.entries(this.#counts).map(([reason, value]) => ({
+        value,
+        labels: { reason },
+      })),
+    }
+  }
+}
