@@ -56,6 +56,26 @@ describe('MQTT in a cluster', () => {
     await expect.poll(() => got.flat().sort()).toEqual(numbers(count).sort())
   })
 
+  it('drops the will of a killed node if another has retained a newer message', async () => {
+    const reader = await join(0)
+    await reader.subscribe('status/#')
+    const online = async (node: number, topic: string) => {
+      const device = await join(node, {
+        will: { topic, payload: Buffer.from(`${topic} off`), retain: true },
+      })
+      await device.publish(topic, 'on', { retain: true })
+    }
+    await reader.publish('status/gone', 'from before', { retain: true })
+    for (const topic of ['status/back', 'status/gone']) await online(2, topic)
+    await cluster.nodes[2]?.kill()
+    await online(1, 'status/back')
+    await reader.until('status/gone off')
+    await cluster.nodes[2]?.start()
+    const later = await join(2)
+    await later.subscribe('status/#')
+    expect(await later.payloads(2)).toEqual(['on', 'status/gone off'])
+  })
+
   it('sends the will of a killed node once', async () => {
     const reader = await join(0)
     await reader.subscribe('wills/#')

@@ -125,7 +125,7 @@ export class Feed {
 
   #dispatch(record: ReceivedRecord, partition: Partition): boolean {
     const message = new LogMessage<Reader>(record, partition)
-    if (message.retain && message.hasOrigin) this.#onRetained(message)
+    if (message.retain) this.#onRetained(message)
     let count = 0
     for (const { readers } of this.subscriptions.match(message, 0)) {
       count += readers.size

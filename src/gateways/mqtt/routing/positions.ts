@@ -1,3 +1,5 @@
+import type { RecordMessage } from './records.ts'
+
 /** A partition of one topic: another of the same name has another id. */
 export interface PartitionId {
   readonly topicId: string
@@ -18,6 +20,12 @@ export type Positions = readonly {
 export function offsetIn(positions: Positions, { topicId, partition }: PartitionId): number {
   for (const { id, offsets } of positions) if (id === topicId) return offsets[partition] ?? 0
   return 0
+}
+
+/** Whether the record of a message is at or after the positions. */
+export function isFrom({ record }: RecordMessage, positions: Positions): boolean {
+  const offsets = positions.find(({ topic }) => topic === record.kafkaTopic)?.offsets
+  return offsets !== undefined && record.offset >= (offsets[record.partition] ?? 0)
 }
 
 /** A topic that has got its route since is read from its end. */

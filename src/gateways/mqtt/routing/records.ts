@@ -1,5 +1,6 @@
 import { isUtf8 } from 'node:buffer'
 import type { ReceivedRecord } from '../../../client/received-records.ts'
+import { expectedOffsetOf } from '../../../records/expected-offset.ts'
 import type { Header, Message, QoS, RecordShape, UserProperty } from '../model/sessions.ts'
 import { isTopicName } from '../model/topics.ts'
 
@@ -9,13 +10,14 @@ const RESERVED = /^(mqtt\.|iothub-connection-)/
 /** A user property with a reserved name gets this prefix, so that it forges no header. */
 const ESCAPED = 'mqtt.user.'
 export const RECEIPT_HEADER = 'mqtt.receipt'
+export const RETAIN_HEADER = 'mqtt.retain'
 const MAX_STRING_BYTES = 65_535
 const MAX_EXPIRY_SECONDS = 0xffff_ffff
 const NOTHING = Buffer.alloc(0)
 
 const header = (key: string, text: string): Header => ({ key, value: Buffer.from(text) })
 const QOS = [header('mqtt.qos', '0'), header('mqtt.qos', '1'), header('mqtt.qos', '2')] as const
-const RETAIN = header('mqtt.retain', 'true')
+const RETAIN = header(RETAIN_HEADER, 'true')
 
 export interface MessageRecord {
   readonly key: Buffer | null
@@ -28,6 +30,8 @@ export interface Origin {
   readonly clientId: Header
   /** Names a publication of QoS 2 in a persistent session. */
   readonly receipt?: string | undefined
+  /** See `RecordMessage.willAfter`. */
+  readonly willAfter?: number | undefined
 }
 
 export function originOf(clientId: string): Origin {
@@ -47,7 +51,8 @@ export function recordOf(message: Message, origin: Origin | undefined): MessageR
   return { key, value: retain && payload.length === 0 ? null : payload, headers }
 }
 
-function addOwnHeaders(headers: Header[], message: Message, { clientId, receipt }: Origin): void {
+function addOwnHeaders(headers: Header[], message: Message, origin: Origin): void {
+  const { clientId, receipt, willAfter } = origin
   const { payloadFormat, expirySeconds, contentType, responseTopic, correlationData } = message
   headers.push(QOS[message.qos], clientId)
   if (message.retain) headers.push(RETAIN)
@@ -59,6 +64,7 @@ function addOwnHeaders(headers: Header[], message: Message, { clientId, receipt 
   if (correlationData !== undefined) {
     headers.push({ key: 'mqtt.correlation.data', value: correlationData })
   }
+  if (willAfter !== undefined) headers.push(header('mqtt.will.after', `${willAfter}`))
   if (receipt !== undefined) headers.push(header(RECEIPT_HEADER, receipt))
 }
 
@@ -97,6 +103,8 @@ export class RecordMessage implements Message {
   responseTopic: string | undefined
   correlationData: Buffer | undefined
   userProperties: UserProperty[] | undefined
+  /** For a will that is sent after a crash: it replaces no retained copy beyond this offset. */
+  willAfter: number | undefined
   #clientId: Buffer | null = null
   #named: string | undefined
 
@@ -110,6 +118,10 @@ export class RecordMessage implements Message {
   /** False for a record that no MQTT client has published. */
   get hasOrigin(): boolean {
     return this.#clientId !== null
+  }
+
+  get isLateWill(): boolean {
+    return this.willAfter !== undefined
   }
 
   isFrom({ clientId }: Origin): boolean {
@@ -140,7 +152,7 @@ export class RecordMessage implements Message {
       case 'mqtt.client.id':
         this.#clientId = value
         break
-      case 'mqtt.retain':
+      case RETAIN_HEADER:
         this.retain = textOf(value) === 'true'
         break
       case 'mqtt.topic':
@@ -156,6 +168,9 @@ export class RecordMessage implements Message {
         if (/^\d{1,10}$/.test(text)) this.expirySeconds = Math.min(Number(text), MAX_EXPIRY_SECONDS)
         break
       }
+      case 'mqtt.will.after':
+        this.willAfter = expectedOffsetOf(textOf(value) ?? '')
+        break
       case 'mqtt.content.type':
         this.contentType = textOf(value)
         break

@@ -1,4 +1,5 @@
 import { covers, overlap, partsOfFilter } from '../model/filters.ts'
+import type { RecordMessage } from './records.ts'
 
 export interface Route {
   readonly filter: string
@@ -25,6 +26,11 @@ export class Routes {
     if (this.#routes.length === 0) return this.#fallback
     const given = topic.split('/')
     return this.#routes.find(({ levels }) => covers(levels, given))?.kafkaTopic ?? this.#fallback
+  }
+
+  /** Whoever may write only to another Kafka topic must not replace what a name retains. */
+  retains({ retain, topic, record }: RecordMessage): boolean {
+    return retain && this.kafkaTopicOf(topic) === record.kafkaTopic
   }
 
   kafkaTopicsOf(filter: string): readonly string[] {

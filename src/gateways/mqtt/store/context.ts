@@ -12,6 +12,7 @@ import type { MessageWriter } from './message-writer.ts'
 import type { Nodes } from './nodes.ts'
 import type { Receipts } from './receipts.ts'
 import type { Retained } from './retained.ts'
+import type { RetainedSearch } from './retained-search.ts'
 import type { SessionTable } from './session-table.ts'
 import type { StateLog } from './state-log.ts'
 
@@ -37,6 +38,7 @@ export interface StoreContext {
   readonly table: SessionTable
   readonly lease: Lease
   readonly retained: Retained
+  readonly retainedSearch: RetainedSearch
   readonly messageWriter: MessageWriter
   readonly receipts: Receipts
   readonly checkpoints: Checkpoints

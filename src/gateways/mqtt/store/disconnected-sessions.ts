@@ -1,4 +1,5 @@
 import { errorText } from '../../../base/error-text.ts'
+import { loggable } from '../../../base/loggable.ts'
 import { pause } from '../../../env/pause.ts'
 import { Refusal } from '../model/sessions.ts'
 import { laterOf } from '../routing/positions.ts'
@@ -11,6 +12,7 @@ import {
   type Holder,
   messageOfWill,
   type SessionRecord,
+  type StoredWill,
   willAtMs,
 } from './session-record.ts'
 
@@ -38,7 +40,7 @@ export class DisconnectedSessions {
     let offset: number | undefined = table.offsetOf(name)
     const stored = table.recordOf(name)
     if (stored === undefined) return { record: undefined, offset }
-    const record = this.#ended(stored)
+    const record = this.#ended(stored, offset)
     const needsSearch = !isEnding && record.inbound?.searchFrom !== undefined
     if (!needsSearch && !this.#isWillDue(record, isEnding)) return { record, offset }
     // This node becomes the holder, so that no other node does the same work.
@@ -51,11 +53,11 @@ export class DisconnectedSessions {
 
   /** Stores a session that this node holds as one that nobody does, or deletes it. */
   async storeDisconnected(name: string, offset: number, held: SessionRecord): Promise<void> {
-    const { logger } = this.#context
+    const { logger, nodes } = this.#context
     const record = { ...held, holder: undefined }
     const rest = await this.#withoutWill(name, record, false).catch((error: unknown) => {
       logger.debug({ error: errorText(error) }, 'a will of MQTT cannot be stored yet')
-      return record
+      return { ...record, will: record.will && this.#late(record.will, nodes.run, offset) }
     })
     await this.store(name, { record: rest, offset }, true)
   }
@@ -75,9 +77,12 @@ export class DisconnectedSessions {
     return this.#context.clock.now() >= expiresAtMs(record)
   }
 
-  #ended(record: SessionRecord): SessionRecord {
+  #ended(record: SessionRecord, offset: number): SessionRecord {
     const { holder, endedMs = this.#context.clock.now() } = record
-    let { outbound } = record
+    let { outbound, will } = record
+    if (will !== undefined && holder !== undefined && holder.connection > 0) {
+      will = this.#late(will, holder.run, offset)
+    }
     if (holder !== undefined && outbound?.keepsUp) {
       const progress = this.#context.nodes.progressOf(holder.run) ?? []
       const known = progress.filter(({ topic }) =>
@@ -89,7 +94,13 @@ export class DisconnectedSessions {
         positions: laterOf(outbound.positions ?? [], known),
       }
     }
-    return { ...record, holder: undefined, endedMs, outbound }
+    return { ...record, holder: undefined, endedMs, will, outbound }
+  }
+
+  /** `offset` is that of the last record that the run has written for the session. */
+  #late(will: StoredWill, run: string, offset: number): StoredWill {
+    const last = Math.max(offset, this.#context.nodes.lastOffsetOf(run))
+    return { ...will, lastAlive: { run, offset: last } }
   }
 
   #isWillDue(record: SessionRecord, isEnding: boolean): boolean {
@@ -106,9 +117,22 @@ export class DisconnectedSessions {
 
   async #withoutWill(name: string, record: SessionRecord, isEnding: boolean) {
     if (record.will === undefined || !this.#isWillDue(record, isEnding)) return record
-    const { messageWriter, lease, logger } = this.#context
+    const { messageWriter, lease, logger, log, retained, retainedSearch } = this.#context
     const message = messageOfWill(record.will)
-    const origin = originOf(clientIdOf(name))
+    const { lastAlive } = record.will
+    let origin = originOf(clientIdOf(name))
+    if (lastAlive !== undefined && message.retain) {
+      await retainedSearch.catchUp()
+      // No node must find an earlier record again, and put it in place of the will.
+      await retainedSearch.save()
+      await log.catchUp()
+      if (retained.isSetSince(message.topic, lastAlive, origin)) {
+        const text = 'a late will of MQTT is dropped, since its topic retains a newer message'
+        logger.info({ topic: loggable(message.topic) }, text)
+        return { ...record, will: undefined }
+      }
+      origin = { willAfter: retained.version, ...origin }
+    }
     await lease.confirm()
     const options = { isWanted: () => lease.holds(name) }
     const error = await new Promise<Error | undefined>((resolve) =>

@@ -280,12 +280,12 @@ export class LiveSession implements Session, ConnectedSession {
   }
 
   async #begin(subscriptions: readonly Subscription[]): Promise<number[]> {
-    const { feed, log, routes, writer } = this.context
+    const { feed, log, routes, writer, retainedSearch } = this.context
     const topics = new Set(subscriptions.flatMap(({ filter }) => routes.kafkaTopicsOf(filter)))
     await Promise.all([...topics].map((topic) => writer.create(topic)))
     const ends = await feed.open()
     // For the retained messages.
-    await Promise.all([log.catchUp(), feed.reach(ends, FEED_WAIT_MS)])
+    await Promise.all([log.catchUp(), retainedSearch.catchUp(ends), feed.reach(ends, FEED_WAIT_MS)])
     if (!this.#lasts) return []
     this.#outbound.hold()
     return subscriptions.map((each) => this.#outbound.subscribe(each, ends))

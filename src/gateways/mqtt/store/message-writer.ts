@@ -9,7 +9,7 @@ import { type Access, type Message, Refusal } from '../model/sessions.ts'
 import { type Origin, RecordMessage, recordOf } from '../routing/records.ts'
 import type { Routes } from '../routing/routes.ts'
 import type { Write, Writer } from '../routing/writer.ts'
-import type { Retained } from './retained.ts'
+import { NO_ROOM, type Retained } from './retained.ts'
 
 /** Gets nothing after a success, and a `Refusal` if the message is not stored and never will be. */
 export type Stored = (error: Error | undefined) => void
@@ -71,8 +71,7 @@ export class MessageWriter {
     const retains = message.retain && isRouted
     const free = retains ? this.#retained.reserve(message.topic, record) : undefined
     if (retains && free === undefined) {
-      const text = 'there is no room for more retained messages (ottla.mqtt.retained.max.bytes)'
-      stored(new Refusal(Reason.quotaExceeded, text))
+      stored(new Refusal(Reason.quotaExceeded, NO_ROOM))
       return
     }
     const done = (outcome: Published) => {
@@ -85,7 +84,8 @@ export class MessageWriter {
       if (free === undefined) stored(undefined)
       else {
         const copy = new RecordMessage({ timestampMs, key, value, headers, ...outcome })
-        const put = () => this.#retained.put(copy)
+        const put = () =>
+          copy.isLateWill ? this.#retained.putLateWill(copy, origin) : this.#retained.put(copy)
         const retaining = beforeRetaining?.().then(put) ?? put()
         retaining.finally(free).then(() => stored(undefined), stored)
       }

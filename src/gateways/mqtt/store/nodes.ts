@@ -1,4 +1,5 @@
 import { ErrorCode } from '#protocol'
+import { keepNewest } from '../../../base/keep-newest.ts'
 import { BrokerError } from '../../../client/broker-error.ts'
 import type { KafkaClient } from '../../../client/kafka-client.ts'
 import { NetworkError, type Timer } from '../../../env/env.ts'
@@ -10,6 +11,7 @@ import { decode, encode, Kind } from './topic.ts'
 const LOOK_MS = 1_000
 /** A node is gone after so many failed checks. One may be chance, and its writes need time. */
 const MISSES = 2
+const KEPT_RUNS = 1_000
 /** The format of the stored data that this release reads. */
 const FORMAT = 8
 
@@ -31,6 +33,8 @@ export class Nodes {
   /** The nodes whose gateway is of a release before `FORMAT`. */
   readonly #outdated = new Set<number>()
   readonly #progress = new Map<number, NodeRecord>()
+  /** The offset of each run's last record of `Kind.node`. */
+  readonly #offsets = new Map<string, number>()
   readonly #misses = new Map<string, number>()
   #timer: Timer | undefined
   #isClosed = false
@@ -40,11 +44,14 @@ export class Nodes {
     this.#id = id
     this.#client = client.fork()
     this.#log = log
-    log.on(Kind.node, (name, { value }) => {
+    log.on(Kind.node, (name, { offset, value }) => {
       const [node, record] = [Number(name), decode<NodeRecord>(value?.toString())]
       const before = this.#runs.get(node)
       if (record === undefined) this.#runs.delete(node)
-      else this.#runs.set(node, record.run)
+      else {
+        this.#runs.set(node, record.run)
+        keepNewest(this.#offsets.set(record.run, offset), KEPT_RUNS)
+      }
       if ((record?.format ?? 0) < FORMAT) this.#outdated.add(node)
       else this.#outdated.delete(node)
       this.#lookLater()
@@ -82,6 +89,16 @@ export class Nodes {
     if (run === this.run) return false
     const id = Number.parseInt(run, 10)
     return id === this.#id || this.#runs.get(id) !== run
+  }
+
+  /** It is a run of this node: the present one, or an earlier. */
+  isOwn(run: string): boolean {
+    return Number.parseInt(run, 10) === this.#id
+  }
+
+  /** The run was alive when the state topic had this offset. */
+  lastOffsetOf(run: string): number {
+    return this.#offsets.get(run) ?? 0
   }
 
   /** Returns the positions that a run has stored. Its sessions that kept up had got so far. */

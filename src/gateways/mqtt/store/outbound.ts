@@ -6,6 +6,7 @@ import { Cursor, type CursorListener, type Entry } from '../routing/cursor.ts'
 import type { Partition } from '../routing/partitions.ts'
 import {
   hasReached,
+  isFrom,
   laterOf,
   offsetIn,
   type Positions,
@@ -295,11 +296,6 @@ export class Outbound implements CursorListener, Member {
     else this.#cursor?.wake()
     if (this.#shared !== undefined) for (const filter of this.#shared.keys()) groups.wake(filter)
   }
-}
-
-function isFrom({ record }: RecordMessage, positions: Positions): boolean {
-  const offsets = positions.find(({ topic }) => topic === record.kafkaTopic)?.offsets
-  return offsets !== undefined && record.offset >= (offsets[record.partition] ?? 0)
 }
 
 function optionsOf(

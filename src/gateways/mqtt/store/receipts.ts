@@ -7,8 +7,7 @@ import { PackedRecords } from '../../../client/packed-records.ts'
 import type { ReceivedRecord } from '../../../client/received-records.ts'
 import type { Partitions } from '../routing/partitions.ts'
 import { hasReached, offsetIn, type Positions } from '../routing/positions.ts'
-import { RECEIPT_HEADER, RecordMessage } from '../routing/records.ts'
-import type { Retained } from './retained.ts'
+import { RECEIPT_HEADER } from '../routing/records.ts'
 import type { InboundRecord } from './session-record.ts'
 
 const FETCH_BYTES = 256 * 1024
@@ -31,7 +30,6 @@ interface Search {
 export class Receipts {
   readonly #client: KafkaClient
   readonly #partitions: Partitions
-  readonly #retained: Retained
   readonly #logFailure: (error: unknown) => void
   /** By session id. One pass through the log serves all. */
   #waiting = new Map<string, Search>()
@@ -39,16 +37,10 @@ export class Receipts {
   #ends: { readonly positions: Positions; readonly atMs: number } | undefined
   #isAsking = false
 
-  constructor(
-    client: KafkaClient,
-    partitions: Partitions,
-    retained: Retained,
-    logFailure: (error: unknown) => void,
-  ) {
+  constructor(client: KafkaClient, partitions: Partitions, logFailure: (error: unknown) => void) {
     this.#logFailure = logFailure
     this.#client = client.fork()
     this.#partitions = partitions
-    this.#retained = retained
   }
 
   /** Ends of the log of a moment ago; undefined if none are known. */
@@ -82,14 +74,10 @@ export class Receipts {
     const searches = this.#waiting
     this.#waiting = new Map()
     const ends = await this.#settledEnds()
-    const retained: RecordMessage[] = []
     const take: Take = (fetched, position) => {
       const packed = new PackedRecords(fetched, position, Infinity, () => undefined)
       for (let part = packed.take(FETCH_BYTES); part.length > 0; part = packed.take(FETCH_BYTES)) {
-        for (const record of part) {
-          const message = note(record, searches) ? new RecordMessage(record) : undefined
-          if (message?.retain) retained.push(message)
-        }
+        for (const record of part) note(record, searches)
       }
       return packed.nextOffset
     }
@@ -105,8 +93,6 @@ export class Receipts {
         offset = (await fetcher.next([{ topic, partition, offset }], take))[0]?.offset ?? offset
       }
     }
-    const unstored = retained.filter((message) => !this.#retained.has(message))
-    await Promise.all(unstored.map((message) => this.#retained.put(message)))
   }
 
   /** Waits until each record that a leader has appended by now is replicated, or lost for good. */
@@ -125,14 +111,12 @@ export class Receipts {
   }
 }
 
-/** Returns whether it is one that is searched for. */
-function note({ headers }: ReceivedRecord, searches: ReadonlyMap<string, Search>): boolean {
+function note({ headers }: ReceivedRecord, searches: ReadonlyMap<string, Search>): void {
   const last = headers.at(-1)
-  if (last?.key !== RECEIPT_HEADER) return false
+  if (last?.key !== RECEIPT_HEADER) return
   const [sessionId = '', number, packetId] = last.value?.toString().split(':') ?? []
   const search = searches.get(sessionId)
-  if (search === undefined || !(Number(number) >= search.inbound.nextNumber)) return false
+  if (search === undefined || !(Number(number) >= search.inbound.nextNumber)) return
   search.unreleased.add(Number(packetId))
   search.nextNumber = Math.max(search.nextNumber, Number(number) + 1)
-  return true
 }

@@ -1,41 +1,39 @@
 import { keepNewest } from '../../../base/keep-newest.ts'
+import { hashable } from '../../../base/name-map.ts'
+import { RecentValues } from '../../../base/recent-values.ts'
 import type { ReceivedRecord } from '../../../client/received-records.ts'
-import type { Position } from '../../../client/topic-partition.ts'
+import { ConflictError } from '../../../client/refused-records.ts'
 import type { Clock } from '../../../env/env.ts'
-import { expectedOffsetHeader } from '../../../records/expected-offset.ts'
+import { expectedOffsetHeader, NO_RECORD } from '../../../records/expected-offset.ts'
 import { covers } from '../model/filters.ts'
-import type { Header } from '../model/sessions.ts'
-import { type MessageRecord, RecordMessage } from '../routing/records.ts'
+import { isFrom, type Positions } from '../routing/positions.ts'
+import type { MessageRecord, Origin, RecordMessage } from '../routing/records.ts'
 import { isBefore, pathBytes, TopicTree } from '../routing/topic-tree.ts'
-import type { RetainedSource } from './session-record.ts'
+import {
+  bytesOf,
+  type Copy,
+  copyIn,
+  isAfter,
+  isOvertaken,
+  isSame,
+  recordOfCopy,
+} from './retained-copy.ts'
+import type { RetainedSource, SignOfLife } from './session-record.ts'
 import type { StateLog } from './state-log.ts'
-import { decode, encode, Kind } from './topic.ts'
+import { Kind } from './topic.ts'
 
-/** The first header of a stored message says which record it is the copy of. */
-const SOURCE_HEADER = 'mqtt.source'
-const MESSAGE_BYTES = 600
-const HEADER_BYTES = 150
+export const NO_ROOM = 'there is no room for more retained messages (ottla.mqtt.retained.max.bytes)'
+const MAX_TOMBSTONE_BYTES = 32 * 1024 * 1024
 /** Limits on early messages: those that are in the log, but not yet in the state topic. */
 const EARLY_MS = 10_000
 const MAX_EARLY = 1_000
 const MAX_EARLY_BYTES = 32 * 1024 * 1024
 const SWEEP_MS = 10_000
 
-interface Source extends Position {
-  readonly key: string | null
-}
-
 interface Early {
   readonly message: RecordMessage
   readonly levels: readonly string[]
   readonly atMs: number
-}
-
-interface Kept {
-  readonly message: RecordMessage
-  /** The offset of its copy in the state topic. */
-  readonly offset: number
-  readonly sizeBytes: number
 }
 
 /**
@@ -47,19 +45,26 @@ export class Retained {
   sizeBytes = 0
   /** The offset of the last change in the state topic. */
   version = -1
+  /** The records before these positions need no more copies. */
+  copied: Positions = []
+  /** Whether a release before format 8 has written copies. */
+  hasOldFormat = false
   readonly #log: StateLog
+  readonly #run: string
   readonly #clock: Clock
   readonly #machineClock: Clock
   readonly #maxBytes: number
-  readonly #tree = new TopicTree<Kept>()
-  readonly #expiring = new Set<Kept>()
+  readonly #tree = new TopicTree<Copy>()
+  readonly #expiring = new Set<Copy>()
+  readonly #tombstones = new RecentValues<Copy>(Number.POSITIVE_INFINITY, MAX_TOMBSTONE_BYTES)
   readonly #early = new Map<string, Early>()
   /** The room for the messages that are on their way to the state topic. */
   #reservedBytes = 0
   #sweptMs = Number.NEGATIVE_INFINITY
 
-  constructor(log: StateLog, clock: Clock, machineClock: Clock, maxBytes: number) {
+  constructor(log: StateLog, run: string, clock: Clock, machineClock: Clock, maxBytes: number) {
     this.#log = log
+    this.#run = run
     this.#clock = clock
     this.#machineClock = machineClock
     this.#maxBytes = maxBytes
@@ -85,32 +90,51 @@ export class Retained {
 
   /** Stores the copy of a record that is in the log. An empty one deletes. */
   async put(message: RecordMessage): Promise<void> {
-    const { kafkaTopic: topic, partition, offset, timestampMs, key, headers } = message.record
-    const source: Source = { topic, partition, offset, key: key?.toString('base64') ?? null }
     this.seen(message)
-    await this.#log.append(Kind.retained, message.topic, {
-      value: message.payload.length === 0 ? null : message.payload,
-      timestampMs,
-      headers: [
-        { key: SOURCE_HEADER, value: Buffer.from(encode(source)) },
-        // The names get a prefix, so that the broker takes no header for a condition.
-        ...headers.map(({ key: name, value }) => ({ key: `:${name}`, value })),
-      ],
-    })
-    // Near the limit, the room of the message must stay reserved until this node has counted it.
-    if (this.sizeBytes + this.#reservedBytes > this.#maxBytes / 2) await this.#log.catchUp()
+    await this.#append(message.topic, recordOfCopy(message, { run: this.#run }))
   }
 
-  /** Whether this record, or a later one of its partition, is retained for its topic. */
-  has(message: RecordMessage): boolean {
-    const kept = this.#tree.get(message.topic)
-    return kept !== undefined && isAtOrAfter(kept.message, message)
+  /** The same, as long as `isWanted` holds with all that is stored for its topic. */
+  async putWhile(message: RecordMessage, isWanted: () => boolean, run = this.#run): Promise<void> {
+    const { topic } = message
+    for (let told: number | undefined; isWanted(); await this.#log.catchUp()) {
+      const expected = told ?? this.#tree.get(topic)?.offset ?? NO_RECORD
+      try {
+        return await this.#append(
+          topic,
+          recordOfCopy(message, { run, after: this.version }, expected),
+        )
+      } catch (error) {
+        if (!(error instanceof ConflictError)) throw error
+        told = error.currentOffset
+      }
+    }
+  }
+
+  /** Stores the copy of a late will, unless that of another client has come since `willAfter`. */
+  putLateWill(will: RecordMessage, origin: Origin): Promise<void> {
+    this.seen(will)
+    return this.putWhile(will, () => this.#newerThan(will)?.isFrom(origin) ?? true)
+  }
+
+  /** Whether another client, or a producer, may have set the topic after the crash of a run. */
+  isSetSince(topic: string, { run, offset }: SignOfLife, origin: Origin): boolean {
+    const copy = this.latest(topic)
+    if (copy?.run === undefined || copy.run === run || copy.offset < offset) return false
+    return !copy.message.isLateWill && !copy.message.isFrom(origin)
+  }
+
+  /** The last copy for the topic, which may be a recent tombstone. */
+  latest(topic: string): Copy | undefined {
+    return this.#tree.get(topic) ?? this.#tombstones.get(hashable(topic))
   }
 
   /** The message is in the log, and will be in the state topic soon. */
   seen(message: RecordMessage): void {
-    const early = this.#early.get(message.topic)
-    if (this.has(message) || (early && isAtOrAfter(early.message, message))) return
+    const known = [this.#tree.get(message.topic), this.#early.get(message.topic)]
+    const isKnown = ({ message: other }: Copy | Early) =>
+      isSame(other, message) || isAfter(other, message)
+    if (known.some((each) => each && isKnown(each)) || this.#newerThan(message)) return
     this.#early.delete(message.topic)
     const atMs = this.#machineClock.monotonicMs()
     this.#early.set(message.topic, { message, levels: message.topic.split('/'), atMs })
@@ -138,9 +162,29 @@ export class Retained {
     const early = new Map<string, RecordMessage>()
     const candidates = /[+#]/.test(filter) ? this.#early.values() : [this.#early.get(filter)]
     for (const each of candidates) {
-      if (each && covers(wanted, each.levels)) early.set(each.message.topic, each.message)
+      if (!each || !covers(wanted, each.levels)) continue
+      const { message } = each
+      if (message.isLateWill || !isCopied(message, this.copied)) early.set(message.topic, message)
     }
     return scan(this.#tree.within(filter), early, version, isInLog)
+  }
+
+  #newerThan({ topic, willAfter }: RecordMessage): RecordMessage | undefined {
+    if (willAfter === undefined) return undefined
+    const copy = this.latest(topic)
+    return copy && copy.offset > willAfter ? copy.message : undefined
+  }
+
+  async #append(topic: string, record: ReturnType<typeof recordOfCopy>): Promise<void> {
+    await this.#log.append(Kind.retained, topic, record)
+    // Near the limit, the room of the message must stay reserved until this node has counted it.
+    if (this.sizeBytes + this.#reservedBytes > this.#maxBytes / 2) await this.#log.catchUp()
+  }
+
+  /** Writes a copy again, since compaction would keep the one that has come too late. */
+  async #restore(copy: Copy): Promise<void> {
+    await this.#log.catchUp()
+    await this.putWhile(copy.message, () => this.latest(copy.message.topic) === copy, copy.run)
   }
 
   #dropLate(): void {
@@ -172,35 +216,40 @@ export class Retained {
     this.#uncount(kept)
   }
 
-  #uncount(kept: Kept): void {
+  #uncount(kept: Copy): void {
     this.#expiring.delete(kept)
     this.count--
     this.sizeBytes -= kept.sizeBytes
   }
 
   #apply(topic: string, stored: ReceivedRecord): void {
-    const message = messageOf(stored)
-    const early = this.#early.get(topic)?.message
-    if (early && message && !isAfter(early, message)) this.#early.delete(topic)
+    const [copy, latest] = [copyIn(stored), this.latest(topic)]
     this.version = stored.offset
-    if (message === undefined || stored.value === null) {
+    if (copy && copy.run === undefined) this.hasOldFormat = true
+    const early = this.#early.get(topic)?.message
+    if (early && copy && (early.isLateWill || !isAfter(early, copy.message)))
+      this.#early.delete(topic)
+    if (copy && latest && isOvertaken(copy, latest)) {
+      this.#restore(latest).catch(this.#log.logFailure)
+      return
+    }
+    if (copy === undefined || stored.value === null) {
       this.#remove(topic)
+      if (copy !== undefined) this.#tombstones.set(hashable(topic), copy, copy.sizeBytes)
       return
     }
     const before = this.#tree.get(topic)
     if (before !== undefined) this.#uncount(before)
-    const sizeBytes = bytesOf(topic, { value: message.payload, ...message.record })
-    const kept = { message, offset: stored.offset, sizeBytes }
-    this.#tree.set(topic, kept)
-    if (message.expirySeconds !== undefined) this.#expiring.add(kept)
+    this.#tree.set(topic, copy)
+    if (copy.message.expirySeconds !== undefined) this.#expiring.add(copy)
     this.count++
-    this.sizeBytes += sizeBytes
+    this.sizeBytes += copy.sizeBytes
     this.#sweep()
   }
 }
 
 function* scan(
-  stored: Iterable<Kept | undefined>,
+  stored: Iterable<Copy | undefined>,
   early: ReadonlyMap<string, RecordMessage>,
   version: number,
   isInLog: (message: RecordMessage) => boolean,
@@ -219,38 +268,6 @@ function* scan(
   yield* merged
 }
 
-function isAfter({ record }: RecordMessage, { record: other }: RecordMessage): boolean {
-  const isSame = record.kafkaTopic === other.kafkaTopic && record.partition === other.partition
-  return isSame && record.offset > other.offset && record.timestampMs >= other.timestampMs
-}
-
-function isAtOrAfter(message: RecordMessage, other: RecordMessage): boolean {
-  const [one, two] = [message.record, other.record]
-  return (
-    isAfter(message, other) || (one.offset === two.offset && one.timestampMs === two.timestampMs)
-  )
-}
-
-/** Copies the bytes, which would keep all that was fetched with them. */
-function messageOf({ value, headers, timestampMs }: ReceivedRecord): RecordMessage | undefined {
-  const [first, ...own] = headers
-  const source = first?.key === SOURCE_HEADER ? decode<Source>(first.value?.toString()) : undefined
-  if (source === undefined) return undefined
-  const copy = (bytes: Buffer | null) => bytes && Buffer.from(bytes)
-  return new RecordMessage({
-    topic: source.topic,
-    partition: source.partition,
-    offset: source.offset,
-    timestampMs,
-    key: source.key === null ? null : Buffer.from(source.key, 'base64'),
-    value: copy(value),
-    headers: own.map((each): Header => ({ key: each.key.slice(1), value: copy(each.value) })),
-  })
-}
-
-function bytesOf(topic: string, { value, headers }: MessageRecord): number {
-  let sizeBytes = MESSAGE_BYTES + pathBytes(topic) + (value?.length ?? 0)
-  for (const each of headers)
-    sizeBytes += HEADER_BYTES + each.key.length + (each.value?.length ?? 0)
-  return sizeBytes
+function isCopied(message: RecordMessage, copied: Positions): boolean {
+  return copied.length > 0 && !isFrom(message, copied)
 }

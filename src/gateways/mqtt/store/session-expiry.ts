@@ -50,13 +50,15 @@ export class SessionExpiry {
 
   /** Call it when the session has changed, or is no longer busy. */
   consider(name: string): void {
-    const { clock, machineClock, nodes } = this.#context
+    const { clock, machineClock, nodes, table } = this.#context
     this.#timers.get(name)?.cancel()
     this.#timers.delete(name)
     const leftMs = this.#leftMs(name)
     const hasFailed = this.#failed.delete(name)
     if (leftMs === Infinity) return
-    const delayMs = leftMs > 0 ? 0 : nodes.rank * RANK_MS + (hasFailed ? RETRY_MS : 0)
+    const holder = table.rows.get(name)?.holder
+    const rank = holder && nodes.isOwn(holder.run) ? 0 : nodes.rank
+    const delayMs = leftMs > 0 ? 0 : rank * RANK_MS + (hasFailed ? RETRY_MS : 0)
     const look = () => (leftMs > 0 ? this.consider(name) : this.#expire(name))
     if (leftMs > 0) this.#timers.set(name, clock.after(leftMs, look))
     else if (delayMs > 0) this.#timers.set(name, machineClock.after(delayMs, look))

@@ -71,7 +71,15 @@ export interface OutboundRecord {
 
 type Base64 = string
 
+/** A record in the state topic that a run has written. */
+export interface SignOfLife {
+  readonly run: string
+  readonly offset: number
+}
+
 export interface StoredWill {
+  /** Set if it has outlasted the gateway of its connection: when that was last known to run. */
+  readonly lastAlive?: SignOfLife | undefined
   readonly delaySeconds: number
   readonly message: Omit<Message, 'payload' | 'correlationData' | 'record'>
   readonly payload: Base64

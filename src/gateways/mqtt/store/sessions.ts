@@ -5,7 +5,7 @@ import { Routes } from '../routing/routes.ts'
 import type { StoreContext } from './context.ts'
 import { Store } from './store.ts'
 
-/** Keeps the state of MQTT in topics of the cluster. It creates none before the first client. */
+/** Keeps the state of MQTT in topics of the cluster. It creates none before it is used. */
 export function createSessions(context: ServiceContext): Sessions {
   const { config } = context
   const client = context.client('ottla-mqtt')

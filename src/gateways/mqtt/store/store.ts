@@ -7,6 +7,7 @@ import { Reason } from '../model/reasons.ts'
 import { FOR_EVER, type Link, type OpenRequest, Refusal, type Session } from '../model/sessions.ts'
 import { Feed } from '../routing/feed.ts'
 import { Partitions } from '../routing/partitions.ts'
+import { hasReached } from '../routing/positions.ts'
 import type { Routes } from '../routing/routes.ts'
 import { Writer } from '../routing/writer.ts'
 import type { StoreContext } from './context.ts'
@@ -19,11 +20,14 @@ import { Nodes } from './nodes.ts'
 import { Receipts } from './receipts.ts'
 import { Registry } from './registry.ts'
 import { Retained } from './retained.ts'
+import { RetainedSearch } from './retained-search.ts'
 import { SessionTable } from './session-table.ts'
 import { StateLog } from './state-log.ts'
 
 /** How often a node without clients looks whether another has created the state topic. */
 const LOOK_MS = 2_000
+/** How long the first clients wait for the wills of the last run. */
+const WILLS_MS = 5_000
 const CLOSE_MS = 5_000
 
 /** All that a node knows of MQTT's state. It is replaced if the data of the cluster is. */
@@ -60,7 +64,7 @@ export class Store {
       will && refusalOf(request.access, will, this.context.messageWriter.kafkaTopicOf(will))
     if (refusal !== undefined) throw refusal
     try {
-      if (!this.#isLoaded) await this.#load()
+      if (!this.#isLoaded || this.#loading) await this.#load()
       return await this.#registry.open(request, link)
     } catch (error) {
       if (error instanceof Refusal) throw error
@@ -96,6 +100,7 @@ export class Store {
     this.#isClosed = true
     this.#timer?.cancel()
     this.#registry.expiry.stop()
+    this.context.retainedSearch.close()
     for (const part of [groups, checkpoints, nodes, lease, log, feed, this.#client]) part.close()
     for (const session of this.#registry.live.values()) {
       session.fence(Reason.administrativeAction, 'the data of the cluster was replaced')
@@ -108,10 +113,12 @@ export class Store {
     }
   }
 
-  /** A node must send the wills of others, and of its last run, before any client has come. */
+  /** A node must send wills, and retain the records of producers, before any client has come. */
   async #look(): Promise<void> {
+    const { log, feed } = this.context
+    const hasRecords = async () => !hasReached([], await feed.partitions.ends())
     try {
-      if (await this.context.log.exists()) await this.#load()
+      if ((await log.exists()) || (await hasRecords())) await this.#load()
     } catch (error) {
       this.context.logger.debug({ error: errorText(error) }, 'the state of MQTT cannot be read yet')
     }
@@ -120,7 +127,7 @@ export class Store {
   }
 
   #load(): Promise<void> {
-    const { log, nodes, groups, lease } = this.context
+    const { log, nodes, groups, lease, retainedSearch, machineClock } = this.context
     const load = async () => {
       if (this.#isLoaded) return
       await log.open()
@@ -128,12 +135,14 @@ export class Store {
       await log.catchUp()
       if (this.#isClosed) return
       this.#isLoaded = true
+      retainedSearch.start()
       this.#registry.expiry.start()
       groups.start()
       lease.watch(
         () => this.#registry.live.size > 0,
         () => this.#disconnectAll('this node cannot reach its cluster'),
       )
+      await within(machineClock, WILLS_MS, this.#registry.idle(), () => undefined)
     }
     this.#loading ??= load().finally(() => {
       this.#loading = undefined
@@ -154,11 +163,13 @@ function contextOf(
   const nodes = new Nodes(config.get('node.id'), client, log)
   const table = new SessionTable(log, () => nodes.areUpgraded)
   const retainedBytes = config.get('ottla.mqtt.retained.max.bytes')
-  const retained = new Retained(log, clock, machineClock, retainedBytes)
+  const retained = new Retained(log, nodes.run, clock, machineClock, retainedBytes)
   const partitions = new Partitions(client, routes.kafkaTopics)
   const lease = new Lease(machineClock, log, table, nodes)
   const writer = new Writer(client, partitions, routes.kafkaTopics, lease.beforeRequest)
-  const feed = new Feed(client, partitions, logger, (message) => retained.seen(message))
+  const feed = new Feed(client, partitions, logger, (message) => {
+    if (routes.retains(message)) retained.seen(message)
+  })
   const checkpoints = new Checkpoints(machineClock, feed, nodes)
   const losses = new Losses(machineClock, logger)
   const shared = { clock, losses, log, nodes, table, feed, checkpoints }
@@ -176,8 +187,9 @@ function contextOf(
     writer,
     lease,
     retained,
+    retainedSearch: new RetainedSearch(client, { logger, routes, partitions, retained, ...shared }),
     messageWriter: new MessageWriter(routes, writer, retained, clock),
-    receipts: new Receipts(client, partitions, retained, log.logFailure),
+    receipts: new Receipts(client, partitions, log.logFailure),
     groups: new Groups(shared),
     ...shared,
   }

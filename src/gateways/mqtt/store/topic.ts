@@ -8,6 +8,7 @@ export const Kind = {
   session: 's',
   part: 'e',
   retained: 'r',
+  copied: 'c',
   group: 'g',
   node: 'n',
   progress: 'p',

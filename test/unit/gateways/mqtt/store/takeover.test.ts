@@ -1,6 +1,7 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import type { EmbeddedBroker } from '../../../../../src/embed/contract.ts'
 import { startBroker } from '../../../../../src/embed/index.ts'
+import { isConditional } from '../../../../../src/records/expected-offset.ts'
 import { Device } from './device.ts'
 
 const STATE_TOPIC = '_ottla_mqtt'
@@ -43,7 +44,7 @@ describe('a session that another node takes over', () => {
     expect(await recordsOf('mqtt', 'waiting')).toEqual([])
   })
 
-  it('does not retain a message whose response comes late', async () => {
+  it('leaves the copy of a message whose response comes late to the search of the log', async () => {
     const device = await join('slow')
     const held = broker.faults.add({ api: 'Produce', topic: 'mqtt', action: { hang: true } })
     device.post('late', 'stale', { retain: true })
@@ -53,7 +54,8 @@ describe('a session that another node takes over', () => {
     broker.faults.clear()
     await flush('after-slow')
     expect(await recordsOf('mqtt', 'late')).toHaveLength(1)
-    expect(await recordsOf(STATE_TOPIC, 'late')).toEqual([])
+    const copies = await recordsOf(STATE_TOPIC, 'late')
+    expect(copies.filter((copy) => !isConditional(copy))).toEqual([])
     expect(await recordsOf(STATE_TOPIC, '/flush')).not.toEqual([])
   })
 })

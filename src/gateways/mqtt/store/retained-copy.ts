@@ -1,0 +1,116 @@
+import type { RecordToPublish } from '../../../client/publisher.ts'
+import type { ReceivedRecord } from '../../../client/received-records.ts'
+import type { Position } from '../../../client/topic-partition.ts'
+import { expectedOffsetHeader } from '../../../records/expected-offset.ts'
+import { type MessageRecord, RecordMessage } from '../routing/records.ts'
+import { pathBytes } from '../routing/topic-tree.ts'
+import { decode, encode } from './topic.ts'
+
+/** The first header of a stored message says which record it is the copy of. */
+const SOURCE_HEADER = 'mqtt.source'
+const MESSAGE_BYTES = 600
+const HEADER_BYTES = 150
+
+interface Author {
+  /** The gateway that has made the copy. Formats before 8 lack it. */
+  readonly run?: string | undefined
+  /** For a conditional write: the offset of the last copy, of any topic, that it had read. */
+  readonly after?: number | undefined
+}
+
+interface Source extends Position, Author {
+  readonly key: string | null
+}
+
+/** A retained message in the state topic. One without a payload is a tombstone. */
+export interface Copy extends Author {
+  readonly message: RecordMessage
+  readonly offset: number
+  readonly sizeBytes: number
+}
+
+export function recordOfCopy(
+  { record, payload }: RecordMessage,
+  author: Author,
+  expectedOffset?: number,
+): Omit<RecordToPublish, 'key'> {
+  const { kafkaTopic: topic, partition, offset, timestampMs, key, headers } = record
+  const source: Source = {
+    topic,
+    partition,
+    offset,
+    key: key?.toString('base64') ?? null,
+    ...author,
+  }
+  return {
+    value: payload.length === 0 ? null : payload,
+    timestampMs,
+    headers: [
+      { key: SOURCE_HEADER, value: Buffer.from(encode(source)) },
+      // The names get a prefix, so that the broker takes no header for a condition.
+      ...headers.map(({ key: name, value }) => ({ key: `:${name}`, value })),
+      ...(expectedOffset === undefined ? [] : [expectedOffsetHeader(expectedOffset)]),
+    ],
+  }
+}
+
+/** Copies the bytes, which would keep all that was fetched with them. */
+export function copyIn({ offset, value, headers, timestampMs }: ReceivedRecord): Copy | undefined {
+  const [first] = headers
+  const source = first?.key === SOURCE_HEADER ? decode<Source>(first.value?.toString()) : undefined
+  if (source === undefined) return undefined
+  const own = (bytes: Buffer | null) => bytes && Buffer.from(bytes)
+  const record = {
+    topic: source.topic,
+    partition: source.partition,
+    offset: source.offset,
+    timestampMs,
+    key: source.key === null ? null : Buffer.from(source.key, 'base64'),
+    value: own(value),
+    headers: headers
+      .filter(({ key }) => key.startsWith(':'))
+      .map((each) => ({ key: each.key.slice(1), value: own(each.value) })),
+  }
+  const message = new RecordMessage(record)
+  const { run, after } = source
+  return { message, offset, sizeBytes: bytesOf(message.topic, record), run, after }
+}
+
+export function bytesOf(topic: string, { value, headers }: MessageRecord): number {
+  let sizeBytes = MESSAGE_BYTES + pathBytes(topic) + (value?.length ?? 0)
+  for (const each of headers)
+    sizeBytes += HEADER_BYTES + each.key.length + (each.value?.length ?? 0)
+  return sizeBytes
+}
+
+export function isSamePartition({ record }: RecordMessage, other: RecordMessage): boolean {
+  return (
+    record.kafkaTopic === other.record.kafkaTopic && record.partition === other.record.partition
+  )
+}
+
+/** The timestamps count too, since the offsets begin again if a topic is deleted. */
+export function isAfter(message: RecordMessage, other: RecordMessage): boolean {
+  const [one, two] = [message.record, other.record]
+  return (
+    isSamePartition(message, other) && one.offset > two.offset && one.timestampMs >= two.timestampMs
+  )
+}
+
+export function isSame(message: RecordMessage, other: RecordMessage): boolean {
+  const [one, two] = [message.record, other.record]
+  return (
+    isSamePartition(message, other) &&
+    one.offset === two.offset &&
+    one.timestampMs === two.timestampMs
+  )
+}
+
+/** Whether `copy` was overtaken by `before` on its way to the state topic, and must not count. */
+export function isOvertaken(copy: Copy, before: Copy): boolean {
+  if (copy.after === undefined) {
+    return !before.message.isLateWill && isAfter(before.message, copy.message)
+  }
+  // An expected offset cannot tell one tombstone from another.
+  return copy.message.payload.length > 0 && before.offset > copy.after
+}
