@@ -60,9 +60,10 @@ describe('MQTT in a cluster', () => {
     const reader = await join(0)
     await reader.subscribe('status/#')
     const online = async (node: number, topic: string) => {
-      const device = await join(node, {
-        will: { topic, payload: Buffer.from(`${topic} off`), retain: true },
-      })
+      // The delay makes sure that the will is the later one.
+      const properties = { willDelayInterval: topic === 'status/back' ? 300 : 0 }
+      const will = { topic, payload: Buffer.from(`${topic} off`), retain: true, properties }
+      const device = await join(node, { clientId: `${topic}@${node}`, keep: 6_000, will })
       await device.publish(topic, 'on', { retain: true })
     }
     await reader.publish('status/gone', 'from before', { retain: true })
@@ -71,7 +72,8 @@ describe('MQTT in a cluster', () => {
     await online(1, 'status/back')
     await reader.until('status/gone off')
     await cluster.nodes[2]?.start()
-    const later = await join(2)
+    // A clean start makes the will due.
+    const later = await join(2, { clientId: 'status/back@2' })
     await later.subscribe('status/#')
     expect(await later.payloads(2)).toEqual(['on', 'status/gone off'])
   })
