@@ -128,6 +128,10 @@ export class RecordMessage implements Message {
     return this.#clientId !== null && clientId.value?.equals(this.#clientId) === true
   }
 
+  hasOriginOf(other: RecordMessage): boolean {
+    return this.#clientId !== null && other.#clientId?.equals(this.#clientId) === true
+  }
+
   /** What is left of the expiry interval; undefined without one. */
   secondsLeft(nowMs: number): number | undefined {
     const { expirySeconds } = this

@@ -85,7 +85,7 @@ export class MessageWriter {
       else {
         const copy = new RecordMessage({ timestampMs, key, value, headers, ...outcome })
         const put = () =>
-          copy.isLateWill ? this.#retained.putLateWill(copy, origin) : this.#retained.put(copy)
+          copy.isLateWill ? this.#retained.putLateWill(copy) : this.#retained.put(copy)
         const retaining = beforeRetaining?.().then(put) ?? put()
         retaining.finally(free).then(() => stored(undefined), stored)
       }

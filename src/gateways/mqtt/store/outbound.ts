@@ -188,8 +188,10 @@ export class Outbound implements CursorListener, Member {
     this.#session.lose('removed', to - offset, { topic, partition, offset })
   }
 
-  mayReceive({ topic, record }: RecordMessage): boolean {
-    return this.#session.access.mayReceive(topic, record.kafkaTopic)
+  mayReceive(message: RecordMessage): boolean {
+    const { access, context } = this.#session
+    if (context.retained.isStaleWill(message)) return false
+    return access.mayReceive(message.topic, message.record.kafkaTopic)
   }
 
   takeShared(message: LogMessage, filter: string, share: SharedMessage): boolean {

@@ -16,6 +16,7 @@ import {
   isAfter,
   isOvertaken,
   isSame,
+  isSamePartition,
   recordOfCopy,
 } from './retained-copy.ts'
 import type { RetainedSource, SignOfLife } from './session-record.ts'
@@ -112,9 +113,19 @@ export class Retained {
   }
 
   /** Stores the copy of a late will, unless that of another client has come since `willAfter`. */
-  putLateWill(will: RecordMessage, origin: Origin): Promise<void> {
+  putLateWill(will: RecordMessage): Promise<void> {
     this.seen(will)
-    return this.putWhile(will, () => this.#newerThan(will)?.isFrom(origin) ?? true)
+    return this.putWhile(will, () => this.#newerThan(will)?.hasOriginOf(will) ?? true)
+  }
+
+  /** Whether it is a late will, and a newer message of its topic has reached the log before it. */
+  isStaleWill(will: RecordMessage): boolean {
+    if (!will.isLateWill) return false
+    this.#dropLate()
+    return [this.#early.get(will.topic)?.message, this.#newerThan(will)].some((other) => {
+      if (other === undefined || other.isLateWill || other.hasOriginOf(will)) return false
+      return isSamePartition(other, will) && other.record.offset < will.record.offset
+    })
   }
 
   /** Whether another client, or a producer, may have set the topic after the crash of a run. */
@@ -131,10 +142,11 @@ export class Retained {
 
   /** The message is in the log, and will be in the state topic soon. */
   seen(message: RecordMessage): void {
-    const known = [this.#tree.get(message.topic), this.#early.get(message.topic)]
+    const known = [this.latest(message.topic), this.#early.get(message.topic)]
     const isKnown = ({ message: other }: Copy | Early) =>
       isSame(other, message) || isAfter(other, message)
-    if (known.some((each) => each && isKnown(each)) || this.#newerThan(message)) return
+    if (known.some((each) => each && isKnown(each))) return
+    if (this.#newerThan(message) || this.isStaleWill(message)) return
     this.#early.delete(message.topic)
     const atMs = this.#machineClock.monotonicMs()
     this.#early.set(message.topic, { message, levels: message.topic.split('/'), atMs })

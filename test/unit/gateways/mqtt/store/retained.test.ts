@@ -179,10 +179,11 @@ describe('a will from before a crash', () => {
     expect(await valuesOf('mqtt', 'client')).toEqual(['client'])
   })
 
-  it('is not retained if it is overtaken on its way to the log', async () => {
+  it('is neither retained nor sent if it is overtaken on its way to the log', async () => {
     await leave('a', 300)
     await crash()
-    await retained()
+    const reader = await join()
+    await reader.subscribe('a')
     const held = broker.faults.add({ api: 'Produce', topic: 'mqtt', action: { hang: true } })
     await broker.clock.advance('301s')
     await soon(() => held.fired).toBeGreaterThan(0)
@@ -191,5 +192,7 @@ describe('a will from before a crash', () => {
     await allAreDone()
     expect(await valuesOf('mqtt', 'a')).toEqual(['on', 'off'])
     expect(await retained()).toEqual(['on'])
+    await reader.publish('a', 'end')
+    expect(await reader.until('end')).toEqual(['on'])
   })
 })
