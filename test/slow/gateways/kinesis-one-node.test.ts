@@ -31,21 +31,21 @@ it('takes records up to the size of the stream, and 10 MiB at once', async () =>
   const ExplicitHashKey = String(2n ** 128n - 1n)
   await api.call('PutRecord', { StreamName, ExplicitHashKey, ...sized(MIB) })
   expect(
-    await api.refusal('PutRecords', { StreamName, Records: [sized(1), sized(MIB + 1)] }),
+    await api.refusal('PutRecords', { StreamName, Records: [sized(1_000), sized(MIB + 1)] }),
   ).toMatch(/^Validation.* at 'records.2.member.data' .* less than or equal to 1048576$/)
   await api.call('UpdateMaxRecordSize', {
     StreamARN: arnOf(StreamName),
     MaxRecordSizeInKiB: 10_240,
   })
   await api.call('PutRecord', { StreamName, ...sized(10 * MIB) })
-  const Records = [sized(5 * MIB), sized(5 * MIB)]
+  const Records = [sized(5 * MIB), sized(5 * MIB + 1)]
   expect(await api.refusal('PutRecords', { StreamName, Records })).toMatch(
     /^InvalidArgument.*10 MB/,
   )
   const first = await api.page(await api.iterator(StreamName))
   const second = await api.page(first.NextShardIterator)
   const sizes = [first, second].map((page) => page.Records.map((each) => textOf(each).length))
-  expect(sizes).toEqual([[MIB], [10 * MIB]])
+  expect(sizes).toEqual([[MIB - 768], [10 * MIB - 768]])
 })
 
 it('holds no more pages for a client that takes none, and goes on with small ones', async () => {

@@ -3,7 +3,7 @@ import { HASH_KEY, SEQUENCE_NUMBER, STREAM, streamNameOf } from '../api/members.
 import { blob, flag, list, required, structure, text } from '../api/shapes.ts'
 import { type Operations, operation } from '../operation.ts'
 import { MAX_KEY_LENGTH } from '../records/page-body.ts'
-import { put } from '../records/put.ts'
+import { put, sizeOf } from '../records/put.ts'
 import { shardIn } from '../records/sequence-numbers.ts'
 
 const MAX_REQUEST_BYTES = 10 * 1024 * 1024
@@ -42,8 +42,7 @@ export const putOperations: Operations = {
     async (input, call) => {
       const { Records: records, DryRun } = input
       const streamName = streamNameOf(input)
-      let bytes = 0
-      for (const { Data, PartitionKey = '' } of records) bytes += Data.length + PartitionKey.length
+      const bytes = records.reduce((sum, record) => sum + sizeOf(record), 0)
       if (bytes > MAX_REQUEST_BYTES) throw invalidArgument('Records size exceeds 10 MB limit')
       const pathOf = (index: number) => ['Records', index + 1]
       const results = await put(call, { streamName, records, DryRun, pathOf })

@@ -98,6 +98,11 @@ async function send({ gateway, user }: Call, stream: Stream, request: PutRequest
   }
 }
 
+/** The size that counts for all limits. */
+export function sizeOf({ Data, PartitionKey = '' }: RecordToPut): number {
+  return Data.length + Buffer.byteLength(PartitionKey)
+}
+
 /** Checks what depends on the stream, and returns the size of the records. */
 function check({ topic, distribution }: Stream, { records, pathOf }: PutRequest): number {
   const max = topic.maxRecordKiB * 1_024
@@ -105,12 +110,12 @@ function check({ topic, distribution }: Stream, { records, pathOf }: PutRequest)
   let bytes = 0
   for (let index = 0; index < records.length; index++) {
     const { Data, PartitionKey } = records[index]!
-    bytes += Data.length + (PartitionKey?.length ?? 0)
+    const size = sizeOf(records[index]!)
+    bytes += size
     if (PartitionKey === undefined && distribution !== 'AUTO') {
       violations.at(...pathOf(index), 'PartitionKey').add(null, 'Member must not be null')
     }
-    if (Data.length > max)
-      violations.at(...pathOf(index), 'Data').checkLength(Data, Data.length, { max })
+    if (size > max) violations.at(...pathOf(index), 'Data').checkLength(Data, size, { max })
   }
   violations.throwIfAny()
   return bytes

@@ -39,9 +39,10 @@ export interface PutEntry {
 export const base64 = (text: string) => Buffer.from(text).toString('base64')
 export const MIB = 1024 * 1024
 /** A record with the longest key. */
+/** A record of this size, of which the key has 768 bytes. */
 export const sized = (bytes: number) => ({
   PartitionKey: '€'.repeat(256),
-  Data: base64('x'.repeat(bytes)),
+  Data: base64('x'.repeat(bytes - 768)),
 })
 export const textOf = ({ Data }: ReadRecord) => Buffer.from(Data, 'base64').toString()
 export const shardId = (id: number) => `shardId-${String(id).padStart(12, '0')}`

@@ -76,6 +76,7 @@ describe('putting', () => {
     expect(await api.refusal('PutRecord', record)).toMatch(/^InvalidArg.*UpdateMaxRecordSize/)
     await api.call('UpdateMaxRecordSize', { StreamARN: arnOf('plain'), MaxRecordSizeInKiB: 1_024 })
     expect(await api.refusal('PutRecord', record)).toBe('none')
+    expect(await api.refusal('PutRecord', { ...record, ...sized(MIB + 1) })).toMatch(/^Validation/)
   })
 
   it('reports the failure of each record', async () => {
