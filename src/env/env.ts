@@ -268,8 +268,8 @@ export interface HttpPortSharing {
    */
   readonly optionalTls?: (() => Promise<TlsServerSettings>) | undefined
   /**
-   * For a port that another server has open, with its own TLS and limits on connections. Nothing
-   * listens here: this is called with the function that serves a connection.
+   * For a port that another server has open, with its own TLS. Nothing listens here: this is called
+   * with the function that serves a connection.
    */
   readonly relayed?: ((serve: (socket: Socket, remoteAddress: string) => void) => void) | undefined
 }
@@ -289,6 +289,8 @@ export interface HttpListenOptions extends HttpPortSharing {
   readonly tls?: TlsServerSettings | undefined
   readonly limits: HttpLimits
   readonly respond: (request: HttpRequest) => Promise<HttpResponse>
+  /** In place of `respond`, beyond the limits on connections. Default: a 503 in plain text. */
+  readonly refuse?: (request: HttpRequest, reason: string) => HttpResponse
   /** Called if `respond` rejects, which gives a 500, or if a streamed body fails. Both are bugs. */
   readonly failed: (error: unknown) => void
 }

@@ -1,7 +1,7 @@
 import type { Socket } from './socket.ts'
 
 /**
- * A connection beyond one of them is closed, if possible after a 408 or a 431. With HTTP/2, a
+ * A connection beyond one of them is closed, if possible after a 408, 431 or 503. With HTTP/2, a
  * request beyond a time limit is reset, and the others go on.
  */
 export interface HttpLimits {
@@ -17,12 +17,16 @@ export interface HttpLimits {
   readonly receiveIdleMs: number
   /** How long a client may leave a response unread. */
   readonly sendTimeoutMs: number
-  /** Requests at a time on a connection with HTTP/2; clients hold back more. Default: 1,000. */
+  /**
+   * Requests at a time on a connection with HTTP/2. Clients hold back more without an error, so it
+   * must exceed the port's own limit on requests that last. Only those take places beyond the
+   * default of 1,000.
+   */
   readonly maxStreams?: number
   /** What a client may send of each before its handler reads. Default: 1 MiB. */
   readonly streamWindowBytes?: number
-  /** How long such a connection stays open without a request. Default: 5 minutes. */
-  readonly http2IdleMs?: number
+  /** How long a connection stays open without a request. Default: 5 minutes. */
+  readonly idleMs?: number
 }
 
 export interface HttpRequest {

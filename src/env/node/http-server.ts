@@ -5,7 +5,7 @@ import {
   type ServerOptions,
   type ServerResponse,
 } from 'node:http'
-import type { AddressInfo, Server as NetServer } from 'node:net'
+import type { AddressInfo } from 'node:net'
 import { isLoopback } from '../../base/loopback.ts'
 import {
   type HttpLimits,
@@ -15,6 +15,7 @@ import {
   TlsError,
   type TlsServerSettings,
 } from '../env.ts'
+import { Admission, IDLE_MS } from './http-admission.ts'
 import { NodeHttpRequest } from './http-request.ts'
 import { BAD_TARGET, closeWithConnection, FAILURE, sendResponse } from './http-response.ts'
 import { exemptStreams, receiveStream } from './http-streamed-request.ts'
@@ -33,6 +34,7 @@ const REASONS: ReadonlyMap<string | undefined, string> = new Map([
 export async function listen(options: HttpListenOptions): Promise<HttpListener> {
   const { host, port, limits, respond, failed } = options
   const upgrades = new Upgrades(limits.sendTimeoutMs)
+  const admission = new Admission(options)
   const serve = async (
     incoming: IncomingMessage,
     outgoing: ServerResponse,
@@ -40,6 +42,14 @@ export async function listen(options: HttpListenOptions): Promise<HttpListener> 
   ) => {
     closeWithConnection(outgoing)
     const request = NodeHttpRequest.of(incoming, outgoing, certificate)
+    const admitted = admission.of(incoming.socket)
+    if (admitted === undefined) {
+      outgoing.shouldKeepAlive = false
+      const refusal = request === undefined ? BAD_TARGET : admission.refusalOf(request)
+      return sendResponse(outgoing, refusal, limits.sendTimeoutMs)
+    }
+    admitted.requestBegan()
+    outgoing.on('finish', () => admitted.requestEnded())
     const response = request === undefined ? BAD_TARGET : await respond(request)
     if (response.webSocket !== undefined && upgrades.has(incoming)) {
       return upgrades.accept(incoming, response.webSocket)
@@ -52,23 +62,23 @@ export async function listen(options: HttpListenOptions): Promise<HttpListener> 
     const sent = sendResponse(outgoing, response, limits.sendTimeoutMs)
     await (response.receivesStream === true ? receiveStream(incoming, limits, sent) : sent)
   }
-  const entrance = await entranceFor(options, upgrades, (incoming, outgoing, certificate) => {
+  const serveOrFail: Serve = (incoming, outgoing, certificate) => {
     serve(incoming, outgoing, certificate).catch((error: unknown) => {
       failed(error)
       // Without its last chunk, the client can tell that a stream is incomplete.
       if (outgoing.headersSent) outgoing.destroy()
       else void sendResponse(outgoing, FAILURE, limits.sendTimeoutMs)
     })
-  })
+  }
+  const entrance = await entranceFor(options, upgrades, admission, serveOrFail)
   const { server, renewTls } = entrance
+  server.on('connection', (socket) => admission.add(socket))
   if (options.relayed !== undefined) {
     const { serveRelayed } = await import('./relayed-http.ts')
     serveRelayed(server, options)
     const address = isLoopback(host) ? '127.0.0.1' : host
     return { address, port, renewTls, close: () => close(entrance, upgrades) }
   }
-  server.maxConnections = limits.maxConnections
-  limitAddresses(server, limits.maxConnectionsPerAddress)
   return new Promise((resolve, reject) => {
     const refused = (error: NodeJS.ErrnoException) => {
       const message = `cannot serve HTTP on ${host}:${port}: ${REASONS.get(error.code) ?? error.message}`
@@ -86,25 +96,6 @@ export async function listen(options: HttpListenOptions): Promise<HttpListener> 
   })
 }
 
-/** Refuses further connections of an address that has `maxCount`. */
-function limitAddresses(server: NetServer, maxCount: number): void {
-  const counts = new Map<string | undefined, number>()
-  server.on('connection', (socket) => {
-    const { remoteAddress } = socket
-    const count = counts.get(remoteAddress) ?? 0
-    if (count >= maxCount) {
-      socket.destroy()
-      return
-    }
-    counts.set(remoteAddress, count + 1)
-    socket.once('close', () => {
-      const left = (counts.get(remoteAddress) ?? 0) - 1
-      if (left === 0) counts.delete(remoteAddress)
-      else counts.set(remoteAddress, left)
-    })
-  })
-}
-
 function close({ server, closeConnections }: Entrance, upgrades: Upgrades): Promise<void> {
   return new Promise((resolve) => {
     server.close(() => resolve())
@@ -118,6 +109,7 @@ type Serve = (incoming: IncomingMessage, outgoing: ServerResponse, certificate?:
 async function entranceFor(
   options: HttpListenOptions,
   upgrades: Upgrades,
+  admission: Admission,
   serve: Serve,
 ): Promise<Entrance> {
   const { http2, otherProtocol, optionalTls, limits, tls } = options
@@ -130,7 +122,7 @@ async function entranceFor(
       ))
   exemptStreams(server)
   upgrades.serveOn(server)
-  if (shared !== undefined) return shared.sharedEntrance(options, server)
+  if (shared !== undefined) return shared.sharedEntrance(options, server, admission)
   return { server, renewTls, closeConnections: () => server.closeAllConnections() }
 }
 
@@ -144,6 +136,7 @@ async function serverFor(
     IncomingMessage: UpgradableMessage,
     requestTimeout: limits.receiveTimeoutMs,
     headersTimeout: headersTimeoutMs,
+    keepAliveTimeout: limits.idleMs ?? IDLE_MS,
     connectionsCheckingInterval: Math.ceil(headersTimeoutMs / CHECKS_PER_TIMEOUT),
     maxHeaderSize: limits.maxHeaderBytes,
   }

@@ -1,7 +1,8 @@
 import http2 from 'node:http2'
 import type net from 'node:net'
 import timers from 'node:timers'
-import type { HttpLimits, HttpListenOptions } from '../env.ts'
+import type { HttpLimits, HttpListenOptions, HttpResponse } from '../env.ts'
+import { type Admission, type Admitted, IDLE_MS } from './http-admission.ts'
 import { targetOf } from './http-request.ts'
 import { BAD_TARGET, FAILURE } from './http-response.ts'
 import { Http2Request, type Peer } from './http2-request.ts'
@@ -11,8 +12,13 @@ import { printedAddress } from './network.ts'
 /** Test frameworks may replace them later. */
 const { clearInterval, setInterval } = timers
 const MEBIBYTE = 1024 * 1024
-const MAX_STREAMS = 1_000
-const IDLE_MS = 300_000
+/**
+ * The places of a connection for requests that end soon. A client holds further ones back, which
+ * paces a burst that would otherwise be refused for lack of memory, and be sent again and again.
+ */
+const SHORT_STREAMS = 1_000
+/** A smaller change of the places is not announced. */
+const STREAMS_STEP = 100
 const CHECKS_PER_TIMEOUT = 8
 const MAX_CHECK_INTERVAL_MS = 1_000
 /** With the default of 64 KiB, a client waits for a round trip several times in a large request. */
@@ -26,22 +32,24 @@ const MAX_SESSION_MEGABYTES = 256
 /** The connections of a port that speak HTTP/2. One timer watches all their time limits. */
 export class Http2Connections {
   readonly #options: HttpListenOptions
+  readonly #admission: Admission
   readonly #server: http2.Http2Server
   readonly #open = new Set<Connection>()
   readonly #intervalMs: number
   #checks: NodeJS.Timeout | undefined
   #accepted: http2.ServerHttp2Session | undefined
 
-  constructor(options: HttpListenOptions) {
+  constructor(options: HttpListenOptions, admission: Admission) {
     const { limits } = options
     this.#options = options
-    const { receiveTimeoutMs, receiveIdleMs, sendTimeoutMs, http2IdleMs = IDLE_MS } = limits
-    const shortestMs = Math.min(receiveTimeoutMs, receiveIdleMs, sendTimeoutMs, http2IdleMs)
+    this.#admission = admission
+    const { receiveTimeoutMs, receiveIdleMs, sendTimeoutMs, idleMs = IDLE_MS } = limits
+    const shortestMs = Math.min(receiveTimeoutMs, receiveIdleMs, sendTimeoutMs, idleMs)
     this.#intervalMs = Math.min(MAX_CHECK_INTERVAL_MS, Math.ceil(shortestMs / CHECKS_PER_TIMEOUT))
     this.#server = http2.createServer({
       maxSessionMemory: MAX_SESSION_MEGABYTES,
       settings: {
-        maxConcurrentStreams: limits.maxStreams ?? MAX_STREAMS,
+        maxConcurrentStreams: streamsFor(limits, 0),
         maxHeaderListSize: limits.maxHeaderBytes,
         initialWindowSize: limits.streamWindowBytes ?? STREAM_WINDOW_BYTES,
       },
@@ -60,7 +68,7 @@ export class Http2Connections {
     const session = this.#accepted
     this.#accepted = undefined
     if (session === undefined) return
-    const connection = new Connection(session, socket, peer, this.#options)
+    const connection = new Connection(session, socket, peer, this.#options, this.#admission)
     this.#open.add(connection)
     this.#checks ??= setInterval(this.#check, this.#intervalMs).unref()
     socket.once('close', () => this.#open.delete(connection))
@@ -88,7 +96,13 @@ class Connection {
   readonly #socket: net.Socket
   readonly #peer: Peer
   readonly #options: HttpListenOptions
+  readonly #admission: Admission
+  readonly #admitted: Admitted | undefined
   readonly #exchanges = new Map<Http2Request, Http2Response>()
+  /** Streamed responses and long polls. They get further places, so no request waits for them. */
+  readonly #lasting = new Set<Http2Request>()
+  #announcedStreams: number
+  #hasBegun = false
   #idleMs = 0
 
   constructor(
@@ -96,13 +110,26 @@ class Connection {
     socket: net.Socket,
     peer: Peer,
     options: HttpListenOptions,
+    admission: Admission,
   ) {
     this.#session = session
     this.#socket = socket
     this.#peer = peer
     this.#options = options
+    this.#admission = admission
+    this.#admitted = admission.of(socket)
+    if (this.#admitted !== undefined) {
+      this.#admitted.close = () => this.destroy()
+      this.#admitted.markIdle()
+    }
+    this.#announcedStreams = streamsFor(options.limits, 0)
     session.setLocalWindowSize(CONNECTION_WINDOW_BYTES)
     session.on('stream', this.#begin)
+    // A client acknowledges the settings at once.
+    session.on('localSettings', () => {
+      this.#hasBegun = true
+      this.#announceStreams()
+    })
   }
 
   destroy(): void {
@@ -113,26 +140,40 @@ class Connection {
   check(elapsedMs: number): void {
     const { limits } = this.#options
     if (this.#exchanges.size === 0) {
+      this.#announceStreams()
       this.#checkIdle(elapsedMs, limits)
       return
     }
     let unreadBytes = 0
     for (const [request, response] of this.#exchanges) {
       unreadBytes += request.unreadBytes
+      if (request.isLongPoll()) this.#lasting.add(request)
       const isLate = request.isLate(elapsedMs, limits)
       if (response.isUnread(elapsedMs, limits) || isLate) response.abort()
       // A peer that reads nothing at all does not get the reset either.
       if (response.isStuck(limits)) this.destroy()
     }
     if (unreadBytes > MAX_UNREAD_BYTES) this.destroy()
+    this.#announceStreams()
+  }
+
+  #announceStreams(): void {
+    const session = this.#session
+    const count = streamsFor(this.#options.limits, this.#lasting.size)
+    if (Math.abs(count - this.#announcedStreams) < STREAMS_STEP) return
+    // Requests that are on their way would be reset.
+    const isBusy = this.#exchanges.size - this.#lasting.size > STREAMS_STEP
+    if (count < this.#announcedStreams && isBusy) return
+    if (session.pendingSettingsAck || session.destroyed) return
+    this.#announcedStreams = count
+    session.settings({ maxConcurrentStreams: count })
   }
 
   #checkIdle(elapsedMs: number, limits: HttpLimits): void {
-    const { http2IdleMs = IDLE_MS, sendTimeoutMs, receiveTimeoutMs } = limits
+    const { idleMs = IDLE_MS, sendTimeoutMs, receiveTimeoutMs } = limits
     this.#idleMs += elapsedMs
-    // A client acknowledges the settings at once.
-    const hasBegun = !this.#session.pendingSettingsAck && !this.#session.destroyed
-    const limitMs = hasBegun ? http2IdleMs : (limits.headersTimeoutMs ?? receiveTimeoutMs)
+    const hasBegun = this.#hasBegun && !this.#session.destroyed
+    const limitMs = hasBegun ? idleMs : (limits.headersTimeoutMs ?? receiveTimeoutMs)
     if (this.#idleMs > limitMs + (hasBegun ? sendTimeoutMs : 0)) this.destroy()
     else if (this.#idleMs > limitMs) this.#session.close()
   }
@@ -148,24 +189,46 @@ class Connection {
     const response = new Http2Response(stream, request)
     this.#idleMs = 0
     this.#exchanges.set(request, response)
+    this.#admitted?.requestBegan()
     // After a reset with NO_ERROR, Node would wait for writes that never complete.
     stream.on('aborted', () => process.nextTick(() => stream.destroy()))
     // A reset is reported as an error, and then as the end.
     stream.on('error', ignore).on('close', () => {
       this.#exchanges.delete(request)
+      this.#lasting.delete(request)
+      this.#admitted?.requestEnded()
       request.close()
       response.closed()
     })
+    if (this.#admitted === undefined) {
+      void response.send(this.#admission.refusalOf(request))
+      this.#session.close()
+      return
+    }
     const { respond, failed } = this.#options
     const answer = target === null ? Promise.resolve(BAD_TARGET) : respond(request)
     answer
-      .then((answered) => response.send(answered))
+      .then((answered) => {
+        if (isStreamed(answered) && this.#exchanges.has(request)) {
+          this.#lasting.add(request)
+          this.#announceStreams()
+        }
+        return response.send(answered)
+      })
       .catch((error: unknown) => {
         failed(error)
         if (stream.headersSent) response.abort()
         else void response.send(FAILURE)
       })
   }
+}
+
+function isStreamed({ stream, body }: HttpResponse): boolean {
+  return stream !== undefined || (typeof body !== 'string' && !Buffer.isBuffer(body))
+}
+
+function streamsFor({ maxStreams = SHORT_STREAMS }: HttpLimits, lastingCount: number): number {
+  return Math.min(maxStreams, SHORT_STREAMS + lastingCount)
 }
 
 function ignore(): void {}

@@ -4,6 +4,7 @@ import type { Target } from './http-request.ts'
 
 /** From here on, the client gets no more window until the handler reads. */
 const READ_AHEAD_BYTES = 64 * 1024
+const MAX_POLL_BYTES = 1024
 
 export type Peer = Pick<HttpRequest, 'remoteAddress' | 'certificate'>
 
@@ -21,6 +22,8 @@ export class Http2Request implements HttpRequest, AsyncIterableIterator<Buffer> 
   #query: URLSearchParams | undefined
   #chunks: Buffer[] = []
   #bytes = 0
+  #receivedBytes = 0
+  #completeChecks = 0
   #wake: (() => void) | undefined
   /** Undefined once the exchange is over. */
   #closeListeners: (() => void)[] | undefined = []
@@ -115,6 +118,11 @@ export class Http2Request implements HttpRequest, AsyncIterableIterator<Buffer> 
     return this.#waitedMs > (this.#isStreamed ? receiveIdleMs : receiveTimeoutMs)
   }
 
+  /** Call it at each check. True for a small request that was complete at the last one already. */
+  isLongPoll(): boolean {
+    return this.isComplete && this.#receivedBytes <= MAX_POLL_BYTES && this.#completeChecks++ > 0
+  }
+
   /** The response is complete, or the client has left. The rest of the body is discarded. */
   close(): void {
     const listeners = this.#closeListeners
@@ -134,6 +142,7 @@ export class Http2Request implements HttpRequest, AsyncIterableIterator<Buffer> 
     if (this.#isStreamed) this.#waitedMs = 0
     this.#chunks.push(chunk)
     this.#bytes += chunk.length
+    this.#receivedBytes += chunk.length
     if (this.#bytes >= READ_AHEAD_BYTES) this.#stream.pause()
     this.#wake?.()
   }

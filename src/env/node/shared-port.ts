@@ -7,6 +7,7 @@ import {
   TlsError,
   type TlsServerSettings,
 } from '../env.ts'
+import type { Admission } from './http-admission.ts'
 import type { Http2Connections } from './http2-connections.ts'
 import { addressesOf } from './network.ts'
 import { NodeSocket } from './network-socket.ts'
@@ -37,9 +38,11 @@ export const certificates = new WeakMap<net.Socket, Buffer>()
 export async function sharedEntrance(
   options: HttpListenOptions,
   http1: HttpServer,
+  admission: Admission,
 ): Promise<Entrance> {
   const http2 = options.http2 === true ? await import('./http2-connections.ts') : undefined
-  const port = new SharedPort(options, http1, http2 && new http2.Http2Connections(options))
+  const connections = http2 && new http2.Http2Connections(options, admission)
+  const port = new SharedPort(options, http1, connections, admission)
   if (options.tls !== undefined) await port.loadTls(options.tls)
   return port
 }
@@ -56,15 +59,22 @@ class SharedPort implements Entrance {
   readonly #options: HttpListenOptions
   readonly #http1: HttpServer
   readonly #http2: Http2Connections | undefined
+  readonly #admission: Admission
   readonly #timeoutMs: number
   readonly #sockets = new Set<net.Socket>()
   #tls: SharedTls | undefined
   #loadingTls: Promise<void> | undefined
 
-  constructor(options: HttpListenOptions, http1: HttpServer, http2: Http2Connections | undefined) {
+  constructor(
+    options: HttpListenOptions,
+    http1: HttpServer,
+    http2: Http2Connections | undefined,
+    admission: Admission,
+  ) {
     this.#options = options
     this.#http1 = http1
     this.#http2 = http2
+    this.#admission = admission
     this.#timeoutMs = options.limits.headersTimeoutMs ?? options.limits.receiveTimeoutMs
     const sockets = this.#sockets
     function forget(this: net.Socket): void {
@@ -131,7 +141,8 @@ class SharedPort implements Entrance {
     } else if (otherProtocol && !BEGINS_REQUEST.test(head.toString('latin1', 0, 2))) {
       putBack()
       const source = { addresses: addressesOf(socket), socket, reading: 'user buffer' } as const
-      otherProtocol(new NodeSocket(source, certificates.get(socket)))
+      if (this.#admission.of(socket) === undefined) socket.destroy()
+      else otherProtocol(new NodeSocket(source, certificates.get(socket)))
     } else {
       // A client may end its side and still wait for the response.
       socket.allowHalfOpen = true

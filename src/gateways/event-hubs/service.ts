@@ -88,7 +88,12 @@ async function serveWebSockets(
     host: security.host,
     port: config.get('ottla.eventhubs.port') ?? 0,
     allowed: allowedBy(config),
-    limits: { maxHeaderBytes: 16 * 1024 },
+    // The listener limits the connections.
+    limits: {
+      maxHeaderBytes: 16 * 1024,
+      maxConnections: Infinity,
+      maxConnectionsPerAddress: Infinity,
+    },
     relayed: (serve) => {
       relayed.accept = serve
     },

@@ -142,12 +142,25 @@ describe('a port with HTTP/2', () => {
   })
 
   it('announces its limit on streams, answers pings, and sends an idle client away', async () => {
-    const { session } = await open({ limits: { maxStreams: 7, http2IdleMs: 200 } })
+    const { session } = await open({ limits: { maxStreams: 7, idleMs: 200 } })
     const goAway = once(session, 'goaway')
     const [settings] = await once(session, 'remoteSettings')
     expect(settings.maxConcurrentStreams).toBe(7)
     await new Promise((answered) => session.ping(answered))
     expect((await goAway)[0]).toBe(0)
+  })
+
+  it('adds places for long polls, and takes them back', async () => {
+    const polls: ((response: HttpResponse) => void)[] = []
+    const { session, post } = await open({
+      limits: { maxStreams: 1_100, receiveIdleMs: 100 },
+      respond: () => new Promise((answer) => polls.push(answer)),
+    })
+    for (let count = 0; count < 150; count++) post().end().resume()
+    const places = () => session.remoteSettings.maxConcurrentStreams
+    await expect.poll(() => [polls.length, places()]).toEqual([150, 1_100])
+    for (const answer of polls) answer(ok(''))
+    await expect.poll(places).toBe(1_000)
   })
 
   it.each([

@@ -131,7 +131,9 @@ describe('a port with another protocol', () => {
   it('counts these connections, and closes them with the port', async () => {
     const { connect, listener, closed } = await open({ limits: { maxConnectionsPerAddress: 1 } })
     await expectEcho(await connect())
-    await closing((await connect()).resume())
+    const further = (await connect()).resume()
+    further.write(Buffer.of(0x10, 0))
+    await closing(further)
     await listener.close()
     await expect.poll(() => closed).toHaveBeenCalledOnce()
   })
