@@ -10,6 +10,11 @@ import type { Gateway } from './gateway.ts'
 import { type Authenticate, type Operation, type Operations, RawOutput } from './operation.ts'
 
 const TARGET_PREFIX = 'Kinesis_20131202.'
+const TYPES_OF_PORT: ReadonlyMap<number, string> = new Map([
+  [403, 'AccessDeniedException'],
+  [500, 'InternalFailure'],
+  [503, 'ServiceUnavailable'],
+])
 
 /** Returns the handler of all requests. */
 export function serve(
@@ -71,7 +76,7 @@ function encoded(encoding: Encoding, members: object): HttpResponse {
 /** It also takes the errors of the HTTP port, and keeps their status. */
 export function errorResponse(error: HttpError, encoding = JSON_ENCODING): HttpResponse {
   const { status, message } = error
-  const ofPort = status === 403 ? 'AccessDeniedException' : 'UnknownOperationException'
+  const ofPort = TYPES_OF_PORT.get(status) ?? 'UnknownOperationException'
   const type = error instanceof KinesisError ? error.type : ofPort
   const headers = { 'content-type': encoding.contentType, 'x-amzn-errortype': type }
   // The service spells it so.

@@ -3,7 +3,7 @@ import { type HttpApi, openHttpPort } from '../../http/http-port.ts'
 import { allowedBy } from '../../http/origin-guard.ts'
 import type { StartService } from '../../services/service.ts'
 import { BodyMemory } from './api/body-memory.ts'
-import { startFanOut } from './consumers/fan-out.ts'
+import { MAX_SUBSCRIPTIONS, startFanOut } from './consumers/fan-out.ts'
 import type { Gateway } from './gateway.ts'
 import { Counts } from './metrics.ts'
 import { OPERATIONS } from './operations/table.ts'
@@ -16,6 +16,8 @@ import { Streams } from './streams/streams.ts'
 const LIMITS = {
   maxConnections: 4_096,
   maxConnectionsPerAddress: 3_072,
+  // Subscriptions that share a connection must leave room on it for other calls.
+  maxStreams: MAX_SUBSCRIPTIONS + 1_000,
   maxHeaderBytes: 32 * 1024,
   headersTimeoutMs: 10_000,
   receiveTimeoutMs: 60_000,

@@ -7,7 +7,7 @@ import type { Call } from './methods.ts'
 import { type Code, StatusError, statusOf } from './status.ts'
 
 /** Calls in progress, streams included. One client may have half of them. */
-const MAX_CALLS = 20_000
+export const MAX_CALLS = 20_000
 
 /** The code for each status with which the shared HTTP code refuses a request. */
 const OF_HTTP_STATUS: ReadonlyMap<number, Code> = new Map([

@@ -6,7 +6,7 @@ import { allowedBy } from '../../http/origin-guard.ts'
 import { textResponse } from '../../http/responses.ts'
 import type { Route } from '../../http/router.ts'
 import type { ServiceContext } from '../../services/service.ts'
-import { Calls } from './calls.ts'
+import { Calls, MAX_CALLS } from './calls.ts'
 import { GrpcServer, isGrpc } from './grpc/server.ts'
 import { statusResponse } from './grpc/status-headers.ts'
 import type { Method } from './methods.ts'
@@ -15,6 +15,8 @@ import { errorResponse } from './rest/error-response.ts'
 const LIMITS: Partial<HttpLimits> = {
   maxConnections: 4_096,
   maxConnectionsPerAddress: 3_072,
+  // A client has one connection, on which a call beyond the limit must arrive to be refused.
+  maxStreams: MAX_CALLS + 1_000,
   maxHeaderBytes: 32 * 1024,
   headersTimeoutMs: 10_000,
   receiveTimeoutMs: 60_000,
@@ -38,7 +40,7 @@ export function openPubSubPort(
   { security, clock, methods }: PortOptions,
 ): Promise<HttpPort> {
   const calls = new Calls({ clock, logger: env.logger }, security)
-  const grpc = new GrpcServer(methods, calls)
+  const grpc = new GrpcServer(methods, calls, clock)
   const rest = once(async () => new (await import('./rest/server.ts')).RestServer(methods, calls))
   const serve: Handler = async (request) =>
     isGrpc(request) ? grpc.serve(request) : (await rest()).serve(request)

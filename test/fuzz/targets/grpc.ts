@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { gzipSync } from 'node:zlib'
 import type { HttpRequest } from '../../../src/env/env.ts'
+import { NodeClock } from '../../../src/env/node/clock.ts'
 import { FrameReader } from '../../../src/gateways/pubsub/grpc/frames.ts'
 import { RequestMemory } from '../../../src/gateways/pubsub/grpc/request-memory.ts'
 import { timeoutMsOf } from '../../../src/gateways/pubsub/grpc/timeout.ts'
@@ -62,7 +63,7 @@ function readJson(input: Buffer): void {
   assert.doesNotThrow(() => decode(type.name, encoded))
 }
 
-const resources = { memory: new RequestMemory(), gunzip: new Gunzip(2 ** 20) }
+const resources = { memory: new RequestMemory(new NodeClock()), gunzip: new Gunzip(2 ** 20) }
 
 /** The first byte is the size of the chunks. */
 async function readFrames(input: Buffer): Promise<void> {

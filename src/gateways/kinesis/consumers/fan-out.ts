@@ -15,7 +15,7 @@ import { CONSUMER_ARN, consumerIdOf, consumerIn } from './consumer.ts'
 import { EVENT_STREAM } from './event-stream.ts'
 import { Subscription, type SubscriptionContext } from './subscription.ts'
 
-const MAX_SUBSCRIPTIONS = 3_000
+export const MAX_SUBSCRIPTIONS = 3_000
 const MAX_SUBSCRIPTIONS_OF_ONE = 2_000
 
 const SUBSCRIBE_INPUT = {

@@ -1,10 +1,10 @@
-import type { HttpRequest, HttpResponse } from '../../../env/env.ts'
+import type { Clock, HttpRequest, HttpResponse } from '../../../env/env.ts'
 import { Gunzip } from '../../../http/gunzip.ts'
 import type { Calls, OpenCall } from '../calls.ts'
 import { decode } from '../messages/decode.ts'
 import type { Method } from '../methods.ts'
 import { StatusError } from '../status.ts'
-import { FrameReader, frameOf, MAX_MESSAGE_BYTES } from './frames.ts'
+import { FrameReader, type FrameResources, frameOf, MAX_MESSAGE_BYTES } from './frames.ts'
 import { RequestMemory } from './request-memory.ts'
 import { HEADERS, OK, statusResponse } from './status-headers.ts'
 import { StreamingCall } from './streaming-call.ts'
@@ -21,11 +21,12 @@ export class GrpcServer {
   /** By the path. */
   readonly #methods: ReadonlyMap<string, Method>
   readonly #calls: Calls
-  readonly #resources = { memory: new RequestMemory(), gunzip: new Gunzip(MAX_MESSAGE_BYTES) }
+  readonly #resources: FrameResources
 
-  constructor(methods: readonly Method[], calls: Calls) {
+  constructor(methods: readonly Method[], calls: Calls, clock: Clock) {
     this.#methods = new Map(methods.map((method) => [`/${method.service}/${method.name}`, method]))
     this.#calls = calls
+    this.#resources = { memory: new RequestMemory(clock), gunzip: new Gunzip(MAX_MESSAGE_BYTES) }
   }
 
   async serve(request: HttpRequest): Promise<HttpResponse> {

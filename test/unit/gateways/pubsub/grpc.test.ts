@@ -3,7 +3,10 @@ import http2 from 'node:http2'
 import { buffer } from 'node:stream/consumers'
 import { gzipSync } from 'node:zlib'
 import { afterAll, describe, expect, it } from 'vitest'
+import { ControllableClock } from '../../../../src/env/controllable/clock.ts'
+import { NodeClock } from '../../../../src/env/node/clock.ts'
 import { frameOf, MAX_MESSAGE_BYTES } from '../../../../src/gateways/pubsub/grpc/frames.ts'
+import { RequestMemory } from '../../../../src/gateways/pubsub/grpc/request-memory.ts'
 import { decode } from '../../../../src/gateways/pubsub/messages/decode.ts'
 import { encode } from '../../../../src/gateways/pubsub/messages/encode.ts'
 import { StatusError } from '../../../../src/gateways/pubsub/status.ts'
@@ -148,6 +151,17 @@ describe('a unary call', () => {
   })
 })
 
+it('refuses a request that has waited half a minute for memory', async () => {
+  const clock = new ControllableClock(new NodeClock())
+  const memory = new RequestMemory(clock)
+  memory.take('ann', 2 ** 27)
+  const refusal = memory.takeInTurn('ann', 1, { onClose() {} }).catch((error: unknown) => error)
+  await clock.advance(30_000)
+  expect(await refusal).toMatchObject({ code: 'UNAVAILABLE' })
+  memory.release('ann', 2 ** 27)
+  expect(() => memory.take('ann', 2 ** 27)).not.toThrow()
+})
+
 function withResolver() {
   let resolve = () => {}
   const promise = new Promise<void>((settle) => {
@@ -174,6 +188,15 @@ describe('a streaming call', () => {
     stream.pause().end(Buffer.concat([acks('b'), acks(), acks('c')]))
     const body = Buffer.concat([confirmed('b'), confirmed(), confirmed('c')])
     expect(await result()).toMatchObject({ code: 0, body })
+  })
+
+  it('leaves room for other calls on a connection with over a thousand of them', async () => {
+    confirm()
+    const pulls = Array.from({ length: 1_200 }, pull)
+    expect((await call(REQUEST)).code).toBe(0)
+    for (const { stream } of pulls) stream.end()
+    const results = await Promise.all(pulls.map(({ result }) => result()))
+    expect(new Set(results.map(({ code }) => code))).toEqual(new Set([0]))
   })
 
   it('ends with a malformed request', async () => {
