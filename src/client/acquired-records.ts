@@ -56,7 +56,7 @@ export function acquiredRecordsFrom(
     for (let record = all[index]; record && record.offset <= lastOffset; record = all[++index]) {
       if (record.offset < nextOffset) continue
       skip(nextOffset, record.offset - 1, deliveryCount)
-      records.push({ deliveryCount, ...record })
+      records.push(Object.assign(record, { deliveryCount }))
       nextOffset = record.offset + 1
     }
     skip(nextOffset, lastOffset, deliveryCount)

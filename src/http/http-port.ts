@@ -9,6 +9,7 @@ import type {
   TlsServerSettings,
 } from '../env/env.ts'
 import { TooManyLogins } from '../security/sasl/exchange.ts'
+import { healthRoutes, type Readiness } from './health.ts'
 import { HttpError } from './http-error.ts'
 import { type Allowed, OriginGuard, preflightResponse } from './origin-guard.ts'
 import { withHeaders } from './responses.ts'
@@ -27,6 +28,11 @@ export interface HttpApi {
   readonly routes: readonly Route<Handler>[]
   /** Puts an error of a handler, of the router or of a guard in the format of this API. */
   readonly errorResponse: (error: HttpError, request: HttpRequest) => HttpResponse
+}
+
+export interface HttpEnv extends Pick<Env, 'http' | 'logger'> {
+  /** For health checks. The `env` of every service has it. Without it, an open port is ready. */
+  readonly readiness?: Readiness
 }
 
 export interface HttpPortOptions extends HttpPortSharing {
@@ -61,15 +67,21 @@ const HEADERS = { 'cache-control': 'no-store', 'x-content-type-options': 'nosnif
 const RETRY_SOON = { 'retry-after': '1' }
 
 /**
- * Opens a port with the guards and limits that all HTTP ports have. Rejects with `NetworkError` if
- * it is not available, and with `TlsError`.
+ * Opens a port with the guards, limits and health checks that all HTTP ports have. Rejects with
+ * `NetworkError` if it is not available, and with `TlsError`.
  */
 export async function openHttpPort(
-  { http, logger }: Pick<Env, 'http' | 'logger'>,
-  { name, routes, errorResponse }: HttpApi,
+  { http, logger, readiness = () => [] }: HttpEnv,
+  { name, routes: own, errorResponse }: HttpApi,
   { allowed, limits, ...place }: HttpPortOptions,
 ): Promise<HttpPort> {
   const { host, tls } = place
+  const health = healthRoutes(readiness)
+  const isHealthCheck = ({ method, path }: HttpRequest) =>
+    (method === 'GET' || method === 'HEAD') && health.some((route) => route[1] === path)
+  // The ports for metrics and tests have their own, which also tell of the start of the node.
+  const added = health.filter(([, path]) => !own.some((route) => route[1] === path))
+  const routes = [...added, ...own]
   const router = new Router(routes)
   const guard = new OriginGuard(allowed, host)
   // On other ports, the limit on connections is one on responses too.
@@ -88,7 +100,7 @@ export async function openHttpPort(
   const respond = async (request: HttpRequest): Promise<HttpResponse> => {
     let headers: HttpResponse['headers'] = HEADERS
     try {
-      headers = Object.assign({}, guard.check(request), HEADERS)
+      headers = Object.assign({}, guard.check(request, isHealthCheck(request)), HEADERS)
       const response = preflightResponse(request) ?? (await route(request))
       unread?.hold(request, response)
       return withHeaders(response, headers)
@@ -97,7 +109,9 @@ export async function openHttpPort(
       return withHeaders(errorResponse(refusal, request), { ...refusal.headers, ...headers })
     }
   }
-  const options = { respond, failed, limits: { ...LIMITS, ...limits }, ...place }
+  const refuse = (request: HttpRequest, reason: string) =>
+    withHeaders(errorResponse(new HttpError(503, reason), request), { ...RETRY_SOON, ...HEADERS })
+  const options = { respond, refuse, failed, limits: { ...LIMITS, ...limits }, ...place }
   const listener = await http.listen(options)
   guard.listensOn(listener.address)
   const url = `http${tls === undefined ? '' : 's'}://${reachableHostPort(host, listener.port)}`

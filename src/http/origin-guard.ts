@@ -47,12 +47,14 @@ export class OriginGuard {
 
   /**
    * Throws `HttpError` for a foreign origin or host. Returns the headers with which an allowed
-   * origin may read the response (CORS).
+   * origin may read the response (CORS). A health check may name any host, as load balancers do.
    */
-  check(request: HttpRequest): HttpResponse['headers'] {
+  check(request: HttpRequest, isHealthCheck = false): HttpResponse['headers'] {
     const host = request.header('host')
-    if (host !== undefined && host !== this.#goodHost) this.#checkHost(host)
-    this.#goodHost = host
+    if (host !== undefined && host !== this.#goodHost && !isHealthCheck) {
+      this.#checkHost(host)
+      this.#goodHost = host
+    }
     const origin = request.header('origin')
     if (origin === undefined) this.#checkSite(request)
     if (origin === undefined || isSameOrigin(origin, host)) return {}

@@ -5,6 +5,7 @@ import { RequestTimes } from '../broker/metrics/request-times.ts'
 import { type MeasuredBroker, scrape } from '../broker/metrics/scrape.ts'
 import type { Clock, Env, HttpRequest } from '../env/env.ts'
 import type { ProcessFigures } from '../env/process-figures.ts'
+import { notReadyResponse, readinessResponse } from '../http/health.ts'
 import { HttpError } from '../http/http-error.ts'
 import {
   type HttpApi,
@@ -14,7 +15,7 @@ import {
 } from '../http/http-port.ts'
 import { response, textResponse } from '../http/responses.ts'
 import { CatchUp } from './catch-up.ts'
-import { notReadyResponse, probeRoutes, readinessResponse, type WhyNotReady } from './probes.ts'
+import { probeRoutes, type WhyNotReady } from './probes.ts'
 import { ScrapeQueue } from './scrape-queue.ts'
 
 /** The HTTP port for monitoring systems. It only reads. */

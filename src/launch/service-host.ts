@@ -79,7 +79,7 @@ export async function startBesideBroker(
     const clients = await nodeClientOptions(node, service)
     const lent = new BrokerSecurity(broker, config, clock, { isForMqtt: service.name === 'mqtt' })
     const listener = listenerOf(config, service.name)
-    const ports = { env, security: lent.of(listener) }
+    const ports = { env: { ...env, readiness: whyNotReady }, security: lent.of(listener) }
     const context = {
       config,
       listener,

@@ -12,6 +12,7 @@ import { NodeRandom } from '../env/node/random.ts'
 import { quietLogger } from '../env/quiet-logger.ts'
 import { ANYBODY, withoutSecurity } from '../http/listener-security.ts'
 import { ListenerTls } from '../security/listener-tls.ts'
+import { clusterReadiness } from '../services/cluster-readiness.ts'
 import type { ServiceContext } from '../services/service.ts'
 import { checkAccessRuleAlone, warnOfOpenPorts } from './access-rule.ts'
 import { loginAmong } from './standalone-users.ts'
@@ -64,8 +65,9 @@ export function standaloneContext(
   const hasLogin = options.users !== undefined || hasCertificates
   warnOfOpenPorts(checkAccessRuleAlone(config, name, { host, hasLogin }), env.logger)
   const tls = hasTls ? new ListenerTls(config, readConfigFile, 'https') : undefined
+  const clients = { world: env, settings: client }
   return {
-    env,
+    env: { ...env, readiness: clusterReadiness(clients) },
     config,
     isStandalone: true,
     security: {
@@ -74,6 +76,6 @@ export function standaloneContext(
       open: async (listen) => listen(await tls?.settings()),
     },
     userOf: () => ANYBODY,
-    clients: { world: env, settings: client },
+    clients,
   }
 }

@@ -2,6 +2,7 @@ import type { KafkaClient } from '../client/kafka-client.ts'
 import type { BrokerConfig } from '../config/broker-config.ts'
 import type { ListenerConfig } from '../config/listeners.ts'
 import type { Env, RelayedClient, Socket, StartWorker } from '../env/env.ts'
+import type { HttpEnv } from '../http/http-port.ts'
 import type { EndUser, ListenerSecurity } from '../http/listener-security.ts'
 import type { Principal } from '../security/principal.ts'
 import type { SharedSchemas } from './schemas/shared-schemas.ts'
@@ -11,7 +12,7 @@ import type { SharedSchemas } from './schemas/shared-schemas.ts'
  */
 export interface ServiceContext {
   /** Tests may stop and move its clock. That of a client always follows the machine. */
-  readonly env: Omit<Env, 'disk'>
+  readonly env: Omit<Env, 'disk'> & HttpEnv
   readonly config: BrokerConfig
   /** Without a broker beside it: `client` has the login of the command, and no more rights. */
   readonly isStandalone?: boolean

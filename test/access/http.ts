@@ -32,6 +32,9 @@ const PARAMETERS: Readonly<Record<string, string>> = {
   ':name': '1',
 }
 
+/** Every port has them. */
+const HEALTH_CHECKS = ['GET /livez', 'GET /readyz', 'GET /healthz']
+
 export function portOf(node: SecuredNode, api: string): OpenPort {
   const port = node.httpPorts.find((each) => each.api === api)
   if (port === undefined) throw new Error(`${api} is not open`)
@@ -57,8 +60,13 @@ export class HttpDoor {
     return {
       api: this.api,
       operations: (node) => portOf(node, this.api).routes,
-      rows: rows.map((row) => ('send' in row ? row : this.row(row))),
+      rows: [...this.healthRows(), ...rows.map((row) => ('send' in row ? row : this.row(row)))],
     }
+  }
+
+  healthRows(): Row[] {
+    const headers = { host: 'balancer.test' }
+    return HEALTH_CHECKS.map((route) => this.row([route, 'open', undefined, { headers }]))
   }
 
   row([route, needs, body, options]: HttpRow): Row {

@@ -145,11 +145,13 @@ export const kinesis: Door = {
     ...Object.keys(OPERATIONS),
     'SubscribeToShard',
   ],
-  rows: ROWS.map(([operation, needs, input]) => ({
-    operation,
-    needs,
-    send: (visit) => call(visit, operation.replace(/ .*/, ''), input),
-  })),
+  rows: port.healthRows().concat(
+    ROWS.map(([operation, needs, input]) => ({
+      operation,
+      needs,
+      send: (visit) => call(visit, operation.replace(/ .*/, ''), input),
+    })),
+  ),
   prepare: async (visit) => {
     const ask = (action: string, input: object) => served(call(visit, action, input))
     const { Consumer } = await ask('RegisterStreamConsumer', { StreamARN, ConsumerName: 'one' })

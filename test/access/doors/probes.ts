@@ -1,12 +1,7 @@
 import { type Door, served } from '../door.ts'
 import { HttpDoor, type HttpRow } from '../http.ts'
 
-const PROBES: HttpRow[] = [
-  ['GET /livez', 'open'],
-  ['GET /readyz', 'open'],
-  ['GET /healthz', 'open'],
-  ['GET /v1/status/ready', 'open'],
-]
+const PROBES: HttpRow[] = [['GET /v1/status/ready', 'open']]
 
 export const metrics: Door = {
   name: 'metrics',

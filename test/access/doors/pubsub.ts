@@ -181,6 +181,7 @@ function door(
       ...REFUSED,
     ],
     rows: [
+      ...port.healthRows(),
       port.row(['GET /', 'open']),
       ...ROWS.map(([operation, needs, route, request]): Row => {
         const method = operation.split(' ')[0] as MethodName
