@@ -51,7 +51,8 @@ export function encodeControlRequest(
   clusterId: string,
   senderId: number,
 ): Buffer {
-  const message = { ...body, version: VERSION, clusterId, senderId }
+  // After a spread, further properties would give each message a hidden class of its own.
+  const message = Object.assign({}, body, { version: VERSION, clusterId, senderId })
   return asBuffer(ottla.control.ControlRequest.encode(message).finish())
 }
 
@@ -61,7 +62,9 @@ export function decodeControlRequest(bytes: Buffer): ControlRequest {
 }
 
 export function encodeControlResponse(body: ControlResponseBody): Buffer {
-  return asBuffer(ottla.control.ControlResponse.encode({ ...body, version: VERSION }).finish())
+  const message = Object.assign({}, body, { version: VERSION })
+  // A view of the writer's memory, which saves a copy of leased records.
+  return asBuffer(ottla.control.ControlResponse.encode(message).finish(true))
 }
 
 /** Throws `ProtocolError`. `bytes` fields are views of `bytes`. */

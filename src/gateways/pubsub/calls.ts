@@ -79,11 +79,11 @@ export class OpenCall implements Call {
   /** Called when the deadline passes, before the handler learns of it. */
   onLate: (() => void) | undefined
   readonly #release: () => void
-  #controller: AbortController | undefined
+  readonly #abortListeners: (() => void)[] = []
   #timer: Timer | undefined
   #isAborted = false
 
-  constructor(caller: Omit<Call, 'signal'>, client: string, release: () => void) {
+  constructor(caller: Omit<Call, 'isAborted' | 'onAbort'>, client: string, release: () => void) {
     this.user = caller.user
     this.remoteAddress = caller.remoteAddress
     this.deadlineMs = caller.deadlineMs
@@ -91,11 +91,9 @@ export class OpenCall implements Call {
     this.#release = release
   }
 
-  /** Made on demand: most handlers need none, and it costs as much as a small request. */
-  get signal(): AbortSignal {
-    this.#controller ??= new AbortController()
-    if (this.#isAborted) this.abort()
-    return this.#controller.signal
+  onAbort(run: () => void): void {
+    if (this.#isAborted) run()
+    else this.#abortListeners.push(run)
   }
 
   get isAborted(): boolean {
@@ -111,7 +109,7 @@ export class OpenCall implements Call {
 
   abort(): void {
     this.#isAborted = true
-    this.#controller?.abort(CANCELLED)
+    for (const run of this.#abortListeners.splice(0)) run()
   }
 
   /** Call it once, when the handler has ended. */
@@ -120,6 +118,3 @@ export class OpenCall implements Call {
     this.#release()
   }
 }
-
-/** The reason of every signal, so that a handler may throw it. */
-const CANCELLED = new StatusError('CANCELLED', 'The caller has left.')

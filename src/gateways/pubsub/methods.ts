@@ -68,14 +68,13 @@ export interface Call {
   readonly remoteAddress: string
   /** When the caller gives up, by `monotonicMs` of the machine's clock; else Infinity. */
   readonly deadlineMs: number
-  /** Aborted when the caller has left, its deadline has passed, or the port closes. */
-  readonly signal: AbortSignal
+  /** True once the caller has left, its deadline has passed, or the port closes. */
+  readonly isAborted: boolean
+  /** Calls `run` then; at once if that is so. An `AbortSignal` costs as much as a small request. */
+  onAbort(run: () => void): void
 }
 
-/**
- * Throws or rejects with what `statusOf` knows. Anything else is a bug. The bytes in the request
- * are reused once it has resolved.
- */
+/** Throws or rejects with what `statusOf` knows. Anything else is a bug. */
 export type Unary<In, Out> = (request: In, call: Call) => Promise<Out>
 
 /**

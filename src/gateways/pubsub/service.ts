@@ -30,7 +30,7 @@ export const start: StartService = async (context) => {
   // On connections of their own, so that publishing does not wait while a topic is created.
   const store = new Store(client.fork(), env.logger)
   const directory = new Directory(client.fork(), store, names)
-  const publisher = new Publisher(client)
+  const publisher = new Publisher(client, undefined, { looksUpWhenIdle: false })
   const gateway: Gateway = { context, client, publisher, names, store, directory }
   const schemas = new LazySchemas(gateway)
   const deletion = new Deletion(gateway)

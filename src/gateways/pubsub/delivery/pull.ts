@@ -26,9 +26,8 @@ export function pullOf(context: DeliveryContext, dispatchers: Dispatchers): Hand
     const count = Math.min(maxMessages, MAX_MESSAGES)
     const leaseMs = found.ackDeadlineSeconds * 1_000
     const puller = new Puller(call.user, count, leaseMs)
-    const { signal } = call
-    if (signal.aborted) return {}
-    signal.addEventListener('abort', () => puller.finish(), { once: true })
+    call.onAbort(() => puller.finish())
+    if (puller.isOver) return {}
     let asked = 0
     const isOver = () => puller.isOver || (asked++ > 0 && machine.monotonicMs() >= endMs)
     // An empty answer at once says that there is nothing, so each partition must have been asked.

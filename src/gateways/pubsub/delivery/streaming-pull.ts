@@ -21,16 +21,17 @@ export function streamingPullOf(
   dispatchers: Dispatchers,
   acknowledgements: Acknowledgements,
 ): Handlers['StreamingPull'] {
-  return async (all, send, { user, signal }) => {
+  return async (all, send, call) => {
+    const { user } = call
     const requests = all[Symbol.asyncIterator]()
     const { done, value: first } = await requests.next()
     if (done) return
     const dispatcher = dispatchers.of(await dispatchers.find(first.subscription, user, refusePull))
     leaseMsOf(first)
     checkLists(first)
-    if (signal.aborted) return
+    if (call.isAborted) return
     const stream = new Stream(context, dispatcher, user, first, send)
-    signal.addEventListener('abort', () => stream.end(), { once: true })
+    call.onAbort(() => stream.end())
     stream.changed(dispatcher.subscription, dispatcher.subscription)
     dispatcher.add(stream)
     read(first, requests, stream, dispatcher).then(

@@ -84,9 +84,9 @@ export class Checker {
   async #run<Kind extends JobKind>(
     kind: Kind,
     given: JobInput<Kind>,
-    { user, remoteAddress, signal }: Call,
+    { user, remoteAddress, isAborted }: Call,
   ): Promise<JobResult<Kind>> {
-    if (signal.aborted) throw new StatusError('CANCELLED', 'The call was cancelled.')
+    if (isAborted) throw new StatusError('CANCELLED', 'The call was cancelled.')
     try {
       return await this.#workers.run(kind, given, JSON.stringify([user.principal, remoteAddress]))
     } catch (error) {

@@ -21,6 +21,8 @@ export type Validate = (schema: SchemaBinding, messages: Messages, call: Call) =
 export class Publishing {
   readonly #gateway: Gateway
   readonly #validate: Validate
+  /** The versions of topics that the publisher has been told of. */
+  readonly #versions = new WeakSet<object>()
   #messages = 0
   #bytes = 0
 
@@ -39,6 +41,9 @@ export class Publishing {
     this.#charge(call.user, sizeBytes)
     const messages = topic.schema ? await this.#validate(topic.schema, given, call) : given
     const options = { mayCreate: () => false, timestampMs: context.env.clock.now() }
+    const version = context.topicVersion?.(kafkaTopic)
+    if (version === undefined || !this.#versions.has(version)) publisher.changed(kafkaTopic)
+    if (version !== undefined) this.#versions.add(version)
     try {
       const outcomes = await publisher.publish(kafkaTopic, messages.map(recordOf), options)
       const messageIds = outcomes.map((outcome) => {

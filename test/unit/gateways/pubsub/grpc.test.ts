@@ -120,15 +120,15 @@ describe('a unary call', () => {
   })
 
   it('ends at its deadline, and when the caller leaves', async () => {
-    unary.mockImplementation((_, __, { signal }) => once(signal, 'abort').then(() => ({})))
+    unary.mockImplementation((_, __, begun) => new Promise((end) => begun.onAbort(() => end({}))))
     const { stream } = open()
     stream.end(REQUEST)
     await expect.poll(() => unary).toHaveBeenCalled()
     expect((await call(REQUEST, { 'grpc-timeout': '20000u' })).code).toBe(4)
-    const signal = unary.mock.calls[0]?.[2].signal
-    expect(signal?.aborted).toBe(false)
+    const begun = unary.mock.calls[0]?.[2]
+    expect(begun?.isAborted).toBe(false)
     stream.close(http2.constants.NGHTTP2_CANCEL)
-    await expect.poll(() => signal?.aborted).toBe(true)
+    await expect.poll(() => begun?.isAborted).toBe(true)
   })
 
   it('waits, or if packed is refused, while the requests of its client fill their share', async () => {
@@ -204,14 +204,14 @@ describe('a streaming call', () => {
     const { stream, result } = pull()
     stream.end(Buffer.concat([acks('a'), Buffer.of(0, 0, 0, 0, 1, 255)]))
     expect(await result()).toMatchObject({ code: 3, body: confirmed('a') })
-    expect(streaming.mock.calls[0]?.[2].signal.aborted).toBe(true)
+    expect(streaming.mock.calls[0]?.[2].isAborted).toBe(true)
   })
 
   it('holds its handler back for a caller that does not read, until that leaves', async () => {
     let sent = 0
-    streaming.mockImplementation(async (_, send, { signal }) => {
+    streaming.mockImplementation(async (_, send, begun) => {
       const receivedMessages = [{ message: { data: Buffer.alloc(50_000) } }]
-      for (; !signal.aborted && sent < 1_000; sent++) await send({ receivedMessages })
+      for (; !begun.isAborted && sent < 1_000; sent++) await send({ receivedMessages })
     })
     const { stream } = pull()
     await once(stream, 'readable')

@@ -4,8 +4,13 @@ import { ResponseOrder } from '../../../../src/gateways/pubsub/topics/response-o
 import { ANYBODY } from '../../../../src/http/listener-security.ts'
 import { ManualClock } from '../../manual-clock.ts'
 
-const { signal } = new AbortController()
-const CALL = { user: ANYBODY, remoteAddress: '', deadlineMs: Number.POSITIVE_INFINITY, signal }
+const CALL = {
+  user: ANYBODY,
+  remoteAddress: '',
+  deadlineMs: Number.POSITIVE_INFINITY,
+  isAborted: false,
+  onAbort() {},
+}
 
 /** A stream with two responses, beside a Publish that takes so long. Returns when they are sent. */
 async function sendingTimes(publishMs?: number): Promise<number[]> {
