@@ -6,7 +6,7 @@ import { TooManyLogins } from '../../security/sasl/exchange.ts'
 import type { Call } from './methods.ts'
 import { type Code, StatusError, statusOf } from './status.ts'
 
-/** Calls in progress, streams included. One client may have half of them. */
+/** Calls in progress, and as many streams. One client may have half of them. */
 export const MAX_CALLS = 20_000
 
 /** The code for each status with which the shared HTTP code refuses a request. */
@@ -25,7 +25,8 @@ const OF_HTTP_STATUS: ReadonlyMap<number, Code> = new Map([
 export class Calls {
   readonly #env: Pick<Env, 'clock' | 'logger'>
   readonly #security: ListenerSecurity
-  readonly #shares = new Shares(MAX_CALLS)
+  /** Apart, so that a client with too many streams can still publish and acknowledge. */
+  readonly #shares = { calls: new Shares(MAX_CALLS), streams: new Shares(MAX_CALLS) }
 
   /** The clock must follow the machine, as those of the callers do. */
   constructor(env: Pick<Env, 'clock' | 'logger'>, security: ListenerSecurity) {
@@ -34,7 +35,11 @@ export class Calls {
   }
 
   /** Logs the caller in. The call must be ended. Rejects with `StatusError`. */
-  async begin(request: HttpRequest, timeoutMs = Number.POSITIVE_INFINITY): Promise<OpenCall> {
+  async begin(
+    request: HttpRequest,
+    timeoutMs = Number.POSITIVE_INFINITY,
+    kind: 'calls' | 'streams' = 'calls',
+  ): Promise<OpenCall> {
     const { clock } = this.#env
     const deadlineMs = clock.monotonicMs() + timeoutMs
     const { certificate, remoteAddress } = request
@@ -46,11 +51,11 @@ export class Calls {
       throw new StatusError('UNAUTHENTICATED', message)
     }
     const client = clientName(user, request)
-    if (!this.#shares.take(client, 1)) {
-      const limit = `At most ${MAX_CALLS} calls are in progress, ${MAX_CALLS / 2} of one client.`
+    if (!this.#shares[kind].take(client, 1)) {
+      const limit = `At most ${MAX_CALLS} ${kind} are in progress, ${MAX_CALLS / 2} of one client.`
       throw new StatusError('RESOURCE_EXHAUSTED', limit)
     }
-    const release = () => this.#shares.release(client, 1)
+    const release = () => this.#shares[kind].release(client, 1)
     const call = new OpenCall({ user, remoteAddress, deadlineMs }, client, release)
     if (timeoutMs !== Number.POSITIVE_INFINITY) call.watchDeadline(clock)
     request.onClose(() => call.abort())

@@ -16,7 +16,7 @@ const LIMITS: Partial<HttpLimits> = {
   maxConnections: 4_096,
   maxConnectionsPerAddress: 3_072,
   // A client has one connection, on which a call beyond the limit must arrive to be refused.
-  maxStreams: MAX_CALLS + 1_000,
+  maxStreams: 2 * MAX_CALLS + 1_000,
   maxHeaderBytes: 32 * 1024,
   headersTimeoutMs: 10_000,
   receiveTimeoutMs: 60_000,

@@ -150,6 +150,15 @@ describe('a port with HTTP/2', () => {
     expect((await goAway)[0]).toBe(0)
   })
 
+  it('adds places for streamed responses', async () => {
+    const { session, post } = await open({
+      limits: { maxStreams: 1_100 },
+      respond: async () => ({ ...ok(''), stream: () => ({ drained() {} }) }),
+    })
+    for (let count = 0; count < 100; count++) post()
+    await expect.poll(() => session.remoteSettings.maxConcurrentStreams).toBe(1_100)
+  })
+
   it('adds places for long polls, and takes them back', async () => {
     const polls: ((response: HttpResponse) => void)[] = []
     const { session, post } = await open({

@@ -36,7 +36,9 @@ export class GrpcServer {
         const reason = method?.reason ?? `Method not found: ${request.path.slice(1)}`
         throw new StatusError('UNIMPLEMENTED', reason)
       }
-      const call = await this.#calls.begin(request, timeoutMsOf(request.header('grpc-timeout')))
+      const timeoutMs = timeoutMsOf(request.header('grpc-timeout'))
+      const kind = method.kind === 'streaming' ? 'streams' : 'calls'
+      const call = await this.#calls.begin(request, timeoutMs, kind)
       const reader = new FrameReader(request, this.#resources, call.client)
       if (method.kind === 'streaming') {
         return new StreamingCall({ method, request, reader, call, calls: this.#calls }).response()

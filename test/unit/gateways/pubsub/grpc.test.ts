@@ -190,15 +190,6 @@ describe('a streaming call', () => {
     expect(await result()).toMatchObject({ code: 0, body })
   })
 
-  it('leaves room for other calls on a connection with over a thousand of them', async () => {
-    confirm()
-    const pulls = Array.from({ length: 1_200 }, pull)
-    expect((await call(REQUEST)).code).toBe(0)
-    for (const { stream } of pulls) stream.end()
-    const results = await Promise.all(pulls.map(({ result }) => result()))
-    expect(new Set(results.map(({ code }) => code))).toEqual(new Set([0]))
-  })
-
   it('ends with a malformed request', async () => {
     confirm()
     const { stream, result } = pull()

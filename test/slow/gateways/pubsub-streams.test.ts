@@ -1,0 +1,23 @@
+import { once } from 'node:events'
+import http2 from 'node:http2'
+import { expect, it, onTestFinished } from 'vitest'
+import { frameOf } from '../../../src/gateways/pubsub/grpc/frames.ts'
+import { scriptedPort } from '../../unit/gateways/pubsub/scripted-port.ts'
+
+const { url, streaming } = await scriptedPort()
+
+it('refuses a stream beyond the limit, and serves other calls on its connection', async () => {
+  streaming.mockImplementation((_, __, call) => new Promise((end) => call.onAbort(end)))
+  const session = http2.connect(url)
+  onTestFinished(() => session.destroy())
+  await once(session, 'remoteSettings')
+  const headers = { ':method': 'POST', 'content-type': 'application/grpc' }
+  const open = (method: string) =>
+    session.request({ ':path': `/google.pubsub.v1.${method}`, ...headers }).on('error', () => {})
+  for (let count = 0; count < 10_000; count++) open('Subscriber/StreamingPull')
+  const [refusal] = await once(open('Subscriber/StreamingPull'), 'response')
+  expect(refusal['grpc-status']).toBe('8')
+  expect(refusal['grpc-message']).toContain('10000 of one client')
+  const call = open('Publisher/GetTopic').end(frameOf('GetTopicRequest', {})).resume()
+  expect((await once(call, 'trailers'))[0]['grpc-status']).toBe('0')
+})
