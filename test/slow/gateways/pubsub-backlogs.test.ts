@@ -134,6 +134,31 @@ it('a key with 45,000 messages behind a stuck one holds up no other', async () =
   expect(await subscription.drain()).toEqual(counted(45_000).slice(1))
 })
 
+it('a failing key holds up no other in 21,000 stretches', async () => {
+  const { topic, subscription } = await subscribed({
+    enableMessageOrdering: true,
+    ackDeadlineSeconds: 600,
+  })
+  const numbers = counted(21_000)
+  await broker.produce(
+    topic.id,
+    numbers.flatMap((n) => [
+      { key: 'bad', value: n },
+      { key: 'good', value: `g${n}` },
+    ]),
+  )
+  await subscription.nack(await subscription.pull(1))
+  const again = await subscription.pull(1)
+  expect(await subscription.drain()).toEqual(counted(21_000, 'g'))
+  const [{ name: snapshot }] = await clients.subscriber.createSnapshot({
+    subscription: subscription.name,
+  })
+  await subscription.ack(again)
+  expect(await subscription.drain()).toEqual(numbers.slice(1))
+  await clients.subscriber.seek({ subscription: subscription.name, snapshot })
+  expect((await subscription.drain()).filter((text) => !text.startsWith('g'))).toEqual(numbers)
+})
+
 it('a snapshot with more than 20,000 open messages has no more outstanding than that', async () => {
   const { topic, subscription: ordered } = await subscribed({ enableMessageOrdering: true })
   const unordered = await topic.subscribe({ ackDeadlineSeconds: 600 })

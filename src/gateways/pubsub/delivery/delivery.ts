@@ -1,6 +1,7 @@
 import { isAlone } from '../../../config/node-roles.ts'
 import type { Timer } from '../../../env/env.ts'
 import { ownerRightsIn } from '../../../services/owners.ts'
+import type { LossWatch } from '../../../services/push/loss-watch.ts'
 import type { Metric } from '../../../services/service.ts'
 import { BackgroundTasks } from '../../../services/state/background-tasks.ts'
 import type { Gateway } from '../gateway.ts'
@@ -11,6 +12,7 @@ import { Backlogs } from './backlogs.ts'
 import { type DeliveryContext, whyNoDeadLetters, whyNotPushed } from './context.ts'
 import { Dispatchers } from './dispatchers.ts'
 import { Expiry } from './expiry.ts'
+import { lostRecordsOf, watchLosses } from './losses.ts'
 import { Orphans } from './orphans.ts'
 import { offsetsAt } from './progress.ts'
 import { pullOf } from './pull.ts'
@@ -33,6 +35,7 @@ export class Delivery {
   readonly #expiry: Expiry
   readonly #dispatchers: Dispatchers
   readonly #orphans: Orphans
+  readonly #losses: LossWatch
   readonly #background: BackgroundTasks
   /** Without other nodes, all changes pass through this one. */
   readonly #isAlone: boolean
@@ -62,6 +65,7 @@ export class Delivery {
     this.#context = context
     this.#background = new BackgroundTasks(context.machine, env.logger)
     this.#orphans = new Orphans(client, store, env.logger)
+    this.#losses = watchLosses(context)
     this.#isAlone = isAlone(config)
     this.#expiry = new Expiry(context, () => dispatchers.noteSubscribers())
     const dispatchers: Dispatchers = new Dispatchers(context, this.#expiry, () =>
@@ -101,6 +105,10 @@ export class Delivery {
   refusalOf(subscription: StoredSubscription): string | undefined {
     const context = this.#context
     return whyNotPushed(context, subscription) ?? whyNoDeadLetters(context, subscription)
+  }
+
+  lostRecordsOf(subscription: StoredSubscription): Promise<number> {
+    return lostRecordsOf(this.#context, subscription)
   }
 
   /** Deletes a share group that the store does not have, or no longer uses. Never rejects. */
@@ -147,6 +155,7 @@ export class Delivery {
     this.#timer?.cancel()
     this.#expiry.close()
     this.#orphans.close()
+    this.#losses.close()
     const closing = this.#pushers?.close()
     this.#dispatchers.close()
     await closing

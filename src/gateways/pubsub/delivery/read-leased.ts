@@ -37,6 +37,7 @@ export async function readLeased(
   const filter = filterOf(subscription)
   const maxAttempts = subscription.deadLetter?.maxAttempts ?? Number.POSITIVE_INFINITY
   const dropped: Lease[] = []
+  const expired: Lease[] = []
   const failures = []
   const exhausted: Leased[] = []
   let messages: Leased[] = []
@@ -66,7 +67,8 @@ export async function readLeased(
       const isFiltered = filter !== undefined && !filter(asAttributes(record))
       if (isFiltered || record.timestampMs < oldestMs) {
         counts[isFiltered ? 'filtered' : 'expired']++
-        dropped.push(message)
+        if (isFiltered) dropped.push(message)
+        else expired.push(message)
         continue
       }
       messages.push(message)
@@ -79,9 +81,13 @@ export async function readLeased(
     messages = messages.filter((message) => !forwarded.has(message))
     pushAll(dropped, [...forwarded])
   }
-  const dropping =
-    dropped.length === 0 ? undefined : backlogs.trySettle(subscription, dropped, { type: 'reject' })
-  return { messages, droppedCount: dropped.length, dropping, failures }
+  const droppedCount = dropped.length + expired.length
+  const drop = () =>
+    Promise.all([
+      backlogs.trySettle(subscription, dropped, { type: 'reject' }),
+      backlogs.trySettle(subscription, expired, { type: 'reject', isLost: true }),
+    ])
+  return { messages, droppedCount, dropping: droppedCount === 0 ? undefined : drop(), failures }
 }
 
 function recordsIn(

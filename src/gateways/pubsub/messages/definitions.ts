@@ -232,6 +232,7 @@ const OF_OWNERS = {
     owner: [2, 'string'],
     editors: [3, 'string', 'repeated'],
     problem: [4, 'string'],
+    lostRecords: [5, 'int64'],
   },
   ListSubscriptionOwnersResponse: { owners: [1, 'SubscriptionOwner', 'repeated'], ...nextPage },
 } as const

@@ -63,7 +63,8 @@ export class Subscriptions {
       },
       ListSubscriptionOwners: async (request, { user }) => {
         const { items, nextPageToken } = await this.#list(request, user)
-        return { owners: items.map((each) => this.#describeOwner(each)), nextPageToken }
+        const owners = await Promise.all(items.map((each) => this.#describeOwner(each)))
+        return { owners, nextPageToken }
       },
       AdoptSubscription: async ({ subscription }, call) =>
         this.#describeOwner(await this.#adopt(subscription, call)),
@@ -268,10 +269,11 @@ export class Subscriptions {
     return stored
   }
 
-  #describeOwner(stored: StoredSubscription): Draft<'SubscriptionOwner'> {
+  async #describeOwner(stored: StoredSubscription): Promise<Draft<'SubscriptionOwner'>> {
     const { owner, editors } = describeOwnership(stored)
     const problem = this.#delivery.refusalOf(stored) ?? ''
-    return { subscription: stored.name, owner: owner ?? '', editors, problem }
+    const lostRecords = await this.#delivery.lostRecordsOf(stored)
+    return { subscription: stored.name, owner: owner ?? '', editors, problem, lostRecords }
   }
 
   /** `exists` has the answers for topics, by their ids. */
