@@ -12,8 +12,7 @@ import type { EndUser } from '../../http/listener-security.ts'
 import type { Entity } from './addresses.ts'
 import { AmqpError } from './amqp/amqp-error.ts'
 import type { Attachment, Sender, Source } from './amqp/contract.ts'
-import { encode } from './amqp/encoder.ts'
-import { described, entryOf, mapOf, symbol, timestamp, typed } from './amqp/values.ts'
+import { entryOf, itemsOf, mapOf, symbol, timestamp, typed, type Value } from './amqp/values.ts'
 import { messageOf } from './events/to-message.ts'
 import type { Caller } from './gateway.ts'
 import type { HubPartition } from './hubs.ts'
@@ -203,13 +202,13 @@ class Receiving implements Source, Receiver {
     return true
   }
 
-  async #annotationsFor({ lastStableOffset }: FetchedPartition): Promise<Buffer> {
+  async #annotationsFor({ lastStableOffset }: FetchedPartition): Promise<Value[]> {
     const from = Math.max(this.#offset, this.#last.offset + 1)
     const found = await lastEventIn(this.#caller, this.#place, from, lastStableOffset)
     this.#last = found ?? this.#last
     const now = timestamp(this.#caller.gateway.context.env.clock.now())
     const fields = { runtime_info_retrieval_time_utc: now, ...lastEnqueuedFields(this.#last) }
-    return encode(described('delivery-annotations', mapOf(fields, symbol)))
+    return itemsOf(mapOf(fields, symbol))
   }
 
   #skipTo(offset: number, reason: string): void {

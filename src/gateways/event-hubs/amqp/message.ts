@@ -7,9 +7,10 @@ export interface BodySection {
   readonly value: Value
 }
 
-/** The sections of a message. Delivery annotations are meant for one hop, and are left out. */
+/** The sections of a message. */
 export interface Message {
   header: Value
+  'delivery-annotations': Value
   'message-annotations': Value
   properties: Value
   'application-properties': Value
@@ -21,6 +22,7 @@ export interface Message {
 export function decodeMessage(bytes: Buffer): Message {
   const message: Message = {
     header: null,
+    'delivery-annotations': null,
     'message-annotations': null,
     properties: null,
     'application-properties': null,
@@ -36,10 +38,8 @@ export function decodeMessage(bytes: Buffer): Message {
       case 'amqp-value':
         message.body.push(bodySection(name, decoder.value()))
         break
-      case 'delivery-annotations':
-        decoder.value()
-        break
       case 'header':
+      case 'delivery-annotations':
       case 'message-annotations':
       case 'properties':
       case 'application-properties':

@@ -10,17 +10,22 @@ import { symbol, typed, type Value } from '../amqp/values.ts'
 export const TYPES = 'amqp.types'
 /** How the value stands for the body, unless that is one data section. */
 export const BODY = 'amqp.body'
-/** These two are maps in AMQP's encoding. */
+/** These three are maps in AMQP's encoding. */
 export const ANNOTATIONS = 'amqp.annotations'
+export const DELIVERY_ANNOTATIONS = 'amqp.delivery-annotations'
 export const FOOTER = 'amqp.footer'
 
 export const PARTITION_KEY = 'x-opt-partition-key'
-/** The annotations that come from the record. Those that a sender gives are not stored. */
+/** The annotations that the gateway adds. Those that a sender gives are not stored. */
 export const OWN_ANNOTATIONS: ReadonlySet<string | undefined> = new Set([
   PARTITION_KEY,
   'x-opt-sequence-number',
   'x-opt-offset',
   'x-opt-enqueued-time',
+  'last_enqueued_sequence_number',
+  'last_enqueued_offset',
+  'last_enqueued_time_utc',
+  'runtime_info_retrieval_time_utc',
 ])
 
 /** The headers for the fields of two sections, in their order. An id has one of `ID_TYPES`. */
@@ -56,6 +61,7 @@ export const RESERVED: ReadonlySet<string> = new Set([
   TYPES,
   BODY,
   ANNOTATIONS,
+  DELIVERY_ANNOTATIONS,
   FOOTER,
   ...[...FIELDS.header, ...FIELDS.properties].map(([name]) => name),
 ])

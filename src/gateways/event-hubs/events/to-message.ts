@@ -10,6 +10,7 @@ import { itemsOf, symbol, textOf, type Value } from '../amqp/values.ts'
 import {
   ANNOTATIONS,
   BODY,
+  DELIVERY_ANNOTATIONS,
   FIELDS,
   FOOTER,
   ID_TYPES,
@@ -34,6 +35,7 @@ type Headers = NameMap<Buffer | null>
 /** A map is given as its keys and values in turn. An empty section is not sent. */
 interface Sections {
   readonly header: Value[]
+  readonly delivery: Value[]
   readonly annotations: Value[]
   readonly properties: Value[]
   readonly application: Value[]
@@ -41,13 +43,16 @@ interface Sections {
   readonly footer: Value[]
 }
 
-/** Encodes a record as an event. `deliveryAnnotations` is an encoded section. */
-export function messageOf(record: Event, deliveryAnnotations?: Buffer): Buffer {
+/** Encodes a record as an event. `added` has the keys and values of further delivery annotations. */
+export function messageOf(record: Event, added = NONE): Buffer {
   const { key, offset, timestampMs } = record
-  const { header, annotations, properties, application, body, footer } = sectionsOf(record)
+  const { header, delivery, annotations, properties, application, body, footer } =
+    sectionsOf(record)
   const out = new Encoder()
   if (header.length > 0) out.descriptor('header').value(header)
-  if (deliveryAnnotations !== undefined) out.raw(deliveryAnnotations)
+  if (delivery.length + added.length > 0) {
+    out.descriptor('delivery-annotations').value({ type: 'map', value: [...delivery, ...added] })
+  }
   const count = annotations.length + (key === null ? 6 : 8)
   const place = out.descriptor('message-annotations').begin(MAP, count)
   for (const item of annotations) out.value(item)
@@ -85,7 +90,15 @@ function sectionsOf({ value, headers: all }: Event): Sections {
 
 function plainSections(value: Buffer | null, application: Value[]): Sections {
   const body = bodyOf(value, undefined)
-  return { header: NONE, annotations: NONE, properties: NONE, application, body, footer: NONE }
+  return {
+    header: NONE,
+    delivery: NONE,
+    annotations: NONE,
+    properties: NONE,
+    application,
+    body,
+    footer: NONE,
+  }
 }
 
 /** Undoes `recordsOf`. Throws `AmqpError` for headers that it cannot have written. */
@@ -103,8 +116,12 @@ function restoredSections(value: Buffer | null, headers: Headers): Sections {
     const bytes = headers.get(key)
     return bytes ? itemsOf(decode(bytes)) : NONE
   }
-  const annotations = mapOf(ANNOTATIONS)
-  if (annotations.some((item, at) => at % 2 === 0 && OWN_ANNOTATIONS.has(textOf(item)))) {
+  const [annotations, delivery] = [mapOf(ANNOTATIONS), mapOf(DELIVERY_ANNOTATIONS)]
+  if (
+    [...annotations, ...delivery].some(
+      (item, at) => at % 2 === 0 && OWN_ANNOTATIONS.has(textOf(item)),
+    )
+  ) {
     throw malformed('An annotation is repeated.')
   }
   const application: Value[] = []
@@ -113,6 +130,7 @@ function restoredSections(value: Buffer | null, headers: Headers): Sections {
   }
   return {
     header: fieldsOf('header'),
+    delivery,
     annotations,
     properties: fieldsOf('properties'),
     application,

@@ -7,6 +7,7 @@ import { entryOf, itemsOf, textOf, type Value } from '../amqp/values.ts'
 import {
   ANNOTATIONS,
   BODY,
+  DELIVERY_ANNOTATIONS,
   FIELDS,
   FOOTER,
   headerOf,
@@ -63,14 +64,18 @@ function recordOf(message: Message, key: Buffer | null): RecordToBuild {
   headers.addProperties(itemsOf(message['application-properties']))
   headers.addFields('header', fieldsOf(message.header))
   headers.addFields('properties', fieldsOf(message.properties))
-  const annotations = itemsOf(message['message-annotations']).filter(
-    (_, at, items) => !OWN_ANNOTATIONS.has(textOf(items[at - (at % 2)])),
-  )
-  headers.addMap(ANNOTATIONS, annotations)
+  headers.addMap(ANNOTATIONS, withoutOwn(message['message-annotations']))
+  // AMQP means them for one hop, but Azure passes them on.
+  headers.addMap(DELIVERY_ANNOTATIONS, withoutOwn(message['delivery-annotations']))
   headers.addMap(FOOTER, itemsOf(message.footer))
   const [value, form] = bodyOf(message)
   if (form !== undefined) headers.add(BODY, form)
   return { key, value, headers: headers.all() }
+}
+
+function withoutOwn(annotations: Value): Value[] {
+  const items = itemsOf(annotations)
+  return items.filter((_, at) => !OWN_ANNOTATIONS.has(textOf(items[at - (at % 2)])))
 }
 
 function bodyOf({ body }: Message): [value: Buffer | null, form?: string] {

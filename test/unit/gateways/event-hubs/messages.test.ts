@@ -45,6 +45,7 @@ const sent = fc.record(
     ),
     application_properties: entries(text),
     message_annotations: entries(word),
+    delivery_annotations: entries(word),
     footer: entries(word),
     ...{ message_id: id, correlation_id: id, subject: text, content_type: word, user_id: bytes() },
     ...{ creation_time: fc.date({ noInvalidDate: true }), ttl: fc.nat(), durable: fc.boolean() },
