@@ -38,7 +38,6 @@ export interface PutEntry {
 
 export const base64 = (text: string) => Buffer.from(text).toString('base64')
 export const MIB = 1024 * 1024
-/** A record with the longest key. */
 /** A record of this size, of which the key has 768 bytes. */
 export const sized = (bytes: number) => ({
   PartitionKey: '€'.repeat(256),
