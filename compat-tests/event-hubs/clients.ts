@@ -2,47 +2,14 @@ import { deepEqual } from 'node:assert/strict'
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { onLoopback } from '../../test/cloud-sdks.ts'
 import { check, print } from '../runner/check.ts'
-import { Command, run } from '../runner/command.ts'
+import { run } from '../runner/command.ts'
 import { clientJars, kafkaVersion, python } from '../runner/toolchains.ts'
-import { ottlaMain } from '../servers/ottla.ts'
-import { until } from '../servers/until.ts'
+import { type Endpoint, serve, serveSecured, start } from './endpoints.ts'
 
 /** Follows docs/guides/event-hubs.md: without security, with TLS and a user, and on a cluster. */
-interface Endpoint {
-  readonly program: Command
-  readonly servers: string
-  readonly connectionString: string
-  readonly certificate?: string
-}
-
 const guide = readFileSync(join(import.meta.dirname, '../../docs/guides/event-hubs.md'), 'utf8')
 const folder = mkdtempSync(join(tmpdir(), 'ottla-compat-'))
-
-/** Takes the address and the connection string from what the program prints. */
-async function start(...words: string[]): Promise<Endpoint> {
-  const common = ['--host=127.0.0.1', '--memory', '--with=eventhubs']
-  const program = new Command(process.execPath, [ottlaMain, ...words, ...common])
-  const [connectionString, servers = ''] = await until('the endpoint is printed', () => {
-    if (program.child.exitCode !== null) throw new Error(program.printed + program.complaints)
-    return /Endpoint=sb:\/\/([^/]+)\/;.*Emulator=true;/.exec(program.printed) ?? undefined
-  })
-  return { program, servers: onLoopback(`tcp://${servers}`).host, connectionString }
-}
-
-function serve(...options: string[]): Promise<Endpoint> {
-  return start('serve', '--port=0', '--topic=orders:4', '--log-format=pretty', ...options)
-}
-
-async function serveSecured(): Promise<Endpoint> {
-  const certificate = join(folder, 'certificate.pem')
-  const endpoint = await serve(`--tls-certificate=${certificate}`, '--user=ann:c2Vj+/==')
-  const connectionString = endpoint.connectionString
-    .replace('USER', 'ann')
-    .replace('PASSWORD', 'c2Vj+/==')
-  return { ...endpoint, connectionString, certificate }
-}
 
 function javaSettings({ servers, connectionString, certificate }: Endpoint, index: number): string {
   const [, example = ''] = /```properties\n(.*?)```/s.exec(guide) ?? []
@@ -69,7 +36,11 @@ function pythonSettings({ servers, connectionString, certificate }: Endpoint): s
 
 print({ client: 'Kafka clients for Event Hubs', version: kafkaVersion })
 const cluster = ['--in-process', '--base-port=0', `--data-dir=${folder}`, '--set=num.partitions=4']
-const endpoints = await Promise.all([serve(), serveSecured(), start('cluster', ...cluster)])
+const endpoints = await Promise.all([
+  serve('--topic=orders:4'),
+  serveSecured(join(folder, 'certificate.pem'), '--topic=orders:4'),
+  start('cluster', ...cluster),
+])
 
 async function expectRoundTrips(name: string, program: string, words: string[]): Promise<void> {
   const { stdout } = await run(program, words)

@@ -1,6 +1,7 @@
 import { join } from 'node:path'
 import { kafkaConnectPy } from '../connect-api/toolchain.ts'
 import { image, olderImage } from '../containers/images.ts'
+import { eventHubsGo, eventHubsJava, eventHubsPython } from '../event-hubs/toolchain.ts'
 import { flinkClassPath } from '../flink/toolchain.ts'
 import { nodeSdks, pythonSdk } from '../iot-hub/toolchain.ts'
 import { boto3, javaSdkClassPath, kclClassPath, moto } from '../kinesis/toolchain.ts'
@@ -175,6 +176,20 @@ function pubsub(name: string, language: string, program: () => Program): Suite {
   return {
     name,
     what: `the Pub/Sub gateway with Google's client for ${language}`,
+    limitMs: minutes(6),
+    lane: 'waiting',
+    ownBroker: true,
+    prepare() {
+      requireOttla()
+      return program()
+    },
+  }
+}
+
+function eventHubs(name: string, what: string, program: () => Program): Suite {
+  return {
+    name: `event-hubs-${name}`,
+    what: `Event Hubs over AMQP with ${what}`,
     limitMs: minutes(6),
     lane: 'waiting',
     ownBroker: true,
@@ -382,6 +397,22 @@ export const suites: readonly Suite[] = [
       return typescript('event-hubs/clients.ts')
     },
   },
+  eventHubs('processors', 'two event processors, while a node of three is killed', () =>
+    typescript('event-hubs/processors.ts'),
+  ),
+  eventHubs('python', "Azure's SDK for Python, and Qpid Proton", () =>
+    typescript('event-hubs/sdks.ts', ...eventHubsPython()),
+  ),
+  slow(
+    'src/gateways/event-hubs',
+    eventHubs('java', "Azure's SDK for Java", () =>
+      typescript('event-hubs/sdks.ts', 'java', ...SHORT_LIVED, ...eventHubsJava()),
+    ),
+  ),
+  slow(
+    'src/gateways/event-hubs',
+    eventHubs('go', "Azure's SDK for Go", () => typescript('event-hubs/sdks.ts', eventHubsGo())),
+  ),
   {
     name: 'orders',
     guards: 'examples/orders, src/embed',
