@@ -31,7 +31,7 @@ export const bugs: Record<ServiceName, Bug> = {
     },
   },
 
-  /** CONNACK, SUBACK and PUBACK are sent before sessions and retained messages are durable. */
+  /** CONNACK and SUBACK are sent before sessions are durable. */
   mqtt: unsynced('_ottla_mqtt'),
 
   /** An acknowledgement is answered at once, and stored two seconds later. */

@@ -27,7 +27,7 @@ it.each(SERVICE_NAMES.map((name, index) => [name, index + 2] as const))(
 it.each<[ServiceName, string]>([
   ['registry', 'registrations-stay'],
   ['webhooks', 'delivered-or-dead'],
-  ['mqtt', 'retained-stay'],
+  ['mqtt', 'sessions-get-all'],
   ['pubsub', 'never-after-ack'],
   ['kinesis', 'puts-read-once'],
 ])('the bug in %s breaks %s', { tags: ['long'], timeout: 120_000 }, async (name, check) => {
