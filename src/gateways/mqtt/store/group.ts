@@ -139,7 +139,10 @@ export class Group implements DispatcherOwner {
         this.#written = text
         const change = { kind: Kind.group, name: this.filter, keepsTrying: true }
         const offset = await log.replace({ expectedOffset, text, ...change }).catch(log.logFailure)
-        if (offset === undefined) continue
+        if (offset === undefined) {
+          if (this.#stored().offset === expectedOffset) await log.pauseForReplicas()
+          continue
+        }
       }
       this.#emptied -= emptied
       if (!this.#isClosed) this.#takeUp(record, claims)

@@ -98,7 +98,7 @@ export class Retained {
   /** The same, as long as `isWanted` holds with all that is stored for its topic. */
   async putWhile(message: RecordMessage, isWanted: () => boolean, run = this.#run): Promise<void> {
     const { topic } = message
-    for (let told: number | undefined; isWanted(); await this.#log.catchUp()) {
+    for (let told: number | undefined; isWanted(); ) {
       const expected = told ?? this.#tree.get(topic)?.offset ?? NO_RECORD
       try {
         return await this.#append(
@@ -107,7 +107,9 @@ export class Retained {
         )
       } catch (error) {
         if (!(error instanceof ConflictError)) throw error
-        told = error.currentOffset
+        await this.#log.catchUp()
+        told = (error.currentOffset ?? Infinity) <= this.version ? error.currentOffset : undefined
+        if (told === undefined) await this.#log.pauseForReplicas()
       }
     }
   }

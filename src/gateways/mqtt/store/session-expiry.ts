@@ -85,7 +85,9 @@ export class SessionExpiry {
       if (this.#dueInMs(name) > 0) return
       try {
         const disconnected = await this.#disconnected.settle(name, false)
-        if (disconnected !== undefined) await this.#disconnected.store(name, disconnected, false)
+        const isStored = disconnected && (await this.#disconnected.store(name, disconnected, false))
+        // The record of a faster node cannot be read until it is replicated.
+        if (!isStored) this.#failed.add(name)
       } catch (error) {
         this.#failed.add(name)
         this.#context.logger.debug({ error: errorText(error) }, 'a session of MQTT cannot end yet')

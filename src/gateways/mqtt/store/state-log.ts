@@ -15,6 +15,7 @@ import type { PartChange } from './session-parts.ts'
 import { Kind, STATE_TOPIC } from './topic.ts'
 
 const PAUSE_MS = 250
+const REPLICAS_MS = 25
 
 /** The last record of a key. */
 export interface Stored {
@@ -113,6 +114,11 @@ export class StateLog {
     )
     if (offset === 'conflict') return undefined
     return text === undefined ? NO_RECORD : offset
+  }
+
+  /** For a conflict with a record that cannot be read yet. Trying again at once would spin. */
+  pauseForReplicas(): Promise<void> {
+    return pause(this.#client.world.clock, REPLICAS_MS)
   }
 
   close(): void {
