@@ -64,8 +64,6 @@ export class ServiceSupervisor {
       await this.close()
       throw error
     }
-    // Through Pub/Sub pass many large buffers that no pool can reuse.
-    if (this.#names.includes('pubsub')) (await import('../../env/node/heap-room.ts')).keepHeapRoom()
     void this.#supervise(serving)
     return {
       urls: this.#urls,
