@@ -17,6 +17,8 @@ const CLAIM = /^1 (\d{1,10}) (-?\d{1,20}) ([\w-]{16})$/
 const SWEEP_INTERVAL_MS = 500
 /** The node of an owner that has just left gets this long to say so. */
 const RELEASE_MS = 500
+/** The record with which a claim conflicts cannot be read until it is replicated. */
+const AFTER_CONFLICT_MS = 25
 
 export interface Receiver {
   /** Names a partition and a consumer group. */
@@ -145,6 +147,7 @@ export class OwnerLevels {
       }
       const change = { key: Buffer.from(key), expectedOffset: claim?.offset ?? NO_RECORD, value }
       if ((await topic.replace(change)) !== 'conflict') return
+      await pause(this.#client.world.clock, AFTER_CONFLICT_MS)
     }
   }
 

@@ -18,6 +18,7 @@ import { JobStore } from '../../../src/services/jobs/store.ts'
 import type { Dataflow } from '../../../src/services/sql/continuous/dataflow.ts'
 import { Writer as QueryWriter } from '../../../src/services/sql/continuous/output/writer.ts'
 import { QueryState } from '../../../src/services/sql/continuous/state/query-state.ts'
+import { IndexedTopic } from '../../../src/services/state/indexed-topic.ts'
 import { type LogState, StateTopic } from '../../../src/services/state/state-topic.ts'
 import { settingsOfNew } from '../../../src/services/webhooks/settings.ts'
 import { Store as WebhookStore } from '../../../src/services/webhooks/store.ts'
@@ -144,8 +145,38 @@ const OF_SERVICES: Record<keyof typeof OWN_TOPICS, Open | null> = {
   },
   // Messages between nodes, which are deleted after some minutes.
   deviceCalls: null,
-  // The claims of receivers, which end with their connections.
-  eventHubs: null,
+  // `OwnerLevels` deletes its claims as their receivers leave, and does not list them.
+  eventHubs(client) {
+    const open = () => {
+      const keys = new Set<string>()
+      const topic = new IndexedTopic({
+        client,
+        publisher,
+        logger: quietLogger,
+        clock: client.world.clock,
+        topic: OWN_TOPICS.eventHubs.name,
+        apply(records) {
+          for (const { key } of records) keys.add(String(key))
+        },
+        onLoss() {
+          topic.close()
+          now = open()
+        },
+      })
+      return { topic, keys }
+    }
+    const publisher = publisherOf(client)
+    let now = open()
+    onTestFinished(() => now.topic.close())
+    return {
+      async add(name) {
+        await now.topic.open()
+        const key = Buffer.from(name)
+        await now.topic.replace({ key, expectedOffset: NO_RECORD, value: key })
+      },
+      names: () => now.topic.catchUp().then(() => [...now.keys]),
+    }
+  },
 }
 
 function ofQuery(client: KafkaClient): Store {
