@@ -83,7 +83,9 @@ it.each([
   const second = await join(options)
   expect(await second.payloads(1)).toEqual(['last'])
   expect(await lost('removed')).toBe(21)
-  expect(warnings).toContainEqual(expect.objectContaining({ topic: 'mqtt', count: 20, ...fields }))
+  await expect
+    .poll(() => warnings)
+    .toContainEqual(expect.objectContaining({ topic: 'mqtt', count: 20, ...fields }))
   await second.end()
 })
 
@@ -103,7 +105,9 @@ it('reports the records that were removed before the node has read them', async 
   broker.faults.clear()
   const count = 6 - (await device.until('last')).length
   expect(await lost('removed')).toBe(before + count)
-  expect(warnings).toContainEqual(expect.objectContaining({ clientId: 'live', count }))
+  await expect
+    .poll(() => warnings)
+    .toContainEqual(expect.objectContaining({ clientId: 'live', count }))
 })
 
 it.each([0, 1] as const)(
@@ -141,7 +145,7 @@ it('reports the commands that were removed before their delivery', async () => {
   expect(await metric('ottla_iot_hub_dropped_commands_total')).toBe(
     before! + 8 - device.texts.length,
   )
-  expect(warnings).toContainEqual({ deviceId: key, count: 1, reason: 'removed' })
+  await expect.poll(() => warnings).toContainEqual({ deviceId: key, count: 1, reason: 'removed' })
   await soon(() => hub.describe(registered)).toMatchObject({ droppedCommandCount: 1 })
 })
 

@@ -24,6 +24,7 @@ beforeAll(async () => {
   }
   const logger = {
     ...quietLogger,
+    level: 'warn',
     warn: (fields: object) => void warnings.push(fields),
     child: () => logger,
   }
@@ -136,7 +137,9 @@ describe("a producer's record with mqtt.retain", () => {
     await produce('large', 'x'.repeat(100_000))
     await produce('small', 'small')
     await soon(retained).toEqual(['commit', 'small'])
-    expect(warnings).toContainEqual(expect.objectContaining({ name: 'large', count: 1 }))
+    await expect
+      .poll(() => warnings)
+      .toContainEqual(expect.objectContaining({ name: 'large', count: 1 }))
   })
 })
 
