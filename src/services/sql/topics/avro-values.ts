@@ -1,6 +1,7 @@
 import { type AvroScalars, avroToJson, decimalText } from '../../schemas/formats/avro-decoding.ts'
 import { decimalTypeOf, timeTypeOf } from '../../schemas/formats/avro-logical-types.ts'
 import type { AvroType } from '../../schemas/formats/avro-types.ts'
+import { avroConnectType } from './connect-types.ts'
 import { type DataType, TypeBudget, type ValueSchema } from './data-type.ts'
 import { blobText, dateText, timestampText, timeText } from './scalar-texts.ts'
 
@@ -51,9 +52,13 @@ const SCALARS: AvroScalars = {
   },
 }
 
-export function avroValues(root: AvroType): ValueSchema {
+export function avroValues(root: AvroType, isOfDebezium = false): ValueSchema {
   const type = typeOf(root, new TypeBudget())
-  return { type, decode: (data) => ({ json: avroToJson(root, data, 'plain', SCALARS), type }) }
+  const connectType = isOfDebezium ? avroConnectType(root) : undefined
+  return {
+    type,
+    decode: (data) => ({ json: avroToJson(root, data, 'plain', SCALARS), type, connectType }),
+  }
 }
 
 function timeOf(type: AvroType) {

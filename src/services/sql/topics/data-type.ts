@@ -1,3 +1,5 @@
+import type { ConnectType } from './connect-types.ts'
+
 /** What a schema says of its values, in the terms of DuckDB. A scalar is the name of its type. */
 export type DataType =
   | string
@@ -19,6 +21,8 @@ export interface Decoded {
   readonly json: string
   /** The same object for all records of that type. Undefined if the JSON is unchecked. */
   readonly type: DataType | undefined
+  /** Of Avro that has Debezium's types. The JSON has their values as they were sent. */
+  readonly connectType?: ConnectType | undefined
 }
 
 /** Why a key or a value cannot be read. */

@@ -12,6 +12,12 @@ export function blobText(bytes: Uint8Array): string {
   })
 }
 
+/** The inverse of `blobText`. */
+export function blobBytes(text: string): Buffer {
+  const byteOf = (_: string, hex: string) => String.fromCharCode(Number.parseInt(hex, 16))
+  return Buffer.from(text.replace(/\\x([\dA-F]{2})/g, byteOf), 'latin1')
+}
+
 /** `days` are counted from 1970. A date beyond DuckDB's range becomes an infinite one. */
 export function dateText(days: number): string {
   if (Math.abs(days) > MAX_DAYS) return days < 0 ? '-infinity' : 'infinity'

@@ -67,8 +67,7 @@ export class TopicDecoder {
    * Returns a value of any format as text. That of a value without a schema is not checked: it may
    * be anything but JSON, and may have line breaks.
    */
-  jsonText(bytes: Buffer): string | Unreadable {
-    const decoded = this.decode(bytes)
+  jsonText(bytes: Buffer, decoded = this.decode(bytes)): string | Unreadable {
     if (decoded !== undefined) return 'json' in decoded ? decoded.json : decoded
     if (!isUtf8(bytes)) return { reason: 'it is not UTF-8' }
     return bytes.toString(
@@ -88,7 +87,8 @@ async function parsed(
     if (schemaType === 'PROTOBUF') return protobufValues(compile(schema, references, true))
     if (schemaType === 'JSON') return jsonSchemaValues(schema)
     const result = avro.parse(schema, references, { isLenient: true })
-    return result instanceof AvroSchema ? avroValues(result.type) : undefined
+    const isOfDebezium = schema.includes('io.debezium.')
+    return result instanceof AvroSchema ? avroValues(result.type, isOfDebezium) : undefined
   } catch (error) {
     if (!(error instanceof InvalidSchema)) throw error
     return { reason: `its schema is invalid: ${error.message}` }

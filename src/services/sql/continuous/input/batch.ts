@@ -7,6 +7,8 @@ import {
 } from '../../../../records/batch.ts'
 import { DEFAULT_DECOMPRESSION_LIMITS } from '../../../../records/codecs/codec.ts'
 import { recordsOrDefect } from '../../../../records/decompress.ts'
+import type { RecordCursor } from '../../../../records/record-cursor.ts'
+import { COLUMNS_HEADER, type SourceColumns, sourceColumnsOf } from '../../topics/source-columns.ts'
 import type { Feed } from './feed.ts'
 
 /** A record takes some memory however small it is. */
@@ -15,18 +17,25 @@ const RECORD_OVERHEAD_BYTES = 64
 const MAX_DAMAGED_RECORDS = 150_000
 const NOTHING = Buffer.alloc(0)
 
-/** Records of one table that are processed together. The arrays have an entry for each. */
+/**
+ * Records of one table that are processed together. The arrays have an entry for each. Once the
+ * batch is parsed they have one for each row, and so two for an update.
+ */
 export class Batch {
   count = 0
-  readonly partitions: Float64Array
-  readonly offsets: Float64Array
-  readonly timestamps: Float64Array
+  partitions: Float64Array
+  offsets: Float64Array
+  timestamps: Float64Array
   /** A value is `buffers[i]` from `starts[i]` to `ends[i]`. The start of null is -1. */
-  readonly buffers: Buffer[] = []
-  readonly starts: Int32Array
-  readonly ends: Int32Array
+  buffers: Buffer[] = []
+  starts: Int32Array
+  ends: Int32Array
   /** Empty unless they were asked for, since they take time. */
-  readonly records: ReceivedRecord[] = []
+  records: ReceivedRecord[] = []
+  /** Once it is parsed: 1 for a row that is added, -1 for one that is taken back, 0 for none. */
+  weights = new Float64Array()
+  /** What the Postgres source says of a record, by its index before parsing. */
+  readonly marked = new Map<number, SourceColumns | undefined>()
   /** Why a record is unreadable, by its index. */
   readonly problems = new Map<number, string>()
   /** How often a statement has failed for one of its records. */
@@ -66,6 +75,33 @@ export class Batch {
     return this.#leftBytes <= 0
   }
 
+  /** The problems in order, one for each record. */
+  get unreadable(): [index: number, reason: string][] {
+    const { problems, offsets, partitions } = this
+    const isRepeated = (at: number) =>
+      problems.has(at + 1) &&
+      offsets[at] === offsets[at + 1] &&
+      partitions[at] === partitions[at + 1]
+    return [...problems].filter(([at]) => !isRepeated(at)).sort(([left], [right]) => left - right)
+  }
+
+  /** Gives each row the entries of its record, of which `indexes` has the index. */
+  spread(indexes: readonly number[]): void {
+    if (indexes.length === this.count) return
+    const picked = <Item>(items: ArrayLike<Item>) => indexes.map((index) => items[index]!)
+    this.count = indexes.length
+    this.partitions = new Float64Array(picked(this.partitions))
+    this.offsets = new Float64Array(picked(this.offsets))
+    this.timestamps = new Float64Array(picked(this.timestamps))
+    this.starts = new Int32Array(picked(this.starts))
+    this.ends = new Int32Array(picked(this.ends))
+    this.buffers = picked(this.buffers)
+    if (this.#keepsRecords) this.records = picked(this.records)
+    const reasons = indexes.map((index) => this.problems.get(index))
+    this.problems.clear()
+    for (const [row, reason] of reasons.entries()) if (reason) this.problems.set(row, reason)
+  }
+
   value(index: number): Buffer | null {
     const start = this.starts[index] ?? -1
     return start < 0 ? null : (this.buffers[index]?.subarray(start, this.ends[index]) ?? null)
@@ -83,6 +119,7 @@ export class Batch {
       if (this.#leftBytes <= 0) return false
       this.#leftBytes -= cursor.end - cursor.start + RECORD_OVERHEAD_BYTES
       const timestampMs = recordTimestampOf(batch, 0, cursor.timestampDelta)
+      if (mayBeMarked(cursor)) this.marked.set(this.count, sourceColumnsOf(cursor.headers()))
       this.#add(feed, offset, timestampMs, cursor.bytes, cursor.valueStart, cursor.valueEnd)
       if (this.#keepsRecords) this.records.push(recordAt(cursor, topic, partition, batch, 0))
     }
@@ -112,6 +149,17 @@ export class Batch {
     this.ends[index] = end
     feed.offset = offset + 1
   }
+}
+
+/** Looks for the name of the source's header, since decoding all headers takes long. */
+function mayBeMarked({ bytes, headersStart, end }: RecordCursor): boolean {
+  for (let at = headersStart; at + COLUMNS_HEADER.length < end; at++) {
+    let length = 0
+    while (bytes[at + length] === COLUMNS_HEADER.charCodeAt(length)) {
+      if (++length === COLUMNS_HEADER.length) return true
+    }
+  }
+  return false
 }
 
 /** Stands for a record of which only the place is known. */

@@ -2,13 +2,13 @@ import type { KafkaClient } from '../../../../client/kafka-client.ts'
 import { quoteName } from '../../engine/quoting.ts'
 import type { Source } from '../plan/declare-table.ts'
 import { millisSql } from '../plan/json-fields.ts'
-import { OWN_PREFIX, type TopicTable } from '../plan/topic-table.ts'
+import { hasChangeEvents, OWN_PREFIX, type TopicTable } from '../plan/topic-table.ts'
 import { LAST_WATERMARK } from '../plan/window-spec.ts'
 import type { Workspace } from '../workspace.ts'
 import { Batch } from './batch.ts'
 import { Feed } from './feed.ts'
 import { untilEnd } from './fetcher.ts'
-import { KEY_TEXT, type RecordParser } from './record-parser.ts'
+import { KEY_TEXT, KEYLESS_DELETE, type RecordParser } from './record-parser.ts'
 import { offsetsAt, type TopicMetadata } from './topic-offsets.ts'
 
 const ORDER = `${OWN_PREFIX}_order`
@@ -49,6 +49,10 @@ export class KeyedTable {
     this.#name = source.name
     this.#versions = versions
     this.#columns = source.table.columns.map(({ name }) => quoteName(name)).join(', ')
+  }
+
+  get warning(): string | undefined {
+    return this.#parser.warning
   }
 
   async create(): Promise<void> {
@@ -117,11 +121,15 @@ export class KeyedTable {
 
   async #load(batch: Batch): Promise<void> {
     await this.#parser.parse(batch)
-    const orders = Array.from(batch.starts, (_, index) =>
-      batch.problems.has(index) ? -1 : this.#order++,
+    const { weights, problems } = batch
+    const deleted = weights.map((weight) => (weight < 0 ? 1 : 0))
+    if (!hasChangeEvents(this.table)) {
+      this.#hasTombstones ||= deleted.includes(1)
+      for (const [index, reason] of problems) if (reason === KEYLESS_DELETE) problems.delete(index)
+    }
+    const orders = weights.map((weight, at) =>
+      weight === 0 || problems.has(at) ? -1 : this.#order++,
     )
-    const deleted = Array.from(batch.starts, (start) => (start < 0 ? 1 : 0))
-    this.#hasTombstones ||= deleted.includes(1)
     await this.#workspace.fill(`${this.#name}_marks`, [orders, deleted, batch.timestamps])
     this.#changes += await this.#workspace.run(
       `INSERT INTO ${this.#name}_changes ${this.#parsedChanges}`,

@@ -1,5 +1,6 @@
 import { foldName, quoteName, quoteText } from '../../engine/quoting.ts'
-import type { Column, MetadataColumn, PhysicalColumn } from '../../script/script.ts'
+import { tokensOf } from '../../engine/tokens.ts'
+import type { Column, MetadataColumn, PhysicalColumn, TypedColumn } from '../../script/script.ts'
 import type { TopicDecoder } from '../../topics/topic-decoder.ts'
 import type { Source } from '../plan/declare-table.ts'
 import {
@@ -10,13 +11,17 @@ import {
   shapeOf,
   valueSql,
 } from '../plan/json-fields.ts'
-import { type Encoding, OWN_PREFIX } from '../plan/topic-table.ts'
+import { EVENT_METADATA, hasChangeEvents, OWN_PREFIX } from '../plan/topic-table.ts'
 import { valueFailure, type Workspace } from '../workspace.ts'
 import type { Batch } from './batch.ts'
+import { ConnectRows } from './connect-rows.ts'
 import { DECODED, headerTexts, RecordTexts, SEPARATOR, TOMBSTONE } from './record-texts.ts'
 
 /** The text of the key, in the parsed rows of a table with a primary key. */
 export const KEY_TEXT = `${OWN_PREFIX}_key_text`
+/** 1 in a parsed row that is added, -1 in one that is taken back, and 0 in one to leave out. */
+export const WEIGHT = `${OWN_PREFIX}_weight`
+export const KEYLESS_DELETE = 'it deletes a row, but lacks the columns of the PRIMARY KEY'
 
 const TEXT = `${OWN_PREFIX}_text`
 const HEADERS = `${OWN_PREFIX}_headers`
@@ -26,7 +31,7 @@ const PROBLEM = `${OWN_PREFIX}_problem`
 
 /** Converts batches of records to rows with the declared columns of a table. */
 export class RecordParser {
-  /** The table with one row for each record of the last batch, in order. */
+  /** The table with one row for each entry of the last batch, in order. */
   readonly parsed: string
   /** Selects the declared columns from it. Those that no query uses are NULL. */
   readonly columns: string
@@ -34,6 +39,7 @@ export class RecordParser {
   readonly needsRecords: boolean
   readonly #workspace: Workspace
   readonly #source: Source
+  readonly #rows: ConnectRows
   readonly #texts: RecordTexts
   readonly #metadata: readonly MetadataColumn[]
   readonly #headers: readonly MetadataColumn[]
@@ -56,10 +62,12 @@ export class RecordParser {
     const { table, name } = source
     this.#workspace = workspace
     this.#source = source
-    this.#texts = new RecordTexts(decoder)
     this.#metadata = table.columns.filter((column) => column.kind === 'metadata')
     this.#headers = this.#metadata.filter(({ key }) => key === 'headers')
-    const hasPlaces = this.#metadata.some(({ key }) => /timestamp|partition|offset/.test(key))
+    const hasPlaces =
+      table.primaryKey.length > 0 ||
+      hasChangeEvents(table) ||
+      this.#metadata.some(({ key }) => /timestamp|partition|offset/.test(key))
     this.#places = hasPlaces ? `${name}_places` : undefined
     this.parsed = `${name}_parsed`
     this.needsRecords = table.key.fields.length > 0 || this.#headers.length > 0
@@ -67,36 +75,50 @@ export class RecordParser {
     this.#used = table.columns.filter(
       ({ name }) => needed.includes(name) || (usedColumns?.has(foldName(name)) ?? true),
     )
+    this.#rows = new ConnectRows(withInputs(source, this.#used))
+    this.#texts = new RecordTexts(decoder, table, this.#rows)
     const keyText = table.primaryKey.length > 0 ? [KEY_TEXT] : []
-    this.#stored = [PROBLEM, ...keyText, ...this.#used.map(({ name }) => quoteName(name))].join(
-      ', ',
-    )
+    this.#stored = [
+      PROBLEM,
+      WEIGHT,
+      ...keyText,
+      ...this.#used.map(({ name }) => quoteName(name)),
+    ].join(', ')
     // Names are qualified, since a field may be called rowid, like DuckDB's hidden column.
     const from = (column: Column) => (this.#used.includes(column) ? `${this.parsed}.` : 'NULL AS ')
     this.columns = table.columns.map((column) => from(column) + quoteName(column.name)).join(', ')
     this.#insert = this.#insertSql()
   }
 
+  /** A doubt about records that were read all the same. */
+  get warning(): string | undefined {
+    const { warning } = this.#rows
+    return warning && `${this.#source.table.topic}: ${warning}`
+  }
+
   async create(): Promise<void> {
     const { table } = this.#source
     await this.#workspace.run(`CREATE TABLE ${this.parsed} AS SELECT ${this.#stored}
-      FROM (SELECT *, 0 AS ${PROBLEM}, '' AS ${KEY_TEXT} FROM ${quoteName(table.name)})`)
+      FROM (SELECT *, 0 AS ${PROBLEM}, 1::DOUBLE AS ${WEIGHT}, '' AS ${KEY_TEXT} FROM ${quoteName(table.name)})`)
     if (this.#places === undefined) return
-    const columns = ['timestamp', 'partition', 'offset'].map((key) => `${OWN_PREFIX}_${key} DOUBLE`)
+    const columns = ['timestamp', 'partition', 'offset', 'weight'].map(
+      (key) => `${OWN_PREFIX}_${key} DOUBLE`,
+    )
     await this.#workspace.run(`CREATE TABLE ${this.#places} (${columns.join(', ')})`)
   }
 
   /**
    * Fills `parsed`, which must be empty, and adds to the problems of the batch. Resolves to the
-   * event time of each record, or NaN.
+   * event time of each row, or NaN. Rejects with `QueryError` for a change that cannot be applied.
    */
   async parse(batch: Batch): Promise<Float64Array> {
     const { table } = this.#source
-    const blobs = [await this.#texts.values(batch, table.value)]
+    const blobs = [await this.#texts.values(batch)]
     if (table.key.fields.length > 0) blobs.push(await this.#texts.keys(batch.records, table.key))
     for (const { type } of this.#headers) blobs.push(headerTexts(batch.records, type))
     if (this.#places !== undefined) {
-      await this.#workspace.fill(this.#places, [batch.timestamps, batch.partitions, batch.offsets])
+      const { timestamps, partitions, offsets, weights } = batch
+      await this.#workspace.fill(this.#places, [timestamps, partitions, offsets, weights])
     }
     await this.#insertRows(blobs)
     const time = table.watermark ? `try(${millisSql(quoteName(table.watermark.column))})` : 'NULL'
@@ -106,7 +128,9 @@ export class RecordParser {
     for (let index = 0; index < problems.length; index++) {
       const problem = problems[index]!
       if (problem < 0 || batch.problems.has(index)) continue
-      batch.problems.set(index, this.#checks[problem]?.reason ?? '')
+      // Debezium's tombstone only repeats the event before it.
+      if (hasChangeEvents(table) && batch.starts[index]! < 0) batch.weights[index] = 0
+      else batch.problems.set(index, this.#checks[problem]?.reason ?? '')
     }
     return times
   }
@@ -139,9 +163,15 @@ export class RecordParser {
     const add = (columns: readonly string[]) => {
       sql = `(SELECT *, ${columns.join(', ')} FROM ${sql})`
     }
+    const ofEvent = this.#metadata
+      .filter(({ key }) => EVENT_METADATA.has(key))
+      .map((column) => ({ name: `${OWN_PREFIX}_${column.key}`, column }))
+    const object = objectSql(TEXT, [...table.value.fields, ...ofEvent])
+    const weight = `if(ends_with(${TEXT}, ${quoteText(TOMBSTONE)}), 0, 1) AS ${WEIGHT}`
     add([
-      `${this.#usesTry ? 'try' : ''}(${objectSql(TEXT, table.value)}) AS ${VALUE}`,
-      ...(hasKey ? [`try(${objectSql(KEY_TEXT, table.key)}) AS ${KEY}`] : []),
+      ...(this.#places === undefined ? [weight] : []),
+      `${this.#usesTry ? 'try' : ''}(${object}) AS ${VALUE}`,
+      ...(hasKey ? [`try(${objectSql(KEY_TEXT, table.key.fields)}) AS ${KEY}`] : []),
     ])
     this.#checks.push({ sql: `${VALUE} IS NULL`, reason: 'it is not valid JSON' })
     add(
@@ -166,7 +196,12 @@ export class RecordParser {
       this.#checks.push({ sql: `${value} IS NULL`, reason: `${column.name} is missing or null` })
     }
     const cases = this.#checks.map((check, index) => `WHEN ${check.sql} THEN ${index}`)
-    const problem = `CASE WHEN ends_with(${TEXT}, ${quoteText(TOMBSTONE)}) THEN -1 ${cases.join(' ')} ELSE -1 END`
+    if (table.primaryKey.length > 0) {
+      const sql = table.primaryKey.map((name) => `${quoteName(name)} IS NULL`).join(' OR ')
+      cases.unshift(`WHEN ${WEIGHT} < 0 THEN if(${sql}, ${this.#checks.length}, -1)`)
+      this.#checks.push({ sql, reason: KEYLESS_DELETE })
+    }
+    const problem = `CASE WHEN ${WEIGHT} = 0 THEN -1 ${cases.join(' ')} ELSE -1 END`
     return `INSERT INTO ${this.parsed}
       SELECT ${this.#stored} FROM (SELECT *, ${problem} AS ${PROBLEM} FROM ${sql})`
   }
@@ -191,6 +226,8 @@ export class RecordParser {
 
   #metadataSql(column: MetadataColumn): string {
     const { key, type } = column
+    if (EVENT_METADATA.has(key))
+      return valueSql(type, fieldSql(VALUE, `${OWN_PREFIX}_${key}`), 'true')
     if (key === 'topic') return quoteText(this.#source.table.topic)
     if (key === 'timestamp') return `try(epoch_ms(nullif(${OWN_PREFIX}_timestamp, -1)::BIGINT))`
     if (key !== 'headers') return `TRY_CAST(${OWN_PREFIX}_${key} AS ${type.sql})`
@@ -199,7 +236,16 @@ export class RecordParser {
   }
 }
 
-function objectSql(text: string, { fields }: Encoding): string {
+/** The names of these columns, and of those that they are computed from. */
+function withInputs({ table, computed }: Source, columns: readonly Column[]): Set<string> {
+  const folded = new Set(columns.map(({ name }) => foldName(name)))
+  for (const { name, sql } of computed.toReversed()) {
+    if (folded.has(foldName(name))) for (const { text } of tokensOf(sql)) folded.add(foldName(text))
+  }
+  return new Set(table.columns.map(({ name }) => name).filter((name) => folded.has(foldName(name))))
+}
+
+function objectSql(text: string, fields: readonly { name: string; column: TypedColumn }[]): string {
   const shapes = fields.map(({ name, column }) => [name, shapeOf(column.type)])
   const shape = JSON.stringify(Object.fromEntries(shapes.length > 0 ? shapes : [[TEXT, 'VARCHAR']]))
   return `from_json(${text}, ${quoteText(shape)})`

@@ -1,12 +1,24 @@
 import { isUtf8 } from 'node:buffer'
+import { exactText, isExactObject } from '../../../../base/json/exact-json.ts'
 import type { ReceivedRecord } from '../../../../client/received-records.ts'
+import { partitionKey } from '../../../../client/topic-partition.ts'
 import { schemaIdOf } from '../../../schemas/wire-format.ts'
 import type { ColumnType } from '../../script/column-type.ts'
+import {
+  type Envelope,
+  EnvelopeReader,
+  exactJsonOf,
+  mayBeEnvelope,
+} from '../../topics/connect-envelope.ts'
 import type { Unreadable } from '../../topics/data-type.ts'
+import type { SourceColumns } from '../../topics/source-columns.ts'
 import type { TopicDecoder } from '../../topics/topic-decoder.ts'
-import type { Encoding } from '../plan/topic-table.ts'
+import { QueryError } from '../contract.ts'
+import { type Encoding, hasChangeEvents, type TopicTable } from '../plan/topic-table.ts'
 import { rawField } from '../raw-format.ts'
 import type { Batch } from './batch.ts'
+import { type Change, ChangeEvents, type Inapplicable } from './change-events.ts'
+import { type ConnectRows, SCHEMALESS } from './connect-rows.ts'
 
 /** Stands between the texts of records. JSON cannot contain it. */
 export const SEPARATOR = 30
@@ -24,22 +36,35 @@ const NO_OBJECT: Unreadable = { reason: 'it is not a JSON object' }
 /** Converts the records of a batch to one text of JSON objects, so that DuckDB gets it at once. */
 export class RecordTexts {
   readonly #decoder: TopicDecoder
+  readonly #table: TopicTable
+  readonly #rows: ConnectRows
+  readonly #events: ChangeEvents
+  readonly #envelopes = new EnvelopeReader()
   #buffer = Buffer.alloc(0)
 
-  constructor(decoder: TopicDecoder) {
+  constructor(decoder: TopicDecoder, table: TopicTable, rows: ConnectRows) {
     this.#decoder = decoder
+    this.#table = table
+    this.#rows = rows
+    this.#events = new ChangeEvents(table, rows)
   }
 
-  /** The result is valid until the next call. Adds to the problems of the batch. */
-  async values(batch: Batch, encoding: Encoding): Promise<Buffer> {
-    const { buffers, starts, ends, count } = batch
+  /** The result is valid until the next call. Sets the batch's weights, and adds to its problems. */
+  async values(batch: Batch): Promise<Buffer> {
+    if (hasChangeEvents(this.#table)) return this.#changes(batch)
+    const { value: encoding, primaryKey } = this.#table
+    const { buffers, starts, ends, count, marked } = batch
+    batch.weights = new Float64Array(count).fill(1)
+    const mayUnwrap = this.#mayUnwrap(encoding)
     const isRaw = encoding.format === 'raw'
     const others: number[] = []
     for (let index = 0; index < count; index++) {
       const start = starts[index]!
       const isObject =
         start >= 0 && start < ends[index]! && buffers[index]![start] === OPENING_BRACE
-      if (isRaw || !isObject) others.push(index)
+      if (start < 0) batch.weights[index] = primaryKey.length > 0 ? -1 : 0
+      const isPlain = isObject && !(mayUnwrap && mayBeEnvelope(buffers[index]!, start, ends[index]))
+      if (isRaw || !isPlain || (marked.size > 0 && marked.get(index))) others.push(index)
     }
     const joined = await this.#join(batch, encoding, others)
     if (isUtf8(joined) && separatorsIn(joined) === count - 1) return joined
@@ -57,9 +82,10 @@ export class RecordTexts {
     return joinedTexts(records, ({ key }) => {
       if (key === null) return '{}'
       const isBinary = format === 'raw' || (schemaIdOf(key) !== undefined && !hasSchema(key))
-      const text = isBinary ? undefined : this.#decoder.jsonText(key)
+      const text = isBinary ? undefined : this.#jsonText(key, encoding)
       if (typeof text !== 'string' || text.includes('\x1e') || text.includes('\0')) {
-        const raw = fields.length === 1 ? rawObject(key, encoding) : undefined
+        const isObject = typeof text === 'object' && key[0] === OPENING_BRACE && isUtf8(key)
+        const raw = fields.length === 1 && !isObject ? rawObject(key, encoding) : undefined
         return typeof raw === 'string' ? raw : `{"":"${key.toString('hex')}"}`
       }
       if (text.startsWith('{')) return text
@@ -76,7 +102,8 @@ export class RecordTexts {
     for (let index = 0; index < count; index++)
       sizeBytes += starts[index]! < 0 ? 0 : ends[index]! - starts[index]!
     const texts = values.map((value, at) => {
-      const text = value === null ? TOMBSTONE : this.#textOf(value, encoding)
+      const text =
+        value === null ? TOMBSTONE : this.#textOf(value, encoding, batch.marked.get(others[at]!))
       if (typeof text !== 'string') problems.set(others[at]!, text.reason)
       return typeof text === 'string' ? text : '{}'
     })
@@ -99,13 +126,88 @@ export class RecordTexts {
     return target.subarray(0, at - 1)
   }
 
-  #textOf(value: Buffer, encoding: Encoding): string | Unreadable {
+  #textOf(value: Buffer, encoding: Encoding, marked?: SourceColumns): string | Unreadable {
     if (encoding.format === 'raw') return rawObject(value, encoding)
-    const text = this.#decoder.jsonText(value)
+    const text = this.#jsonText(value, encoding, marked)
     if (typeof text !== 'string') return text
     if (!/^[ \t\r\n]*\{/.test(text) || text.includes('\x1e')) return NO_OBJECT
     return schemaIdOf(value) === undefined ? text : text + DECODED
   }
+
+  /** What Kafka Connect has written is converted by its schema. All else stays as it is. */
+  #jsonText(bytes: Buffer, encoding: Encoding, marked?: SourceColumns): string | Unreadable {
+    const { fields } = encoding
+    const converted = ({ payload, type }: Envelope) => {
+      if (!isExactObject(payload)) return exactText(payload)
+      // A tombstone finds its row by the text of the whole key.
+      const whole = encoding === this.#table.key ? [`"":${exactText(payload)}`] : []
+      return this.#rows.text(fields, payload, type, marked, whole)
+    }
+    const envelope = this.#mayUnwrap(encoding) ? this.#envelopes.read(bytes) : undefined
+    const isInside = (name: string) => !isOfEnvelope(name) || envelope?.type?.fields?.has(name)
+    if (envelope && fields.every(({ name }) => isInside(name))) return converted(envelope)
+    const decoded = this.#decoder.decode(bytes)
+    const text = this.#decoder.jsonText(bytes, decoded)
+    const known = decoded && 'json' in decoded ? decoded.connectType : undefined
+    const type = !decoded && hasChangeEvents(this.#table) ? SCHEMALESS : known
+    const payload = typeof text === 'string' && (type || marked) ? exactJsonOf(text) : undefined
+    return isExactObject(payload) ? converted({ payload, type }) : text
+  }
+
+  /** A table that declares only `schema` and `payload` reads Connect's envelope as it is. */
+  #mayUnwrap({ fields }: Encoding): boolean {
+    return fields.some(({ name }) => !isOfEnvelope(name))
+  }
+
+  async #changes(batch: Batch): Promise<Buffer> {
+    const { topic, primaryKey, value: encoding } = this.#table
+    const values = Array.from(batch.starts, (_, index) => batch.value(index))
+    await this.#decoder.prepare(values)
+    const rows: { index: number; weight: number; text: string | Unreadable }[] = []
+    for (const [index, value] of values.entries()) {
+      const changes = value && this.#changesIn(value, batch.marked.get(index))
+      if (value === null || changes === null) {
+        rows.push({ index, weight: primaryKey.length > 0 ? -1 : 0, text: TOMBSTONE })
+      } else if (Array.isArray(changes)) {
+        const end = schemaIdOf(value) === undefined ? '' : DECODED
+        for (const [weight, text] of changes)
+          rows.push({ index, weight, text: typeof text === 'string' ? text + end : text })
+      } else if (encoding.ignoresErrors) {
+        rows.push({ index, weight: 0, text: { reason: changes.refusal } })
+      } else {
+        const partition = partitionKey({ topic, partition: batch.partitions[index]! })
+        const what = `the event at offset ${batch.offsets[index]} of ${partition} cannot be applied`
+        const advice = `'${encoding.format}.ignore-parse-errors' = 'true' skips such events`
+        throw new QueryError(`${what}: ${changes.refusal}. ${advice}`)
+      }
+    }
+    batch.spread(rows.map(({ index }) => index))
+    batch.weights = new Float64Array(rows.map(({ weight }) => weight))
+    for (const [at, { text }] of rows.entries()) {
+      if (typeof text !== 'string') batch.problems.set(at, text.reason)
+    }
+    return joinedTexts(rows, ({ text }) => (typeof text === 'string' ? text : '{}'))
+  }
+
+  /** Null for a tombstone in an envelope. */
+  #changesIn(value: Buffer, marked: SourceColumns | undefined): Change[] | Inapplicable | null {
+    const envelope = this.#envelopes.read(value)
+    if (envelope !== undefined) {
+      const { payload, type = SCHEMALESS } = envelope
+      return payload === null ? null : this.#events.changes({ payload, type }, marked)
+    }
+    const decoded = this.#decoder.decode(value)
+    const text = this.#decoder.jsonText(value, decoded)
+    if (typeof text !== 'string') return [[1, text]]
+    const hasTypes = decoded && 'json' in decoded && decoded.connectType
+    const isAvro = this.#table.value.format === 'debezium-avro-confluent'
+    const type = hasTypes || (isAvro ? undefined : SCHEMALESS)
+    return this.#events.changes({ payload: exactJsonOf(text) ?? null, type }, marked)
+  }
+}
+
+function isOfEnvelope(name: string): boolean {
+  return name === 'schema' || name === 'payload'
 }
 
 /** Returns the index after the values that lie close behind that of `first`, up to `limit`. */

@@ -7,25 +7,38 @@ import { type Statement, type TypedColumn, writtenColumns } from '../../script/s
 import type { ResultColumn } from '../workspace.ts'
 import { fieldSql } from './json-fields.ts'
 import { isTopicName } from './options.ts'
-import type { Encoding, TopicTable } from './topic-table.ts'
+import { type Encoding, hasChangeEvents, OWN_PREFIX, type TopicTable } from './topic-table.ts'
 
 /** Where the rows of a statement go, and how they become records. */
 export interface Sink {
   /** Undefined for a bare SELECT. */
   readonly topic: string | undefined
   readonly table: TopicTable | undefined
+  /** For a table that takes upserts: the indexes of its primary key among the results. */
+  readonly keyColumns: readonly number[] | undefined
   /** Wraps a query in one for four texts: the value, the key, the timestamp and the headers. */
   select(query: string): string
 }
 
-/** Columns go to a declared table by position, and are cast to its types. Throws `SqlError`. */
+const KIND = `${OWN_PREFIX}_kind`
+const TEXT: ColumnType = { kind: 'string', sql: 'VARCHAR' }
+
+/**
+ * Columns go to a declared table by position, and are cast to its types. With `changes`, the query
+ * has one more column after the results: `+I`, `-U`, `+U` or `-D`. Throws `SqlError`.
+ */
 export function sinkOf(
   sql: SqlText,
   { target, columns: listed, at }: Statement,
   table: TopicTable | undefined,
   results: readonly ResultColumn[],
+  changes = false,
 ): Sink {
-  const aliases = results.map((_, index) => `c${index}`).join(', ')
+  const aliases = [...results.map((_, index) => `c${index}`), ...(changes ? [KIND] : [])].join(', ')
+  const hasEvents = table !== undefined && hasChangeEvents(table)
+  if (changes && target !== undefined && !hasEvents && !table?.primaryKey.length) {
+    throw sql.errorAt(target.at, appendOnlyReason(target.name, table, results))
+  }
   const refuseCount = (count: number) => {
     if (count === results.length) return
     const reason = `the query has ${results.length} columns, but ${target?.name} takes ${count}`
@@ -37,18 +50,22 @@ export function sinkOf(
     }
     if (listed.length > 0) refuseCount(listed.length)
     const taken = new Set<string>()
-    const members = results.map(({ name: own, type }, index) => {
-      const wanted = listed[index]?.name ?? own
+    const unique = (wanted: string) => {
       let name = wanted
       for (let count = 0; taken.has(foldName(name)); count++) name = `${wanted}${count}`
       taken.add(foldName(name))
+      return name
+    }
+    const kind = changes ? [{ name: unique('op'), type: TEXT, value: KIND }] : []
+    const members = results.map(({ name: own, type }, index) => {
+      const name = unique(listed[index]?.name ?? own)
       const value = isZoned(type) ? `CAST(c${index} AS TIMESTAMP)` : `c${index}`
       return { name, type: typeOfResult(type), value }
     })
-    const value = objectSql(members, false)
+    const value = objectSql([...kind, ...members], false)
     const select = (query: string) =>
       `SELECT ${value}, NULL, NULL, NULL FROM (${query}) AS result(${aliases})`
-    return { topic: target?.name, table, select }
+    return { topic: target?.name, table, keyColumns: undefined, select }
   }
   const stored = writtenColumns(table)
   const filled = listed.map(({ name, at: place }) => {
@@ -63,11 +80,24 @@ export function sinkOf(
     const index = order.indexOf(column)
     return `CAST(${index < 0 ? 'NULL' : `c${index}`} AS ${column.type.sql}) AS ${quoteName(column.name)}`
   })
+  casts.push(`${changes ? KIND : "'+I'"} AS ${KIND}`)
+  const { primaryKey } = table
+  const isUpsert = primaryKey.length > 0 && !hasEvents
+  const keyColumns = primaryKey.map((key) => order.findIndex(({ name }) => name === key))
+  const inKey = table.key.fields.map(({ column }) => column.name)
+  const isOwnKey =
+    inKey.length === primaryKey.length && inKey.every((name) => primaryKey.includes(name))
+  if (changes && isUpsert && (keyColumns.includes(-1) || !isOwnKey)) {
+    const reason = `the query updates rows, so it must fill the PRIMARY KEY of ${table.name}`
+    throw sql.errorAt(target?.at ?? at, `${reason}, and 'key.fields' must not differ from that`)
+  }
+  const row = encodedSql(sql, table, table.value)
   const metadata = (key: string) =>
     stored.find((each) => each.kind === 'metadata' && each.key === key)
   const [timestamp, headers] = [metadata('timestamp'), metadata('headers')]
   const texts = [
-    ...[table.value, table.key].map((encoding) => encodedSql(sql, table, encoding)),
+    hasEvents ? eventSql(row) : `CASE WHEN ${KIND} <> '-D' THEN ${row} END`,
+    encodedSql(sql, table, table.key),
     timestamp ? `epoch_ms(${quoteName(timestamp.name)})` : 'NULL',
     headers
       ? `to_json(map_entries(${jsonSql(headers.type, quoteName(headers.name), false)}))`
@@ -75,12 +105,66 @@ export function sinkOf(
   ]
   const select = (query: string) =>
     `SELECT ${texts.join(', ')} FROM (SELECT ${casts.join(', ')} FROM (${query}) AS result(${aliases}))`
-  return { topic: table.topic, table, select }
+  return { topic: table.topic, table, keyColumns: isUpsert ? keyColumns : undefined, select }
+}
+
+/** As in Flink, an update is a delete and an insert. */
+function eventSql(row: string): string {
+  const byKind = (added: string, removed: string) =>
+    `if(starts_with(${KIND}, '+'), '${added}', '${removed}')`
+  const start = byKind('{"before":null,"after":', '{"before":')
+  return `${start} || ${row} || ${byKind(',"op":"c"}', ',"after":null,"op":"d"}')}`
+}
+
+function appendOnlyReason(
+  name: string,
+  table: TopicTable | undefined,
+  results: readonly ResultColumn[],
+): string {
+  const columns = table
+    ? writtenColumns(table).map((column) => `${shownName(column.name)} ${column.typeSql.text}`)
+    : results.map(
+        (column) => `${shownName(column.name)} ${declaredType(typeOfResult(column.type))}`,
+      )
+  const create = `CREATE TABLE ${shownName(name)} (${columns.join(', ')}`
+  return [
+    `the query updates and deletes rows, but ${name} only takes new ones. Declare its key, or a format for changes:`,
+    `${create}, PRIMARY KEY (…) NOT ENFORCED);`,
+    `${create}) WITH ('format' = 'debezium-json');`,
+  ].join('\n  ')
+}
+
+function shownName(name: string): string {
+  return /^[a-z_]\w*$/i.test(name) ? name : quoteName(name)
+}
+
+/** A type of Flink that can take the values of a result. */
+function declaredType(type: ColumnType): string {
+  switch (type.kind) {
+    case 'bytes':
+      return 'BYTES'
+    case 'timestamp':
+      return 'TIMESTAMP_LTZ'
+    case 'array':
+      return `ARRAY<${declaredType(type.element)}>`
+    case 'map':
+      return `MAP<${declaredType(type.key)}, ${declaredType(type.value)}>`
+    case 'row':
+      return `ROW<${type.fields.map((each) => `${shownName(each.name)} ${declaredType(each.type)}`).join(', ')}>`
+    default:
+      if (/^[A-Z]*INT(EGER)?$/.test(type.sql)) return 'BIGINT'
+      return /^(DECIMAL\(|(BOOLEAN|FLOAT|DOUBLE|DATE|TIME|TIMESTAMP)$)/.test(type.sql)
+        ? type.sql
+        : 'STRING'
+  }
 }
 
 function encodedSql(sql: SqlText, table: TopicTable, { format, fields, isIso }: Encoding): string {
-  if (format === 'avro-confluent' || format === 'protobuf') {
-    throw sql.errorAt(table.at, `${table.name} cannot be written as ${format}, only as json or raw`)
+  if (format?.endsWith('avro-confluent') || format === 'protobuf') {
+    throw sql.errorAt(
+      table.at,
+      `${table.name} cannot be written as ${format}, only as json, debezium-json or raw`,
+    )
   }
   const members = fields.map(({ name, column }) => ({
     name,

@@ -21,7 +21,7 @@ export interface TopicTable extends Table {
 /** How the key or the value of a record holds columns. */
 export interface Encoding {
   /** Undefined if none is declared: JSON, or the Schema Registry's wire format. */
-  readonly format: 'json' | 'raw' | 'avro-confluent' | 'protobuf' | undefined
+  readonly format: (typeof FORMATS)[number] | undefined
   readonly fields: readonly { readonly name: string; readonly column: PhysicalColumn }[]
   /** Whether timestamps are written with a T. */
   readonly isIso: boolean
@@ -43,7 +43,13 @@ export function refuseReservedName(sql: SqlText, { name, at }: Name): void {
   throw sql.errorAt(at, `names that begin with ${OWN_PREFIX} are reserved`)
 }
 
-const FORMATS = ['json', 'raw', 'avro-confluent', 'protobuf'] as const
+/** Whether the records are Debezium's events, which also update and delete rows. */
+export function hasChangeEvents({ value }: Pick<TopicTable, 'value'>): boolean {
+  return value.format?.startsWith('debezium-') ?? false
+}
+
+const KEY_FORMATS = ['json', 'raw', 'avro-confluent', 'protobuf'] as const
+const FORMATS = [...KEY_FORMATS, 'debezium-json', 'debezium-avro-confluent'] as const
 const MODES = ['latest-offset', 'group-offsets', 'timestamp', 'specific-offsets'] as const
 /** They say how Flink connects, or tune it, and change no result. */
 const OF_FLINK = new RegExp(
@@ -51,8 +57,8 @@ const OF_FLINK = new RegExp(
     /^properties\./,
     /^sink\.(delivery-guarantee|semantic|transaction|parallelism|buffer-flush)/,
     /^scan\.(parallelism|topic-partition-discovery\.interval|watermark\.(emit|alignment)\.)/,
-    /^((key|value)\.)?(avro-confluent|protobuf)\./,
-    /^((key|value)\.)?json\.(encode\.decimal-as-plain-number|map-null-key\.|decode\.json-parser)/,
+    /^((key|value)\.)?((debezium-)?avro-confluent|protobuf)\./,
+    /^((key|value)\.)?(debezium-)?json\.(encode\.decimal-as-plain-number|map-null-key\.|decode\.json-parser)/,
   ]
     .map(({ source }) => source)
     .join('|'),
@@ -64,6 +70,22 @@ const METADATA: ReadonlyMap<string, readonly [ColumnType['kind'], example: strin
   ['offset', ['integer', 'BIGINT']],
   ['topic', ['string', 'STRING']],
   ['headers', ['map', 'MAP<STRING, BYTES>']],
+  ['value.ingestion-timestamp', ['timestamp', 'TIMESTAMP_LTZ(3)']],
+  ['value.source.timestamp', ['timestamp', 'TIMESTAMP_LTZ(3)']],
+  ['value.source.database', ['string', 'STRING']],
+  ['value.source.schema', ['string', 'STRING']],
+  ['value.source.table', ['string', 'STRING']],
+  ['value.source.properties', ['map', 'MAP<STRING, STRING>']],
+])
+
+/** Where a change event has its metadata. */
+export const EVENT_METADATA: ReadonlyMap<string, readonly string[]> = new Map([
+  ['value.ingestion-timestamp', ['ts_ms']],
+  ['value.source.timestamp', ['source', 'ts_ms']],
+  ['value.source.database', ['source', 'db']],
+  ['value.source.schema', ['source', 'schema']],
+  ['value.source.table', ['source', 'table']],
+  ['value.source.properties', ['source']],
 ])
 
 /** Throws `SqlError`. */
@@ -76,10 +98,6 @@ export function topicTable(sql: SqlText, table: Table, settings: Settings): Topi
   }
   if (connector === 'upsert-kafka' && table.primaryKey.length === 0) {
     throw sql.errorAt(table.at, 'a table of upsert-kafka needs a PRIMARY KEY')
-  }
-  for (const column of table.columns) {
-    refuseReservedName(sql, column)
-    if (column.kind === 'metadata') checkMetadata(sql, column)
   }
   const physical = table.columns.filter((column) => column.kind === 'physical')
   const keyed = keyColumns(sql, table, physical, options)
@@ -102,16 +120,24 @@ export function topicTable(sql: SqlText, table: Table, settings: Settings): Topi
     idleMs: options.duration('scan.watermark.idle-timeout') ?? settings.idleMs,
     writesFirstPartition: options.oneOf('sink.partitioner', 'default', 'fixed') === 'fixed',
   }
+  const hasEvents = hasChangeEvents(result)
+  if (hasEvents && connector === 'upsert-kafka') {
+    throw sql.errorAt(table.at, `the format ${result.value.format} needs 'connector' = 'kafka'`)
+  }
+  for (const column of table.columns) {
+    refuseReservedName(sql, column)
+    if (column.kind === 'metadata') checkMetadata(sql, column, hasEvents)
+  }
   options.refuseOthers('option', OF_FLINK)
   return result
 }
 
 const ENDS = ['unbounded', ...MODES] as const
 
-function checkMetadata(sql: SqlText, { key, type, at }: MetadataColumn): void {
+function checkMetadata(sql: SqlText, { key, type, at }: MetadataColumn, hasEvents: boolean): void {
   const [kind, example] = METADATA.get(key) ?? []
-  if (kind === undefined) {
-    const known = [...METADATA.keys()]
+  const known = [...METADATA.keys()].filter((each) => hasEvents || !EVENT_METADATA.has(each))
+  if (!known.includes(key)) {
     const advice = didYouMean(key, known, `; there are ${known.join(', ')}`)
     throw sql.errorAt(at, `there is no metadata '${key}'${advice}`)
   }
@@ -144,7 +170,7 @@ function encodingOf(
   prefix: string,
   fields: Encoding['fields'],
 ): Encoding {
-  const format = options.oneOf(`${prefix}format`, ...FORMATS)
+  const format = options.oneOf(`${prefix}format`, ...(prefix === 'key.' ? KEY_FORMATS : FORMATS))
   const [only, another] = fields
   const isPlain = /string|bytes|integer/.test(only?.column.type.kind ?? '')
   if (format === 'raw' && (another !== undefined || !isPlain)) {
@@ -154,8 +180,11 @@ function encodingOf(
   options.oneOf(`${prefix}json.fail-on-missing-field`, 'false')
   options.oneOf(`${prefix}raw.charset`, 'UTF-8')
   options.oneOf(`${prefix}raw.endianness`, 'big-endian')
-  const standard = options.oneOf(`${prefix}json.timestamp-format.standard`, 'SQL', 'ISO-8601')
-  const ignoresErrors = options.flag(`${prefix}json.ignore-parse-errors`) ?? false
+  const own = prefix + (format?.startsWith('debezium-') ? format : 'json')
+  // Each record shows whether it has a schema.
+  if (format === 'debezium-json') options.flag(`${own}.schema-include`)
+  const standard = options.oneOf(`${own}.timestamp-format.standard`, 'SQL', 'ISO-8601')
+  const ignoresErrors = options.flag(`${own}.ignore-parse-errors`) ?? false
   return { format, fields, isIso: standard === 'ISO-8601', ignoresErrors }
 }
 
