@@ -55,7 +55,7 @@ export class Stream {
     await this.parser.create()
     const fields = ['index', 'slot', 'offset', 'watermark']
     const own = (field: string) => `${OWN_PREFIX}_${field}`
-    const record = fields.map((field) => `"${field}" := ${own(field)}`)
+    const record = [...fields, 'weight'].map((field) => `"${field}" := ${own(field)}`)
     // OFFSET keeps the conditions of a query away from the records that are left out here.
     await this.#workspace.run(`
       CREATE TABLE ${this.#name}_marks (${fields.map((field) => `${own(field)} DOUBLE`).join(', ')});
@@ -117,12 +117,11 @@ export class Stream {
   /** Makes the view show the readable records of a batch, and advances the watermarks. */
   async load(batch: Batch, nowMs: number, maxFutureMs: number): Promise<void> {
     const times = await this.parser.parse(batch)
-    const { count, problems, starts, offsets } = batch
+    const { count, problems, weights, offsets } = batch
     const stepMs = Math.ceil(maxFutureMs / FUTURE_STEPS) || 1
     const latestMs = Math.ceil((nowMs + maxFutureMs) / stepMs) * stepMs
     const indexes = new Float64Array(count).fill(-1)
     const [slots, watermarks] = [new Float64Array(count), new Float64Array(count)]
-    const hasTime = this.table.watermark !== undefined
     this.earliestTime = Infinity
     this.isDisordered = false
     for (let index = 0, last = -1; index < count; index++) {
@@ -130,9 +129,9 @@ export class Stream {
       const { watermark, slot } = partition
       if (slot !== last) partition.earlierWatermark = watermark
       last = slot
-      if (starts[index]! < 0 || (problems.size > 0 && problems.has(index))) continue
+      if (weights[index] === 0 || (problems.size > 0 && problems.has(index))) continue
       const time = times[index]!
-      if (hasTime && !partition.accepts(offsets[index]!, time, latestMs)) {
+      if (!Number.isNaN(time) && !partition.accepts(offsets[index]!, time, latestMs)) {
         problems.set(index, "its time is further in the future than 'ottla.max-future' allows")
         continue
       }

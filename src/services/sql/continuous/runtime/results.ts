@@ -47,7 +47,7 @@ export class Results {
   }
 
   async unreadable({ topic }: TopicTable, batch: Batch): Promise<void> {
-    const problems = [...batch.problems].sort(([left], [right]) => left - right)
+    const problems = batch.unreadable
     const [index, reason] = problems.at(-1) ?? []
     if (index === undefined) return
     const partition = partitionKey({ topic, partition: batch.partitions[index] ?? 0 })
