@@ -19,6 +19,7 @@ const SLOW = [
   'test/unit/broker/quorum/{raft-simulation,three-nodes}.test.ts',
   'test/unit/broker/replica/random-run.test.ts',
   'test/unit/cli/local-cluster/{health,ottla-cluster}.test.ts',
+  'test/unit/services/sql/continuous/unwindowed.test.ts',
 ]
 
 const LONG = {

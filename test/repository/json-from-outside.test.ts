@@ -15,6 +15,7 @@ const UNLIMITED = {
     'src/gateways/mqtt/store/topic.ts',
     'src/gateways/pubsub/store.ts',
     'src/services/sql/continuous/state/checkpoint.ts',
+    'src/services/sql/continuous/operators/operator.ts',
   ],
   'what DuckDB or Postgres writes for a query of ours, outside the thread of the services': [
     'src/services/connect/postgres/source/catalog.ts',

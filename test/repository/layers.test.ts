@@ -99,7 +99,7 @@ const layersIn: Record<string, string[][]> = {
   'src/services/sql': [['.'], ['adhoc', 'continuous', 'flink'], ['script'], ['engine', 'topics']],
   'src/services/sql/continuous': [
     ['runtime'],
-    ['windows'],
+    ['windows', 'operators'],
     ['state'],
     ['output'],
     ['input'],

@@ -16,7 +16,7 @@ export interface CheckedScript {
 }
 
 export interface QueryLimits {
-  /** Of DuckDB. State beyond it spills to disk. Default: 256 MiB. */
+  /** Of DuckDB, which spills to disk beyond it. Operators may take as much again. Default: 256 MiB. */
   readonly memoryBytes?: number | undefined
   /** The most that may spill. Beyond it, the query fails. Default: 10 GiB. */
   readonly spillBytes?: number | undefined
@@ -62,9 +62,9 @@ export interface QueryStatus extends Readonly<Counts> {
   readonly heldBy: TopicPartition | undefined
   /** Offsets between its positions and the ends of its streams. */
   readonly lag: number
-  /** Rows in open windows and in joined tables. */
+  /** Rows in open windows and in joined tables, and the keys and waiting rows of operators. */
   readonly stateRows: number
-  /** What DuckDB holds in memory and on disk. */
+  /** What DuckDB and the operators hold in memory and on disk. */
   readonly stateBytes: number
   /** The place of the last unreadable record of this run, and why. It may quote the record. */
   readonly lastUnreadable: string | undefined

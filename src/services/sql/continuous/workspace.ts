@@ -35,6 +35,7 @@ export class Workspace {
   readonly database: Database
   /** The size of the records that are processed together. */
   readonly batchBytes: number
+  readonly memoryBytes: number
   readonly #limits: Limits
   readonly #clock: Pick<Clock, 'after'> | undefined
   readonly #prepared = new Map<string, DuckDBPreparedStatement>()
@@ -42,6 +43,7 @@ export class Workspace {
 
   private constructor(database: Database, limits: Limits, clock?: Pick<Clock, 'after'>) {
     this.database = database
+    this.memoryBytes = limits.memoryBytes
     this.#limits = limits
     this.#clock = clock
     this.batchBytes = Math.min(MAX_BATCH_BYTES, Math.ceil(limits.memoryBytes / BATCHES_PER_MEMORY))

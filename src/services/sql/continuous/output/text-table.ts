@@ -4,7 +4,6 @@ import type { Workspace } from '../workspace.ts'
 /** For each of the four columns, a text of each row. */
 export type Page = readonly (readonly (Buffer | null)[])[]
 
-const NAME = `${OWN_PREFIX}_texts`
 const COLUMNS = ['a', 'b', 'c', 'd']
 const PAGE_BYTES = 1024 * 1024
 
@@ -15,35 +14,32 @@ const PAGE_BYTES = 1024 * 1024
  */
 export class TextTable {
   readonly #workspace: Workspace
+  readonly #name: string
   #rowCount = 0
 
-  constructor(workspace: Workspace) {
+  constructor(workspace: Workspace, name = `${OWN_PREFIX}_texts`) {
     this.#workspace = workspace
+    this.#name = name
+  }
+
+  get isEmpty(): boolean {
+    return this.#rowCount === 0
   }
 
   async create(): Promise<void> {
     await this.#workspace.run(
-      `CREATE TABLE ${NAME} (${COLUMNS.map((name) => `${name} VARCHAR`).join(', ')})`,
+      `CREATE TABLE ${this.#name} (${COLUMNS.map((name) => `${name} VARCHAR`).join(', ')})`,
     )
   }
 
   /** The query has four columns. */
   async add(query: string): Promise<void> {
-    this.#rowCount += await this.#workspace.run(`INSERT INTO ${NAME} ${query}`)
+    this.#rowCount += await this.#workspace.run(`INSERT INTO ${this.#name} ${query}`)
   }
 
-  /** Yields all rows, in order, and empties the table. The database must not change meanwhile. */
+  /** Yields all rows, in order, and empties the table. Nothing must be added meanwhile. */
   async *take(): AsyncGenerator<Page> {
-    if (this.#rowCount === 0) return
-    const lengthSql = COLUMNS.map((name) => `coalesce(strlen(${name}), -1)::DOUBLE`).join(', ')
-    const [ids = [], ...lengths] = await this.#workspace.numbers(
-      `SELECT rowid::DOUBLE, ${lengthSql} FROM ${NAME}`,
-    )
-    for (let first = 0, end = 0; first < ids.length; first = end) {
-      for (let sizeBytes = 0; end < ids.length && sizeBytes < PAGE_BYTES; end++) {
-        for (const column of lengths) sizeBytes += Math.max(1, column[end]!)
-      }
-      const bytes = await this.#joined(ids[first]!, ids[end - 1]!)
+    for await (const { bytes, lengths, first, end } of this.#pages()) {
       const page = lengths.map((): (Buffer | null)[] => [])
       for (let row = first, at = 0; row < end; row++) {
         for (let column = 0; column < page.length; column++) {
@@ -54,15 +50,35 @@ export class TextTable {
       }
       yield page
     }
+  }
+
+  /** As `take`, with all texts of a page in one piece. */
+  async *takeJoined(): AsyncGenerator<Buffer> {
+    for await (const { bytes } of this.#pages()) yield bytes
+  }
+
+  async *#pages() {
+    if (this.#rowCount === 0) return
+    const lengthSql = COLUMNS.map((name) => `coalesce(strlen(${name}), -1)::DOUBLE`).join(', ')
+    const [ids = [], ...lengths] = await this.#workspace.numbers(
+      `SELECT rowid::DOUBLE, ${lengthSql} FROM ${this.#name}`,
+    )
+    for (let first = 0, end = 0; first < ids.length; first = end) {
+      for (let sizeBytes = 0; end < ids.length && sizeBytes < PAGE_BYTES; end++) {
+        for (const column of lengths) sizeBytes += Math.max(1, column[end]!)
+      }
+      const bytes = await this.#joined(ids[first]!, ids[end - 1]!)
+      yield { bytes, lengths, first, end }
+    }
     this.#rowCount = 0
-    await this.#workspace.run(`TRUNCATE ${NAME}`)
+    await this.#workspace.run(`TRUNCATE ${this.#name}`)
   }
 
   async #joined(firstId: number, lastId: number): Promise<Buffer> {
     const { DuckDBBlobValue } = this.#workspace.database.duckdb
     let bytes = Buffer.alloc(0)
     await this.#workspace.eachChunk(
-      `SELECT encode(string_agg(concat(${COLUMNS.join(', ')}), '')) FROM ${NAME}
+      `SELECT encode(string_agg(concat(${COLUMNS.join(', ')}), '')) FROM ${this.#name}
       WHERE rowid BETWEEN ${firstId} AND ${lastId}`,
       (chunk) => {
         const blob = chunk.getColumnVector(0).getItem(0)

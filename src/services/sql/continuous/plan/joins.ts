@@ -1,3 +1,4 @@
+import { getOrMake } from '../../../../base/get-or-make.ts'
 import type { SqlText } from '../../engine/sql-text.ts'
 import { childOf, type SyntaxNode, textsOf } from '../../engine/syntax-tree.ts'
 import { placeOf, unboundedState } from './refusals.ts'
@@ -42,7 +43,7 @@ export function joinedScope(
       shared.some((name) =>
         areSameBound(columnNamed(left.columns, name)?.role, columnNamed(right.columns, name)?.role),
       )
-    if (!hasBound) throw refuse(streams.some(({ kind }) => kind === 'rows') ? UNWINDOWED : ACROSS)
+    if (!hasBound) throw refuse(ACROSS)
   } else if (stream !== undefined) {
     const allowed = stream === left ? /^(INNER|LEFT|SEMI|ANTI)$/ : /^(INNER|RIGHT)$/
     if (!allowed.test(type) || (stream === right && join['ref_type'] === 'ASOF')) {
@@ -62,7 +63,7 @@ export function joinedScope(
     ...first.columns.map((column, at) => (isShared(first, column) && left.columns[at]) || column),
     ...second.columns.filter((column) => !isShared(second, column)),
   ]
-  return { kind, columns, items: [...first.items, ...second.items] }
+  return { kind, changes: stream?.changes, columns, items: [...first.items, ...second.items] }
 }
 
 /** Whether the conditions say that a column of `table` equals something else, for each name. */
@@ -73,15 +74,24 @@ export function equatesAll(table: Scope, names: readonly string[], conditions: S
 
 const BOUNDS = 'ON a.window_start = b.window_start AND a.window_end = b.window_end'
 const ACROSS = `a join across windows needs endless state. Join them ${BOUNDS}`
-const UNWINDOWED =
-  'a join of streams without a window needs endless state. Read both with TUMBLE(…), HOP(…) or ' +
-  `SESSION(…), and join them ${BOUNDS}. If one is a compacted topic, declare its PRIMARY KEY`
+export const UNWINDOWED =
+  'a join of streams without a limit in time needs endless state. Compare the columns that have ' +
+  "the watermarks, as in ON … AND b.ts BETWEEN a.ts AND a.ts + INTERVAL '1' HOUR, or join windows " +
+  `${BOUNDS}. If one is a compacted topic, declare its PRIMARY KEY`
 
-function optional(scope: Scope): Scope {
+/** A side of an outer join that may be missing. */
+export function optional(scope: Scope): Scope {
+  // A column stays one object in both lists, by which two references to it are known as equal.
+  const copies = new Map<PlannedColumn, PlannedColumn>()
   const weakened = (columns: readonly PlannedColumn[]) =>
-    columns.map(({ name, role }) => ({ name, role: role && { ...role, mayBeNull: true } }))
+    columns.map((column) =>
+      getOrMake(copies, column, () => ({
+        ...column,
+        role: column.role && { ...column.role, mayBeNull: true },
+      })),
+    )
   return {
-    kind: scope.kind,
+    ...scope,
     columns: weakened(scope.columns),
     items: scope.items.map((item) => ({ ...item, columns: weakened(item.columns) })),
   }

@@ -4,18 +4,19 @@ import { nodesIn, printQuery } from '../../engine/syntax-tree.ts'
 import type { Script, Statement } from '../../script/script.ts'
 import type { Workspace } from '../workspace.ts'
 import { Binder } from './binder.ts'
+import { changelogSql, planUpserts } from './changelog.ts'
 import { declareTable, type Source } from './declare-table.ts'
 import { CREATE_MACROS } from './flink-functions.ts'
+import { Options } from './options.ts'
 import {
   type Catalog,
   type NamedQuery,
   type PlannedVersions,
-  type PlannedWindow,
   QueryPlanner,
-  Reads,
 } from './query-planner.ts'
-import { unboundedState } from './refusals.ts'
+import { followsWatermark, type PlannedOperator, type PlannedWindow, Reads } from './reads.ts'
 import { isBound, RECORD } from './relation.ts'
+import { checkLimit } from './row-numbers.ts'
 import { type Settings, settingsOf } from './settings.ts'
 import { type Sink, sinkOf } from './sink.ts'
 import { OWN_PREFIX, refuseReservedName, type TopicTable, topicTable } from './topic-table.ts'
@@ -26,17 +27,23 @@ export interface Plan {
   /** The declared tables that a statement reads. */
   readonly sources: ReadonlyMap<TopicTable, Source>
   readonly statements: readonly StatementPlan[]
+  /** After so long without a row, an operator forgets a key. 0 for never. */
+  readonly stateTtlMs: number
 }
 
 export interface StatementPlan {
-  /** `constant` runs once, `rows` for each batch of records, and `windows` when some close. */
+  /** `constant` runs once, `rows` for each batch of records, and `windows` follows watermarks. */
   readonly kind: 'constant' | 'rows' | 'windows'
   /** Its index in the script's text. */
   readonly at: number
   /** For DuckDB. It has the columns of the sink, and maybe more after them. */
   readonly query: string
   readonly sink: Sink
-  /** All that it reads, also through windows. */
+  /** What `query` itself reads. */
+  readonly reads: Reads
+  /** Each comes after those that it reads. */
+  readonly operators: readonly PlannedOperator[]
+  /** All that it reads, also through windows and operators. */
   readonly streams: ReadonlySet<TopicTable>
   readonly windows: readonly WindowPlan[]
   readonly versions: readonly PlannedVersions[]
@@ -79,6 +86,12 @@ export async function planScript(
   for (const table of tables) {
     sources.set(table, await declareTable(binder, table, `${OWN_PREFIX}_${sources.size}`))
   }
+  const changelogs = new Map<TopicTable, TopicTable>()
+  for (const [table, source] of [...sources].filter(([each]) => each.primaryKey.length > 0)) {
+    const copy = { ...table }
+    changelogs.set(table, copy)
+    sources.set(copy, { ...source, table: copy, name: `${source.name}_changelog` })
+  }
   const views = new Map<string, NamedQuery>()
   for (const { name, columns: names, query } of script.views) {
     const { node, sql: text } = await binder.bind(query)
@@ -94,13 +107,14 @@ export async function planScript(
     views,
     dialect: binder.dialect,
     aggregates,
+    changelogs,
     nameOf: (table) => sources.get(table)?.name ?? '',
   }
   const statements: StatementPlan[] = []
   const used = new Set<TopicTable>()
   for (const [index, statement] of script.statements.entries()) {
-    const planner = new QueryPlanner(catalog, `${OWN_PREFIX}_query_${index}`)
-    statements.push(await planStatement(binder, catalog, planner, statement, used))
+    const prefix = `${OWN_PREFIX}_query_${index}`
+    statements.push(await planStatement(binder, catalog, prefix, statement, used))
   }
   const circular = [...used].find(({ topic }) =>
     [settings.lateTopic, settings.unreadableTopic].includes(topic),
@@ -111,7 +125,10 @@ export async function planScript(
       `${circular.topic} gets late or unreadable records, so it cannot be read`,
     )
   }
+  const hasOperators = statements.some(({ operators }) => operators.length > 0)
+  const options = new Options(sql, hasOperators ? script.settings : [])
   return {
+    stateTtlMs: options.duration('table.exec.state.ttl') ?? 0,
     sql,
     settings,
     statements,
@@ -122,24 +139,31 @@ export async function planScript(
 async function planStatement(
   binder: Binder,
   catalog: Catalog,
-  planner: QueryPlanner,
+  prefix: string,
   statement: Statement,
   used: Set<TopicTable>,
+  readsChanges = false,
 ): Promise<StatementPlan> {
   const { database } = binder.workspace
   const { node, sql, columns } = await binder.bind(statement.query)
   const reads = new Reads()
-  const relation = planner.plan(node, sql, reads)
+  const planner = new QueryPlanner(catalog, prefix)
+  const relation = planner.plan(node, { sql, reads }, readsChanges)
+  const operators = planner.operators.all
+  for (const operator of operators) checkLimit(operator)
   const windows: WindowPlan[] = []
   for (const window of planner.windows.values()) {
     windows.push({ ...window, inputSql: await printQuery(database, window.input) })
   }
-  const all = [reads, ...windows.map((window) => window.reads)]
+  const all = [
+    reads,
+    ...[...windows, ...operators.flatMap(({ inputs }) => inputs)].map((part) => part.reads),
+  ]
   const streams = new Set(all.flatMap((each) => [...each.streams]))
   const tables = all.flatMap((each) => [...each.tables])
-  if (streams.size === 0 && tables[0] !== undefined) {
-    const reason = `${tables[0].name} has a PRIMARY KEY, so its rows change and would be taken back`
-    throw unboundedState(sql, 0, `${reason}. Join it with a stream, or declare it without the key`)
+  if (streams.size === 0 && tables.length > 0 && !readsChanges) {
+    // No stream looks these tables up, so the statement follows their changes.
+    return planStatement(binder, catalog, prefix, statement, used, true)
   }
   for (const table of [...streams, ...tables]) used.add(table)
   const isKnown = relation.columns.length === columns.length
@@ -151,18 +175,30 @@ async function planStatement(
   if (statement.target && catalog.views.has(foldName(statement.target.name))) {
     throw binder.sql.errorAt(statement.target.at, 'a view cannot be written to')
   }
-  const kind = streams.size === 0 ? 'constant' : planner.waits ? 'windows' : 'rows'
+  const { changes = false } = relation
+  const sink = sinkOf(binder.sql, statement, target, named, changes)
+  const result = isKnown ? relation : { ...relation, columns: [] }
+  const upserts =
+    changes &&
+    sink.keyColumns !== undefined &&
+    planUpserts({ sql, reads }, planner.operators, node, result, sink.keyColumns)
+  const waits =
+    planner.waits || operators.some((operator) => windows.length > 0 || followsWatermark(operator))
+  const kind = streams.size === 0 ? 'constant' : waits ? 'windows' : 'rows'
   // A reader of the output needs the windows in the order of time. A join may change any order.
   const bound = isKnown ? relation.columns.findIndex(({ role }) => isBound(role)) : -1
   const isOrdered = nodesIn(node['modifiers']).some(({ type }) => type === 'ORDER_MODIFIER')
   const byWindow = kind === 'windows' && bound >= 0 && !isOrdered ? `#${bound + 1}` : undefined
   const order = relation.kind === 'rows' && reads.hasJoin ? `${RECORD}.index` : byWindow
   const printed = await printQuery(database, node)
+  const query = order === undefined ? printed : `SELECT * FROM (${printed}) ORDER BY ${order}`
   return {
     kind,
     at: statement.at,
-    query: order === undefined ? printed : `SELECT * FROM (${printed}) ORDER BY ${order}`,
-    sink: sinkOf(binder.sql, statement, target, named),
+    query: changes ? changelogSql(query, named.length, sink.keyColumns, upserts) : query,
+    sink,
+    reads,
+    operators,
     streams,
     windows,
     versions: planner.versions,

@@ -3,6 +3,8 @@ import type { SqlText } from '../../engine/sql-text.ts'
 import { childOf, childrenOf, nodesIn, type SyntaxNode, textsOf } from '../../engine/syntax-tree.ts'
 import type { AsOf, Dialect } from './dialect.ts'
 import { equatesAll, joinedScope } from './joins.ts'
+import { OperatorPlanner, type Place } from './operator-planner.ts'
+import { type PlannedWindow, Reads } from './reads.ts'
 import { placeOf, unboundedState, undeclared } from './refusals.ts'
 import {
   areSameBound,
@@ -21,8 +23,19 @@ import {
   roleOf,
   type Scope,
 } from './relation.ts'
-import { checkGrouping, checkOrder, expressionsOf, hideColumns, selectedColumns } from './select.ts'
-import { OWN_PREFIX, type TopicTable } from './topic-table.ts'
+import { applyLimits, noteRowNumbers } from './row-numbers.ts'
+import {
+  checkOrder,
+  expressionsOf,
+  hideColumns,
+  modifierOf,
+  reachOf,
+  selectedColumns,
+} from './select.ts'
+import { planStreamJoin } from './stream-join.ts'
+import { hasChangeEvents, OWN_PREFIX, type TopicTable } from './topic-table.ts'
+import { allOf, subquery, tableReference } from './trees.ts'
+import { UnwindowedSelect } from './unwindowed.ts'
 import { checkWindowInput, type WindowCall } from './window-call.ts'
 import { WINDOW_COLUMNS } from './window-spec.ts'
 
@@ -43,23 +56,8 @@ export interface Catalog {
   readonly aggregates: ReadonlySet<string>
   /** The name in DuckDB of a stream's batch, or of the latest rows of a table with a key. */
   nameOf(table: TopicTable): string
-}
-
-/** What a part of a query reads. */
-export class Reads {
-  readonly streams = new Set<TopicTable>()
-  readonly tables = new Set<TopicTable>()
-  readonly windows = new Set<PlannedWindow>()
-  hasJoin = false
-}
-
-export interface PlannedWindow {
-  /** The name of the view that the query reads in place of the window function. */
-  readonly name: string
-  readonly call: WindowCall
-  readonly input: SyntaxNode
-  readonly isOfWindows: boolean
-  readonly reads: Reads
+  /** For each table with a key, a copy that stands for the stream of its changes. */
+  readonly changelogs: ReadonlyMap<TopicTable, TopicTable>
 }
 
 /** A view with all versions of a table, and the times from which and until which each is valid. */
@@ -68,14 +66,16 @@ export interface PlannedVersions {
   readonly table: TopicTable
 }
 
-interface Context {
-  readonly sql: SqlText
+interface Context extends Place {
   readonly visible: ReadonlyMap<string, NamedQuery>
-  readonly reads: Reads
+  /** Whether a table with a key gives its changes. Otherwise a stream looks up its rows. */
+  readonly readsChanges: boolean
 }
 
 /** Views and WITH are copied to each place that names them, so a query can grow exponentially. */
 const MAX_RELATIONS = 1_000
+/** Begins the alias of a subquery that has none. */
+const UNNAMED = `${OWN_PREFIX}_unnamed_`
 
 /**
  * Plans one statement. It checks that the query can run over a stream in pieces, and changes its
@@ -85,6 +85,7 @@ export class QueryPlanner {
   /** Each comes after those that it reads. */
   readonly windows = new Map<string, PlannedWindow>()
   readonly versions: PlannedVersions[] = []
+  readonly operators: OperatorPlanner
   /** Whether rows wait for their windows to close. Otherwise windows only add columns. */
   waits = false
   /** The folded names that the query mentions. Undefined if it may use any column. */
@@ -96,10 +97,11 @@ export class QueryPlanner {
   constructor(catalog: Catalog, prefix: string) {
     this.#catalog = catalog
     this.#prefix = prefix
+    this.operators = new OperatorPlanner(prefix)
   }
 
-  plan(node: SyntaxNode, sql: SqlText, reads: Reads): Relation {
-    return this.#query(node, { sql, visible: new Map(), reads })
+  plan(node: SyntaxNode, place: Place, readsChanges: boolean): Relation {
+    return this.#query(node, { ...place, visible: new Map(), readsChanges })
   }
 
   /** `outer` is the FROM around a subquery in an expression. */
@@ -113,7 +115,12 @@ export class QueryPlanner {
       context = { ...context, visible: new Map([...visible, [foldName(key), named]]) }
     }
     node['cte_map'] = { map: [] }
-    if (node['type'] === 'SELECT_NODE') return this.#select(node, context, outer)
+    if (node['type'] === 'SELECT_NODE') {
+      const reads = new Reads()
+      const relation = this.#select(node, { ...context, reads }, outer)
+      reads.moveTo(context.reads)
+      return relation
+    }
     if (node['type'] === 'SET_OPERATION_NODE') return this.#setOperation(node, context)
     const reason = 'a continuous query can only have SELECT in WITH, and no recursion'
     throw context.sql.errorAt(placeOf(context.sql, node), reason)
@@ -137,12 +144,57 @@ export class QueryPlanner {
       return { ...relation, kind: 'table' }
     }
     if (childOf(node, 'sample')) throw sql.errorAt(placeOf(sql, node), 'a stream has no sample')
-    if (checkGrouping(sql, node, scope, this.#catalog.aggregates)) this.waits = true
+    if (scope.changes && context.reads.tables.size > 0) throw lookupOfChanges(sql, node)
+    return this.#overStream(node, scope, context)
+  }
+
+  #overStream(node: SyntaxNode, from: Scope, context: Context): Relation {
+    const { sql, reads } = context
+    const { aggregates } = this.#catalog
+    const reach = reachOf(node, from, aggregates)
+    const isInWindows = Object.values(reach).includes('window')
+    this.waits ||= isInWindows
+    let scope = from
+    if ([reach.group, reach.over, reach.limit].includes('stream')) {
+      if (isInWindows) {
+        const reason = 'this SELECT combines rows both within windows and across them'
+        throw unboundedState(
+          sql,
+          placeOf(sql, node),
+          `${reason}. Move the first step into a subquery`,
+        )
+      }
+      const select = new UnwindowedSelect(node, from, context, this.operators)
+      for (const step of ['group', 'over', 'limit'] as const) {
+        if (reach[step] === undefined) continue
+        applyLimits(this.operators, select.scope, conjunctsOf(childOf(node, 'where_clause')))
+        select[step](aggregates)
+      }
+      scope = select.scope
+    }
+    const filters = noteRowNumbers(this.operators, node, scope)
+    const unnests = expressionsOf(node).some((each) => each['function_name'] === 'unnest')
+    reads.hasFilter ||= filters.length > 0 || unnests
+    const columns = selectedColumns(node, scope).map(({ name, role }) => ({
+      name: name?.startsWith(OWN_PREFIX) ? undefined : name,
+      role,
+    }))
+    const relation = { kind: scope.kind, changes: scope.changes, columns }
     checkOrder(sql, node, relation)
     if (scope.kind === 'rows') {
       node['select_list'] = [...childrenOf(node, 'select_list'), columnReference(RECORD)]
     }
-    return relation
+    if (reach.distinct !== 'stream') return relation
+    const [target] = childrenOf(modifierOf(node, 'DISTINCT_MODIFIER'), 'distinct_on_targets')
+    if (target !== undefined) {
+      const advice = 'QUALIFY ROW_NUMBER() OVER (PARTITION BY … ORDER BY PROCTIME()) = 1'
+      throw sql.errorAt(
+        placeOf(sql, target),
+        `DISTINCT ON needs a window. Without one, write ${advice}`,
+      )
+    }
+    node['modifiers'] = []
+    return this.operators.wrap(context, node, relation, { kind: 'distinct' }, []).relation
   }
 
   #expressions(nodes: readonly SyntaxNode[], scope: Scope, context: Context): void {
@@ -156,10 +208,10 @@ export class QueryPlanner {
         this.usedColumns = undefined
       }
       if (node['class'] === 'STAR') hideColumns(node, scope)
-      const subquery = node['class'] === 'SUBQUERY' && childOf(childOf(node, 'subquery'), 'node')
-      if (!subquery) continue
+      const query = node['class'] === 'SUBQUERY' && childOf(childOf(node, 'subquery'), 'node')
+      if (!query) continue
       context.reads.hasJoin = true
-      if (this.#query(subquery, context, scope).kind === 'table') continue
+      if (this.#query(query, context, scope).kind === 'table') continue
       const reason = 'a subquery of a stream needs endless state, unless both queries read windows'
       const advice = 'and its WHERE says that they have the same window_start and window_end'
       throw unboundedState(context.sql, placeOf(context.sql, node), `${reason} ${advice}`)
@@ -191,7 +243,7 @@ export class QueryPlanner {
       this.waits = true
     }
     checkOrder(sql, node, { kind, columns })
-    return { kind, columns }
+    return { kind, changes: parts.some((part) => part.changes), columns }
   }
 
   /** Plans `parent[key]`, and may replace it. */
@@ -203,7 +255,9 @@ export class QueryPlanner {
       throw sql.errorAt(placeOf(sql, node), reason)
     }
     if (node['type'] === 'JOIN') return this.#join(node, context, filters)
-    const alias = String(node['alias'] || node['table_name'] || '')
+    const given =
+      node['alias'] || node['table_name'] || childOf(node, 'function')?.['function_name']
+    const alias = String(given || UNNAMED + this.#relations)
     const renamed = textsOf(node, 'column_name_alias')
     const { relation, replacement = node } = this.#source(node, context)
     if (relation.kind !== 'table' && childOf(node, 'sample')) {
@@ -211,14 +265,15 @@ export class QueryPlanner {
     }
     if (relation.kind !== 'table' && renamed.length > 0) this.usedColumns = undefined
     const names = [...renamed, ...textsOf(replacement, 'column_name_alias').slice(renamed.length)]
-    parent[key] = replacement === node ? node : { ...replacement, alias, column_name_alias: names }
+    parent[key] =
+      node['type'] === 'EMPTY' ? node : { ...replacement, alias, column_name_alias: names }
     const count = Math.max(names.length, relation.columns.length)
     const columns = Array.from({ length: count }, (_, index) => ({
       name: names[index] ?? relation.columns[index]?.name,
       role: relation.columns[index]?.role,
     }))
     const hidden = relation.kind === 'rows' ? [RECORD] : []
-    return { kind: relation.kind, columns, items: [{ alias, columns, hidden }] }
+    return { ...relation, columns, items: [{ alias, columns, hidden }] }
   }
 
   #source(node: SyntaxNode, context: Context): { relation: Relation; replacement?: SyntaxNode } {
@@ -251,12 +306,12 @@ export class QueryPlanner {
       const query = structuredClone(named.node)
       const relation = this.#query(query, { ...context, sql: named.sql, visible: named.visible })
       if (named.columns.length > 0) this.usedColumns = undefined
-      const subquery = { node: query, named_param_map: [] }
-      const replacement = { type: 'SUBQUERY', subquery, column_name_alias: named.columns }
-      return { relation, replacement }
+      return { relation, replacement: subquery(query, named.columns) }
     }
     const table = tables.get(key)
     if (table === undefined) throw undeclared(context.sql, placeOf(context.sql, node), name, [])
+    const changelog = context.readsChanges ? this.#catalog.changelogs.get(table) : undefined
+    if (changelog !== undefined) return this.#changelog(node, changelog, context)
     const isKeyed = table.primaryKey.length > 0
     context.reads[isKeyed ? 'tables' : 'streams'].add(table)
     const columns = table.columns.map((column) => {
@@ -264,20 +319,42 @@ export class QueryPlanner {
       const kind = column.name === table.watermark?.column ? 'time' : isClock ? 'clock' : undefined
       return { name: column.name, role: kind && !isKeyed ? ({ kind } as const) : undefined }
     })
-    const relation: Relation = { kind: isKeyed ? 'table' : 'rows', columns }
+    const changes = !isKeyed && hasChangeEvents(table)
+    const relation: Relation = { kind: isKeyed ? 'table' : 'rows', changes, columns }
     return { relation, replacement: tableReference(this.#catalog.nameOf(table)) }
+  }
+
+  #changelog(node: SyntaxNode, table: TopicTable, context: Context) {
+    const reads = new Reads()
+    reads.streams.add(table)
+    const columns = table.columns.map(({ name }) => ({ name, role: undefined }))
+    const alias = table.name
+    const input = {
+      from: { ...tableReference(this.#catalog.nameOf(table)), alias },
+      scope: { kind: 'rows', columns, items: [{ alias, columns, hidden: [] }] },
+      keys: table.primaryKey.map((name) => columnReference(name)),
+      reads,
+    } as const
+    const { from, scope } = this.operators.add(context, node, { kind: 'upserts' }, [input])
+    return { relation: scope, replacement: from }
   }
 
   #window(call: WindowCall, query: SyntaxNode, context: Context) {
     const reads = new Reads()
     const input = this.#from(query, 'from_table', { ...context, reads }, [])
+    if (input.changes) {
+      const advice = 'GROUP BY an expression such as FLOOR(ts TO HOUR) instead'
+      throw unboundedState(call.sql, call.at, `rows that change have no windows. ${advice}`)
+    }
     checkWindowInput(call, input)
     for (const { name } of [call.time, ...call.keys]) this.usedColumns?.add(foldName(name))
     query['select_list'] = childrenOf(query, 'select_list').slice(0, 1)
     const isOfWindows = input.kind === 'windows'
     if (isOfWindows || call.spec.kind === 'session') this.waits = true
     const identity = JSON.stringify([call.spec, call.time.name, query], (key, value: unknown) =>
-      key.startsWith('query_location') || this.#catalog.dialect.windows.has(String(value))
+      key.startsWith('query_location') ||
+      String(value).startsWith(UNNAMED) ||
+      this.#catalog.dialect.windows.has(String(value))
         ? undefined
         : value,
     )
@@ -299,11 +376,52 @@ export class QueryPlanner {
   }
 
   #join(node: SyntaxNode, context: Context, filters: readonly SyntaxNode[]): Scope {
-    context.reads.hasJoin = true
     const asOf = this.#catalog.dialect.asOfs.get(markOf(childOf(node, 'right')))
-    const left = this.#from(node, 'left', context, node['join_type'] === 'INNER' ? filters : [])
+    const first = { ...context, reads: new Reads() }
+    const written = structuredClone(node['left'])
+    let left = this.#from(node, 'left', first, node['join_type'] === 'INNER' ? filters : [])
+    if (asOf && left.changes) throw lookupOfChanges(context.sql, node)
+    const second = {
+      ...context,
+      reads: new Reads(),
+      readsChanges: context.readsChanges || left.changes === true,
+    }
     const right =
-      (asOf && this.#versions(node, asOf, left, context)) ?? this.#from(node, 'right', context, [])
+      (asOf && this.#versions(node, asOf, left, second)) ?? this.#from(node, 'right', second, [])
+    if (right.changes && left.kind === 'table') {
+      node['left'] = written
+      first.reads = new Reads()
+      left = this.#from(node, 'left', { ...first, readsChanges: true }, [])
+    }
+    const conditions = conjunctsOf(childOf(node, 'condition'))
+    for (const [side, outer] of [
+      [left, 'LEFT'],
+      [right, 'RIGHT'],
+    ] as const) {
+      const isKept = [outer, 'FULL', 'OUTER', 'ANTI'].includes(String(node['join_type']))
+      applyLimits(this.operators, side, isKept ? filters : [...filters, ...conditions])
+      for (const operator of side.columns.map(({ role }) => this.operators.rankedBy(role))) {
+        if (operator) operator.rank = 'used'
+      }
+    }
+    const kinds = [left.kind, right.kind]
+    if (kinds.includes('rows') && !kinds.includes('table')) {
+      const expressions = expressionsOf({ conditions })
+      const scope = planStreamJoin(
+        context,
+        this.operators,
+        node,
+        [
+          [left, first.reads],
+          [right, second.reads],
+        ],
+        filters,
+      )
+      this.#expressions(expressions, scope, context)
+      return scope
+    }
+    for (const { reads } of [first, second]) reads.moveTo(context.reads)
+    context.reads.hasJoin = true
     const scope = joinedScope(context.sql, node, [left, right], filters)
     if (left.kind === 'windows' && right.kind === 'windows') this.waits = true
     if (node['ref_type'] === 'NATURAL') this.usedColumns = undefined
@@ -364,7 +482,7 @@ export class QueryPlanner {
         : { class: 'OPERATOR', type: 'OPERATOR_COALESCE', children: [each, structuredClone(each)] },
     )
     const children = [compare('COMPARE_GREATERTHANOREQUALTO', from), ...wrapped]
-    join['condition'] = { class: 'CONJUNCTION', type: 'CONJUNCTION_AND', children }
+    join['condition'] = allOf(children)
     join['ref_type'] = 'ASOF'
     join['right'] = { ...tableReference(view), alias }
     this.versions.push({ name: view, table })
@@ -373,12 +491,18 @@ export class QueryPlanner {
   }
 }
 
+/** The table may differ when a row is taken back, so the wrong result would be taken back. */
+function lookupOfChanges(sql: SqlText, node: SyntaxNode) {
+  const advice = 'JOIN it, without FOR SYSTEM_TIME or a subquery'
+  return unboundedState(
+    sql,
+    placeOf(sql, node),
+    `rows that change cannot look up a table. ${advice}`,
+  )
+}
+
 /** The alias by which `Dialect` has marked a subquery. */
 function markOf(node: SyntaxNode | undefined): string {
   const alias = childOf(childOf(childOf(node, 'subquery'), 'node'), 'from_table')?.['alias']
   return String(alias).startsWith(OWN_PREFIX) ? String(alias) : ''
-}
-
-function tableReference(name: string): SyntaxNode {
-  return { type: 'BASE_TABLE', table_name: name, qualified_name: { path: [name] } }
 }

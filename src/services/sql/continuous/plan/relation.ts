@@ -4,14 +4,21 @@ import { OWN_PREFIX } from './topic-table.ts'
 
 /**
  * The last column of each relation of the kind `rows`: the `index` in its batch, `slot`, `offset`
- * and `watermark` of the record that a row comes from. No `*` shows it.
+ * and `watermark` of the record that a row comes from, and the `weight`, which is -1 for a row that
+ * is taken back. No `*` shows it.
  */
 export const RECORD = `${OWN_PREFIX}_record`
+
+/** The part of an operator's key that is its ROW_NUMBER(). */
+export const RANK = -1
 
 /** What the planner knows of a column's values. */
 export interface Role {
   /** `time` has the watermark, `clock` is PROCTIME(), and `last` is `window_time`. */
-  readonly kind: 'time' | 'clock' | 'start' | 'end' | 'last'
+  readonly kind: 'time' | 'clock' | 'start' | 'end' | 'last' | 'key'
+  /** For a `key`: the name of the operator, and which of its keys this is, or `RANK`. */
+  readonly operator?: string
+  readonly part?: number
   /** The size of the window, for a `start`. A session has none, so its start is no bound. */
   readonly sizeMs?: number | undefined
   /** On the side of an outer join that may be missing. */
@@ -31,6 +38,8 @@ export interface Relation {
    * close. The query runs over these pieces, and must give the same rows however they are cut.
    */
   readonly kind: 'table' | 'rows' | 'windows'
+  /** Whether `rows` can be taken back. */
+  readonly changes?: boolean | undefined
   readonly columns: readonly PlannedColumn[]
 }
 
@@ -52,12 +61,17 @@ export function isBound(role: Role | undefined): boolean {
   return role.kind === 'start' ? role.sizeMs !== undefined : /end|last/.test(role.kind)
 }
 
+/** Whether rows that are in time have a value above the watermark in this column. */
+export function isEventTime(role: Role | undefined): boolean {
+  return /^(time|last)$/.test(role?.kind ?? '') && !role?.mayBeNull
+}
+
 export function areSameBound(left: Role | undefined, right: Role | undefined): boolean {
   return isBound(left) && isBound(right) && isSameRole(left, right)
 }
 
 export function isSameRole(left: Role | undefined, right: Role | undefined): boolean {
-  return left?.kind === right?.kind && left?.sizeMs === right?.sizeMs
+  return left?.kind !== 'key' && left?.kind === right?.kind && left?.sizeMs === right?.sizeMs
 }
 
 export function columnNamed(columns: readonly PlannedColumn[], name: string) {
@@ -103,6 +117,26 @@ export function equalitiesOf(conditions: readonly SyntaxNode[]) {
       const [left, right] = [childOf(each, 'left'), childOf(each, 'right')]
       return [[left, right] as const, [right, left] as const]
     })
+}
+
+export interface Comparison {
+  readonly lesser: SyntaxNode
+  readonly greater: SyntaxNode
+  readonly isStrict: boolean
+}
+
+/** Says a condition with `<` and `<=` alone. The list is empty if that cannot be done. */
+export function comparisonsOf(condition: SyntaxNode): Comparison[] {
+  const type = String(condition['type'])
+  const below = (lesser: string, greater: string) => ({
+    lesser: childOf(condition, lesser) ?? {},
+    greater: childOf(condition, greater) ?? {},
+    isStrict: type.endsWith('THAN'),
+  })
+  if (type === 'COMPARE_BETWEEN') return [below('lower', 'input'), below('input', 'upper')]
+  if (type === 'COMPARE_EQUAL') return [below('left', 'right'), below('right', 'left')]
+  if (type.startsWith('COMPARE_LESSTHAN')) return [below('left', 'right')]
+  return type.startsWith('COMPARE_GREATERTHAN') ? [below('right', 'left')] : []
 }
 
 export function columnReference(...names: readonly string[]): SyntaxNode {

@@ -13,8 +13,6 @@ import {
   type Scope,
 } from './relation.ts'
 
-const ADVICE = 'Read FROM TUMBLE(…), HOP(…) or SESSION(…), and'
-
 /** The nodes of the expressions of a SELECT. Those inside subqueries are left out. */
 export function expressionsOf(select: SyntaxNode): SyntaxNode[] {
   const found: SyntaxNode[] = []
@@ -48,24 +46,19 @@ export function hideColumns(star: SyntaxNode, scope: Scope): void {
   star['exclude_list'] = [...new Set([...textsOf(star, 'exclude_list'), ...hidden])]
 }
 
-/**
- * Throws `SqlError` if a SELECT over a stream puts rows together that do not arrive together.
- * Otherwise returns whether it puts any together.
- */
-export function checkGrouping(
-  sql: SqlText,
+/** How a clause puts rows together: only within a window, or also those that arrive apart. */
+type Reach = 'window' | 'stream' | undefined
+
+export function isAggregate(node: SyntaxNode, aggregates: ReadonlySet<string>): boolean {
+  return node['class'] === 'FUNCTION' && aggregates.has(foldName(String(node['function_name'])))
+}
+
+/** Returns the reach of the clauses of a SELECT over a stream, in the order in which they apply. */
+export function reachOf(
   select: SyntaxNode,
   scope: Scope,
   aggregates: ReadonlySet<string>,
-): boolean {
-  const refuse = (node: SyntaxNode | undefined, what: string, clause: string) => {
-    const reason =
-      scope.kind === 'rows'
-        ? `${what} without a window needs endless state. ${ADVICE} ${clause}`
-        : `${what} across windows needs endless state. Keep each window apart: ${clause}`
-    return unboundedState(sql, placeOf(sql, node ?? select), `${reason} window_start, window_end`)
-  }
-  const items = childrenOf(select, 'select_list')
+): Record<'group' | 'over' | 'distinct' | 'limit', Reach> {
   const columns = selectedColumns(select, scope)
   const isBoundKey = (key: SyntaxNode | undefined) => {
     const position = Number(childOf(key, 'literal')?.['text'])
@@ -76,29 +69,30 @@ export function checkGrouping(
   }
   const expressions = expressionsOf(select)
   const overs = expressions.filter((node) => node['class'] === 'WINDOW')
-  const loose = overs.find((over) => !childrenOf(over, 'partitions').some(isBoundKey))
-  if (loose !== undefined) throw refuse(loose, 'OVER', 'PARTITION BY')
   const hasBound = columns.some(({ role }) => isBound(role))
   const distinct = modifierOf(select, 'DISTINCT_MODIFIER')
   const targets = childrenOf(distinct, 'distinct_on_targets')
-  if (distinct && !(targets.length > 0 ? targets.some(isBoundKey) : hasBound)) {
-    throw refuse(items[0], 'DISTINCT', 'select')
-  }
   const keys = childrenOf(select, 'group_expressions')
   const isByAll = select['aggregate_handling'] === 'FORCE_AGGREGATES'
-  const aggregate = expressions.find(
-    (node) =>
-      node['class'] === 'FUNCTION' && aggregates.has(foldName(String(node['function_name']))),
-  )
+  const aggregate = expressions.find((node) => isAggregate(node, aggregates))
   const having = childOf(select, 'having')
   const isGrouped = isByAll || (aggregate ?? keys[0] ?? having) !== undefined
   const sets: unknown[] = Array.isArray(select['group_sets']) ? select['group_sets'] : []
   const isApart = (set: unknown) => Array.isArray(set) && set.some((at) => isBoundKey(keys[at]))
-  if (isGrouped && !(isByAll ? hasBound : sets.length > 0 && sets.every(isApart))) {
-    const what = keys.length > 0 || isByAll ? 'GROUP BY' : 'an aggregate'
-    throw refuse(keys[0] ?? aggregate ?? having, what, 'GROUP BY')
+  const reach = (isThere: unknown, isInWindow: boolean): Reach =>
+    isThere ? (isInWindow ? 'window' : 'stream') : undefined
+  return {
+    group: reach(isGrouped, isByAll ? hasBound : sets.length > 0 && sets.every(isApart)),
+    over: reach(
+      overs[0],
+      overs.every((over) => childrenOf(over, 'partitions').some(isBoundKey)),
+    ),
+    distinct: reach(distinct, targets.length > 0 ? targets.some(isBoundKey) : hasBound),
+    limit: reach(
+      modifierOf(select, 'ORDER_MODIFIER') && modifierOf(select, 'LIMIT_MODIFIER'),
+      false,
+    ),
   }
-  return isGrouped || distinct !== undefined || overs.length > 0
 }
 
 /** Throws `SqlError` for a LIMIT over a stream, and for an ORDER BY that is not by window. */
@@ -112,19 +106,19 @@ export function checkOrder(sql: SqlText, query: SyntaxNode, { columns }: Relatio
   const advice = 'For the first rows of each window, filter by ROW_NUMBER() OVER'
   const topN = `${advice} (PARTITION BY window_start, window_end ORDER BY …)`
   if (order !== undefined && (first?.['type'] === 'DESCENDING' || !isBound(column?.role))) {
-    throw unboundedState(
-      sql,
-      placeOf(sql, order),
-      `ORDER BY of a stream needs endless state. ${topN}`,
-    )
+    throw unboundedState(sql, placeOf(sql, order), `ORDER BY of a stream needs a LIMIT. ${topN}`)
   }
   const limit = childrenOf(query, 'modifiers').find(({ type }) => /^LIMIT/.test(String(type)))
   if (limit !== undefined) {
-    throw unboundedState(sql, placeOf(sql, limit), `LIMIT of a stream is not supported. ${topN}`)
+    throw unboundedState(
+      sql,
+      placeOf(sql, limit),
+      `LIMIT of a stream needs a SELECT with ORDER BY. ${topN}`,
+    )
   }
 }
 
-function modifierOf(query: SyntaxNode, type: string): SyntaxNode | undefined {
+export function modifierOf(query: SyntaxNode, type: string): SyntaxNode | undefined {
   return childrenOf(query, 'modifiers').find((each) => each['type'] === type)
 }
 

@@ -29,7 +29,7 @@ export async function checkScript(
 
 export function summaryOf({ sources, statements, settings }: Plan): CheckedScript {
   const tables = [...sources.keys()]
-  const streams = tables.filter(({ primaryKey }) => primaryKey.length === 0)
+  const streams = statements.flatMap((statement) => [...statement.streams])
   const written = [
     ...statements.map(({ sink }) => sink.topic),
     settings.lateTopic,

@@ -3,12 +3,14 @@ import { TopicDecoder } from '../../topics/topic-decoder.ts'
 import { KeyedTable } from '../input/keyed-table.ts'
 import { RecordParser } from '../input/record-parser.ts'
 import { Stream } from '../input/stream.ts'
+import type { Stage } from '../operators/stage.ts'
 import { TextTable } from '../output/text-table.ts'
 import type { Plan, StatementPlan } from '../plan/plan.ts'
 import type { TopicTable } from '../plan/topic-table.ts'
 import { immediateViewSql } from '../windows/fixed-windows.ts'
 import { WindowedStatement } from '../windows/windowed-statement.ts'
 import type { Workspace } from '../workspace.ts'
+import { OperatorChain } from './operator-chain.ts'
 
 /** The parts of a planned script, with their tables and views in DuckDB. All are empty at first. */
 export interface Dataflow {
@@ -18,6 +20,9 @@ export interface Dataflow {
   readonly streams: readonly Stream[]
   readonly tables: readonly KeyedTable[]
   readonly windowed: readonly WindowedStatement[]
+  /** One for each statement. */
+  readonly chains: readonly OperatorChain[]
+  readonly stages: readonly Stage[]
   /** What a stored state depends on, in words. */
   readonly layout: readonly string[]
 }
@@ -45,19 +50,26 @@ export async function createDataflow(
     const versions = plan.statements
       .flatMap((statement) => statement.versions)
       .flatMap((each) => (each.table === table ? [each.name] : []))
-    if (table.primaryKey.length > 0)
+    if (!plan.statements.some((statement) => statement.streams.has(table)))
       tables.push(new KeyedTable(workspace, source, parser, versions))
     else streams.push(new Stream(workspace, source, parser, streams.length, paneMsOf(plan, table)))
   }
   for (const part of [...streams, ...tables]) await part.create()
   const windowed: WindowedStatement[] = []
+  const chains: OperatorChain[] = []
+  const stages: Stage[] = []
   for (const statement of plan.statements) {
     try {
-      if (statement.kind === 'windows') {
-        const each = new WindowedStatement(workspace, texts, statement, streams, windowed.length)
-        windowed.push(each)
-        await each.create()
-      } else await createImmediateViews(workspace, statement)
+      const each =
+        statement.kind === 'windows'
+          ? new WindowedStatement(workspace, texts, statement, streams, windowed.length)
+          : undefined
+      if (each) windowed.push(each)
+      else await createImmediateViews(workspace, statement)
+      const chain = new OperatorChain(plan, statement, each)
+      await chain.create(workspace, stages.length)
+      chains.push(chain)
+      for (const stage of chain.stages) stages.push(stage)
       await workspace.columnsOf(statement.sink.select(statement.query))
     } catch (error) {
       // DuckDB's position is in the rewritten query, so the error points at the whole statement.
@@ -66,9 +78,9 @@ export async function createDataflow(
   }
   const layout = [
     ...streams.map(({ table }) => `the stream ${table.topic}`),
-    ...windowed.map((statement) => statement.layout),
+    ...[...windowed, ...stages].map((part) => part.layout),
   ]
-  return { plan, workspace, texts, streams, tables, windowed, layout }
+  return { plan, workspace, texts, streams, tables, windowed, chains, stages, layout }
 }
 
 async function createImmediateViews(workspace: Workspace, { windows }: StatementPlan) {

@@ -74,7 +74,7 @@ export class Execution {
   }
 
   get status(): QueryStatus {
-    const { windowed, tables } = this.#flow
+    const { windowed, tables, stages } = this.#flow
     const watermark = Math.min(...windowed.map(({ progress }) => progress.watermark))
     const windows = windowed.flatMap((statement) => statement.windows)
     const { memoryBytes, spilledBytes } = this.#size
@@ -83,8 +83,14 @@ export class Execution {
       watermarkMs: watermark > NO_WATERMARK && watermark < LAST_WATERMARK ? watermark : undefined,
       heldBy: this.#heldBy(),
       lag: this.#feeds.reduce((sum, { lag = 0 }) => sum + lag, 0),
-      stateRows: [...windows, ...tables].reduce((sum, { rowCount }) => sum + rowCount, 0),
-      stateBytes: memoryBytes + spilledBytes,
+      stateRows: [...windows, ...tables, ...stages.map(({ operator }) => operator)].reduce(
+        (sum, { rowCount }) => sum + rowCount,
+        0,
+      ),
+      stateBytes: stages.reduce(
+        (sum, { sizeBytes }) => sum + sizeBytes,
+        memoryBytes + spilledBytes,
+      ),
       lastUnreadable: this.#results.lastUnreadable,
       problem: this.#fetcher.problem?.message,
       ...this.#committed,
@@ -112,9 +118,11 @@ export class Execution {
 
   /** Resolves to false if it was stopped. */
   async #restore(): Promise<boolean> {
-    const { streams, tables, windowed, layout, workspace, plan } = this.#flow
+    const { streams, tables, windowed, stages, layout, workspace, plan } = this.#flow
     const stored = await this.#state?.readCheckpoint({
-      storesRows: windowed.some(({ windows }) => windows.some((window) => window.stored)),
+      storesRows:
+        stages.length > 0 ||
+        windowed.some(({ windows }) => windows.some((window) => window.stored)),
       failsOnDataLoss: plan.settings.failsOnDataLoss,
     })
     if (stored !== undefined) {
@@ -145,8 +153,10 @@ export class Execution {
     for await (const { key, value } of this.#state?.liveRecords() ?? []) {
       for (const window of windowed.flatMap(({ windows }) => windows))
         await window.restore(key, value)
+      for (const stage of stages) stage.restore(key, value)
       if (this.#isStopped) return false
     }
+    for (const stage of stages) stage.measure()
     for await (const _ of untilEnd(this.#client, this.#feeds, {
       maxBytes: workspace.batchBytes,
       onGap: this.#refuseGap,
@@ -215,11 +225,12 @@ export class Execution {
 
   async #commit(phase: QueryStatus['phase']): Promise<void> {
     const [state, writer] = [this.#state, this.#writer]
-    const { windowed, workspace } = this.#flow
+    const { windowed, stages, workspace } = this.#flow
     const checkpoint = this.#checkpoint(phase === 'finished')
     if (state !== undefined && writer !== undefined) {
       const store = (key: string, value: Buffer | null) => writer.send([state.record(key, value)])
       for (const window of windowed.flatMap(({ windows }) => windows)) await window.save(store)
+      for (const stage of stages) await stage.save(store)
       await store(CHECKPOINT_KEY, encodeCheckpoint(checkpoint))
     }
     await writer?.commit()
@@ -258,16 +269,15 @@ export class Execution {
   }
 
   #heldBy(): QueryStatus['heldBy'] {
-    for (const statement of this.#flow.windowed) {
-      const { partitions } = statement
+    for (const chain of this.#flow.chains) {
+      const { partitions = [], progress = NO_PROGRESS } = chain.windowed ?? {}
       const feed = slowest(partitions)?.feed
       if (feed === undefined || feed.quietMs < HOLDING_MS) continue
       const watermark = partitions.reduce(
         (most, each) => Math.max(most, each.watermark),
         NO_WATERMARK,
       )
-      const isAhead =
-        watermark > statement.progress.watermark && statement.changesAt({ watermark, turn: 0 })
+      const isAhead = watermark > progress.watermark && chain.changesAt({ watermark, turn: 0 })
       if (isAhead) return { topic: feed.topic, partition: feed.partition }
     }
     return undefined

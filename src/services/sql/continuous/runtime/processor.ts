@@ -6,14 +6,13 @@ import { Batch } from '../input/batch.ts'
 import type { Feed } from '../input/feed.ts'
 import type { Stream } from '../input/stream.ts'
 import { type TopicMetadata, topicMetadata } from '../input/topic-offsets.ts'
+import { checkStateLimit } from '../operators/state-limit.ts'
 import type { StatementPlan } from '../plan/plan.ts'
 import type { TopicTable } from '../plan/topic-table.ts'
 import { LAST_WATERMARK, NO_WATERMARK } from '../plan/window-spec.ts'
 import type { Progress } from '../state/checkpoint.ts'
 import { SessionWindows } from '../windows/session-windows.ts'
-import { progressOf } from '../windows/watermarks.ts'
 import type { RecordPosition } from '../windows/window-rows.ts'
-import type { WindowedStatement } from '../windows/windowed-statement.ts'
 import { valueFailure } from '../workspace.ts'
 import type { Dataflow } from './dataflow.ts'
 import { BatchSize, skippingFailingRecords } from './failing-records.ts'
@@ -89,7 +88,7 @@ export class Processor {
 
   /** Processes a batch of each stream, and closes windows. Resolves to whether anything changed. */
   async step(onTaken: () => void): Promise<boolean> {
-    const { streams, windowed, plan } = this.#flow
+    const { streams, windowed, chains, stages, workspace, plan } = this.#flow
     const hasDeadLetters = (plan.settings.lateTopic ?? plan.settings.unreadableTopic) !== undefined
     const batches = streams.map((stream) => this.#take(stream, hasDeadLetters))
     onTaken()
@@ -101,19 +100,23 @@ export class Processor {
       if (batch !== undefined && batch.count > 0) pushAll(late, await this.#process(stream, batch))
     }
     this.#batchSize.adapt(batches)
-    const next = (statement: WindowedStatement) =>
-      progressOf(statement.partitions, statement.progress)
-    const moving = windowed.filter((statement) => next(statement) !== statement.progress)
+    const moving = chains.filter(
+      (chain) => chain.windowed && chain.nextProgress() !== chain.windowed.progress,
+    )
     if (!hasRecords && moving.length === 0) return false
-    if (moving.some((statement) => statement.changesAt(next(statement)))) {
+    if (moving.some((chain) => chain.changesAt(chain.nextProgress()))) {
       await this.#recheckPartitions()
       if (!hasRecords) await this.readTables()
     }
-    for (const statement of windowed) {
-      const to = next(statement)
-      const advance = () => statement.advance(to, () => this.#emit(statement.plan))
-      await this.#explained(statement.plan, advance, to)
-      for (const window of statement.windows) pushAll(late, await window.takeLate(false))
+    for (const chain of chains) {
+      const to = chain.nextProgress()
+      const context = {
+        clock: this.#client.world.clock,
+        emit: () => this.#emit(chain.statement),
+        checkMemory: () => checkStateLimit(stages, workspace.memoryBytes),
+      }
+      const advance = async () => pushAll(late, await chain.advance(to, context))
+      await this.#explained(chain.statement, advance, to)
     }
     await this.#results.late(late, batches)
     for (const window of windowed.flatMap(({ windows }) => windows)) {
@@ -132,11 +135,17 @@ export class Processor {
   }
 
   async #process(stream: Stream, batch: Batch): Promise<RecordPosition[]> {
-    const { plan, texts } = this.#flow
+    const { plan, texts, chains } = this.#flow
     this.#results.counts.read += batch.count
     await this.#load(stream, batch)
-    for (const { kind, streams, sink, query, at } of plan.statements) {
-      if (kind !== 'rows' || !streams.has(stream.table)) continue
+    for (const chain of chains) {
+      const { kind, streams, reads, windows, sink, query, at } = chain.statement
+      for (const collect of chain.collectors((input) => input.streams.has(stream.table))) {
+        await skippingFailingRecords(stream, batch, [plan.sql, at], collect)
+      }
+      // Windows that nothing waits for only add columns.
+      const direct = kind === 'rows' && windows.length > 0 ? streams : reads.streams
+      if (!direct.has(stream.table)) continue
       await skippingFailingRecords(stream, batch, [plan.sql, at], () =>
         texts.add(sink.select(query)),
       )
@@ -190,17 +199,23 @@ export class Processor {
    * Turns a failing expression into an error of the query. No single record is at fault if an
    * aggregate fails, and leaving the window out would hide the fault.
    */
-  async #explained({ at }: StatementPlan, work: () => Promise<void>, to?: Progress): Promise<void> {
+  async #explained(
+    { at, operators }: StatementPlan,
+    work: () => Promise<void>,
+    to?: Progress,
+  ): Promise<void> {
     try {
       await work()
     } catch (cause) {
       const reason = valueFailure(cause)
       if (reason === undefined) throw cause
       if (to === undefined) throw this.#flow.plan.sql.errorAt(at, reason, { cause })
-      const time =
+      const time = () =>
         to.watermark === LAST_WATERMARK ? 'the end' : timestampText(BigInt(to.watermark), 3, 'Z')
+      const rows =
+        operators.length > 0 ? 'a row that it has computed' : `the windows that close at ${time()}`
       const advice = 'Guard the expression, as with TRY_CAST or TRY(…); the query then goes on here'
-      const what = `the statement fails for the windows that close at ${time}`
+      const what = `the statement fails for ${rows}`
       throw this.#flow.plan.sql.errorAt(at, `${what}: ${reason.replace(/\.$/, '')}. ${advice}`, {
         cause,
       })

@@ -8,7 +8,7 @@ import { QueryError, resourcesOf } from '../contract.ts'
 import { CHECKPOINT_KEY, type Checkpoint, decodeCheckpoint } from './checkpoint.ts'
 
 interface StateUse {
-  /** Whether windows of the query keep their rows in this topic. */
+  /** Whether windows or operators of the query keep their rows in this topic. */
   readonly storesRows: boolean
   readonly failsOnDataLoss: boolean
 }

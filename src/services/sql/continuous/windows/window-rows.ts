@@ -58,7 +58,9 @@ export abstract class WindowRows {
     // These cannot be replayed: a session may outlast the retention, and tables and closed windows
     // change.
     const isStored =
-      plan.call.spec.kind === 'session' || plan.isOfWindows || plan.reads.tables.size > 0
+      plan.call.spec.kind === 'session' ||
+      plan.isOfWindows ||
+      plan.reads.tables.size + plan.reads.operators.size > 0
     this.stored = isStored ? new StoredRows(workspace, texts, this.table, ID, keyPrefix) : undefined
   }
 

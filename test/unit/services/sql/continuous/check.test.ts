@@ -7,7 +7,6 @@ const TABLES = `CREATE TABLE t (k STRING, n INT, ts TIMESTAMP(3), WATERMARK FOR 
 CREATE TABLE c (k STRING, PRIMARY KEY (k) NOT ENFORCED) WITH ('topic' = 'customers');
 `
 const TUMBLE = "TUMBLE(TABLE t, DESCRIPTOR(ts), INTERVAL '1' MINUTE)"
-const SESSION = "SESSION(TABLE t PARTITION BY k, DESCRIPTOR(ts), INTERVAL '1' MINUTE)"
 
 /** The error must be at the ▸. */
 async function expectRefusal(marked: string, reason: RegExp): Promise<void> {
@@ -34,21 +33,19 @@ it('names the topics and groups of a script', async () => {
 })
 
 it.each([
-  ['SELECT ▸COUNT(*) FROM t', 'an aggregate without a window'],
-  ['SELECT ▸geomean(n) FROM t', 'an aggregate without a window'],
-  ['SELECT k FROM t GROUP BY ▸k', 'GROUP BY without a window'],
-  ['SELECT DISTINCT ▸k FROM t', 'DISTINCT without'],
   ['SELECT k FROM t ORDER BY ▸n', 'ORDER BY'],
-  ['SELECT ▸SUM(n) OVER (PARTITION BY k ORDER BY ts) FROM t', 'OVER without'],
+  ['SELECT ▸SUM(n) OVER (PARTITION BY k ORDER BY n) FROM t', 'OVER needs an ascending'],
+  ['SELECT ▸LAG(k) OVER (ORDER BY k) FROM c', 'over rows that change'],
+  ['SELECT k FROM t ORDER BY n LIMIT ▸10001', '10000 rows at most'],
+  ['SELECT a.k FROM t a ▸JOIN t b ON a.ts > b.ts', 'a join of streams'],
+  ['SELECT 1 FROM t a LEFT JOIN t b ON a.ts = b.ts AND ▸a.n < b.n', 'an outer join'],
+  ['SELECT 1 FROM c a ▸JOIN c FOR SYSTEM_TIME AS OF PROCTIME() b ON a.k = b.k', 'cannot look up'],
   ['SELECT a.k FROM t a ▸JOIN t b ON a.k = b.k', 'a join of streams'],
   ['SELECT k FROM t WHERE n > ▸(SELECT n FROM t)', 'a subquery'],
   ['SELECT c.k FROM c ▸LEFT JOIN t ON t.k = c.k', 'take rows back'],
-  ['▸SELECT * FROM c', 'PRIMARY KEY'],
-  [`SELECT k FROM ${TUMBLE} GROUP BY ▸k`, 'GROUP BY across windows'],
-  [`SELECT 1 FROM ${TUMBLE} GROUP BY ROLLUP (▸window_end, k)`, 'GROUP BY across windows'],
-  [`SELECT 1 FROM ${SESSION} GROUP BY ▸window_start`, 'GROUP BY across windows'],
+  [`SELECT 1 FROM ${TUMBLE} GROUP BY ROLLUP (▸window_end, k)`, 'ROLLUP'],
   [`SELECT 1 FROM ${TUMBLE} a ▸JOIN ${TUMBLE} b ON a.window_start = b.window_end`, 'a join across'],
-  ['CREATE VIEW v AS SELECT ▸MAX(n) AS m FROM t; SELECT m FROM v', 'an aggregate'],
+  ['CREATE VIEW v AS SELECT n FROM t LIMIT ▸1; SELECT n FROM v', 'LIMIT'],
 ])('refers to Flink: %s', (query, reason) =>
   expectRefusal(TABLES + query, new RegExp(`${reason}.* Flink can run`)),
 )
@@ -78,6 +75,14 @@ it.each([
   ],
   [`${TABLES}INSERT INTO ▸c SELECT k, n FROM t`, /has 2 columns, but c takes 1/],
   ["SET 'ottla.late.topic' = 't'; CREATE TABLE ▸t (k INT); FROM t", /cannot be read/],
+  [`${TABLES}SELECT ▸geomean(n) FROM t`, /GEOMEAN needs a window/],
+  [`${TABLES}SELECT ▸LEAD(n) OVER (ORDER BY ts) FROM t`, /LEAD needs a window/],
+  [`${TABLES}SELECT ▸ROW_NUMBER() OVER (ORDER BY n) FROM t`, /needs a limit/],
+  [
+    `${TABLES}SELECT ▸MAX(n) OVER (ORDER BY ts RANGE INTERVAL '1' MONTH PRECEDING) FROM t`,
+    /months/,
+  ],
+  [`${TABLES}INSERT INTO ▸sums SELECT k, SUM(n) FROM t GROUP BY k`, /PRIMARY KEY/],
   ['SELECT * FROM ▸orders', /orders is not declared/],
   ["SELECT * FROM ▸read_text('notes.txt')", /read_text/],
   ['SELECT * FROM ▸duckdb_tables()', /cannot read from duckdb_tables/],

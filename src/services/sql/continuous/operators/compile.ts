@@ -1,0 +1,205 @@
+import { childOf, type SyntaxNode } from '../../engine/syntax-tree.ts'
+import type { OperatorSpec, PlannedOperator, TimeBound } from '../plan/reads.ts'
+import { RECORD } from '../plan/relation.ts'
+import type { Workspace } from '../workspace.ts'
+import { type Call, compileCall, sortKeySql } from './calls.ts'
+import { GroupBy } from './group-by.ts'
+import { type Column, comparable, InputQuery, storedType } from './input-query.ts'
+import { IntervalJoin, RegularJoin } from './joins.ts'
+import type { Operator } from './operator.ts'
+import { Over } from './over.ts'
+import { lineSql, NULL_CELL } from './rows.ts'
+import { OneRow, TopN } from './top-n.ts'
+
+/** An operator, and how its rows come and go. */
+export interface Compiled extends Pick<Logic, 'operator' | 'resultTypes' | 'delayMs'> {
+  /** For each input, a query for its lines. */
+  readonly queries: readonly string[]
+  /** The tables that pass through. A row of the output has their used columns, and then the results. */
+  readonly items: readonly (readonly Column[])[]
+  /** What its stored state depends on. */
+  readonly layout: string
+}
+
+interface Logic {
+  readonly operator: Operator
+  readonly description: string
+  readonly resultTypes?: readonly string[]
+  /** How far the times of its output can be behind the watermark. */
+  readonly delayMs?: number
+}
+
+interface Input {
+  readonly query: InputQuery
+  keys: string[]
+  keyTypes: string[]
+  cells: string[]
+  values: string[]
+}
+
+/** The views that its inputs read must exist. `used` are the folded names of the used columns. */
+export async function compile(
+  workspace: Workspace,
+  plan: PlannedOperator,
+  used: ReadonlySet<string> | undefined,
+): Promise<Compiled> {
+  const inputs: Input[] = []
+  const items: Column[][] = []
+  for (const each of plan.inputs) {
+    const query = await InputQuery.of(workspace, each)
+    const own = await query.items(used)
+    for (const item of own) items.push(item)
+    const columns = own.flat().flatMap(({ sql }) => sql ?? [])
+    const isDistinct = plan.spec.kind === 'distinct'
+    const keys = isDistinct ? columns : await query.print(each.keys)
+    const keyTypes: string[] = []
+    for (const key of keys) keyTypes.push(storedType(await query.typeOf(key)))
+    inputs.push({ query, keys, keyTypes, cells: isDistinct ? [] : columns, values: [] })
+  }
+  const { spec } = plan
+  const logic =
+    spec.kind === 'join' ? await joinOf(plan, spec, inputs) : await logicOf(plan, inputs[0]!)
+  const queries: string[] = []
+  const layout = [logic.description]
+  for (const [side, { query, keys, keyTypes, cells, values }] of inputs.entries()) {
+    const { reads, changes } = query.plan
+    const [time] = await query.print([query.plan.time])
+    const hasRecord = reads.windows.size === 0
+    const line = lineSql({
+      side,
+      hasRecord,
+      time,
+      cells,
+      values,
+      keys: keys.map((key, at) => comparable(key, keyTypes[at]!)),
+    })
+    queries.push(
+      `SELECT ${line}, NULL, NULL, NULL ${query.from} ${hasRecord && reads.hasJoin ? `ORDER BY ${RECORD}.index` : ''}`,
+    )
+    layout.push(`by [${keys.map((key, at) => `${key} ${keyTypes[at]}`).join(', ')}]`)
+    // A row must look the same when it is taken back as when it was added.
+    if (changes) layout.push(query.from)
+  }
+  const kept = items.flat().flatMap(({ name, type, sql }) => (sql ? `${name} ${type}` : []))
+  layout.push(`with [${[...kept, ...(logic.resultTypes ?? [])].join(', ')}]`)
+  return {
+    ...logic,
+    queries,
+    items,
+    layout: layout.join(' ').replace(/__ottla_(query_)?\d+|TRY_/g, ''),
+  }
+}
+
+async function logicOf(
+  { spec, sql, limit, rank, upserts }: PlannedOperator,
+  input: Input,
+): Promise<Logic> {
+  const options = { upserts, changes: input.query.plan.changes }
+  if (spec.kind === 'upserts') {
+    return {
+      description: 'the latest rows',
+      operator: new OneRow({ lastWins: true, showsRank: false, ...options }),
+    }
+  }
+  if (spec.kind === 'top') {
+    const { orders, lastWins } = spec
+    const keys = await input.query.print(orders.map((order) => childOf(order, 'expression')))
+    const sorted = orders.map((order, at) => [keys[at]!, directionOf(order)] as const)
+    input.values = [sortKeySql(sorted)]
+    const operator =
+      limit === 1 && !options.changes
+        ? new OneRow({ lastWins, showsRank: true, ...options })
+        : new TopN({ limit, lastWins, showsRank: rank !== 'hidden', ...options })
+    const order = [...sorted.flat(), lastWins ? 'newest first' : 'oldest first'].join(' ')
+    return {
+      operator,
+      description: `the top ${limit} in the order ${order}`,
+      resultTypes: ['BIGINT'],
+    }
+  }
+  const calls: Call[] = []
+  for (const call of 'calls' in spec ? spec.calls : [])
+    calls.push(await compileCall(sql, input.query, call))
+  input.values = calls.map(({ valueSql }) => valueSql)
+  const types = calls.map(({ type }) => type)
+  const description = calls.map((call) => call.description).join(', ') || 'DISTINCT'
+  if (spec.kind === 'over') {
+    const operator = new Over(calls, spec.isByClock, limit)
+    return {
+      operator,
+      description: limit < Infinity ? `${description} up to ${limit}` : description,
+      resultTypes: types,
+    }
+  }
+  const operator = new GroupBy(
+    options,
+    calls.map(({ accumulator }) => accumulator),
+  )
+  return {
+    operator,
+    description,
+    resultTypes: spec.kind === 'distinct' ? [] : [...input.keyTypes, ...types],
+  }
+}
+
+/** Flink takes NULL for the smallest value. */
+function directionOf({ type, null_order: nulls }: SyntaxNode): string {
+  const [direction, usual] = type === 'DESCENDING' ? ['DESC', 'NULLS LAST'] : ['ASC', 'NULLS FIRST']
+  return `${direction} ${nulls === 'ORDER_DEFAULT' ? usual : nulls}`
+}
+
+async function joinOf(
+  plan: PlannedOperator,
+  { isOuter, bounds }: Extract<OperatorSpec, { kind: 'join' }>,
+  inputs: readonly Input[],
+): Promise<Logic> {
+  const [left, right] = [inputs[0]!, inputs[1]!]
+  // Equal values of different types can have different texts.
+  const types: string[] = []
+  for (const [at, type] of left.keyTypes.entries()) {
+    types.push(
+      storedType(await left.query.typeOf(`coalesce(NULL::${type}, NULL::${right.keyTypes[at]})`)),
+    )
+  }
+  const words = [
+    ['INNER', 'RIGHT', 'LEFT', 'FULL'][2 * Number(isOuter[0]) + Number(isOuter[1])],
+    'JOIN',
+  ]
+  for (const input of inputs) {
+    const condition =
+      (await input.query.print(input.query.plan.conditions ?? [])).join(' AND ') || 'true'
+    input.values = [`CASE WHEN ${condition} THEN '1' END`]
+    input.keys = input.keys.map((key, at) => `CAST(${key} AS ${types[at]})`)
+    input.keyTypes = types
+    if (bounds.length === 0) words.push(condition)
+  }
+  const paddings = [right, left].map(({ cells }, side) =>
+    isOuter[side] ? NULL_CELL.repeat(cells.length) : undefined,
+  )
+  const description = words.join(' ')
+  if (bounds.length === 0) return { operator: new RegularJoin(paddings), description }
+  const ahead = await aheadOf(left.query, bounds)
+  if (!(ahead[0] + ahead[1] >= 0)) {
+    throw plan.sql.errorAt(
+      plan.at,
+      'the interval of this join is empty, or has months, whose length varies',
+    )
+  }
+  return {
+    operator: new IntervalJoin(paddings, ahead),
+    description: `${description} from ${-ahead[1] / 1000} to ${ahead[0] / 1000} ms`,
+    delayMs: Math.ceil(Math.max(...ahead) / 1000) + 1,
+  }
+}
+
+/** For each side, how many microseconds later its partner may be. */
+async function aheadOf(query: InputQuery, bounds: readonly TimeBound[]): Promise<[number, number]> {
+  const ahead: [number, number] = [Infinity, Infinity]
+  for (const { isUpper, isStrict, terms } of bounds) {
+    let sum = 0
+    for (const { sign, interval } of terms) sum += sign * (await query.microseconds(interval))
+    const side = isUpper ? 0 : 1
+    ahead[side] = Math.min(ahead[side], (isUpper ? sum : -sum) - Number(isStrict))
+  }
+  return ahead
+}

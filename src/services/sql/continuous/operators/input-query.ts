@@ -1,0 +1,90 @@
+import type { DuckDBType } from '@duckdb/node-api'
+import { foldName, quoteName } from '../../engine/quoting.ts'
+import { printExpression, printQuery, type SyntaxNode } from '../../engine/syntax-tree.ts'
+import { typeText } from '../../engine/values.ts'
+import { type OperatorInput, WHOLE_ROWS } from '../plan/reads.ts'
+import { RECORD } from '../plan/relation.ts'
+import { OWN_PREFIX } from '../plan/topic-table.ts'
+import type { Workspace } from '../workspace.ts'
+
+export interface Column {
+  readonly name: string
+  readonly type: string
+  /** For its value in the input. Undefined if the statement does not use it. */
+  readonly sql: string | undefined
+}
+
+/** An input of an operator as SQL, with the types that DuckDB gives its expressions. */
+export class InputQuery {
+  readonly plan: OperatorInput
+  /** FROM and WHERE. */
+  readonly from: string
+  readonly #workspace: Workspace
+
+  private constructor(workspace: Workspace, plan: OperatorInput, from: string) {
+    this.#workspace = workspace
+    this.plan = plan
+    this.from = from
+  }
+
+  static async of(workspace: Workspace, plan: OperatorInput): Promise<InputQuery> {
+    const select = await printQuery(workspace.database, plan.select)
+    return new InputQuery(workspace, plan, select.slice('SELECT * '.length))
+  }
+
+  /** Leaves out those that are undefined. */
+  async print(expressions: readonly (SyntaxNode | undefined)[]): Promise<string[]> {
+    const texts: string[] = []
+    for (const each of expressions) {
+      if (each) texts.push(`(${await printExpression(this.#workspace.database, each)})`)
+    }
+    return texts
+  }
+
+  async typeOf(expression: string): Promise<DuckDBType> {
+    return (await this.#workspace.columnsOf(`SELECT ${expression} ${this.from}`))[0]!.type
+  }
+
+  /** Returns the value of an expression without columns. */
+  async constant(expression: string): Promise<unknown> {
+    return (await this.#workspace.database.rows(`SELECT ${expression}`))[0]?.[0]
+  }
+
+  /** NaN for an interval with months, whose length varies. */
+  async microseconds(interval: SyntaxNode | undefined): Promise<number> {
+    const value = await this.constant(`CAST(${await this.print([interval])} AS INTERVAL)`)
+    const isFixed =
+      value instanceof this.#workspace.database.duckdb.DuckDBIntervalValue && value.months === 0
+    return isFixed ? value.days * 86_400e6 + Number(value.micros) : Number.NaN
+  }
+
+  /** The columns of each table that passes through. `used` are folded names, or undefined for all. */
+  async items(used: ReadonlySet<string> | undefined): Promise<Column[][]> {
+    const items: Column[][] = []
+    for (const alias of this.plan.items) {
+      const isUsed = (name: string) =>
+        alias === WHOLE_ROWS || name.startsWith(OWN_PREFIX) || (used?.has(foldName(name)) ?? true)
+      const columns = await this.#workspace.columnsOf(`SELECT ${quoteName(alias)}.* ${this.from}`)
+      items.push(
+        columns
+          .filter(({ name }) => name !== RECORD)
+          .map(({ name, type }) => ({
+            name,
+            type: storedType(type),
+            sql: isUsed(name) ? `${quoteName(alias)}.${quoteName(name)}` : undefined,
+          })),
+      )
+    }
+    return items
+  }
+}
+
+/** A bare NULL has a type that no table can have. */
+export function storedType(type: DuckDBType): string {
+  return typeText(type).replace(/\bSQLNULL\b/g, 'INTEGER')
+}
+
+/** Zero has two texts, and must be one key. */
+export function comparable(expression: string, type: string): string {
+  return /^(FLOAT|DOUBLE)$/.test(type) ? `if(${expression} = 0, 0, ${expression})` : expression
+}

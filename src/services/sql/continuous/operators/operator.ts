@@ -1,0 +1,127 @@
+import { NameMap } from '../../../../base/name-map.ts'
+import { NO_WATERMARK } from '../plan/window-spec.ts'
+import { Lines, Output, type Row } from './rows.ts'
+import { emptyList, insert, itemAt, type SortedList, takeFirst } from './sorted-list.ts'
+
+/** Fires when the watermark reaches its time, which is in microseconds. */
+export type Timer = [time: number, key: string, ...rest: unknown[]]
+
+/** The lines that are not rows. See docs/reference/query-state-format.md. */
+export type Event<State = unknown, Of = Timer> =
+  | [kind: 'clock', nowMs: number, ttlMs: number]
+  | [kind: 'watermark', watermark: number]
+  | [kind: 'key', key: string, state: State]
+  | [kind: 'used', key: string, usedMs: number]
+  | [kind: 'timer', timer: Of]
+
+/** Output is passed on in pieces of this size, since one row can cause many. */
+const OUTPUT_BYTES = 4 * 1024 * 1024
+const MAP_ENTRY_BYTES = 48
+
+export function eventLine(event: Event): string {
+  return `${JSON.stringify(event)}\n`
+}
+
+/**
+ * Keeps plain data for each key. That follows from the lines that it has read and from nothing
+ * else, so a snapshot and the lines after it restore it.
+ */
+export abstract class Operator<State = unknown, Of extends Timer = Timer> {
+  readonly output = new Output()
+  watermark = NO_WATERMARK
+  /** Whether the time to live applies. */
+  readonly expires: boolean = true
+  protected readonly states = new NameMap<State>()
+  protected readonly timers: SortedList<Of> = emptyList()
+  /** When each key had its last row, the oldest first. It is empty without a time to live. */
+  readonly #usedMs = new NameMap<number>()
+  #nowMs: number | undefined
+
+  /** Its keys, and the rows that wait for the watermark. */
+  get rowCount(): number {
+    return this.timers.reduce((sum, { length }) => sum + length, this.states.size)
+  }
+
+  /** Yields whenever `output` has to be emptied. */
+  *read(page: Buffer): Generator<void> {
+    const lines = new Lines(page)
+    for (let first = lines.peek(); first !== undefined; first = lines.peek()) {
+      if (first === '[') yield* this.#onEvent(JSON.parse(lines.line()))
+      else this.#onRow(lines.row())
+      if (this.output.text.length > OUTPUT_BYTES) yield
+    }
+  }
+
+  *snapshot(): Generator<string> {
+    yield eventLine(['watermark', this.watermark])
+    for (const [key, state] of this.states) yield eventLine(['key', key, state])
+    for (const [key, ms] of this.#usedMs) yield eventLine(['used', key, ms])
+    for (const run of this.timers) for (const timer of run) yield eventLine(['timer', timer])
+  }
+
+  firesAt(watermark: number): boolean {
+    return (itemAt(this.timers, 0)?.[0] ?? Infinity) <= lastMicrosecondOf(watermark)
+  }
+
+  /** Estimates its memory, by a walk over all of it. */
+  sizeBytes(): number {
+    let bytes = sizeOf(this.timers) + MAP_ENTRY_BYTES * (this.states.size + 2 * this.#usedMs.size)
+    for (const [key, state] of this.states) bytes += sizeOf(key) + sizeOf(state)
+    return bytes
+  }
+
+  protected abstract apply(row: Row): void
+
+  protected fire?(timer: Of): void
+
+  /** The rows so far are whole changes. */
+  protected settle?(): void
+
+  #onRow(row: Row): void {
+    this.apply(row)
+    if (this.#nowMs === undefined || this.#usedMs.get(row.key) === this.#nowMs) return
+    this.#usedMs.delete(row.key)
+    this.#usedMs.set(row.key, this.#nowMs)
+  }
+
+  *#onEvent(event: Event<State, Of>): Generator<void> {
+    this.settle?.()
+    if (event[0] === 'key') this.states.set(event[1], event[2])
+    else if (event[0] === 'used') this.#usedMs.set(event[1], event[2])
+    else if (event[0] === 'timer') insert(this.timers, event[1])
+    else if (event[0] === 'clock') this.#expire(event[1], this.expires ? event[2] : 0)
+    else {
+      this.watermark = event[1]
+      const upTo = lastMicrosecondOf(this.watermark)
+      for (let timer = takeFirst(this.timers, upTo); timer; timer = takeFirst(this.timers, upTo)) {
+        this.fire?.(timer)
+        if (this.output.text.length > OUTPUT_BYTES) yield
+      }
+    }
+  }
+
+  #expire(nowMs: number, ttlMs: number): void {
+    const used = this.#usedMs
+    this.#nowMs = ttlMs > 0 ? nowMs : undefined
+    if (ttlMs === 0) used.clear()
+    // The script has gained its time to live.
+    else if (used.size === 0) for (const key of this.states.keys()) used.set(key, nowMs)
+    for (const [key, ms] of used) {
+      if (ms > nowMs - ttlMs) break
+      used.delete(key)
+      this.states.delete(key)
+    }
+  }
+}
+
+export function lastMicrosecondOf(ms: number): number {
+  return ms * 1000 + 999
+}
+
+function sizeOf(data: unknown): number {
+  if (typeof data === 'string') return 20 + data.length
+  if (!Array.isArray(data)) return 8
+  let bytes = 48 + 8 * data.length
+  for (const item of data) bytes += sizeOf(item)
+  return bytes
+}

@@ -1,0 +1,141 @@
+// Rows on their way from DuckDB to an operator and back, as lines of text. Operators never look
+// into a value. It is a cell: a comma and then DuckDB's text for it as a JSON string, or `,null`.
+// Their strings have one character for each byte, so nothing is decoded.
+import { RECORD } from '../plan/relation.ts'
+import { NO_WATERMARK } from '../plan/window-spec.ts'
+
+export const NULL_CELL = ',null'
+
+/** The record that has caused a row. A row from a window or from a change has the slot -1. */
+export interface Origin {
+  readonly slot: number
+  readonly offset: number
+  /** Of its partition before it, in milliseconds. */
+  readonly watermark: number
+}
+
+export interface Row extends Origin {
+  /** The index of the operator's input. */
+  readonly side: number
+  /** 1, or -1 if the row is taken back. */
+  readonly weight: number
+  /** In microseconds since 1970. */
+  readonly time: number
+  readonly key: string
+  /** The columns that pass through the operator. */
+  readonly cells: string
+  /** What the operator computes with. An empty one is NULL. */
+  readonly values: readonly string[]
+}
+
+/** The parts of a line, as SQL. */
+export interface LineSql {
+  readonly side: number
+  readonly hasRecord: boolean
+  readonly time: string | undefined
+  readonly keys: readonly string[]
+  readonly cells: readonly string[]
+  readonly values: readonly string[]
+}
+
+const [TAB, NEWLINE, MINUS, ZERO] = [9, 10, 45, 48]
+/** V8 copies a shorter slice. A longer one would keep its whole page in memory. */
+const SHARED_SLICE = 13
+
+/** SQL for the parts of a text with the cells of these expressions. */
+export function cellsSql(expressions: readonly string[]): string {
+  const cell = (sql: string) => `',', coalesce(to_json(CAST(${sql} AS VARCHAR))::VARCHAR, 'null')`
+  return expressions.map(cell).join(', ') || "''"
+}
+
+export function lineSql({ side, hasRecord, time, keys, cells, values }: LineSql): string {
+  const field = (name: string, otherwise: number) =>
+    hasRecord ? `${RECORD}."${name}"::BIGINT` : otherwise
+  const times = time ? [field('watermark', NO_WATERMARK), `epoch_us(${time})`] : [0, 0]
+  const numbers = [side, field('weight', 1), field('slot', -1), field('offset', 0), ...times]
+  return `concat(${[...numbers, cellsSql(keys), cellsSql(cells), ...values].join(', chr(9), ')}, chr(10))`
+}
+
+/** Reads a page of whole lines. */
+export class Lines {
+  readonly #bytes: Buffer
+  readonly #text: string
+  #at = 0
+  #end = 0
+
+  constructor(bytes: Buffer) {
+    this.#bytes = bytes
+    this.#text = bytes.toString('latin1')
+  }
+
+  /** The first character of the next line, or undefined after the last. */
+  peek(): string | undefined {
+    return this.#text[this.#at]
+  }
+
+  line(): string {
+    const start = this.#at
+    this.#at = this.#text.indexOf('\n', start) + 1
+    return this.#text.slice(start, this.#at)
+  }
+
+  row(): Row {
+    this.#end = this.#text.indexOf('\n', this.#at)
+    const values: string[] = []
+    const row = {
+      side: this.#integer(),
+      weight: this.#integer(),
+      slot: this.#integer(),
+      offset: this.#integer(),
+      watermark: this.#integer(),
+      time: this.#integer(),
+      key: this.#field(),
+      cells: this.#field(),
+      values,
+    }
+    while (this.#bytes[this.#at - 1] !== NEWLINE) values.push(this.#field())
+    return row
+  }
+
+  #integer(): number {
+    const bytes = this.#bytes
+    const isNegative = bytes[this.#at] === MINUS
+    let at = this.#at + Number(isNegative)
+    let value = 0
+    for (; at < this.#end && bytes[at] !== TAB; at++) value = value * 10 + (bytes[at]! - ZERO)
+    this.#at = at + 1
+    return isNegative ? -value : value
+  }
+
+  #field(): string {
+    const start = this.#at
+    const tab = this.#text.indexOf('\t', start)
+    const end = tab < 0 || tab > this.#end ? this.#end : tab
+    this.#at = end + 1
+    return end - start < SHARED_SLICE
+      ? this.#text.slice(start, end)
+      : this.#bytes.toString('latin1', start, end)
+  }
+}
+
+/** The columns that begin each line of `Output`. */
+export const OUTPUT_FIELDS = ['slot', 'offset', 'watermark', 'weight'] as const
+
+/** What an operator has found, until it is passed on. */
+export class Output {
+  /** A JSON array for each row, each after a line break. */
+  text = ''
+  late: Origin[] = []
+  /** How many rows were taken back that the operator did not have. */
+  unknown = 0
+
+  clear(): void {
+    this.text = ''
+    this.late = []
+    this.unknown = 0
+  }
+
+  add({ slot, offset, watermark }: Origin, weight: number, cells: string): void {
+    this.text += `\n[${slot},${offset},${watermark},${weight}${cells}]`
+  }
+}

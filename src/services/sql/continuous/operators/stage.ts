@@ -1,0 +1,110 @@
+import { TextTable } from '../output/text-table.ts'
+import type { PlannedOperator, Reads } from '../plan/reads.ts'
+import { StoredLines } from '../state/stored-lines.ts'
+import type { Store } from '../state/stored-rows.ts'
+import type { Workspace } from '../workspace.ts'
+import type { Compiled } from './compile.ts'
+import { type Event, eventLine, type Operator } from './operator.ts'
+import { OutputTable } from './output-table.ts'
+
+/** What a stage needs of its statement while it runs. */
+export interface Downstream {
+  /** Runs the part of the statement that reads the stage, whose views show some rows meanwhile. */
+  read(stage: Stage): Promise<void>
+  /** Throws if the query cannot go on. */
+  check(stage: Stage): void
+}
+
+/** About the most memory that one byte of input can come to take. */
+const GROWTH = 12
+
+/** A running operator: the lines that wait for it, its stored state, and the table of its output. */
+export class Stage {
+  readonly plan: PlannedOperator
+  readonly operator: Operator
+  readonly layout: string
+  /** How far the times of its input, and of its output, can be behind the sources' watermark. */
+  readonly inputDelayMs: number
+  readonly outputDelayMs: number
+  /** Its memory when that was last measured, and the most that it may have gained since. */
+  sizeBytes = 0
+  growthBytes = 0
+  readonly #queries: readonly string[]
+  readonly #input: TextTable
+  readonly #output: OutputTable
+  readonly #stored: StoredLines
+
+  constructor(
+    workspace: Workspace,
+    plan: PlannedOperator,
+    compiled: Compiled,
+    keyPrefix: string,
+    inputDelayMs: number,
+  ) {
+    this.plan = plan
+    this.operator = compiled.operator
+    this.layout = compiled.layout
+    this.inputDelayMs = inputDelayMs
+    this.outputDelayMs = inputDelayMs + (compiled.delayMs ?? 0)
+    this.#queries = compiled.queries
+    this.#input = new TextTable(workspace, `${plan.name}_input`)
+    this.#output = new OutputTable(workspace, plan, compiled)
+    this.#stored = new StoredLines(keyPrefix)
+  }
+
+  async create(): Promise<void> {
+    await this.#input.create()
+    await this.#output.create()
+    for (const collect of this.collectors(() => true)) await collect()
+  }
+
+  /** For each chosen input, a function that takes the rows which its views show at that moment. */
+  collectors(isChosen: (reads: Reads) => boolean): (() => Promise<void>)[] {
+    return this.#queries
+      .filter((_, side) => isChosen(this.plan.inputs[side]!.reads))
+      .map((query) => () => this.#input.add(query))
+  }
+
+  mayFireAt(watermark: number): boolean {
+    const { operator } = this
+    return watermark > operator.watermark && (!this.#input.isEmpty || operator.firesAt(watermark))
+  }
+
+  /** Works off the rows that were collected, and then moves to the watermark. */
+  async run(clock: Event, watermark: number, downstream: Downstream): Promise<void> {
+    const { operator } = this
+    if (this.#input.isEmpty && watermark <= operator.watermark) return
+    const passOn = async () => {
+      const { text } = operator.output
+      operator.output.text = ''
+      if (text !== '') await this.#output.show(text, () => downstream.read(this))
+    }
+    const read = async (lines: Buffer) => {
+      this.#stored.append(lines)
+      for (const _ of operator.read(lines)) await passOn()
+      this.growthBytes += GROWTH * lines.length
+      downstream.check(this)
+    }
+    await read(Buffer.from(eventLine(clock)))
+    for await (const lines of this.#input.takeJoined()) await read(lines)
+    await read(Buffer.from(eventLine(['watermark', Math.max(watermark, operator.watermark)])))
+    await passOn()
+  }
+
+  measure(): void {
+    this.sizeBytes = this.operator.sizeBytes()
+    this.growthBytes = 0
+  }
+
+  /** An earlier run has passed on all that these lines cause. */
+  restore(key: string, value: Buffer): void {
+    const lines = this.#stored.restore(key, value)
+    if (lines === undefined) return
+    for (const _ of this.operator.read(lines)) this.operator.output.clear()
+    this.operator.output.clear()
+  }
+
+  save(store: Store): Promise<void> {
+    return this.#stored.save(() => this.operator.snapshot(), store)
+  }
+}

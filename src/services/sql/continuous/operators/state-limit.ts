@@ -1,0 +1,25 @@
+import { getHeapStatistics } from 'node:v8'
+import { QueryError } from '../contract.ts'
+import type { Stage } from './stage.ts'
+
+const MIB = 1024 * 1024
+/** Below this, no map of V8 reaches the most entries that it can have. */
+const MAX_BYTES = 2048 * MIB
+
+/**
+ * Throws `QueryError` if the operators of a query take too much memory. Measuring takes as long as
+ * they are large, so it waits until they may have grown by a good part.
+ */
+export function checkStateLimit(stages: readonly Stage[], memoryBytes: number): void {
+  const limit = Math.min(memoryBytes, MAX_BYTES, getHeapStatistics().heap_size_limit / 2)
+  const total = (of: 'sizeBytes' | 'growthBytes') =>
+    stages.reduce((sum, stage) => sum + stage[of], 0)
+  const size = total('sizeBytes')
+  if (total('growthBytes') <= Math.min(4 * size, 1.25 * limit - size)) return
+  for (const stage of stages) if (stage.growthBytes > 0) stage.measure()
+  if (total('sizeBytes') <= limit) return
+  const reason = `the keys and rows that the query remembers need more than its ${Math.round(limit / MIB)} MiB of memory`
+  const advice =
+    "Raise the limit, forget idle keys with SET 'table.exec.state.ttl' = '1 d', or move to Flink (ottla sql --for flink)"
+  throw new QueryError(`${reason}. ${advice}`)
+}

@@ -1,0 +1,92 @@
+// The first value of a row is its sort key: a text that sorts as its ORDER BY says.
+import { getOrMake } from '../../../../base/get-or-make.ts'
+import type { Row } from './rows.ts'
+import { emptyList, insert, itemAt, remove, type SortedList, scan } from './sorted-list.ts'
+import { type UpdateOptions, Updating } from './updating.ts'
+
+export interface TopOptions extends UpdateOptions {
+  readonly limit: number
+  /** Whether the later of two rows with the same sort key comes first. */
+  readonly lastWins: boolean
+  readonly showsRank: boolean
+}
+
+/** A position is a sort key, followed by the row's number in the order of arrival. */
+type Ranking = [
+  arrivals: number,
+  rows: SortedList<[position: string, cells: string]>,
+  /** To find a row that is taken back. */
+  positions: SortedList<[cells: string, position: string]> | null,
+]
+
+/** Arrivals count up or down from here, so all have the same number of digits. */
+const FIRST_ARRIVAL = 5e15
+
+/** The first rows of each key. If rows can be taken back, it keeps all, since any may move up. */
+export class TopN extends Updating<Ranking> {
+  readonly #options: TopOptions
+
+  constructor(options: TopOptions) {
+    super(options)
+    this.#options = options
+    this.isByIndex = options.showsRank || options.limit === 1
+  }
+
+  protected update(
+    { key, cells, weight, values: [sortKey = ''] }: Row,
+    known: Ranking | undefined,
+  ): void {
+    const { limit, lastWins, changes } = this.#options
+    const ranking =
+      known ?? getOrMake(this.states, key, () => [0, emptyList(), changes ? emptyList() : null])
+    const [, rows, positions] = ranking
+    const last = itemAt(rows, limit - 1)?.[0]
+    if (positions === null && last !== undefined && sortKey > last) return
+    const position =
+      weight > 0
+        ? `${sortKey} ${FIRST_ARRIVAL + (lastWins ? --ranking[0] : ++ranking[0])}`
+        : positions && remove(positions, cells + sortKey)?.[1]
+    if (!position) this.output.unknown++
+    else {
+      if (last === undefined || position <= last) this.beforeChange(key, ranking)
+      if (weight < 0) remove(rows, position)
+      else insert(rows, [position, cells])
+      if (positions !== null && weight > 0) insert(positions, [cells + sortKey, position])
+      if (positions === null && last !== undefined) remove(rows, position > last ? position : last)
+    }
+    if (itemAt(rows, 0) === undefined) this.states.delete(key)
+  }
+
+  protected rowsOf(_: string, [, rows]: Ranking): string[] {
+    const { limit, showsRank } = this.#options
+    const found: string[] = []
+    scan(
+      rows,
+      '',
+      ([, cells]) => found.push(`${cells},${showsRank ? found.length + 1 : 1}`) < limit,
+    )
+    return found
+  }
+}
+
+/** One row for each key: the first by its sort key, or the latest upsert. A weight of -1 deletes it. */
+export class OneRow extends Updating<[sortKey: string, cells: string]> {
+  readonly #options: Omit<TopOptions, 'limit'>
+
+  constructor(options: Omit<TopOptions, 'limit'>) {
+    super(options)
+    this.#options = options
+  }
+
+  protected update({ key, cells, weight, values }: Row, known: [string, string] | undefined): void {
+    const sortKey = values[0] ?? ''
+    if (known && (this.#options.lastWins ? sortKey > known[0] : sortKey >= known[0])) return
+    this.beforeChange(key, known)
+    if (weight > 0) this.states.set(key, [sortKey, cells])
+    else this.states.delete(key)
+  }
+
+  protected rowsOf(_: string, known: [string, string]): string[] {
+    return [this.#options.showsRank ? `${known[1]},1` : known[1]]
+  }
+}

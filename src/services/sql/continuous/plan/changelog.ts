@@ -1,0 +1,64 @@
+// Fits a result whose rows change to its target.
+import type { SyntaxNode } from '../../engine/syntax-tree.ts'
+import type { OperatorPlanner, Place } from './operator-planner.ts'
+import { RANK, RECORD, type Relation } from './relation.ts'
+
+/**
+ * Makes sure that the result has one row at most for each key of the target, since a tombstone
+ * would otherwise delete them all. Returns whether it then has only upserts and deletes.
+ */
+export function planUpserts(
+  place: Place,
+  operators: OperatorPlanner,
+  query: SyntaxNode,
+  relation: Relation,
+  keyColumns: readonly number[],
+): boolean {
+  const { reads } = place
+  const [operator, another] = reads.operators
+  if (
+    operator &&
+    !another &&
+    reads.streams.size === 0 &&
+    /aggregate|upserts|top/.test(operator.spec.kind)
+  ) {
+    const needed = [...(operator.inputs[0]?.keys.keys() ?? [])]
+    if (operator.spec.kind === 'top' && operator.limit > 1) needed.push(RANK)
+    const parts = keyColumns.map((index) => relation.columns[index]?.role?.part)
+    if (needed.every((part) => parts.includes(part))) {
+      operator.upserts = !reads.hasFilter && !reads.hasJoin && !parts.includes(undefined)
+      return operator.upserts
+    }
+  }
+  // As in Flink, the newest row stands for its key.
+  const spec = { kind: 'top', orders: [], lastWins: true } as const
+  const newest = operators.wrap(place, query, relation, spec, keyColumns).operator
+  newest.limit = 1
+  newest.upserts = true
+  return true
+}
+
+/**
+ * Gives a query with `count` results the kind of each change as a further column. A row that is
+ * taken back and the one after it are an update, if they have the same cause and key.
+ */
+export function changelogSql(
+  query: string,
+  count: number,
+  keyColumns: readonly number[] | undefined,
+  upserts: boolean,
+): string {
+  const names = Array.from({ length: count }, (_, index) => `c${index}`).join(', ')
+  const from = `FROM (${query}) AS result(${names})`
+  const isAdded = `${RECORD}.weight > 0`
+  if (upserts) return `SELECT ${names}, CASE WHEN ${isAdded} THEN '+U' ELSE '-D' END ${from}`
+  const cause = [
+    `${RECORD}.slot`,
+    `${RECORD}."offset"`,
+    ...(keyColumns ?? []).map((index) => `c${index}`),
+  ].join(', ')
+  const isPair = (neighbour: string) =>
+    `${neighbour}(row(${isAdded}, ${cause})) OVER () IS NOT DISTINCT FROM row(NOT ${isAdded}, ${cause})`
+  const kind = `CASE WHEN ${isAdded} THEN if(${isPair('lag')}, '+U', '+I') ELSE if(${isPair('lead')}, '-U', '-D') END`
+  return `SELECT ${names}, ${kind} AS kind ${from} ${keyColumns ? "QUALIFY kind <> '-U'" : ''}`
+}

@@ -1,0 +1,163 @@
+import type { SqlText } from '../../engine/sql-text.ts'
+import type { SyntaxNode } from '../../engine/syntax-tree.ts'
+import {
+  type OperatorInput,
+  type OperatorSpec,
+  type PlannedOperator,
+  Reads,
+  WHOLE_ROWS,
+} from './reads.ts'
+import { placeOf, unboundedState } from './refusals.ts'
+import {
+  columnOf,
+  columnReference,
+  type Item,
+  type PlannedColumn,
+  RANK,
+  RECORD,
+  type Relation,
+  type Role,
+  type Scope,
+} from './relation.ts'
+import { OWN_PREFIX } from './topic-table.ts'
+import { overwrite, selectFrom, star, subquery, tableReference } from './trees.ts'
+
+/** The text of a query, and what its current part reads. */
+export interface Place {
+  readonly sql: SqlText
+  readonly reads: Reads
+}
+
+/** What goes into an operator. */
+export interface Side extends Pick<OperatorInput, 'keys' | 'time' | 'conditions' | 'reads'> {
+  readonly from: unknown
+  readonly where?: unknown
+  readonly scope: Scope
+}
+
+/** What a query reads in place of the operator's input. */
+export interface Output {
+  readonly operator: PlannedOperator
+  readonly from: SyntaxNode
+  readonly scope: Scope
+}
+
+/** Collects the operators of a statement. */
+export class OperatorPlanner {
+  /** Each comes after those that it reads. */
+  readonly all: PlannedOperator[] = []
+  readonly #prefix: string
+
+  constructor(prefix: string) {
+    this.#prefix = prefix
+  }
+
+  /** The name of a column that the next operator computes. */
+  resultName(index: number): string {
+    return `${OWN_PREFIX}_result_${this.all.length}_${index}`
+  }
+
+  /** The operator whose ROW_NUMBER() a column is. */
+  rankedBy(role: Role | undefined): PlannedOperator | undefined {
+    return role?.part === RANK ? this.all.find(({ name }) => name === role.operator) : undefined
+  }
+
+  /** The tables of the input keep their aliases and columns, unless the operator aggregates. */
+  add({ sql, reads }: Place, node: SyntaxNode, spec: OperatorSpec, sides: readonly Side[]): Output {
+    const [name, at] = [`${this.#prefix}_operator_${this.all.length}`, placeOf(sql, node)]
+    const carried = ({ scope }: Side) => (spec.kind === 'aggregate' ? [] : scope.items)
+    for (const side of sides) {
+      if (carried(side).flatMap(({ columns }) => columns).length <= side.scope.columns.length)
+        continue
+      throw unboundedState(sql, at, 'this cannot follow a join with USING. Write that with ON')
+    }
+    const inputs = sides.map((side) => ({
+      select: { ...selectFrom(side.from), where_clause: side.where },
+      reads: side.reads.moveTo(new Reads()),
+      changes: side.scope.changes === true,
+      items: carried(side).map(({ alias }) => alias),
+      keys: side.keys,
+      time: side.time,
+      conditions: side.conditions ?? [],
+    }))
+    const parts = resultParts(spec, sides[0]?.keys.length ?? 0)
+    const results = parts.map((_, index) => this.resultName(index))
+    const operator = { name, spec, inputs, results, sql, at, limit: Infinity, upserts: false }
+    this.all.push(operator)
+    reads.operators.add(operator)
+
+    const changes = inputs.some((input) => input.changes) || takesRowsBack(spec)
+    const keyRole = (part: number | undefined): Role | undefined =>
+      part === undefined ? undefined : { kind: 'key', operator: name, part }
+    const keepsTimes = !changes && spec.kind !== 'distinct' && !reads.isAfterWindows
+    const items: Item[] = sides.flatMap((side) => {
+      const keys = spec.kind === 'join' ? [] : side.keys.map((key) => columnOf(side.scope, key))
+      const roleAfter = (column: PlannedColumn) => {
+        if (keepsTimes) return /time|clock/.test(column.role?.kind ?? '') ? column.role : undefined
+        return keys.includes(column) ? keyRole(keys.indexOf(column)) : undefined
+      }
+      return carried(side).map(({ alias, columns, hidden }) => ({
+        alias,
+        columns: columns.map((column) => ({ name: column.name, role: roleAfter(column) })),
+        hidden: hidden.filter((each) => each !== RECORD),
+      }))
+    })
+    const { alias = name, columns = [], hidden = [] } = items[0] ?? {}
+    const own = results.map((result, index) => ({ name: result, role: keyRole(parts[index]) }))
+    items[0] = { alias, columns: [...columns, ...own], hidden: [...hidden, ...results, RECORD] }
+    const from = items
+      .map(
+        (item, index): SyntaxNode => ({ ...tableReference(`${name}_${index}`), alias: item.alias }),
+      )
+      .reduce((left, right) => ({
+        type: 'JOIN',
+        join_type: 'INNER',
+        ref_type: 'POSITIONAL',
+        left,
+        right,
+      }))
+    const all = items.flatMap((item) => item.columns)
+    return { operator, from, scope: { kind: 'rows', changes, columns: all, items } }
+  }
+
+  /** Changes `query` so that its rows pass through an operator. `keys` are indexes of columns. */
+  wrap(
+    place: Place,
+    query: SyntaxNode,
+    relation: Relation,
+    spec: OperatorSpec,
+    keys: readonly number[],
+  ) {
+    const alias = WHOLE_ROWS
+    const scope = { ...relation, items: [{ alias, columns: relation.columns, hidden: [] }] }
+    const from = { ...subquery({ ...query }), alias }
+    const positions = keys.map((index) => ({
+      class: 'POSITIONAL_REFERENCE',
+      type: 'POSITIONAL_REFERENCE',
+      index: index + 1,
+    }))
+    const output = this.add(place, query, spec, [
+      { from, scope, keys: positions, reads: place.reads },
+    ])
+    const { name: operator, results } = output.operator
+    overwrite(query, selectFrom(output.from, [star(...results, RECORD), columnReference(RECORD)]))
+    const columns = relation.columns.map(({ name }, index): PlannedColumn => {
+      const part = keys.indexOf(index)
+      return { name, role: part < 0 ? undefined : { kind: 'key', operator, part } }
+    })
+    const wrapped: Relation = { kind: 'rows', changes: output.scope.changes, columns }
+    return { operator: output.operator, relation: wrapped }
+  }
+}
+
+function takesRowsBack(spec: OperatorSpec): boolean {
+  return spec.kind === 'aggregate' ? spec.calls.length > 0 : /^(top|upserts)$/.test(spec.kind)
+}
+
+/** For each column that an operator computes, which part of its key that is. */
+function resultParts(spec: OperatorSpec, keyCount: number): (number | undefined)[] {
+  if (spec.kind === 'top') return [RANK]
+  if (!('calls' in spec)) return []
+  const calls = spec.calls.map(({ type }) => (type === 'WINDOW_ROW_NUMBER' ? RANK : undefined))
+  return spec.kind === 'over' ? calls : [...Array(keyCount).keys(), ...calls]
+}

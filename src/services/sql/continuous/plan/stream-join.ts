@@ -1,0 +1,160 @@
+// Plans an interval join, and a join of rows that change.
+import { childOf, type SyntaxNode, textsOf } from '../../engine/syntax-tree.ts'
+import { optional, UNWINDOWED } from './joins.ts'
+import type { OperatorPlanner, Place } from './operator-planner.ts'
+import type { Reads, TimeBound } from './reads.ts'
+import { placeOf, unboundedState } from './refusals.ts'
+import {
+  type Comparison,
+  columnIn,
+  columnOf,
+  comparisonsOf,
+  conjunctsOf,
+  equalitiesOf,
+  isEventTime,
+  roleOf,
+  type Scope,
+} from './relation.ts'
+import { expressionsOf } from './select.ts'
+import { allOf, argumentsOf, overwrite, selectFrom, subquery } from './trees.ts'
+
+interface JoinSide {
+  readonly scope: Scope
+  readonly keys: SyntaxNode[]
+  readonly conditions: SyntaxNode[]
+  time?: SyntaxNode
+}
+
+type Sides = readonly [JoinSide, JoinSide]
+
+/** Replaces `join` by the output of an operator. `filters` are the conditions of the WHERE above it. */
+export function planStreamJoin(
+  place: Place,
+  operators: OperatorPlanner,
+  join: SyntaxNode,
+  inputs: readonly [[Scope, Reads], [Scope, Reads]],
+  filters: readonly SyntaxNode[],
+): Scope {
+  const refusal = (reason: string, node = join) =>
+    unboundedState(place.sql, placeOf(place.sql, node), reason)
+  const type = String(join['join_type'])
+  const isOuter = [/^(LEFT|FULL|OUTER)$/.test(type), /^(RIGHT|FULL|OUTER)$/.test(type)]
+  const changes = inputs.some(([scope]) => scope.changes)
+  const isPlain =
+    /^(REGULAR|CROSS)$/.test(String(join['ref_type'])) &&
+    textsOf(join, 'using_columns').length === 0
+  if (!isPlain || (type !== 'INNER' && !isOuter.includes(true))) {
+    throw refusal(changes ? 'rows that change need an inner or outer join with ON' : UNWINDOWED)
+  }
+  const sideOf = ([scope]: [Scope, Reads]): JoinSide => ({ scope, keys: [], conditions: [] })
+  const sides: Sides = [sideOf(inputs[0]), sideOf(inputs[1])]
+  const bounds: TimeBound[] = []
+  /** Returns whether the operator checks all that the condition says. */
+  const takes = (condition: SyntaxNode): boolean => {
+    const found = changes ? [] : comparisonsOf(condition).map((each) => boundOf(sides, each))
+    for (const bound of found) if (bound) bounds.push(bound)
+    return (found.length > 0 && !found.includes(undefined)) || takesEquality(sides, condition)
+  }
+  const others: SyntaxNode[] = []
+  for (const condition of conjunctsOf(childOf(join, 'condition')).filter((each) => !takes(each))) {
+    const side = sides.find(({ scope }) => isOver(scope, condition))
+    ;(side?.conditions ?? others).push(condition)
+  }
+  if (type === 'INNER') for (const filter of filters) takes(filter)
+  if (!changes && new Set(bounds.map(({ isUpper }) => isUpper)).size < 2) throw refusal(UNWINDOWED)
+  if (others[0] !== undefined && type !== 'INNER') {
+    throw refusal(
+      'an outer join of streams can compare its sides only with =, and by their times',
+      others[0],
+    )
+  }
+  const { from, scope } = operators.add(
+    place,
+    join,
+    { kind: 'join', isOuter, bounds },
+    inputs.map(([, reads], index) => ({
+      ...sides[index]!,
+      from: join[index === 0 ? 'left' : 'right'],
+      scope: isOuter[1 - index] ? optional(sides[index]!.scope) : sides[index]!.scope,
+      reads,
+    })),
+  )
+  overwrite(join, others.length === 0 ? from : filtered(from, others))
+  place.reads.hasJoin ||= others.length > 0
+  return scope
+}
+
+/** A FROM has no WHERE of its own, but a semi join with one row does the same. */
+function filtered(left: SyntaxNode, conditions: readonly SyntaxNode[]): SyntaxNode {
+  const one = { class: 'CONSTANT', type: 'VALUE_CONSTANT', literal: { kind: 'INTEGER', text: '1' } }
+  const right = subquery(selectFrom({ type: 'EMPTY' }, [one]))
+  return {
+    type: 'JOIN',
+    join_type: 'SEMI',
+    ref_type: 'REGULAR',
+    left,
+    right,
+    condition: allOf(conditions),
+  }
+}
+
+function takesEquality([left, right]: Sides, condition: SyntaxNode): boolean {
+  const [own, other] =
+    equalitiesOf([condition]).find(([a, b]) => isOver(left.scope, a) && isOver(right.scope, b)) ??
+    []
+  if (own === undefined || other === undefined) return false
+  for (const [side, key] of [
+    [left, own],
+    [right, other],
+  ] as const) {
+    side.keys.push(structuredClone(key))
+    if (condition['type'] !== 'COMPARE_EQUAL') continue
+    side.conditions.push({
+      class: 'OPERATOR',
+      type: 'OPERATOR_IS_NOT_NULL',
+      children: [structuredClone(key)],
+    })
+  }
+  return true
+}
+
+/** Returns what a comparison says of the two event times, and notes these in their sides. */
+function boundOf(sides: Sides, { lesser, greater, isStrict }: Comparison): TimeBound | undefined {
+  for (const isUpper of [true, false]) {
+    const [left, right] = isUpper
+      ? [shifted(greater), shifted(lesser)]
+      : [shifted(lesser), shifted(greater)]
+    const fits = ({ scope, time }: JoinSide, column: SyntaxNode) =>
+      isEventTime(roleOf(scope, column)) &&
+      columnOf(scope, time ?? column) === columnOf(scope, column)
+    if (!fits(sides[0], left.time) || !fits(sides[1], right.time)) continue
+    sides[0].time = structuredClone(left.time)
+    sides[1].time = structuredClone(right.time)
+    const negated = right.terms.map(({ sign, interval }) => ({ sign: -sign, interval }))
+    return { isUpper, isStrict, terms: structuredClone([...left.terms, ...negated]) }
+  }
+  return undefined
+}
+
+/** Splits `ts + INTERVAL … - INTERVAL …`. */
+function shifted(node: SyntaxNode): { time: SyntaxNode; terms: TimeBound['terms'] } {
+  const name = node['function_name']
+  const [first, interval] = name === '+' || name === '-' ? argumentsOf(node) : []
+  if (!first || !interval || referencesIn(interval).length > 0) return { time: node, terms: [] }
+  const { time, terms } = shifted(first)
+  return { time, terms: [...terms, { sign: name === '+' ? 1 : -1, interval }] }
+}
+
+/** Whether an expression uses columns, and only those of this scope. */
+function isOver(scope: Scope, expression: SyntaxNode | undefined): boolean {
+  const references = referencesIn(expression).map((node) => textsOf(node, 'column_names'))
+  const isOwn = (names: string[]) =>
+    columnIn(scope, names.slice(0, 2)) ?? columnIn(scope, names.slice(0, 1))
+  return references.length > 0 && references.every(isOwn)
+}
+
+function referencesIn(expression: SyntaxNode | undefined): SyntaxNode[] {
+  return expressionsOf({ expression }).filter((node) =>
+    /^(COLUMN_REF|SUBQUERY)$/.test(String(node['class'])),
+  )
+}

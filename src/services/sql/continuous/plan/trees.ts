@@ -1,0 +1,62 @@
+// Builds and changes syntax trees.
+import { childOf, childrenOf, type SyntaxNode } from '../../engine/syntax-tree.ts'
+
+export function tableReference(name: string): SyntaxNode {
+  return { type: 'BASE_TABLE', table_name: name, qualified_name: { path: [name] } }
+}
+
+export function subquery(node: SyntaxNode, names: readonly string[] = []): SyntaxNode {
+  return { type: 'SUBQUERY', subquery: { node, named_param_map: [] }, column_name_alias: names }
+}
+
+export function star(...excluded: readonly string[]): SyntaxNode {
+  return { class: 'STAR', type: 'STAR', alias: '', relation_name: '', exclude_list: excluded }
+}
+
+export function selectFrom(from: unknown, items: readonly SyntaxNode[] = [star()]): SyntaxNode {
+  return {
+    type: 'SELECT_NODE',
+    cte_map: { map: [] },
+    select_list: items,
+    from_table: from,
+    aggregate_handling: 'STANDARD_HANDLING',
+  }
+}
+
+export function allOf(children: readonly SyntaxNode[]): SyntaxNode | undefined {
+  if (children.length < 2) return children[0]
+  return { class: 'CONJUNCTION', type: 'CONJUNCTION_AND', children }
+}
+
+export function argumentsOf(call: SyntaxNode | undefined): SyntaxNode[] {
+  return childrenOf(call, 'arguments').map((each) => childOf(each, 'expression') ?? {})
+}
+
+/** NaN for any expression but a whole number. */
+export function integerOf(node: SyntaxNode | undefined): number {
+  const literal = childOf(node, 'literal')
+  return literal?.['kind'] === 'INTEGER' ? Number(literal['text']) : Number.NaN
+}
+
+/** Makes `node` a copy of `other`, wherever it is used. */
+export function overwrite(node: SyntaxNode, other: SyntaxNode): void {
+  for (const key of Object.keys(node)) delete node[key]
+  Object.assign(node, other)
+}
+
+/**
+ * Replaces the outermost expressions below `parent` for which `replacement` has another. They keep
+ * their aliases. FROM and subqueries are left alone.
+ */
+export function replaceExpressions(
+  parent: SyntaxNode,
+  replacement: (expression: SyntaxNode) => SyntaxNode | undefined,
+): void {
+  for (const key of Object.keys(parent).filter((each) => !/^(from_table|subquery)$/.test(each))) {
+    for (const node of [childOf(parent, key) ?? [], childrenOf(parent, key)].flat()) {
+      const other = 'class' in node ? replacement({ ...node }) : undefined
+      if (other === undefined) replaceExpressions(node, replacement)
+      else overwrite(node, { ...other, alias: node['alias'] })
+    }
+  }
+}

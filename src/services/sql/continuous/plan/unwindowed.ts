@@ -1,0 +1,231 @@
+// Rewrites a SELECT that combines rows without a window, so that operators do that.
+import { foldName } from '../../engine/quoting.ts'
+import { childOf, childrenOf, type SyntaxNode, textsOf } from '../../engine/syntax-tree.ts'
+import type { OperatorPlanner, Output, Place, Side } from './operator-planner.ts'
+import type { OperatorSpec } from './reads.ts'
+import { placeOf, unboundedState } from './refusals.ts'
+import {
+  columnIn,
+  columnOf,
+  columnReference,
+  isEventTime,
+  RECORD,
+  roleOf,
+  type Scope,
+} from './relation.ts'
+import { expressionsOf, hideColumns, isAggregate, modifierOf } from './select.ts'
+import { integerOf, replaceExpressions } from './trees.ts'
+
+/** One SELECT. Each step moves its FROM and WHERE into the input of an operator. */
+export class UnwindowedSelect {
+  scope: Scope
+  readonly #node: SyntaxNode
+  readonly #place: Place
+  readonly #operators: OperatorPlanner
+
+  constructor(node: SyntaxNode, scope: Scope, place: Place, operators: OperatorPlanner) {
+    this.scope = scope
+    this.#node = node
+    this.#place = place
+    this.#operators = operators
+    this.#resolveAliases()
+  }
+
+  /** GROUP BY, its aggregates and HAVING. */
+  group(aggregates: ReadonlySet<string>): void {
+    const node = this.#node
+    const items = childrenOf(node, 'select_list')
+    const star = items.find((item) => item['class'] === 'STAR')
+    if (star)
+      throw this.#refusal(star, 'with GROUP BY and no window, name the columns in place of *')
+    if (Array.isArray(node['group_sets']) && node['group_sets'].length > 1) {
+      const [first = node] = childrenOf(node, 'group_expressions')
+      throw this.#refusal(first, 'ROLLUP, CUBE and GROUPING SETS need the window in each set')
+    }
+    const isKey = (item: SyntaxNode) => {
+      const parts = expressionsOf({ item })
+      const combines = parts.some(
+        (part) => isAggregate(part, aggregates) || part['class'] === 'WINDOW',
+      )
+      return !combines && parts.some((part) => part['class'] === 'COLUMN_REF')
+    }
+    const keys = structuredClone(
+      node['aggregate_handling'] === 'FORCE_AGGREGATES'
+        ? items.filter(isKey)
+        : childrenOf(node, 'group_expressions').map((key) => items[integerOf(key) - 1] ?? key),
+    )
+    const where = this.#takeWhere('having')
+    Object.assign(node, {
+      group_expressions: [],
+      group_sets: [],
+      aggregate_handling: 'STANDARD_HANDLING',
+    })
+    const calls = this.#takeCalls(keys, (each) => isAggregate(each, aggregates))
+    this.#through(keys[0] ?? calls[0] ?? node, { kind: 'aggregate', calls }, { where, keys })
+  }
+
+  /** All calls with OVER, and QUALIFY. */
+  over(): void {
+    const where = this.#takeWhere('qualify')
+    const calls = this.#takeCalls([], (each) => each['class'] === 'WINDOW')
+    const [first = {}] = calls
+    const windowOf = (call: SyntaxNode) => this.#identity([call['partitions'], call['orders']])
+    const other = calls.find((call) => windowOf(call) !== windowOf(first))
+    if (other !== undefined) {
+      const reason = 'each OVER of a SELECT needs the same PARTITION BY and ORDER BY'
+      throw this.#place.sql.errorAt(
+        placeOf(this.#place.sql, other),
+        `${reason}. Move this one into a subquery`,
+      )
+    }
+    const [keys, orders] = [childrenOf(first, 'partitions'), childrenOf(first, 'orders')]
+    const time = childOf(orders[0], 'expression')
+    const isByClock = this.#isClock(time)
+    const isByTime = orders.length === 1 && (isByClock || isEventTime(roleOf(this.scope, time)))
+    if (isByTime && orders[0]?.['type'] !== 'DESCENDING' && !this.scope.changes) {
+      this.#through(first, { kind: 'over', calls, isByClock }, { where, keys, time })
+    } else if (calls.length === 1 && first['type'] === 'WINDOW_ROW_NUMBER' && orders.length > 0) {
+      this.#through(first, this.#top(orders), { where, keys })
+    } else {
+      const reason = this.scope.changes
+        ? 'over rows that change, OVER works only for one ROW_NUMBER() with an ORDER BY'
+        : 'OVER needs an ascending ORDER BY of one column: that with the WATERMARK, a window_time or PROCTIME()'
+      throw this.#refusal(first, reason)
+    }
+  }
+
+  /** ORDER BY with a LIMIT. */
+  limit(): void {
+    const node = this.#node
+    const limit = modifierOf(node, 'LIMIT_MODIFIER') ?? {}
+    const count = integerOf(childOf(limit, 'limit'))
+    const orders = childrenOf(modifierOf(node, 'ORDER_MODIFIER'), 'orders')
+    const isPlain =
+      limit['limit_type'] === 'ROW_COUNT' &&
+      !limit['offset'] &&
+      childrenOf(node, 'modifiers').length === 2
+    const isNamed = orders.every(
+      (order) => !/^(STAR|CONSTANT)$/.test(String(childOf(order, 'expression')?.['class'])),
+    )
+    if (!(count > 0 && isPlain && isNamed)) {
+      const reason =
+        'LIMIT of a stream needs a number, an ORDER BY with names, and no OFFSET or DISTINCT'
+      throw this.#refusal(limit, reason)
+    }
+    node['modifiers'] = []
+    const where = this.#takeWhere('qualify')
+    const { operator } = this.#through(limit, this.#top(orders), { where, keys: [] })
+    operator.limit = count
+    operator.rank = 'hidden'
+  }
+
+  /** As in Flink, the later of two rows with the same time is the newer one. */
+  #top(orders: readonly SyntaxNode[]): OperatorSpec {
+    const last = childOf(orders.at(-1), 'expression')
+    const isClock = this.#isClock(last)
+    const isTime = isClock || (orders.length === 1 && isEventTime(roleOf(this.scope, last)))
+    const lastWins = isTime && orders.at(-1)?.['type'] === 'DESCENDING'
+    return { kind: 'top', orders: isClock ? orders.slice(0, -1) : orders, lastWins }
+  }
+
+  #isClock(time: SyntaxNode | undefined): boolean {
+    return (
+      time?.['function_name'] === 'flink_proctime' || roleOf(this.scope, time)?.kind === 'clock'
+    )
+  }
+
+  #through(
+    at: SyntaxNode,
+    spec: OperatorSpec,
+    side: Pick<Side, 'where' | 'keys' | 'time'>,
+  ): Output {
+    const node = this.#node
+    const input = { from: node['from_table'], scope: this.scope, reads: this.#place.reads, ...side }
+    const output = this.#operators.add(this.#place, at, spec, [input])
+    node['from_table'] = output.from
+    this.scope = output.scope
+    for (const each of expressionsOf(node)) {
+      if (each['class'] === 'STAR') {
+        each['exclude_list'] = textsOf(each, 'exclude_list').filter((name) => name !== RECORD)
+        hideColumns(each, output.scope)
+      } else if (each['class'] === 'SUBQUERY') {
+        throw this.#refusal(
+          each,
+          'without a window, a subquery cannot follow GROUP BY or OVER. Use a join',
+        )
+      }
+    }
+    return output
+  }
+
+  /** Returns the WHERE, and puts the clause there that applies after the operator. */
+  #takeWhere(next: 'having' | 'qualify'): unknown {
+    const where = this.#node['where_clause']
+    this.#node['where_clause'] = this.#node[next]
+    this.#node[next] = null
+    return where
+  }
+
+  /** Replaces the keys and calls by columns of the next operator, and returns each call once. */
+  #takeCalls(keys: readonly SyntaxNode[], isCall: (node: SyntaxNode) => boolean): SyntaxNode[] {
+    const known = keys.map((key) => this.#identity(key))
+    const calls: SyntaxNode[] = []
+    replaceExpressions(this.#node, (node) => {
+      if (node['class'] === 'CONSTANT') return undefined
+      const identity = this.#identity(node)
+      if (isCall(node) && !known.includes(identity)) {
+        known.push(identity)
+        calls.push(node)
+      }
+      const index = known.indexOf(identity)
+      return index < 0 ? undefined : columnReference(this.#operators.resultName(index))
+    })
+    return calls
+  }
+
+  /** Is equal for expressions that differ only in how they name their columns. */
+  #identity(tree: unknown): string {
+    const columns = this.scope.items.flatMap((item) => item.columns)
+    return JSON.stringify(tree, (key, value: unknown) => {
+      if (key === 'alias' || key.startsWith('query_location')) return undefined
+      if (key !== 'column_names' || !Array.isArray(value)) return value
+      const names = value.map((name) => foldName(String(name)))
+      for (const length of [2, 1]) {
+        const found = columnIn(this.scope, names.slice(0, length))
+        if (found && columns.includes(found))
+          return [columns.indexOf(found), ...names.slice(length)]
+      }
+      return names
+    })
+  }
+
+  /** The input of an operator cannot see the aliases of this SELECT, so they are written out. */
+  #resolveAliases(): void {
+    const { select_list: _, ...clauses } = this.#node
+    const items = childrenOf(this.#node, 'select_list')
+    const aliased = new Map<string, SyntaxNode>()
+    const named = (node: SyntaxNode | undefined) =>
+      aliased.get(foldName(textsOf(node, 'column_names').join('\0')))
+    const resolved = (node: SyntaxNode) => {
+      if (node['class'] === 'LAMBDA') return node
+      return columnOf(this.scope, node) ? undefined : structuredClone(named(node))
+    }
+    for (const item of items) {
+      item['alias'] ||= textsOf(item, 'column_names').at(-1) ?? ''
+      replaceExpressions({ item }, resolved)
+      if (item['alias']) aliased.set(foldName(String(item['alias'])), item)
+    }
+    const hasStar = items.some((item) => item['class'] === 'STAR')
+    for (const order of childrenOf(modifierOf(this.#node, 'ORDER_MODIFIER'), 'orders')) {
+      const key = childOf(order, 'expression')
+      order['expression'] = structuredClone(
+        named(key) ?? (hasStar ? key : items[integerOf(key) - 1]) ?? key,
+      )
+    }
+    replaceExpressions(clauses, resolved)
+  }
+
+  #refusal(node: SyntaxNode, reason: string) {
+    return unboundedState(this.#place.sql, placeOf(this.#place.sql, node), reason)
+  }
+}

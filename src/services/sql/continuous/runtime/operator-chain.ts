@@ -1,0 +1,147 @@
+import { pushAll } from '../../../../base/push-all.ts'
+import type { Clock } from '../../../../env/env.ts'
+import { compile } from '../operators/compile.ts'
+import type { Event } from '../operators/operator.ts'
+import { type Downstream, Stage } from '../operators/stage.ts'
+import type { Plan, StatementPlan } from '../plan/plan.ts'
+import { followsWatermark, type PlannedOperator, type Reads } from '../plan/reads.ts'
+import { LAST_WATERMARK, NO_WATERMARK } from '../plan/window-spec.ts'
+import type { Progress } from '../state/checkpoint.ts'
+import { NO_PROGRESS, progressOf } from '../windows/watermarks.ts'
+import type { RecordPosition } from '../windows/window-rows.ts'
+import type { WindowedStatement } from '../windows/windowed-statement.ts'
+import type { Workspace } from '../workspace.ts'
+
+export interface ChainContext {
+  readonly clock: Pick<Clock, 'now'>
+  /** Runs the statement's own query, and writes its rows. */
+  emit(): Promise<void>
+  checkMemory(): void
+}
+
+/**
+ * The operators of one statement. Those before its windows run first, then windows close, and then
+ * the others run. A part of the statement runs when one of the views that it reads shows rows.
+ */
+export class OperatorChain {
+  readonly statement: StatementPlan
+  /** Each comes after those that it reads. */
+  readonly stages: Stage[] = []
+  readonly windowed: WindowedStatement | undefined
+  readonly #plan: Plan
+
+  constructor(plan: Plan, statement: StatementPlan, windowed: WindowedStatement | undefined) {
+    this.#plan = plan
+    this.statement = statement
+    this.windowed = windowed
+  }
+
+  /** How far its windows stay behind the watermark, since their rows come from an interval join. */
+  get windowDelayMs(): number {
+    return Math.max(0, ...this.statement.windows.map(({ reads }) => this.#delayOf(reads)))
+  }
+
+  /** Also creates the windows. `firstNumber` counts the operators of the statements before it. */
+  async create(workspace: Workspace, firstNumber: number): Promise<void> {
+    for (const isAfter of [false, true]) {
+      if (isAfter) await this.windowed?.create()
+      for (const plan of this.statement.operators.filter(
+        (each) => isAfterWindows(each) === isAfter,
+      )) {
+        const compiled = await compile(workspace, plan, this.statement.usedColumns)
+        const delays = plan.inputs.map(({ reads }) =>
+          reads.windows.size > 0 ? this.windowDelayMs : this.#delayOf(reads),
+        )
+        const keyPrefix = `lines/${firstNumber + this.stages.length}/`
+        const stage = new Stage(workspace, plan, compiled, keyPrefix, Math.max(...delays))
+        await stage.create()
+        this.stages.push(stage)
+      }
+    }
+  }
+
+  collectors(isChosen: (reads: Reads) => boolean): (() => Promise<void>)[] {
+    return this.stages.flatMap((stage) => stage.collectors(isChosen))
+  }
+
+  /** The progress of its windows that the partitions now allow. */
+  nextProgress(): Progress {
+    const { windowed, windowDelayMs } = this
+    if (windowed === undefined) return NO_PROGRESS
+    const { partitions, progress } = windowed
+    const before = { ...progress, watermark: shifted(progress.watermark, windowDelayMs) }
+    const next = progressOf(partitions, before)
+    return next === before
+      ? progress
+      : { ...next, watermark: shifted(next.watermark, -windowDelayMs) }
+  }
+
+  /** Whether rows would come out, or a record could turn out to be late. */
+  changesAt(to: Progress): boolean {
+    const fires = (stage: Stage) => stage.mayFireAt(this.#watermarkOf(stage, to))
+    return this.windowed?.changesAt(to) === true || this.stages.some(fires)
+  }
+
+  /** Works off the rows that were collected, and closes windows. Returns the late records. */
+  async advance(to: Progress, context: ChainContext): Promise<RecordPosition[]> {
+    const { statement, windowed } = this
+    const clock: Event = ['clock', context.clock.now(), this.#plan.stateTtlMs]
+    const passOn = async (isReader: (reads: Reads) => boolean) => {
+      if (isReader(statement.reads)) await context.emit()
+      for (const collect of this.collectors(isReader)) await collect()
+    }
+    const downstream: Downstream = {
+      read: async ({ plan }) => {
+        await passOn(({ operators }) => operators.has(plan))
+        const window = windowed?.windows.find((each) => each.plan.reads.operators.has(plan))
+        await window?.add(windowed?.progress ?? NO_PROGRESS)
+      },
+      check: (stage) => {
+        this.#refuseUnknownRows(stage)
+        context.checkMemory()
+      },
+    }
+    const late: RecordPosition[] = []
+    for (const isAfter of [false, true]) {
+      for (const stage of this.stages.filter(({ plan }) => isAfterWindows(plan) === isAfter)) {
+        await stage.run(clock, this.#watermarkOf(stage, to), downstream)
+        for (const { slot, offset } of stage.operator.output.late.splice(0))
+          late.push([slot, offset])
+      }
+      for (const window of windowed?.windows ?? []) {
+        pushAll(late, await window.takeLate(!isAfter && window.plan.reads.operators.size > 0))
+      }
+      if (!isAfter) await windowed?.advance(to, () => passOn(({ windows }) => windows.size > 0))
+    }
+    return late
+  }
+
+  #watermarkOf({ plan, inputDelayMs }: Stage, { watermark }: Progress): number {
+    return followsWatermark(plan)
+      ? shifted(watermark, this.windowDelayMs - inputDelayMs)
+      : NO_WATERMARK
+  }
+
+  #delayOf({ operators }: Reads): number {
+    const read = this.stages.filter(({ plan }) => operators.has(plan))
+    return Math.max(0, ...read.map(({ outputDelayMs }) => outputDelayMs))
+  }
+
+  #refuseUnknownRows({ operator, plan }: Stage): void {
+    const { settings, stateTtlMs } = this.#plan
+    if (operator.output.unknown === 0 || stateTtlMs > 0 || !settings.failsOnDataLoss) return
+    const reason =
+      'a row is updated or deleted that the query has not seen in that form. The topic may lack its beginning, or a column may depend on the clock or on metadata'
+    const advice =
+      "Declare the PRIMARY KEY of the table, or SET 'ottla.fail-on-data-loss' = 'false' to go on"
+    throw plan.sql.errorAt(plan.at, `${reason}. ${advice}`)
+  }
+}
+
+function isAfterWindows({ inputs }: PlannedOperator): boolean {
+  return inputs.some(({ reads }) => reads.isAfterWindows)
+}
+
+function shifted(watermark: number, byMs: number): number {
+  return watermark === NO_WATERMARK || watermark === LAST_WATERMARK ? watermark : watermark + byMs
+}
