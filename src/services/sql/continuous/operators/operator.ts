@@ -48,7 +48,7 @@ export abstract class Operator<State = unknown, Of extends Timer = Timer> {
     for (let first = lines.peek(); first !== undefined; first = lines.peek()) {
       if (first === '[') yield* this.#onEvent(JSON.parse(lines.line()))
       else this.#onRow(lines.row())
-      if (this.output.text.length > OUTPUT_BYTES) yield
+      if (this.output.sizeBytes > OUTPUT_BYTES) yield
     }
   }
 
@@ -95,7 +95,7 @@ export abstract class Operator<State = unknown, Of extends Timer = Timer> {
       const upTo = lastMicrosecondOf(this.watermark)
       for (let timer = takeFirst(this.timers, upTo); timer; timer = takeFirst(this.timers, upTo)) {
         this.fire?.(timer)
-        if (this.output.text.length > OUTPUT_BYTES) yield
+        if (this.output.sizeBytes > OUTPUT_BYTES) yield
       }
     }
   }

@@ -46,9 +46,9 @@ export class OutputTable {
     await this.#workspace.run(this.#create)
   }
 
-  /** The views show the rows of `Output.text` while `read` runs. */
-  async show(text: string, read: () => Promise<void>): Promise<void> {
-    await this.#workspace.runWith(this.#insert, [Buffer.from(text, 'latin1').subarray(1)])
+  /** The views show the rows of `Output.take` while `read` runs. */
+  async show(rows: Buffer, read: () => Promise<void>): Promise<void> {
+    await this.#workspace.runWith(this.#insert, [rows])
     await read()
     await this.#workspace.run(`TRUNCATE ${this.#name}`)
   }

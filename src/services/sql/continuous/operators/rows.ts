@@ -41,10 +41,15 @@ export interface LineSql {
 const [TAB, NEWLINE, MINUS, ZERO] = [9, 10, 45, 48]
 /** V8 copies a shorter slice. A longer one would keep its whole page in memory. */
 const SHARED_SLICE = 13
+/** A longer text of joined pieces would be copied by the garbage collector, piece by piece. */
+const PART_BYTES = 16 * 1024
+/** The texts of these types need no escapes. DuckDB decides that while it plans. */
+const PLAIN_TYPES = '[A-Z]*INT|INTEGER|BOOLEAN|FLOAT|DOUBLE|DECIMAL[(0-9,)]*|DATE|TIME[A-Z_ ]*'
 
 /** SQL for the parts of a text with the cells of these expressions. */
 export function cellsSql(expressions: readonly string[]): string {
-  const cell = (sql: string) => `',', coalesce(to_json(CAST(${sql} AS VARCHAR))::VARCHAR, 'null')`
+  const cell = (sql: string) => `',', coalesce(CASE WHEN typeof(${sql}) ~ '${PLAIN_TYPES}'
+    THEN '"' || CAST(${sql} AS VARCHAR) || '"' ELSE to_json(CAST(${sql} AS VARCHAR))::VARCHAR END, 'null')`
   return expressions.map(cell).join(', ') || "''"
 }
 
@@ -123,19 +128,35 @@ export const OUTPUT_FIELDS = ['slot', 'offset', 'watermark', 'weight'] as const
 
 /** What an operator has found, until it is passed on. */
 export class Output {
-  /** A JSON array for each row, each after a line break. */
-  text = ''
+  sizeBytes = 0
   late: Origin[] = []
   /** How many rows were taken back that the operator did not have. */
   unknown = 0
+  readonly #parts: Buffer[] = []
+  #text = ''
+
+  add({ slot, offset, watermark }: Origin, weight: number, cells: string): void {
+    const line = `\n[${slot},${offset},${watermark},${weight}${cells}]`
+    this.sizeBytes += line.length
+    this.#text += line
+    if (this.#text.length > PART_BYTES) this.#endPart()
+  }
+
+  /** Returns a line with a JSON array for each row, and forgets them. */
+  take(): Buffer {
+    this.#endPart()
+    this.sizeBytes = 0
+    return Buffer.concat(this.#parts.splice(0)).subarray(1)
+  }
 
   clear(): void {
-    this.text = ''
+    this.take()
     this.late = []
     this.unknown = 0
   }
 
-  add({ slot, offset, watermark }: Origin, weight: number, cells: string): void {
-    this.text += `\n[${slot},${offset},${watermark},${weight}${cells}]`
+  #endPart(): void {
+    this.#parts.push(Buffer.from(this.#text, 'latin1'))
+    this.#text = ''
   }
 }

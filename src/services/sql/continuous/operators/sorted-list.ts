@@ -11,10 +11,12 @@ const COPIED_RUN = 8
 /** Adds an item after those with the same key. */
 export function insert<Of extends Item>(list: SortedList<Of>, item: Of): void {
   const at = runOf(list, item[0], true)
-  const run = list[at] ?? []
-  const index = indexIn(run, item[0], true)
+  const run = list[at]!
+  // Most items come in the order of time.
+  const isLast = run.length === 0 || run[run.length - 1]![0] <= item[0]
+  const index = isLast ? run.length : indexIn(run, item[0], true)
   if (run.length < COPIED_RUN) list[at] = run.toSpliced(index, 0, item)
-  else if (index === run.length) run.push(item)
+  else if (isLast) run.push(item)
   else run.splice(index, 0, item)
   if (run.length > MAX_RUN) list.splice(at + 1, 0, run.splice(MAX_RUN / 2))
 }

@@ -16,7 +16,7 @@ export interface Downstream {
 }
 
 /** About the most memory that one byte of input can come to take. */
-const GROWTH = 12
+export const GROWTH = 12
 
 /** A running operator: the lines that wait for it, its stored state, and the table of its output. */
 export class Stage {
@@ -75,9 +75,8 @@ export class Stage {
     const { operator } = this
     if (this.#input.isEmpty && watermark <= operator.watermark) return
     const passOn = async () => {
-      const { text } = operator.output
-      operator.output.text = ''
-      if (text !== '') await this.#output.show(text, () => downstream.read(this))
+      const rows = operator.output.take()
+      if (rows.length > 0) await this.#output.show(rows, () => downstream.read(this))
     }
     const read = async (lines: Buffer) => {
       this.#stored.append(lines)

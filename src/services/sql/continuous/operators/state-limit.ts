@@ -1,6 +1,6 @@
 import { getHeapStatistics } from 'node:v8'
 import { QueryError } from '../contract.ts'
-import type { Stage } from './stage.ts'
+import { GROWTH, type Stage } from './stage.ts'
 
 const MIB = 1024 * 1024
 /** Below this, no map of V8 reaches the most entries that it can have. */
@@ -15,7 +15,7 @@ export function checkStateLimit(stages: readonly Stage[], memoryBytes: number): 
   const total = (of: 'sizeBytes' | 'growthBytes') =>
     stages.reduce((sum, stage) => sum + stage[of], 0)
   const size = total('sizeBytes')
-  if (total('growthBytes') <= Math.min(4 * size, 1.25 * limit - size)) return
+  if (total('growthBytes') <= Math.min(GROWTH * size, 1.25 * limit - size)) return
   for (const stage of stages) if (stage.growthBytes > 0) stage.measure()
   if (total('sizeBytes') <= limit) return
   const reason = `the keys and rows that the query remembers need more than its ${Math.round(limit / MIB)} MiB of memory`
