@@ -14,6 +14,8 @@ export interface ConnectRecord {
   readonly timestampMs?: number | undefined
   /** Of a source's record: undefined to choose it by the key. */
   readonly partition?: number | undefined
+  /** Only a sink's record has one. */
+  readonly origin?: Origin
 }
 
 /** Where a record was read. Transforms do not change it. */

@@ -13,6 +13,8 @@ export interface ConfigKey {
   readonly values?: readonly string[]
   readonly min?: number
   readonly max?: number
+  /** Whether an empty value counts as given, although the key has no default. */
+  readonly mayBeEmpty?: boolean
   /** Whether `check` compiles it with RE2. */
   readonly isPattern?: boolean
 }
@@ -31,7 +33,7 @@ export interface Unsupported {
 export interface PluginDefinition {
   /** The name of the Java class that it stands for. It is accepted without its package too. */
   readonly className: string
-  readonly type: 'source' | 'sink' | 'converter' | 'transformation'
+  readonly type: 'source' | 'sink' | 'converter' | 'transformation' | 'predicate'
   /** Any other key is refused by name. */
   readonly keys: readonly ConfigKey[]
   /**

@@ -27,3 +27,10 @@ export const flag = (name: string, defaultValue: boolean, documentation: string)
 /** A key that has no default, and may be left out. */
 export const optional = (name: string, type: ConfigKey['type'], documentation: string): ConfigKey =>
   key(name, type, null, documentation)
+
+/** A key that must be given. It is a string, unless `more` has another type. */
+export const required = (
+  name: string,
+  documentation: string,
+  more: Partial<ConfigKey> = {},
+): ConfigKey => ({ name, type: 'STRING', documentation, ...more })

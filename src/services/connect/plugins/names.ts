@@ -8,3 +8,8 @@ export const TOPIC_NAME = {
   pattern: /^(?!\.\.?$)[\w.-]{1,249}$/,
   rule: 'up to 249 letters, digits, dots, hyphens and underscores',
 }
+
+/** The name of a class without its package. */
+export function simpleName(className: string): string {
+  return className.slice(className.lastIndexOf('.') + 1)
+}

@@ -84,7 +84,11 @@ export function taskSettingsOf(settings: Settings): TaskSettings {
     connector: pluginOf(connector),
     keyConverter: pluginOf(keyConverter),
     valueConverter: pluginOf(valueConverter),
-    transforms: transforms.map((each) => ({ alias: each.alias, ...pluginOf(each) })),
+    transforms: transforms.map((each) => ({
+      alias: each.alias,
+      ...(each.predicate && { predicate: pluginOf(each.predicate) }),
+      ...pluginOf(each),
+    })),
   }
 }
 

@@ -16,7 +16,7 @@ export interface TaskSettings
   readonly connector: Plugin
   readonly keyConverter: Plugin
   readonly valueConverter: Plugin
-  readonly transforms: readonly (Plugin & { readonly alias: string })[]
+  readonly transforms: readonly (Plugin & { readonly alias: string; readonly predicate?: Plugin })[]
 }
 
 export const LOG_LEVELS = ['TRACE', 'DEBUG', 'INFO', 'WARN', 'ERROR', 'FATAL', 'OFF'] as const

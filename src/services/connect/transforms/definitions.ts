@@ -1,13 +1,15 @@
-import type { Config, PluginDefinition, Problem } from '../plugins/definition.ts'
-import { textKey as key } from '../plugins/key.ts'
-import { listIn } from '../plugins/values.ts'
+/** Debezium's transforms, and the list of all. */
+import type { PluginDefinition } from '../plugins/definition.ts'
+import { choice, textKey as key, required } from '../plugins/key.ts'
+import { checkList, KAFKA_TRANSFORMS } from './kafka-definitions.ts'
 import { checkRenaming, type RenamingKeys } from './renaming.ts'
 
 export const EXTRACT_NEW_RECORD_STATE = 'io.debezium.transforms.ExtractNewRecordState'
 export const REGEX_ROUTER = 'org.apache.kafka.connect.transforms.RegexRouter'
 export const EVENT_ROUTER = 'io.debezium.transforms.outbox.EventRouter'
 
-export const REGEX_ROUTER_KEYS: RenamingKeys = ['regex', 'replacement']
+export const LOGICAL_TOPIC_KEYS: RenamingKeys = ['topic.regex', 'topic.replacement']
+export const KEY_FIELD_KEYS: RenamingKeys = ['key.field.regex', 'key.field.replacement']
 export const EVENT_ROUTER_KEYS: RenamingKeys = ['route.topic.regex', 'route.topic.replacement']
 export const PLACEMENT_KEY = 'table.fields.additional.placement'
 
@@ -15,54 +17,38 @@ const FLAG = { type: 'BOOLEAN' } as const
 const LIST = { type: 'LIST' } as const
 const NO_TRACING = { advice: 'Spans are not continued; pass the column on as a header.' }
 
+const extractNewRecordState: PluginDefinition = {
+  className: EXTRACT_NEW_RECORD_STATE,
+  type: 'transformation',
+  keys: [
+    key('delete.tombstone.handling.mode', null, 'What a delete becomes. Default: tombstone.', {
+      values: ['drop', 'tombstone', 'rewrite', 'rewrite-with-tombstone', 'delete-to-tombstone'],
+    }),
+    key('delete.handling.mode', null, 'The older key for deletes.', {
+      values: ['drop', 'rewrite', 'none'],
+    }),
+    key('drop.tombstones', null, 'The older key for tombstones.', FLAG),
+    key('add.fields', null, 'Fields of the envelope to add, such as op,source.lsn:lsn.', LIST),
+    key('add.fields.prefix', '__', 'Stands before the names of added fields.'),
+    key('add.headers', null, 'Fields of the envelope to add as headers.', LIST),
+    key('add.headers.prefix', '__', 'Stands before the names of added headers.'),
+    key('route.by.field', null, 'The column whose value becomes the topic.'),
+    key('replace.null.with.default', 'true', 'Whether rewriting replaces null by defaults.', FLAG),
+  ],
+  unsupported: {
+    'drop.fields.header.name': {},
+    'drop.fields.from.key': { only: 'false' },
+    'drop.fields.keep.schema.compatible': { only: 'true' },
+  },
+  check: (config) =>
+    ['add.fields', 'add.headers'].flatMap((name) =>
+      checkList(config, name, /^[^.:]+(\.[^.:]+)?(:[^:]+)?$/, '[STRUCT.]FIELD[:NAME]'),
+    ),
+}
+
 export const TRANSFORMS: readonly PluginDefinition[] = [
-  {
-    className: EXTRACT_NEW_RECORD_STATE,
-    type: 'transformation',
-    keys: [
-      key('delete.tombstone.handling.mode', null, 'What a delete becomes. Default: tombstone.', {
-        values: ['drop', 'tombstone', 'rewrite', 'rewrite-with-tombstone', 'delete-to-tombstone'],
-      }),
-      key('delete.handling.mode', null, 'The older key for deletes.', {
-        values: ['drop', 'rewrite', 'none'],
-      }),
-      key('drop.tombstones', null, 'The older key for tombstones.', FLAG),
-      key('add.fields', null, 'Fields of the envelope to add, such as op,source.lsn:lsn.', LIST),
-      key('add.fields.prefix', '__', 'Stands before the names of added fields.'),
-      key('add.headers', null, 'Fields of the envelope to add as headers.', LIST),
-      key('add.headers.prefix', '__', 'Stands before the names of added headers.'),
-      key('route.by.field', null, 'The column whose value becomes the topic.'),
-      key(
-        'replace.null.with.default',
-        'true',
-        'Whether rewriting replaces null by defaults.',
-        FLAG,
-      ),
-    ],
-    unsupported: {
-      'drop.fields.header.name': {},
-      'drop.fields.from.key': { only: 'false' },
-      'drop.fields.keep.schema.compatible': { only: 'true' },
-    },
-    check: (config) =>
-      ['add.fields', 'add.headers'].flatMap((name) =>
-        checkList(config, name, /^[^.:]+(\.[^.:]+)?(:[^:]+)?$/, '[STRUCT.]FIELD[:NAME]'),
-      ),
-  },
-  {
-    className: REGEX_ROUTER,
-    type: 'transformation',
-    keys: [
-      {
-        name: 'regex',
-        type: 'STRING',
-        documentation: 'Must match the whole name of the topic.',
-        isPattern: true,
-      },
-      { name: 'replacement', type: 'STRING', documentation: 'The new name, with $1 for a group.' },
-    ],
-    check: (config) => checkRenaming(config, REGEX_ROUTER_KEYS),
-  },
+  extractNewRecordState,
+  { ...extractNewRecordState, className: 'io.debezium.transforms.UnwrapFromEnvelope' },
   {
     className: EVENT_ROUTER,
     type: 'transformation',
@@ -100,10 +86,31 @@ export const TRANSFORMS: readonly PluginDefinition[] = [
       ),
     ],
   },
+  logicalTopicRouter('ByLogicalTableRouter', '__dbz__physicalTableIdentifier'),
+  logicalTopicRouter('ToLogicalTopicRouter', '__dbz__sourceIdentifier'),
+  ...KAFKA_TRANSFORMS,
 ]
 
-function checkList(config: Config, name: string, pattern: RegExp, form: string): Problem[] {
-  const wrong = listIn(config[name]).find((entry) => !pattern.test(entry))
-  if (wrong === undefined) return []
-  return [{ key: name, message: `Expected ${form}, not ${JSON.stringify(wrong)}.` }]
+function logicalTopicRouter(name: string, keyField: string): PluginDefinition {
+  return {
+    className: `io.debezium.transforms.${name}`,
+    type: 'transformation',
+    keys: [
+      required('topic.regex', 'Must match the whole name of the topic.', { isPattern: true }),
+      required('topic.replacement', 'The new name, with $1 for a group.'),
+      key('key.enforce.uniqueness', 'true', 'Whether the key gets a field for the table.', FLAG),
+      key('key.field.name', keyField, 'The name of that field. Its value is the old topic.'),
+      key('key.field.regex', null, 'A pattern that changes that value.', { isPattern: true }),
+      key('key.field.replacement', null, 'The changed value, with $1 for a group.'),
+      choice('schema.name.adjustment.mode', ['none', 'avro'], 'Makes schema names valid in Avro.'),
+    ],
+    ignored: ['logical.table.cache.size', 'logical.destination.cache.size'],
+    check(config) {
+      const [regex, replacement] = KEY_FIELD_KEYS
+      const problems = checkRenaming(config, LOGICAL_TOPIC_KEYS)
+      if (!config[regex]) return problems
+      if (!config[replacement]) problems.push({ key: replacement, message: `${regex} needs it.` })
+      return [...problems, ...checkRenaming(config, KEY_FIELD_KEYS)]
+    },
+  }
 }

@@ -4,8 +4,6 @@ import { getOrMake } from '../../../base/get-or-make.ts'
 import { keepNewest } from '../../../base/keep-newest.ts'
 import type { Logger } from '../../../env/env.ts'
 import { javaText } from '../converters/java-text.ts'
-import { parseSchemaless } from '../data/json-scanner.ts'
-import { jsonWriter } from '../data/json-text.ts'
 import { memberOf, millisecondsIn, numberIn } from '../data/members.ts'
 import { type Data, NO_DATA, type Schema } from '../data/schema.ts'
 import { DataError } from '../errors.ts'
@@ -16,8 +14,7 @@ import { EVENT_ROUTER_KEYS, PLACEMENT_KEY } from './definitions.ts'
 import { columnOf, operationOf } from './envelope.ts'
 import { JsonExpansion } from './expanded-json.ts'
 import { renaming } from './renaming.ts'
-
-type Member = readonly [name: string, data: Data]
+import { asJson, type Member } from './structs.ts'
 
 const MAX_ENVELOPES = 1_000
 const UPDATED = 'a row of the outbox table was updated, and only inserted rows are events'
@@ -105,10 +102,4 @@ function wrapping() {
     keepNewest(ofPayload, MAX_ENVELOPES)
     return { schema, value: members.map(([, data]) => (data.schema ? data.value : null)) }
   }
-}
-
-function asJson({ schema, value }: Data) {
-  if (schema === null) return value
-  const style = { hasNumericDecimals: false, replacesNullWithDefault: false }
-  return parseSchemaless(jsonWriter(schema, style)(value))
 }

@@ -1,22 +1,89 @@
 import type { Logger } from '../../../env/env.ts'
+import type { ConnectRecord } from '../data/record.ts'
 import { ConnectError } from '../errors.ts'
 import type { Config } from '../plugins/definition.ts'
+import { simpleName } from '../plugins/names.ts'
 import type { Transform } from '../plugins/task.ts'
-import {
-  EVENT_ROUTER,
-  EXTRACT_NEW_RECORD_STATE,
-  REGEX_ROUTER,
-  REGEX_ROUTER_KEYS,
-} from './definitions.ts'
+import { cast } from './cast.ts'
 import { eventRouter } from './event-router.ts'
 import { extractNewRecordState } from './extract-new-record-state.ts'
-import { renaming } from './renaming.ts'
+import {
+  extractField,
+  hoistField,
+  insertField,
+  replaceField,
+  setSchemaMetadata,
+  valueToKey,
+} from './fields.ts'
+import { flatten } from './flatten.ts'
+import { dropHeaders, headerFrom, insertHeader } from './headers.ts'
+import { REGEX_ROUTER_KEYS } from './kafka-definitions.ts'
+import { logicalTopicRouter } from './logical-topic-router.ts'
+import { maskField } from './mask-field.ts'
+import { matching, renaming } from './renaming.ts'
+import type { Part } from './structs.ts'
+import { timestampConverter, timestampRouter } from './timestamps.ts'
+
+type Predicate = { readonly className: string; readonly config: Config }
+type Open = (config: Config, part: Part, logger: Logger) => Transform
+
+const TRANSFORMS: Readonly<Record<string, Open>> = {
+  ByLogicalTableRouter: logicalTopicRouter,
+  Cast: cast,
+  DropHeaders: dropHeaders,
+  EventRouter: (config, _, logger) => eventRouter(config, logger),
+  ExtractField: extractField,
+  ExtractNewRecordState: extractNewRecordState,
+  Filter: () => () => undefined,
+  Flatten: flatten,
+  HeaderFrom: headerFrom,
+  HoistField: hoistField,
+  InsertField: insertField,
+  InsertHeader: insertHeader,
+  MaskField: maskField,
+  RegexRouter(config) {
+    const rename = renaming(config, REGEX_ROUTER_KEYS)
+    return (record) => ({ ...record, topic: rename(record.topic) })
+  },
+  ReplaceField: replaceField,
+  SetSchemaMetadata: setSchemaMetadata,
+  TimestampConverter: timestampConverter,
+  TimestampRouter: timestampRouter,
+  ToLogicalTopicRouter: logicalTopicRouter,
+  // The releases that had this name dropped deletes by default.
+  UnwrapFromEnvelope: (config) =>
+    extractNewRecordState({ 'delete.handling.mode': 'drop', ...config }),
+  ValueToKey: valueToKey,
+}
 
 /** Takes the full name of the class, and its own keys with their defaults. */
-export function openTransform(className: string, config: Config, logger: Logger): Transform {
-  if (className === EXTRACT_NEW_RECORD_STATE) return extractNewRecordState(config)
-  if (className === EVENT_ROUTER) return eventRouter(config, logger)
-  if (className !== REGEX_ROUTER) throw new ConnectError(`there is no transform ${className}`)
-  const rename = renaming(config, REGEX_ROUTER_KEYS)
-  return (record) => ({ ...record, topic: rename(record.topic) })
+export function openTransform(
+  className: string,
+  config: Config,
+  logger: Logger,
+  predicate?: Predicate,
+): Transform {
+  const [name = '', part] = simpleName(className).split('$')
+  const transform = TRANSFORMS[name]?.(config, part === 'Key' ? 'key' : 'value', logger)
+  if (transform === undefined) throw new ConnectError(`there is no transform ${className}`)
+  if (!config['predicate']) return transform
+  if (predicate === undefined)
+    throw new ConnectError(`there is no predicate ${config['predicate']}`)
+  const [holds, isNegated] = [openPredicate(predicate), config['negate'] === 'true']
+  return (record) => (holds(record) === isNegated ? record : transform(record))
+}
+
+function openPredicate({ className, config }: Predicate): (record: ConnectRecord) => boolean {
+  switch (simpleName(className)) {
+    case 'HasHeaderKey':
+      return ({ headers }) => headers.some(({ key }) => key === config['name'])
+    case 'RecordIsTombstone':
+      return ({ value }) => value.value === null
+    case 'TopicNameMatches': {
+      const matches = matching(config, 'pattern')
+      return ({ topic }) => matches(topic)
+    }
+    default:
+      throw new ConnectError(`there is no predicate ${className}`)
+  }
 }

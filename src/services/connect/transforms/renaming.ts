@@ -53,18 +53,28 @@ export function renaming(config: Config, keys: RenamingKeys): (name: string) => 
       return [Number(digits.slice(0, length)), digits.slice(length)]
     },
   )
-  const rename = (name: string) => {
+  return remembering((name) => {
     const match = pattern.matcher(name)
     // Java replaces the first match, which may be shorter than the whole one.
     if (!pattern.matches(name) || !match.find()) return name
     const texts = parts.map((part) => (typeof part === 'string' ? part : (match.group(part) ?? '')))
     return texts.join('') + name.slice(match.end())
-  }
-  const known = new Map<string, string>()
+  })
+}
+
+/** Returns what tells whether the pattern in this key matches all of a name. */
+export function matching(config: Config, key: string): (name: string) => boolean {
+  const pattern = compiled(key, config[key] ?? '')
+  return remembering((name) => pattern.matches(name))
+}
+
+/** Keeps the results for recent names of topics. */
+export function remembering<Result>(derive: (name: string) => Result): (name: string) => Result {
+  const known = new Map<string, Result>()
   return (name) => {
-    if (name.length > MAX_KEPT_LENGTH) return rename(name)
+    if (name.length > MAX_KEPT_LENGTH) return derive(name)
     if (known.size > MAX_NAMES) keepNewest(known, MAX_NAMES / 2)
-    return getOrMake(known, name, () => rename(name))
+    return getOrMake(known, name, () => derive(name))
   }
 }
 

@@ -1,7 +1,10 @@
 import { didYouMean } from '../../../base/nearest.ts'
 import type { PluginDefinition } from '../plugins/definition.ts'
+import { simpleName } from '../plugins/names.ts'
 import { shortened } from '../plugins/values.ts'
-import { simpleName } from './read-keys.ts'
+
+const APICURIO =
+  "Ottla does not have Apicurio's converters. Use io.confluent.connect.avro.AvroConverter, with Apicurio's API for Confluent's clients as its schema.registry.url: http://HOST:8080/apis/ccompat/v7. Other clients of the topic must use Confluent's wire format too."
 
 /** As in Connect: by its class, also without the package, and then without the word for its kind. */
 export function findPlugin<Definition extends PluginDefinition>(
@@ -18,17 +21,22 @@ function namesOf({ className }: PluginDefinition): string[] {
 
 /** Says what there is in place of a class that `findPlugin` does not find. */
 export function whatThereIs(definitions: readonly PluginDefinition[], name: string): string {
+  if (name.includes('apicurio')) return APICURIO
+  const isOfParts = findPlugin(definitions, `${name}$Value`) !== undefined
+  if (isOfParts)
+    return 'Add $Key or $Value to it. A shell removes them unless they are in single quotes.'
   const hint = didYouMean(shortened(name), definitions.flatMap(namesOf), '.')
-  const all = definitions.map(({ className }) => className).join(', ')
-  return `Ottla does not have it${hint} It has ${all}.`
+  const all = definitions.map(({ className, type }) =>
+    type === 'transformation' ? simpleName(className) : className,
+  )
+  return `Ottla does not have it${hint} It has ${all.join(', ')}. Kafka Connect itself runs all others against Ottla.`
 }
 
 /** Begins as Connect's message does, by which clients know it. */
 export function unknownConnector(definitions: readonly PluginDefinition[], name: string): string {
   const what = `Failed to find any class that implements Connector and which name matches ${shortened(name)}`
-  const others = 'For all other connectors, run Kafka Connect itself, which works with Ottla.'
   const webhooks = [/http/i, /sink/i].every((word) => word.test(shortened(name)))
     ? ' To send records to a URL, use a webhook: ottla subscription create --help'
     : ''
-  return `${what}: ${whatThereIs(definitions, name)} ${others}${webhooks}`
+  return `${what}: ${whatThereIs(definitions, name)}${webhooks}`
 }

@@ -7,6 +7,7 @@ import type {
   Problem,
   Unsupported,
 } from '../plugins/definition.ts'
+import { simpleName } from '../plugins/names.ts'
 import { hasPlaceholder, matchesWildcard, readValue, shortened } from '../plugins/values.ts'
 import type { KeySet } from './common-keys.ts'
 
@@ -45,7 +46,10 @@ export function readKeys(section: Section): ParsedKeys {
   for (const [name, key] of keys) {
     const text = given.get(name)?.trim()
     const full = prefix + name
-    if (text === undefined || (text === '' && typeof key.defaultValue !== 'string')) {
+    if (
+      text === undefined ||
+      (text === '' && !key.mayBeEmpty && typeof key.defaultValue !== 'string')
+    ) {
       if (typeof key.defaultValue === 'string') values.set(name, key.defaultValue)
       if (key.defaultValue !== undefined) continue
       const message = `Missing required configuration "${full}" which has no default value.`
@@ -107,8 +111,4 @@ function refusalOf(
 function ruleFor(name: string, rules: Readonly<Record<string, Unsupported>>) {
   if (Object.hasOwn(rules, name)) return rules[name]
   return Object.entries(rules).find(([pattern]) => matchesWildcard(pattern, name))?.[1]
-}
-
-export function simpleName(className: string): string {
-  return className.slice(className.lastIndexOf('.') + 1)
 }

@@ -13,7 +13,10 @@ export interface Settings {
   readonly connector: Configured<ConnectorDefinition>
   readonly keyConverter: Configured
   readonly valueConverter: Configured
-  readonly transforms: readonly (Configured & { readonly alias: string })[]
+  readonly transforms: readonly (Configured & {
+    readonly alias: string
+    readonly predicate: Configured | undefined
+  })[]
   /** A sink has one of these two. */
   readonly topics: readonly string[]
   readonly topicsRegex: string | undefined

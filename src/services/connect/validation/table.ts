@@ -4,11 +4,13 @@ import type { ConnectorDefinition, PluginDefinition } from '../plugins/definitio
 import { confluentPostgresSink, postgresSink } from '../postgres/sink/definition.ts'
 import { postgresSource } from '../postgres/source/definition.ts'
 import { TRANSFORMS } from '../transforms/definitions.ts'
+import { PREDICATES } from '../transforms/kafka-definitions.ts'
 
 export interface Plugins {
   readonly connectors: readonly ConnectorDefinition[]
   readonly converters: readonly ConverterDefinition[]
   readonly transforms: readonly PluginDefinition[]
+  readonly predicates: readonly PluginDefinition[]
 }
 
 /** Of two classes with the same short name, the first is meant. */
@@ -16,4 +18,5 @@ export const PLUGINS: Plugins = {
   connectors: [postgresSource, postgresSink, confluentPostgresSink, s3Sink],
   converters: CONVERTERS,
   transforms: TRANSFORMS,
+  predicates: PREDICATES,
 }

@@ -8,7 +8,7 @@ import type {
   PluginDefinition,
   Problem,
 } from '../plugins/definition.ts'
-import { listIn, placeholdersIn, shortened } from '../plugins/values.ts'
+import { hasPlaceholder, listIn, placeholdersIn, shortened } from '../plugins/values.ts'
 import {
   COMMON_KEYS,
   type KeySet,
@@ -46,7 +46,11 @@ export interface Validation {
   readonly settings: Settings | undefined
 }
 
-const MAX_TRANSFORMS = 100
+/** Of transforms, and of predicates. */
+const MAX_ALIASES = 100
+const OF_PREDICATES: KeySet = {
+  keys: [{ name: 'type', type: 'CLASS', documentation: 'The class of the predicate.' }],
+}
 
 /** Opens nothing, and so does not know whether a host or a password is right. */
 export function validate(config: Config, options: ValidateOptions = {}): Validation {
@@ -69,7 +73,7 @@ export function validate(config: Config, options: ValidateOptions = {}): Validat
     }
     return converter
   })
-  const transforms = reader.transforms(plugins.transforms)
+  const transforms = reader.transforms(plugins)
   const topicConfigs = definition?.type === 'source' ? reader.topicConfigs() : {}
   const own = reader.connector(definition)
   const replaced = Object.entries(config).filter(([key, text]) => given[key] !== text)
@@ -113,31 +117,46 @@ class Reader {
     return definition && ({ definition, config } satisfies Configured)
   }
 
-  transforms(known: readonly PluginDefinition[]): Settings['transforms'] {
-    const list = this.#left.get('transforms') ?? ''
+  transforms(known: Plugins): Settings['transforms'] {
+    const transforms = this.#listed('transforms', known.transforms, OF_TRANSFORMS)
+    const predicates = this.#listed('predicates', known.predicates, OF_PREDICATES)
+    const names = new Set(listIn(this.#left.get('predicates')))
+    return transforms.map((transform) => {
+      const { predicate: name, negate } = transform.config
+      const key = `transforms.${transform.alias}.predicate`
+      if (name && !names.has(name) && (this.#isResolved || !hasPlaceholder(name))) {
+        this.problems.push(invalid(key, name, 'predicates does not list it'))
+      }
+      if (!name && negate === 'true') this.problems.push({ key, message: 'negate needs it.' })
+      return { predicate: predicates.find(({ alias }) => alias === name), ...transform }
+    })
+  }
+
+  #listed(kind: 'transforms' | 'predicates', known: readonly PluginDefinition[], common: KeySet) {
+    const list = this.#left.get(kind) ?? ''
     const aliases = listIn(list)
-    if (aliases.length > MAX_TRANSFORMS || new Set(aliases).size < aliases.length) {
-      const rule = `Expected at most ${MAX_TRANSFORMS} names, each once`
-      this.problems.push(invalid('transforms', list, rule))
-      this.#take('transforms.')
+    if (aliases.length > MAX_ALIASES || new Set(aliases).size < aliases.length) {
+      const rule = `Expected at most ${MAX_ALIASES} names, each once`
+      this.problems.push(invalid(kind, list, rule))
+      this.#take(`${kind}.`)
       return []
     }
     // The keys of `a.b` begin like those of `a`.
     const longestFirst = aliases.toSorted((one, other) => other.length - one.length)
-    const keysOf = new Map(longestFirst.map((alias) => [alias, this.#take(`transforms.${alias}.`)]))
-    for (const name of this.#take('transforms.').keys()) {
-      const [key, alias] = [`transforms.${name}`, name.split('.', 1)[0]]
+    const keysOf = new Map(longestFirst.map((alias) => [alias, this.#take(`${kind}.${alias}.`)]))
+    for (const name of this.#take(`${kind}.`).keys()) {
+      const [key, alias] = [`${kind}.${name}`, name.split('.', 1)[0]]
       this.problems.push({
         key,
-        message: `${key} has no effect: transforms does not list ${alias}`,
+        message: `${key} has no effect: ${kind} does not list ${alias}`,
       })
     }
     return aliases.flatMap((alias) => {
-      const prefix = `transforms.${alias}.`
+      const prefix = `${kind}.${alias}.`
       const given = keysOf.get(alias) ?? new Map<string, string>()
       const type = given.get('type')?.trim()
       const definition = type ? this.#find(`${prefix}type`, type, known) : undefined
-      const config = this.#read(prefix, given, definition, OF_TRANSFORMS)
+      const config = this.#read(prefix, given, definition, common)
       return definition === undefined ? [] : [{ alias, definition, config }]
     })
   }

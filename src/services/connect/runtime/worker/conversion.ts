@@ -52,7 +52,8 @@ export class Conversion {
 
   /** Undefined if a transform drops it. This and `decode` throw or reject with `DataError`. */
   encode(given: ConnectRecord): MaybePromise<RecordToSend | undefined> {
-    const record = this.#transformed(given)
+    const record =
+      this.#steps.transforms.length === 0 ? given : this.#transformed(this.#timed(given))
     if (record === undefined) return undefined
     const key = this.#toBytes(this.#steps.key, record.topic, record.key)
     if (key instanceof Promise) return key.then((bytes) => this.#encodeValue(record, bytes))
@@ -63,6 +64,12 @@ export class Conversion {
     const key = this.#fromBytes(this.#steps.key, raw.topic, raw.key)
     if (key instanceof Promise) return key.then((data) => this.#decodeValue(raw, data))
     return this.#decodeValue(raw, key)
+  }
+
+  /** Transforms see the timestamp that the record gets in its topic. */
+  #timed(record: ConnectRecord): ConnectRecord {
+    const { topic, partition, key, value, headers, timestampMs = this.#clock.now() } = record
+    return { topic, partition, key, value, headers, timestampMs }
   }
 
   #encodeValue(record: ConnectRecord, key: Buffer | null): MaybePromise<RecordToSend> {

@@ -1,0 +1,123 @@
+/**
+ * Changes the types of values. A floating-point number is rounded or loses its fraction, as in Java.
+ * Any other number keeps its value or is refused, where Java would wrap it around or round it.
+ */
+import { JsonNumber } from '../../../base/json/exact-json.ts'
+import { javaText } from '../converters/java-text.ts'
+import { unscaledFromText } from '../data/decimals.ts'
+import { javaDouble, shortestFloat } from '../data/java-numbers.ts'
+import { DECIMAL, logicalTypeOf } from '../data/logical-types.ts'
+import type { Data, Schema, Value } from '../data/schema.ts'
+import { int64Of } from '../data/values.ts'
+import { DataError } from '../errors.ts'
+import type { Config } from '../plugins/definition.ts'
+import type { Transform } from '../plugins/task.ts'
+import { listIn } from '../plugins/values.ts'
+import { changingValues } from './changing-values.ts'
+import { pairIn } from './fields.ts'
+import { CAST_TYPES } from './kafka-definitions.ts'
+import { basicsOf, type Change, type Part, perSchema, unlessNull } from './structs.ts'
+
+type CastType = (typeof CAST_TYPES)[number]
+/** A floating-point number, or the text of an exact one. */
+type Numeric = number | string
+
+const NUMBER = /^[-+]?(?:\d+(?:\.\d*)?|\.\d+)(?:[eE][-+]?\d+)?$/
+const INTEGER = /^[-+]?\d+$/
+
+export function cast(config: Config, part: Part): Transform {
+  const changes = listIn(config['spec']).map((entry): [string, Change] => {
+    const [name, given] = entry.includes(':') ? pairIn(entry) : ['', entry]
+    const type = CAST_TYPES.find((each) => each === given.toLowerCase()) ?? 'string'
+    const plain: Schema = { type, isOptional: true }
+    const schemaOf = perSchema(
+      (schema): Schema => ({
+        ...(name === '' && logicalTypeOf(schema) === undefined && basicsOf(schema)),
+        type,
+        isOptional: schema.isOptional,
+        defaultValue: castValue({ schema, value: schema.defaultValue ?? null }, type) ?? undefined,
+      }),
+    )
+    const change: Change = (data) => ({
+      schema: data.schema ? schemaOf(data.schema) : plain,
+      value: castValue(data, type),
+    })
+    return [name, change]
+  })
+  return unlessNull(part, changingValues(config, part, new Map(changes)))
+}
+
+/** Its errors quote no data, since they end in logs. */
+export function castValue(data: Data, type: CastType): Value {
+  const { value } = data
+  if (value === null) return null
+  if (typeof value === 'object' && !(value instanceof JsonNumber || Buffer.isBuffer(value))) {
+    throw new DataError(`a struct, an array or a map cannot become ${type}`)
+  }
+  if (type === 'string') {
+    const numeric = value instanceof JsonNumber ? numericOfText(value.text) : undefined
+    return typeof numeric === 'number' ? javaDouble(numeric) : javaText(data)
+  }
+  if (type === 'float32' || type === 'float64') return floatOf(numericOf(data), type)
+  if (type !== 'boolean') {
+    if (typeof value === 'string' && !INTEGER.test(value))
+      throw new DataError('the text is no integer')
+    const integer = integerOf(numericOf(data), type)
+    if (BigInt.asIntN(Number(type.slice(3)), integer) !== integer) throw altered(type)
+    return int64Of(integer)
+  }
+  if (typeof value !== 'string') return integerOf(numericOf(data), type) !== 0n
+  if (/^(true|false)$/i.test(value)) return value.toLowerCase() === 'true'
+  throw new DataError('the text is neither true nor false')
+}
+
+function numericOf(data: Data): Numeric {
+  const { schema, value } = data
+  if (typeof value === 'string') return numericOfText(value.trim())
+  if (value instanceof JsonNumber) return numericOfText(value.text)
+  if (typeof value === 'boolean' || schema?.type.startsWith('float')) return Number(value)
+  if (!Buffer.isBuffer(value)) return String(value)
+  if (schema?.name === DECIMAL) return javaText(data) ?? ''
+  throw new DataError('bytes can only become a string')
+}
+
+/** Text with a fraction stands for a floating-point number, unless it has more digits than one. */
+function numericOfText(text: string): Numeric {
+  if (/^[-+]?(NaN|Infinity)$/.test(text)) return Number(text)
+  if (!NUMBER.test(text)) throw new DataError('the text is no number')
+  return !INTEGER.test(text) && hasDigitsOf(text, Number(text)) ? Number(text) : text
+}
+
+function integerOf(numeric: Numeric, type: CastType): bigint {
+  if (typeof numeric === 'number' && Number.isFinite(numeric)) return BigInt(Math.trunc(numeric))
+  const integer = unscaledFromText(String(numeric), 0)
+  if (integer === undefined) throw altered(type)
+  return integer
+}
+
+function floatOf(numeric: Numeric, type: 'float32' | 'float64'): number {
+  const float = type === 'float32' ? Math.fround(Number(numeric)) : Number(numeric)
+  const isKept =
+    typeof numeric === 'number'
+      ? Number.isFinite(float) === Number.isFinite(numeric)
+      : hasDigitsOf(numeric, float) ||
+        (type === 'float32' && hasDigitsOf(numeric, shortestFloat(float)))
+  if (!isKept) throw altered(type)
+  return float
+}
+
+/** Whether the float that was made of the text gives its digits back. */
+function hasDigitsOf(text: string, float: number): boolean {
+  const digits = significantDigits(text)
+  if (digits === significantDigits(String(float))) return true
+  return digits.length <= 100 && digits === significantDigits(float.toPrecision(digits.length))
+}
+
+function significantDigits(text: string): string {
+  const digits = (text.split(/e/i, 1)[0] ?? '').replace(/\D/g, '')
+  return digits.replace(/^0+/, '').replace(/(?<!0)0+$/, '')
+}
+
+function altered(type: CastType): DataError {
+  return new DataError(`${type} cannot hold the number exactly: choose a wider type, or string`)
+}

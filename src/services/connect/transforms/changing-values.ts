@@ -1,0 +1,70 @@
+import { javaText } from '../converters/java-text.ts'
+import { memberOf } from '../data/members.ts'
+import { NO_DATA } from '../data/schema.ts'
+import { inField } from '../data/values.ts'
+import type { Config } from '../plugins/definition.ts'
+import type { Transform } from '../plugins/task.ts'
+import { followingColumns } from './columns-header.ts'
+import {
+  asJson,
+  assembling,
+  basicsOf,
+  type Change,
+  type Member,
+  membersOf,
+  type Part,
+} from './structs.ts'
+
+const OTHER_KEYS = ['__debezium.newkey', '__debezium.oldkey']
+
+/** Changes the values of the named fields, or under the name '' the whole key or value. */
+export function changingValues(
+  config: Config,
+  part: Part,
+  changes: ReadonlyMap<string, Change>,
+): Transform {
+  const whole = changes.get('')
+  const change = whole === undefined ? ofFields(config, changes) : ofWhole(whole)
+  if (part === 'value') {
+    const headersOf = followingColumns({ changes })
+    return (record) => ({
+      ...record,
+      value: change(record.value, record),
+      headers: headersOf(record),
+    })
+  }
+  return (record) => {
+    const key = change(record.key, record)
+    // These headers have a key in its old form, to which the Postgres sink would move the row.
+    const rest = record.headers.filter((header) => !OTHER_KEYS.includes(header.key))
+    const areStale = rest.length < record.headers.length && javaText(key) !== javaText(record.key)
+    return { ...record, key, headers: areStale ? rest : record.headers }
+  }
+}
+
+function ofWhole(change: Change): Change {
+  return (data, record) => {
+    const changed = change(data, record)
+    return data.schema === null ? { schema: null, value: asJson(changed) } : changed
+  }
+}
+
+/** As in Kafka, a field that a schema lacks is passed over, and one that an object lacks is null. */
+function ofFields(config: Config, changes: ReadonlyMap<string, Change>): Change {
+  const assemble = assembling((schema) => ({ ...basicsOf(schema), isOptional: schema.isOptional }))
+  return (data, record) => {
+    if (data.schema === null && data.value === null) return data
+    const members = membersOf(data, config).map(([name, field]): Member => {
+      try {
+        return [name, changes.get(name)?.(field, record) ?? field]
+      } catch (error) {
+        throw inField(name, error)
+      }
+    })
+    for (const name of data.schema === null ? changes.keys() : []) {
+      if (memberOf(data, name) === undefined) members.push([name, NO_DATA])
+    }
+    const changed = assemble(data, members)
+    return data.value === null ? { ...changed, value: null } : changed
+  }
+}

@@ -1,0 +1,46 @@
+/** The name of a field, or with `field.syntax.version=V2` the path of a nested one (KIP-821). */
+import { isExactObject } from '../../../base/json/exact-json.ts'
+import { memberOf } from '../data/members.ts'
+import { type Data, NO_DATA } from '../data/schema.ts'
+import { DataError } from '../errors.ts'
+import type { Config } from '../plugins/definition.ts'
+import { noStruct, orDefault } from './structs.ts'
+
+/** Undefined if a backtick is not closed. Backticks enclose a name that has dots. */
+export function pathOf(text: string, config: Config): string[] | undefined {
+  if (config['field.syntax.version'] !== 'V2') return [text]
+  const steps: string[] = []
+  let enclosed: string[] | undefined
+  for (const piece of text.split('.')) {
+    if (enclosed === undefined && !piece.startsWith('`')) {
+      steps.push(piece)
+      continue
+    }
+    const rest = enclosed === undefined ? piece.slice(1) : piece
+    enclosed ??= []
+    if (rest.endsWith('\\`')) enclosed.push(`${rest.slice(0, -2)}\``)
+    else if (!rest.endsWith('`')) enclosed.push(rest)
+    else {
+      steps.push([...enclosed, rest.slice(0, -1)].join('.'))
+      enclosed = undefined
+    }
+  }
+  return enclosed === undefined ? steps : undefined
+}
+
+/** A field that a schema lacks is a `DataError`. One that an object lacks is null. */
+export function fieldReader(text: string, config: Config): (data: Data) => Data {
+  const path = pathOf(text, config) ?? [text]
+  const step = (outer: Data, name: string): Data => {
+    const inner = memberOf(outer, name)
+    if (inner !== undefined) return outer.value === null ? inner : orDefault(inner, config)
+    if (outer.schema === null && (outer.value === null || isExactObject(outer.value))) {
+      return NO_DATA
+    }
+    if (outer.schema?.type !== 'struct') throw noStruct(outer)
+    throw new DataError(
+      `there is no field ${JSON.stringify(text)}. If only some topics have it, give the transform the predicate TopicNameMatches`,
+    )
+  }
+  return (data) => path.reduce(step, data)
+}

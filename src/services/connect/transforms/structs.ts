@@ -1,0 +1,123 @@
+/** Takes a struct, or an object without a schema, apart into its fields, and puts one together. */
+import { getOrMake } from '../../../base/get-or-make.ts'
+import { type ExactJson, isExactObject } from '../../../base/json/exact-json.ts'
+import { parseSchemaless } from '../data/json-scanner.ts'
+import { jsonWriter } from '../data/json-text.ts'
+import type { ConnectRecord } from '../data/record.ts'
+import type { Data, Field, Schema, StructSchema } from '../data/schema.ts'
+import { itemsOf } from '../data/values.ts'
+import { DataError } from '../errors.ts'
+import type { Config } from '../plugins/definition.ts'
+import type { Transform } from '../plugins/task.ts'
+import { shortened } from '../plugins/values.ts'
+
+export type Part = 'key' | 'value'
+export type Member = readonly [name: string, data: Data]
+export type Change = (data: Data, record: ConnectRecord) => Data
+type Annotations = Omit<StructSchema, 'type' | 'fields'>
+
+export const TEXT: Schema = { type: 'string', isOptional: false }
+
+export function changing(part: Part, change: Change): Transform {
+  return (record) => ({ ...record, [part]: change(record[part], record) })
+}
+
+export function unlessNull(part: Part, transform: Transform): Transform {
+  return (record) => (record[part].value === null ? record : transform(record))
+}
+
+/** Derives once from each schema, so that records of one shape keep sharing their schema. */
+export function perSchema<Derived>(derive: (schema: Schema) => Derived) {
+  const known = new WeakMap<Schema, Derived>()
+  return (schema: Schema): Derived => getOrMake(known, schema, () => derive(schema))
+}
+
+/** Applies `replace.null.with.default`. */
+export function orDefault(data: Data, config: Config): Data {
+  const { schema, value } = data
+  if (value !== null || schema === null || config['replace.null.with.default'] !== 'true') {
+    return data
+  }
+  return { schema, value: schema.defaultValue ?? null }
+}
+
+/** The fields of a struct that is null are null. Throws `DataError` for data without fields. */
+export function membersOf(data: Data, config: Config): Member[] {
+  if (data.schema === null) {
+    if (!isExactObject(data.value)) throw noStruct(data)
+    return Object.entries(data.value).map(([name, value]) => [name, { schema: null, value }])
+  }
+  if (data.schema.type !== 'struct') throw noStruct(data)
+  const values = itemsOf(data.value ?? [])
+  return data.schema.fields.map(({ name, schema }, index) => [
+    name,
+    data.value === null
+      ? { schema, value: null }
+      : orDefault({ schema, value: values[index] ?? null }, config),
+  ])
+}
+
+export function notNull(data: Data): Data {
+  if (data.value !== null) return data
+  throw new DataError(
+    'expected a struct or a JSON object, not null. To let tombstones pass, give the transform the predicate RecordIsTombstone with negate=true',
+  )
+}
+
+export function noStruct({ schema }: Pick<Data, 'schema'>): DataError {
+  return new DataError(
+    `expected a struct or a JSON object, not ${schema?.type ?? 'other JSON'}. Check the converter, or wrap the value with HoistField`,
+  )
+}
+
+/** What Kafka's transforms keep of a schema that they change. */
+export function basicsOf({ name, version, doc, parameters }: Schema): Annotations {
+  return { isOptional: false, name, version, doc, parameters }
+}
+
+export const unnamed = (): Annotations => ({ isOptional: false })
+
+/**
+ * Returns what makes a struct of members, or an object if `from` has no schema. The names and
+ * schemas of the members must depend only on the schema of `from`.
+ */
+export function assembling(annotationsOf: (from: Schema) => Annotations = basicsOf) {
+  const schemas = new WeakMap<Schema, Schema>()
+  return ({ schema: from }: Data, members: readonly Member[]): Data => {
+    if (from === null) return objectOf(members)
+    const schema = getOrMake(schemas, from, () =>
+      structOf(
+        annotationsOf(from),
+        members.map(([name, { schema }]) => ({ name, schema: schema ?? TEXT })),
+      ),
+    )
+    return { schema, value: members.map(([, data]) => (data.schema ? data.value : null)) }
+  }
+}
+
+export function structOf(annotations: Annotations, fields: readonly Field[]): StructSchema {
+  refuseRepeats(fields.map(({ name }) => name))
+  return { ...annotations, type: 'struct', fields }
+}
+
+export function objectOf(members: readonly Member[]): Data {
+  const value = Object.fromEntries(members.map(([name, data]) => [name, asJson(data)]))
+  if (Object.keys(value).length < members.length) refuseRepeats(members.map(([name]) => name))
+  return { schema: null, value }
+}
+
+const writerOf = perSchema((schema) =>
+  jsonWriter(schema, { hasNumericDecimals: false, replacesNullWithDefault: false }),
+)
+
+export function asJson({ schema, value }: Data): ExactJson {
+  if (schema === null) return value
+  return value === null ? null : parseSchemaless(writerOf(schema)(value))
+}
+
+function refuseRepeats(names: readonly string[]): void {
+  const seen = new Set<string>()
+  const name = names.find((each) => seen.size === seen.add(each).size)
+  if (name === undefined) return
+  throw new DataError(`two fields would have the name ${JSON.stringify(shortened(name))}`)
+}
