@@ -6,7 +6,7 @@ import type {
   PluginDefinition,
   Problem,
 } from '../plugins/definition.ts'
-import { choice, flag, optional } from '../plugins/key.ts'
+import { choice, flag, optional, textKey } from '../plugins/key.ts'
 import { locationOfUrl } from '../plugins/values.ts'
 import { payloadReader } from './json/envelope-reader.ts'
 import { registryUrls } from './registry/urls.ts'
@@ -49,6 +49,20 @@ const REGISTRY_KEYS: readonly ConfigKey[] = [
     'PASSWORD',
     'CA certificates in PEM, besides the well-known ones.',
   ),
+]
+
+const WRITER_KEYS: readonly ConfigKey[] = [
+  ...REGISTRY_KEYS,
+  flag('auto.register.schemas', true, 'Whether a source registers its schemas.'),
+  flag('normalize.schemas', false, 'Whether the registry normalizes the schemas.'),
+  ...['key', 'value'].map((part) =>
+    choice(
+      `${part}.subject.name.strategy`,
+      STRATEGIES,
+      `What the subject of a ${part} is named after.`,
+    ),
+  ),
+  flag('scrub.invalid.names', false, 'Whether invalid names of fields are changed.'),
 ]
 
 const OF_REGISTRY = {
@@ -109,22 +123,12 @@ export const CONVERTERS: readonly ConverterDefinition[] = [
     ...OF_REGISTRY,
     className: AVRO_CONVERTER,
     keys: [
-      ...REGISTRY_KEYS,
-      flag('auto.register.schemas', true, 'Whether a source registers its schemas.'),
+      ...WRITER_KEYS,
       flag(
         'use.latest.version',
         false,
         "Whether a source that registers nothing writes in the subject's latest schema.",
       ),
-      flag('normalize.schemas', false, 'Whether the registry normalizes the schemas.'),
-      ...['key', 'value'].map((part) =>
-        choice(
-          `${part}.subject.name.strategy`,
-          STRATEGIES,
-          `What the subject of a ${part} is named after.`,
-        ),
-      ),
-      flag('scrub.invalid.names', false, 'Whether names of fields are changed to fit Avro.'),
       flag('connect.meta.data', true, 'Whether schemas have the properties connect.*.'),
       flag('ignore.default.for.nullables', false, 'Whether null stays in place of a default.'),
     ],
@@ -134,13 +138,33 @@ export const CONVERTERS: readonly ConverterDefinition[] = [
       'latest.compatibility.strict',
     ],
   },
-  ...[PROTOBUF_CONVERTER, JSON_SCHEMA_CONVERTER].map((className) => ({
+  {
     ...OF_REGISTRY,
-    className,
+    className: PROTOBUF_CONVERTER,
+    keys: [
+      // A sink may name any strategy, since it uses none.
+      ...WRITER_KEYS.map((key) =>
+        key.values === STRATEGIES
+          ? textKey(key.name, key.defaultValue ?? null, key.documentation)
+          : key,
+      ),
+      flag('wrapper.for.nullables', false, 'Whether a field that may be null gets a wrapper type.'),
+    ],
+    unsupported: {
+      ...OF_REGISTRY.unsupported,
+      'optional.for.nullables': { only: 'true', advice: 'null would be written as zero' },
+      'ignore.default.for.nullables': { only: 'true' },
+      'use.latest.version': { only: 'false' },
+    },
+    ignored: [...OF_REGISTRY.ignored, 'enhanced.protobuf.schema.support'],
+  },
+  {
+    ...OF_REGISTRY,
+    className: JSON_SCHEMA_CONVERTER,
     keys: REGISTRY_KEYS,
     ignored: WITHOUT_EFFECT_ON_SINKS,
     isForSinksOnly: true,
-  })),
+  },
 ]
 
 function checkSchemaContent({ 'schema.content': content }: Config): Problem[] {

@@ -36,7 +36,7 @@ export async function openConverter(
     }
     case PROTOBUF_CONVERTER: {
       const { protobufConverter } = await import('./registry/protobuf-converter.ts')
-      return protobufConverter(await openRegistry())
+      return protobufConverter(await openRegistry(), config, context.isKey)
     }
     case JSON_SCHEMA_CONVERTER: {
       const { jsonSchemaConverter } = await import('./registry/json-schema-converter.ts')

@@ -68,7 +68,7 @@ export function validate(config: Config, options: ValidateOptions = {}): Validat
     const { className: name = '', isForSinksOnly } = converter?.definition ?? {}
     if (definition?.type === 'source' && isForSinksOnly) {
       reader.problems.push(
-        invalid(key, name, 'Only a sink can use it; a source writes JSON or Avro'),
+        invalid(key, name, 'Only a sink can use it; a source writes JSON, Avro or Protobuf'),
       )
     }
     return converter

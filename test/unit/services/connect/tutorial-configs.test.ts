@@ -111,7 +111,6 @@ it.each(Object.entries(CONFIGS))('accepts the usual config for %s', (_, text) =>
 })
 
 it('refuses a source a converter that only reads', () => {
-  const text =
-    POSTGRES + AVRO.replace(/avro.AvroConverter(?=\nvalue)/g, 'protobuf.ProtobufConverter')
+  const text = POSTGRES + AVRO.replace(/avro.AvroConverter(?=\nvalue)/g, 'json.JsonSchemaConverter')
   expect(problemsOf(text)).toEqual([expect.stringMatching(/value.converter: Only a sink/)])
 })

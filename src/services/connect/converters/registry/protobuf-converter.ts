@@ -18,14 +18,19 @@ import {
   DATE,
   decimalSchema,
   JSON_TEXT,
+  logicalTypeOf,
   MICRO_INSTANT,
   VARIABLE_DECIMAL,
 } from '../../data/logical-types.ts'
 import type { PrimitiveType, Schema, Value } from '../../data/schema.ts'
 import { daysSince1970 } from '../../data/times.ts'
 import { int64Of } from '../../data/values.ts'
+import type { Config } from '../../plugins/definition.ts'
 import type { Converter } from '../../plugins/task.ts'
-import { framedReader, refuseToWrite, typeCounter } from './framed-reader.ts'
+import { framedReader, typeCounter } from './framed-reader.ts'
+import { declaredSchemaOf, NULL_OF, paramIn } from './protobuf-meta.ts'
+import { logicalMessageOf, SCALAR_TYPES } from './protobuf-types.ts'
+import { protobufWriter } from './protobuf-writing.ts'
 import type { RegistryClient } from './registry-client.ts'
 
 interface TypedReader<From> {
@@ -33,9 +38,13 @@ interface TypedReader<From> {
   read(from: From): Value
 }
 
-export function protobufConverter(registry: RegistryClient): Converter {
+export function protobufConverter(
+  registry: RegistryClient,
+  config: Config,
+  isKey: boolean,
+): Converter {
   return {
-    toBytes: () => refuseToWrite(registry.setting),
+    toBytes: protobufWriter(registry, config, isKey),
     fromBytes: framedReader(registry, 'PROTOBUF', ({ schema, references }) => {
       const compiled = compile(schema, references, true)
       const readers = new Map<Message, TypedReader<Values>>()
@@ -61,10 +70,14 @@ class Translation {
     // A schema of Connect cannot contain itself.
     if (this.#outer.has(message)) return { schema: JSON_TEXT, read: jsonOf }
     this.#outer.add(message)
-    const fields = [...membersOf(message).byNumber.values()].map((field) => ({
-      name: field.name,
-      ...this.#field(field),
-    }))
+    const all = [...membersOf(message).byNumber.values()]
+    const nullFlags = new Map(all.map((field) => [paramIn(field, NULL_OF), field]))
+    const fields = all
+      .filter((field) => paramIn(field, NULL_OF) === undefined)
+      .map((field) => ({
+        name: field.name,
+        ...nullIf(nullFlags.get(field.name), this.#field(field)),
+      }))
     this.#outer.delete(message)
     return {
       schema: {
@@ -91,10 +104,16 @@ class Translation {
         read: (values) => [...new Map(values.get(field)?.map(entryOf))],
       }
     }
-    const { schema, read } = this.#single(field)
+    const declared = declaredSchemaOf(field)
+    const { schema, read } = asDeclared(declared, field, this.#single(field))
     if (field.label === 'repeated') {
+      const [key, value, third] =
+        declared?.type === 'map' && schema.type === 'struct' ? schema.fields : []
       return {
-        schema: { type: 'array', isOptional: false, items: schema },
+        schema:
+          key && value && !third
+            ? { type: 'map', isOptional: false, keys: key.schema, values: value.schema }
+            : { type: 'array', isOptional: false, items: schema },
         read: (values) => values.get(field)?.map(read) ?? [],
       }
     }
@@ -116,6 +135,60 @@ class Translation {
     const { schema, read } = this.message(type)
     return { schema, read: (value) => read(messageOf(value)) }
   }
+}
+
+function nullIf(flag: Field | undefined, reader: TypedReader<Values>): TypedReader<Values> {
+  if (flag === undefined) return reader
+  return {
+    schema: { ...reader.schema, isOptional: true },
+    read: (values) => (values.get(flag)?.[0] === true ? null : reader.read(values)),
+  }
+}
+
+/** Gives a field the schema from which our own converter has made it, if it still fits. */
+function asDeclared(
+  declared: Schema | undefined,
+  { type }: Field,
+  reader: TypedReader<ProtoValue>,
+): TypedReader<ProtoValue> {
+  const { schema, read } = reader
+  if (declared === undefined || declared.type === 'array' || declared.type === 'map') return reader
+  if (declared.type === 'struct') {
+    if (schema.type !== 'struct') return reader
+    return { schema: { ...declared, fields: schema.fields, defaultValue: undefined }, read }
+  }
+  if (type?.kind !== 'message' || logicalMessageOf(declared)?.name !== `.${type.fullName}`) {
+    const fits = schema.type === declared.type || schema.type === SCALAR_TYPES[declared.type].name
+    return fits && schema.name === undefined ? { schema: declared, read } : reader
+  }
+  const logical = logicalTypeOf(declared)
+  const readLogical = (value: ProtoValue): Value => {
+    const at = (number: number) => valueAt(type, messageOf(value), number)
+    const integer = (number: number) => integerIn(at(number))
+    switch (logical?.kind) {
+      case 'decimal':
+        if (Number(integer(3)) === logical.scale) return bytesIn(at(1))
+        throw new RangeError('a decimal has another scale than its field')
+      case 'time':
+        return milliseconds(integer(1) * 3_600n + integer(2) * 60n + integer(3), integer(4), 32)
+      case 'timestamp':
+        return milliseconds(integer(1), integer(2), 64)
+      default:
+        return read(value)
+    }
+  }
+  return { schema: declared, read: readLogical }
+}
+
+function milliseconds(seconds: bigint, nanos: bigint, bits: number): Value {
+  const ms = seconds * 1_000n + nanos / 1_000_000n
+  if (BigInt.asIntN(bits, ms) === ms && nanos % 1_000_000n === 0n) return int64Of(ms)
+  throw new RangeError('a time does not fit the milliseconds of its field')
+}
+
+function valueAt(message: Message, values: Values, number: number): ProtoValue | undefined {
+  const field = membersOf(message).byNumber.get(number)
+  return field && values.get(field)?.[0]
 }
 
 function scalar(typeName: string): TypedReader<ProtoValue> {
@@ -143,11 +216,7 @@ function scalar(typeName: string): TypedReader<ProtoValue> {
 }
 
 function wellKnown(message: Message): TypedReader<Values> | undefined {
-  const { byNumber } = membersOf(message)
-  const at = (values: Values, number: number) => {
-    const field = byNumber.get(number)
-    return field && values.get(field)?.[0]
-  }
+  const at = (values: Values, number: number) => valueAt(message, values, number)
   const numberAt = (values: Values, number: number) => Number(integerIn(at(values, number)))
   switch (message.fullName) {
     case 'google.protobuf.Timestamp':

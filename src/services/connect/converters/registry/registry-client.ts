@@ -80,9 +80,10 @@ export class RegistryClient {
     subject: string,
     schema: string,
     { registers, normalizes }: { registers: boolean; normalizes: boolean },
+    schemaType?: string,
   ): Promise<number | undefined> {
     const path = `${subjectPath(subject)}${registers ? '/versions' : ''}?normalize=${normalizes}`
-    const found = await this.#ask(path, { schema })
+    const found = await this.#ask(path, { schema, ...(schemaType && { schemaType }) })
     return found && this.#idIn(found)
   }
 
