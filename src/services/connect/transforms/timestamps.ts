@@ -1,5 +1,6 @@
 /** Kafka's transforms of times. They count in nanoseconds since 1970, so that no digit is lost. */
 import { JsonNumber } from '../../../base/json/exact-json.ts'
+import type { Logger } from '../../../env/env.ts'
 import { javaText } from '../converters/java-text.ts'
 import { INFINITE_DAYS, INFINITE_UNITS } from '../data/infinities.ts'
 import { DATE, logicalTypeOf, TIME, TIMESTAMP } from '../data/logical-types.ts'
@@ -34,14 +35,20 @@ export function timestampRouter(config: Config): Transform {
   }
 }
 
-export function timestampConverter(config: Config, part: Part): Transform {
+export function timestampConverter(config: Config, part: Part, logger: Logger): Transform {
   const unit = UNITS[config['unix.precision'] ?? ''] ?? MILLISECOND
   const read = reader(config, unit)
   const [required, write] = targetOf(config, unit)
   const optional = { ...required, isOptional: true }
+  let warnsOfCut = required.name === TIMESTAMP || required.name === TIME
   const convert: Change = (data, record) => {
     const schema = data.schema?.isOptional ? optional : required
-    const converted = { schema, value: data.value === null ? null : write(read(data, record)) }
+    const nanos = data.value === null ? null : read(data, record)
+    if (warnsOfCut && nanos !== null && nanos % MILLISECOND !== 0n) {
+      warnsOfCut = false
+      logger.warn({ topic: record.topic }, 'TimestampConverter cuts times to whole milliseconds')
+    }
+    const converted = { schema, value: nanos === null ? null : write(nanos) }
     // JSON has no type for times, and a bare number would not say that it is one.
     return data.schema === null && schema.name
       ? { schema: null, value: javaText(converted) }

@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest'
+import { quietLogger } from '../../../../../src/env/quiet-logger.ts'
 import { headerBytes } from '../../../../../src/services/connect/converters/java-text.ts'
 import { schemalessText } from '../../../../../src/services/connect/data/json-text.ts'
 import type { ConnectRecord } from '../../../../../src/services/connect/data/record.ts'
@@ -76,6 +77,18 @@ it.each<[Config, ConnectRecord]>([
 it('Flatten refuses names that would multiply the size of a record', () => {
   const record = recordOf(json(`{"${'a'.repeat(1_000)}":{"b":1}}`))
   expect(() => through(record, { type: 'Flatten$Value' })).toThrow('more than 1000 characters')
+})
+
+it('TimestampConverter warns once that it cuts microseconds', () => {
+  let warnings = 0
+  const config = { 'target.type': 'Timestamp', 'unix.precision': 'microseconds' }
+  const convert = transformOf('TimestampConverter$Value', config, {
+    ...quietLogger,
+    warn: () => void warnings++,
+  })
+  expect(['1000', '1001', '1002'].map((it) => convert(recordOf(json(it))) && warnings)).toEqual([
+    0, 1, 1,
+  ])
 })
 
 it('UnwrapFromEnvelope drops deletes', () => {
