@@ -22,6 +22,11 @@ interface Edit {
   readonly changes?: ReadonlyMap<string, Change>
 }
 
+/** The headers for a new value that is not the row. */
+export function withoutColumns({ headers }: ConnectRecord): Header[] {
+  return headers.filter(({ key }) => key !== COLUMNS_HEADER)
+}
+
 /** Returns what gives the new headers of a record whose value is not changed yet. */
 export function followingColumns(edit: Edit): (record: ConnectRecord) => readonly Header[] {
   // Most events of a table have the same header.

@@ -10,6 +10,7 @@ import { DataError } from '../errors.ts'
 import type { Config } from '../plugins/definition.ts'
 import type { Transform } from '../plugins/task.ts'
 import { listIn } from '../plugins/values.ts'
+import { withoutColumns } from './columns-header.ts'
 import { EVENT_ROUTER_KEYS, PLACEMENT_KEY } from './definitions.ts'
 import { columnOf, operationOf } from './envelope.ts'
 import { JsonExpansion } from './expanded-json.ts'
@@ -44,7 +45,7 @@ export function eventRouter(config: Config, logger: Logger): Transform {
     if (!routedBy) throw new DataError('the column of route.by.field is empty: there is no topic')
     const given = column('table.field.event.payload')
     const payload = expansion?.expand(given, config['table.field.event.payload'] ?? '') ?? given
-    const headers = [...record.headers, { key: 'id', data: column('table.field.event.id') }]
+    const headers = [...withoutColumns(record), { key: 'id', data: column('table.field.event.id') }]
     const members: Member[] = [['payload', payload]]
     let partition: number | undefined
     for (const { column, place, name } of placements) {

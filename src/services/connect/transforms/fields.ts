@@ -6,7 +6,7 @@ import { ConnectError, DataError } from '../errors.ts'
 import type { Config } from '../plugins/definition.ts'
 import type { Transform } from '../plugins/task.ts'
 import { listIn } from '../plugins/values.ts'
-import { followingColumns } from './columns-header.ts'
+import { followingColumns, withoutColumns } from './columns-header.ts'
 import { fieldReader } from './field-path.ts'
 import {
   assembling,
@@ -90,7 +90,9 @@ export function pairIn(entry: string): [string, string] {
 }
 
 export function extractField(config: Config, part: Part): Transform {
-  return changing(part, fieldReader(config['field'] ?? '', config))
+  const read = fieldReader(config['field'] ?? '', config)
+  if (part === 'key' || config['field'] === 'after') return changing(part, read)
+  return (record) => ({ ...record, value: read(record.value), headers: withoutColumns(record) })
 }
 
 export function hoistField({ field = '' }: Config, part: Part): Transform {

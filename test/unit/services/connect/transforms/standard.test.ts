@@ -9,7 +9,7 @@ import type { Config } from '../../../../../src/services/connect/plugins/definit
 import { asJson } from '../../../../../src/services/connect/transforms/structs.ts'
 import { optional } from '../all-types.ts'
 import { prefixed, transformOf } from '../open-plugins.ts'
-import { CHANGES } from './change-events.ts'
+import { CHANGES, OUTBOX } from './change-events.ts'
 import { BAD, chainOf, configOf, EXAMPLES, json, recordOf } from './examples.ts'
 
 const UNWRAP = { type: 'ExtractNewRecordState' }
@@ -103,11 +103,18 @@ describe('the headers of the Postgres source', () => {
   it.each<[Config[], string]>([
     [[UNWRAP, RENAME], '{"null":["s"],"initial":{}}'],
     [[RENAME], GIVEN],
+    [[{ type: 'ExtractField$Value', field: 'after' }], GIVEN],
     [[UNWRAP, { type: 'Cast$Value', spec: 'id:string' }], GIVEN.replace('5', '"5"')],
     [[{ type: 'Flatten$Value' }], '{"null":["after.state"],"initial":{"after.id":5}}'],
   ])('follow the columns through %j', (steps, header) => {
     const record = through(withHeader('__ottla.columns', GIVEN), ...steps)
     expect(headersOf(record)).toEqual([`__ottla.columns=${header}`])
+  })
+
+  it('do not name columns of a value that is no longer the row', () => {
+    const record = { ...withHeader('__ottla.columns', GIVEN), value: OUTBOX.insert.value }
+    expect(headersOf(through(record, { type: 'EventRouter' }))).toEqual(['id=e1'])
+    expect(headersOf(through(record, { type: 'ExtractField$Value', field: 'before' }))).toEqual([])
   })
 
   it('do not keep a key in a form that keys no longer have', () => {
