@@ -992,6 +992,35 @@ export const suites: readonly Suite[] = [
     },
   },
   {
+    name: 'transforms',
+    what: 'transforms and predicates beside those of Kafka and Debezium',
+    limitMs: minutes(5),
+    lane: 'busy',
+    ownBroker: true,
+    prepare() {
+      requireOttla()
+      requireProgram('java')
+      kafkaJars()
+      debeziumJars()
+      return typescript('transforms/transforms.ts')
+    },
+  },
+  {
+    name: 'transform-pipelines',
+    guards: 'transforms and converters/registry in src/services/connect',
+    what: "transforms and Protobuf between PostgreSQL, files and Confluent's deserializer",
+    limitMs: minutes(8),
+    lane: 'waiting',
+    ownBroker: true,
+    prepare() {
+      requireOttla()
+      postgresProgram('postgres')
+      python()
+      protoc()
+      return typescript('transforms/pipelines.ts')
+    },
+  },
+  {
     name: 'protoc',
     guards: 'Protobuf in src/services/schemas/formats',
     what: "the Schema Registry's descriptors beside those of protoc",

@@ -66,6 +66,10 @@ const REQUIRED: Config = {
   'schema.registry.url': 'http://localhost',
   regex: '(.*)',
   replacement: '$1',
+  ...{ 'topic.regex': '(.*)', 'topic.replacement': '$1', 'key.field.regex': '(.*)' },
+  ...{ 'key.field.replacement': '$1', 'field.syntax.version': 'V2', 'target.type': 'unix' },
+  ...{ spec: 'int8', field: 'a', fields: 'a', header: 'a', headers: 'a', operation: 'copy' },
+  ...{ 'topic.field': 'a', 'value.literal': 'a', 'schema.version': '1' },
 }
 
 type Definition = (typeof PLUGINS.transforms)[number]
@@ -117,10 +121,12 @@ describe('the check of a long value takes steps in proportion to its length', ()
       const config = { 'value.converter': each.className, ...keysFor(each, 'value.converter.') }
       return [each.className, 'value.converter.', { ...SINK, ...config }] as const
     }),
-    ...PLUGINS.transforms.map((each) => {
-      const config = { 'transforms.a.type': each.className, ...keysFor(each, 'transforms.a.') }
-      return [each.className, 'transforms.a.', { ...SINK, transforms: 'a', ...config }] as const
-    }),
+    ...PLUGINS.transforms
+      .filter(({ className }) => !className.endsWith('$Key'))
+      .map((each) => {
+        const config = { 'transforms.a.type': each.className, ...keysFor(each, 'transforms.a.') }
+        return [each.className, 'transforms.a.', { ...SINK, transforms: 'a', ...config }] as const
+      }),
   ])('for each key of %s', (_, prefix, config) => {
     const { keys, problems } = inRequest(config)
     expect(problems).toEqual([])

@@ -53,6 +53,7 @@ function grouped(keys: readonly ConfigKey[]): KeyData[] {
 function groupOf({ name }: ConfigKey): string {
   if (name.startsWith('errors.')) return 'Error Handling'
   if (/^transforms(\.|$)/.test(name)) return 'Transforms'
+  if (/^predicates(\.|$)/.test(name)) return 'Predicates'
   if (name.startsWith('topic.creation.')) return 'Topic Creation'
   const isCommon = Object.values(COMMON_KEYS).some(({ keys }) =>
     keys.some((it) => it.name === name),

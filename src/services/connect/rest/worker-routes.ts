@@ -22,7 +22,12 @@ import {
 
 /** Whose API this is. Clients enable their commands by it. */
 const KAFKA_VERSION = '4.4.0'
-const ALL_PLUGINS = [...PLUGINS.connectors, ...PLUGINS.converters, ...PLUGINS.transforms]
+const ALL_PLUGINS = [
+  ...PLUGINS.connectors,
+  ...PLUGINS.converters,
+  ...PLUGINS.transforms,
+  ...PLUGINS.predicates,
+]
 
 const root: RouteHandler = async ({ client }) => {
   const { clusterId } = await client.withRetries(() => client.metadata([]))

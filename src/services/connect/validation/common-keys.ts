@@ -20,6 +20,7 @@ const OF_ALL: readonly ConfigKey[] = [
       'Simple',
     ],
   }),
+  key('predicates', 'LIST', '', 'Names for the predicates that transforms use.'),
   key('transforms', 'LIST', '', 'Names for the transforms, in the order in which they apply.'),
   key('errors.retry.timeout', 'LONG', '0', 'What may pass by itself is always retried.', {
     min: -1,
@@ -71,11 +72,8 @@ const OF_SINKS: readonly ConfigKey[] = [
 ]
 
 const OWN_CLIENT = { advice: 'a connector uses the connection and the settings of its worker' }
-const NO_PREDICATES = { advice: 'a transform applies to all records' }
 
 const UNSUPPORTED: KeySet['unsupported'] = {
-  predicates: { only: '', ...NO_PREDICATES },
-  'predicates.*': NO_PREDICATES,
   'connector.plugin.version': { advice: 'there is one version of each plugin' },
   'config.action.reload': { only: 'restart' },
   'config.providers': { advice: 'the operator allows variables and files for a worker' },
@@ -125,6 +123,9 @@ export const OF_CONVERTERS: KeySet = {
 
 /** The same for a transform. */
 export const OF_TRANSFORMS: KeySet = {
-  keys: [{ name: 'type', type: 'CLASS', documentation: 'The class of the transform.' }],
-  unsupported: { predicate: { only: '', ...NO_PREDICATES }, negate: { only: 'false' } },
+  keys: [
+    { name: 'type', type: 'CLASS', documentation: 'The class of the transform.' },
+    key('predicate', 'STRING', null, 'It applies only to records for which this predicate holds.'),
+    key('negate', 'BOOLEAN', 'false', 'Whether it applies to the other records instead.'),
+  ],
 }

@@ -1,31 +1,25 @@
 import { errorText } from '../../../../base/error-text.ts'
-import { getOrMake } from '../../../../base/get-or-make.ts'
-import { keepNewest } from '../../../../base/keep-newest.ts'
 import { AvroSchema, avro } from '../../../schemas/formats/avro.ts'
 import type { AvroType } from '../../../schemas/formats/avro-types.ts'
 import { withSchemaId } from '../../../schemas/wire-format.ts'
-import type { Schema, Value } from '../../data/schema.ts'
+import type { Schema } from '../../data/schema.ts'
 import { bytesOf } from '../../data/values.ts'
 import { ConnectError, DataError } from '../../errors.ts'
 import type { Config } from '../../plugins/definition.ts'
 import type { Converter } from '../../plugins/task.ts'
 import { type Decode, framedReader } from '../registry/framed-reader.ts'
+import { type Encode, framedWriter, registeredId } from '../registry/framed-writer.ts'
 import type { RegisteredSchema, RegistryClient } from '../registry/registry-client.ts'
 import { Input, Output } from './binary.ts'
 import { readerOf } from './reading.ts'
 import { avroSchemaText, recordName } from './schema-text.ts'
 import { avroWriter } from './writing.ts'
 
-type Encode = (value: Value) => Buffer
 type Source = Pick<RegisteredSchema, 'schema' | 'references'>
 
-const MAX_TOPICS = 10_000
-
 export function avroConverter(registry: RegistryClient, config: Config, isKey: boolean): Converter {
-  const encoders = new WeakMap<Schema, Map<string, Encode | Promise<Encode>>>()
   const output = new Output()
-  const encoderOf = async (topic: string, schema: Schema): Promise<Encode> => {
-    const subject = subjectOf(config, isKey ? 'key' : 'value', topic, schema)
+  const encoderOf = async (subject: string, schema: Schema): Promise<Encode> => {
     const target = await targetOf(registry, config, subject, schema)
     try {
       const type = typeOf(target)
@@ -46,24 +40,7 @@ export function avroConverter(registry: RegistryClient, config: Config, isKey: b
   }
   return {
     fromBytes: framedReader(registry, 'AVRO', decoderOf),
-    toBytes(topic, { schema, value }) {
-      if (value === null) return null
-      if (schema === null) {
-        throw new DataError(`Avro needs a schema: set ${registry.setting} to JsonConverter`)
-      }
-      const ofTopics = getOrMake(encoders, schema, () => new Map())
-      let known = ofTopics.get(topic)
-      if (typeof known === 'function') return known(value)
-      if (known === undefined) {
-        known = encoderOf(topic, schema)
-        keepNewest(ofTopics.set(topic, known), MAX_TOPICS)
-        known.then(
-          (encode) => ofTopics.set(topic, encode),
-          () => ofTopics.delete(topic),
-        )
-      }
-      return known.then((encode) => encode(value))
-    },
+    toBytes: framedWriter(config, isKey, { name: 'Avro', recordName, encoderOf }),
   }
 }
 
@@ -85,18 +62,6 @@ function decoderOf(source: Source): Decode {
   }
 }
 
-function subjectOf(config: Config, part: string, topic: string, schema: Schema): string {
-  const key = `${part}.subject.name.strategy`
-  const strategy = config[key]?.split('.').at(-1) ?? 'TopicNameStrategy'
-  if (strategy === 'TopicNameStrategy') return `${topic}-${part}`
-  if (schema.type !== 'struct') {
-    throw new ConnectError(
-      `${strategy} needs a record, but the ${part} is ${schema.type}: see ${key}`,
-    )
-  }
-  return strategy === 'RecordNameStrategy' ? recordName(schema) : `${topic}-${recordName(schema)}`
-}
-
 async function targetOf(
   registry: RegistryClient,
   config: Config,
@@ -116,10 +81,5 @@ async function targetOf(
     scrubsNames: config['scrub.invalid.names'] === 'true',
     setting,
   })
-  const normalizes = config['normalize.schemas'] === 'true'
-  const id = await registry.idOf(subject, text, { registers, normalizes })
-  if (id !== undefined) return { id, schema: text, references: [] }
-  throw new ConnectError(
-    `the subject ${subject} lacks the schema of the records. ${advice} The schema: ${text.slice(0, 4_000)}`,
-  )
+  return { id: await registeredId(registry, config, subject, text), schema: text, references: [] }
 }

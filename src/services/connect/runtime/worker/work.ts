@@ -109,10 +109,10 @@ async function stepsOf(
       signal,
     }),
   })
-  const transforms = plan.transforms.map(({ className, config }) => ({
+  const transforms = plan.transforms.map(({ className, config, predicate }) => ({
     name: 'TRANSFORMATION' as const,
     className,
-    transform: openTransform(className, config, context.logger),
+    transform: openTransform(className, config, context.logger, predicate),
   }))
   return {
     transforms,
