@@ -22,8 +22,12 @@ export function plansIn(state: JsonObject | undefined): Plan[] {
   if (state === undefined) return []
   const { version, files } = state
   if (version === VERSION && Array.isArray(files) && files.every(isPlan)) return files
-  throw new ConnectError(
-    `the stored state of this sink is not of version ${VERSION}. Run the release that wrote it, or reset the connector's offsets.`,
+  throw unknownVersion()
+}
+
+export function unknownVersion(): ConnectError {
+  return new ConnectError(
+    "the stored state of this sink is of an unknown version. Run the release that wrote it, or reset the connector's offsets.",
   )
 }
 

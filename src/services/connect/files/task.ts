@@ -28,6 +28,7 @@ import { partitionerOf } from './partitioner.ts'
 import { joined, keyOf } from './paths.ts'
 import { isUploaded, type Plan, plansIn, stateOf, wouldOverwrite } from './plan.ts'
 import { storeSettingsOf } from './settings.ts'
+import { SharedState } from './shared-state.ts'
 
 /** Limits the buffered records of all partitions, as JSON. Beyond it, the largest files end. */
 const MAX_WAITING_BYTES = 128 * 1024 * 1024
@@ -65,6 +66,7 @@ class FileSink implements SinkTask {
   readonly #context: SinkContext
   readonly #store: ObjectStore
   readonly #maxWaitingBytes: number
+  readonly #shared: SharedState
   readonly #rules: FileRules
   readonly #topics = new Map<string, Map<number, PartitionFiles>>()
   #ended: EndedFile[] = []
@@ -76,7 +78,8 @@ class FileSink implements SinkTask {
     this.#context = context
     this.#store = store
     this.#maxWaitingBytes = maxWaitingBytes
-    this.#rules = rulesOf(context, (file) => {
+    this.#shared = new SharedState(context)
+    this.#rules = rulesOf(context, this.#shared, (file) => {
       this.#ended.push(file)
       this.#endedBytes += file.content.sizeBytes
     })
@@ -107,7 +110,7 @@ class FileSink implements SinkTask {
       for (const files of all) files.endIfDue(nowMs)
       await this.#storeEnded()
       const waitingRecords = all.reduce((sum, { count }) => sum + count, 0)
-      this.#context.report({ ...this.#written, waitingRecords })
+      this.#context.report({ ...this.#written, waitingRecords, warnings: this.#shared.warnings })
       return all.flatMap(({ position }) => position ?? [])
     })
   }
@@ -181,6 +184,7 @@ class FileSink implements SinkTask {
       const plan = { key, first, next }
       encoded.push({ place, plan, body: await content.encode(), count: content.count })
     }
+    await this.#shared.store()
     if (!areRecovered) await this.#storePlans(encoded)
     for (const some of inChunks(encoded, UPLOADS_AT_ONCE)) {
       const uploads = some.map(async ({ plan: { key }, body, count }) => {
@@ -233,11 +237,15 @@ function noteWaiting({ config, logger }: SinkContext): void {
   )
 }
 
-function rulesOf({ config, clock }: SinkContext, ended: FileRules['ended']): FileRules {
+function rulesOf(
+  { config, clock }: SinkContext,
+  shared: SharedState,
+  ended: FileRules['ended'],
+): FileRules {
   const interval = (key: string) => (Number(config[key]) > 0 ? Number(config[key]) : Infinity)
   const scheduleMs = interval('rotate.schedule.interval.ms')
   const local = localTime(config['timezone'] ?? 'UTC')
-  const [startParquet, startJson] = [parquet(config, clock), jsonLines(config)]
+  const [startParquet, startJson] = [parquet(config, clock, shared), jsonLines(config)]
   return {
     flushSize: Number(config['flush.size']),
     rotateMs: interval('rotate.interval.ms'),

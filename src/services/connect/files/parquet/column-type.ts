@@ -22,6 +22,8 @@ export interface StructType {
   readonly kind: 'struct'
   readonly fields: ReadonlyMap<string, ColumnType>
   readonly leaves: number
+  /** The columns of the fields that cannot have their own names. Set when a file is written. */
+  readonly renamed?: ReadonlyMap<string, string>
 }
 
 export const NULL: ColumnType = { kind: 'null' }

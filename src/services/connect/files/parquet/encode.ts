@@ -7,6 +7,7 @@ import { zstd } from '../../../../records/codecs/zstd.ts'
 import { parseSchemaless } from '../../data/json-scanner.ts'
 import { cellCounter, GROUP_CELLS } from './cells.ts'
 import { type ColumnType, MIXED } from './column-type.ts'
+import { renamedIn } from './evolution.ts'
 import { type Layout, layoutOf, layoutsOf } from './layout.ts'
 
 export interface Table {
@@ -87,8 +88,11 @@ function columnsOf({ types: [type = MIXED, ...addedTypes], addedNames }: Table) 
   const column = (layout: Layout): Column => ({ layout, data: [] })
   const added = addedNames.map((name, at) => column(layoutOf(name, addedTypes[at] ?? MIXED)))
   const isSpread = type.kind === 'struct' && (type.fields.size > 0 || added.length > 0)
-  const types = isSpread ? type.fields : new Map([['value', type.kind === 'struct' ? MIXED : type]])
-  const fields = new Map([...layoutsOf(types, addedNames)].map(([name, of]) => [name, column(of)]))
+  const single = new Map([['value', type.kind === 'struct' ? MIXED : type]])
+  const layouts = layoutsOf(
+    isSpread ? type : { fields: single, renamed: renamedIn(single, addedNames) },
+  )
+  const fields = new Map([...layouts].map(([name, of]) => [name, column(of)]))
   const whole = isSpread ? undefined : fields.get('value')
   const addRow = (row: readonly ExactJson[], index: number) => {
     const [value = null] = row

@@ -9,6 +9,7 @@ import {
 import { unscaledFromText } from '../../data/decimals.ts'
 import { schemalessText } from '../../data/json-text.ts'
 import type { ColumnType, StructType } from './column-type.ts'
+import { isUnicode } from './inferred-type.ts'
 
 export interface Layout {
   readonly name: string
@@ -25,30 +26,18 @@ const UNITS = { 3: 'MILLIS', 6: 'MICROS', 9: 'NANOS' } as const
 const NO_MEMBERS: object = Object.create(null)
 
 const textOf = (json: ExactJson) => (typeof json === 'string' ? json : schemalessText(json))
+const mixedTextOf = (json: ExactJson) => (isUnicode(json) ? json : schemalessText(json))
 const digitsOf = (json: ExactJson) => (json instanceof JsonNumber ? json.text : String(json))
 const numberOf = (json: ExactJson) => Number(digitsOf(json))
 const longOf = (json: ExactJson) => BigInt(digitsOf(json))
 
-/**
- * Readers ignore case, and some refuse an empty name, so such a name gets a number. Which one does
- * must not depend on the order of the records, or files would disagree.
- */
-export function layoutsOf(
-  fields: StructType['fields'],
-  reserved: readonly string[] = [],
-): Map<string, Layout> {
-  const taken = new Set(['', ...reserved.map((name) => name.toLowerCase())])
-  const take = (name: string) => taken.size < taken.add(name.toLowerCase()).size
-  const valid = (name: string) => Buffer.from(name).toString().replaceAll('\0', '_')
-  const names = new Map<string, string>()
-  const lowerCaseFirst = [...fields.keys()].sort().reverse()
-  for (const name of lowerCaseFirst) if (take(valid(name))) names.set(name, valid(name))
-  for (const name of lowerCaseFirst) {
-    for (let number = 1; !names.has(name); number++) {
-      if (take(`${valid(name)}_${number}`)) names.set(name, `${valid(name)}_${number}`)
-    }
-  }
-  return new Map([...fields].map(([name, type]) => [name, layoutOf(names.get(name) ?? name, type)]))
+export function layoutsOf({
+  fields,
+  renamed,
+}: Omit<StructType, 'kind' | 'leaves'>): Map<string, Layout> {
+  return new Map(
+    [...fields].map(([name, type]) => [name, layoutOf(renamed?.get(name) ?? name, type)]),
+  )
 }
 
 export function layoutOf(name: string, type: ColumnType, isRequired = false): Layout {
@@ -92,10 +81,10 @@ function partsOf(type: ColumnType): [Declaration, readonly SchemaElement[], Layo
   return [declaration, [], cell]
 }
 
-function structParts({ fields }: StructType): ReturnType<typeof partsOf> {
-  const layouts = layoutsOf(fields)
+function structParts(type: StructType): ReturnType<typeof partsOf> {
+  const layouts = layoutsOf(type)
   return [
-    { num_children: fields.size },
+    { num_children: layouts.size },
     [...layouts.values()].flatMap(({ elements }) => elements),
     (json) => {
       if (!isExactObject(json)) return null
@@ -117,7 +106,7 @@ function leafOf(type: ColumnType): Leaf {
     case 'mixed':
       return [
         { type: 'BYTE_ARRAY', converted_type: 'UTF8', logical_type: { type: 'STRING' } },
-        textOf,
+        type.kind === 'string' ? textOf : mixedTextOf,
       ]
     case 'bytes':
       return [{ type: 'BYTE_ARRAY' }, (json) => Buffer.from(textOf(json), 'base64')]

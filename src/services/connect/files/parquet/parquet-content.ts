@@ -1,4 +1,4 @@
-import { keepNewest } from '../../../../base/keep-newest.ts'
+import { isExactObject } from '../../../../base/json/exact-json.ts'
 import type { Clock } from '../../../../env/env.ts'
 import type { SinkRecord } from '../../data/record.ts'
 import type { Data } from '../../data/schema.ts'
@@ -7,25 +7,30 @@ import type { Content, StartContent } from '../content.ts'
 import { Lines } from '../lines.ts'
 import { rowWriter } from '../row-writer.ts'
 import { type AddedColumn, addedColumnsOf } from '../settings.ts'
+import type { SharedState, Warn } from '../shared-state.ts'
 import { fullnessOf } from './cells.ts'
 import { type ColumnType, MIXED, merged, NULL } from './column-type.ts'
 import { declaredType, ROW_STYLE } from './declared-type.ts'
 import { encodeParquet } from './encode.ts'
 import { holds, inferredType } from './inferred-type.ts'
+import { TopicColumns } from './topic-columns.ts'
 
 interface Shared {
   readonly added: readonly AddedColumn[]
   readonly clock: Clock
   /** A file begins with the latest types of its topic, so that files seldom differ. */
-  readonly typesOfTopics: Map<string, readonly ColumnType[]>
+  readonly columns: TopicColumns
+  readonly warn: Warn
   write(data: Data): string
 }
 
-const MAX_TOPICS = 10_000
-
-export function parquet(config: Config, clock: Clock): StartContent {
+export function parquet(config: Config, clock: Clock, state: SharedState): StartContent {
   const added = addedColumnsOf(config)
-  const shared: Shared = { added, clock, typesOfTopics: new Map(), write: rowWriter(ROW_STYLE) }
+  const columns = new TopicColumns(
+    state,
+    added.map(({ name }) => name),
+  )
+  const shared: Shared = { added, clock, columns, warn: state.warn, write: rowWriter(ROW_STYLE) }
   return (key, topic) => new ParquetContent(shared, key, topic)
 }
 
@@ -45,7 +50,7 @@ class ParquetContent implements Content {
     this.#shared = shared
     this.#key = key
     this.#topic = topic
-    this.#types = shared.typesOfTopics.get(topic) ?? []
+    this.#types = shared.columns.of(topic)
   }
 
   get count(): number {
@@ -63,8 +68,9 @@ class ParquetContent implements Content {
 
   add(record: SinkRecord, mayRefuse: boolean): boolean {
     const { added, write } = this.#shared
-    const parts = [record.value]
-    let line = `[${write(record.value)}`
+    const row = rowOf(record.value)
+    const parts = [row]
+    let line = `[${write(row)}`
     for (const column of added) {
       const data = column.of(record)
       parts.push(data)
@@ -76,10 +82,24 @@ class ParquetContent implements Content {
   }
 
   encode(): Promise<Buffer> {
-    const { added, clock } = this.#shared
+    const { added, clock, columns } = this.#shared
+    const types = columns.settle(this.#topic, this.#types, this.#declared.map(Boolean))
+    this.#warnOfFolders(types[0] ?? NULL)
     const addedNames = added.map(({ name }) => name)
-    const table = { chunks: this.#lines.take(), types: this.#types, addedNames }
+    const table = { chunks: this.#lines.take(), types, addedNames }
     return encodeParquet(this.#key, table, clock)
+  }
+
+  /** Readers take the folder `year=2024` for a column, in place of one of that name in the file. */
+  #warnOfFolders(type: ColumnType): void {
+    if (type.kind !== 'struct') return
+    const folders = `/${this.#key.slice(0, this.#key.lastIndexOf('/'))}`.toLowerCase()
+    for (const name of type.fields.keys()) {
+      if (!folders.includes(`/${name.toLowerCase()}=`)) continue
+      const text =
+        'is hidden by a folder of its name, unless you read with hive_partitioning = false'
+      this.#shared.warn(this.#topic, name, text)
+    }
   }
 
   readonly #isHeld = ({ schema, value }: Data, index: number): boolean => {
@@ -96,15 +116,24 @@ class ParquetContent implements Content {
       hasConflict = true
       return MIXED
     }
-    const own = parts.map(({ schema, value }) =>
-      schema === null ? inferredType(value) : declaredType(schema),
-    )
-    const types = own.map((type, index) => merged(this.#types[index] ?? NULL, type, conflict))
+    const types = parts.map(({ schema, value }, index) => {
+      const old = this.#types[index] ?? NULL
+      return schema === null
+        ? merged(old, inferredType(value), () => MIXED)
+        : merged(old, declaredType(schema), conflict)
+    })
     if (hasConflict && mayRefuse) return false
     if (types.some((type, index) => type !== this.#types[index])) this.#isFull = undefined
     this.#types = types
-    this.#declared = own
-    keepNewest(this.#shared.typesOfTopics.set(this.#topic, types), MAX_TOPICS)
+    this.#declared = parts.map(({ schema }, at) =>
+      schema ? declaredType(schema) : this.#declared[at],
+    )
     return true
   }
+}
+
+/** One stray value must not turn the objects of its topic into text. */
+function rowOf(data: Data): Data {
+  if (data.schema !== null || isExactObject(data.value)) return data
+  return { schema: null, value: { value: data.value } }
 }

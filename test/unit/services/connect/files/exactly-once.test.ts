@@ -58,7 +58,7 @@ it('puts each record in exactly one file, whatever happens to the workers', asyn
       const sink = await sinkOf(config, {
         openStore: async () => store as ObjectStore,
         state: {
-          read: () => state,
+          read: ({ partition }) => (partition === 0 ? state : undefined),
           async write([entry]) {
             if (writes > 0 || now.isStateStored) state = entry![1]!
             if (writes-- <= 0) throw new FencedError('replaced')

@@ -1,3 +1,5 @@
+import type { JsonObject } from '../../../../../src/base/json/json.ts'
+import { partitionKey } from '../../../../../src/client/topic-partition.ts'
 import { NodeClock } from '../../../../../src/env/node/clock.ts'
 import { openObjectStore } from '../../../../../src/env/node/stores/open-store.ts'
 import { quietLogger } from '../../../../../src/env/quiet-logger.ts'
@@ -23,6 +25,19 @@ export function recordAt(offset: number, value: Data | string, partition = 0): S
   }
 }
 
+/** What the cluster keeps of a connector from one run to the next. */
+export function connectorInMemory() {
+  const texts = new Map<string, string>()
+  const status = { warnings: [] as string[] }
+  const state: SinkContext['state'] = {
+    read: (place) => JSON.parse(texts.get(partitionKey(place)) ?? 'null') ?? undefined,
+    async write(entries) {
+      for (const [place, value] of entries) texts.set(partitionKey(place), JSON.stringify(value))
+    },
+  }
+  return { state, status, report: (progress: JsonObject) => void Object.assign(status, progress) }
+}
+
 /** The sink without a worker around it. */
 export function sinkOf(config: Config, more: Partial<SinkContext> = {}, maxWaitingBytes = 2 ** 27) {
   const context: SinkContext = {
@@ -36,7 +51,7 @@ export function sinkOf(config: Config, more: Partial<SinkContext> = {}, maxWaiti
     openStore: openObjectStore,
     report: () => undefined,
     reject: (_, error) => Promise.reject(error),
-    state: { read: () => undefined, write: async () => undefined },
+    state: connectorInMemory().state,
     ...more,
   }
   return startFileSink(context, maxWaitingBytes)

@@ -16,7 +16,14 @@ import type { SinkContext } from '../../../../../src/services/connect/plugins/ta
 import { refuse, S3Server } from '../../../../s3-server.ts'
 import { optional, struct } from '../all-types.ts'
 import { problemsOf } from '../open-plugins.ts'
-import { JSON_LINES, placeOf, recordAt, sinkOf, writeAll } from './sink-in-test.ts'
+import {
+  connectorInMemory,
+  JSON_LINES,
+  placeOf,
+  recordAt,
+  sinkOf,
+  writeAll,
+} from './sink-in-test.ts'
 
 const PARTITIONER = 'io.confluent.connect.storage.partitioner'
 let folder: string
@@ -137,16 +144,12 @@ describe('files', () => {
   it('of an earlier topic or other offsets stay, and may only be written alike', async () => {
     await write(['1', '2'])
     await write(['1', '2'])
-    const states: unknown[] = []
-    const state: SinkContext['state'] = {
-      read: () => undefined,
-      write: async (entries) => void states.push(...entries.map(([, value]) => value)),
-    }
+    const { state } = connectorInMemory()
     await expect(write(['3', '4'], {}, { state })).rejects.toMatchObject({
       name: 'ConnectError',
       message: expect.stringMatching(/orders\+0\+0000000000.*another topics\.dir/),
     })
-    expect(states).toEqual([null])
+    expect(state.read(placeOf(0))).toBeUndefined()
     expect(await rows()).toEqual([[{ value: 1n }, { value: 2n }]])
     const fenced = { ...state, write: () => Promise.reject(new FencedError('replaced')) }
     await expect(write(['1'], {}, { state: fenced })).rejects.toThrow(FencedError)
@@ -156,7 +159,8 @@ describe('files', () => {
     const { sink } = await write(['1', '2'])
     const again = sink.put({ records: [recordAt(0, '3')], positions: [] })
     await expect(again).rejects.toThrow('gone back from the offset 2 to 0')
-    const state = { read: () => ({ version: 2 }), write: async () => undefined }
+    const { state } = connectorInMemory()
+    await state.write([[placeOf(0), { version: 99 }]])
     const later = await sinkOf(inFolder, { state })
     await expect(later.open([placeOf(0)], [])).rejects.toThrow('Run the release that wrote it')
   })
@@ -185,11 +189,13 @@ describe('columns', () => {
     ])
   })
 
-  it('begin a new file when their type changes, but not for each record', async () => {
-    const values = Array.from({ length: 9 }, (_, n) => (n % 2 ? '{"v":"a"}' : '{"v":[1]}'))
+  it('begin a new file when a schema changes their type, but not for each record', async () => {
+    const text = { schema: struct({ v: optional('string') }), value: ['a'] }
+    const number = { schema: struct({ v: optional('int64') }), value: [1] }
+    const values = Array.from({ length: 9 }, (_, n) => (n % 2 ? text : number))
     await write(values, { 'flush.size': '4' })
-    const mixed = [{ v: 'a' }, { v: '[1]' }, { v: 'a' }, { v: '[1]' }]
-    expect(await rows()).toEqual([[{ v: [1n] }], mixed, mixed])
+    const mixed = [{ v: 'a' }, { v: '1' }, { v: 'a' }, { v: '1' }]
+    expect(await rows()).toEqual([[{ v: 1n }], mixed, mixed])
   })
 
   it('are shared by versions of a schema that take turns', async () => {

@@ -1,0 +1,89 @@
+import type { JsonObject } from '../../../base/json/json.ts'
+import type { TopicPartition } from '../../../client/topic-partition.ts'
+import type { SinkContext } from '../plugins/task.ts'
+import { shortened } from '../plugins/values.ts'
+import { joined } from './paths.ts'
+import { unknownVersion } from './plan.ts'
+
+/** `text` completes a sentence about the field. */
+export type Warn = (topic: string, field: string, text: string) => void
+
+const VERSION = 1
+/** The name of the entry with the warnings, which no topic has. */
+const SUMMARY = ''
+const MAX_ENTRIES = 10_000
+/** An entry is one record. */
+const MAX_ENTRY_BYTES = 900 * 1024
+/** The whole progress of a task may have 16 Ki. */
+const MAX_WARNING_CHARACTERS = 12_000
+const TOO_MANY = 'there are more warnings than the status has room for'
+
+/**
+ * What all partitions and runs know of the files in one `topics.dir`: the columns of each topic, and
+ * the warnings. See docs/reference/lake-sink-format.md.
+ */
+export class SharedState {
+  readonly #context: SinkContext
+  readonly #warnings: Set<string>
+  readonly #changed = new Map<string, JsonObject>()
+  #entries: number
+
+  constructor(context: SinkContext) {
+    this.#context = context
+    const { warnings, entries = 0 } = this.read(SUMMARY) ?? {}
+    this.#warnings = new Set(Array.isArray(warnings) ? warnings.map(String) : [])
+    this.#entries = Number(entries)
+  }
+
+  get warnings(): string[] {
+    return [...this.#warnings]
+  }
+
+  readonly warn: Warn = (topic, field, text) =>
+    this.#add(`the field ${JSON.stringify(shortened(field))} of ${topic} ${text}`)
+
+  read(name: string): JsonObject | undefined {
+    const stored = this.#context.state.read(this.#placeOf(name))
+    if (stored !== undefined && stored['version'] !== VERSION) throw unknownVersion()
+    return this.#changed.get(name) ?? stored
+  }
+
+  set(name: string, value: JsonObject): void {
+    const entries = this.#entries + Number(this.read(name) === undefined)
+    if (entries > MAX_ENTRIES || Buffer.byteLength(JSON.stringify(value)) > MAX_ENTRY_BYTES) {
+      this.#add(`the columns of ${name} are beyond what the sink remembers across a restart`)
+      return
+    }
+    this.#entries = entries
+    this.#changed.set(name, value)
+    this.#summarize()
+  }
+
+  /** Stores what has changed. It must come before the files that depend on it. */
+  async store(): Promise<void> {
+    if (this.#changed.size === 0) return
+    await this.#context.state.write(
+      [...this.#changed].map(([name, value]) => [
+        this.#placeOf(name),
+        { version: VERSION, ...value },
+      ]),
+    )
+    this.#changed.clear()
+  }
+
+  #add(warning: string): void {
+    if (this.#warnings.has(warning) || this.#warnings.has(TOO_MANY)) return
+    const fits = JSON.stringify([...this.#warnings, warning]).length <= MAX_WARNING_CHARACTERS
+    this.#warnings.add(fits ? warning : TOO_MANY)
+    this.#context.logger.warn({}, warning)
+    this.#summarize()
+  }
+
+  #summarize(): void {
+    this.#changed.set(SUMMARY, { warnings: this.warnings, entries: this.#entries })
+  }
+
+  #placeOf(name: string): TopicPartition {
+    return { topic: `${joined(this.#context.config['topics.dir'] ?? '')}/${name}`, partition: -1 }
+  }
+}
