@@ -47,6 +47,8 @@ export type WriteCondition = { readonly ifAbsent: true } | { readonly ifMatch: s
 
 export interface ObjectSource {
   readonly sizeBytes: number
+  /** Only a bucket has tags. */
+  readonly tags?: ReadonlyMap<string, string> | undefined
   /**
    * Resolves to exactly these bytes, which must not change afterwards. It is called once for each
    * part of the object, in order, and never before the previous call has resolved.
@@ -95,6 +97,17 @@ export class ObjectStoreError extends Error {
   }
 }
 
+export const CANNED_ACLS = [
+  'private',
+  'public-read',
+  'public-read-write',
+  'authenticated-read',
+  'aws-exec-read',
+  'bucket-owner-read',
+  'bucket-owner-full-control',
+] as const
+export const ENCRYPTIONS = ['AES256', 'aws:kms'] as const
+
 export interface ObjectStoreSettings {
   /** `s3://BUCKET/PREFIX` or `file:PATH`. */
   readonly url: string
@@ -105,6 +118,12 @@ export interface ObjectStoreSettings {
   readonly isPathStyle?: boolean | undefined
   /** Default: those that the AWS SDK finds. */
   readonly credentials?: { readonly accessKeyId: string; readonly secretAccessKey: string }
+  /** These three are for each new object of a bucket. Default: those of the bucket. */
+  readonly acl?: (typeof CANNED_ACLS)[number] | undefined
+  readonly encryption?: (typeof ENCRYPTIONS)[number] | undefined
+  readonly kmsKeyId?: string | undefined
+  /** In place of `encryption`: 32 bytes in base64, which each write and read sends (SSE-C). */
+  readonly customerKey?: string | undefined
   /** Returns why an IP address must not be dialled. It is asked for each connection. */
   readonly refuseAddress?: ((host: string, address: string) => string | undefined) | undefined
 }

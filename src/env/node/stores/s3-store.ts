@@ -9,6 +9,7 @@ import {
   GetObjectCommand,
   ListObjectsV2Command,
   PutObjectCommand,
+  type PutObjectRequest,
   UploadPartCommand,
 } from '@aws-sdk/client-s3'
 import { inChunks } from '../../../base/in-chunks.ts'
@@ -40,6 +41,8 @@ export class S3Store implements ObjectStore {
   readonly #bucket: string
   readonly #prefix: string
   readonly #calls: S3Calls
+  readonly #customerKey: Pick<PutObjectRequest, 'SSECustomerAlgorithm' | 'SSECustomerKey'>
+  readonly #ofNewObjects: Pick<PutObjectRequest, 'ACL' | 'ServerSideEncryption' | 'SSEKMSKeyId'>
   #deletesMany = true
 
   constructor(
@@ -51,6 +54,10 @@ export class S3Store implements ObjectStore {
     this.#bucket = bucket
     this.#prefix = prefix
     this.#calls = new S3Calls(settings, timeouts)
+    const { acl, encryption, kmsKeyId, customerKey: SSECustomerKey } = settings
+    this.#customerKey = SSECustomerKey ? { SSECustomerAlgorithm: 'AES256', SSECustomerKey } : {}
+    const ServerSideEncryption = SSECustomerKey ? undefined : encryption
+    this.#ofNewObjects = { ACL: acl, ServerSideEncryption, SSEKMSKeyId: kmsKeyId }
   }
 
   read(key: string): Promise<StoredObject | undefined> {
@@ -69,9 +76,14 @@ export class S3Store implements ObjectStore {
     return found?.body.subarray(0, length)
   }
 
-  async write(key: string, body: Buffer, condition?: WriteCondition): Promise<string> {
+  async write(
+    key: string,
+    body: Buffer,
+    condition?: WriteCondition,
+    tags?: ObjectSource['tags'],
+  ): Promise<string> {
     const command = new PutObjectCommand({
-      ...this.#placeOf(key),
+      ...this.#newObject(key, tags),
       Body: body,
       ContentMD5: await md5Of(body),
       ...(condition &&
@@ -86,12 +98,12 @@ export class S3Store implements ObjectStore {
 
   async upload(key: string, source: ObjectSource): Promise<void> {
     if (source.sizeBytes <= PART_BYTES) {
-      await this.write(key, await source.read(0, source.sizeBytes))
+      await this.write(key, await source.read(0, source.sizeBytes), undefined, source.tags)
       return
     }
     const call = { action: `write ${key}` }
     const { UploadId } = await this.#calls.run(call, (client, options) =>
-      client.send(new CreateMultipartUploadCommand(this.#placeOf(key)), options),
+      client.send(new CreateMultipartUploadCommand(this.#newObject(key, source.tags)), options),
     )
     const upload = { ...this.#placeOf(key), UploadId }
     const parts: Promise<CompletedPart>[] = []
@@ -160,7 +172,12 @@ export class S3Store implements ObjectStore {
   }
 
   #placeOf(key: string): { Bucket: string; Key: string } {
-    return { Bucket: this.#bucket, Key: this.#prefix + key }
+    return { Bucket: this.#bucket, Key: this.#prefix + key, ...this.#customerKey }
+  }
+
+  #newObject(key: string, tags: ObjectSource['tags']) {
+    const Tagging = tags && [...tags].map((tag) => tag.map(encodeURIComponent).join('=')).join('&')
+    return { Tagging, ...this.#placeOf(key), ...this.#ofNewObjects }
   }
 
   #get(

@@ -1,20 +1,17 @@
 import type { SinkRecord } from '../data/record.ts'
 
-/** The records of one file, in one of the formats. */
+/** The values of records in one object of the store, in one of the formats. */
 export interface Content {
-  readonly count: number
   /** The memory that it takes. */
   readonly sizeBytes: number
   /** More records would make it too costly to encode. */
   readonly isFull: boolean
   /**
-   * Adds a record, or throws `DataError`. With `mayRefuse`, it returns false for a record that
-   * would change the type of a column. A record that is not added changes nothing.
+   * Returns what adds the record, or undefined if it needs another file. Throws `DataError`. Nothing
+   * changes until then, so that a key is added only with its value. Without `mayRefuse`, a format
+   * that can do so takes a record that changes the type of a column.
    */
-  add(record: SinkRecord, mayRefuse: boolean): boolean
+  prepare(record: SinkRecord, mayRefuse: boolean): (() => void) | undefined
   /** Can be called once. */
   encode(): Promise<Buffer>
 }
-
-/** Begins the content of a file of this topic, in the format that the end of its key tells. */
-export type StartContent = (key: string, topic: string) => Content

@@ -1,15 +1,30 @@
 import { parseHttpUrl } from '../../../base/http-url.ts'
 import { parseStoreUrl } from '../../../base/store-url.ts'
+import { CANNED_ACLS, ENCRYPTIONS } from '../../../env/object-store.ts'
 import type { Config, ConnectorDefinition, Location, Problem } from '../plugins/definition.ts'
-import { textKey as key } from '../plugins/key.ts'
-import { locationOfUrl } from '../plugins/values.ts'
+import { choice, flag, textKey as key } from '../plugins/key.ts'
+import { listIn, locationOfUrl } from '../plugins/values.ts'
 import { isTimeZone } from './local-time.ts'
 import { PARTITIONERS, parsePathFormat } from './partitioner.ts'
 import { isInsideFolder } from './paths.ts'
-import { ADDED_COLUMNS, addedKey, JSON_FORMAT, PARQUET_FORMAT } from './settings.ts'
+import {
+  ADDED_COLUMNS,
+  AVRO_FORMAT,
+  addedKey,
+  BYTES_FORMAT,
+  FORMAT_KEYS,
+  JSON_FORMAT,
+  MAX_OPEN_FILES,
+  PARQUET_FORMAT,
+  partitionFieldsOf,
+  partsOf,
+  TAGS_KEY,
+} from './settings.ts'
 
 const INTERVAL = { type: 'LONG', min: -1 } as const
-const OF_BUCKET = { advice: 'Set it as a default of the bucket.' }
+const FORMATS = [PARQUET_FORMAT, JSON_FORMAT, AVRO_FORMAT, BYTES_FORMAT]
+/** S3 allows ten, of which three tell the offsets. */
+const MAX_TAGS = 7
 
 export const s3Sink: ConnectorDefinition = {
   className: 'io.confluent.connect.s3.S3SinkConnector',
@@ -21,20 +36,57 @@ export const s3Sink: ConnectorDefinition = {
     key('s3.path.style.access.enabled', null, 'Default: true with store.url.', { type: 'BOOLEAN' }),
     key('aws.access.key.id', null, 'The access key.'),
     key('aws.secret.access.key', null, 'The secret key.', { type: 'PASSWORD' }),
+    key('s3.credentials.provider.class', null, "Each stands for the node's own credentials.", {
+      type: 'CLASS',
+      values: [
+        'com.amazonaws.auth.DefaultAWSCredentialsProviderChain',
+        'com.amazonaws.auth.EnvironmentVariableCredentialsProvider',
+        'software.amazon.awssdk.auth.credentials.DefaultCredentialsProvider',
+        'software.amazon.awssdk.auth.credentials.EnvironmentVariableCredentialsProvider',
+      ],
+    }),
+    key('s3.ssea.name', null, 'The encryption of each file by S3.', { values: ENCRYPTIONS }),
+    key('s3.sse.kms.key.id', null, 'The key for aws:kms.'),
+    key('s3.sse.customer.key', null, 'A key of your own for AES256.', { type: 'PASSWORD' }),
+    key('s3.acl.canned', null, 'The ACL of each file.', { values: CANNED_ACLS }),
+    flag('s3.object.tagging', false, 'Whether files get tags with their offsets and count.'),
+    key(TAGS_KEY, '', 'Further tags, each as NAME:VALUE.', { type: 'LIST' }),
+    choice('s3.object.behavior.on.tagging.error', ['ignore', 'fail'], 'If tags are refused.'),
     key('topics.dir', 'topics', 'The folder within the store.'),
     {
       name: 'format.class',
       type: 'CLASS',
-      values: [PARQUET_FORMAT, JSON_FORMAT],
-      documentation: 'Parquet, or JSON Lines.',
+      values: FORMATS,
+      documentation: 'Parquet, JSON Lines, Avro, or raw values.',
     },
+    flag('store.kafka.keys', false, 'Whether the keys get a file beside that of the values.'),
+    key(FORMAT_KEYS.keys, AVRO_FORMAT, 'The format of keys.', { type: 'CLASS', values: FORMATS }),
+    flag('store.kafka.headers', false, 'Whether the headers get such a file.'),
+    key(FORMAT_KEYS.headers, AVRO_FORMAT, 'The format of headers.', {
+      type: 'CLASS',
+      values: FORMATS.filter((format) => format !== BYTES_FORMAT),
+    }),
+    choice(
+      'schema.compatibility',
+      ['NONE', 'BACKWARD', 'FORWARD', 'FULL'],
+      'Unless NONE, a value gets the schema of the open file if that holds all of it.',
+    ),
+    choice(
+      'avro.codec',
+      ['null', 'deflate', 'snappy', 'zstandard'],
+      'The compression within Avro.',
+    ),
+    key('connect.meta.data', 'true', "With false, Avro's schemas lack the names of Connect."),
+    flag('ottla.avro.scrub.invalid.names', false, 'Whether fields get names that Avro allows.'),
+    key('format.bytearray.extension', '.bin', 'The end of the names of raw files.'),
+    key('format.bytearray.separator', '\n', 'Follows each raw value.', { keepsBlanks: true }),
     key('parquet.codec', 'snappy', 'The compression within Parquet.', {
       values: ['none', 'snappy', 'gzip', 'zstd'],
     }),
-    key('s3.compression.type', 'none', 'The compression of JSON Lines.', {
+    key('s3.compression.type', 'none', 'The compression of JSON Lines and raw files.', {
       values: ['none', 'gzip'],
     }),
-    key('s3.compression.level', '-1', "The level of JSON Lines' gzip.", {
+    key('s3.compression.level', '-1', 'The level of their gzip.', {
       type: 'INT',
       min: -1,
       max: 9,
@@ -42,15 +94,27 @@ export const s3Sink: ConnectorDefinition = {
     key('json.decimal.format', 'BASE64', 'How JSON Lines has decimals.', {
       values: ['BASE64', 'NUMERIC'],
     }),
-    { name: 'flush.size', type: 'INT', min: 1, documentation: 'The most records in a file.' },
+    {
+      name: 'flush.size',
+      type: 'INT',
+      min: 1,
+      documentation: "The most records in a partition's open files.",
+    },
     key('rotate.interval.ms', '-1', 'The longest span of timestamps in a file.', INTERVAL),
     key('rotate.schedule.interval.ms', '-1', 'Ends files by the clock, from midnight.', INTERVAL),
     key('behavior.on.null.values', 'fail', 'What a tombstone causes.', {
-      values: ['fail', 'ignore'],
+      values: ['fail', 'ignore', 'write'],
     }),
+    key('tombstone.encoded.partition', 'tombstone', 'The folder for the keys of tombstones.'),
     key('partitioner.class', PARTITIONERS[0] ?? null, 'What chooses the folder of a record.', {
       type: 'CLASS',
       values: PARTITIONERS,
+    }),
+    key('partition.field.name', '', 'The fields for FieldPartitioner.', { type: 'LIST' }),
+    key('partitioner.max.open.files', '-1', `Of a partition; at most ${MAX_OPEN_FILES}.`, {
+      type: 'INT',
+      min: -1,
+      max: MAX_OPEN_FILES,
     }),
     key('path.format', null, "Of TimeBasedPartitioner, such as 'day'=YYYY-MM-dd."),
     key('partition.duration.ms', '-1', "The span of TimeBasedPartitioner's folders.", INTERVAL),
@@ -71,25 +135,22 @@ export const s3Sink: ConnectorDefinition = {
   ],
   unsupported: {
     'storage.class': { only: 'io.confluent.connect.s3.storage.S3Storage' },
-    'schema.compatibility': { only: 'NONE', advice: 'A file has the columns of all its records.' },
     'directory.delim': { only: '/' },
-    'store.kafka.keys': { only: 'false', advice: `Set ${addedKey('key')}.` },
-    'store.kafka.headers': { only: 'false' },
-    's3.object.tagging': { only: 'false' },
     's3.wan.mode': { only: 'false' },
-    's3.credentials.provider.class': {
-      only: 'com.amazonaws.auth.DefaultAWSCredentialsProviderChain',
-    },
-    's3.ssea.name': OF_BUCKET,
-    's3.sse.*': OF_BUCKET,
-    's3.acl.canned': OF_BUCKET,
+    's3.schema.partition.affix.type': { only: 'NONE' },
+    'report.null.values.to.dlq': { only: 'false' },
+    'rotate.file.on.partition.change': { only: 'true' },
   },
   ignored: [
     'locale',
     'schema.generator.class',
     'schemas.cache.config',
     'enhanced.avro.schema.support',
-    'connect.meta.data',
+    'enable.conditional.writes',
+    'max.files.scan.limit',
+    'max.write.duration.ms',
+    'shutdown.timeout.ms',
+    's3.send.digest',
     'retry.backoff.ms',
     's3.part.size',
     's3.part.retries',
@@ -98,9 +159,9 @@ export const s3Sink: ConnectorDefinition = {
     's3.elastic.buffer.*',
   ],
   check: (config) =>
-    [...storeProblems(config), ...nameProblems(config), ...timeProblems(config)].flatMap(
-      ([isWrong, key, message]): Problem[] => (isWrong ? [{ key, message }] : []),
-    ),
+    [storeProblems, uploadProblems, formatProblems, nameProblems, timeProblems]
+      .flatMap((rulesOf) => rulesOf(config))
+      .flatMap(([isWrong, key, message]): Problem[] => (isWrong ? [{ key, message }] : [])),
   locations,
 }
 
@@ -125,13 +186,76 @@ function storeProblems(config: Config): Rule[] {
   ]
 }
 
-function nameProblems(config: Config): Rule[] {
-  const names = ADDED_COLUMNS.map((part) => config[addedKey(part)]?.toLowerCase())
+function uploadProblems(config: Config): Rule[] {
+  const { 's3.ssea.name': encryption, 's3.sse.customer.key': customerKey } = config
+  const isFolder = /^file:/i.test(config['store.url'] ?? '')
+  const tags = listIn(config[TAGS_KEY])
+  return [
+    ...['s3.ssea.name', 's3.acl.canned', 's3.object.tagging'].map(
+      (key): Rule => [isFolder && (config[key] ?? 'false') !== 'false', key, 'It needs a bucket.'],
+    ),
+    [
+      's3.sse.kms.key.id' in config && encryption !== 'aws:kms',
+      's3.sse.kms.key.id',
+      'It needs s3.ssea.name=aws:kms.',
+    ],
+    [
+      customerKey !== undefined &&
+        !(encryption === 'AES256' && /^[a-z\d+/]{43}=$/i.test(customerKey)),
+      's3.sse.customer.key',
+      'Expected 32 bytes in base64, with s3.ssea.name=AES256.',
+    ],
+    [
+      tags.length > MAX_TAGS || !tags.every((tag) => /^[^:\p{C}]{1,128}:\P{C}{0,256}$/u.test(tag)),
+      TAGS_KEY,
+      `Expected up to ${MAX_TAGS} of NAME:VALUE, with up to 128 and 256 characters.`,
+    ],
+  ]
+}
+
+function formatProblems(config: Config): Rule[] {
+  const parts = partsOf(config)
+  const hasColumns = [PARQUET_FORMAT, JSON_FORMAT].includes(config['format.class'] ?? '')
   return [
     [
-      !isInsideFolder(config['topics.dir'] ?? ''),
-      'topics.dir',
-      'Expected names between slashes, of which none begins with a dot.',
+      config['behavior.on.null.values'] === 'write' && !parts.includes('keys'),
+      'store.kafka.keys',
+      'behavior.on.null.values=write needs it to be true.',
+    ],
+    ...parts.map(
+      (part): Rule => [
+        config['s3.compression.type'] === 'gzip' && config[FORMAT_KEYS[part]] === AVRO_FORMAT,
+        FORMAT_KEYS[part],
+        'Avro is compressed by avro.codec, and not by s3.compression.type.',
+      ],
+    ),
+    ...ADDED_COLUMNS.map(addedKey).map(
+      (key): Rule => [!hasColumns && key in config, key, 'It needs Parquet or JSON Lines.'],
+    ),
+  ]
+}
+
+function nameProblems(config: Config): Rule[] {
+  const names = ADDED_COLUMNS.map((part) => config[addedKey(part)]?.toLowerCase())
+  const fields = partitionFieldsOf(config)
+  return [
+    ...['topics.dir', 'tombstone.encoded.partition'].map(
+      (key): Rule => [
+        !isInsideFolder(config[key] ?? ''),
+        key,
+        'Expected names between slashes, of which none begins with a dot.',
+      ],
+    ),
+    [
+      config['partitioner.class']?.endsWith('.FieldPartitioner') === true &&
+        (fields.length === 0 || fields.some((name) => name.includes('/') || !isInsideFolder(name))),
+      'partition.field.name',
+      'FieldPartitioner needs the names of fields, without slashes or a leading dot.',
+    ],
+    [
+      !/^([a-z._-][\w.-]{0,31})?$/i.test(config['format.bytearray.extension'] ?? ''),
+      'format.bytearray.extension',
+      'Expected an ending such as .bin.',
     ],
     [!/^[\w+=,@-]{1,8}$/.test(config['file.delim'] ?? '+'), 'file.delim', 'Expected + or _ or -.'],
     ...ADDED_COLUMNS.map(

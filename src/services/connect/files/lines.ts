@@ -2,7 +2,7 @@ const FIRST_CHUNK_BYTES = 1024
 const MAX_CHUNK_BYTES = 1024 * 1024
 const LINE_FEED = 0x0a
 
-/** Holds the records of a file as lines of JSON: compact, outside the heap, and exactly counted. */
+/** Holds the records of a file as lines or bytes: compact, outside the heap, and exactly counted. */
 export class Lines {
   count = 0
   /** The memory that it takes. */
@@ -21,6 +21,11 @@ export class Lines {
     this.#used += this.#chunk.write(line, this.#used)
     this.#chunk[this.#used++] = LINE_FEED
     this.count++
+  }
+
+  addBytes(bytes: Buffer): void {
+    if (this.#chunk.length - this.#used < bytes.length) this.#grow(bytes.length)
+    this.#used += bytes.copy(this.#chunk, this.#used)
   }
 
   /** Gives up its chunks, each of which has whole lines. */

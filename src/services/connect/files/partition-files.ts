@@ -1,49 +1,53 @@
-/** Divides the records of one partition into files. */
+/** Divides the records of one partition into files. Those that are open end together. */
 import type { Position, TopicPartition } from '../../../client/topic-partition.ts'
 import type { SinkRecord } from '../data/record.ts'
 import { ConnectError } from '../errors.ts'
-import type { Content, StartContent } from './content.ts'
 import type { Partitioner } from './partitioner.ts'
-import type { Plan } from './plan.ts'
+import type { PlannedObject } from './plan.ts'
+import { isBeyond } from './projection.ts'
+import { RecordFile, type StartContent } from './record-file.ts'
+import type { Recovery } from './recovery.ts'
 
 export interface FileRules {
   readonly flushSize: number
+  readonly maxOpenFiles: number
   /** Infinity if it is off. */
   readonly rotateMs: number
+  readonly compatibility: string
   readonly partitioner: Partitioner
   readonly startContent: StartContent
-  keyOf(record: SinkRecord, folder: string): string
+  /** Undefined if tombstones are ignored. Throws `DataError` if they are bad records. */
+  tombstoneFolder(): string | undefined
+  objectsOf(record: SinkRecord, folder: string): PlannedObject[]
   /** When a file that begins now is ended by the schedule. */
   dueMs(): number
-  /** Takes a file that is complete. */
-  ended(file: EndedFile): void
+  ended(files: EndedFiles): void
 }
 
-export interface EndedFile {
+/** Their offsets may interleave, so their plans must be stored at once. */
+export interface EndedFiles {
   readonly place: TopicPartition
-  readonly key: string
-  readonly first: number
-  readonly next: number
-  readonly content: Content
-  /** Whether an earlier run has stored its plan already. */
-  readonly isRecovered: boolean
+  readonly files: readonly RecordFile[]
+  /** Whether an earlier run has stored their plans already. */
+  readonly areRecovered: boolean
 }
 
-interface OpenFile {
-  readonly key: string
-  readonly topic: string
-  readonly folder: string
-  readonly first: number
-  next: number
+/** The open files of values, or of tombstones, whose times may be of another kind. */
+interface Folders {
   readonly firstMs: number
-  readonly dueMs: number
-  readonly content: Content
+  readonly files: Map<string, RecordFile>
 }
 
-/** A file that an earlier run has planned. It must get exactly the planned range of offsets. */
-export interface RecoveredFile {
-  readonly plan: Plan
-  readonly isUploaded: boolean
+interface OpenFiles {
+  readonly first: number
+  readonly topic: string
+  readonly dueMs: number
+  readonly all: RecordFile[]
+  values?: Folders
+  tombstones?: Folders
+  count: number
+  sizeBytes: number
+  planBytes: number
 }
 
 /**
@@ -51,14 +55,16 @@ export interface RecoveredFile {
  * records. Then the column becomes text.
  */
 const RECORDS_BETWEEN_CHANGES = 1_000
+/** The plans of a partition are one record, which has up to twice this and a schema. */
+export const MAX_PLAN_BYTES = 360 * 1024
 
 export class PartitionFiles {
   readonly #place: TopicPartition
   readonly #rules: FileRules
-  readonly #recovered: RecoveredFile[]
-  /** The records that have been read again for the first recovered file. */
-  #recoveredContent: Content | undefined
-  #open: OpenFile | undefined
+  #recovery: Recovery | undefined
+  #open: OpenFiles | undefined
+  /** The file of the record before, unless that was a bad one. */
+  #last: RecordFile | undefined
   /** The offset after the last one that was read. */
   #next: number | undefined
   #sinceChange = Infinity
@@ -67,26 +73,26 @@ export class PartitionFiles {
     place: TopicPartition,
     rules: FileRules,
     start: number | undefined,
-    recovered: RecoveredFile[],
+    recovery: Recovery | undefined,
   ) {
     this.#place = place
     this.#rules = rules
     this.#next = start
-    this.#recovered = recovered
+    this.#recovery = recovery
   }
 
-  /** The size of the open file. */
+  /** The size of the open files. */
   get sizeBytes(): number {
-    return this.#open?.content.sizeBytes ?? 0
+    return this.#open?.sizeBytes ?? 0
   }
 
   get count(): number {
-    return (this.#open?.content ?? this.#recoveredContent)?.count ?? 0
+    return this.#open?.count ?? 0
   }
 
   /** All records below this position are stored, once the ended files are uploaded. */
   get position(): Position | undefined {
-    const offset = this.#recovered[0]?.plan.first ?? this.#open?.first ?? this.#next
+    const offset = this.#recovery?.first ?? this.#open?.first ?? this.#next
     return offset === undefined ? undefined : { ...this.#place, offset }
   }
 
@@ -96,27 +102,22 @@ export class PartitionFiles {
     if (offset < (this.#next ?? 0)) throw this.#wentBack(offset)
     this.advance(offset)
     this.#next = offset + 1
-    const [recovering] = this.#recovered
-    if (recovering === undefined) this.#addNew(record)
-    else if (!recovering.isUploaded) {
-      // A worker that has been replaced may still upload this range, so it is never divided.
-      this.#recoveredContent ??= this.#rules.startContent(recovering.plan.key, record.topic)
-      this.#recoveredContent.add(record, false)
+    try {
+      if (this.#recovery === undefined) this.#addNew(record)
+      else this.#recovery.add(record)
+    } catch (error) {
+      this.#last = undefined
+      throw error
     }
   }
 
   /** There are no more records below this offset. */
   advance(offset: number): void {
     this.#next = Math.max(offset, this.#next ?? 0)
-    for (let recovering = this.#recovered[0]; recovering && recovering.plan.next <= offset; ) {
-      const content = this.#recoveredContent
-      if (content !== undefined && content.count > 0) {
-        this.#rules.ended({ place: this.#place, content, isRecovered: true, ...recovering.plan })
-      }
-      this.#recoveredContent = undefined
-      this.#recovered.shift()
-      recovering = this.#recovered[0]
-    }
+    if (this.#recovery === undefined || offset < this.#recovery.next) return
+    const files = [...this.#recovery.files.values()]
+    this.#recovery = undefined
+    this.#rules.ended({ place: this.#place, files, areRecovered: true })
   }
 
   endIfDue(nowMs: number): void {
@@ -125,40 +126,67 @@ export class PartitionFiles {
 
   end(): void {
     if (this.#open === undefined) return
-    const { key, first, next, content } = this.#open
+    const files = this.#open.all
     this.#open = undefined
-    this.#rules.ended({ place: this.#place, key, first, next, content, isRecovered: false })
+    this.#last = undefined
+    this.#rules.ended({ place: this.#place, files, areRecovered: false })
   }
 
   #addNew(record: SinkRecord): void {
-    const { partitioner, rotateMs, flushSize } = this.#rules
-    const timeMs = partitioner.timeOf(record)
-    const folder = partitioner.folderOf(record, timeMs)
-    let file = this.#open
-    if (
-      file?.folder !== folder ||
-      file.topic !== record.topic ||
-      timeMs - file.firstMs >= rotateMs
-    ) {
-      file = this.#begin(record, folder, timeMs)
-    } else if (!file.content.add(record, this.#sinceChange >= RECORDS_BETWEEN_CHANGES)) {
-      file = this.#begin(record, folder, timeMs)
+    const { partitioner, tombstoneFolder, rotateMs, maxOpenFiles } = this.#rules
+    const kind = kindOf(record)
+    const timeMs = kind === 'values' ? partitioner.timeOf(record) : record.timestampMs
+    const folder = kind === 'values' ? partitioner.folderOf(record, timeMs) : tombstoneFolder()
+    if (folder === undefined) return
+    const open = this.#open
+    const folders = open?.[kind]
+    const file = folders?.files.get(folder)
+    if (open?.topic !== record.topic || timeMs - (folders?.firstMs ?? timeMs) >= rotateMs) {
+      this.#begin(record, folder, timeMs, true)
+    } else if (file === undefined) {
+      const hasMovedOn = folders !== undefined && !partitioner.interleaves
+      this.#begin(record, folder, timeMs, hasMovedOn || open.all.length >= maxOpenFiles)
+    } else if (!this.#append(open, file, record)) {
+      this.#begin(record, folder, timeMs, true)
       this.#sinceChange = 0
     }
     this.#sinceChange++
-    file.next = record.origin.offset + 1
-    if (file.content.count >= flushSize || file.content.isFull) this.end()
   }
 
-  #begin(record: SinkRecord, folder: string, firstMs: number): OpenFile {
-    const { topic, origin } = record
-    const key = this.#rules.keyOf(record, folder)
-    const content = this.#rules.startContent(key, topic)
-    content.add(record, false)
-    this.end()
-    const [first, dueMs] = [origin.offset, this.#rules.dueMs()]
-    this.#open = { key, topic, folder, first, next: first, firstMs, dueMs, content }
-    return this.#open
+  #append(open: OpenFiles, file: RecordFile, record: SinkRecord): boolean {
+    if (isBeyond(this.#rules.compatibility, record.value.schema, file.schema)) return false
+    const { sizeBytes, planBytes } = file
+    const mayRefuse = this.#sinceChange >= RECORDS_BETWEEN_CHANGES
+    if (!file.add(record, mayRefuse, file !== this.#last)) return false
+    open.sizeBytes -= sizeBytes
+    open.planBytes -= planBytes
+    this.#added(open, file)
+    return true
+  }
+
+  #begin(record: SinkRecord, folder: string, firstMs: number, endsOthers: boolean): void {
+    const { objectsOf, startContent, compatibility, dueMs } = this.#rules
+    const { topic, origin, value } = record
+    const kind = kindOf(record)
+    const schema = kind === 'values' && compatibility !== 'NONE' ? value.schema : null
+    const file = new RecordFile(record, objectsOf(record, folder), schema, startContent)
+    file.add(record)
+    if (endsOthers) this.end()
+    const empty = { count: 0, sizeBytes: 0, planBytes: 0 }
+    this.#open ??= { first: origin.offset, topic, dueMs: dueMs(), all: [], ...empty }
+    this.#open[kind] ??= { firstMs, files: new Map() }
+    this.#open[kind].files.set(folder, file)
+    this.#open.all.push(file)
+    this.#added(this.#open, file)
+  }
+
+  #added(open: OpenFiles, file: RecordFile): void {
+    this.#last = file
+    open.count++
+    open.sizeBytes += file.sizeBytes
+    open.planBytes += file.planBytes
+    const isAtLimit = file.isFull || open.planBytes >= MAX_PLAN_BYTES
+    if (isAtLimit || open.count >= this.#rules.flushSize) this.end()
   }
 
   #wentBack(offset: number): ConnectError {
@@ -167,4 +195,8 @@ export class PartitionFiles {
       `${topic}-${partition} has gone back from the offset ${this.#next} to ${offset}: its log was cut. Its files would be overwritten, so choose another topics.dir, and reset the connector's offsets.`,
     )
   }
+}
+
+function kindOf({ value }: SinkRecord): 'values' | 'tombstones' {
+  return value.value === null ? 'tombstones' : 'values'
 }

@@ -1,5 +1,7 @@
 /** Chooses the folder of a record below that of its topic. */
+import { JsonNumber } from '../../../base/json/exact-json.ts'
 import type { Clock } from '../../../env/env.ts'
+import { javaText } from '../converters/java-text.ts'
 import { memberOf, millisecondsIn } from '../data/members.ts'
 import type { SinkRecord } from '../data/record.ts'
 import type { Data } from '../data/schema.ts'
@@ -8,14 +10,17 @@ import { DataError } from '../errors.ts'
 import type { Config } from '../plugins/definition.ts'
 import { DAY_MS, localTime } from './local-time.ts'
 import { isInsideFolder } from './paths.ts'
+import { partitionFieldsOf } from './settings.ts'
 
 export interface Partitioner {
+  /** Whether records come back to earlier folders, so that the files of those stay open. */
+  readonly interleaves?: boolean
   /** The time that `rotate.interval.ms` counts. Throws `DataError`. */
   timeOf(record: SinkRecord): number
   folderOf(record: SinkRecord, timeMs: number): string
 }
 
-export const PARTITIONERS = ['Default', 'TimeBased', 'Daily', 'Hourly'].map(
+export const PARTITIONERS = ['Default', 'TimeBased', 'Daily', 'Hourly', 'Field'].map(
   (name) => `io.confluent.connect.storage.partitioner.${name}Partitioner`,
 )
 
@@ -28,8 +33,20 @@ const TOKENS = /'([^']*)'|([A-Za-z])\2*|[^A-Za-z']+|'/g
 const FIELDS = /^(YYYY|yyyy|MM?|dd?|HH?|mm?|ss?)$/
 /** The years 1 to 9999. */
 const [MIN_MS, MAX_MS] = [-62_135_596_800_000, 253_402_300_799_999]
+/** What would leave the folder, or mislead a reader. Hive escapes it in the same way. */
+const TO_ESCAPE = /[/\\%=?\p{Cc}]/gu
+/** The limit of most file systems. */
+const MAX_NAME_BYTES = 255
 
 export function partitionerOf(config: Config, clock: Clock): Partitioner {
+  const fields = partitionFieldsOf(config).map(fieldFolder)
+  if (fields.length > 0) {
+    return {
+      interleaves: true,
+      timeOf: ({ timestampMs }) => timestampMs,
+      folderOf: ({ value }) => fields.map((folderOf) => folderOf(value)).join('/'),
+    }
+  }
   const name = config['partitioner.class']?.split('.').at(-1) ?? 'DefaultPartitioner'
   const { format, durationMs } = FIXED.get(name) ?? {
     format: config['path.format'] ?? '',
@@ -82,14 +99,34 @@ function extractorOf(config: Config, clock: Clock): Partitioner['timeOf'] {
   if (extractor !== 'RecordField') return () => clock.now()
   const path = field.split('.')
   return ({ value }) => {
-    const data = path.reduce<Data | undefined>(
-      (outer, name) => outer && memberOf(outer, name),
-      value,
-    )
+    const data = memberAt(value, path)
     const timeMs = data && millisecondsIn(data)
     if (timeMs !== undefined) return timeMs
     throw new DataError(
       `timestamp.field names ${JSON.stringify(field)}, in which the value has no timestamp, no milliseconds and no text such as 2024-12-31T23:59:59Z`,
     )
   }
+}
+
+/** Returns what names the folder `field=value`. */
+function fieldFolder(field: string): (value: Data) => string {
+  const path = field.split('.')
+  const refusal = (why: string) =>
+    new DataError(`partition.field.name names ${JSON.stringify(field)}, which ${why}`)
+  return (value) => {
+    const data = memberAt(value, path)
+    if (data === undefined && value.schema !== null) throw refusal('the schema of the value lacks')
+    const found = data?.value ?? null
+    if (typeof found === 'object' && found !== null && !(found instanceof JsonNumber)) {
+      throw refusal('is no string, number or boolean')
+    }
+    const text = (data && javaText(data)) ?? 'null'
+    const name = Buffer.from(`${field}=${text.replace(TO_ESCAPE, encodeURIComponent)}`)
+    if (name.length <= MAX_NAME_BYTES) return name.toString()
+    throw refusal(`would give its folder a name of more than ${MAX_NAME_BYTES} bytes`)
+  }
+}
+
+function memberAt(value: Data, path: readonly string[]): Data | undefined {
+  return path.reduce<Data | undefined>((outer, name) => outer && memberOf(outer, name), value)
 }

@@ -4,7 +4,11 @@ import type { SinkRecord } from '../data/record.ts'
 import { DataError } from '../errors.ts'
 import type { Config } from '../plugins/definition.ts'
 import { TOPIC_NAME } from '../plugins/names.ts'
-import { extensionOf } from './settings.ts'
+import type { PlannedObject } from './plan.ts'
+import { formatOf, partsOf } from './settings.ts'
+
+/** The limit of S3. */
+const MAX_KEY_BYTES = 1_024
 
 export function isInsideFolder(path: string): boolean {
   return path.length <= 500 && !/(^|\/)\.|[\\\p{Cc}]/u.test(path)
@@ -16,17 +20,28 @@ export function joined(...paths: readonly string[]): string {
 }
 
 /**
- * The key of the file that begins with this record. Its name has the topic that was read, so that
- * topics which a transform has merged do not overwrite each other's files.
+ * The objects of the file that begins with this record. Their names have the topic that was read, so
+ * that topics which a transform has merged do not overwrite each other's files.
  */
-export function keyOf(config: Config, { topic, origin }: SinkRecord, folder: string): string {
+export function objectsOf(
+  config: Config,
+  { topic, origin, value }: SinkRecord,
+  folder: string,
+): PlannedObject[] {
   if (!TOPIC_NAME.pattern.test(topic)) {
     throw new DataError(
       `a transform has made ${JSON.stringify(topic.slice(0, 250))} the topic, whose name may have only letters, digits, ".", "_" and "-"`,
     )
   }
   const width = Number(config['filename.offset.zero.pad.width'] ?? 10)
-  const parts = [origin.topic, origin.partition, String(origin.offset).padStart(width, '0')]
-  const name = parts.join(config['file.delim'] ?? '+') + extensionOf(config)
-  return joined(config['topics.dir'] ?? '', topic, folder, name)
+  const words = [origin.topic, origin.partition, String(origin.offset).padStart(width, '0')]
+  const name = words.join(config['file.delim'] ?? '+')
+  const path = joined(config['topics.dir'] ?? '', topic, folder, name)
+  const parts = partsOf(config).filter((part) => part !== 'values' || value.value !== null)
+  return parts.map((part) => {
+    const [format, extension] = formatOf(config, part)
+    const key = `${path}${part === 'values' ? '' : `.${part}`}${extension}`
+    if (Buffer.byteLength(key) <= MAX_KEY_BYTES) return { key, part, format }
+    throw new DataError(`the path of its file would have more than ${MAX_KEY_BYTES} bytes`)
+  })
 }

@@ -4,24 +4,43 @@ import { isObject, type Json, type JsonObject } from '../../../base/json/json.ts
 import type { ObjectStore } from '../../../env/object-store.ts'
 import { ConnectError } from '../errors.ts'
 
-export type Plan = {
+const PARTS = ['values', 'keys', 'headers'] as const
+const FORMATS = ['parquet', 'json', 'avro', 'bytes', 'bytes+gzip'] as const
+
+export type PlannedObject = {
   readonly key: string
+  readonly part: (typeof PARTS)[number]
+  readonly format: (typeof FORMATS)[number]
+}
+
+export type Plan = {
+  /** Each has a part of the same records. Tombstones have no values. */
+  readonly objects: readonly PlannedObject[]
   /** The offset of its first record. */
   readonly first: number
   /** The offset after its last record. */
   readonly next: number
+  /** From `first`, so many offsets are in turn its own and not its own. The rest is its own. */
+  readonly runs: readonly number[]
+  /** The schema into which values were projected, as `JsonConverter` writes it. */
+  readonly schema: string | null
 }
 
-const VERSION = 1
-
+/** Uses version 1 where that says the same, so that a worker of an earlier release can go on. */
 export function stateOf(plans: readonly Plan[]): JsonObject {
-  return { version: VERSION, files: plans }
+  const files = plans.flatMap(({ objects: [object, other], first, next, runs, schema }) => {
+    const isPlain = object?.part === 'values' && /^(parquet|json)$/.test(object.format)
+    return isPlain && !other && runs.length === 0 && !schema ? { key: object.key, first, next } : []
+  })
+  return files.length === plans.length ? { version: 1, files } : { version: 2, files: plans }
 }
 
 export function plansIn(state: JsonObject | undefined): Plan[] {
   if (state === undefined) return []
   const { version, files } = state
-  if (version === VERSION && Array.isArray(files) && files.every(isPlan)) return files
+  const plans =
+    version === 1 && Array.isArray(files) ? files.map(fromVersion1) : version === 2 && files
+  if (Array.isArray(plans) && plans.every(isPlan)) return plans
   throw unknownVersion()
 }
 
@@ -31,9 +50,21 @@ export function unknownVersion(): ConnectError {
   )
 }
 
-/** Any object of that name is the planned file, since no plan is made for a name in use. */
-export async function isUploaded(store: ObjectStore, { key }: Plan): Promise<boolean> {
-  return (await store.readRange(key, 0, 1)) !== undefined
+/** The offsets that belong to the file. */
+export function rangesOf({ first, next, runs }: Plan): { first: number; next: number }[] {
+  const ranges = []
+  let offset = first
+  for (const [at, length] of runs.entries()) {
+    if (at % 2 === 0) ranges.push({ first: offset, next: offset + length })
+    offset += length
+  }
+  return [...ranges, { first: offset, next }]
+}
+
+/** Any object of that name is the planned one, since no plan is made for a name in use. */
+export async function isUploaded(store: ObjectStore, { objects }: Plan): Promise<boolean> {
+  const found = await Promise.all(objects.map(({ key }) => store.readRange(key, 0, 1)))
+  return !found.includes(undefined)
 }
 
 export async function wouldOverwrite(store: ObjectStore, key: string, body: Buffer) {
@@ -41,8 +72,30 @@ export async function wouldOverwrite(store: ObjectStore, key: string, body: Buff
   return old !== undefined && !old.equals(body)
 }
 
+function fromVersion1(json: Json): Json {
+  if (!isObject(json)) return null
+  const { key = null, ...range } = json
+  const format = String(key).endsWith('.parquet') ? 'parquet' : 'json'
+  return { objects: [{ key, part: 'values', format }], runs: [], schema: null, ...range }
+}
+
 function isPlan(json: Json): json is Plan {
   if (!isObject(json)) return false
-  const { key, first, next } = json
-  return typeof key === 'string' && [first, next].every(Number.isSafeInteger)
+  const { objects, first, next, runs, schema } = json
+  return (
+    Array.isArray(objects) &&
+    objects.every(isPlannedObject) &&
+    Array.isArray(runs) &&
+    [first, next, ...runs].every(Number.isSafeInteger) &&
+    (schema === null || typeof schema === 'string')
+  )
+}
+
+function isPlannedObject(json: Json): boolean {
+  return (
+    isObject(json) &&
+    typeof json['key'] === 'string' &&
+    PARTS.some((part) => part === json['part']) &&
+    FORMATS.some((format) => format === json['format'])
+  )
 }

@@ -1,11 +1,23 @@
-import type { ObjectStoreSettings } from '../../../env/object-store.ts'
+import { CANNED_ACLS, ENCRYPTIONS, type ObjectStoreSettings } from '../../../env/object-store.ts'
 import { TIMESTAMP } from '../data/logical-types.ts'
 import type { SinkRecord } from '../data/record.ts'
 import type { Data, Schema } from '../data/schema.ts'
 import type { Config } from '../plugins/definition.ts'
+import { listIn } from '../plugins/values.ts'
+import type { PlannedObject } from './plan.ts'
 
 export const PARQUET_FORMAT = 'io.confluent.connect.s3.format.parquet.ParquetFormat'
 export const JSON_FORMAT = 'io.confluent.connect.s3.format.json.JsonFormat'
+export const AVRO_FORMAT = 'io.confluent.connect.s3.format.avro.AvroFormat'
+export const BYTES_FORMAT = 'io.confluent.connect.s3.format.bytearray.ByteArrayFormat'
+export const FORMAT_KEYS = {
+  values: 'format.class',
+  keys: 'keys.format.class',
+  headers: 'headers.format.class',
+} as const
+
+export const MAX_OPEN_FILES = 1_000
+export const TAGS_KEY = 's3.object.tagging.key.value.pairs'
 
 export const ADDED_COLUMNS = ['topic', 'partition', 'offset', 'timestamp', 'key'] as const
 type Part = (typeof ADDED_COLUMNS)[number]
@@ -53,12 +65,32 @@ export function addedColumnsOf(config: Config): AddedColumn[] {
   })
 }
 
-/** It tells the format and the compression of a file. */
-export function extensionOf(config: Config): string {
-  if (config['format.class'] === JSON_FORMAT) {
-    return config['s3.compression.type'] === 'gzip' ? '.json.gz' : '.json'
+/** The parts of records that get objects. */
+export function partsOf(config: Config): PlannedObject['part'][] {
+  const others = ['keys', 'headers'] as const
+  return ['values', ...others.filter((part) => config[`store.kafka.${part}`] === 'true')]
+}
+
+export function formatOf(
+  config: Config,
+  part: PlannedObject['part'],
+): [format: PlannedObject['format'], extension: string] {
+  const gzip = config['s3.compression.type'] === 'gzip' ? '.gz' : ''
+  switch (config[FORMAT_KEYS[part]]) {
+    case JSON_FORMAT:
+      return ['json', `.json${gzip}`]
+    case AVRO_FORMAT:
+      return ['avro', '.avro']
+    case BYTES_FORMAT:
+      return [gzip ? 'bytes+gzip' : 'bytes', `${config['format.bytearray.extension']}${gzip}`]
+    default:
+      return ['parquet', PARQUET_EXTENSIONS.get(config['parquet.codec'] ?? '') ?? '.parquet']
   }
-  return PARQUET_EXTENSIONS.get(config['parquet.codec'] ?? 'snappy') ?? '.parquet'
+}
+
+export function partitionFieldsOf(config: Config): string[] {
+  const isByField = config['partitioner.class']?.endsWith('.FieldPartitioner')
+  return isByField ? listIn(config['partition.field.name']) : []
 }
 
 export function storeSettingsOf(config: Config): ObjectStoreSettings {
@@ -69,6 +101,10 @@ export function storeSettingsOf(config: Config): ObjectStoreSettings {
     url: `s3://${config['s3.bucket.name']}`,
     endpoint: url,
     region: config['s3.region'],
+    acl: CANNED_ACLS.find((each) => each === config['s3.acl.canned']),
+    encryption: ENCRYPTIONS.find((each) => each === config['s3.ssea.name']),
+    kmsKeyId: config['s3.sse.kms.key.id'],
+    customerKey: config['s3.sse.customer.key'],
     isPathStyle: isPathStyle === undefined ? undefined : isPathStyle === 'true',
     ...(accessKeyId && secretAccessKey ? { credentials: { accessKeyId, secretAccessKey } } : {}),
   }

@@ -1,7 +1,7 @@
 /**
- * Each record ends up in exactly one file. Before a file is uploaded, its name and range of offsets
+ * Each record ends up in exactly one file. Before a file is uploaded, its names and offsets
  * are stored as a plan, in a transaction that a fenced worker cannot commit. A worker that finds a
- * plan without its file writes the same range under the same name.
+ * plan without its file writes the same offsets under the same name.
  */
 import { getOrMake } from '../../../base/get-or-make.ts'
 import { groupBy } from '../../../base/group-by.ts'
@@ -15,32 +15,35 @@ import { type ObjectStore, ObjectStoreError } from '../../../env/object-store.ts
 import type { SinkRecord } from '../data/record.ts'
 import { ConnectError, DataError, RetriableError } from '../errors.ts'
 import type { SinkBatch, SinkContext, SinkTask, StartSink } from '../plugins/task.ts'
-import { jsonLines } from './json-lines.ts'
+import { listIn } from '../plugins/values.ts'
+import { contentStarter } from './formats.ts'
 import { DAY_MS, localTime } from './local-time.ts'
-import { parquet } from './parquet/parquet-content.ts'
 import {
-  type EndedFile,
+  type EndedFiles,
   type FileRules,
+  MAX_PLAN_BYTES,
   PartitionFiles,
-  type RecoveredFile,
 } from './partition-files.ts'
 import { partitionerOf } from './partitioner.ts'
-import { joined, keyOf } from './paths.ts'
+import { joined, objectsOf } from './paths.ts'
 import { isUploaded, type Plan, plansIn, stateOf, wouldOverwrite } from './plan.ts'
-import { storeSettingsOf } from './settings.ts'
+import type { RecordFile } from './record-file.ts'
+import { Recovery } from './recovery.ts'
+import { MAX_OPEN_FILES, storeSettingsOf, TAGS_KEY } from './settings.ts'
 import { SharedState } from './shared-state.ts'
 
 /** Limits the buffered records of all partitions, as JSON. Beyond it, the largest files end. */
 const MAX_WAITING_BYTES = 128 * 1024 * 1024
-/** The plans of this many files are stored in one transaction. */
-const FILES_AT_ONCE = 32
+/** The plans of this many sets of ended files are stored in one transaction. */
+const ENDED_AT_ONCE = 32
+const READS_AT_ONCE = 32
 const UPLOADS_AT_ONCE = 8
 
-interface EncodedFile {
+interface EncodedObject {
   readonly place: TopicPartition
-  readonly plan: Plan
+  readonly file: RecordFile
+  readonly key: string
   readonly body: Buffer
-  readonly count: number
 }
 
 export const startS3Sink: StartSink = (context) => startFileSink(context, MAX_WAITING_BYTES)
@@ -69,9 +72,12 @@ class FileSink implements SinkTask {
   readonly #shared: SharedState
   readonly #rules: FileRules
   readonly #topics = new Map<string, Map<number, PartitionFiles>>()
-  #ended: EndedFile[] = []
+  #ended: EndedFiles[] = []
   #openBytes = 0
   #endedBytes = 0
+  #endedPlanBytes = 0
+  /** Why an object of this run has no tags. */
+  #untagged: string[] = []
   readonly #written = { files: 0, records: 0, bytes: 0 }
 
   constructor(context: SinkContext, store: ObjectStore, maxWaitingBytes: number) {
@@ -79,9 +85,12 @@ class FileSink implements SinkTask {
     this.#store = store
     this.#maxWaitingBytes = maxWaitingBytes
     this.#shared = new SharedState(context)
-    this.#rules = rulesOf(context, this.#shared, (file) => {
-      this.#ended.push(file)
-      this.#endedBytes += file.content.sizeBytes
+    this.#rules = rulesOf(context, this.#shared, (ended) => {
+      this.#ended.push(ended)
+      for (const { sizeBytes, planBytes } of ended.files) {
+        this.#endedBytes += sizeBytes
+        this.#endedPlanBytes += planBytes
+      }
     })
   }
 
@@ -103,14 +112,17 @@ class FileSink implements SinkTask {
         if (error !== undefined) await this.#context.reject(record, error)
         const isOver = this.#openBytes + this.#endedBytes > this.#maxWaitingBytes
         if (isOver) this.#endLargest()
-        if (isOver || this.#ended.length >= FILES_AT_ONCE) await this.#storeEnded()
+        const areMany =
+          this.#ended.length >= ENDED_AT_ONCE || this.#endedPlanBytes >= MAX_PLAN_BYTES
+        if (isOver || areMany) await this.#storeEnded()
       }
       for (const position of positions) this.#filesOf(position).advance(position.offset)
       const all = this.#all()
       for (const files of all) files.endIfDue(nowMs)
       await this.#storeEnded()
       const waitingRecords = all.reduce((sum, { count }) => sum + count, 0)
-      this.#context.report({ ...this.#written, waitingRecords, warnings: this.#shared.warnings })
+      const warnings = [...this.#shared.warnings, ...this.#untagged]
+      this.#context.report({ ...this.#written, waitingRecords, warnings })
       return all.flatMap(({ position }) => position ?? [])
     })
   }
@@ -123,27 +135,20 @@ class FileSink implements SinkTask {
   async #openOne({ topic, partition }: TopicPartition, committed: number | undefined) {
     const place = { topic, partition }
     const plans = plansIn(this.#context.state.read(place))
-    const recovered: RecoveredFile[] = []
+    const missing: Plan[] = []
     for (const plan of plans.filter(({ next }) => next > (committed ?? -1))) {
-      const isThere = await isUploaded(this.#store, plan)
-      if (!isThere || recovered.length > 0) recovered.push({ plan, isUploaded: isThere })
+      if (!(await isUploaded(this.#store, plan))) missing.push(plan)
     }
-    const last = plans.at(-1)
-    const start =
-      recovered[0]?.plan.first ?? (last ? Math.max(last.next, committed ?? 0) : committed)
-    const files = new PartitionFiles(place, this.#rules, start, recovered)
+    const end = plans.reduce((most, { next }) => Math.max(most ?? 0, next), committed)
+    const recovery =
+      missing.length > 0 ? new Recovery(missing, end ?? 0, this.#rules.startContent) : undefined
+    const files = new PartitionFiles(place, this.#rules, recovery?.first ?? end, recovery)
     getOrMake(this.#topics, topic, () => new Map()).set(partition, files)
     return files
   }
 
   /** Returns why the record is refused. */
   #add(record: SinkRecord): DataError | undefined {
-    if (record.value.value === null) {
-      if (this.#context.config['behavior.on.null.values'] === 'ignore') return undefined
-      return new DataError(
-        'the value is null. To skip tombstones, set behavior.on.null.values=ignore.',
-      )
-    }
     const files = this.#filesOf(record.origin)
     const before = files.sizeBytes
     try {
@@ -170,50 +175,68 @@ class FileSink implements SinkTask {
     if (ended.length === 0) return
     this.#ended = []
     // New plans replace the stored ones, so the files of those come first.
-    for (const isRecovered of [true, false]) {
-      const files = ended.filter((file) => file.isRecovered === isRecovered)
-      for (const some of inChunks(files, FILES_AT_ONCE)) await this.#storeFiles(some, isRecovered)
+    for (const areRecovered of [true, false]) {
+      const alike = ended.filter((each) => each.areRecovered === areRecovered)
+      for (const some of inChunks(alike, ENDED_AT_ONCE)) await this.#storeFiles(some, areRecovered)
     }
     this.#endedBytes = 0
+    this.#endedPlanBytes = 0
     this.#openBytes = this.#all().reduce((sum, { sizeBytes }) => sum + sizeBytes, 0)
   }
 
-  async #storeFiles(files: readonly EndedFile[], areRecovered: boolean): Promise<void> {
-    const encoded: EncodedFile[] = []
-    for (const { place, key, first, next, content } of files) {
-      const plan = { key, first, next }
-      encoded.push({ place, plan, body: await content.encode(), count: content.count })
+  async #storeFiles(ended: readonly EndedFiles[], areRecovered: boolean): Promise<void> {
+    const files = ended.flatMap(({ place, files }) => files.map((file) => ({ place, file })))
+    const objects: EncodedObject[] = []
+    for (const { place, file } of files) {
+      for (const [key, content] of file.contents) {
+        objects.push({ place, file, key, body: await content.encode() })
+      }
     }
     await this.#shared.store()
-    if (!areRecovered) await this.#storePlans(encoded)
-    for (const some of inChunks(encoded, UPLOADS_AT_ONCE)) {
-      const uploads = some.map(async ({ plan: { key }, body, count }) => {
-        const sizeBytes = body.length
-        const read = async (at: number, length: number) => body.subarray(at, at + length)
-        await this.#store.upload(key, { sizeBytes, read })
-        this.#written.files++
-        this.#written.records += count
-        this.#written.bytes += sizeBytes
-      })
-      await Promise.all(uploads)
+    if (!areRecovered) {
+      for (const some of inChunks(objects, READS_AT_ONCE)) await this.#refuseClashes(some)
+      const byPlace = [...groupBy(files, ({ place }) => place)]
+      await this.#context.state.write(
+        byPlace.map(([place, own]) => [place, stateOf(own.map(({ file }) => file.plan))]),
+      )
     }
+    for (const some of inChunks(objects, UPLOADS_AT_ONCE)) {
+      await Promise.all(some.map((object) => this.#upload(object)))
+    }
+    for (const { file } of files) this.#written.records += file.count
   }
 
-  async #storePlans(files: readonly EncodedFile[]): Promise<void> {
+  async #upload({ file, key, body }: EncodedObject): Promise<void> {
+    const { config } = this.#context
+    const read = async (at: number, length: number) => body.subarray(at, at + length)
+    const source = { sizeBytes: body.length, read }
+    const tags = tagsOf(this.#context, file)
+    try {
+      await this.#store.upload(key, { tags, ...source })
+    } catch (error) {
+      const isRefused = error instanceof ObjectStoreError && error.failure === 'settings'
+      if (!isRefused || !tags || config['s3.object.behavior.on.tagging.error'] === 'fail')
+        throw error
+      await this.#store.upload(key, source)
+      this.#untagged = [`the store takes files only without s3.object.tagging: ${error.message}`]
+    }
+    this.#written.files++
+    this.#written.bytes += body.length
+  }
+
+  async #refuseClashes(objects: readonly EncodedObject[]): Promise<void> {
     const { state } = this.#context
     const clashes = await Promise.all(
-      files.map(({ plan, body }) => wouldOverwrite(this.#store, plan.key, body)),
+      objects.map(({ key, body }) => wouldOverwrite(this.#store, key, body)),
     )
-    const clash = files[clashes.indexOf(true)]
+    const clash = objects[clashes.indexOf(true)]
     if (clash !== undefined) {
       // The file may be that of a worker that has replaced this one. Then this write is refused.
       await state.write([[clash.place, state.read(clash.place) ?? null]])
       throw new ConnectError(
-        `${this.#store.url} has another ${clash.plan.key} already: from before the offsets were reset, from an earlier topic of this name, or from another connector. Nothing was overwritten. Move or delete the old files and restart the task, or choose another topics.dir.`,
+        `${this.#store.url} has another ${clash.key} already: from before the offsets were reset, from an earlier topic of this name, or from another connector. Nothing was overwritten. Move or delete the old files and restart the task, or choose another topics.dir.`,
       )
     }
-    const byPlace = [...groupBy(files, ({ place }) => place)]
-    await state.write(byPlace.map(([place, own]) => [place, stateOf(own.map(({ plan }) => plan))]))
   }
 
   #all(): PartitionFiles[] {
@@ -237,21 +260,40 @@ function noteWaiting({ config, logger }: SinkContext): void {
   )
 }
 
+function tagsOf(
+  { config }: SinkContext,
+  { plan, count }: RecordFile,
+): Map<string, string> | undefined {
+  if (config['s3.object.tagging'] !== 'true') return undefined
+  const own = [`startOffset:${plan.first}`, `endOffset:${plan.next - 1}`, `recordCount:${count}`]
+  const pairs = [...own, ...listIn(config[TAGS_KEY])].map((pair) => pair.split(':'))
+  return new Map(pairs.map(([name = '', ...value]) => [name, value.join(':')]))
+}
+
 function rulesOf(
   { config, clock }: SinkContext,
   shared: SharedState,
   ended: FileRules['ended'],
 ): FileRules {
-  const interval = (key: string) => (Number(config[key]) > 0 ? Number(config[key]) : Infinity)
-  const scheduleMs = interval('rotate.schedule.interval.ms')
+  const limit = (key: string) => (Number(config[key]) > 0 ? Number(config[key]) : Infinity)
+  const scheduleMs = limit('rotate.schedule.interval.ms')
   const local = localTime(config['timezone'] ?? 'UTC')
-  const [startParquet, startJson] = [parquet(config, clock, shared), jsonLines(config)]
+  const onNull = config['behavior.on.null.values']
   return {
     flushSize: Number(config['flush.size']),
-    rotateMs: interval('rotate.interval.ms'),
+    maxOpenFiles: Math.min(limit('partitioner.max.open.files'), MAX_OPEN_FILES),
+    compatibility: config['schema.compatibility'] ?? 'NONE',
+    rotateMs: limit('rotate.interval.ms'),
     partitioner: partitionerOf(config, clock),
-    startContent: (key, topic) => (key.endsWith('.parquet') ? startParquet : startJson)(key, topic),
-    keyOf: (record, folder) => keyOf(config, record, folder),
+    startContent: contentStarter(config, clock, shared),
+    tombstoneFolder() {
+      if (onNull === 'write') return config['tombstone.encoded.partition']
+      if (onNull === 'ignore') return undefined
+      throw new DataError(
+        'the value is null. To skip tombstones, set behavior.on.null.values=ignore.',
+      )
+    },
+    objectsOf: (record, folder) => objectsOf(config, record, folder),
     dueMs() {
       const nowMs = clock.now()
       return nowMs + scheduleMs - ((local(nowMs) % DAY_MS) % scheduleMs)
@@ -268,7 +310,7 @@ async function withCause<Result>(work: () => Promise<Result>): Promise<Result> {
     if (error.failure !== 'settings') throw new RetriableError(error.message)
     const keys = error.message.startsWith('file:')
       ? 'store.url, and that the worker may write there'
-      : 's3.bucket.name, s3.region, store.url, aws.access.key.id and aws.secret.access.key'
+      : 's3.bucket.name, s3.region, store.url, aws.access.key.id and aws.secret.access.key, and any keys for encryption, ACL and tags'
     throw new ConnectError(`${error.message}. Check ${keys}.`)
   }
 }

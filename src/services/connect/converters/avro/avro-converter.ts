@@ -44,7 +44,7 @@ export function avroConverter(registry: RegistryClient, config: Config, isKey: b
   }
 }
 
-function typeOf({ schema, references }: Source): AvroType {
+export function typeOf({ schema, references }: Source): AvroType {
   const parsed = avro.parse(schema, references, { isLenient: true })
   if (parsed instanceof AvroSchema) return parsed.type
   throw new DataError('it is no schema of Avro')

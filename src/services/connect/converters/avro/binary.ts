@@ -90,9 +90,14 @@ export class Output {
   #bytes = Buffer.allocUnsafeSlow(FIRST_BYTES)
   #at = 0
 
+  clear(): void {
+    if (this.#bytes.length > MAX_KEPT_BYTES) this.#bytes = Buffer.allocUnsafeSlow(FIRST_BYTES)
+    this.#at = 0
+  }
+
   /** Begins a record in Confluent's wire format. */
   begin(schemaId: number): void {
-    if (this.#bytes.length > MAX_KEPT_BYTES) this.#bytes = Buffer.allocUnsafeSlow(FIRST_BYTES)
+    this.clear()
     this.#bytes[0] = 0
     this.#at = this.#bytes.writeUInt32BE(schemaId, 1)
   }

@@ -1,7 +1,9 @@
 /** Translates a schema of Avro into one of Connect, together with the reader of its data. */
 
+import { getOrMake } from '../../../../base/get-or-make.ts'
 import { isExactObject, JsonNumber } from '../../../../base/json/exact-json.ts'
 import { MAX_NESTED } from '../../../../base/json/json.ts'
+import { jsonToAvro } from '../../../schemas/formats/avro-encoding.ts'
 import { decimalTypeOf, logicalTypeOf } from '../../../schemas/formats/avro-logical-types.ts'
 import { type AvroRecord, type AvroType, fullName } from '../../../schemas/formats/avro-types.ts'
 import { type JsonStyle, type JsonWriter, jsonWriter } from '../../data/json-text.ts'
@@ -11,7 +13,7 @@ import { stringOf } from '../../data/values.ts'
 import { DataError } from '../../errors.ts'
 import { textsOf } from '../json/embedded-schema.ts'
 import { typeCounter } from '../registry/framed-reader.ts'
-import type { Input } from './binary.ts'
+import { Input } from './binary.ts'
 import { MAP_ENTRY, UNION, UNNAMED } from './names.ts'
 import { UNKNOWN_PRECISION } from './schema-text.ts'
 
@@ -115,7 +117,10 @@ class Translation {
 
   #record(type: AvroRecord): TypedReader {
     this.#outer.set(type, () => reader)
-    const fields = type.fields.map(({ name, type }) => ({ name, ...this.of(type) }))
+    const fields = type.fields.map((field) => ({
+      name: field.name,
+      ...withDefault(this.of(field.type), field),
+    }))
     this.#outer.delete(type)
     const reader: TypedReader = {
       schema: {
@@ -189,6 +194,26 @@ function scalar(from: AvroType, type: PrimitiveType, read: TypedReader['read']):
   const known = CONNECT_NAMES.get(`${from.kind} ${logical}`)
   if (known) return { schema: { type, isOptional: false, name: known, version: 1 }, read }
   return { schema: { type, isOptional: false, name: logical && `avro.${logical}` }, read }
+}
+
+/** A named type is translated wherever it is used, and its defaults only once. */
+const defaults = new WeakMap<object, Value>()
+
+/** Only a required field gets its default, where it can never take the place of a null. */
+function withDefault(
+  { schema, read }: TypedReader,
+  field: AvroRecord['fields'][number],
+): TypedReader {
+  const defaultValue = getOrMake(defaults, field, () => {
+    if (field.defaultValue === undefined || schema.isOptional) return null
+    try {
+      return read(new Input(jsonToAvro(field.type, field.defaultValue, 'standard')))
+    } catch {
+      // Registries have schemas whose defaults do not fit, and their records can be read.
+      return null
+    }
+  })
+  return { schema: defaultValue === null ? schema : { ...schema, defaultValue }, read }
 }
 
 function isMapEntry(type: AvroType): boolean {

@@ -13,7 +13,7 @@ export const UNKNOWN_PRECISION = 64
 export interface SchemaStyle {
   readonly hasMetaData: boolean
   readonly scrubsNames: boolean
-  /** `key.converter` or `value.converter`, for messages. */
+  /** The prefix of its keys, such as `value.converter`, for messages. */
   readonly setting: string
 }
 
@@ -87,7 +87,7 @@ class Translation {
           scale: numberJson(logical.scale),
           precision: numberJson(logical.precision ?? UNKNOWN_PRECISION),
         }
-        const logicalType = decimal ? 'decimal' : LOGICAL_TYPES.get(schema.name ?? '')
+        const logicalType = decimal ? 'decimal' : logicalName(schema)
         const attributes = { ...decimal, ...meta, ...(logicalType && { logicalType }) }
         const type = KINDS[schema.type]
         return Object.keys(attributes).length === 0 ? type : { type, ...attributes }
@@ -136,6 +136,11 @@ class Translation {
       ...(given !== undefined && { default: given }),
     }
   }
+}
+
+/** A logical type that Connect lacks is read with a name such as `avro.timestamp-micros`. */
+function logicalName({ name = '' }: Schema): string | undefined {
+  return LOGICAL_TYPES.get(name) ?? /^avro\.([a-z-]+)$/.exec(name)?.[1]
 }
 
 function metaData(schema: Schema): Attributes {

@@ -2,11 +2,10 @@ import { isExactObject } from '../../../../base/json/exact-json.ts'
 import type { Clock } from '../../../../env/env.ts'
 import type { SinkRecord } from '../../data/record.ts'
 import type { Data } from '../../data/schema.ts'
-import type { Config } from '../../plugins/definition.ts'
-import type { Content, StartContent } from '../content.ts'
+import type { Content } from '../content.ts'
 import { Lines } from '../lines.ts'
 import { rowWriter } from '../row-writer.ts'
-import { type AddedColumn, addedColumnsOf } from '../settings.ts'
+import type { AddedColumn } from '../settings.ts'
 import type { SharedState, Warn } from '../shared-state.ts'
 import { fullnessOf } from './cells.ts'
 import { type ColumnType, MIXED, merged, NULL } from './column-type.ts'
@@ -17,6 +16,8 @@ import { TopicColumns } from './topic-columns.ts'
 
 interface Shared {
   readonly added: readonly AddedColumn[]
+  /** Their folders have their own values. */
+  readonly partitionFields: readonly string[]
   readonly clock: Clock
   /** A file begins with the latest types of its topic, so that files seldom differ. */
   readonly columns: TopicColumns
@@ -24,13 +25,24 @@ interface Shared {
   write(data: Data): string
 }
 
-export function parquet(config: Config, clock: Clock, state: SharedState): StartContent {
-  const added = addedColumnsOf(config)
+export function parquet(
+  added: readonly AddedColumn[],
+  partitionFields: readonly string[],
+  clock: Clock,
+  state: SharedState,
+): (key: string, topic: string) => Content {
   const columns = new TopicColumns(
     state,
     added.map(({ name }) => name),
   )
-  const shared: Shared = { added, clock, columns, warn: state.warn, write: rowWriter(ROW_STYLE) }
+  const shared: Shared = {
+    added,
+    partitionFields,
+    clock,
+    columns,
+    warn: state.warn,
+    write: rowWriter(ROW_STYLE),
+  }
   return (key, topic) => new ParquetContent(shared, key, topic)
 }
 
@@ -66,7 +78,7 @@ class ParquetContent implements Content {
     return this.#isFull(this.count, this.sizeBytes)
   }
 
-  add(record: SinkRecord, mayRefuse: boolean): boolean {
+  prepare(record: SinkRecord, mayRefuse: boolean): (() => void) | undefined {
     const { added, write } = this.#shared
     const row = rowOf(record.value)
     const parts = [row]
@@ -76,9 +88,18 @@ class ParquetContent implements Content {
       parts.push(data)
       line += `,${write(data)}`
     }
-    if (!parts.every(this.#isHeld) && !this.#widen(parts, mayRefuse)) return false
-    this.#lines.add(`${line}]`)
-    return true
+    const add = () => this.#lines.add(`${line}]`)
+    if (parts.every(this.#isHeld)) return add
+    const types = this.#widened(parts, mayRefuse)
+    if (types === undefined) return undefined
+    return () => {
+      if (types.some((type, index) => type !== this.#types[index])) this.#isFull = undefined
+      this.#types = types
+      this.#declared = parts.map(({ schema }, at) =>
+        schema ? declaredType(schema) : this.#declared[at],
+      )
+      add()
+    }
   }
 
   encode(): Promise<Buffer> {
@@ -95,6 +116,7 @@ class ParquetContent implements Content {
     if (type.kind !== 'struct') return
     const folders = `/${this.#key.slice(0, this.#key.lastIndexOf('/'))}`.toLowerCase()
     for (const name of type.fields.keys()) {
+      if (this.#shared.partitionFields.includes(name)) continue
       if (!folders.includes(`/${name.toLowerCase()}=`)) continue
       const text =
         'is hidden by a folder of its name, unless you read with hive_partitioning = false'
@@ -108,7 +130,7 @@ class ParquetContent implements Content {
     return schema === null ? holds(type, value) : declaredType(schema) === this.#declared[index]
   }
 
-  #widen(parts: readonly Data[], mayRefuse: boolean): boolean {
+  #widened(parts: readonly Data[], mayRefuse: boolean): ColumnType[] | undefined {
     let hasConflict = false
     const conflict = (next: ColumnType) => {
       // The types of earlier files bind no record.
@@ -122,13 +144,7 @@ class ParquetContent implements Content {
         ? merged(old, inferredType(value), () => MIXED)
         : merged(old, declaredType(schema), conflict)
     })
-    if (hasConflict && mayRefuse) return false
-    if (types.some((type, index) => type !== this.#types[index])) this.#isFull = undefined
-    this.#types = types
-    this.#declared = parts.map(({ schema }, at) =>
-      schema ? declaredType(schema) : this.#declared[at],
-    )
-    return true
+    return hasConflict && mayRefuse ? undefined : types
   }
 }
 

@@ -4,7 +4,7 @@ import { expect, it } from 'vitest'
 import type { JsonObject } from '../../../../../src/base/json/json.ts'
 import { type ObjectStore, ObjectStoreError } from '../../../../../src/env/object-store.ts'
 import { FencedError, RetriableError } from '../../../../../src/services/connect/errors.ts'
-import { JSON_LINES, placeOf, recordAt, sinkOf } from './sink-in-test.ts'
+import { byField, JSON_LINES, placeOf, recordAt, sinkOf, WITH_TOMBSTONES } from './sink-in-test.ts'
 
 const END = 40
 
@@ -13,8 +13,10 @@ const run = fc.record({
   flushSize: fc.integer({ min: 1, max: 12 }),
   batchSize: fc.integer({ min: 1, max: 25 }),
   isGzip: fc.boolean(),
+  field: fc.constantFrom(undefined, 'by2', 'by5'),
+  maxOpenFiles: fc.integer({ min: 1, max: 6 }),
   /** How many writes succeed, of state and files. */
-  writes: fc.nat(6),
+  writes: fc.nat(12),
   /** Whether a write of the state that fails has taken effect. */
   isStateStored: fc.boolean(),
   /** Whether the uploads that fail take effect at the very end, as those of a zombie do. */
@@ -29,6 +31,7 @@ const LAST = { flushSize: 1, batchSize: 9, writes: Infinity, compacted: [] }
 it('puts each record in exactly one file, whatever happens to the workers', async () => {
   const holds = async (
     runs: readonly (typeof run extends fc.Arbitrary<infer Run> ? Run : never)[],
+    hasKeys: boolean,
   ) => {
     const objects = new Map<string, Buffer>()
     const late: [string, Buffer][] = []
@@ -54,6 +57,9 @@ it('puts each record in exactly one file, whatever happens to the workers', asyn
         'flush.size': `${now.flushSize}`,
         's3.compression.type': now.isGzip ? 'gzip' : 'none',
         'behavior.on.null.values': 'ignore',
+        'partitioner.max.open.files': `${now.maxOpenFiles}`,
+        ...(now.field && byField(now.field)),
+        ...(hasKeys && WITH_TOMBSTONES),
       }
       const sink = await sinkOf(config, {
         openStore: async () => store as ObjectStore,
@@ -71,7 +77,7 @@ it('puts each record in exactly one file, whatever happens to the workers', asyn
           const next = Math.min(from + now.batchSize, END)
           const records = offsets(from, next)
             .filter((offset) => !removed.has(offset))
-            .map((offset) => recordAt(offset, isTombstone(offset) ? 'null' : `${offset}`))
+            .map(recordOf)
           const [stored] = await sink.put({ records, positions: [{ ...placeOf(0), offset: next }] })
           if (now.commits) committed = stored!.offset
         }
@@ -80,16 +86,24 @@ it('puts each record in exactly one file, whatever happens to the workers', asyn
       }
     }
     for (const all of [objects, new Map([...objects, ...late])]) {
-      const found = [...all].flatMap(([key, body]) => numbersIn(key, body)).sort((a, b) => a - b)
-      const expected = offsets(0, END).filter(
-        (offset) => !isTombstone(offset) && (!removed.has(offset) || found.includes(offset)),
-      )
-      expect(found).toEqual(expected)
+      const expectOnce = (areKeys: boolean) => {
+        const files = [...all].filter(([key]) => key.includes('.keys.') === areKeys)
+        const found = files.flatMap(([key, body]) => numbersIn(key, body)).sort((a, b) => a - b)
+        const expected = offsets(0, END).filter(
+          (n) => (areKeys || !isTombstone(n)) && (!removed.has(n) || found.includes(n)),
+        )
+        expect(found).toEqual(expected)
+      }
+      expectOnce(false)
+      if (hasKeys) expectOnce(true)
     }
   }
-  await fc.assert(fc.asyncProperty(fc.array(run, { minLength: 1, maxLength: 6 }), holds), {
-    numRuns: Number(process.env['OTTLA_TEST_RUNS'] ?? 100),
-  })
+  await fc.assert(
+    fc.asyncProperty(fc.array(run, { minLength: 1, maxLength: 6 }), fc.boolean(), holds),
+    {
+      numRuns: Number(process.env['OTTLA_TEST_RUNS'] ?? 100),
+    },
+  )
 })
 
 const isTombstone = (offset: number) => offset % 7 === 3
@@ -97,9 +111,17 @@ const isTombstone = (offset: number) => offset % 7 === 3
 const offsets = (from: number, next: number) =>
   Array.from({ length: next - from }, (_, n) => from + n)
 
+function recordOf(n: number) {
+  const record = recordAt(n, JSON.stringify({ n, by2: n % 2, by5: (n >> 1) % 5 }))
+  return { ...(isTombstone(n) ? recordAt(n, 'null') : record), key: record.value }
+}
+
+/** A record in the wrong folder gives NaN. */
 function numbersIn(key: string, body: Buffer): number[] {
+  const [, field, value] = /(by\d)=(\d)/.exec(key) ?? []
   return String(key.endsWith('.gz') ? gunzipSync(body) : body)
     .trim()
     .split('\n')
-    .map(Number)
+    .map((line) => JSON.parse(line))
+    .map((row) => (field === undefined || `${row[field]}` === value ? row.n : Number.NaN))
 }

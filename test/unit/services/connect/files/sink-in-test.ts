@@ -12,6 +12,18 @@ import type { SinkContext } from '../../../../../src/services/connect/plugins/ta
 import { settingsOf } from '../open-plugins.ts'
 
 export const JSON_LINES = { 'format.class': 'io.confluent.connect.s3.format.json.JsonFormat' }
+export const AVRO = { 'format.class': 'io.confluent.connect.s3.format.avro.AvroFormat' }
+export const RAW = { 'format.class': 'io.confluent.connect.s3.format.bytearray.ByteArrayFormat' }
+export const WITH_TOMBSTONES = {
+  'store.kafka.keys': 'true',
+  'keys.format.class': JSON_LINES['format.class'],
+  'behavior.on.null.values': 'write',
+}
+
+export const byField = (names: string) => ({
+  'partitioner.class': 'io.confluent.connect.storage.partitioner.FieldPartitioner',
+  'partition.field.name': names,
+})
 
 /** Text is JSON without a schema. */
 export function recordAt(offset: number, value: Data | string, partition = 0): SinkRecord {

@@ -17,9 +17,12 @@ import { refuse, S3Server } from '../../../../s3-server.ts'
 import { optional, struct } from '../all-types.ts'
 import { problemsOf } from '../open-plugins.ts'
 import {
+  AVRO,
+  byField,
   connectorInMemory,
   JSON_LINES,
   placeOf,
+  RAW,
   recordAt,
   sinkOf,
   writeAll,
@@ -280,7 +283,17 @@ describe('bad input', () => {
     [{ 'store.url': 'http://user:secret@store', 's3.bucket.name': 'b' }, 'store.url'],
     [{ 'store.url': 'http://store', 's3.bucket.name': 's3://b' }, 's3.bucket.name'],
     [{ timezone: 'Mars' }, 'timezone'],
-    [{ 'format.class': 'io.confluent.connect.s3.format.avro.AvroFormat' }, 'format.class'],
+    [{ ...AVRO, 'avro.codec': 'bzip2' }, 'avro.codec'],
+    [{ ...AVRO, 's3.compression.type': 'gzip' }, 'format.class'],
+    [{ ...AVRO, 'ottla.key.field': 'k' }, 'ottla.key.field'],
+    [{ ...RAW, 'format.bytearray.extension': '/../x' }, 'format.bytearray.extension'],
+    [byField(''), 'partition.field.name'],
+    [byField('../a'), 'partition.field.name'],
+    [{ 'tombstone.encoded.partition': '..' }, 'tombstone.encoded.partition'],
+    [{ 'behavior.on.null.values': 'write' }, 'store.kafka.keys'],
+    [{ 's3.ssea.name': 'AES256' }, 's3.ssea.name'],
+    [{ 's3.sse.kms.key.id': 'k' }, 's3.sse.kms.key.id'],
+    [{ 's3.object.tagging.key.value.pairs': 'a' }, 's3.object.tagging.key.value.pairs'],
     [{ 'ottla.key.field': 'k', 'ottla.offset.field': 'K' }, 'ottla.key.field'],
     [
       {

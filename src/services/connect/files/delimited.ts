@@ -1,3 +1,4 @@
+/** The formats with one record after the other: JSON Lines, and raw values. */
 import { promisify } from 'node:util'
 import { gzip } from 'node:zlib'
 import { quoted } from '../data/json-text.ts'
@@ -8,40 +9,64 @@ import type { Config } from '../plugins/definition.ts'
 import type { Content } from './content.ts'
 import { Lines } from './lines.ts'
 import { rowWriter } from './row-writer.ts'
-import { addedColumnsOf } from './settings.ts'
+import type { AddedColumn } from './settings.ts'
 
-/** Returns what begins a file with a line of JSON for each record. */
-export function jsonLines(config: Config): (key: string) => Content {
-  const lineOf = lineWriter(config)
+type Start = (isGzip: boolean) => Content
+
+export function jsonLines(config: Config, added: readonly AddedColumn[]): Start {
+  const lineOf = lineWriter(config, added)
+  return delimited(config, (record, lines) => {
+    const line = lineOf(record)
+    return () => lines.add(line)
+  })
+}
+
+/** `converter` is the setting that must give bytes. */
+export function rawValues(config: Config, converter: string): Start {
+  const separator = Buffer.from(config['format.bytearray.separator'] ?? '\n')
+  return delimited(config, ({ value: { value } }, lines) => {
+    if (!Buffer.isBuffer(value)) {
+      throw new DataError(
+        `ByteArrayFormat writes only bytes: set ${converter} to org.apache.kafka.connect.converters.ByteArrayConverter`,
+      )
+    }
+    return () => {
+      lines.addBytes(value)
+      lines.addBytes(separator)
+    }
+  })
+}
+
+function delimited(
+  config: Config,
+  prepare: (record: SinkRecord, lines: Lines) => () => void,
+): Start {
   const level = Number(config['s3.compression.level'] ?? -1)
-  return (key) => {
+  return (isGzip) => {
     const lines = new Lines()
     return {
-      get count() {
-        return lines.count
-      },
       get sizeBytes() {
         return lines.sizeBytes
       },
       isFull: false,
-      add(record) {
-        lines.add(lineOf(record))
-        return true
-      },
+      prepare: (record) => prepare(record, lines),
       async encode() {
         const bytes = Buffer.concat(lines.take())
-        return key.endsWith('.gz') ? promisify(gzip)(bytes, { level }) : bytes
+        return isGzip ? promisify(gzip)(bytes, { level }) : bytes
       },
     }
   }
 }
 
-function lineWriter(config: Config): (record: SinkRecord) => string {
+function lineWriter(
+  config: Config,
+  columns: readonly AddedColumn[],
+): (record: SinkRecord) => string {
   const write = rowWriter({
     hasNumericDecimals: config['json.decimal.format'] === 'NUMERIC',
     replacesNullWithDefault: false,
   })
-  const added = addedColumnsOf(config).map((each) => ({ label: `${quoted(each.name)}:`, ...each }))
+  const added = columns.map((each) => ({ label: `${quoted(each.name)}:`, ...each }))
   if (added.length === 0) return (record) => write(record.value)
   return (record) => {
     const value = write(record.value)
