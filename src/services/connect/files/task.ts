@@ -31,6 +31,7 @@ import type { RecordFile } from './record-file.ts'
 import { Recovery } from './recovery.ts'
 import { MAX_OPEN_FILES, storeSettingsOf, TAGS_KEY } from './settings.ts'
 import { SharedState } from './shared-state.ts'
+import { withoutStandIns } from './stand-ins.ts'
 
 /** Limits the buffered records of all partitions, as JSON. Beyond it, the largest files end. */
 const MAX_WAITING_BYTES = 128 * 1024 * 1024
@@ -152,7 +153,7 @@ class FileSink implements SinkTask {
     const files = this.#filesOf(record.origin)
     const before = files.sizeBytes
     try {
-      files.add(record)
+      files.add(withoutStandIns(record, this.#shared.warn))
     } catch (error) {
       if (error instanceof DataError) return error
       throw error

@@ -149,6 +149,26 @@ it('keys and headers lie beside their values, line by line', async () => {
   expect(connector.status.warnings).toEqual([expect.stringMatching(/"h" .* base64/)])
 })
 
+it('what the Postgres source marks as invented is null, or the status names it', async () => {
+  const row = struct({ a: optional('int8'), b: optional('int8', { isOptional: false }) })
+  const text = optional('string')
+  const schema = struct({ before: row, after: row, op: text, source: text })
+  const marks = bytes('{"null":["a"],"beforeAbsent":["b"],"unchanged":["c"]}')
+  const records = recordsOf([
+    { schema, value: [[1, 0], [0, 2], 'u', null] },
+    '{"before":{"a":1,"b":0},"after":{"a":0,"b":2},"op":"u","source":null}',
+    { schema: row, value: [0, 2] },
+    '{"a":1,"b":0,"__deleted":"true"}',
+  ]).map((record) => ({ ...record, headers: [{ key: '__ottla.columns', data: marks }] }))
+  expect((await write(records, {}))['partition=0/0.json']?.trim().split('\n')).toEqual([
+    '{"before":{"a":1,"b":0},"after":{"a":null,"b":2},"op":"u","source":null}',
+    '{"before":{"a":1,"b":null},"after":{"a":null,"b":2},"op":"u","source":null}',
+    '{"a":null,"b":2}',
+    '{"a":1,"b":null,"__deleted":"true"}',
+  ])
+  expect(connector.status.warnings.join()).toMatch(/"c" .* REPLICA IDENTITY.*"b" .* a zero/)
+})
+
 describe('schema.compatibility', () => {
   const schemaOf = (...fields: object[]) => {
     const schema = JSON.stringify({ type: 'record', name: 'Order', fields })

@@ -1,0 +1,64 @@
+/**
+ * Debezium's events can have a default or a zero where the row has none. Ottla's source names those
+ * fields in a header: docs/reference/postgres-source-header.md.
+ */
+import { type ExactObject, isExactObject } from '../../../base/json/exact-json.ts'
+import { isObject, type Json, parsedJson } from '../../../base/json/json.ts'
+import { memberOf } from '../data/members.ts'
+import type { SinkRecord } from '../data/record.ts'
+import type { Data, Schema, Value } from '../data/schema.ts'
+import type { Warn } from './shared-state.ts'
+
+/** The fields to make null, by the row that has them: `after`, `before`, or `FLAT`. */
+type Rows = ReadonlyMap<string, ReadonlySet<string>>
+
+const HEADER = '__ottla.columns'
+const FLAT = ''
+
+/** Puts null in place of the stand-ins, and warns of each that must stay. */
+export function withoutStandIns(record: SinkRecord, warn: Warn): SinkRecord {
+  const { topic, headers, value: data } = record
+  const bytes = headers.findLast(({ key }) => key === HEADER)?.data.value
+  const header = Buffer.isBuffer(bytes) ? parsedJson(bytes.toString()) : undefined
+  if (!isObject(header)) return record
+  const named = (...lists: string[]) => new Set(lists.flatMap((list) => namesIn(header[list])))
+  for (const name of named('unchanged')) {
+    warn(topic, name, 'lacks its value after updates that leave it: set REPLICA IDENTITY FULL')
+  }
+  const [after, before] = [named('null', 'unconverted'), named('beforeNull', 'beforeAbsent')]
+  if (after.size + before.size === 0) return record
+  const isEnvelope = ['op', 'source', 'after'].every((name) => memberOf(data, name))
+  const isDeleted = String(memberOf(data, '__deleted')?.value) === 'true'
+  const rows = isEnvelope ? { after, before } : { [FLAT]: isDeleted ? before : after }
+  const stays = (name: string) =>
+    warn(topic, name, 'has a zero or its default where Postgres has sent no value, as in a delete')
+  return { ...record, value: withNulls(data, new Map(Object.entries(rows)), stays) }
+}
+
+function withNulls(data: Data, rows: Rows, stays: (name: string) => void): Data {
+  const inObject = (object: ExactObject, row: string): ExactObject =>
+    Object.fromEntries(
+      Object.entries(object).map(([name, value]) => {
+        if (rows.get(row)?.has(name)) return [name, null]
+        const isRow = row === FLAT && rows.has(name) && isExactObject(value)
+        return [name, isRow ? inObject(value, name) : value]
+      }),
+    )
+  const inStruct = (struct: Schema, values: Value, row: string): Value => {
+    if (struct.type !== 'struct' || !Array.isArray(values)) return values
+    return struct.fields.map(({ name, schema }, at) => {
+      if (rows.get(row)?.has(name)) {
+        if (schema.isOptional) return null
+        stays(name)
+      }
+      return row === FLAT && rows.has(name) ? inStruct(schema, values[at], name) : values[at]
+    })
+  }
+  const { schema, value } = data
+  if (schema !== null) return { schema, value: inStruct(schema, value, FLAT) }
+  return isExactObject(value) ? { schema, value: inObject(value, FLAT) } : data
+}
+
+function namesIn(json: Json | undefined): string[] {
+  return Array.isArray(json) ? json.filter((name) => typeof name === 'string') : []
+}
