@@ -3,12 +3,14 @@ import { groupBy } from '../../../base/group-by.ts'
 import type { Config, ConfigKey, PluginDefinition } from '../plugins/definition.ts'
 import { HIDDEN } from '../plugins/values.ts'
 import { COMMON_KEYS } from '../validation/common-keys.ts'
+import { OF_DEFAULT_GROUP } from '../validation/topic-groups.ts'
 import type { Validation } from '../validation/validate.ts'
 import type { KeyData, ValidationData } from './data.ts'
 
 export function keysData({ type, keys }: PluginDefinition): KeyData[] {
   if (type !== 'source' && type !== 'sink') return keys.map((key) => keyData(key, null, -1))
-  const all = new Map([...COMMON_KEYS[type].keys, ...keys].map((key) => [key.name, key]))
+  const common = [...COMMON_KEYS[type].keys, ...(type === 'source' ? OF_DEFAULT_GROUP : [])]
+  const all = new Map([...common, ...keys].map((key) => [key.name, key]))
   return grouped([...all.values()])
 }
 

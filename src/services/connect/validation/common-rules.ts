@@ -3,24 +3,18 @@
 import type { Config, Problem } from '../plugins/definition.ts'
 import { CONNECTOR_NAME, TOPIC_NAME } from '../plugins/names.ts'
 import { hasPlaceholder, listIn } from '../plugins/values.ts'
-import { TOPIC_CREATION } from './common-keys.ts'
 import { invalid } from './read-keys.ts'
 import type { Settings } from './settings.ts'
 import { topicPattern } from './topic-pattern.ts'
 
 const DEAD_LETTERS = 'errors.deadletterqueue.topic.name'
 const DEAD_LETTER_REPLICAS = 'errors.deadletterqueue.topic.replication.factor'
-const COUNTS = [
-  `${TOPIC_CREATION}partitions`,
-  `${TOPIC_CREATION}replication.factor`,
-  DEAD_LETTER_REPLICAS,
-]
 const TOPIC_RULE = `The name of a topic has ${TOPIC_NAME.rule}`
 
 export function commonSettings(
   config: Config,
-  topicConfigs: Config,
-): Pick<Settings, 'name' | 'topics' | 'topicsRegex' | 'errors' | 'topicCreation'> {
+  topicGroups: Settings['topicGroups'],
+): Pick<Settings, 'name' | 'topics' | 'topicsRegex' | 'errors' | 'topicGroups'> {
   const topic = config[DEAD_LETTERS]
   const replicationFactor = Number(config[DEAD_LETTER_REPLICAS])
   const hasHeaders = config['errors.deadletterqueue.context.headers.enable'] === 'true'
@@ -34,17 +28,13 @@ export function commonSettings(
       logsOrigin: config['errors.log.include.messages'] === 'true',
       deadLetters: topic ? { topic, replicationFactor, hasHeaders } : undefined,
     },
-    topicCreation: {
-      partitions: Number(config[`${TOPIC_CREATION}partitions`] ?? -1),
-      replicationFactor: Number(config[`${TOPIC_CREATION}replication.factor`] ?? -1),
-      configs: topicConfigs,
-    },
+    topicGroups,
   }
 }
 
 export function commonProblems(config: Config, isSink: boolean): Problem[] {
-  const zeros = COUNTS.filter((key) => config[key] === '0')
-  const problems = zeros.map((key) => invalid(key, '0', 'Expected at least 1, or -1'))
+  const isZero = config[DEAD_LETTER_REPLICAS] === '0'
+  const problems = isZero ? [invalid(DEAD_LETTER_REPLICAS, '0', 'Expected at least 1, or -1')] : []
   const { name } = config
   if (name !== undefined && !CONNECTOR_NAME.pattern.test(name)) {
     problems.push(invalid('name', JSON.stringify(name), `Expected ${CONNECTOR_NAME.rule}`))

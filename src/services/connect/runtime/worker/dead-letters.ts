@@ -3,6 +3,7 @@ import type { ReceivedRecord } from '../../../../client/received-records.ts'
 import { MIB } from '../../../../config/keys/row.ts'
 import { ConnectError, DataError } from '../../errors.ts'
 import type { Settings } from '../../validation/settings.ts'
+import { codecOf } from './client-options.ts'
 import type { Stage } from './conversion.ts'
 import { OutputTopics } from './output-topics.ts'
 import type { RunContext } from './run.ts'
@@ -31,7 +32,8 @@ export class DeadLetters {
       const replicationFactor = Math.min(options.replicationFactor, nodes.length)
       return { partitionCount: 1, replicationFactor }
     })
-    this.#producer = new Producer(client, { createsTopics: false, bufferBytes: 4 * MIB })
+    const codec = codecOf(run.context.config)
+    this.#producer = new Producer(client, { createsTopics: false, bufferBytes: 4 * MIB, codec })
   }
 
   /** Resolves when it is stored. */

@@ -12,9 +12,8 @@ import { deny } from '../../../jobs/rights.ts'
 import { ConnectError, DataError } from '../../errors.ts'
 import { TOPIC_NAME } from '../../plugins/names.ts'
 import { shortened } from '../../plugins/values.ts'
+import { COMPRESSION_KEY, REQUEST_SIZE_KEY } from '../../validation/client-overrides.ts'
 import type { RunContext } from './run.ts'
-
-export const COMPRESSION_KEY = 'producer.override.compression.type'
 
 /** A transform may take the name of a topic from the data. */
 const MAX_TOPICS = 10_000
@@ -23,19 +22,21 @@ const DEFAULT_LEVEL = -1
 /** The topics that a connector writes to, which it may learn of only from its records. */
 export class OutputTopics {
   readonly #run: RunContext
-  readonly #shape: () => Promise<Omit<TopicToCreate, 'name'>>
+  readonly #shape: (topic: string) => Promise<Omit<TopicToCreate, 'name'>>
+  readonly #maxRequestBytes: number
   /** Their max.message.bytes. */
   readonly #maxBytes = new Map<string, number>()
 
   /** `shape` is asked when one must be created. */
-  constructor(run: RunContext, shape: () => Promise<Omit<TopicToCreate, 'name'>>) {
+  constructor(run: RunContext, shape: (topic: string) => Promise<Omit<TopicToCreate, 'name'>>) {
     this.#run = run
     this.#shape = shape
+    this.#maxRequestBytes = Number(run.context.config[REQUEST_SIZE_KEY] ?? Infinity)
   }
 
   /** Whether `admit` is sure to accept it at once. */
   takes(record: RecordToSend): boolean {
-    return sizeOf(record) <= (this.#maxBytes.get(record.topic) ?? 0)
+    return sizeOf(record) <= Math.min(this.#maxBytes.get(record.topic) ?? 0, this.#maxRequestBytes)
   }
 
   /** Resolves when its topic is there. Rejects with `DataError` if that would refuse it. */
@@ -43,6 +44,9 @@ export class OutputTopics {
     const { topic } = record
     if (!this.#maxBytes.has(topic)) await this.#open(topic)
     if (this.takes(record)) return
+    if (sizeOf(record) > this.#maxRequestBytes) {
+      throw new DataError(`it has ${sizeOf(record)} bytes. Raise ${REQUEST_SIZE_KEY}`)
+    }
     // The limit may have been raised since.
     const maxBytes = await this.#learnLimit(topic)
     const bytes = this.#storedBytes(record)
@@ -67,7 +71,7 @@ export class OutputTopics {
     deny(await refusal('write', topic))
     if (!(await topicExists(client, topic))) {
       deny(await refusal('create', topic))
-      await createAndAwait(client, { name: topic, ...(await this.#shape()) })
+      await createAndAwait(client, { name: topic, ...(await this.#shape(topic)) })
       context.logger.info({ topic }, 'a connector has created a topic')
     }
     await this.#learnLimit(topic)

@@ -8,8 +8,10 @@ import {
 import { MINUTE_MS } from '../../../../config/keys/row.ts'
 import { ConnectError } from '../../errors.ts'
 import type { OpenedPartition, SinkTask } from '../../plugins/task.ts'
+import { RESET_KEY } from '../../validation/client-overrides.ts'
 import type { Entry } from '../entries.ts'
 import { groupOf } from '../names.ts'
+import { isolationOf } from './client-options.ts'
 import type { RunContext } from './run.ts'
 import type { InputPartition } from './subscription.ts'
 
@@ -22,7 +24,6 @@ interface Input extends InputPartition, OpenedPartition {
 
 /** A group without members forgets an offset some days after its last commit. */
 const RENEWAL_MS = 60 * MINUTE_MS
-const RESET_KEY = 'consumer.override.auto.offset.reset'
 
 export const HOW_TO_MOVE = 'stop the connector, change or reset its offsets, and resume it'
 
@@ -57,7 +58,7 @@ export class SinkPositions {
     )
     const time = OffsetTime[context.config[RESET_KEY] === 'latest' ? 'latest' : 'earliest']
     const questions = partitions.map((each) => ({ time, ...each }))
-    const starts = byPartition(await listOffsets(client, questions, 'read_committed'))
+    const starts = byPartition(await listOffsets(client, questions, isolationOf(context.config)))
     const entries: Entry[] = []
     const inputs = partitions.map((partition): Input => {
       const key = partitionKey(partition)

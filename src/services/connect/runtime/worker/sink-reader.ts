@@ -1,4 +1,5 @@
 import type { KafkaClient } from '../../../../client/kafka-client.ts'
+import type { IsolationLevel } from '../../../../client/offsets.ts'
 import { Reader } from '../../../../client/reader.ts'
 import type { ReceivedRecord } from '../../../../client/received-records.ts'
 import { type Position, partitionKey } from '../../../../client/topic-partition.ts'
@@ -24,15 +25,17 @@ const MAX_WAIT_MS = 5_000
 /** Estimated memory of a record without its bytes. */
 const OVERHEAD_BYTES = 200
 
-/** Reads the committed records of a sink in batches, and never past a gap. It must be closed. */
+/** Reads the records of a sink in batches, and never past a gap. It must be closed. */
 export class SinkReader {
   readonly #client: KafkaClient
+  readonly #isolation: IsolationLevel
   readonly #positions = new Map<string, Position>()
   #reader: Reader | undefined
   #interrupt = () => {}
 
-  constructor(client: KafkaClient) {
+  constructor(client: KafkaClient, isolation: IsolationLevel) {
     this.#client = client
+    this.#isolation = isolation
   }
 
   /** Reads these partitions too. */
@@ -41,7 +44,7 @@ export class SinkReader {
     // The old one's long poll would hold up the first fetch.
     this.#reader?.close()
     this.#reader = new Reader(this.#client, {
-      isolation: 'read_committed',
+      isolation: this.#isolation,
       reset: 'earliest',
       maxWaitMs: MAX_WAIT_MS,
       maxBytes: FETCH_BYTES,

@@ -6,6 +6,7 @@ import type { SinkRecord } from '../../data/record.ts'
 import { DataError, FencedError } from '../../errors.ts'
 import type { SinkBatch, SinkContext, SinkTask, StartSink } from '../../plugins/task.ts'
 import type { Entry } from '../entries.ts'
+import { isolationOf } from './client-options.ts'
 import { closing } from './closing.ts'
 import type { Stage } from './conversion.ts'
 import { DeadLetters } from './dead-letters.ts'
@@ -53,7 +54,7 @@ class SinkRun {
     this.#run = run
     this.#subscription = new Subscription(run)
     this.#positions = new SinkPositions(run)
-    this.#reader = new SinkReader(client)
+    this.#reader = new SinkReader(client, isolationOf(context.config))
     this.#deadLetters =
       isTolerant && deadLetters
         ? { letters: new DeadLetters(run, deadLetters), originals: new OriginalRecords(client) }
@@ -142,7 +143,9 @@ class SinkRun {
       this.#changedMs = context.clock.monotonicMs()
     }
     const questions = partitions.map((each) => ({ time: OffsetTime.latest, ...each }))
-    reporter.lag = this.#positions.lag(await listOffsets(client, questions, 'read_committed'))
+    reporter.lag = this.#positions.lag(
+      await listOffsets(client, questions, isolationOf(context.config)),
+    )
     reporter.changed()
     const nowMs = context.clock.monotonicMs()
     this.#refreshMs =

@@ -2,6 +2,7 @@ import type { RecordToSend } from '../../../../client/producer.ts'
 import { endOfTurn } from '../../../../env/pause.ts'
 import { DataError, RetriableError } from '../../errors.ts'
 import type { SourceBatch, SourceOffset, SourceTask, StartSource } from '../../plugins/task.ts'
+import { groupFinder } from '../../validation/topic-groups.ts'
 import type { Entry } from '../entries.ts'
 import type { Commit, Send } from '../writer.ts'
 import { closing } from './closing.ts'
@@ -37,15 +38,18 @@ class SourceRun {
   #dueMs = 0
 
   constructor(run: RunContext, source: SourceTask) {
-    const { partitions, replicationFactor, configs } = run.task.plan.topicCreation
+    const groupOf = groupFinder(run.task.plan.topicGroups)
     this.#run = run
     this.#source = source
     this.#queue = new SourceQueue(run.context.clock)
-    this.#topics = new OutputTopics(run, async () => ({
-      partitionCount: partitions,
-      replicationFactor,
-      configs: new Map(Object.entries(configs)),
-    }))
+    this.#topics = new OutputTopics(run, async (topic) => {
+      const { partitions = -1, replicationFactor = -1, configs = {} } = groupOf(topic) ?? {}
+      return {
+        partitionCount: partitions,
+        replicationFactor,
+        configs: new Map(Object.entries(configs)),
+      }
+    })
   }
 
   async untilEnd(): Promise<void> {

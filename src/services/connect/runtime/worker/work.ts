@@ -1,4 +1,3 @@
-import type { ProducerOptions } from '../../../../client/producer.ts'
 import { JobError } from '../../../jobs/messages.ts'
 import type { Work, WorkerContext } from '../../../jobs/serve-parent.ts'
 import { openConverter } from '../../converters/open.ts'
@@ -8,11 +7,12 @@ import { AllowedHosts } from '../limits/hosts.ts'
 import { type Redact, redacting } from '../limits/redact.ts'
 import type { ConnectorTypes, Plugin, Task, TaskSettings } from '../task.ts'
 import { Writer } from '../writer.ts'
+import { codecOf } from './client-options.ts'
 import { Conversion, type Steps } from './conversion.ts'
 import { failureOf } from './failures.ts'
 import { guardedStores } from './guarded-stores.ts'
-import { COMPRESSION_KEY } from './output-topics.ts'
 import { Reporter } from './reporter.ts'
+import { retrying } from './retries.ts'
 import type { RunContext, WorkerDependencies } from './run.ts'
 import { runSink } from './sink-run.ts'
 import { runSource } from './source-run.ts'
@@ -20,7 +20,6 @@ import { UsedTopics } from './used-topics.ts'
 
 /** The time for a last commit. The node kills the process a second later. */
 const STOP_MS = 2_000
-const CODECS: readonly ProducerOptions['codec'][] = ['gzip', 'snappy', 'lz4', 'zstd']
 
 /** Returns what runs a connector in its own process. */
 export function workWith(dependencies: WorkerDependencies): Work<ConnectorTypes> {
@@ -50,9 +49,8 @@ async function runConnector(
   const { clock } = client.world
   const ending = new AbortController()
   stopping.addEventListener('abort', () => clock.after(STOP_MS, () => ending.abort()))
-  const codec = CODECS.find((each) => each === connector.config[COMPRESSION_KEY])
   const [writer, { clusterId }, plugin] = await Promise.all([
-    Writer.takeOver(client, name, codec, task.counts.written > 0),
+    Writer.takeOver(client, name, codecOf(connector.config), task.counts.written > 0),
     client.withRetries(() => client.metadata([])),
     dependencies.load(connector.className),
   ])
@@ -77,7 +75,12 @@ async function runConnector(
   }
   const steps = await stepsOf(task.plan, context, dependencies)
   if (stopping.aborted) return
-  const conversion = new Conversion(steps, clock)
+  const retried = (step: Steps['key']) => ({
+    ...step,
+    converter: retrying(step.converter, { context, reporter, stopping }),
+  })
+  const [key, value] = [retried(steps.key), retried(steps.value)]
+  const conversion = new Conversion({ ...steps, key, value }, clock)
   const end = (failure?: unknown) => ending.abort(failure)
   const run: RunContext = {
     ...given,

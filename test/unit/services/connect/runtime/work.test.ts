@@ -1,5 +1,9 @@
 /** What a connector's process does, in this process, with plugins that each test writes. */
-import { afterAll, beforeAll, describe, expect, inject, it } from 'vitest'
+import { once } from 'node:events'
+import { createServer } from 'node:http'
+import type { AddressInfo } from 'node:net'
+import { afterAll, beforeAll, describe, expect, inject, it, onTestFinished } from 'vitest'
+import { describeConfigs, ResourceType } from '../../../../../src/client/configs.ts'
 import type { KafkaClient } from '../../../../../src/client/kafka-client.ts'
 import { topicExists } from '../../../../../src/client/topic-existence.ts'
 import { type EmbeddedBroker, startBroker } from '../../../../../src/embed/index.ts'
@@ -23,7 +27,9 @@ import { workWith } from '../../../../../src/services/connect/runtime/worker/wor
 import { Writer } from '../../../../../src/services/connect/runtime/writer.ts'
 import { validate } from '../../../../../src/services/connect/validation/validate.ts'
 import { clusterClient } from '../../../../cluster-client.ts'
+import { HOST } from '../../../../host.ts'
 import { plugins } from '../../../../slow/connect-runtime/plugins.ts'
+import { prefixed } from '../open-plugins.ts'
 
 const REFERENCE = `\${env:PASSWORD}`
 const LIMITS = {
@@ -115,6 +121,85 @@ describe('a source', () => {
   })
 })
 
+/** Runs a source that sends the text to each of the topics. */
+function send(topics: readonly string[], config: Config, text = 'a') {
+  const value = { schema: { type: 'string', isOptional: false }, value: text } as const
+  const records = topics.map((topic) => ({ topic, key: NO_DATA, value, headers: [] }))
+  const batches = [{ records, offset: { partition: {}, offset: {} } }]
+  const nothing = async () => undefined
+  const source = async () => ({
+    poll: async () => batches.shift(),
+    committed: nothing,
+    close: nothing,
+  })
+  return run({ name: topics[0]!, 'connector.class': 'Numbers', ...config }, { source })
+}
+
+it('a new topic has the settings of the first group that includes it', async () => {
+  const groups = prefixed('topic.creation', {
+    groups: 'a, a.b',
+    ...prefixed('default', { partitions: '2', 'retention.ms': '1000000' }),
+    ...prefixed('a', { include: 'x, g.', exclude: 'g2', 'retention.ms': '2000000' }),
+    ...prefixed('a.b', { include: 'g.', partitions: '3' }),
+  })
+  await send(['g1', 'g2', 'g33'], groups)
+  const settingsOf = async (name: string) => {
+    const [configs] = await describeConfigs(client, [{ type: ResourceType.topic, name }])
+    const { topics } = await client.metadata([name])
+    return `${topics[0]?.partitions.length} ${configs?.find((it) => it.name === 'retention.ms')?.value}`
+  }
+  expect(await Promise.all(['g1', 'g2', 'g33'].map(settingsOf))).toEqual([
+    '2 2000000',
+    '3 604800000',
+    '2 1000000',
+  ])
+})
+
+it('max.request.size is the limit of a record', async () => {
+  const upTo = (bytes: number) => ({
+    'producer.override.max.request.size': `${bytes}`,
+    'topic.creation.default.max.message.bytes': '9000000',
+  })
+  const text = 'x'.repeat(5e6)
+  await expect(send(['large'], upTo(5e6), text)).rejects.toThrow('max.request.size')
+  await send(['large'], upTo(6e6), text)
+  expect(await broker.records('large')).toHaveLength(1)
+})
+
+describe('an outage of the registry', () => {
+  async function failing(times: number): Promise<Config> {
+    let asked = 0
+    const server = createServer((_, response) =>
+      response.writeHead(asked++ < times ? 503 : 200).end('{"id":1}'),
+    )
+    await once(server.listen(0, HOST), 'listening')
+    onTestFinished(() => void server.close().closeAllConnections())
+    const url = `http://${HOST}:${(server.address() as AddressInfo).port}`
+    return { 'value.converter': 'AvroConverter', 'value.converter.schema.registry.url': url }
+  }
+
+  it('starts the task again without errors.retry.*', async () => {
+    await expect(send(['restarted'], await failing(Infinity))).rejects.toMatchObject({
+      failure: { kind: 'unavailable' },
+    })
+  })
+
+  it('is waited out, with pauses of at most errors.retry.delay.max.ms', async () => {
+    const retries = prefixed('errors.retry', { timeout: '-1', 'delay.max.ms': '1' })
+    await send(['retried'], { ...(await failing(15)), ...retries })
+    expect(await broker.records('retried')).toHaveLength(1)
+  })
+
+  it('fails the task after errors.retry.timeout, and skips no record', async () => {
+    const errors = prefixed('errors', { 'retry.timeout': '50', tolerance: 'all' })
+    await expect(send(['late'], { ...(await failing(Infinity)), ...errors })).rejects.toMatchObject(
+      {
+        failure: { kind: 'invalid', message: expect.stringMatching(/503.*errors\.retry\.timeout/) },
+      },
+    )
+  })
+})
+
 describe('a sink', () => {
   /** Runs one on a topic of its name with one record, and stops it after that batch. */
   async function runSink(
@@ -145,6 +230,25 @@ describe('a sink', () => {
     await runSink('buffered', {}, async () => [])
     await runSink('stored', {}, async ({ positions }) => positions)
     expect([await groupOffset('buffered'), await groupOffset('stored')]).toEqual([0, 1])
+  })
+
+  it('reads an aborted record with read_uncommitted', async () => {
+    await broker.createTopics([{ name: 'aborted' }])
+    const writer = await Writer.takeOver(client, 'aborting')
+    const aborted = writer.transact(async (send) => {
+      await send([{ topic: 'aborted', key: null, value: Buffer.from('undone') }])
+      const all = () => broker.records('aborted', { isolationLevel: 'read_uncommitted' })
+      await expect.poll(all).toHaveLength(1)
+      throw new Error('undo')
+    })
+    await expect(aborted).rejects.toThrow('undo')
+    let first: unknown
+    const config = { 'consumer.override.isolation.level': 'read_uncommitted' }
+    await runSink('aborted', config, async ({ records }) => {
+      first = records[0]?.value.value
+      return []
+    })
+    expect(first).toBe('undone')
   })
 
   it('does not pass a record whose dead letter the broker refuses', async () => {

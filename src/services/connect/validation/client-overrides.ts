@@ -1,0 +1,75 @@
+/** `producer.override.*` and `consumer.override.*` (KIP-458). */
+import type { ConfigKey, PluginDefinition } from '../plugins/definition.ts'
+import { choice, key } from '../plugins/key.ts'
+
+export const COMPRESSION_KEY = 'producer.override.compression.type'
+export const REQUEST_SIZE_KEY = 'producer.override.max.request.size'
+export const RESET_KEY = 'consumer.override.auto.offset.reset'
+export const ISOLATION_KEY = 'consumer.override.isolation.level'
+
+/** For the records of a source, and the dead letters of a sink. */
+export const OF_PRODUCER: readonly ConfigKey[] = [
+  key(COMPRESSION_KEY, 'STRING', null, 'For the records that it writes.', {
+    values: ['none', 'gzip', 'snappy', 'lz4', 'zstd'],
+  }),
+  key(REQUEST_SIZE_KEY, 'INT', null, "The largest record. Default: its topic's limit.", { min: 0 }),
+]
+
+export const OF_CONSUMER: readonly ConfigKey[] = [
+  choice(RESET_KEY, ['earliest', 'latest'], 'Where a new sink begins.'),
+  choice(ISOLATION_KEY, ['read_committed', 'read_uncommitted'], 'Which transactions it reads.'),
+]
+
+const OF_CONNECTIONS = [
+  'request.timeout.ms',
+  'retry.backoff.*',
+  'reconnect.backoff.*',
+  'connections.max.idle.ms',
+  'socket.connection.setup.*',
+  'metadata.max.*',
+  'send.buffer.bytes',
+  'receive.buffer.bytes',
+]
+const TUNING = {
+  producer: [
+    // Records are always written once, to all replicas in sync, which is the most that these ask.
+    'acks',
+    'enable.idempotence',
+    'retries',
+    'max.in.flight.requests.per.connection',
+    'batch.size',
+    'linger.ms',
+    'buffer.memory',
+    'max.block.ms',
+    'delivery.timeout.ms',
+  ],
+  consumer: [
+    'max.poll.records',
+    'max.poll.interval.ms',
+    'fetch.min.bytes',
+    'fetch.max.bytes',
+    'fetch.max.wait.ms',
+    'max.partition.fetch.bytes',
+    'session.timeout.ms',
+    'heartbeat.interval.ms',
+    'default.api.timeout.ms',
+    'partition.assignment.strategy',
+    'group.protocol',
+  ],
+}
+
+/** They change neither which records move nor where they go. */
+export const TUNING_OVERRIDES = Object.entries(TUNING).flatMap(([client, names]) =>
+  [...names, ...OF_CONNECTIONS].map((name) => `${client}.override.${name}`),
+)
+
+const OWN_CLIENT = { advice: 'a connector uses the connection and the settings of its worker' }
+
+/** Another login, cluster, group or transactional id would get round the rights of its owner. */
+export const REFUSED_OVERRIDES: PluginDefinition['unsupported'] = {
+  'consumer.override.enable.auto.commit': { only: 'false' },
+  'consumer.override.group.id': { advice: 'the group of a sink is connect-NAME' },
+  'producer.override.*': OWN_CLIENT,
+  'consumer.override.*': OWN_CLIENT,
+  'admin.override.*': OWN_CLIENT,
+}
