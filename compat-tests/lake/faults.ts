@@ -3,6 +3,7 @@ import assert from 'node:assert/strict'
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { GetObjectCommand, paginateListObjectsV2 } from '@aws-sdk/client-s3'
+import { byField } from '../../test/unit/services/connect/files/sink-in-test.ts'
 import { check } from '../runner/check.ts'
 import { credentials, type Seaweed } from '../servers/seaweed.ts'
 import { until } from '../servers/until.ts'
@@ -50,6 +51,10 @@ export async function killBesideBucket(site: Site, seaweed: Seaweed): Promise<vo
     ...PARQUET,
     ...FOR_ORDERS,
     ...SCHEDULE,
+    'store.kafka.keys': 'true',
+    'behavior.on.null.values': 'write',
+    's3.object.tagging': 'true',
+    's3.object.behavior.on.tagging.error': 'fail',
   }
   await check('restart', 'Parquet in S3 has each offset once after late uploads', async () => {
     const orders = new Orders(site, 'orders')
@@ -59,7 +64,7 @@ export async function killBesideBucket(site: Site, seaweed: Seaweed): Promise<vo
     for (const flushSize of ['40', '23']) {
       await site.startWorker()
       const held = proxy.hold(/\.parquet/)
-      await site.put('orders', { ...config, 'flush.size': flushSize })
+      await site.put('orders', { ...config, ...byField('shop.id'), 'flush.size': flushSize })
       await orders.write(3)
       late.push(await held)
       await site.killBusyWorker()
@@ -70,6 +75,7 @@ export async function killBesideBucket(site: Site, seaweed: Seaweed): Promise<vo
     await orders.assertEachOnce(await downloaded(seaweed, join(site.folder, 'before')), 'parquet')
     for (const write of late) assert.equal(await write.release(), 200)
     await orders.assertEachOnce(await downloaded(seaweed, join(site.folder, 'after')), 'parquet')
+    await orders.assertEachKeyOnce(join(site.folder, 'after'))
     await site.call('DELETE', '/orders')
   })
   proxy.close()

@@ -1,7 +1,8 @@
-// The sink for files with real workers, SeaweedFS, DuckDB and pyarrow, and the converters and
-// transforms beside those of Java.
+// The sink for files with real workers, SeaweedFS, DuckDB, pyarrow and fastavro, and the converters
+// and transforms beside those of Java.
 import { print } from '../runner/check.ts'
 import { seaweedVersion, startSeaweed } from '../servers/seaweed.ts'
+import { readAvroFiles } from './avro-files.ts'
 import { compareWithJava } from './beside-java.ts'
 import { killBesideBucket, killBesideFolder, makeMistakes } from './faults.ts'
 import { Site } from './site.ts'
@@ -18,6 +19,7 @@ const site = await Site.start()
 try {
   await Promise.all([site.startWorker(), compareWithJava()])
   await compareValues(site)
+  await readAvroFiles(site.folder)
   await killBesideFolder(site)
   await killBesideBucket(site, await starting)
   await makeMistakes(site, await starting)

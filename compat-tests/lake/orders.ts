@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { rowsByDuckDb, rowsByPyarrow } from './readers.ts'
+import { pythonLines, rowsByDuckDb, rowsByPyarrow } from './readers.ts'
 import { PLAIN_JSON, type Site } from './site.ts'
 
 export const PARTITIONS = 3
@@ -22,6 +22,7 @@ export class Orders {
   readonly #site: Site
   readonly #topic: string
   readonly #expected: string[] = []
+  readonly #keys: string[] = []
   #count = 0
 
   constructor(site: Site, topic: string) {
@@ -50,6 +51,7 @@ export class Orders {
         for (const [index, n] of numbers.entries()) {
           const offset = Number(sent?.baseOffset) + index
           if (!isAborted && n % 17 > 1) this.#expected.push(rowOf(n, partition, offset))
+          if (!isAborted && n % 17 !== 1) this.#keys.push(`"k${n}"`)
         }
         this.end += IN_TRANSACTION + 1
       }
@@ -63,9 +65,16 @@ export class Orders {
     assert.deepEqual((await rowsByDuckDb(folder, extension)).sort(), expected)
     assert.deepEqual((await rowsByPyarrow(folder)).sort(), expected)
   }
+
+  /** Those of tombstones too. */
+  async assertEachKeyOnce(folder: string): Promise<void> {
+    const lines = await pythonLines('read_avro.py', [folder])
+    assert.deepEqual(lines.map((line) => line.split('\t')[2]).sort(), this.#keys.toSorted())
+  }
 }
 
-const membersOf = (n: number) => `"id":${2n ** 62n + BigInt(n)},"lines":[{"sum":${n}.5}]`
+const membersOf = (n: number) =>
+  `"id":${2n ** 62n + BigInt(n)},"shop":{"id":${n % 2}},"lines":[{"sum":${n}.5}]`
 
 function orderOf(n: number): string | null {
   return n % 17 === 0 ? null : n % 17 === 1 ? 'no JSON' : `{${membersOf(n)}}`

@@ -15,7 +15,8 @@ def table_of(path):
     return pyarrow.json.read_json(path)
 
 
-tables = [table_of(path) for path in sorted(pathlib.Path(sys.argv[1]).rglob("*+*"))]
+paths = sorted(pathlib.Path(sys.argv[1]).rglob("*+*"))
+tables = [table_of(path) for path in paths if ".keys" not in path.suffixes]
 table = pyarrow.concat_tables(tables, promote_options="permissive")
 table.validate(full=True)
 for row in table.to_pylist():

@@ -2,11 +2,14 @@ import { download } from '../runner/download.ts'
 import { installOnce, python } from '../runner/toolchains.ts'
 
 export const pyarrowVersion = '27.0.0'
+/** fastavro needs it for zstandard. */
+const zstdVersion = '1.9.0'
 
 /** Returns the folder for `PYTHONPATH`. */
 export function pyarrow(): string {
-  return installOnce(`pyarrow-${pyarrowVersion}`, (target) => {
+  return installOnce(`pyarrow-${pyarrowVersion}-zstd-${zstdVersion}`, (target) => {
     const pip = ['-m', 'pip', '--disable-pip-version-check', 'install', '--quiet']
-    download(python(), [...pip, `--target=${target}`, `pyarrow==${pyarrowVersion}`], target)
+    const zstd = `backports.zstd==${zstdVersion}; python_version < "3.14"`
+    download(python(), [...pip, `--target=${target}`, `pyarrow==${pyarrowVersion}`, zstd], target)
   })
 }

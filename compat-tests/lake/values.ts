@@ -16,7 +16,7 @@ const SCHEMALESS = [
 ]
 
 /** With a section of expected-rows.txt, which spells the rows as each reader prints them. */
-function compare(name: string, rows: readonly string[]): void {
+export function compare(name: string, rows: readonly string[]): void {
   const text = readFileSync(new URL('expected-rows.txt', import.meta.url), 'utf8')
   const section = text.split(/^# /m).find((each) => each.startsWith(`${name}\n`))
   assert.deepEqual(rows, section?.trim().split('\n').slice(1))

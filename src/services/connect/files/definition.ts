@@ -32,6 +32,7 @@ export const s3Sink: ConnectorDefinition = {
   keys: [
     key('s3.bucket.name', null, 'The bucket. A folder needs none.'),
     key('store.url', null, "The URL of a store other than Amazon's, or file:///FOLDER."),
+    key('s3.endpoint', null, 'Many configs repeat store.url here. It has no effect.'),
     key('s3.region', null, 'The region of the bucket.'),
     key('s3.path.style.access.enabled', null, 'Default: true with store.url.', { type: 'BOOLEAN' }),
     key('aws.access.key.id', null, 'The access key.'),
@@ -136,6 +137,7 @@ export const s3Sink: ConnectorDefinition = {
   unsupported: {
     'storage.class': { only: 'io.confluent.connect.s3.storage.S3Storage' },
     'directory.delim': { only: '/' },
+    's3.path.style.access': { only: 'true', advice: 'Use s3.path.style.access.enabled.' },
     's3.wan.mode': { only: 'false' },
     's3.schema.partition.affix.type': { only: 'NONE' },
     'report.null.values.to.dlq': { only: 'false' },
@@ -157,6 +159,9 @@ export const s3Sink: ConnectorDefinition = {
     's3.retry.backoff.ms',
     's3.http.send.expect.continue',
     's3.elastic.buffer.*',
+    // Often left over from Confluent's other connectors.
+    'confluent.topic.*',
+    'max.retries',
   ],
   check: (config) =>
     [storeProblems, uploadProblems, formatProblems, nameProblems, timeProblems]
@@ -179,6 +184,7 @@ function storeProblems(config: Config): Rule[] {
       's3.bucket.name',
       'Expected the bare name of a bucket. For a folder, set store.url to file:///FOLDER.',
     ],
+    [(config['s3.endpoint'] ?? url) !== url, 's3.endpoint', 'Name the store in store.url.'],
     [isFolder && bucket !== undefined, 's3.bucket.name', 'A folder has no bucket: leave it out.'],
     [!/^[a-z0-9-]*$/i.test(region ?? ''), 's3.region', 'Expected a name such as eu-west-1.'],
     [hasId === true && !hasSecret, 'aws.secret.access.key', 'aws.access.key.id needs it.'],
@@ -253,7 +259,9 @@ function nameProblems(config: Config): Rule[] {
       'FieldPartitioner needs the names of fields, without slashes or a leading dot.',
     ],
     [
-      !/^([a-z._-][\w.-]{0,31})?$/i.test(config['format.bytearray.extension'] ?? ''),
+      !/^(?!\.keys|\.headers)([a-z._-][\w.-]{0,31})?$/i.test(
+        config['format.bytearray.extension'] ?? '',
+      ),
       'format.bytearray.extension',
       'Expected an ending such as .bin.',
     ],

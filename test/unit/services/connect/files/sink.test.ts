@@ -282,6 +282,7 @@ describe('bad input', () => {
     [{ 'file.delim': '/' }, 'file.delim'],
     [{ 'store.url': 'http://user:secret@store', 's3.bucket.name': 'b' }, 'store.url'],
     [{ 'store.url': 'http://store', 's3.bucket.name': 's3://b' }, 's3.bucket.name'],
+    [{ 's3.endpoint': 'http://store' }, 's3.endpoint'],
     [{ timezone: 'Mars' }, 'timezone'],
     [{ ...AVRO, 'avro.codec': 'bzip2' }, 'avro.codec'],
     [{ ...AVRO, 's3.compression.type': 'gzip' }, 'format.class'],
