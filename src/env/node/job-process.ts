@@ -129,8 +129,8 @@ export function joinParent(heard: (message: unknown) => void): (message: object)
       eval: true,
       workerData: own,
     })
-  // Temporary files have records in them.
-  process.umask(0o077)
+  // Temporary files have records in them. A lean script has none, and writes for other programs.
+  if (!own.isLean) process.umask(0o077)
   // Where memory runs out for all, Linux shall end this process and not the broker.
   if (process.platform === 'linux') writeFile('/proc/self/oom_score_adj', '1000', () => undefined)
   // A terminal sends it to the parent too, which stops its jobs in order.

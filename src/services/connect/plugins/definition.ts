@@ -17,6 +17,8 @@ export interface ConfigKey {
   readonly mayBeEmpty?: boolean
   /** Whether `check` compiles it with RE2. */
   readonly isPattern?: boolean
+  /** Whether its value is not trimmed. */
+  readonly keepsBlanks?: boolean
 }
 
 export interface Problem {

@@ -44,7 +44,7 @@ export function readKeys(section: Section): ParsedKeys {
   const pending = new Set<string>()
   let isCheckable = true
   for (const [name, key] of keys) {
-    const text = given.get(name)?.trim()
+    const text = key.keepsBlanks ? given.get(name) : given.get(name)?.trim()
     const full = prefix + name
     if (
       text === undefined ||

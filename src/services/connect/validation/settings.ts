@@ -1,5 +1,6 @@
 /** The valid config of a connector, in the parts that its worker needs. */
 import type { Config, ConnectorDefinition, PluginDefinition } from '../plugins/definition.ts'
+import type { TopicGroup } from './topic-groups.ts'
 
 export interface Configured<Definition extends PluginDefinition = PluginDefinition> {
   readonly definition: Definition
@@ -28,10 +29,6 @@ export interface Settings {
       | { readonly topic: string; readonly replicationFactor: number; readonly hasHeaders: boolean }
       | undefined
   }
-  /** For the topics that a source creates. -1 stands for the broker's default. */
-  readonly topicCreation: {
-    readonly partitions: number
-    readonly replicationFactor: number
-    readonly configs: Config
-  }
+  /** For the topics that a source creates. */
+  readonly topicGroups: readonly TopicGroup[]
 }

@@ -9,18 +9,13 @@ import type {
   Problem,
 } from '../plugins/definition.ts'
 import { hasPlaceholder, listIn, placeholdersIn, shortened } from '../plugins/values.ts'
-import {
-  COMMON_KEYS,
-  type KeySet,
-  OF_CONVERTERS,
-  OF_TRANSFORMS,
-  TOPIC_CREATION,
-} from './common-keys.ts'
+import { COMMON_KEYS, type KeySet, OF_CONVERTERS, OF_TRANSFORMS } from './common-keys.ts'
 import { commonProblems, commonSettings } from './common-rules.ts'
 import { findPlugin, unknownConnector, whatThereIs } from './find-plugin.ts'
 import { invalid, readKeys } from './read-keys.ts'
 import type { Configured, Settings } from './settings.ts'
 import { PLUGINS, type Plugins } from './table.ts'
+import { readTopicGroups } from './topic-groups.ts'
 
 export interface ValidateOptions {
   /** The worker's `key.converter`, `value.converter` and their prefixed keys. */
@@ -74,7 +69,7 @@ export function validate(config: Config, options: ValidateOptions = {}): Validat
     return converter
   })
   const transforms = reader.transforms(plugins)
-  const topicConfigs = definition?.type === 'source' ? reader.topicConfigs() : {}
+  const topicGroups = definition?.type === 'source' ? reader.topicGroups() : []
   const own = reader.connector(definition)
   const replaced = Object.entries(config).filter(([key, text]) => given[key] !== text)
   const problems = reader.problems.map((problem) => asShown(problem, replaced, given))
@@ -85,7 +80,7 @@ export function validate(config: Config, options: ValidateOptions = {}): Validat
         keyConverter,
         valueConverter,
         transforms,
-        ...commonSettings(own, topicConfigs),
+        ...commonSettings(own, topicGroups),
       }
     : undefined
   return { definition, keys: reader.keys, problems, settings }
@@ -161,13 +156,12 @@ class Reader {
     })
   }
 
-  /** The broker checks these, when a topic is created. */
-  topicConfigs(): Config {
-    const configs = withPrefix(this.#left, TOPIC_CREATION).filter(
-      ([name]) => !/^(partitions|replication\.factor|include|exclude)$/.test(name),
-    )
-    for (const [name] of configs) this.#left.delete(TOPIC_CREATION + name)
-    return Object.fromEntries(configs.map(([name, value]) => [name, value.trim()]))
+  topicGroups(): Settings['topicGroups'] {
+    return readTopicGroups(this.#left.get('topic.creation.groups'), {
+      problems: this.problems,
+      take: this.#take.bind(this),
+      read: this.#read.bind(this),
+    })
   }
 
   connector(definition: ConnectorDefinition | undefined): Config {

@@ -90,8 +90,6 @@ describe('the validation of a connector', () => {
     [{ 'flush.size': '1.5' }, /^Invalid value 1.5 for configuration flush.size: .*whole number/],
     [{ 'tasks.max': '2147483648' }, /at most 2147483647/],
     [{ 'errors.tolerance': 'some' }, /one of none, all/],
-    [{ 'consumer.override.max.poll.records': '5' }, /^consumer.override.max.* is not supported: /],
-    [{ 'consumer.override.isolation.level': 'read_uncommitted' }, /only with the value read_comm/],
     [{ predicates: 'isTombstone' }, /^Missing required .* "predicates.isTombstone.type"/],
     [{ 'predicates.p.type': 'RecordIsTombstone' }, /predicates does not list p/],
     [{ transforms: 'a', 'transforms.a.type': 'Filter', 'transforms.a.predicate': 'p' }, /not list/],

@@ -35,10 +35,7 @@ const HEADERS: Stage = {
   className: 'org.apache.kafka.connect.storage.SimpleHeaderConverter',
 }
 
-/**
- * Takes records through the converters and transforms, one at a time. An error that may pass starts
- * the task again, whatever `errors.retry.timeout` is, so that its status tells of it.
- */
+/** Takes records through the converters and transforms, one at a time. */
 export class Conversion {
   /** The last that a record has entered. */
   stage: Stage = HEADERS
