@@ -19,6 +19,7 @@ import { rawField } from '../raw-format.ts'
 import type { Batch } from './batch.ts'
 import { type Change, ChangeEvents, type Inapplicable } from './change-events.ts'
 import { type ConnectRows, SCHEMALESS } from './connect-rows.ts'
+import { csvObject } from './csv-rows.ts'
 
 /** Stands between the texts of records. JSON cannot contain it. */
 export const SEPARATOR = 30
@@ -56,7 +57,7 @@ export class RecordTexts {
     const { buffers, starts, ends, count, marked } = batch
     batch.weights = new Float64Array(count).fill(1)
     const mayUnwrap = this.#mayUnwrap(encoding)
-    const isRaw = encoding.format === 'raw'
+    const isJson = mayBeJson(encoding)
     const others: number[] = []
     for (let index = 0; index < count; index++) {
       const start = starts[index]!
@@ -64,7 +65,7 @@ export class RecordTexts {
         start >= 0 && start < ends[index]! && buffers[index]![start] === OPENING_BRACE
       if (start < 0) batch.weights[index] = primaryKey.length > 0 ? -1 : 0
       const isPlain = isObject && !(mayUnwrap && mayBeEnvelope(buffers[index]!, start, ends[index]))
-      if (isRaw || !isPlain || (marked.size > 0 && marked.get(index))) others.push(index)
+      if (!isJson || !isPlain || (marked.size > 0 && marked.get(index))) others.push(index)
     }
     const joined = await this.#join(batch, encoding, others)
     if (isUtf8(joined) && separatorsIn(joined) === count - 1) return joined
@@ -73,20 +74,25 @@ export class RecordTexts {
 
   /** A key that is no JSON object is the value of the only key field. */
   async keys(records: readonly ReceivedRecord[], encoding: Encoding): Promise<Buffer> {
-    const { format, fields } = encoding
-    const isSchemaless = format === 'raw' || format === 'json'
+    const { format, fields, csv } = encoding
+    const isSchemaless = !mayBeJson(encoding) || format === 'json'
     // Without a format, a key may be a binary number, which looks like the id of a schema.
     const hasSchema = (key: Buffer) => !isSchemaless && (format !== undefined || key.length !== 8)
     await this.#decoder.prepare(records.map(({ key }) => (key && hasSchema(key) ? key : null)))
     const name = JSON.stringify(fields.length === 1 ? fields[0]?.name : '')
     return joinedTexts(records, ({ key }) => {
       if (key === null) return '{}'
+      const unknown = () => `{"":"${key.toString('hex')}"}`
+      if (csv !== undefined) {
+        const row = csvObject(key, csv, encoding)
+        return typeof row === 'string' ? row : unknown()
+      }
       const isBinary = format === 'raw' || (schemaIdOf(key) !== undefined && !hasSchema(key))
       const text = isBinary ? undefined : this.#jsonText(key, encoding)
       if (typeof text !== 'string' || text.includes('\x1e') || text.includes('\0')) {
         const isObject = typeof text === 'object' && key[0] === OPENING_BRACE && isUtf8(key)
         const raw = fields.length === 1 && !isObject ? rawObject(key, encoding) : undefined
-        return typeof raw === 'string' ? raw : `{"":"${key.toString('hex')}"}`
+        return typeof raw === 'string' ? raw : unknown()
       }
       if (text.startsWith('{')) return text
       return `{${name}:${/^"([^"\\]|\\.)*"$/.test(text) ? text : JSON.stringify(text)}}`
@@ -97,13 +103,14 @@ export class RecordTexts {
   async #join(batch: Batch, encoding: Encoding, others: readonly number[]): Promise<Buffer> {
     const { starts, ends, count, problems } = batch
     const values = others.map((index) => batch.value(index))
-    if (encoding.format !== 'raw') await this.#decoder.prepare(values)
+    if (mayBeJson(encoding)) await this.#decoder.prepare(values)
     let sizeBytes = count * MAX_GAP_BYTES
     for (let index = 0; index < count; index++)
       sizeBytes += starts[index]! < 0 ? 0 : ends[index]! - starts[index]!
     const texts = values.map((value, at) => {
       const text =
         value === null ? TOMBSTONE : this.#textOf(value, encoding, batch.marked.get(others[at]!))
+      if (value !== null && text === TOMBSTONE) batch.weights[others[at]!] = 0
       if (typeof text !== 'string') problems.set(others[at]!, text.reason)
       return typeof text === 'string' ? text : '{}'
     })
@@ -127,6 +134,7 @@ export class RecordTexts {
   }
 
   #textOf(value: Buffer, encoding: Encoding, marked?: SourceColumns): string | Unreadable {
+    if (encoding.csv) return csvObject(value, encoding.csv, encoding) ?? TOMBSTONE
     if (encoding.format === 'raw') return rawObject(value, encoding)
     const text = this.#jsonText(value, encoding, marked)
     if (typeof text !== 'string') return text
@@ -204,6 +212,10 @@ export class RecordTexts {
     const type = hasTypes || (isAvro ? undefined : SCHEMALESS)
     return this.#events.changes({ payload: exactJsonOf(text) ?? null, type }, marked)
   }
+}
+
+function mayBeJson({ format }: Encoding): boolean {
+  return format !== 'raw' && format !== 'csv'
 }
 
 function isOfEnvelope(name: string): boolean {

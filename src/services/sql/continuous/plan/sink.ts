@@ -5,6 +5,7 @@ import type { SqlText } from '../../engine/sql-text.ts'
 import type { ColumnType, Field } from '../../script/column-type.ts'
 import { type Statement, type TypedColumn, writtenColumns } from '../../script/script.ts'
 import type { ResultColumn } from '../workspace.ts'
+import { csvSql } from './csv-format.ts'
 import { fieldSql } from './json-fields.ts'
 import { isTopicName } from './options.ts'
 import { type Encoding, hasChangeEvents, OWN_PREFIX, type TopicTable } from './topic-table.ts'
@@ -159,11 +160,15 @@ function declaredType(type: ColumnType): string {
   }
 }
 
-function encodedSql(sql: SqlText, table: TopicTable, { format, fields, isIso }: Encoding): string {
+function encodedSql(
+  sql: SqlText,
+  table: TopicTable,
+  { format, fields, csv, isIso }: Encoding,
+): string {
   if (format?.endsWith('avro-confluent') || format === 'protobuf') {
     throw sql.errorAt(
       table.at,
-      `${table.name} cannot be written as ${format}, only as json, debezium-json or raw`,
+      `${table.name} cannot be written as ${format}, only as json, debezium-json, csv or raw`,
     )
   }
   const members = fields.map(({ name, column }) => ({
@@ -173,6 +178,11 @@ function encodedSql(sql: SqlText, table: TopicTable, { format, fields, isIso }: 
   }))
   const [first] = members
   if (first === undefined) return 'NULL'
+  if (csv !== undefined)
+    return csvSql(
+      csv,
+      fields.map(({ column }) => column),
+    )
   return format === 'raw' ? jsonSql(first.type, first.value, false) : objectSql(members, isIso)
 }
 

@@ -2,6 +2,7 @@ import { didYouMean } from '../../../../base/nearest.ts'
 import type { SqlText } from '../../engine/sql-text.ts'
 import type { ColumnType } from '../../script/column-type.ts'
 import type { MetadataColumn, Name, PhysicalColumn, Table } from '../../script/script.ts'
+import { type CsvFormat, csvFormat } from './csv-format.ts'
 import { isTopicName, Options } from './options.ts'
 import type { Settings } from './settings.ts'
 
@@ -23,6 +24,7 @@ export interface Encoding {
   /** Undefined if none is declared: JSON, or the Schema Registry's wire format. */
   readonly format: (typeof FORMATS)[number] | undefined
   readonly fields: readonly { readonly name: string; readonly column: PhysicalColumn }[]
+  readonly csv: CsvFormat | undefined
   /** Whether timestamps are written with a T. */
   readonly isIso: boolean
   /** Whether a field of the wrong type is NULL. Otherwise its record is unreadable. */
@@ -48,7 +50,7 @@ export function hasChangeEvents({ value }: Pick<TopicTable, 'value'>): boolean {
   return value.format?.startsWith('debezium-') ?? false
 }
 
-const KEY_FORMATS = ['json', 'raw', 'avro-confluent', 'protobuf'] as const
+const KEY_FORMATS = ['json', 'csv', 'raw', 'avro-confluent', 'protobuf'] as const
 const FORMATS = [...KEY_FORMATS, 'debezium-json', 'debezium-avro-confluent'] as const
 const MODES = ['latest-offset', 'group-offsets', 'timestamp', 'specific-offsets'] as const
 /** They say how Flink connects, or tune it, and change no result. */
@@ -180,12 +182,15 @@ function encodingOf(
   options.oneOf(`${prefix}json.fail-on-missing-field`, 'false')
   options.oneOf(`${prefix}raw.charset`, 'UTF-8')
   options.oneOf(`${prefix}raw.endianness`, 'big-endian')
-  const own = prefix + (format?.startsWith('debezium-') ? format : 'json')
+  const own = prefix + (format === 'csv' || format?.startsWith('debezium-') ? format : 'json')
   // Each record shows whether it has a schema.
   if (format === 'debezium-json') options.flag(`${own}.schema-include`)
-  const standard = options.oneOf(`${own}.timestamp-format.standard`, 'SQL', 'ISO-8601')
+  const standard =
+    format !== 'csv' && options.oneOf(`${own}.timestamp-format.standard`, 'SQL', 'ISO-8601')
   const ignoresErrors = options.flag(`${own}.ignore-parse-errors`) ?? false
-  return { format, fields, isIso: standard === 'ISO-8601', ignoresErrors }
+  const columns = fields.map(({ column }) => column)
+  const csv = format === 'csv' ? csvFormat(sql, options, own, columns) : undefined
+  return { format, fields, csv, isIso: standard === 'ISO-8601', ignoresErrors }
 }
 
 function startOf(sql: SqlText, options: Options): OffsetSpec {
