@@ -3,7 +3,7 @@ import { quoteName, quoteText } from '../../engine/quoting.ts'
 import type { SqlText } from '../../engine/sql-text.ts'
 import type { ColumnType } from '../../script/column-type.ts'
 import type { PhysicalColumn } from '../../script/script.ts'
-import { fieldSql } from './json-fields.ts'
+import { fieldSql, utcSql } from './json-fields.ts'
 import type { Options } from './options.ts'
 
 export interface CsvFormat {
@@ -96,7 +96,7 @@ export function csvSql(format: CsvFormat, columns: readonly PhysicalColumn[]): s
 }
 
 function textSql(type: ColumnType, value: string): string {
-  const text = `${value}::VARCHAR`
+  const text = `${utcSql(type, value)}::VARCHAR`
   if (type.kind === 'bytes') return `to_base64(${value})`
   if (type.kind === 'float')
     return `if(isnan(${value}), 'NaN', replace(${text}, 'inf', 'Infinity'))`
@@ -113,9 +113,9 @@ function quotedSql(format: CsvFormat, text: string, name: string): string {
     const reason = `${name} has a delimiter or a line break, and quotes are disabled`
     return without(doubled(text, escaping), `${delimiter}\r\n`, reason)
   }
-  // Flink quotes for any character up to the delimiter and the quote.
+  // Flink quotes for any character up to the delimiter and the quote, and for an escape.
   const highest = [delimiter, quote, '\r'].sort().at(-1)
-  const special = `[\\x00-${codes(`${highest}${escaping}`)}]${allowsComments ? '|^#' : ''}`
+  const special = `[\\x00-${codes(`${highest}${escaping || '\\'}`)}]${allowsComments ? '|^#' : ''}`
   const conditions = [
     `length(${text}) > ${MAX_UNQUOTED}`,
     `regexp_matches(${text}, '${special}')`,

@@ -37,10 +37,11 @@ export function valueSql(type: ColumnType, json: string, isBase64: string, depth
       // Flink cuts the fraction off, where DuckDB rounds.
       return `CASE WHEN contains(${json}, '.') THEN TRY_CAST(trunc(TRY_CAST(${json} AS DOUBLE)) AS ${type.sql})
         ELSE TRY_CAST(${json} AS ${type.sql}) END`
-    case 'timestamp':
-      return type.precision > 3
-        ? timestampSql(json)
-        : `date_trunc('millisecond', ${timestampSql(json)})`
+    case 'timestamp': {
+      const exact = timestampSql(json)
+      const utc = type.precision > 3 ? exact : `date_trunc('millisecond', ${exact})`
+      return type.sql === 'TIMESTAMPTZ' ? `make_timestamptz(epoch_us(${utc}))` : utc
+    }
     case 'array':
       return `list_transform(${json}, lambda ${item}: ${inner(type.element, item)})`
     case 'map': {
@@ -125,7 +126,13 @@ export function timestampSql(text: string): string {
 
 /** The milliseconds since 1970 of a timestamp. `epoch_ms` alone would round them. */
 export function millisSql(time: string): string {
-  return `epoch_ms(date_trunc('millisecond', ${time}))`
+  return `epoch_ms(date_trunc('millisecond', make_timestamp(epoch_us(${time}))))`
+}
+
+/** A value in which an instant has the time of UTC. A cast would give that of the script's zone. */
+export function utcSql({ sql }: ColumnType, value: string): string {
+  if (sql !== 'TIMESTAMPTZ') return value
+  return `if(isfinite(${value}), make_timestamp(epoch_us(${value})), ${value}::TIMESTAMP)`
 }
 
 export function fieldSql(struct: string, name: string): string {

@@ -6,7 +6,7 @@ import type { ColumnType, Field } from '../../script/column-type.ts'
 import { type Statement, type TypedColumn, writtenColumns } from '../../script/script.ts'
 import type { ResultColumn } from '../workspace.ts'
 import { csvSql } from './csv-format.ts'
-import { fieldSql } from './json-fields.ts'
+import { fieldSql, utcSql } from './json-fields.ts'
 import { isTopicName } from './options.ts'
 import { type Encoding, hasChangeEvents, OWN_PREFIX, type TopicTable } from './topic-table.ts'
 
@@ -60,8 +60,7 @@ export function sinkOf(
     const kind = changes ? [{ name: unique('op'), type: TEXT, value: KIND }] : []
     const members = results.map(({ name: own, type }, index) => {
       const name = unique(listed[index]?.name ?? own)
-      const value = isZoned(type) ? `CAST(c${index} AS TIMESTAMP)` : `c${index}`
-      return { name, type: typeOfResult(type), value }
+      return { name, type: typeOfResult(type), value: `c${index}` }
     })
     const value = objectSql([...kind, ...members], false)
     const select = (query: string) =>
@@ -206,7 +205,8 @@ function jsonSql(type: ColumnType, value: string, isIso: boolean, depth = 0): st
       return `CASE WHEN isfinite(${value}) THEN to_json(${number}) ELSE to_json(${word}) END`
     }
     case 'timestamp': {
-      const text = isIso ? `replace(${value}::VARCHAR, ' ', 'T')` : `${value}::VARCHAR`
+      const utc = `${utcSql(type, value)}::VARCHAR`
+      const text = isIso ? `replace(${utc}, ' ', 'T')` : utc
       return type.hasZone ? `(${text} || 'Z')` : text
     }
     case 'array':
@@ -237,7 +237,7 @@ function typeOfResult(type: DuckDBType): ColumnType {
     case id.DOUBLE:
       return { kind: 'float', sql }
     case id.TIMESTAMP_TZ:
-      return { kind: 'timestamp', hasZone: true, precision: 6, sql }
+      return { kind: 'timestamp', hasZone: true, precision: 6, sql: 'TIMESTAMPTZ' }
     case id.LIST:
       return { kind: 'array', element: nestedType(type.valueType), sql }
     case id.MAP:
