@@ -90,10 +90,16 @@ export class Shape {
     )
   }
 
-  /** The types that were found, if none of DuckDB has them all. */
-  get conflict(): string[] | undefined {
+  /** The places at and below `path` whose types no type of DuckDB has together. */
+  conflicts(path: string): (readonly [path: string, types: readonly string[]])[] {
     const types = this.#types
-    return types.length > 1 && this.#widest(types) === undefined ? types : undefined
+    if (types.length > 1 && this.#widest(types) === undefined) {
+      return [[path, types]]
+    }
+    const below = [...this.fields.values()].flatMap(({ name, shape }) =>
+      shape.conflicts(`${path}.${name}`),
+    )
+    return [...(this.items?.conflicts(`${path}[]`) ?? []), ...below]
   }
 
   /** A type that has every value without loss, which at worst is JSON. */

@@ -1,5 +1,5 @@
 // What the tokens of a statement tell before DuckDB has parsed it, which it may not be able to.
-import { foldName } from '../engine/quoting.ts'
+import { foldName, quoteName } from '../engine/quoting.ts'
 import { refuseFileAccess } from '../engine/sandbox.ts'
 import type { Edit, SqlText } from '../engine/sql-text.ts'
 import { isOneOf, type Token, tokensOf } from '../engine/tokens.ts'
@@ -97,6 +97,23 @@ export function tableNames(sql: string, tokens: readonly Token[]): TableName[] {
     }
   }
   return places
+}
+
+/** Quotes the names of these topics where they have dots or dashes, and stand before a column. */
+export function quotedQualifiers(sql: string, topics: readonly string[]): Edit[] {
+  const longestFirst = topics
+    .filter((topic) => /[.-]/.test(topic))
+    .sort((left, right) => right.length - left.length)
+  const edits: Edit[] = []
+  for (const { start } of longestFirst.length > 0 ? tokensOf(sql) : []) {
+    if (sql[start - 1] === '.' || start < (edits.at(-1)?.end ?? 0)) continue
+    const topic = longestFirst.find(
+      (each) => foldName(sql.slice(start, start + each.length + 1)) === foldName(`${each}.`),
+    )
+    if (topic !== undefined)
+      edits.push({ start, end: start + topic.length, text: quoteName(topic) })
+  }
+  return edits
 }
 
 /** Inside one pair of brackets. */

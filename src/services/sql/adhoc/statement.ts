@@ -13,9 +13,16 @@ import {
   NO_EXTENSIONS,
   namesIn,
   quotedOffsets,
+  quotedQualifiers,
   tableNames,
 } from './statement-tokens.ts'
-import { conditionsOn, plainLimitOf, showsAllTables, usesUnnamedColumns } from './table-uses.ts'
+import {
+  conditionsOn,
+  innerNames,
+  plainLimitOf,
+  showsAllTables,
+  usesUnnamedColumns,
+} from './table-uses.ts'
 import type { TopicNames } from './topic-names.ts'
 import { type Range, rangesOf } from './topic-scan.ts'
 import { type TableContext, type TablePlan, TopicTable, viewName } from './topic-table.ts'
@@ -52,13 +59,30 @@ export class Statement {
   /** With `parquetFile`, the rows are written there, and the result is their number. */
   async start(parquetFile?: string): Promise<DuckDBResult> {
     await this.#nameTopics()
+    const written = this.#sql
+    const qualifiers = quotedQualifiers(written.text, [...this.#named.keys()])
+    this.#sql = written.edited(qualifiers)
+    try {
+      return await this.#run(parquetFile)
+    } catch (error) {
+      if (qualifiers.length === 0 || duckDbFailure(error)?.kind !== 'Binder') throw error
+      // What looks like the name of a topic may be a path of fields, or a subtraction.
+      const first = this.explain(error)
+      this.#sql = written
+      return this.#run(parquetFile).catch(() => Promise.reject(first))
+    }
+  }
+
+  async #run(parquetFile: string | undefined): Promise<DuckDBResult> {
     const dereferenced = dereferencedNames(this.#sql.text)
     for (const plan of await this.#plans()) {
-      const table = await this.#load(plan)
-      // A field had only `{}`, so the types of its members must come from the other records.
-      if (table.isPruned && table.hasEmptyObjectIn(dereferenced)) {
-        await this.#load({ ...plan, pruning: EVERYTHING })
+      let table = await this.#load(plan)
+      const isIncomplete = () => table.lacksAny(plan.innerNames ?? [])
+      // Other records may have the field, or the members of one that had only `{}`.
+      if (table.isPruned && (table.hasEmptyObjectIn(dereferenced) || isIncomplete())) {
+        table = await this.#load({ ...plan, pruning: EVERYTHING })
       }
+      if (isIncomplete() && !this.#mayReadEnvelope) await this.#unwrap([plan.topic])
     }
     if (parquetFile !== undefined) {
       const end = this.#sql.text.length
@@ -165,7 +189,17 @@ export class Statement {
     for (const [topic, schema] of this.#named) {
       const ranges = await rangesOf(client, topic)
       const pruning = tree ? await this.#pruning(tree, topic, ranges) : EVERYTHING
-      plans.push({ topic, schema, ranges, needs, pruning, isEnough, isOnlyDescribed })
+      const inner = parsed && innerNames(parsed, topic)
+      plans.push({
+        innerNames: inner,
+        topic,
+        schema,
+        ranges,
+        needs,
+        pruning,
+        isEnough,
+        isOnlyDescribed,
+      })
     }
     return plans
   }
@@ -199,9 +233,11 @@ export class Statement {
         const [[rows] = []] = await database.rows(count)
         return Number(rows) >= limit.rows
       } catch (error) {
-        // It has an aggregate, or a field that is yet to come.
-        if (duckDbFailure(error) === undefined) throw error
-        return false
+        const failure = duckDbFailure(error)
+        if (failure === undefined) throw error
+        // It has an aggregate, or a field that is yet to come. That of a payload needs a new start.
+        const hasEnvelope = [...this.#tables.values()].some(({ table }) => table.hasEnvelope)
+        return hasEnvelope && !this.#mayReadEnvelope && failure.reason.startsWith('Referenced ')
       }
     }
   }
@@ -231,13 +267,28 @@ export class Statement {
       return this.#loadHidden(name ?? missing, failure)
     if (kind !== 'Binder') return false
     const all = [...this.#tables.values()]
+    const column = MISSING_COLUMN.exec(reason)?.[1]
+    const topics = column === undefined ? [] : [...this.#tables.keys()]
+    if (!this.#mayReadEnvelope && (await this.#unwrap(topics))) return true
     const pruned = all.filter(({ table }) => table.isPruned)
     // The records that were left out may have the field, or tell its type.
     for (const { plan } of pruned) await this.#load({ ...plan, pruning: EVERYTHING })
     if (pruned.length > 0) return true
-    const column = MISSING_COLUMN.exec(reason)?.[1]
     for (const { table } of all) if (column && (await table.assumeField(column))) return true
-    return false
+    return this.#unwrap(topics)
+  }
+
+  get #mayReadEnvelope(): boolean {
+    return /\b(payload|schema)\b/i.test(this.#sql.text)
+  }
+
+  /** Reads the first of these topics that has Connect's envelope again, without it. */
+  async #unwrap(topics: readonly string[]): Promise<boolean> {
+    const { plan } =
+      topics.map((topic) => this.#tables.get(topic)).find((each) => each?.table.hasEnvelope) ?? {}
+    if (plan === undefined || dereferencedNames(this.#sql.text).has('payload')) return false
+    await this.#load({ ...plan, needs: { ...plan.needs, unwraps: true } })
+    return true
   }
 
   /** For a topic behind a view, a macro or a text. */

@@ -33,6 +33,28 @@ export function conditionsOn(tree: SyntaxNode, name: string): (Condition | undef
     .map((table) => conditions.get(table))
 }
 
+/** The folded names without a table in those subqueries that see an outer query, and may read this table. */
+export function innerNames(tree: SyntaxNode, table: string): string[] {
+  const nodes = nodesIn(tree)
+  const reads = (part: unknown) =>
+    nodesIn(part).some(
+      (node) => isTable(node) && foldName(String(node['table_name'])) === foldName(table),
+    )
+  const isInWith = nodes.some((node) => reads(node['cte_map']))
+  const aliases = new Set(nodes.filter(isTable).map(aliasOf))
+  const names = nodes
+    .map((node) =>
+      node['class'] === 'SUBQUERY' ? node['subquery'] : node['type'] === 'JOIN' && node['right'],
+    )
+    .filter((subquery) => isInWith || reads(subquery))
+    .flatMap((subquery) => nodesIn(subquery))
+    .map((node) => textsOf(node, 'column_names').map(foldName))
+    .flatMap(([first, second]) =>
+      first === undefined || (second && aliases.has(first)) ? [] : first,
+    )
+  return [...new Set(names)]
+}
+
 /** Whether the query may use a column without naming it. */
 export function usesUnnamedColumns(tree: SyntaxNode): boolean {
   const nodes = nodesIn(tree)
@@ -88,7 +110,8 @@ function filteredIn(from: SyntaxNode | undefined): SyntaxNode[] {
   if (from === undefined) return []
   if (from['type'] !== 'JOIN') return isWhole(from) ? [from] : []
   const { ref_type: how, join_type: type, alias } = from
-  if (alias || !['REGULAR', 'CROSS', 'NATURAL'].includes(String(how))) return []
+  // The condition of a NATURAL join depends on the fields of all records.
+  if (alias || !['REGULAR', 'CROSS'].includes(String(how))) return []
   const left = filteredIn(childOf(from, 'left'))
   if (type === 'INNER') return [...left, ...filteredIn(childOf(from, 'right'))]
   return ['LEFT', 'SEMI', 'ANTI'].includes(String(type)) ? left : []

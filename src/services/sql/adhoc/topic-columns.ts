@@ -1,6 +1,8 @@
 // The columns of a topic, as SQL over the rows that `TopicRows` has made.
+
 import { groupBy } from '../../../base/group-by.ts'
 import { foldName, quoteName, quoteText } from '../engine/quoting.ts'
+import { COLUMNS_HEADER } from '../topics/source-columns.ts'
 import { MAX_COLUMNS } from './json-scanner.ts'
 import type { Field } from './shape.ts'
 import {
@@ -15,6 +17,9 @@ import {
 /** The last millisecond that DuckDB has. */
 const MAX_TIMESTAMP_MS = 9_223_372_036_854_774n
 const MAX_FIELD_NOTICES = 10
+const ENVELOPE =
+  "the values are in Kafka Connect's envelope; a statement that names a field of the payload " +
+  'gets its fields as columns, with the types of the schema'
 
 /** The fields of the values, the value as a whole, and what every record has. */
 export class TopicColumns {
@@ -45,6 +50,11 @@ export class TopicColumns {
         this.#names.set(field, index > 0 || reserved.has(folded) ? numbered(name) : name)
       }
     }
+  }
+
+  /** Takes a folded name. */
+  has(name: string): boolean {
+    return [...RECORD_COLUMNS, ...this.#names.values()].some((each) => foldName(each) === name)
   }
 
   /** Columns that were not stored are there for the suggestions in errors. */
@@ -78,6 +88,8 @@ export class TopicColumns {
   /** What a user would not expect of the result. */
   notices(topic: string): string[] {
     const { scanner, objects, others, notJson, undecoded, repeatedHeaders } = this.#rows
+    const { hasEnvelope, standIns, unsent } = this.#rows
+    const inHeader = `headers['${COLUMNS_HEADER}'] names the fields`
     const value = `the column ${this.#valueName}`
     const said = ({ count, first }: RecordCount, what: string, effect: string) => {
       const records = count === 1 ? '1 record has' : `${count} records have`
@@ -89,6 +101,9 @@ export class TopicColumns {
       ...said(undecoded, 'a value that cannot be decoded', withoutFields),
       ...(objects > 0 ? said(notJson, 'a value that is not JSON', withoutFields) : []),
       ...(objects > 0 ? said(others, 'a value that is not an object', withoutFields) : []),
+      ...(hasEnvelope && this.#needs.needsAll ? [ENVELOPE] : []),
+      ...said(standIns, 'a default or placeholder in place of a value', inHeader),
+      ...said(unsent, 'NULL for a value that the source could not send', inHeader),
       ...said(repeatedHeaders, 'a header more than once', 'the column headers has the last'),
       ...(isWide ? [`only ${MAX_COLUMNS} fields are columns, unless named; ${value} has all`] : []),
       ...scanner.copied.flatMap((field) => this.#noticesOf(field)).slice(0, MAX_FIELD_NOTICES),
@@ -97,14 +112,15 @@ export class TopicColumns {
 
   #noticesOf(field: Field): string[] {
     const [name, column] = [JSON.stringify(field.name), this.#names.get(field) ?? '']
-    const { conflict } = field.shape
-    const asText = `(${quoteName(column)}->>'$') is its text`
     const isKnown = this.#needs.names.has(foldName(column))
     return [
       ...(column === field.name || isKnown ? [] : [`the field ${name} is the column ${column}`]),
-      ...(conflict
-        ? [`the field ${name} has ${conflict.join(' and ')}, so it is JSON; ${asText}`]
-        : []),
+      ...field.shape.conflicts(field.name).map(([path, types]) => {
+        const own = path === field.name ? quoteName(column) : '…'
+        const what = `the field ${JSON.stringify(path)} has ${types.join(' and ')}, so it is JSON`
+        const advice = `(${own}->>'$') is its text, and try_cast(${own} AS DOUBLE) its number`
+        return `${what}: min, max, ORDER BY and GROUP BY compare it as text; ${advice}`
+      }),
     ]
   }
 

@@ -2,11 +2,14 @@ import { isUtf8 } from 'node:buffer'
 import { parseJsonString } from '../../../base/json/json.ts'
 import type { ReceivedRecord } from '../../../client/received-records.ts'
 import { foldName, isQuotable } from '../engine/quoting.ts'
+import { EnvelopeReader } from '../topics/connect-envelope.ts'
 import { blobText } from '../topics/scalar-texts.ts'
+import { sourceColumnsOf } from '../topics/source-columns.ts'
 import type { TopicDecoder } from '../topics/topic-decoder.ts'
 import { ByteList, SEPARATOR } from './byte-list.ts'
 import { JsonScanner } from './json-scanner.ts'
 import { withWholeCharacters } from './json-words.ts'
+import { Payloads } from './payloads.ts'
 
 /** The columns that a statement may use. */
 export interface ColumnNeeds {
@@ -14,6 +17,8 @@ export interface ColumnNeeds {
   readonly names: ReadonlySet<string>
   /** Whether it also uses columns without naming them, as `*` does. */
   readonly needsAll: boolean
+  /** Whether the payload in Connect's envelope is taken for the value. */
+  readonly unwraps?: boolean
 }
 
 export const RECORD_COLUMNS = ['key', 'partition', 'offset', 'timestamp', 'headers'] as const
@@ -46,13 +51,21 @@ export class TopicRows {
   /** Values in the registry's format that cannot be read. */
   readonly undecoded = new RecordCount()
   readonly repeatedHeaders = new RecordCount()
+  /** Records of the Postgres source with invented values, and those in which they became NULL. */
+  readonly standIns = new RecordCount()
+  readonly unsent = new RecordCount()
+  /** Whether Connect's envelope was read as it is. */
+  hasEnvelope = false
   hasBinaryKey = false
   hasBinaryValue = false
   readonly #decoder: TopicDecoder
+  readonly #envelopes = new EnvelopeReader()
+  readonly #payloads: Payloads | undefined
   readonly #needsValueBesideField: boolean
   readonly #lists: { readonly fields: ByteList } & { [Name in StoredName]?: ByteList }
 
-  constructor(decoder: TopicDecoder, { names, needsAll }: ColumnNeeds) {
+  constructor(decoder: TopicDecoder, { names, needsAll, unwraps }: ColumnNeeds) {
+    this.#payloads = unwraps ? new Payloads() : undefined
     this.#decoder = decoder
     // A field is called `id_1` if `id` is taken.
     const stems = new Set([...names].flatMap((name) => [name, name.replace(/_\d+$/, '')]))
@@ -101,7 +114,7 @@ export class TopicRows {
   /** Returns the value, as JSON if it has a schema. */
   #addFields(record: ReceivedRecord): Buffer | null {
     if (record.value === null) return null
-    const decoded = this.#decoder.decode(record.value)
+    const decoded = this.#decode(record, record.value)
     if (decoded !== undefined && 'reason' in decoded) {
       this.undecoded.add(record, decoded.reason)
       return record.value
@@ -117,6 +130,20 @@ export class TopicRows {
     else if (kind === 'other') this.others.add(record)
     else this.notJson.add(record)
     return kind !== undefined && bytes[0] === 0xef ? bytes.subarray(3) : bytes
+  }
+
+  #decode(record: ReceivedRecord, value: Buffer) {
+    const marked = record.headers.length > 0 ? sourceColumnsOf(record.headers) : undefined
+    const isLacking = marked?.unchanged || marked?.unconverted
+    const envelope = this.hasEnvelope ? undefined : this.#envelopes.read(value)
+    if (envelope !== undefined && this.#payloads !== undefined) {
+      if (isLacking) this.unsent.add(record)
+      return this.#payloads.decode(envelope, marked)
+    }
+    this.hasEnvelope ||= envelope !== undefined
+    const isInvented = isLacking || marked?.null || marked?.beforeNull || marked?.beforeOnly
+    if (isInvented) this.standIns.add(record)
+    return this.#decoder.decode(value)
   }
 
   #keyOf({ key }: ReceivedRecord): Buffer | null {

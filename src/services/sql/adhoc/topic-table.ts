@@ -35,6 +35,8 @@ export interface TablePlan {
   readonly ranges: readonly Range[]
   readonly needs: ColumnNeeds
   readonly pruning: Pruning
+  /** Names that would mean a column of an outer query if the topic lacked them. */
+  readonly innerNames?: readonly string[] | undefined
   /** Whether only the columns are needed, and no rows. */
   readonly isOnlyDescribed?: boolean
   /** Asked now and then, with the view in place. Reading stops if it resolves to true. */
@@ -77,6 +79,16 @@ export class TopicTable {
   get notices(): string[] {
     const columns = new TopicColumns(this.#rows, this.#plan.needs)
     return [...this.#notices, ...columns.notices(this.topic)]
+  }
+
+  get hasEnvelope(): boolean {
+    return this.#rows.hasEnvelope
+  }
+
+  /** Whether one of these folded names is not among its columns. */
+  lacksAny(names: readonly string[]): boolean {
+    const columns = new TopicColumns(this.#rows, this.#plan.needs)
+    return names.some((name) => !columns.has(name))
   }
 
   hasEmptyObjectIn(names: ReadonlySet<string>): boolean {

@@ -1,4 +1,5 @@
 // Rows that Kafka Connect has written, as the JSON that DuckDB casts to the declared types.
+
 import {
   type ExactJson,
   type ExactObject,
@@ -8,6 +9,7 @@ import {
   JsonNumber,
   member,
 } from '../../../../base/json/exact-json.ts'
+import { foldName } from '../../engine/quoting.ts'
 import type { ColumnType } from '../../script/column-type.ts'
 import { type ConnectType, isBase64 } from '../../topics/connect-types.ts'
 import type { Unreadable } from '../../topics/data-type.ts'
@@ -67,7 +69,17 @@ export class ConnectRows {
         return { reason: `${name} ${error.message}` }
       }
     }
+    if (members.length < more.length + fields.length) this.checkCase(fields, row)
     return `{${members.join()}}`
+  }
+
+  /** Warns of a field that the row has only in another case. */
+  checkCase(fields: Encoding['fields'], row: object): void {
+    const folded = new Set(Object.keys(row).map(foldName))
+    for (const { name } of fields) {
+      if (!this.used.has(name) || Object.hasOwn(row, name) || !folded.has(foldName(name))) continue
+      this.warning = `${name} is NULL, since the name of its field differs in case`
+    }
   }
 }
 

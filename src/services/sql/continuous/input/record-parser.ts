@@ -1,16 +1,11 @@
+import { isObject, parsedJson } from '../../../../base/json/json.ts'
 import { foldName, quoteName, quoteText } from '../../engine/quoting.ts'
 import { tokensOf } from '../../engine/tokens.ts'
 import type { Column, MetadataColumn, PhysicalColumn, TypedColumn } from '../../script/script.ts'
 import type { TopicDecoder } from '../../topics/topic-decoder.ts'
 import type { Source } from '../plan/declare-table.ts'
-import {
-  fieldSql,
-  hasWrongKindSql,
-  isLostSql,
-  millisSql,
-  shapeOf,
-  valueSql,
-} from '../plan/json-fields.ts'
+import { anyOf, anyPartSql, DOUBTS, hasWrongKindSql, IS_LOST } from '../plan/json-checks.ts'
+import { fieldSql, millisSql, shapeOf, valueSql } from '../plan/json-fields.ts'
 import { EVENT_METADATA, hasChangeEvents, OWN_PREFIX } from '../plan/topic-table.ts'
 import { valueFailure, type Workspace } from '../workspace.ts'
 import type { Batch } from './batch.ts'
@@ -29,6 +24,15 @@ const VALUE = `${OWN_PREFIX}_value`
 const KEY = `${OWN_PREFIX}_key`
 const PROBLEM = `${OWN_PREFIX}_problem`
 
+const NO_FIELDS =
+  'no record has a value in any of the declared fields. Their names are case-sensitive, ' +
+  "and change events need 'format' = 'debezium-json'"
+
+interface Check {
+  readonly sql: string
+  readonly reason: string
+}
+
 /** Converts batches of records to rows with the declared columns of a table. */
 export class RecordParser {
   /** The table with one row for each entry of the last batch, in order. */
@@ -45,7 +49,11 @@ export class RecordParser {
   readonly #headers: readonly MetadataColumn[]
   readonly #places: string | undefined
   /** Conditions that make a record unreadable. A row has the index of the first that is true. */
-  #checks: { readonly sql: string; readonly reason: string }[] = []
+  #checks: Check[] = []
+  /** Conditions for a warning. Their indexes follow those of the checks. */
+  #doubts: Check[] = []
+  /** Whether a row has had any of the declared fields. Undefined before the first. */
+  #hasFields: boolean | undefined
   readonly #used: readonly Column[]
   /** The columns of `parsed`. */
   readonly #stored: string
@@ -92,7 +100,7 @@ export class RecordParser {
 
   /** A doubt about records that were read all the same. */
   get warning(): string | undefined {
-    const { warning } = this.#rows
+    const warning = this.#rows.warning ?? (this.#hasFields === false ? NO_FIELDS : undefined)
     return warning && `${this.#source.table.topic}: ${warning}`
   }
 
@@ -121,15 +129,22 @@ export class RecordParser {
       await this.#workspace.fill(this.#places, [timestamps, partitions, offsets, weights])
     }
     await this.#insertRows(blobs)
+    const sample = table.value.format === 'raw' ? undefined : parsedJson(String(batch.value(0)))
+    if (isObject(sample) && !hasChangeEvents(table))
+      this.#rows.checkCase(table.value.fields, sample)
     const time = table.watermark ? `try(${millisSql(quoteName(table.watermark.column))})` : 'NULL'
     const [times = new Float64Array(), problems = []] = await this.#workspace.numbers(
       `SELECT coalesce(${time}::DOUBLE, 'NaN'), ${PROBLEM}::DOUBLE FROM ${this.parsed}`,
     )
     for (let index = 0; index < problems.length; index++) {
       const problem = problems[index]!
+      if (problem < 0 && batch.weights[index]! > 0) this.#hasFields = true
       if (problem < 0 || batch.problems.has(index)) continue
+      const doubt = this.#doubts[problem - this.#checks.length]?.reason
+      if (doubt === NO_FIELDS) this.#hasFields ??= false
+      else if (doubt !== undefined) this.#rows.warning = doubt
       // Debezium's tombstone only repeats the event before it.
-      if (hasChangeEvents(table) && batch.starts[index]! < 0) batch.weights[index] = 0
+      else if (hasChangeEvents(table) && batch.starts[index]! < 0) batch.weights[index] = 0
       else batch.problems.set(index, this.#checks[problem]?.reason ?? '')
     }
     return times
@@ -149,6 +164,7 @@ export class RecordParser {
 
   #insertSql(): string {
     this.#checks = []
+    this.#doubts = []
     const { table, computed } = this.#source
     const hasKey = table.key.fields.length > 0
     const headers = this.#headers.map((_, index) => HEADERS + index)
@@ -201,6 +217,12 @@ export class RecordParser {
       cases.unshift(`WHEN ${WEIGHT} < 0 THEN if(${sql}, ${this.#checks.length}, -1)`)
       this.#checks.push({ sql, reason: KEYLESS_DELETE })
     }
+    const { fields } = table.value
+    if (fields.some(({ name }) => this.#rows.used.has(name))) {
+      const sql = fields.map(({ name }) => `${fieldSql(VALUE, name)} IS NULL`).join(' AND ')
+      this.#doubts.push({ sql, reason: NO_FIELDS })
+    }
+    for (const { sql } of this.#doubts) cases.push(`WHEN ${sql} THEN ${cases.length}`)
     const problem = `CASE WHEN ${WEIGHT} = 0 THEN -1 ${cases.join(' ')} ELSE -1 END`
     return `INSERT INTO ${this.parsed}
       SELECT ${this.#stored} FROM (SELECT *, ${problem} AS ${PROBLEM} FROM ${sql})`
@@ -208,7 +230,7 @@ export class RecordParser {
 
   /** The value wins over the key. */
   #physicalSql(column: PhysicalColumn): string {
-    const { value, key } = this.#source.table
+    const { value, key, watermark } = this.#source.table
     const { name, type, typeSql } = column
     const [inValue, inKey] = [value, key].map(({ fields }, index) => {
       const field = fields.find((each) => each.column === column)
@@ -216,10 +238,16 @@ export class RecordParser {
     })
     const json = inValue && inKey ? `coalesce(${inValue}, ${inKey})` : `${inValue ?? inKey}`
     if (!(inValue ? value : key).ignoresErrors) {
-      const wrongKind = inValue ? hasWrongKindSql(type, inValue, TEXT, [name]) : []
-      const sql = [isLostSql(type, json, quoteName(name)), ...wrongKind].join(' OR ')
+      const wrongKind = inValue !== undefined && hasWrongKindSql(type, inValue, TEXT, name)
+      const sql = anyOf([anyPartSql(IS_LOST, type, json, quoteName(name)), wrongKind])
       const reason = `${name} is not of the type ${typeSql.text.replace(/\s+/g, ' ')}`
       if (sql !== 'false') this.#checks.push({ sql, reason })
+    }
+    // A wrong event time would put the record into a wrong window.
+    const list = name === watermark?.column ? this.#checks : this.#doubts
+    for (const [reason, test] of this.#rows.used.has(name) ? DOUBTS : []) {
+      const sql = anyPartSql(test, type, json, quoteName(name))
+      if (sql !== 'false') list.push({ sql, reason: `${name} ${reason}` })
     }
     return valueSql(type, json, `NOT ends_with(${TEXT}, ${quoteText(DECODED)})`)
   }

@@ -59,63 +59,6 @@ export function valueSql(type: ColumnType, json: string, isBase64: string, depth
   }
 }
 
-/** A condition for a scalar in `json` that has become NULL in `value`. */
-export function isLostSql(type: ColumnType, json: string, value: string, depth = 0): string {
-  const at = `at_${depth}`
-  const inAny = (of: ColumnType, jsons: string, values: string) => {
-    const isLost = isLostSql(of, `${jsons}[${at}]`, `${values}[${at}]`, depth + 1)
-    if (isLost === 'false') return isLost
-    return `list_contains(list_transform(range(1, len(${jsons}) + 1), lambda ${at}: ${isLost}), true)`
-  }
-  switch (type.kind) {
-    case 'string':
-      return 'false'
-    case 'array':
-      return inAny(type.element, json, value)
-    case 'map':
-      return `(${json} IS NOT NULL AND ${value} IS NULL OR ${inAny(type.value, `map_values(${json})`, `map_values(${value})`)})`
-    case 'row': {
-      const fields = type.fields.map(({ name, type }) =>
-        isLostSql(type, fieldSql(json, name), fieldSql(value, name), depth),
-      )
-      return `(${fields.join(' OR ')})`
-    }
-    default:
-      return `(${value} IS NULL AND ${json} IS NOT NULL)`
-  }
-}
-
-/**
- * Returns conditions that are true if an array, map, row or long decimal has a value of another
- * kind in the record `raw`. They parse the record again, so they first check that the field came
- * out empty although the record names it.
- */
-export function hasWrongKindSql(
-  type: ColumnType,
-  json: string,
-  raw: string,
-  path: readonly string[],
-): string[] {
-  const kind = type.kind === 'array' ? 'ARRAY' : /row|map/.test(type.kind) ? 'OBJECT' : undefined
-  if (kind === undefined && !isLongDecimal(type)) return []
-  const fields = type.kind === 'row' ? type.fields : []
-  const isEmpty = [json, ...fields.map(({ name }) => fieldSql(json, name))]
-    .slice(type.kind === 'row' ? 1 : 0)
-    .map((each) => `${each} IS NULL`)
-  const name = JSON.stringify(path.at(-1))
-  const isThere = `contains(${raw}, ${quoteText(name)}) AND NOT contains(${raw}, ${quoteText(`${name}:null`)})`
-  const pointer = path
-    .map((part) => `/${part.replaceAll('~', '~0').replaceAll('/', '~1')}`)
-    .join('')
-  const isOther = `try(json_type(${raw}, ${quoteText(pointer)})) NOT IN ('NULL', '${kind ?? 'NULL'}')`
-  return [
-    `CASE WHEN ${isEmpty.join(' AND ')} AND ${isThere} THEN ${isOther} END`,
-    ...fields.flatMap(({ name, type }) =>
-      hasWrongKindSql(type, fieldSql(json, name), raw, [...path, name]),
-    ),
-  ]
-}
-
 /** Reads a text in SQL's or ISO's form, with or without a zone, or milliseconds since 1970. */
 export function timestampSql(text: string): string {
   // A cast to TIMESTAMP ignores the zone, also a name, and one to TIMESTAMPTZ is slow.
@@ -139,6 +82,6 @@ export function fieldSql(struct: string, name: string): string {
   return `struct_extract(${struct}, ${quoteText(name)})`
 }
 
-function isLongDecimal({ kind, sql }: ColumnType): boolean {
+export function isLongDecimal({ kind, sql }: ColumnType): boolean {
   return kind === 'decimal' && Number(/\d+/.exec(sql)) > EXACT_DIGITS
 }
