@@ -26,8 +26,6 @@ export interface LogicalType {
   text(json: ExactJson): string
 }
 
-const CONNECT = 'org.apache.kafka.connect.data.'
-const DEBEZIUM = 'io.debezium.time.'
 const VARIABLE_DECIMAL = 'io.debezium.data.VariableScaleDecimal'
 /** Debezium has numbers near the ends of 64 bits for infinite timestamps. */
 const INFINITE_UNITS = 9_223_372_036_825_200_000n
@@ -58,17 +56,17 @@ const timestamp = (sql: string, digits: number, zone: 'Z' | '' = '') =>
   })
 
 const TIMES: ReadonlyMap<ExactJson | undefined, LogicalType> = new Map([
-  [`${CONNECT}Date`, date],
-  [`${CONNECT}Time`, time(3)],
-  [`${CONNECT}Timestamp`, timestamp('TIMESTAMPTZ', 3, 'Z')],
-  [`${DEBEZIUM}Date`, date],
-  [`${DEBEZIUM}IsoDate`, isoDate],
-  [`${DEBEZIUM}Time`, time(3)],
-  [`${DEBEZIUM}MicroTime`, time(6)],
-  [`${DEBEZIUM}NanoTime`, time(9)],
-  [`${DEBEZIUM}Timestamp`, timestamp('TIMESTAMP', 3)],
-  [`${DEBEZIUM}MicroTimestamp`, timestamp('TIMESTAMP', 6)],
-  [`${DEBEZIUM}NanoTimestamp`, timestamp('TIMESTAMP_NS', 9)],
+  ['org.apache.kafka.connect.data.Date', date],
+  ['org.apache.kafka.connect.data.Time', time(3)],
+  ['org.apache.kafka.connect.data.Timestamp', timestamp('TIMESTAMPTZ', 3, 'Z')],
+  ['io.debezium.time.Date', date],
+  ['io.debezium.time.IsoDate', isoDate],
+  ['io.debezium.time.Time', time(3)],
+  ['io.debezium.time.MicroTime', time(6)],
+  ['io.debezium.time.NanoTime', time(9)],
+  ['io.debezium.time.Timestamp', timestamp('TIMESTAMP', 3)],
+  ['io.debezium.time.MicroTimestamp', timestamp('TIMESTAMP', 6)],
+  ['io.debezium.time.NanoTimestamp', timestamp('TIMESTAMP_NS', 9)],
 ])
 
 /** Takes the `schema` that JsonConverter writes. Undefined for any other JSON. */
@@ -77,7 +75,8 @@ export function embeddedType(schema: ExactJson | undefined): ConnectType | undef
   const { type, name, parameters, fields, items, values } = schema
   const isType = /^(int(8|16|32|64)|float|double|boolean|string|bytes|array|map|struct)$/
   if (typeof type !== 'string' || !isType.test(type)) return undefined
-  if (name === `${CONNECT}Decimal`) return { type, logical: fixedDecimal(parameters) }
+  if (name === 'org.apache.kafka.connect.data.Decimal')
+    return { type, logical: fixedDecimal(parameters) }
   const logical = name === VARIABLE_DECIMAL ? variableDecimal(base64Bytes) : TIMES.get(name)
   if (type !== 'struct') return { type, logical, items: embeddedType(items ?? values) }
   const named = (isList(fields) ? fields : []).filter(isExactObject).flatMap((field) => {
