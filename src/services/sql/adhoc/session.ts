@@ -6,6 +6,7 @@ import type { KafkaClient } from '../../../client/kafka-client.ts'
 import { SCHEMAS_TOPIC } from '../../../config/own-topics.ts'
 import type { Timer } from '../../../env/env.ts'
 import { Database, type DatabaseOptions } from '../engine/database.ts'
+import { withDialectAdvice } from '../engine/other-dialects.ts'
 import { foldName } from '../engine/quoting.ts'
 import type { SqlText } from '../engine/sql-text.ts'
 import { tokensOf } from '../engine/tokens.ts'
@@ -105,7 +106,7 @@ export class Session {
       await this.#deliver(result, sink, parquetFile !== undefined, signal)
     } catch (error) {
       signal?.throwIfAborted()
-      throw statement.explain(error)
+      throw withDialectAdvice(statement.explain(error), sql)
     } finally {
       signal?.removeEventListener('abort', interrupt)
       timer?.cancel()

@@ -1,4 +1,5 @@
 // What the tokens of a statement tell before DuckDB has parsed it, which it may not be able to.
+import { refuseOtherDialects } from '../engine/other-dialects.ts'
 import { foldName, quoteName } from '../engine/quoting.ts'
 import { refuseFileAccess } from '../engine/sandbox.ts'
 import type { Edit, SqlText } from '../engine/sql-text.ts'
@@ -46,6 +47,7 @@ export function refuseStatement(sql: SqlText, tokens: readonly Token[], isSandbo
   if (!isSandboxed) return
   refuseFileAccess(sql)
   if (!isQuery(tokens)) {
+    refuseOtherDialects(sql, tokens)
     throw sql.errorAt(first?.start ?? 0, 'only queries, such as SELECT, may be sent to a server')
   }
 }
