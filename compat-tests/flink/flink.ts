@@ -2,13 +2,14 @@
 //   --seeds 1,2,…   default: 1
 //   --kills N       of workers and nodes, for each seed; default: 3
 //   --thorough      also checks that each warning of --for flink is deserved
-//   --parts A,B     of expressions, scripts, windows and kills; kills needs windows
+//   --parts A,B     of expressions, scripts, formats, windows and kills; kills needs windows
 import { parseArgs } from 'node:util'
 import { check, print } from '../runner/check.ts'
 import { startOttla } from '../servers/ottla.ts'
 import { testSettings } from '../servers/server.ts'
 import { compareExpressions } from './expressions.ts'
 import { FlinkProcess } from './flink-process.ts'
+import { compareFormats } from './formats.ts'
 import { compareAfterKills } from './kills.ts'
 import { checkMovingUp } from './moving-up.ts'
 import { paymentsOf } from './payments.ts'
@@ -21,7 +22,7 @@ const { values: options } = parseArgs({
     seeds: { type: 'string', default: '1' },
     kills: { type: 'string', default: '3' },
     thorough: { type: 'boolean', default: false },
-    parts: { type: 'string', default: 'expressions,scripts,windows,kills' },
+    parts: { type: 'string', default: 'expressions,scripts,formats,windows,kills' },
   },
 })
 
@@ -29,11 +30,12 @@ const parts = options.parts.split(',')
 print({ client: 'Flink SQL', version: flinkVersion })
 const flink = new FlinkProcess()
 
-if (parts.includes('expressions') || parts.includes('scripts')) {
+if (parts.includes('expressions') || parts.includes('scripts') || parts.includes('formats')) {
   const broker = await startOttla({ ...testSettings, 'transaction.state.log.num.partitions': '4' })
   const engines = { flink, servers: broker.address, topics: await Topics.of(broker.address) }
   if (parts.includes('expressions')) await compareExpressions(engines, options.thorough)
   if (parts.includes('scripts')) await checkMovingUp(engines)
+  if (parts.includes('formats')) await compareFormats(engines)
   engines.topics.close()
   await broker.dispose()
 }

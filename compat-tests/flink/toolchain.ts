@@ -11,7 +11,7 @@ const connectorVersion = '5.0.0-2.2'
 export function flinkClassPath(): string {
   requireProgram('javac')
   const define = [`-Dflink.version=${flinkVersion}`, `-Dconnector.version=${connectorVersion}`]
-  const folder = installOnce(`flink-${flinkVersion}`, (target) =>
+  const folder = installOnce(`flink-sql-${flinkVersion}`, (target) =>
     copyJars('flink-pom.xml', target, define),
   )
   const jars = join(folder, '*')

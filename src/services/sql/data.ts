@@ -53,6 +53,8 @@ export type Progress = {
   readonly stateBytes: number | null
   /** What it is waiting out, such as a partition without a leader. */
   readonly problem: string | null
+  /** A doubt about values that it has read all the same. */
+  readonly warning: string | null
   readonly lastUnreadable: string | null
 }
 

@@ -41,6 +41,7 @@ export function queryData(description: JobDescription): QueryData {
     },
     stateBytes: numberIn(current['stateBytes']),
     problem: textIn(current['problem']),
+    warning: textIn(progress['warning']),
     lastUnreadable: textIn(progress['lastUnreadable']),
     ...more,
     sql: sqlOf(definition),

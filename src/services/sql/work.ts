@@ -133,6 +133,7 @@ function progressOf(status: QueryStatus): Tasks['run']['report'] {
     counts: { read, written, late, unreadable },
     stateBytes: status.stateBytes,
     problem: status.problem?.slice(0, MAX_TEXT_CHARACTERS) ?? null,
+    warning: status.warning?.slice(0, MAX_TEXT_CHARACTERS) ?? null,
     lastUnreadable: status.lastUnreadable?.slice(0, MAX_TEXT_CHARACTERS) ?? null,
   }
 }

@@ -24,6 +24,7 @@ export function descriptionOutput(query: QueryData): Output {
   const { text } = facts(query.name, [
     ['state', state === 'unassigned' ? UNASSIGNED : state],
     ...(problem === null ? [] : [['held up', problem] as const]),
+    ...(query.warning ? [['warning', query.warning] as const] : []),
     ['node', pid === null ? node : `${node}, process ${pid}`],
     ['watermark', (timeText(query.watermark) ?? 'none') + held],
     ['lag', query.lag],

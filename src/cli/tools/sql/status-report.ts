@@ -43,6 +43,7 @@ export class StatusReport {
       this.#tell('start', `query ${this.#name} ${begins}; it writes to ${this.#writes.join(', ')}`)
     }
     if (lastUnreadable) this.#tell('unreadable', `unreadable: ${lastUnreadable}`)
+    if (status.warning) this.#tell('warning', `warning: ${status.warning}`)
     if (problem) this.#tell('problem', `still trying: ${problem}`)
     if (heldBy) {
       const advice = "SET 'table.exec.source.idle-timeout' = '10 s' lets them close without it"

@@ -26,6 +26,8 @@ const SCALARS = new Map(
 
 /** Converts the payloads in Connect's envelopes to values with the types of their schemas. */
 export class Payloads {
+  /** The names of the fields, at any depth, whose decimals no DECIMAL holds. */
+  readonly textDecimals = new Set<string>()
   readonly #types = new WeakMap<ConnectType, DataType>()
   /** A schema may be parsed many times, and must have one object for its type. */
   readonly #distinct = new NameMap<DataType>()
@@ -34,6 +36,7 @@ export class Payloads {
     const json = marked ? withoutStandIns(payload, marked) : payload
     if (type?.fields === undefined) return { json: exactText(json), type: undefined }
     const dataType = getOrMake(this.#types, type, () => {
+      this.#findTextDecimals(type, '')
       const made = dataTypeOf(type, new TypeBudget())
       return getOrMake(this.#distinct, JSON.stringify(made), () => made)
     })
@@ -43,6 +46,12 @@ export class Payloads {
       if (!(error instanceof RangeError)) throw error
       return { reason: 'its payload does not fit its schema' }
     }
+  }
+
+  #findTextDecimals({ logical, fields, items }: ConnectType, name: string): void {
+    if (logical?.isDecimal && logical.sql === 'VARCHAR') this.textDecimals.add(name)
+    if (items !== undefined) this.#findTextDecimals(items, name)
+    for (const [field, type] of fields ?? []) this.#findTextDecimals(type, field)
   }
 }
 

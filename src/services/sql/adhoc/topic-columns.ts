@@ -17,6 +17,7 @@ import {
 /** The last millisecond that DuckDB has. */
 const MAX_TIMESTAMP_MS = 9_223_372_036_854_774n
 const MAX_FIELD_NOTICES = 10
+const TEXT_DECIMAL = 'is a decimal of any size, and so compared as text; cast it to DECIMAL(38, …)'
 const ENVELOPE =
   "the values are in Kafka Connect's envelope; a statement that names a field of the payload " +
   'gets its fields as columns, with the types of the schema'
@@ -88,7 +89,7 @@ export class TopicColumns {
   /** What a user would not expect of the result. */
   notices(topic: string): string[] {
     const { scanner, objects, others, notJson, undecoded, repeatedHeaders } = this.#rows
-    const { hasEnvelope, standIns, unsent } = this.#rows
+    const { hasEnvelope, standIns, unsent, payloads, lists } = this.#rows
     const inHeader = `headers['${COLUMNS_HEADER}'] names the fields`
     const value = `the column ${this.#valueName}`
     const said = ({ count, first }: RecordCount, what: string, effect: string) => {
@@ -102,7 +103,12 @@ export class TopicColumns {
       ...(objects > 0 ? said(notJson, 'a value that is not JSON', withoutFields) : []),
       ...(objects > 0 ? said(others, 'a value that is not an object', withoutFields) : []),
       ...(hasEnvelope && this.#needs.needsAll ? [ENVELOPE] : []),
-      ...said(standIns, 'a default or placeholder in place of a value', inHeader),
+      ...[...(payloads?.textDecimals ?? [])]
+        .filter((name) => this.#needs.names.has(foldName(name)))
+        .map((name) => `the field ${JSON.stringify(name)} ${TEXT_DECIMAL}`),
+      ...(scanner.copied.length > 0 || lists.has('value')
+        ? said(standIns, 'a default or placeholder in place of a value', inHeader)
+        : []),
       ...said(unsent, 'NULL for a value that the source could not send', inHeader),
       ...said(repeatedHeaders, 'a header more than once', 'the column headers has the last'),
       ...(isWide ? [`only ${MAX_COLUMNS} fields are columns, unless named; ${value} has all`] : []),

@@ -41,6 +41,7 @@ export const [AS_TEXT, AS_BASE64] = ['t', 'b']
 /** Converts the records of a topic to rows for DuckDB, and finds out what they have. */
 export class TopicRows {
   readonly scanner: JsonScanner
+  readonly payloads: Payloads | undefined
   /** What is stored, in the order of the table's columns. */
   readonly lists: ReadonlyMap<StoredName, ByteList>
   count = 0
@@ -60,12 +61,11 @@ export class TopicRows {
   hasBinaryValue = false
   readonly #decoder: TopicDecoder
   readonly #envelopes = new EnvelopeReader()
-  readonly #payloads: Payloads | undefined
   readonly #needsValueBesideField: boolean
   readonly #lists: { readonly fields: ByteList } & { [Name in StoredName]?: ByteList }
 
   constructor(decoder: TopicDecoder, { names, needsAll, unwraps }: ColumnNeeds) {
-    this.#payloads = unwraps ? new Payloads() : undefined
+    this.payloads = unwraps ? new Payloads() : undefined
     this.#decoder = decoder
     // A field is called `id_1` if `id` is taken.
     const stems = new Set([...names].flatMap((name) => [name, name.replace(/_\d+$/, '')]))
@@ -136,9 +136,9 @@ export class TopicRows {
     const marked = record.headers.length > 0 ? sourceColumnsOf(record.headers) : undefined
     const isLacking = marked?.unchanged || marked?.unconverted
     const envelope = this.hasEnvelope ? undefined : this.#envelopes.read(value)
-    if (envelope !== undefined && this.#payloads !== undefined) {
+    if (envelope !== undefined && this.payloads !== undefined) {
       if (isLacking) this.unsent.add(record)
-      return this.#payloads.decode(envelope, marked)
+      return this.payloads.decode(envelope, marked)
     }
     this.hasEnvelope ||= envelope !== undefined
     const isInvented = isLacking || marked?.null || marked?.beforeNull || marked?.beforeOnly

@@ -68,6 +68,8 @@ export interface QueryStatus extends Readonly<Counts> {
   readonly stateBytes: number
   /** The place of the last unreadable record of this run, and why. It may quote the record. */
   readonly lastUnreadable: string | undefined
+  /** A doubt about values that this run has read all the same. It quotes no record. */
+  readonly warning?: string | undefined
   /** A temporary error, while the query retries. */
   readonly problem: string | undefined
 }

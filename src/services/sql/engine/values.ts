@@ -27,6 +27,9 @@ export function exactValue(value: DuckDBValue, type: DuckDBType | undefined): Ex
     return new JsonNumber(String(isFloat ? shortestFloat(value) : value))
   }
   if (value instanceof duckdb.DuckDBDecimalValue) return new JsonNumber(String(value))
+  if (value instanceof duckdb.DuckDBDateValue && !value.isFinite) {
+    return value.days < 0 ? '-infinity' : 'infinity'
+  }
   if (value instanceof duckdb.DuckDBTimestampTZValue) {
     return isoText(String(new duckdb.DuckDBTimestampValue(value.micros)), 'Z')
   }

@@ -1,4 +1,5 @@
 import { normalizedSql } from '../engine/normalized-sql.ts'
+import { refuseOtherDialects } from '../engine/other-dialects.ts'
 import { quoteName } from '../engine/quoting.ts'
 import { type Edit, SqlText } from '../engine/sql-text.ts'
 import { isOneOf, tokensOf } from '../engine/tokens.ts'
@@ -20,6 +21,7 @@ export function parseScript(text: string): Script {
   const tokens = tokensOf(sql.text)
   const last = tokens.at(-1)
   if (last?.kind === 'unfinished') throw sql.errorAt(last.start, 'this quote or comment has no end')
+  refuseOtherDialects(sql, tokens)
   const reader = new TokenReader(sql, tokens)
   const settings: Option[] = []
   const tables: Table[] = []

@@ -151,7 +151,7 @@ it('a topic with dots can stand before a column', async () => {
 
 it("ad hoc queries read the fields in Connect's envelope, or the envelope", async () => {
   for (const topic of ['items', 'events']) await sql.broker.produce(topic, [{ value: null }])
-  const sent = { ...SENT, note: 'default' }
+  const sent = { ...SENT, note: 'default', days: [20_455, 2_146_033_979] }
   await store(sql.client, [
     enveloped(1, ROW, sent, { null: ['note'] }),
     enveloped(2, ROW, { id: 'x' }),
@@ -162,8 +162,11 @@ it("ad hoc queries read the fields in Connect's envelope, or the envelope", asyn
       'select note, price::DOUBLE, ratio, days, year(made), decode(data) from items where id = 1',
     ),
   ).toMatchObject({
-    rows: [[null, -26588.24, '1.234', ['2026-01-02', null], 2026, 'hi']],
-    notices: [expect.stringMatching(/1 record has a value that cannot be decoded/)],
+    rows: [[null, -26588.24, '1.234', ['2026-01-02', 'infinity'], 2026, 'hi']],
+    notices: [
+      expect.stringMatching(/1 record has a value that cannot be decoded/),
+      expect.stringMatching(/"ratio" .* as text/),
+    ],
   })
   expect((await sql.ask('from items where id = 1 limit 1')).types).toMatchObject({
     price: 'DECIMAL(38,2)',

@@ -91,6 +91,7 @@ function Details({ query }: { readonly query: QueryData }) {
           Unreadable: count(counts.unreadable),
         }}
       />
+      {query.warning !== null && <p class="warning">{query.warning}</p>}
       {lastUnreadable !== null && <p class="warning">Last unreadable: {lastUnreadable}</p>}
       {lastError !== null && state !== 'retrying' && (
         <p class="warning">

@@ -1,3 +1,4 @@
+import { withDialectAdvice } from '../../engine/other-dialects.ts'
 import { foldName } from '../../engine/quoting.ts'
 import { refuseFileAccess } from '../../engine/sandbox.ts'
 import { duckDbFailure } from '../../engine/sql-error.ts'
@@ -48,7 +49,8 @@ export class Binder {
       return await work()
     } catch (error) {
       const { reason = '', name, position } = duckDbFailure(error) ?? {}
-      if (name === undefined || !reason.startsWith('Table with name')) throw sql.explain(error)
+      if (name === undefined || !reason.startsWith('Table with name'))
+        throw withDialectAdvice(sql.explain(error), sql)
       throw undeclared(sql, sql.indexOfByte(position) ?? 0, name, this.#names)
     }
   }

@@ -92,6 +92,9 @@ export class Execution {
         memoryBytes + spilledBytes,
       ),
       lastUnreadable: this.#results.lastUnreadable,
+      warning: [...this.#flow.streams.map(({ parser }) => parser), ...tables].find(
+        ({ warning }) => warning,
+      )?.warning,
       problem: this.#fetcher.problem?.message,
       ...this.#committed,
     }

@@ -58,7 +58,7 @@ it.each([
     "CREATE TABLE t (k INT) WITH (▸'topik' = 'x'); SELECT 1",
     /'topik' is not supported; did you mean topic/,
   ],
-  ["CREATE TABLE t (k INT) WITH (▸'format' = 'csv'); SELECT 1", /'format' must be/],
+  ["CREATE TABLE t (k INT) WITH (▸'format' = 'orc'); SELECT 1", /'format' must be/],
   ['CREATE TABLE t (k INT) WITH (▸‘topic’ = 1)', /typographic quote/],
   ['CREATE TABLE t (k INT, WATERMARK FOR ▸k AS k); SELECT 1', /TO_TIMESTAMP_LTZ\(k, 3\)/],
   ['CREATE TABLE t (k INT, x AS k + ▸nope); SELECT 1', /nope/],
