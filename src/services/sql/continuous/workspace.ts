@@ -28,6 +28,8 @@ const CHUNK_ROWS = 2048
 const FLINK_SETTINGS = {
   integer_division: 'true',
   default_null_order: 'nulls_first_on_asc_last_on_desc',
+  // A script names its zone after all other settings are locked.
+  allowed_configs: '[TimeZone]',
 }
 
 /** The database of one run. It runs one statement at a time, and can open no file. */
@@ -104,6 +106,12 @@ export class Workspace {
       }
       return columns
     })
+  }
+
+  /** Evaluates an expression that reads no table. */
+  async number(expression: string): Promise<number> {
+    const [[value = NaN] = []] = await this.numbers(`SELECT (${expression})::DOUBLE`)
+    return value
   }
 
   /** `visit` must not use the database. */
@@ -202,6 +210,7 @@ function itemsOf(chunk: DuckDBDataChunk, column: number): Float64Array {
 /** Returns the reason if a statement has failed because of the values in its rows. */
 export function valueFailure(error: unknown): string | undefined {
   const { kind = '', reason } = (error instanceof QueryError ? {} : duckDbFailure(error)) ?? {}
+  if (reason?.startsWith('Unknown TimeZone')) return reason.split('!\n')[0]
   return /^(Conversion|Invalid Input|Out of Range|Divide by Zero|Decimal|Invalid)$/.test(kind)
     ? reason
     : undefined

@@ -1,13 +1,15 @@
 import { didYouMean } from '../../../base/nearest.ts'
 import { foldName, quoteName } from '../engine/quoting.ts'
-import type { Name, TokenReader } from './token-reader.ts'
+import { SqlText } from '../engine/sql-text.ts'
+import { tokensOf } from '../engine/tokens.ts'
+import { type Name, TokenReader } from './token-reader.ts'
 
 type PlainKind = 'string' | 'boolean' | 'bytes' | 'integer' | 'float' | 'decimal' | 'date' | 'time'
 
 /** A type of Flink. `sql` is the type in DuckDB. */
 export type ColumnType = { readonly sql: string } & (
   | { readonly kind: PlainKind }
-  /** All times are in UTC, so `hasZone` (TIMESTAMP_LTZ) only changes how one is written. */
+  /** In UTC, `hasZone` (TIMESTAMP_LTZ) only changes how a time is written. See `INSTANT`. */
   | { readonly kind: 'timestamp'; readonly hasZone: boolean; readonly precision: number }
   | { readonly kind: 'array'; readonly element: ColumnType }
   | { readonly kind: 'map'; readonly key: ColumnType; readonly value: ColumnType }
@@ -18,6 +20,9 @@ export interface Field {
   readonly name: string
   readonly type: ColumnType
 }
+
+/** DuckDB's type for TIMESTAMP_LTZ outside UTC. In UTC it is TIMESTAMP, which is faster. */
+export const INSTANT = 'TIMESTAMPTZ'
 
 const MAX_DEPTH = 16
 
@@ -49,16 +54,20 @@ const NAMES = [
 ]
 
 /** Reads a type, without a NOT NULL at its end. */
-export function readType(reader: TokenReader, depth = 0): ColumnType {
+export function readType(reader: TokenReader, isInUtc = true, depth = 0): ColumnType {
   if (depth > MAX_DEPTH) {
     throw reader.sql.errorAt(reader.at, `types can be nested ${MAX_DEPTH} deep at most`)
   }
-  const type = readNamedType(reader, depth)
+  const type = readNamedType(reader, isInUtc, depth)
   return reader.takes('array') ? arrayOf(type) : type
 }
 
+export function typeNamed(text: string, isInUtc = true): ColumnType {
+  return readType(new TokenReader(new SqlText(text), tokensOf(text)), isInUtc)
+}
+
 /** DuckDB ignores the case of names, so it could not tell such names apart. */
-export function refuseDuplicates(reader: TokenReader, names: readonly Name[]): void {
+export function refuseDuplicates(reader: Pick<TokenReader, 'sql'>, names: readonly Name[]): void {
   const seen = new Map<string, string>()
   for (const { name, at } of names) {
     const other = seen.get(foldName(name))
@@ -68,11 +77,11 @@ export function refuseDuplicates(reader: TokenReader, names: readonly Name[]): v
   }
 }
 
-function readNamedType(reader: TokenReader, depth: number): ColumnType {
+function readNamedType(reader: TokenReader, isInUtc: boolean, depth: number): ColumnType {
   const { name: written, at } = reader.name('a type')
   const name = written.toLowerCase()
   const inner = () => {
-    const type = readType(reader, depth + 1)
+    const type = readType(reader, isInUtc, depth + 1)
     if (!reader.takes('not', 'null')) reader.takes('null')
     return type
   }
@@ -99,7 +108,8 @@ function readNamedType(reader: TokenReader, depth: number): ColumnType {
   reader.takes('without', 'time', 'zone')
   if (name === 'timestamp' || name === 'timestamp_ltz') {
     const hasZone = name === 'timestamp_ltz' || reader.takes('with', 'local', 'time', 'zone')
-    return { kind: 'timestamp', hasZone, precision: precision ?? 6, sql: 'TIMESTAMP' }
+    const sql = hasZone && !isInUtc ? INSTANT : 'TIMESTAMP'
+    return { kind: 'timestamp', hasZone, precision: precision ?? 6, sql }
   }
   if (name === 'double') reader.takes('precision')
   const plain = PLAIN_TYPES.get(name)

@@ -1,3 +1,4 @@
+import { isOneOf } from '../engine/tokens.ts'
 import type { TokenReader } from './token-reader.ts'
 
 const DAY_MS = 86_400_000
@@ -12,6 +13,10 @@ const UNITS: readonly (readonly [RegExp, number])[] = [
   [/^weeks?$/, 7 * DAY_MS],
 ]
 
+const FIELDS = ['day', 'hour', 'minute', 'second']
+/** Otherwise a TO is not the interval's, as in `FLOOR(t + INTERVAL '1' DAY TO HOUR)`. */
+const HAS_FIELDS = /\d[ :]\d/
+
 /** For the value of an option, such as `10 s` or `1min`. Undefined if it is no duration. */
 export function durationMs(text: string): number | undefined {
   const [, count, name = ''] =
@@ -22,7 +27,10 @@ export function durationMs(text: string): number | undefined {
   return Math.abs(ms - Math.round(ms)) < 1e-6 && ms <= MAX_MS ? Math.round(ms) : undefined
 }
 
-/** Reads `INTERVAL '5' SECOND`, and DuckDB's `INTERVAL 5 SECOND` and `INTERVAL '5 seconds'`. */
+/**
+ * Reads `INTERVAL '5' SECOND` and `INTERVAL '1:30' MINUTE TO SECOND`, and DuckDB's
+ * `INTERVAL 5 SECOND` and `INTERVAL '5 seconds'`.
+ */
 export function readIntervalMs(reader: TokenReader): number {
   const { at } = reader
   if (!reader.takes('interval')) throw reader.expected("an interval such as INTERVAL '5' SECOND")
@@ -30,12 +38,38 @@ export function readIntervalMs(reader: TokenReader): number {
     reader.peek()?.kind === 'number'
       ? String(reader.integer('a number'))
       : reader.string('a number')
-  const unit = /[a-z]/i.test(amount) ? '' : reader.name('a unit such as SECOND').name
-  if (reader.sees('(')) reader.inParentheses(() => reader.integer('a precision'))
-  const ms = durationMs(`${amount.replace(/^\s*[-+]/, '')} ${unit}`)
+  const unit = /[a-z]/i.test(amount) ? '' : readUnit(reader)
+  const size = amount.replace(/^\s*[-+]/, '')
+  const ms =
+    HAS_FIELDS.test(size) && reader.takes('to')
+      ? fieldsMs(size, unit, readUnit(reader))
+      : durationMs(`${size} ${unit}`)
   if (ms === undefined) {
     const units = 'SECOND, MINUTE, HOUR or DAY'
     throw reader.sql.errorAt(at, `this interval must be whole milliseconds, given in ${units}`)
   }
   return amount.trim().startsWith('-') ? -ms : ms
+}
+
+/** Whether an interval such as `INTERVAL '1 12' DAY(3) TO HOUR` follows. */
+export function seesIntervalOfFields(reader: TokenReader): boolean {
+  const to = isOneOf(reader.peek(3), '(') ? 6 : 3
+  const hasFields = HAS_FIELDS.test(reader.peek(1)?.text ?? '')
+  return reader.sees('interval') && hasFields && isOneOf(reader.peek(to), 'to')
+}
+
+function readUnit(reader: TokenReader): string {
+  const { name } = reader.name('a unit such as SECOND')
+  if (reader.sees('(')) reader.inParentheses(() => reader.integer('a precision'))
+  return name.toLowerCase()
+}
+
+function fieldsMs(text: string, first: string, last: string): number | undefined {
+  const units = FIELDS.slice(FIELDS.indexOf(first), FIELDS.indexOf(last) + 1)
+  const counts = text.trim().split(/[ :]/)
+  const ms = counts.reduce(
+    (sum, count, at) => sum + (durationMs(`${count} ${units[at]}`) ?? NaN),
+    0,
+  )
+  return units[0] === first && counts.length === units.length && ms <= MAX_MS ? ms : undefined
 }

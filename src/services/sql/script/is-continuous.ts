@@ -6,6 +6,7 @@ const MAX_BEFORE_SELECT = 2000
 const OF_FLINK = [
   /\bwatermark\s+for\b|\bdescriptor\s*\(|\bfor\s+system_time\b|\bnot\s+enforced\b/,
   /(\bwith\s*\(|(^|;)\s*set)\s*''\s*=/,
+  /\btable\s+\w+\s+like\b/,
 ]
 
 /**

@@ -5,8 +5,10 @@ import { type Edit, SqlText } from '../engine/sql-text.ts'
 import { isOneOf, tokensOf } from '../engine/tokens.ts'
 import { refuseDuplicates } from './column-type.ts'
 import { QUOTED } from './is-continuous.ts'
-import { readOption, readTable } from './parse-table.ts'
-import type { Name, Option, Script, Statement, Table, View } from './script.ts'
+import { tableOfHint, withoutHints } from './option-hints.ts'
+import { readDeclaration, readOption, tableOf } from './parse-table.ts'
+import type { Name, Option, QueryTable, Script, Statement, Table, View } from './script.ts'
+import { readLike } from './table-like.ts'
 import { TokenReader } from './token-reader.ts'
 
 const QUERY_STARTS = ['select', 'with', 'from', 'values', '(']
@@ -17,16 +19,26 @@ const MAX_STATEMENTS = 200
  * by `checkScript`. Throws `SqlError`.
  */
 export function parseScript(text: string): Script {
-  const sql = withDoubleQuotes(text)
+  const { sql, hints } = withoutHints(withDoubleQuotes(text))
   const tokens = tokensOf(sql.text)
   const last = tokens.at(-1)
   if (last?.kind === 'unfinished') throw sql.errorAt(last.start, 'this quote or comment has no end')
   refuseOtherDialects(sql, tokens)
   const reader = new TokenReader(sql, tokens)
   const settings: Option[] = []
+  const timeZone = timeZoneOf(reader)
   const tables: Table[] = []
+  const queryTables: QueryTable[] = []
   const views: View[] = []
   const statements: Statement[] = []
+  const readTable = (name: Name) => {
+    const own = readDeclaration(reader, name, timeZone === undefined)
+    if (reader.takes('as')) {
+      const query = readQuery(reader)
+      queryTables.push({ ...own, query })
+      statements.push({ target: name, columns: [], query, at: name.at })
+    } else tables.push(tableOf(sql, reader.takes('like') ? readLike(reader, own, tables) : own))
+  }
   while (!reader.isAtEnd) {
     if (takesStatementSet(reader)) continue
     if (tables.length + views.length + statements.length >= MAX_STATEMENTS) {
@@ -40,24 +52,35 @@ export function parseScript(text: string): Script {
       reader.takes('if', 'not', 'exists')
       const name = readTableName(reader)
       if (isView) views.push(readView(reader, name))
-      else tables.push(readTable(reader, name))
+      else readTable(name)
     } else statements.push(readStatement(reader))
     if (!reader.isAtEnd) reader.expect(';')
   }
+  for (const hint of hints) tables.push(tableOfHint(sql, hint, tables))
   refuseDuplicates(
     reader,
-    [...tables, ...views].sort((left, right) => left.at - right.at),
+    [...tables, ...queryTables, ...views].sort((left, right) => left.at - right.at),
   )
-  return { sql, settings, tables, views, statements }
+  return { sql, settings, timeZone, tables, queryTables, views, statements }
+}
+
+/** The types of columns depend on the zone, so it is read first, wherever it is set. */
+function timeZoneOf({ sql, tokens }: TokenReader): Option | undefined {
+  const [zone, ...others] = tokens.flatMap(({ text }, index) =>
+    text === "'table.local-time-zone'" && isOneOf(tokens[index - 1], 'set')
+      ? [readOption(new TokenReader(sql, tokens, index))]
+      : [],
+  )
+  const nameOf = (option?: Option) => option?.value.replace(/^(GMT|UTC|Etc\/UTC)$/i, 'UTC')
+  const other = others.find((each) => nameOf(each) !== nameOf(zone))
+  if (other) throw sql.errorAt(other.at, 'a script can have one time zone')
+  return nameOf(zone) === 'UTC' ? undefined : zone
 }
 
 function withDoubleQuotes(text: string): SqlText {
   const original = new SqlText(text.replace(/^\ufeff/, ''))
   const edits: Edit[] = []
   for (const { 0: quoted, index: start } of original.text.matchAll(QUOTED)) {
-    if (/^\/\*\+\s*options\b/i.test(quoted)) {
-      throw original.errorAt(start, 'the hint OPTIONS is not supported; put the options in WITH')
-    }
     if (!quoted.startsWith('`')) continue
     if (quoted.split('`').length % 2 === 0) throw original.errorAt(start, 'this ` has no end')
     const name = quoted.slice(1, -1).replaceAll('``', '`')

@@ -10,7 +10,11 @@ export interface Script {
   /** With names in double quotes instead of backticks, so that `tokensOf` can split it. */
   readonly sql: SqlText
   readonly settings: readonly Option[]
+  /** The setting `table.local-time-zone`. Undefined for UTC. */
+  readonly timeZone: Option | undefined
   readonly tables: readonly Table[]
+  /** Each also has an INSERT in `statements`. */
+  readonly queryTables: readonly QueryTable[]
   readonly views: readonly View[]
   /** The INSERTs and the bare SELECTs, in order. */
   readonly statements: readonly Statement[]
@@ -33,6 +37,16 @@ export interface Table extends Name {
   /** Empty without one. */
   readonly primaryKey: readonly string[]
   readonly options: readonly Option[]
+}
+
+/** What CREATE TABLE says. The columns of the watermark and the key may still be missing. */
+export interface Declaration extends Omit<Table, 'topic' | 'primaryKey'> {
+  readonly primaryKey: readonly Name[]
+}
+
+/** CREATE TABLE … AS SELECT. */
+export interface QueryTable extends Declaration {
+  readonly query: SqlText
 }
 
 export type Column = PhysicalColumn | MetadataColumn | ComputedColumn

@@ -2,12 +2,20 @@ import { withDialectAdvice } from '../../engine/other-dialects.ts'
 import { foldName } from '../../engine/quoting.ts'
 import { refuseFileAccess } from '../../engine/sandbox.ts'
 import { duckDbFailure } from '../../engine/sql-error.ts'
-import type { SqlText } from '../../engine/sql-text.ts'
-import { childOf, nodesIn, parseQuery, type SyntaxNode } from '../../engine/syntax-tree.ts'
+import { SqlText } from '../../engine/sql-text.ts'
+import {
+  childOf,
+  childrenOf,
+  nodesIn,
+  parseQuery,
+  printExpression,
+  type SyntaxNode,
+} from '../../engine/syntax-tree.ts'
 import type { Script } from '../../script/script.ts'
 import type { ResultColumn, Workspace } from '../workspace.ts'
 import { Dialect } from './dialect.ts'
 import { placeOf, undeclared } from './refusals.ts'
+import { RECORD } from './relation.ts'
 
 /** All other table functions read files, or the database itself. */
 const TABLE_FUNCTIONS = /^(unnest|range|generate_series|json_each|json_tree)$/
@@ -16,14 +24,17 @@ const TABLE_FUNCTIONS = /^(unnest|range|generate_series|json_each|json_tree)$/
 export class Binder {
   readonly workspace: Workspace
   readonly sql: SqlText
-  readonly dialect = new Dialect()
+  readonly dialect: Dialect
+  readonly isInUtc: boolean
   readonly #names: readonly string[]
   readonly #isSandboxed: boolean
 
   constructor(workspace: Workspace, script: Script, isSandboxed: boolean) {
     this.workspace = workspace
     this.sql = script.sql
-    this.#names = [...script.tables, ...script.views].map(({ name }) => name)
+    this.dialect = new Dialect(script.timeZone?.value)
+    this.isInUtc = script.timeZone === undefined
+    this.#names = [...script.tables, ...script.queryTables, ...script.views].map(({ name }) => name)
     this.#isSandboxed = isSandboxed
   }
 
@@ -33,6 +44,7 @@ export class Binder {
     const node = await parseQuery(this.workspace.database, sql)
     if (node === undefined) throw sql.errorAt(0, 'this is not supported in a continuous query')
     for (const each of nodesIn(node)) {
+      if (each['function_name'] === 'flink_current_watermark') await this.#addRecord(each)
       const name = String(childOf(each, 'function')?.['function_name'])
       if (each['type'] !== 'TABLE_FUNCTION' || TABLE_FUNCTIONS.test(foldName(name))) continue
       throw sql.errorAt(placeOf(sql, each), `a continuous query cannot read from ${name}()`)
@@ -42,6 +54,19 @@ export class Binder {
       sql,
       columns: await this.explained(sql, () => this.workspace.columnsOf(sql.text)),
     }
+  }
+
+  /** Only the planned query has the record, whose watermark CURRENT_WATERMARK gives. */
+  async #addRecord(call: SyntaxNode): Promise<void> {
+    const { database } = this.workspace
+    const written = await printExpression(database, call)
+    const time = written.slice(written.indexOf('(') + 1, -1)
+    const query = await parseQuery(
+      database,
+      new SqlText(`SELECT flink_watermark_of(${time}, ${RECORD})`),
+    )
+    const { alias, query_location } = call
+    Object.assign(call, childrenOf(query, 'select_list')[0], { alias, query_location })
   }
 
   async explained<Value>(sql: SqlText, work: () => Promise<Value>): Promise<Value> {

@@ -11,6 +11,8 @@ export interface Source {
   readonly name: string
   /** For DuckDB, in the order in which they can be computed. */
   readonly computed: readonly { readonly name: string; readonly sql: string }[]
+  /** Whether its event time is a TIMESTAMPTZ. */
+  readonly hasInstants: boolean
 }
 
 /** Creates an empty table with the declared name and columns, against which queries are bound. */
@@ -38,6 +40,9 @@ export async function declareTable(binder: Binder, table: TopicTable, name: stri
     if (subquery !== undefined) {
       throw bound.sql.errorAt(placeOf(bound.sql, subquery), 'a computed column has no subquery')
     }
+    if (nodesIn(bound.node).some((node) => node['function_name'] === 'flink_watermark_of')) {
+      throw sql.errorAt(column.at, 'a computed column has no CURRENT_WATERMARK')
+    }
     const type = String(bound.columns[0]?.type).replace(/^"NULL"$|^SQLNULL$/, 'INTEGER')
     await workspace.run(`ALTER TABLE ${own} ADD COLUMN ${quoteName(column.name)} ${type}`)
     computed.push({ name: column.name, sql: bound.sql.text.slice(before.length, -after.length) })
@@ -53,6 +58,6 @@ export async function declareTable(binder: Binder, table: TopicTable, name: stri
     const reason = `a WATERMARK needs a TIMESTAMP; for milliseconds, add a column ${example}`
     throw sql.errorAt(watermark.at, reason)
   }
-  const source: Source = { table, name, computed }
+  const source: Source = { table, name, computed, hasInstants: String(time?.type).endsWith('ZONE') }
   return source
 }

@@ -20,7 +20,6 @@ const OF_FLINK =
 export function settingsOf({ sql, settings }: Script): Settings {
   const options = new Options(sql, settings)
   options.oneOf('execution.runtime-mode', 'streaming')
-  options.oneOf('table.local-time-zone', 'UTC', 'GMT', 'Etc/UTC')
   const found = {
     name: options.find('pipeline.name')?.value,
     idleMs: options.duration('table.exec.source.idle-timeout') ?? 0,

@@ -1,18 +1,24 @@
 import { didYouMean } from '../../../../base/nearest.ts'
+import { quoteName } from '../../engine/quoting.ts'
 import type { SqlText } from '../../engine/sql-text.ts'
 import { isOneOf } from '../../engine/tokens.ts'
 import { readIntervalMs } from '../../script/durations.ts'
 import type { Name } from '../../script/script.ts'
 import type { TokenReader } from '../../script/token-reader.ts'
-import { unboundedState } from './refusals.ts'
-import { columnNamed, type Scope } from './relation.ts'
+import { columnNamed, type PlannedColumn, type Role, type Scope } from './relation.ts'
+import { isInstantSql } from './time-zone.ts'
 import { WINDOW_COLUMNS, type WindowSpec } from './window-spec.ts'
 
-/** TUMBLE, HOP or SESSION in a FROM. */
+/** TUMBLE, HOP, CUMULATE or SESSION, in a FROM or a GROUP BY. */
 export interface WindowCall {
   readonly spec: WindowSpec
-  readonly time: Name
+  /** `written` is the user's name for a column that the input has under another. */
+  readonly time: Name & { readonly written?: string }
   readonly keys: readonly Name[]
+  /** The names under which it adds the `WINDOW_COLUMNS`. */
+  readonly columns: readonly string[]
+  /** Of the script. Undefined for UTC. */
+  readonly timeZone: string | undefined
   /** For errors: the places of `time` and `keys`, and `at`, are in this text. */
   readonly sql: SqlText
   readonly at: number
@@ -24,6 +30,7 @@ const MAX_WINDOWS_PER_RECORD = 10_000
 const INTERVALS: ReadonlyMap<string, readonly string[]> = new Map([
   ['tumble', ['size', 'offset']],
   ['hop', ['slide', 'size', 'offset']],
+  ['cumulate', ['step', 'size', 'offset']],
   ['session', ['gap']],
 ])
 
@@ -49,6 +56,22 @@ export function readWindowCall(reader: TokenReader) {
   reader.expect('descriptor', '(')
   const time = reader.name('the column with the time')
   reader.expect(')')
+  const spec = readSpec(reader, { name: kind, at }, keys)
+  if (spec.kind === 'fixed' && spec.sizeMs % (spec.stepMs ?? spec.slideMs) !== 0) {
+    const order = `${kind.toUpperCase()} takes the ${INTERVALS.get(kind)?.[0]} and then the size`
+    throw sql.errorAt(at, `${order}, which must be a multiple of it`)
+  }
+  const call = { spec, time, keys, columns: WINDOW_COLUMNS, sql, at }
+  return { call, inputStart, inputEnd }
+}
+
+/** Reads the intervals of a window function, from the comma before them to its `)`. */
+export function readSpec(
+  reader: TokenReader,
+  { name: kind, at }: Name,
+  keys: readonly Name[],
+): WindowSpec {
+  const { sql } = reader
   const names = INTERVALS.get(kind) ?? []
   const given = new Map<string, number>()
   for (const usual of names) {
@@ -66,23 +89,38 @@ export function readWindowCall(reader: TokenReader) {
     if (ms === undefined) throw sql.errorAt(at, `${kind.toUpperCase()} needs a ${name}`)
     return ms
   }
-  const spec: WindowSpec =
-    kind === 'session'
-      ? { kind, gapMs: needed('gap'), keys: keys.map(({ name }) => name) }
-      : {
-          kind: 'fixed',
-          sizeMs: needed('size'),
-          slideMs: needed(kind === 'hop' ? 'slide' : 'size'),
-          offsetMs: given.get('offset') ?? 0,
-        }
-  if (spec.kind === 'fixed' && spec.sizeMs % spec.slideMs !== 0) {
-    throw sql.errorAt(at, 'HOP takes the slide and then the size, which must be a multiple of it')
+  if (kind === 'session') return { kind, gapMs: needed('gap'), keys: keys.map(({ name }) => name) }
+  const [sizeMs, part = ''] = [needed('size'), names[0]]
+  const count = sizeMs / needed(part)
+  if (count < 1 || count > MAX_WINDOWS_PER_RECORD) {
+    const order = `${kind.toUpperCase()} takes the ${part} and then the size`
+    throw sql.errorAt(at, `${order}, which can be 1 to ${MAX_WINDOWS_PER_RECORD} ${part}s`)
   }
-  if (spec.kind === 'fixed' && spec.sizeMs / spec.slideMs > MAX_WINDOWS_PER_RECORD) {
-    throw sql.errorAt(at, `the size of HOP can be ${MAX_WINDOWS_PER_RECORD} slides at most`)
+  return {
+    kind: 'fixed',
+    sizeMs,
+    slideMs: given.get('slide') ?? sizeMs,
+    offsetMs: given.get('offset') ?? 0,
+    ...(kind === 'cumulate' && { stepMs: needed('step') }),
   }
-  const call: WindowCall = { spec, time, keys, sql, at }
-  return { call, inputStart, inputEnd }
+}
+
+/** SQL for the columns that a call adds, from local milliseconds. The last has the input's type. */
+export function windowColumnsSql(call: WindowCall, start: string, end: string): string {
+  const [time, local] = [quoteName(call.time.name), `epoch_ms(${end} - 1)`]
+  const inZone = `CASE WHEN ${isInstantSql(time)} THEN cast_to_type(flink_cast_ltz(${local}), ${time})
+    ELSE cast_to_type(${local}, ${time}) END`
+  return [`epoch_ms(${start})`, `epoch_ms(${end})`, call.timeZone === undefined ? local : inZone]
+    .map((value, index) => `${value} AS ${call.columns[index]}`)
+    .join(', ')
+}
+
+/** The columns that a call adds, for the planner. */
+export function windowColumns({ spec, columns }: WindowCall): PlannedColumn[] {
+  // The windows of CUMULATE share their start, so that is no bound.
+  const sizeMs = spec.kind === 'fixed' && spec.stepMs === undefined ? spec.sizeMs : undefined
+  const roles: Role[] = [{ kind: 'start', sizeMs }, { kind: 'end' }, { kind: 'last' }]
+  return columns.map((name, index) => ({ name, role: roles[index] }))
 }
 
 export function isWindowFunction(name: string): boolean {
@@ -105,7 +143,9 @@ function readKeys(reader: TokenReader): Name[] {
   return keys
 }
 
-export function checkWindowInput({ sql, at, time, keys }: WindowCall, input: Scope): void {
+/** Returns whether the windows are by processing time. Throws `SqlError`. */
+export function checkWindowInput(call: WindowCall, input: Scope): boolean {
+  const { sql, at, time, keys, columns } = call
   const find = ({ name, at }: Name) => {
     const column = columnNamed(input.columns, name)
     if (column !== undefined) return column
@@ -115,15 +155,14 @@ export function checkWindowInput({ sql, at, time, keys }: WindowCall, input: Sco
   if (input.kind === 'table') throw sql.errorAt(at, 'a table with a PRIMARY KEY has no windows')
   for (const key of keys) find(key)
   const { role } = find(time)
-  if (role?.kind === 'clock') {
-    const advice = "use the record's time: a TIMESTAMP_LTZ(3) METADATA FROM 'timestamp'"
-    throw unboundedState(sql, time.at, `windows of processing time are not supported; ${advice}`)
-  }
-  if (role?.kind !== (input.kind === 'rows' ? 'time' : 'last') || role.mayBeNull) {
-    const example = `WATERMARK FOR ${time.name} AS ${time.name} - INTERVAL '5' SECOND`
+  const kinds = input.kind === 'rows' ? ['time', 'clock'] : ['last']
+  if (role === undefined || !kinds.includes(role.kind) || role.mayBeNull) {
+    const name = time.written ?? time.name
+    const example = `WATERMARK FOR ${name} AS ${name} - INTERVAL '5' SECOND`
     const advice = input.kind === 'rows' ? `declare ${example}` : 'use the window_time of the input'
-    throw sql.errorAt(time.at, `${time.name} has no watermark; ${advice}`)
+    throw sql.errorAt(time.at, `${name} has no watermark; ${advice}`)
   }
-  const taken = WINDOW_COLUMNS.find((name) => columnNamed(input.columns, name))
+  const taken = columns.find((name) => columnNamed(input.columns, name))
   if (taken) throw sql.errorAt(at, `the input has a column ${taken} already; give it another name`)
+  return role.kind === 'clock'
 }

@@ -8,6 +8,8 @@ export interface FixedSpec {
   readonly sizeMs: number
   readonly slideMs: number
   readonly offsetMs: number
+  /** For CUMULATE: each start has a window for each multiple of this, up to the size. */
+  readonly stepMs?: number
 }
 
 export interface SessionSpec {
@@ -28,32 +30,43 @@ export function firstOpenStart(
   return (Math.floor((watermark + 1 - sizeMs - offsetMs) / slideMs) + 1) * slideMs + offsetMs
 }
 
+/** The end of the first window that is open at a watermark. */
+export function firstOpenEnd(spec: FixedSpec, watermark: number): number {
+  const closing = stepsOf(spec)
+  return firstOpenStart(closing, watermark) + closing.sizeMs
+}
+
+/** Windows of one size that end where those of `spec` do. */
+function stepsOf(spec: FixedSpec): FixedSpec {
+  return spec.stepMs === undefined ? spec : { ...spec, sizeMs: spec.stepMs, slideMs: spec.stepMs }
+}
+
 /** SQL for the start of the last window that begins at `time` or before. */
 export function lastStartSql({ slideMs, offsetMs }: FixedSpec, time: string): string {
   return `(${time} - ((${time} - (${offsetMs})) % ${slideMs} + ${slideMs}) % ${slideMs})`
 }
 
-/** SQL for the starts of all windows that contain `time`, limited to `from` and `to` if given. */
-export function startsSql(spec: FixedSpec, time: string, from?: string, to?: string): string {
-  const last = lastStartSql(spec, time)
-  if (spec.sizeMs === spec.slideMs) return last
-  const first = `${lastStartSql(spec, `(${time} - ${spec.sizeMs})`)} + ${spec.slideMs}`
+/** SQL for the ends of all windows that contain `time`, limited to `from` and `to` if given. */
+export function endsSql(spec: FixedSpec, time: string, from?: string, to?: string): string {
+  const last = `${lastStartSql(spec, time)} + ${spec.sizeMs}`
+  const steps = stepsOf(spec)
+  if (spec.sizeMs === steps.slideMs) return last
+  const first = `${lastStartSql(steps, `(${time} - ${steps.sizeMs})`)} + ${steps.slideMs + steps.sizeMs}`
   const [low, high] = from
     ? [`greatest(${first}, ${from})`, `least(${last}, ${to})`]
     : [first, last]
-  return `unnest(generate_series(${low}, ${high}, ${spec.slideMs}))`
+  return `unnest(generate_series(${low}, ${high}, ${steps.slideMs}))`
 }
 
-/** SQL for the `WINDOW_COLUMNS`, from milliseconds. */
-export function windowColumnsSql(start: string, end: string): string {
-  return [start, end, `${end} - 1`]
-    .map((ms, index) => `epoch_ms(${ms}) AS ${WINDOW_COLUMNS[index]}`)
-    .join(', ')
+/** SQL for the start of the window with this end. */
+export function startSql(spec: FixedSpec, end: string): string {
+  return spec.stepMs === undefined ? `${end} - ${spec.sizeMs}` : lastStartSql(spec, `(${end} - 1)`)
 }
 
 export function describeWindows(spec: WindowSpec): string {
   if (spec.kind === 'session') return `SESSION of ${spec.gapMs} ms by (${spec.keys.join(', ')})`
-  const { sizeMs, slideMs, offsetMs } = spec
-  const kind = sizeMs === slideMs ? 'TUMBLE' : `HOP by ${slideMs} ms`
+  const { sizeMs, slideMs, offsetMs, stepMs } = spec
+  const sliding = sizeMs === slideMs ? 'TUMBLE' : `HOP by ${slideMs} ms`
+  const kind = stepMs === undefined ? sliding : `CUMULATE by ${stepMs} ms`
   return `${kind} of ${sizeMs} ms${offsetMs === 0 ? '' : ` from ${offsetMs} ms`}`
 }

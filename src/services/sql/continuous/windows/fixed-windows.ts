@@ -2,32 +2,38 @@ import { quoteName } from '../../engine/quoting.ts'
 import { millisSql } from '../plan/json-fields.ts'
 import type { WindowPlan } from '../plan/plan.ts'
 import { RECORD } from '../plan/relation.ts'
+import { earliestInstantSql } from '../plan/time-zone.ts'
+import { windowColumnsSql } from '../plan/window-call.ts'
 import {
+  endsSql,
   type FixedSpec,
+  firstOpenEnd,
   firstOpenStart,
   lastStartSql,
-  startsSql,
-  windowColumnsSql,
+  NO_WATERMARK,
+  startSql,
 } from '../plan/window-spec.ts'
 import type { Progress } from '../state/checkpoint.ts'
 import {
   CLOSED_TO,
+  END,
   ID,
   OFFSET,
   type RecordPosition,
   SLOT,
-  START,
   TIME,
   WATERMARK,
   type WindowContext,
   WindowRows,
 } from './window-rows.ts'
 
-/** The open windows of TUMBLE or HOP. A row is kept once, for all its windows. */
+/** The open windows of TUMBLE, HOP or CUMULATE. A row is kept once, for all its windows. */
 export class FixedWindows extends WindowRows {
   readonly spec: FixedSpec
   /** Rows before this id were looked at for late ones. */
   #checkedTo = 0
+  /** In a zone: what `openFrom` was when windows last closed. */
+  #openFrom = NO_WATERMARK
 
   constructor(context: WindowContext, spec: FixedSpec) {
     super(context)
@@ -35,18 +41,20 @@ export class FixedWindows extends WindowRows {
   }
 
   async defineView(isSorted: boolean): Promise<void> {
-    const { name } = this.plan
-    const { sizeMs, slideMs } = this.spec
-    const [first, end] = ['first', 'end'].map((bound) => `getvariable('${name}_${bound}')::BIGINT`)
+    const { spec } = this
+    const { name, call } = this.plan
+    const [first, last] = ['first', 'last'].map(
+      (bound) => `getvariable('${name}_${bound}')::BIGINT`,
+    )
     const order = isSorted || this.stored ? `ORDER BY ${WATERMARK}, ${SLOT}, ${OFFSET}` : ''
     // OFFSET keeps the expressions of the query away from the rows that are left out here.
     await this.workspace.run(`
       CREATE OR REPLACE VIEW ${name} AS
-      SELECT ${this.visible}, ${windowColumnsSql(START, `${START} + ${sizeMs}`)} FROM (
-        SELECT *, ${startsSql(this.spec, TIME, first, `${end} - ${slideMs}`)} AS ${START} FROM (
+      SELECT ${this.visible}, ${windowColumnsSql(call, startSql(spec, END), END)} FROM (
+        SELECT *, ${endsSql(spec, TIME, first, last)} AS ${END} FROM (
           SELECT * FROM ${this.table}
-          WHERE ${TIME} >= ${first} AND ${TIME} < ${end} + ${sizeMs - slideMs} ${order}))
-      WHERE ${START} + ${sizeMs - 1} > ${CLOSED_TO}
+          WHERE ${TIME} >= ${startSql(spec, `${first}`)} AND ${TIME} < ${last} ${order}))
+      WHERE ${END} - 1 > ${CLOSED_TO}
       OFFSET 0`)
   }
 
@@ -60,27 +68,54 @@ export class FixedWindows extends WindowRows {
     return Array.from(slots, (slot, index) => [slot, offsets[index] ?? 0])
   }
 
+  /** A time before which no record is in an open window. */
+  openFrom({ watermark }: Progress): number {
+    return this.timeZone === undefined ? firstOpenStart(this.spec, watermark) : this.#openFrom
+  }
+
+  async isDue(from: Progress, to: Progress): Promise<boolean> {
+    return this.rowCount > 0 && (await this.#firstOpenEnd(from)) < (await this.#firstOpenEnd(to))
+  }
+
   async close(from: Progress, to: Progress): Promise<boolean> {
-    const [first, end] = [from, to].map(({ watermark }) => firstOpenStart(this.spec, watermark))
-    if (first === end || this.rowCount === 0) return false
-    await this.#show(first, end)
+    const [first, open] = [await this.#firstOpenEnd(from), await this.#firstOpenEnd(to)]
+    if (first === open) return false
+    if (this.timeZone !== undefined) {
+      this.#openFrom = await this.workspace.number(
+        earliestInstantSql(await this.#firstOpenStart(to)),
+      )
+    }
+    if (this.rowCount === 0) return false
+    await this.#show(first, open - (this.spec.stepMs ?? this.spec.slideMs))
     return true
   }
 
-  async release({ watermark }: Progress): Promise<void> {
-    await this.delete(`${TIME} < ${firstOpenStart(this.spec, watermark)}`)
+  async release(to: Progress): Promise<void> {
+    await this.delete(`${TIME} < ${await this.#firstOpenStart(to)}`)
     await this.#show(undefined, undefined)
   }
 
-  protected ownColumns({ watermark }: Progress): string {
-    return `greatest(${WATERMARK}, ${watermark}) AS ${CLOSED_TO}`
+  protected ownColumns(progress: Progress): string {
+    const watermark = `greatest(${WATERMARK}, ${progress.watermark})`
+    if (this.timeZone === undefined) return `${watermark} AS ${CLOSED_TO}`
+    // The conversion is slow, and matters only for a row that is behind the watermark.
+    return `CASE WHEN ${this.timeSql(progress)} > ${watermark} THEN ${NO_WATERMARK}
+      ELSE ${this.localSql(watermark)} END AS ${CLOSED_TO}`
   }
 
-  /** Shows the windows that start from `first` to before `end`. */
-  async #show(first: number | undefined, end: number | undefined): Promise<void> {
+  async #firstOpenStart(progress: Progress): Promise<number> {
+    return firstOpenStart(this.spec, await this.localWatermark(progress))
+  }
+
+  async #firstOpenEnd(progress: Progress): Promise<number> {
+    return firstOpenEnd(this.spec, await this.localWatermark(progress))
+  }
+
+  /** Shows the windows that end from `first` to `last`. */
+  async #show(first: number | undefined, last: number | undefined): Promise<void> {
     const { name } = this.plan
     await this.workspace.run(
-      `SET VARIABLE ${name}_first = ${first ?? 'NULL'}; SET VARIABLE ${name}_end = ${end ?? 'NULL'}`,
+      `SET VARIABLE ${name}_first = ${first ?? 'NULL'}; SET VARIABLE ${name}_last = ${last ?? 'NULL'}`,
     )
   }
 }
@@ -89,8 +124,8 @@ export class FixedWindows extends WindowRows {
  * The view for a query that does not group by window. As in Flink, rows get their bounds at once.
  */
 export function immediateViewSql({ name, call, inputSql }: WindowPlan, spec: FixedSpec): string {
-  const starts = startsSql(spec, millisSql(quoteName(call.time.name)))
+  const ends = endsSql(spec, millisSql(`CAST(${quoteName(call.time.name)} AS TIMESTAMP)`))
   return `CREATE VIEW ${name} AS
-    SELECT * EXCLUDE (${RECORD}, ${START}), ${windowColumnsSql(START, `${START} + ${spec.sizeMs}`)}
-    FROM (SELECT *, ${starts} AS ${START} FROM (${inputSql}))`
+    SELECT * EXCLUDE (${RECORD}, ${END}), ${windowColumnsSql(call, startSql(spec, END), END)}
+    FROM (SELECT *, ${ends} AS ${END} FROM (${inputSql}))`
 }

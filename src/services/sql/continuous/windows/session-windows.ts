@@ -1,11 +1,13 @@
 import { quoteName } from '../../engine/quoting.ts'
 import { QueryError } from '../contract.ts'
 import { OWN_PREFIX } from '../plan/topic-table.ts'
-import { type SessionSpec, windowColumnsSql } from '../plan/window-spec.ts'
+import { windowColumnsSql } from '../plan/window-call.ts'
+import type { SessionSpec } from '../plan/window-spec.ts'
 import type { Progress } from '../state/checkpoint.ts'
 import { LATE, Sessions } from './sessions.ts'
 import {
   CLOSED_TO,
+  END,
   ID,
   OFFSET,
   type RecordPosition,
@@ -23,7 +25,6 @@ const TURN = `${OWN_PREFIX}_turn`
 const SESSION = `${OWN_PREFIX}_session`
 /** Whether the record has been counted as late, for other windows. */
 const IS_COUNTED = `${OWN_PREFIX}_is_counted`
-const END = `${OWN_PREFIX}_end`
 
 /** The bounds of open sessions are in the memory of JavaScript, and cannot spill. */
 const MAX_SESSIONS = 1_000_000
@@ -57,7 +58,7 @@ export class SessionWindows extends WindowRows {
   async defineView(): Promise<void> {
     await this.workspace.run(`
       CREATE OR REPLACE VIEW ${this.plan.name} AS
-      SELECT ${this.visible}, ${windowColumnsSql(`${START}::BIGINT`, `${END}::BIGINT`)}
+      SELECT ${this.visible}, ${windowColumnsSql(this.plan.call, `${START}::BIGINT`, `${END}::BIGINT`)}
       FROM ${this.table} JOIN (FROM ${this.table}_closed) USING (${SESSION})
       ORDER BY ${CLOSED_TO}, ${TURN}, ${ID} OFFSET 0`)
   }
@@ -87,13 +88,19 @@ export class SessionWindows extends WindowRows {
       WHERE ${SESSION} IS NULL AND ${SLOT} = late.slot AND ${OFFSET} = late.offset`)
   }
 
+  async isDue(_: Progress, to: Progress): Promise<boolean> {
+    if (this.rowCount === 0) return false
+    const hasWaiting = this.#assignedTo < this.nextId || this.#sessions.count === 0
+    return hasWaiting || this.#sessions.mayCloseAt(await this.localWatermark(to))
+  }
+
   async close(from: Progress, to: Progress): Promise<boolean> {
     if (this.#isRestored) await this.workspace.run(`UPDATE ${this.table} SET ${SESSION} = NULL`)
     this.#isRestored = false
     const hasMoved = from.watermark !== to.watermark || from.turn !== to.turn
     if (this.rowCount > 0 && (hasMoved || this.#assignedTo < this.nextId)) await this.#assign(to)
     const [ids, starts, ends]: [number[], number[], number[]] = [[], [], []]
-    for (const { ids: own, start, end } of this.#sessions.close(to.watermark)) {
+    for (const { ids: own, start, end } of this.#sessions.close(await this.localWatermark(to))) {
       for (const id of own) {
         ids.push(id)
         starts.push(start)
@@ -126,7 +133,8 @@ export class SessionWindows extends WindowRows {
     const key = `CASE WHEN strlen(${text}) > ${MAX_KEY_BYTES} THEN sha256(${text}) ELSE ${text} END`
     const [ids, sessions]: [number[], number[]] = [[], []]
     await this.workspace.eachChunk(
-      `SELECT ${key}, ${TIME}::DOUBLE, ${CLOSED_TO}, ${ID}::DOUBLE, ${SLOT}, ${OFFSET}, ${IS_COUNTED}
+      `SELECT ${key}, ${TIME}::DOUBLE, ${this.localSql(CLOSED_TO)}, ${ID}::DOUBLE,
+        ${SLOT}, ${OFFSET}, ${IS_COUNTED}
       FROM ${table}
       WHERE ${SESSION} IS NULL
         AND (${CLOSED_TO} < ${watermark} OR ${CLOSED_TO} = ${watermark} AND ${TURN} <= ${turn})

@@ -57,9 +57,13 @@ export class Sessions {
     return session.ids[0]!
   }
 
+  mayCloseAt(watermark: number): boolean {
+    return this.#earliestEnd - 1 <= watermark
+  }
+
   /** Returns the sessions that have closed since the last call. */
   close(watermark: number): Session[] {
-    if (this.#earliestEnd - 1 <= watermark) {
+    if (this.mayCloseAt(watermark)) {
       this.#earliestEnd = Infinity
       for (const [key, own] of this.#open) {
         this.#closeSome(own, watermark)

@@ -4,7 +4,7 @@ import type { Progress } from '../state/checkpoint.ts'
 
 export const NO_PROGRESS: Progress = { watermark: NO_WATERMARK, turn: 0 }
 /** After all slots. */
-const LAST_TURN = 2 ** 31 - 1
+export const LAST_TURN = 2 ** 31 - 1
 
 /**
  * Returns the smallest watermark of the active partitions, with the first slot that has it. If all

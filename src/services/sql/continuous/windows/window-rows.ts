@@ -4,6 +4,7 @@ import type { TextTable } from '../output/text-table.ts'
 import { millisSql } from '../plan/json-fields.ts'
 import type { WindowPlan } from '../plan/plan.ts'
 import { RECORD } from '../plan/relation.ts'
+import { localMsSql, localWatermarkSql } from '../plan/time-zone.ts'
 import { OWN_PREFIX } from '../plan/topic-table.ts'
 import { describeWindows } from '../plan/window-spec.ts'
 import type { Progress } from '../state/checkpoint.ts'
@@ -11,6 +12,7 @@ import { type Store, StoredRows } from '../state/stored-rows.ts'
 import type { Workspace } from '../workspace.ts'
 
 export const ID = `${OWN_PREFIX}_id`
+/** In local time, if the windows follow a zone. */
 export const TIME = `${OWN_PREFIX}_time`
 export const SLOT = `${OWN_PREFIX}_slot`
 export const OFFSET = `${OWN_PREFIX}_offset`
@@ -19,6 +21,7 @@ export const WATERMARK = `${OWN_PREFIX}_watermark`
 /** The watermark that decides which windows a row is too late for. */
 export const CLOSED_TO = `${OWN_PREFIX}_closed_to`
 export const START = `${OWN_PREFIX}_start`
+export const END = `${OWN_PREFIX}_end`
 
 /** A record, by its slot and offset. */
 export type RecordPosition = readonly [slot: number, offset: number]
@@ -42,6 +45,8 @@ export abstract class WindowRows {
   rowCount = 0
   /** Undefined if a restart reads the rows from their topics again. */
   readonly stored: StoredRows | undefined
+  /** The zone that the windows follow. Undefined in UTC, and over a TIMESTAMP. */
+  timeZone: string | undefined
   protected readonly workspace: Workspace
   protected readonly table: string
   protected nextId = 0
@@ -55,11 +60,12 @@ export abstract class WindowRows {
     this.plan = plan
     this.table = `${plan.name}_rows`
     this.#usedColumns = usedColumns
-    // These cannot be replayed: a session may outlast the retention, and tables and closed windows
-    // change.
+    // These cannot be replayed: a session may outlast the retention, and tables, closed windows and
+    // the clock change.
     const isStored =
       plan.call.spec.kind === 'session' ||
       plan.isOfWindows ||
+      plan.isByClock ||
       plan.reads.tables.size + plan.reads.operators.size > 0
     this.stored = isStored ? new StoredRows(workspace, texts, this.table, ID, keyPrefix) : undefined
   }
@@ -68,6 +74,9 @@ export abstract class WindowRows {
     const columns = (await this.workspace.columnsOf(`FROM (${this.plan.inputSql})`))
       .filter(({ name }) => name !== RECORD)
       .map(({ name, type }) => ({ name, type: typeText(type) }))
+    const { time, timeZone } = this.plan.call
+    const timeType = columns.find(({ name }) => foldName(name) === foldName(time.name))?.type
+    this.timeZone = timeType?.endsWith('ZONE') ? timeZone : undefined
     this.#kept = columns.filter(({ name }) => this.#usedColumns?.has(foldName(name)) ?? true)
     this.visible = columns
       .map((column) => `${this.#kept.includes(column) ? '' : 'NULL AS '}${quoteName(column.name)}`)
@@ -77,7 +86,9 @@ export abstract class WindowRows {
 
   /** What a stored state depends on. */
   get layout(): string {
-    const windows = describeWindows(this.plan.call.spec)
+    const clock = this.plan.isByClock ? ' by processing time' : ''
+    const zone = this.timeZone === undefined ? '' : ` in ${this.timeZone}`
+    const windows = describeWindows(this.plan.call.spec) + clock + zone
     const columns = this.#kept.map(({ name, type }) => `${name} ${type}`).join(', ')
     return this.stored === undefined ? windows : `${windows} with ${columns}`
   }
@@ -105,6 +116,9 @@ export abstract class WindowRows {
   /** Returns the records that have turned out to be late since the last call. */
   abstract takeLate(mayHaveAny: boolean): Promise<RecordPosition[]>
 
+  /** Whether there is work to do between these two. */
+  abstract isDue(from: Progress, to: Progress): Promise<boolean>
+
   /** Lets the view show the windows that close between these two. Resolves to false for none. */
   abstract close(from: Progress, to: Progress): Promise<boolean>
 
@@ -113,6 +127,22 @@ export abstract class WindowRows {
 
   /** More columns of the table, from the others and those of the input. */
   protected abstract ownColumns(progress: Progress): string
+
+  /** SQL for a watermark in the time of the windows. */
+  protected localSql(watermark: string): string {
+    return this.timeZone === undefined ? watermark : localWatermarkSql(watermark)
+  }
+
+  protected async localWatermark({ watermark }: Progress): Promise<number> {
+    if (this.timeZone === undefined) return watermark
+    return this.workspace.number(this.localSql(String(watermark)))
+  }
+
+  /** SQL for the time of a row, as watermarks count it. A clock that is set back makes none late. */
+  protected timeSql({ watermark }: Progress): string {
+    const time = millisSql(quoteName(this.plan.call.time.name))
+    return this.plan.isByClock ? `greatest(${time}, ${watermark + 1})` : time
+  }
 
   protected async delete(condition: string): Promise<void> {
     const sql = `DELETE FROM ${this.table} WHERE ${condition}`
@@ -126,17 +156,17 @@ export abstract class WindowRows {
   }
 
   #select(progress: Progress): string {
-    const { inputSql, isOfWindows, call } = this.plan
-    const time = millisSql(quoteName(call.time.name))
+    const { inputSql, isOfWindows, isByClock } = this.plan
+    const time = this.timeSql(progress)
+    const local = this.timeZone === undefined ? time : localMsSql(time)
+    const [slot, offset] = isOfWindows ? ['0', '0'] : [`${RECORD}.slot`, `${RECORD}."offset"`]
     // A window's rows arrive just before the watermark reaches its `window_time`.
-    const [slot, offset, watermark] = isOfWindows
-      ? ['0', '0', `${time} - 1`]
-      : ['slot', '"offset"', 'watermark'].map((field) => `${RECORD}.${field}`)
+    const watermark = isOfWindows || isByClock ? `${time} - 1` : `${RECORD}.watermark`
     // Only stored rows need an id of their own. The others share that of their batch.
     const id = this.stored ? `row_number() OVER () + ${this.nextId - 1}` : `${this.nextId}::BIGINT`
     const kept = this.#kept.map(({ name }) => quoteName(name)).join(', ')
     return `SELECT *, ${this.ownColumns(progress)} FROM (
-      SELECT ${kept}, ${id} AS ${ID}, ${time} AS ${TIME},
+      SELECT ${kept}, ${id} AS ${ID}, ${local} AS ${TIME},
         (${slot})::INTEGER AS ${SLOT}, (${offset})::DOUBLE AS ${OFFSET}, (${watermark})::DOUBLE AS ${WATERMARK}
       FROM (${inputSql}))`
   }

@@ -2,12 +2,12 @@ import type { Stream } from '../input/stream.ts'
 import type { StreamPartition } from '../input/stream-partition.ts'
 import type { TextTable } from '../output/text-table.ts'
 import type { StatementPlan } from '../plan/plan.ts'
-import { firstOpenStart, LAST_WATERMARK } from '../plan/window-spec.ts'
+import { firstOpenEnd, LAST_WATERMARK } from '../plan/window-spec.ts'
 import type { Progress } from '../state/checkpoint.ts'
 import type { Workspace } from '../workspace.ts'
 import { FixedWindows } from './fixed-windows.ts'
 import { SessionWindows } from './session-windows.ts'
-import { NO_PROGRESS } from './watermarks.ts'
+import { LAST_TURN, NO_PROGRESS, progressOf } from './watermarks.ts'
 import type { WindowRows } from './window-rows.ts'
 
 /** A statement that runs once over the rows of the windows that close. */
@@ -17,6 +17,9 @@ export class WindowedStatement {
   readonly windows: readonly WindowRows[]
   progress = NO_PROGRESS
   readonly #streams: readonly Stream[]
+  readonly #isByClock: boolean
+  /** How far the clock was when windows by processing time last had work to do. */
+  #clock = NO_PROGRESS
   #isSorted = false
 
   constructor(
@@ -27,6 +30,7 @@ export class WindowedStatement {
     index: number,
   ) {
     this.plan = plan
+    this.#isByClock = plan.windows.some(({ isByClock }) => isByClock)
     this.#streams = streams.filter(({ table }) => plan.streams.has(table))
     this.windows = plan.windows.map((window, at) => {
       const keyPrefix = `rows/${index}/${at}/`
@@ -38,8 +42,26 @@ export class WindowedStatement {
     })
   }
 
+  /** Those whose watermarks close the windows. */
   get partitions(): StreamPartition[] {
-    return this.#streams.flatMap(({ partitions }) => partitions)
+    return this.#isByClock ? [] : this.#streams.flatMap(({ partitions }) => partitions)
+  }
+
+  /** How far it can advance. It is `progress` itself if it cannot. */
+  get next(): Progress {
+    const partitions = this.#streams.flatMap((stream) => stream.partitions)
+    if (!this.#isByClock || partitions.every(({ feed }) => feed.isAtEnd)) {
+      return progressOf(partitions, this.progress)
+    }
+    return this.#clock.watermark > this.progress.watermark ? this.#clock : this.progress
+  }
+
+  /** The clock counts only when a window is due, so that a quiet query commits nothing. */
+  async readClock(nowMs: number): Promise<void> {
+    const to = { watermark: Math.floor(nowMs) - 1, turn: LAST_TURN }
+    for (const window of this.#isByClock ? this.windows : []) {
+      if (await window.isDue(this.progress, to)) this.#clock = to
+    }
   }
 
   get layout(): string {
@@ -47,10 +69,17 @@ export class WindowedStatement {
     return `${this.windows.map(({ layout }) => layout).join(' and ')} over ${topics}`
   }
 
+  /** Rejects with `SqlError` if equal windows would close at different times. */
   async create(): Promise<void> {
     for (const window of this.windows) {
       await window.create(this.progress)
       await window.defineView(false)
+      const { call, isByClock, isOfWindows } = window.plan
+      const isMixed = !isOfWindows && isByClock !== this.#isByClock
+      if (isMixed || window.timeZone !== this.windows[0]?.timeZone) {
+        const kinds = isMixed ? 'event time and processing time' : 'TIMESTAMP and TIMESTAMP_LTZ'
+        throw call.sql.errorAt(call.at, `one statement cannot have windows over both ${kinds}`)
+      }
     }
   }
 
@@ -60,19 +89,20 @@ export class WindowedStatement {
       window instanceof FixedWindows &&
       !window.stored &&
       window.plan.reads.streams.has(stream.table)
-        ? firstOpenStart(window.spec, this.progress.watermark)
+        ? window.openFrom(this.progress)
         : LAST_WATERMARK,
     )
     return Math.min(...starts)
   }
 
-  /** Whether a window would close, or a record could turn out to be late. */
+  /** Whether a window may close, or a record could turn out to be late. */
   changesAt(to: Progress): boolean {
     return this.windows.some(
       (window) =>
         !(window instanceof FixedWindows) ||
-        firstOpenStart(window.spec, this.progress.watermark) !==
-          firstOpenStart(window.spec, to.watermark),
+        window.timeZone !== undefined ||
+        firstOpenEnd(window.spec, this.progress.watermark) !==
+          firstOpenEnd(window.spec, to.watermark),
     )
   }
 

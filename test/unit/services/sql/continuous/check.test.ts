@@ -7,6 +7,7 @@ const TABLES = `CREATE TABLE t (k STRING, n INT, ts TIMESTAMP(3), WATERMARK FOR 
 CREATE TABLE c (k STRING, PRIMARY KEY (k) NOT ENFORCED) WITH ('topic' = 'customers');
 `
 const TUMBLE = "TUMBLE(TABLE t, DESCRIPTOR(ts), INTERVAL '1' MINUTE)"
+const HOUR = "INTERVAL '1' HOUR"
 
 /** The error must be at the ▸. */
 async function expectRefusal(marked: string, reason: RegExp): Promise<void> {
@@ -70,9 +71,22 @@ it.each([
     /whole milliseconds/,
   ],
   [
-    `${TABLES}SELECT 1 FROM t GROUP BY ▸TUMBLE(ts, INTERVAL '1' DAY)`,
-    /takes a table.* Flink can run/,
+    `${TABLES}SELECT ▸TUMBLE_END(ts, ${HOUR}) FROM t GROUP BY TUMBLE(ts, INTERVAL '1' DAY)`,
+    /same arguments/,
   ],
+  [`${TABLES}SELECT k FROM t GROUP BY ▸1, SESSION(ts, ${HOUR})`, /not its number/],
+  [`${TABLES}SELECT 1 FROM t GROUP BY TUMBLE(▸n, ${HOUR})`, /^n has no watermark/],
+  [`${TABLES}FROM ▸CUMULATE(TABLE t, DESCRIPTOR(ts), ${HOUR}, INTERVAL '90' MINUTE)`, /multiple/],
+  [
+    `${TABLES}CREATE TABLE u (pt AS PROCTIME()) LIKE t;
+    FROM ▸${TUMBLE} JOIN TUMBLE(TABLE u, DESCRIPTOR(pt), ${HOUR}) USING (window_end)`,
+    /both event time and processing time/,
+  ],
+  [`${TABLES}CREATE TABLE u (▸n INT) LIKE t`, /t has a column n already/],
+  [`${TABLES}CREATE TABLE u WITH (▸'topic' = 'x') LIKE c (INCLUDING ALL)`, /'topic' already/],
+  [`${TABLES}FROM ▸t /*+ OPTIONS('topik' = 'x') */`, /'topik' is not supported/],
+  ["SET ▸'table.local-time-zone' = 'Europe/Berln'; SELECT 1", /not 'Europe.Berln'/],
+  ["SET 'table.local-time-zone' = 'UTC'; SET ▸'table.local-time-zone' = 'CET'", /one time zone/],
   [`${TABLES}INSERT INTO ▸c SELECT k, n FROM t`, /has 2 columns, but c takes 1/],
   ["SET 'ottla.late.topic' = 't'; CREATE TABLE ▸t (k INT); FROM t", /cannot be read/],
   [`${TABLES}SELECT ▸geomean(n) FROM t`, /GEOMEAN needs a window/],

@@ -6,7 +6,10 @@ export interface Event {
   readonly ts: number
 }
 
-export type Windows = { size: number; slide: number } | { gap: number }
+export type Windows =
+  | { size: number; slide: number }
+  | { size: number; step: number }
+  | { gap: number }
 
 interface Open {
   k: string
@@ -61,7 +64,7 @@ export function reference(partitions: readonly Event[][], delay: number, windows
           other.k === k &&
           ('gap' in windows
             ? other.start <= own.end && own.start <= other.end
-            : other.start === own.start),
+            : other.start === own.start && other.end === own.end),
       )
       const all = [own, ...joined]
       const end = Math.max(...all.map((each) => each.end))
@@ -77,6 +80,12 @@ export function reference(partitions: readonly Event[][], delay: number, windows
 
 function windowsOf({ id, k, ts }: Event, windows: Windows): Open[] {
   if ('gap' in windows) return [{ k, start: ts, end: ts + windows.gap, ids: [id] }]
+  if ('step' in windows) {
+    const { size, step } = windows
+    const start = Math.floor(ts / size) * size
+    const ends = Array.from({ length: size / step }, (_, index) => start + (index + 1) * step)
+    return ends.filter((end) => end > ts).map((end) => ({ k, start, end, ids: [id] }))
+  }
   const { size, slide } = windows
   return Array.from({ length: size / slide }, (_, index) => {
     const start = (Math.floor(ts / slide) - index) * slide
@@ -92,6 +101,10 @@ export const KINDS = {
   hop: [
     "TABLE(HOP(TABLE events, DESCRIPTOR(ts), INTERVAL '2' SECOND, INTERVAL '6' SECOND))",
     { size: 6_000, slide: 2_000 },
+  ],
+  cumulate: [
+    "CUMULATE(TABLE events, DESCRIPTOR(ts), INTERVAL '3' SECOND, INTERVAL '9' SECOND)",
+    { size: 9_000, step: 3_000 },
   ],
   session: [
     "SESSION(TABLE events PARTITION BY k, DESCRIPTOR(ts), INTERVAL '3' SECOND)",

@@ -12,7 +12,7 @@ it('all kinds of windows over disordered partitions have the rows of the referen
   const partitions = disordered(1, 1_500, 3)
   for (const [partition, events] of partitions.entries())
     await send(client, 'events', events, partition)
-  const kinds = ['tumble', 'hop', 'session'] as const
+  const kinds = ['tumble', 'hop', 'cumulate', 'session'] as const
   const { status } = await printed(client, scriptFor(kinds, BOUNDED))
   const late = new Set<number>()
   for (const kind of kinds) {
