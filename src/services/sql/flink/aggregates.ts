@@ -1,5 +1,5 @@
 import { type Rule, rulesOf, same, withWarning } from './function-rule.ts'
-import { BIGINT, DOUBLE, INT, STRING } from './types.ts'
+import { BIGINT, DOUBLE, INT, SOME_DECIMAL, STRING } from './types.ts'
 import { called, cast } from './value.ts'
 
 const HALF = { sql: '0.5', type: DOUBLE }
@@ -25,7 +25,7 @@ export const AGGREGATES = rulesOf({
     const { kind, sql } = first.type ?? {}
     const isNarrow = kind === 'boolean' || (kind === 'integer' && sql !== 'BIGINT')
     const value = isNarrow ? cast(first, BIGINT) : sql === 'FLOAT' ? cast(first, DOUBLE) : first
-    return called('SUM', [value], value.type)
+    return called('SUM', [value], kind === 'decimal' ? SOME_DECIMAL : value.type)
   },
   'min max first_value last_value': same('first'),
   bool_and: same('first', 'MIN'),

@@ -1,4 +1,5 @@
 import type { ColumnType } from '../script/column-type.ts'
+import { msFromUtc } from './columns.ts'
 import { flinkText } from './printing.ts'
 import { flinkType, isFraction, STRING, TIMESTAMP } from './types.ts'
 import { called, cast, operand, Precedence, type Value, type Warn } from './value.ts'
@@ -15,7 +16,10 @@ export function castAsDuckDb(value: Value, type: ColumnType, warn: Warn, isTry =
   const [, day, minute = '00:00', second = ':00'] = TIME_LITERAL.exec(value.literal ?? '') ?? []
   if (day !== undefined && type.kind === 'date') return { sql: `DATE '${day}'`, type }
   if (day !== undefined && type.kind === 'timestamp') {
-    return { sql: `TIMESTAMP ${flinkText(`${day} ${minute}${second}`)}`, type: TIMESTAMP }
+    const time = { sql: `TIMESTAMP ${flinkText(`${day} ${minute}${second}`)}`, type: TIMESTAMP }
+    if (!type.hasZone) return time
+    const isInUtc = value.literal?.endsWith('Z')
+    return plain(isInUtc ? { sql: `TO_TIMESTAMP_LTZ(${msFromUtc(time.sql)}, 3)`, type } : time)
   }
   if (type.kind === 'integer' && isFraction(value.type)) {
     warn('Flink cuts off the fraction in a cast to an integer, so the value is rounded first')

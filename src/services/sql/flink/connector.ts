@@ -42,7 +42,7 @@ export function topicOptions(table: Table, connection: Connection, warn: WarnAt)
   }
   if (connection.servers !== undefined)
     options.set('properties.bootstrap.servers', connection.servers)
-  if (isKeyed) {
+  if (isKeyed && !isChangelog(options)) {
     options.set('connector', 'upsert-kafka')
     const format = options.get('format') ?? 'json'
     for (const [key, value] of [...options]) {
@@ -53,7 +53,7 @@ export function topicOptions(table: Table, connection: Connection, warn: WarnAt)
     for (const key of ['key.fields', 'sink.partitioner']) options.delete(key)
     fill(options, { 'value.format': 'json' })
   } else if (!options.has('value.format')) fill(options, { format: 'json' })
-  if (/^(avro|protobuf)/.test(formatOf(options).name)) {
+  if (/avro|protobuf/.test(formatOf(options).name)) {
     const advice = "it needs that format's jar, and for avro-confluent the registry's URL"
     warn(table.at, `Flink has only JSON, CSV and raw built in; ${advice}`)
   }
@@ -66,9 +66,19 @@ export function formatOf(options: Options): { name: string; prefix: string } {
   return { name, prefix: `${options.has('value.format') ? 'value.' : ''}${name}.` }
 }
 
+/** Whether the records are inserts, updates and deletes. */
+export function isChangelog(options: Options): boolean {
+  return formatOf(options).name.startsWith('debezium-')
+}
+
+export function isTextFormat(options: Options): boolean {
+  return /^(json|debezium-json|csv)$/.test(formatOf(options).name)
+}
+
 export function forReading(given: Options, table: Table, warn: WarnAt): Options {
   const options = without(given, /^sink\./)
-  const key = options.get('key.fields')?.split(';') ?? table.primaryKey
+  const primaryKey = isChangelog(options) ? [] : table.primaryKey
+  const key = options.get('key.fields')?.split(';') ?? primaryKey
   if (key.length > 0 && !options.has('key.format')) {
     const isText =
       key.length === 1 &&
@@ -83,9 +93,9 @@ export function forReading(given: Options, table: Table, warn: WarnAt): Options 
     )
   }
   // Flink would take the key's columns from the value, even if that lacks them.
-  if (table.primaryKey.length > 0) fill(options, { 'value.fields-include': 'EXCEPT_KEY' })
+  if (primaryKey.length > 0) fill(options, { 'value.fields-include': 'EXCEPT_KEY' })
   const format = formatOf(options)
-  if (format.name === 'json') fill(options, { [`${format.prefix}ignore-parse-errors`]: 'true' })
+  if (isTextFormat(options)) fill(options, { [`${format.prefix}ignore-parse-errors`]: 'true' })
   if (options.get('connector') === 'upsert-kafka') options.delete('scan.startup.mode')
   else if (!options.has('properties.group.id'))
     fill(options, { 'scan.startup.mode': 'earliest-offset' })
@@ -104,6 +114,9 @@ export function forWriting(given: Options, id: string): Options {
   const format = formatOf(options)
   if (format.name.endsWith('json')) {
     fill(options, { [`${format.prefix}encode.decimal-as-plain-number`]: 'true' })
+  }
+  if (format.name === 'csv') {
+    fill(options, { [`${format.prefix}write-bigdecimal-in-scientific-notation`]: 'false' })
   }
   return fill(options, {
     'sink.transactional-id-prefix': id,

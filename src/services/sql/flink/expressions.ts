@@ -7,11 +7,12 @@ import { castAsDuckDb, coerced } from './casts.ts'
 import { FUNCTIONS } from './functions.ts'
 import { operation } from './operators.ts'
 import { flinkInterval, flinkName, flinkText } from './printing.ts'
-import { TIME_FUNCTIONS } from './time-functions.ts'
+import { GROUP_WINDOWS, TIME_FUNCTIONS } from './time-functions.ts'
 import type { Call, Case, Expression, Ordering, Over, Query } from './tree.ts'
 import * as types from './types.ts'
 import {
   hasBothBounds,
+  isTimeAttribute,
   operand,
   Precedence,
   type Value,
@@ -33,6 +34,7 @@ const KEYWORD_TYPES: Readonly<Record<string, types.Type>> = {
 /** Where expressions stand. */
 export interface ExpressionContext {
   readonly sql: SqlText
+  readonly windows?: readonly (Over & Name)[]
   warn(at: number, reason: string): void
   column(path: readonly Name[], isInAggregate: boolean): Value
   subquery(query: Query): Value
@@ -44,6 +46,8 @@ export class ExpressionWriter {
   /** Whether a ranking has no window, so that later rows change earlier ones. */
   hasUnboundedRanking = false
   readonly #context: ExpressionContext
+  /** Those that are being written, and so cannot be named. */
+  readonly #open = new Set<Over>()
   #isInAggregate = false
 
   constructor(context: ExpressionContext) {
@@ -104,7 +108,9 @@ export class ExpressionWriter {
     const filter = call.filter ? ` FILTER (WHERE ${this.write(call.filter).sql})` : ''
     this.#isInAggregate = wasInAggregate
     const name = call.name.toUpperCase()
-    const rule = [FUNCTIONS, TIME_FUNCTIONS, RANKINGS].find((rules) => rules.has(call.name))
+    const rule = [FUNCTIONS, TIME_FUNCTIONS, GROUP_WINDOWS, RANKINGS].find((rules) =>
+      rules.has(call.name),
+    )
     const use = {
       name,
       parameters,
@@ -115,20 +121,41 @@ export class ExpressionWriter {
     const value = (aggregate ?? rule?.get(call.name))?.(use) ?? copied(call, parameters, warn)
     if (call.order.length > 0) warn(`Flink has no ORDER BY in ${name}, and takes rows as they come`)
     const sql = call.isDistinct ? value.sql.replace(/\((DISTINCT )?/, '(DISTINCT ') : value.sql
-    const over = call.over ? ` OVER (${this.#over(name, call.over, warn)})` : ''
-    return { ...value, sql: sql + filter + over }
+    if (call.over === undefined) return { ...value, sql: sql + filter }
+    const over = this.#over(name, 'name' in call.over ? this.#window(call.over) : call.over, warn)
+    return { ...value, sql: `${sql}${filter} OVER (${over.sql})`, role: over.role }
   }
 
-  #over(name: string, { partition, order, frame }: Over, warn: Warn): string {
+  #window({ name, at }: Name): Over {
+    const found = this.#context.windows?.find((each) => foldName(each.name) === foldName(name))
+    if (found === undefined || this.#open.has(found))
+      throw this.#context.sql.errorAt(at, `there is no window ${name}`)
+    return found
+  }
+
+  #over(name: string, over: Over, warn: Warn): Pick<Value, 'sql' | 'role'> {
+    const { partition, order, frame } = over
+    this.#open.add(over)
     const keys = withBothBounds(partition.map(this.write))
-    if (!hasBothBounds(keys)) this.hasUnboundedRanking ||= name === 'ROW_NUMBER'
-    else if (name !== 'ROW_NUMBER') warn(`Flink has only ROW_NUMBER over a window, and no ${name}`)
+    const [first, second] = order
+    const isAscending = first?.by.kind === 'column' && !first.direction.includes('DESC')
+    const isByTime = isAscending && second === undefined && isTimeAttribute(this.write(first.by))
+    const isNumbering = name === 'ROW_NUMBER' && !hasBothBounds(keys)
+    if (isNumbering) this.hasUnboundedRanking ||= !isByTime
+    else if (name !== 'ROW_NUMBER' && hasBothBounds(keys)) {
+      warn(`Flink has only ROW_NUMBER over a window, and no ${name}`)
+    } else if (name.endsWith('RANK') && !isByTime)
+      warn(`Flink's Top-N has only ROW_NUMBER, and no ${name}`)
     const parts = [
       keys.length > 0 ? `PARTITION BY ${keys.map(({ sql }) => sql).join(', ')}` : '',
       order.length > 0 ? this.orderBy(order) : '',
       frame,
     ]
-    return parts.filter((part) => part !== '').join(' ')
+    this.#open.delete(over)
+    return {
+      sql: parts.filter((part) => part !== '').join(' '),
+      role: isNumbering && isByTime ? 'sequence' : undefined,
+    }
   }
 
   #case({ subject, branches, otherwise }: Case, warn: Warn): Value {

@@ -2,12 +2,14 @@ import { didYouMean } from '../../../base/nearest.ts'
 import type { SqlText } from '../engine/sql-text.ts'
 import { tokensOf } from '../engine/tokens.ts'
 import { parseScript } from '../script/parse-script.ts'
-import type { Name, Script, Statement, Table, View } from '../script/script.ts'
+import { tableOfQuery, topicOf } from '../script/parse-table.ts'
+import type { Name, QueryTable, Script, Statement, Table, View } from '../script/script.ts'
 import {
   type Connection,
   fill,
   forReading,
   forWriting,
+  isChangelog,
   isSecret,
   type Options,
   topicOptions,
@@ -17,6 +19,7 @@ import { flinkName, flinkText, freeName } from './printing.ts'
 import { flinkQuery } from './queries.ts'
 import { named, type Relation } from './scope.ts'
 import { type SourceRequest, SourceTable } from './source-table.ts'
+import { declarable } from './types.ts'
 
 export const MAX_WARNINGS = 200
 
@@ -51,6 +54,8 @@ export function flinkScript(text: string, name: string, connection: Connection):
 class ScriptWriter {
   readonly #script: Script
   readonly #connection: Connection
+  /** With those of CREATE TABLE … AS, once their columns are known. */
+  readonly #tables: Table[]
   readonly #statements: string[] = []
   readonly #warnings = new Map<string, Warning>()
   /** Undefined while a view is being written. */
@@ -59,6 +64,7 @@ class ScriptWriter {
 
   constructor(script: Script, connection: Connection) {
     this.#script = script
+    this.#tables = [...script.tables]
     this.#connection = connection
   }
 
@@ -66,6 +72,7 @@ class ScriptWriter {
     const { statements, sql } = this.#script
     if (statements.length === 0) throw sql.errorAt(sql.text.length, 'there is no INSERT or SELECT')
     const settings = this.#settings(defaultName)
+    for (const table of this.#script.queryTables) this.#tables.push(this.#tableOf(table))
     const queries = statements.map(({ query }) => this.#query(query))
     const job = settings.get('pipeline.name') ?? defaultName
     for (const [index, statement] of statements.entries()) {
@@ -104,8 +111,25 @@ class ScriptWriter {
     })
   }
 
+  /** Flink finds the columns itself, unless they are needed for a key or by another query. */
+  #tableOf(table: QueryTable): Table {
+    const { sql, timeZone } = this.#script
+    const { columns, watermark, primaryKey } = table
+    const isRead = tokensOf(sql.text.slice(table.at))
+      .slice(1)
+      .some(({ text }) => named([table], text))
+    if (!isRead && columns.length + primaryKey.length === 0 && watermark === undefined) {
+      return { ...table, primaryKey: [], topic: topicOf(table) }
+    }
+    const results = (this.#query(table.query).columns ?? []).map(({ name, type }) => ({
+      name,
+      type: declarable(type, timeZone === undefined),
+    }))
+    return tableOfQuery(sql, table, results)
+  }
+
   #query(sql: SqlText): Relation {
-    const { tables } = this.#script
+    const tables = this.#tables
     return flinkQuery({
       sql,
       warn: (at, reason) => this.#warn(sql, at, reason),
@@ -114,9 +138,11 @@ class ScriptWriter {
         const key = named(tables, name)?.primaryKey
         return key?.length ? key : undefined
       },
-      versionsOf: ({ name }, isAtEventTime) => {
+      versionsOf: ({ name }, isAtEventTime, hasZone) => {
         const table = named(tables, name)!
-        return this.#source(table, isAtEventTime && table.watermark ? 'declared' : 'constant')
+        return isAtEventTime && table.watermark
+          ? this.#source(table, 'declared')
+          : this.#source(table, 'constant', hasZone)
       },
       declareAll: () => {
         const words = tokensOf(sql.text).filter(({ kind }) => kind === 'word' || kind === 'name')
@@ -128,7 +154,7 @@ class ScriptWriter {
   }
 
   #relation({ name, at }: Name, sql: SqlText): Relation {
-    const { tables, views } = this.#script
+    const [tables, views] = [this.#tables, this.#script.views]
     const [table, view] = [named(tables, name), named(views, name)]
     if (view !== undefined) return this.#once(view, 'view', () => this.#view(view))
     if (table === undefined) {
@@ -172,11 +198,13 @@ class ScriptWriter {
     return { ...query, sql: name, columns }
   }
 
-  #source(table: Table, time: SourceRequest['time']): Relation {
-    return this.#once(table, time, () => {
+  #source(table: Table, time: SourceRequest['time'], hasZone = false): Relation {
+    return this.#once(table, `${time} ${hasZone}`, () => {
       const source = new SourceTable({
         table,
         time,
+        hasZone,
+        isInUtc: this.#script.timeZone === undefined,
         options: forReading(
           topicOptions(table, this.#connection, this.#warnAt),
           table,
@@ -203,13 +231,15 @@ class ScriptWriter {
       primaryKey: [],
       options: [],
     }
-    const table = named(this.#script.tables, target.name) ?? { ...target, ...undeclared }
+    const table = named(this.#tables, target.name) ?? { ...target, ...undeclared }
     const options = topicOptions(table, this.#connection, this.#warnAt)
     return insertStatements({
       statement,
       query,
       table,
       name: this.#claim(table.name),
+      isChangelog: isChangelog(options),
+      isInUtc: this.#script.timeZone === undefined,
       optionsFor: (changed) => forWriting(changed(options), `${id}-${table.topic}`),
       script: this.#script.sql,
       warn: this.#warnAt,

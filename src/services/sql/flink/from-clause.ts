@@ -5,9 +5,9 @@ import { operation } from './operators.ts'
 import { block, flinkInterval, flinkName, freeName, indented } from './printing.ts'
 import type { QueryContext } from './query-context.ts'
 import { type Column, type Member, named, type Relation, type Scope } from './scope.ts'
-import type { Expression, Join, Source, SourceBody } from './tree.ts'
-import { TIMESTAMP } from './types.ts'
-import { operand, Precedence, type Value } from './value.ts'
+import { conjuncts, type Expression, type Join, type Source, type SourceBody } from './tree.ts'
+import { hasZone, TIMESTAMP } from './types.ts'
+import { isTimeAttribute, operand, Precedence, type Value } from './value.ts'
 
 const WINDOW_COLUMNS: readonly Column[] = [
   { name: 'window_start', type: TIMESTAMP, role: 'window_start' },
@@ -55,7 +55,8 @@ export class FromClause {
       }
       this.#requireKey(source, right, conditions)
     } else if (missing === undefined) {
-      this.isUpdating ||= !['JOIN', 'CROSS JOIN'].includes(operator)
+      this.isUpdating ||=
+        !['JOIN', 'CROSS JOIN'].includes(operator) && !this.#isIntervalJoin(join, right)
       this.#loseWindows(this.#scope.members)
     }
     const all = [...conditions, ...(missing ?? [])].map((each) => operand(each, Precedence.not))
@@ -77,13 +78,37 @@ export class FromClause {
       this.#context.warn(source.at, `Flink takes rows back when ${source.name} changes; ${advice}`)
       return undefined
     }
-    const isAtLostTime = !isAtEventTime && given?.type?.kind === 'timestamp' && !given.type.hasZone
+    const isAtLostTime = given?.type?.kind === 'timestamp' && !isTimeAttribute(given)
     if (isAtLostTime) {
       const advice = 'join in a view, and put the window function on that'
       this.#context.warn(source.at, `Flink joins as of ${time.sql} instead; ${advice}`)
     }
-    const table = this.#context.versionsOf(source, isAtEventTime || isAtLostTime)
+    const table = this.#context.versionsOf(
+      source,
+      isAtEventTime || isAtLostTime,
+      hasZone(time.type),
+    )
     return { ...table, sql: `${table.sql} FOR SYSTEM_TIME AS OF ${time.sql}`, isUpdating: false }
+  }
+
+  /** Whether its condition bounds the time of one side by that of the other, from below and above. */
+  #isIntervalJoin({ on }: Join, right: Member): boolean {
+    const own = (right.columns ?? []).map((column) => this.#scope.valueOf(right, column).sql)
+    /** 1 for a time of the right side, -1 for one of the left, and 0 for anything else. */
+    const sideOf = (time: Expression | undefined): number => {
+      if (time?.kind === 'operator' && /^[-+]$/.test(time.name))
+        return sideOf(time.operands[0]) || sideOf(time.operands[1])
+      const value = time?.kind === 'column' ? this.#expressions.write(time) : undefined
+      return value && isTimeAttribute(value) ? (own.includes(value.sql) ? 1 : -1) : 0
+    }
+    const directions = conjuncts(on).flatMap((condition) => {
+      if (condition.kind !== 'operator') return []
+      const [side = 0, ...others] = condition.operands.map(sideOf)
+      if (others.some((other) => other !== -side)) return []
+      if (/^(BETWEEN|=)$/.test(condition.name)) return [side, -side]
+      return /^<=?$/.test(condition.name) ? [side] : /^>=?$/.test(condition.name) ? [-side] : []
+    })
+    return directions.includes(1) && directions.includes(-1)
   }
 
   #requireKey(source: Source, right: Member, conditions: readonly Value[]): void {
@@ -177,6 +202,9 @@ export class FromClause {
       case 'unnest': {
         const { sql, type } = this.#expressions.write(source.array)
         const element = type?.kind === 'array' ? type.element : undefined
+        if (element?.kind === 'row' && source.columnAliases.length > 1) {
+          return { sql: `UNNEST(${sql})`, columns: element.fields, isUpdating: false }
+        }
         if (element?.kind === 'row') {
           this.#context.warn(source.at, "Flink's UNNEST gives a column for each field of a ROW")
         }
@@ -212,18 +240,18 @@ export class FromClause {
       ...intervalsMs.map(flinkInterval),
     ]
     const isNew = (column: Column) => !named(WINDOW_COLUMNS, foldName(column.name))
-    const own = input.columns?.filter(isNew).map((column) => ({ ...column, role: undefined }))
-    const columns = own && [...own, ...WINDOW_COLUMNS]
+    const own = input.columns
+      ?.filter(isNew)
+      .map((column) => ({ ...column, role: column.role === 'clock' ? column.role : undefined }))
+    const { type = TIMESTAMP, role = 'event_time' } = named(input.columns, window.time.name) ?? {}
+    const added = WINDOW_COLUMNS.map((each) =>
+      each.name === 'window_time' ? { ...each, type, role } : each,
+    )
+    const columns = own && [...own, ...added]
     return {
       sql: `TABLE(${name}(${parameters.join(', ')}))`,
       columns,
       isUpdating: input.isUpdating,
     }
   }
-}
-
-function conjuncts(condition: Expression | undefined): Expression[] {
-  if (condition === undefined) return []
-  const isAnd = condition.kind === 'operator' && condition.name === 'AND'
-  return isAnd ? condition.operands.flatMap(conjuncts) : [condition]
 }

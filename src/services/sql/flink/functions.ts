@@ -1,7 +1,8 @@
+import { typeNamed } from '../script/column-type.ts'
 import { asText, coerced } from './casts.ts'
 import { type Rule, rulesOf, same, withWarning } from './function-rule.ts'
 import { truncated } from './time-functions.ts'
-import { BIGINT, BOOLEAN, commonType, DOUBLE, INT, STRING, typeNamed } from './types.ts'
+import { BIGINT, BOOLEAN, commonType, DOUBLE, INT, STRING } from './types.ts'
 import { called, operand, Precedence, type Value } from './value.ts'
 
 const TEXTS = typeNamed('ARRAY<STRING>')
@@ -102,6 +103,7 @@ export const FUNCTIONS = rulesOf({
       : undefined,
   'regexp regexp_matches': (use) =>
     use.parameters.length === 2 ? same(BOOLEAN, 'REGEXP')(use) : undefined,
+  str_to_map: same(typeNamed('MAP<STRING, STRING>')),
   split_part: splitPart,
   'string_split split': same(TEXTS, 'SPLIT'),
   chr: withWarning("Flink's CHR knows only the codes below 256", same(STRING)),

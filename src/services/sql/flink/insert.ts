@@ -16,6 +16,9 @@ export interface InsertRequest {
   readonly table: Table
   /** Of the table in Flink. */
   readonly name: string
+  /** Whether its format takes updates and deletes. */
+  readonly isChangelog: boolean
+  readonly isInUtc: boolean
   /** Makes the options for writing. */
   optionsFor(changed: (options: Options) => Options): Options
   readonly script: SqlText
@@ -25,10 +28,11 @@ export interface InsertRequest {
 /** Declares the table of an INSERT, and fills it. */
 export function insertStatements(request: InsertRequest): string[] {
   const { statement, query, table, warn } = request
-  const needsChangelog = query.isUpdating && table.primaryKey.length === 0
+  const needsChangelog = query.isUpdating && table.primaryKey.length === 0 && !request.isChangelog
   if (needsChangelog) {
     const advice = `declare ${table.name} with a PRIMARY KEY to get the latest row of each key`
-    const reason = 'in Flink this query keeps state for ever, and writes changes as debezium-json'
+    const reason =
+      'in Flink the rows of this query can change, so they are written as debezium-json'
     warn(statement.at, `${reason}; ${advice}`)
   }
   const options = withClause(
@@ -63,13 +67,13 @@ export function insertStatements(request: InsertRequest): string[] {
   ]
 }
 
-/** Ottla writes times to such a table without a zone. */
+/** In UTC, Ottla writes times to such a table without a zone. */
 function undeclared(request: InsertRequest): (value: Value, index: number) => Value {
   const { columns } = request.statement
   if (columns.length > 0) requireCount(request, columns.length)
   return (value, index) => {
     const { type } = value
-    const isZoned = type?.kind === 'timestamp' && type.hasZone
+    const isZoned = type?.kind === 'timestamp' && type.hasZone && request.isInUtc
     const plain = isZoned ? cast(value, { ...type, hasZone: false }) : value
     const name = columns[index]?.name
     return name === undefined || name === value.name ? plain : { ...plain, name }

@@ -1,9 +1,10 @@
 import { isOneOf } from '../engine/tokens.ts'
-import { type ColumnType, readType } from '../script/column-type.ts'
+import { type ColumnType, readType, typeNamed } from '../script/column-type.ts'
+import { readIntervalMs, seesIntervalOfFields } from '../script/durations.ts'
 import type { Name } from '../script/script.ts'
 import { TokenReader } from '../script/token-reader.ts'
+import { flinkInterval } from './printing.ts'
 import type { Call, Expression, Ordering, Over, Query } from './tree.ts'
-import { typeNamed } from './types.ts'
 
 const MAX_DEPTH = 500
 
@@ -155,6 +156,10 @@ export abstract class ExpressionParser extends TokenReader {
     const keyword = this.oneOf(KEYWORDS)
     if (keyword) return { kind: 'keyword', text: keyword, at }
     if (this.takes('case')) return this.#case(at)
+    if (seesIntervalOfFields(this)) {
+      const amount: Expression = { kind: 'number', text: String(readIntervalMs(this)), at }
+      return { kind: 'interval', amount, unit: 'millisecond', at }
+    }
     if (this.takes('interval')) return this.#interval(at)
     const cast = this.oneOf(['cast (', 'try_cast ('])
     if (cast) {
@@ -238,17 +243,27 @@ export abstract class ExpressionParser extends TokenReader {
       this.takes('where')
       filter = this.#closed(this.expression(), ')')
     }
-    const over = this.takes('over') ? this.#over() : undefined
+    const over = this.takes('over')
+      ? this.sees('(')
+        ? this.over()
+        : this.name('a window')
+      : undefined
     const sided = side === 'LEADING' ? 'ltrim' : side === 'TRAILING' ? 'rtrim' : name
     return { kind: 'call', name: sided, parameters, separators, isDistinct, order, filter, over }
   }
 
-  #over(): Over {
+  over(): Over {
     this.expect('(')
     const partition = this.takes('partition', 'by') ? this.list(() => this.expression()) : []
     const order = this.orderBy()
-    const frame = this.sees(')') ? '' : this.until('a frame', ')').text
-    return this.#closed({ partition, order, frame }, ')')
+    const frame: string[] = []
+    while (!this.takes(')')) {
+      if (this.sees('interval')) frame.push(flinkInterval(readIntervalMs(this)))
+      else if (this.peek()?.kind === 'number') frame.push(String(this.integer('a number')))
+      else if (this.peek()?.kind === 'word') frame.push(this.name('a frame').name)
+      else throw this.expected('a frame')
+    }
+    return { partition, order, frame: frame.join(' ') }
   }
 
   #closed<Read>(read: Read, closing: string): Read {

@@ -78,8 +78,16 @@ class QueryParser extends ExpressionParser {
     if (this.takes('group', 'by')) {
       groupBy = this.takes('all') ? 'all' : this.#items(() => this.expression())
     }
-    const [having, qualify] = [this.#after('having'), this.#after('qualify')]
-    return { at, isDistinct, items, from, joins, where, groupBy, having, qualify }
+    const having = this.#after('having')
+    const windows = this.takes('window') ? this.list(() => this.#namedWindow()) : []
+    const qualify = this.#after('qualify')
+    return { at, isDistinct, items, from, joins, where, groupBy, having, windows, qualify }
+  }
+
+  #namedWindow(): Select['windows'][number] {
+    const name = this.name('the name of a window')
+    this.expect('as')
+    return { ...name, ...this.over() }
   }
 
   #after(keyword: string): Expression | undefined {

@@ -12,7 +12,7 @@ export interface Catalog {
   /** The PRIMARY KEY, if the name is that of a table with one. */
   keyOf(name: string): readonly string[] | undefined
   /** Such a table with a time for each version, which is 1970 unless `isAtEventTime`. */
-  versionsOf(name: Name, isAtEventTime: boolean): Relation
+  versionsOf(name: Name, isAtEventTime: boolean, hasZone: boolean): Relation
   /** For a query that is not understood: declares all that it may read. */
   declareAll(): void
 }

@@ -29,6 +29,11 @@ export interface Member {
   columns: readonly Column[] | undefined
 }
 
+const OTHER_BOUNDS: Partial<Record<Role, Role>> = {
+  window_start: 'window_end',
+  window_end: 'window_start',
+}
+
 export function named<Named extends { readonly name: string }>(
   all: readonly Named[] | undefined,
   name: string,
@@ -71,8 +76,8 @@ export class Scope {
   valueOf(member: Member, column: Column, isQualified = this.#isQualifying): Value {
     const prefix = isQualified ? `${flinkName(member.alias)}.` : ''
     const plain = ({ name, type, role }: Column) => ({ sql: prefix + flinkName(name), type, role })
-    const wanted = { window_start: 'window_end', window_end: 'window_start', event_time: 'none' }
-    const other = column.role && member.columns?.find(({ role }) => role === wanted[column.role!])
+    const wanted = column.role && OTHER_BOUNDS[column.role]
+    const other = wanted && member.columns?.find(({ role }) => role === wanted)
     return { otherBound: other && plain(other), name: column.name, ...plain(column) }
   }
 

@@ -5,7 +5,7 @@ import { FromClause } from './from-clause.ts'
 import { block, clause, flinkInterval, flinkName, freeName } from './printing.ts'
 import type { QueryContext } from './query-context.ts'
 import { type Column, named, type Relation, Scope } from './scope.ts'
-import type { Expression, Item, Ordering, Select } from './tree.ts'
+import { conjuncts, type Expression, type Item, type Ordering, type Select } from './tree.ts'
 import { hasBothBounds, type Value, withBothBounds } from './value.ts'
 
 /** A column of the result. */
@@ -36,6 +36,7 @@ export class SelectWriter {
     this.#scope = new Scope(outer, select.joins.length > 0)
     this.#expressions = new ExpressionWriter({
       sql: context.sql,
+      windows: select.windows,
       warn: (at, reason) => context.warn(at, reason),
       column: (path, isInAggregate) => this.#column(path, isInAggregate),
       subquery: (query) => {
@@ -59,14 +60,19 @@ export class SelectWriter {
     const windowTime = isByBound ? sources.windowTime : undefined
     // A group window of one millisecond over `window_time` closes when the user's window does.
     if (windowTime)
-      keys.push({ sql: `TUMBLE(${windowTime.sql}, ${flinkInterval(1)})`, type: undefined })
+      keys.push({
+        sql: `TUMBLE(${windowTime.sql}, ${flinkInterval(1)})`,
+        type: undefined,
+        role: 'group_window',
+      })
     if (keys.length > 0) lines.push(clause('GROUP BY', [...new Set(keys.map(({ sql }) => sql))]))
     this.#prefersAliases = true
     if (having) lines.push(`HAVING ${expressions.write(having).sql}`)
     const isGrouped = keys.length > 0 || expressions.aggregates > 0
     const sql = qualify ? this.#qualified(qualify, lines) : this.#joined(this.#outputs, lines)
     const isUnbounded =
-      (isGrouped && !hasBothBounds(keys) && windowTime === undefined) ||
+      (isGrouped && !hasBothBounds(keys) && !keys.some(({ role }) => role === 'group_window')) ||
+      [where, qualify].flatMap(conjuncts).some((condition) => this.#isTopN(condition)) ||
       (isDistinct && !hasBothBounds(this.#outputs.map(({ value }) => value))) ||
       expressions.hasUnboundedRanking ||
       this.#hasSubquery
@@ -84,6 +90,16 @@ export class SelectWriter {
   /** For the query that this SELECT is all of. Call it after `write`. */
   orderBy(order: readonly Ordering[]): string {
     return this.#expressions.orderBy(order)
+  }
+
+  /** Of the limits to a ROW_NUMBER in the order of time, only that to the first row takes none back. */
+  #isTopN(condition: Expression): boolean {
+    if (condition.kind !== 'operator' || !/^(<=?|=)$/.test(condition.name)) return false
+    const [rank, limit] = condition.operands
+    const isRank = rank?.kind === 'column' || (rank?.kind === 'call' && rank.name === 'row_number')
+    if (!isRank || limit?.kind !== 'number') return false
+    const isFirst = limit.text === (condition.name === '<' ? '2' : '1')
+    return !isFirst && this.#expressions.write(rank).role === 'sequence'
   }
 
   #joined(outputs: readonly Output[], lines: readonly string[]): string {

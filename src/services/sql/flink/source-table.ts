@@ -1,13 +1,22 @@
 import { SqlError } from '../engine/sql-error.ts'
 import type { SqlText } from '../engine/sql-text.ts'
+import type { ColumnType } from '../script/column-type.ts'
 import type { ComputedColumn, Name, Table } from '../script/script.ts'
 import { declaration, keyDeclaration, timeFromText } from './columns.ts'
-import { fill, formatOf, type Options, withClause } from './connector.ts'
+import { fill, formatOf, isChangelog, isTextFormat, type Options, withClause } from './connector.ts'
 import { ExpressionWriter, fieldOf } from './expressions.ts'
 import { parseExpression } from './parse-query.ts'
 import { block, clause, flinkInterval, flinkName, freeName } from './printing.ts'
 import { type Column, named, type Relation } from './scope.ts'
-import { hasTimestamp, STRING, TIMESTAMP } from './types.ts'
+import {
+  flinkType,
+  hasTimestamp,
+  hasZone,
+  STRING,
+  TIMESTAMP,
+  TIMESTAMP_LTZ,
+  type Type,
+} from './types.ts'
 import { cast, type Value } from './value.ts'
 
 /** After this time without records, a join assumes that a compacted topic is read to its end. */
@@ -25,6 +34,9 @@ export interface SourceRequest {
    * is the record's. `constant`: all rows are from 1970, so that a join finds the latest of a key.
    */
   readonly time: 'declared' | 'needed' | 'constant'
+  /** Whether a `constant` time is a TIMESTAMP_LTZ, as that of the other side is. */
+  readonly hasZone: boolean
+  readonly isInUtc: boolean
   /** The script, which the places of the table refer to. */
   readonly script: SqlText
   warn(sql: SqlText, at: number, reason: string): void
@@ -57,7 +69,10 @@ export class SourceTable {
     ]
     const isKeyed = table.primaryKey.length > 0
     const required = columns
-      .filter(({ role, isHidden, name: own }) => (role && !isHidden) || isNotNull(table, own))
+      .filter(
+        ({ role, isHidden, name: own }) =>
+          (role === 'event_time' && !isHidden) || isNotNull(table, own),
+      )
       .map(({ stored }) => `${flinkName(stored)} IS NOT NULL`)
     const where = isKeyed || required.length === 0 ? '' : `\nWHERE ${required.join(' AND ')}`
     const needsView = where !== '' || columns.some((column) => column.stored !== column.name)
@@ -70,33 +85,40 @@ export class SourceTable {
     const select = clause('SELECT', items)
     const view = `CREATE VIEW ${flinkName(name)} AS\n${select}\nFROM ${own}${where}`
     this.statements = needsView ? [create, view] : [create]
-    this.relation = { sql: flinkName(name), columns, isUpdating: isKeyed }
+    this.relation = { sql: flinkName(name), columns, isUpdating: isKeyed || isChangelog(options) }
   }
 
   #isEventTime({ name }: Name): boolean {
     return this.#request.time !== 'constant' && name === this.#request.table.watermark?.column
   }
 
+  /** Flink joins only event times of one type, and in UTC the two types mean the same. */
+  #eventTimeType(declared: Type): ColumnType {
+    return hasZone(declared) && !this.#request.isInUtc ? TIMESTAMP_LTZ : TIMESTAMP
+  }
+
   #addStored(column: Exclude<Table['columns'][number], ComputedColumn>): void {
-    const { table, options, script, warn } = this.#request
+    const { table, options, script, warn, isInUtc } = this.#request
     const { name, type: declared } = column
     const format = formatOf(options)
     const isField = column.kind === 'physical' && !table.primaryKey.includes(name)
     const isLenient =
-      isField && format.name === 'json' && !options.has(`${format.prefix}timestamp-format.standard`)
-    // Flink joins only event times of one type, and in UTC the two types mean the same.
-    const type = this.#isEventTime(column) ? TIMESTAMP : declared
+      isField && isTextFormat(options) && !options.has(`${format.prefix}timestamp-format.standard`)
+    const type = this.#isEventTime(column) ? this.#eventTimeType(declared) : declared
     if (isLenient && declared.kind === 'timestamp') {
       this.#definitions.push(declaration(column, STRING))
-      const plain = type.kind === 'timestamp' ? { ...type, hasZone: false } : type
+      const plain = type.kind === 'timestamp' && isInUtc ? { ...type, hasZone: false } : type
+      if (plain.kind === 'timestamp' && plain.hasZone && plain.precision > 3) {
+        const advice = `declare '${format.prefix}timestamp-format.standard'`
+        warn(script, column.at, `Flink gets only the milliseconds of ${name}; ${advice}`)
+      }
       this.#addConverted(column, { sql: timeFromText(flinkName(name), plain), type: plain })
       return
     }
     if (isLenient && hasTimestamp(declared)) {
       warn(script, column.at, `Flink reads the times inside ${name} only as 2026-01-02 03:04:05`)
     }
-    const isZoned = declared.kind === 'timestamp' && declared.hasZone
-    if (isField && isZoned && type !== declared) {
+    if (isField && hasZone(declared) && flinkType(type) !== flinkType(declared)) {
       this.#definitions.push(declaration(column, declared))
       this.#addConverted(column, cast({ sql: flinkName(name), type: declared }, type))
       return
@@ -113,8 +135,8 @@ export class SourceTable {
 
   #addComputed(column: ComputedColumn): void {
     const written = this.#computed(column.expression)
-    const isTime = this.#isEventTime(column) && written.type !== TIMESTAMP
-    const value = isTime ? cast(written, TIMESTAMP) : written
+    const type = this.#eventTimeType(written.type)
+    const value = this.#isEventTime(column) && written.type !== type ? cast(written, type) : written
     this.#definitions.push(`${flinkName(column.name)} AS ${value.sql}`)
     this.#addColumn(column, column.name, value)
   }
@@ -145,7 +167,7 @@ export class SourceTable {
 
   #addColumn(column: Name, stored: string, value: Value): void {
     const { name } = column
-    const role = this.#isEventTime(column) ? 'event_time' : undefined
+    const role = this.#isEventTime(column) ? 'event_time' : value.role
     this.#columns.push({ name, stored, type: value.type, role })
     this.#values.push({ ...value, name })
   }
@@ -167,18 +189,21 @@ export class SourceTable {
     const given = table.columns.find((each) => each.kind === 'metadata' && each.key === 'timestamp')
     const recorded = given ? flinkName(given.name) : this.#freeName('record_timestamp')
     if (!given) this.#definitions.push(`${recorded} TIMESTAMP_LTZ(3) METADATA FROM 'timestamp'`)
-    const recordTime = `CAST(${recorded} AS TIMESTAMP(3))`
+    const [type, start, now] = this.#request.hasZone
+      ? [TIMESTAMP_LTZ, 'TO_TIMESTAMP_LTZ(0, 3)', 'CURRENT_TIMESTAMP']
+      : [TIMESTAMP, "TIMESTAMP '1970-01-01 00:00:00.000'", 'LOCALTIMESTAMP']
+    const recordTime = `CAST(${recorded} AS ${flinkType(type)})`
     // A join waits until the topic is idle, or is read up to the present.
-    const isRecent = `${recordTime} > LOCALTIMESTAMP - INTERVAL '10' SECOND`
+    const isRecent = `${recordTime} > ${now} - INTERVAL '10' SECOND`
     const present = `CASE WHEN ${isRecent}\n  THEN ${recordTime} ELSE ${own} END`
     this.#definitions.push(
-      `${own} AS ${time === 'constant' ? "TIMESTAMP '1970-01-01 00:00:00.000'" : recordTime}`,
+      `${own} AS ${time === 'constant' ? start : recordTime}`,
       `WATERMARK FOR ${own} AS ${time === 'constant' ? present : own}`,
     )
     this.#columns.push({
       name: own,
       stored: own,
-      type: TIMESTAMP,
+      type,
       role: 'event_time',
       isHidden: true,
     })

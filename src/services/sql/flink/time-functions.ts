@@ -1,7 +1,7 @@
-import { timeFromText } from './columns.ts'
+import { msFromUtc, timeFromText, utcFromMs } from './columns.ts'
 import { type Rule, type RuleCall, rulesOf, same } from './function-rule.ts'
 import { flinkText } from './printing.ts'
-import { BIGINT, DATE, DOUBLE, STRING, TIMESTAMP, TIMESTAMP_LTZ } from './types.ts'
+import { BIGINT, DATE, DOUBLE, hasZone, STRING, TIMESTAMP, TIMESTAMP_LTZ } from './types.ts'
 import { called, cast, operand, Precedence, type Value } from './value.ts'
 
 const WHOLE_UNITS = ['YEAR', 'QUARTER', 'MONTH', 'DAY', 'HOUR', 'MINUTE', 'SECOND']
@@ -26,8 +26,12 @@ function unitOf({ literal, sql }: Value): string {
   return (literal ?? sql).toUpperCase().replace(/S$/, '')
 }
 
-function epochMs({ sql }: Value): Value {
-  const sum = `EXTRACT(EPOCH FROM ${sql}) * 1000 + EXTRACT(MILLISECOND FROM ${sql})`
+function epochMs(time: Value): Value {
+  const { sql, type } = time
+  // Flink's EPOCH of a TIMESTAMP_LTZ is that of its local time.
+  const minutes = `TIMESTAMPDIFF(MINUTE, TO_TIMESTAMP_LTZ(0, 3), ${truncated(time, 'MINUTE')?.sql})`
+  const rest = `EXTRACT(SECOND FROM ${sql}) * 1000 + EXTRACT(MILLISECOND FROM ${sql})`
+  const sum = hasZone(type) ? `CAST(${minutes} AS BIGINT) * 60000 + ${rest}` : msFromUtc(sql)
   return { sql: sum, type: BIGINT, level: Precedence.sum }
 }
 
@@ -66,7 +70,10 @@ function partOf(written: string, time: Value | undefined, { warn }: RuleCall): V
 export function truncated(time: Value, unit: string): Value | undefined {
   if (!WHOLE_UNITS.includes(unit)) return undefined
   // Flink would take the result for an event time.
-  const whole = time.type?.kind === 'date' || time.role ? cast(time, TIMESTAMP) : time
+  const whole =
+    time.type?.kind === 'date' || time.role
+      ? cast(time, hasZone(time.type) ? TIMESTAMP_LTZ : TIMESTAMP)
+      : time
   return { sql: `FLOOR(${whole.sql} TO ${unit})`, type: whole.type }
 }
 
@@ -100,7 +107,9 @@ export const TIME_FUNCTIONS = rulesOf({
     return { sql, type: BIGINT, level: Precedence.sum }
   },
   epoch_ms: ({ first }) =>
-    first.type?.kind === 'integer' ? fromEpochMs(first.sql) : epochMs(first),
+    first.type?.kind === 'integer'
+      ? { sql: utcFromMs(operand(first)), type: TIMESTAMP, level: Precedence.sum }
+      : epochMs(first),
   to_timestamp: (use) => {
     const { first, parameters } = use
     if (parameters.length > 1 || first.type === undefined) return same(TIMESTAMP)(use)
@@ -111,8 +120,25 @@ export const TIME_FUNCTIONS = rulesOf({
   strftime,
   to_timestamp_ltz: same(TIMESTAMP_LTZ),
   to_date: same(DATE),
-  'date_format from_unixtime': same(STRING),
+  'date_format from_unixtime convert_tz': same(STRING),
   'unix_timestamp timestampdiff': same(BIGINT),
   timestampadd: ({ parameters }) => called('TIMESTAMPADD', parameters, parameters[2]?.type),
-  'now proctime': same(TIMESTAMP_LTZ),
+  now: same(TIMESTAMP_LTZ),
+  proctime: () => ({ sql: 'PROCTIME()', type: TIMESTAMP_LTZ, role: 'clock' }),
+  current_watermark: same('first'),
+})
+
+/** The older spelling of windows, in GROUP BY. */
+export const GROUP_WINDOWS = rulesOf({
+  'tumble hop session': ({ name, parameters }) => ({
+    ...called(name, parameters, undefined),
+    role: 'group_window',
+  }),
+  'tumble_start tumble_end hop_start hop_end session_start session_end': same(TIMESTAMP),
+  'tumble_rowtime hop_rowtime session_rowtime tumble_proctime hop_proctime session_proctime': (
+    use,
+  ) => ({
+    ...called(use.name, use.parameters, use.first.type),
+    role: use.first.role,
+  }),
 })

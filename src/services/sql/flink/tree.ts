@@ -28,13 +28,13 @@ export interface Call {
   readonly isDistinct: boolean
   readonly order: readonly Ordering[]
   readonly filter: Expression | undefined
-  readonly over: Over | undefined
+  readonly over: Over | Name | undefined
 }
 
 export interface Over {
   readonly partition: readonly Expression[]
   readonly order: readonly Ordering[]
-  /** As it is written, or empty. */
+  /** As Flink spells it, or empty. */
   readonly frame: string
 }
 
@@ -76,6 +76,8 @@ export interface Select {
   readonly where: Expression | undefined
   readonly groupBy: readonly Expression[] | 'all' | undefined
   readonly having: Expression | undefined
+  /** Those that WINDOW names. */
+  readonly windows: readonly (Over & Name)[]
   readonly qualify: Expression | undefined
 }
 
@@ -110,4 +112,11 @@ export interface Join {
   readonly source: Source
   readonly on: Expression | undefined
   readonly using: readonly Name[]
+}
+
+/** The conditions that are joined by AND. */
+export function conjuncts(condition: Expression | undefined): Expression[] {
+  if (condition === undefined) return []
+  const isAnd = condition.kind === 'operator' && condition.name === 'AND'
+  return isAnd ? condition.operands.flatMap(conjuncts) : [condition]
 }

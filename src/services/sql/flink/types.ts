@@ -1,15 +1,8 @@
-import { SqlText } from '../engine/sql-text.ts'
-import { tokensOf } from '../engine/tokens.ts'
-import { type ColumnType, readType } from '../script/column-type.ts'
-import { TokenReader } from '../script/token-reader.ts'
+import { type ColumnType, typeNamed } from '../script/column-type.ts'
 import { flinkName } from './printing.ts'
 
 /** Undefined for NULL, for intervals, and where the type is not known. */
 export type Type = ColumnType | undefined
-
-export function typeNamed(text: string): ColumnType {
-  return readType(new TokenReader(new SqlText(text), tokensOf(text)))
-}
 
 export const BOOLEAN = typeNamed('BOOLEAN')
 export const INT = typeNamed('INT')
@@ -40,6 +33,16 @@ export function flinkType(type: ColumnType): string {
     default:
       return NAMES[type.sql] ?? type.sql
   }
+}
+
+/** The type of a column that takes such values, and writes them as Ottla does. */
+export function declarable(type: Type, isInUtc: boolean): Type {
+  if (type?.kind === 'timestamp' && isInUtc) return { ...type, hasZone: false }
+  return type === SOME_DECIMAL ? typeNamed('DECIMAL(38, 18)') : type
+}
+
+export function hasZone(type: Type): boolean {
+  return type?.kind === 'timestamp' && type.hasZone
 }
 
 export function isFraction(type: Type): boolean {

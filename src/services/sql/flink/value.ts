@@ -28,7 +28,21 @@ export interface Value {
   readonly literal?: string
 }
 
-export type Role = 'window_start' | 'window_end' | 'event_time'
+/**
+ * `clock` is PROCTIME(), `group_window` is TUMBLE, HOP or SESSION in a GROUP BY, and `sequence` is a
+ * ROW_NUMBER in the order of time.
+ */
+export type Role =
+  | 'window_start'
+  | 'window_end'
+  | 'event_time'
+  | 'clock'
+  | 'group_window'
+  | 'sequence'
+
+export function isTimeAttribute(value: { readonly role?: Role | undefined } | undefined): boolean {
+  return value?.role === 'event_time' || value?.role === 'clock'
+}
 
 export type Warn = (reason: string) => void
 

@@ -127,10 +127,30 @@ describe('warnings', () => {
     'SELECT DISTINCT k FROM t',
     'SELECT a.k FROM t a LEFT JOIN t b ON a.k = b.k',
     'SELECT k FROM t QUALIFY row_number() OVER (PARTITION BY k ORDER BY v) = 1',
+    'SELECT k FROM t QUALIFY row_number() OVER (PARTITION BY k ORDER BY ts) <= 2',
+    'SELECT a.k FROM t a LEFT JOIN t b ON a.k = b.k AND a.ts > b.ts',
   ])('say that changes are written for %s', (query) => {
     expect(warnings(`INSERT INTO o ${query}`)).toEqual([
       expect.stringMatching(/^2:1 .*debezium-json/),
     ])
+  })
+
+  it.each([
+    "INSERT INTO o SELECT k, count(*) FROM t GROUP BY k, TUMBLE(ts, INTERVAL '1' DAY)",
+    'INSERT INTO o FROM (SELECT k, row_number() OVER (PARTITION BY k ORDER BY ts) n FROM t) WHERE n = 1',
+    'INSERT INTO o SELECT sum(v) OVER w FROM t WINDOW w AS (ORDER BY ts RANGE INTERVAL 5 SECOND PRECEDING)',
+    'INSERT INTO o SELECT a.k FROM t a FULL JOIN t b ON a.k = b.k AND a.ts >= b.ts AND b.ts + INTERVAL 1 DAY > a.ts',
+    "CREATE TABLE o WITH ('format' = 'debezium-json') AS SELECT k, count(*) FROM t GROUP BY k",
+  ])('are not given for %s', (script) => {
+    expect(warnings(script)).toEqual([])
+  })
+
+  it('are not given for change events with a key, which keep their connector', () => {
+    const { text, warnings } = printed(`SET 'table.exec.state.ttl' = '1 h';
+      CREATE TABLE c (k STRING PRIMARY KEY NOT ENFORCED) WITH ('format' = 'debezium-json'); FROM c`)
+    expect(warnings).toEqual([])
+    expect(text).toContain("SET 'table.exec.state.ttl' = '1 h';")
+    expect(text).not.toMatch(/upsert|key\.format|EXCEPT_KEY/)
   })
 
   it('say that a query in unknown syntax is copied', () => {
