@@ -71,8 +71,9 @@ export function isChangelog(options: Options): boolean {
   return formatOf(options).name.startsWith('debezium-')
 }
 
+/** Change events are read strictly: Flink would skip all of them if they have another form. */
 export function isTextFormat(options: Options): boolean {
-  return /^(json|debezium-json|csv)$/.test(formatOf(options).name)
+  return /^(json|csv)$/.test(formatOf(options).name)
 }
 
 export function forReading(given: Options, table: Table, warn: WarnAt): Options {
@@ -96,6 +97,12 @@ export function forReading(given: Options, table: Table, warn: WarnAt): Options 
   if (primaryKey.length > 0) fill(options, { 'value.fields-include': 'EXCEPT_KEY' })
   const format = formatOf(options)
   if (isTextFormat(options)) fill(options, { [`${format.prefix}ignore-parse-errors`]: 'true' })
+  const encoded = table.columns.find(
+    (each) => each.kind === 'physical' && /^(decimal|date|time)/.test(each.type.kind),
+  )
+  if (format.name === 'debezium-json' && encoded !== undefined) {
+    warn(encoded.at, "Flink cannot read Debezium's decimals in base64, or its times as numbers")
+  }
   if (options.get('connector') === 'upsert-kafka') options.delete('scan.startup.mode')
   else if (!options.has('properties.group.id'))
     fill(options, { 'scan.startup.mode': 'earliest-offset' })

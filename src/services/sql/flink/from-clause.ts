@@ -58,6 +58,8 @@ export class FromClause {
       this.isUpdating ||=
         !['JOIN', 'CROSS JOIN'].includes(operator) && !this.#isIntervalJoin(join, right)
       this.#loseWindows(this.#scope.members)
+      if (/^(LEFT|FULL)/.test(operator)) this.#makeOptional([right])
+      if (/^(RIGHT|FULL)/.test(operator)) this.#makeOptional(lefts)
     }
     const all = [...conditions, ...(missing ?? [])].map((each) => operand(each, Precedence.not))
     const on = all.length === 0 ? '' : indented(`\nON ${all.join('\nAND ')}`)
@@ -159,6 +161,14 @@ export class FromClause {
     for (const member of members) {
       member.columns = member.columns?.map((column) =>
         column.role?.startsWith('window') ? { ...column, role: undefined } : column,
+      )
+    }
+  }
+
+  #makeOptional(members: readonly Member[]): void {
+    for (const member of members) {
+      member.columns = member.columns?.map((column) =>
+        column.role === 'event_time' ? { ...column, role: 'optional_time' } : column,
       )
     }
   }

@@ -92,13 +92,14 @@ function requireCount({ query, script, statement, table }: InsertRequest, count:
 /** Puts the query in another one, if any of its columns must be converted. */
 function converted(query: Relation, convert: (value: Value, index: number) => Value): string {
   const columns: readonly Column[] = query.columns ?? []
-  // Flink writes no row with two event times.
+  // Flink writes no row with two event times, or with one that is NULL.
   const times = columns.filter(({ role }) => role === 'event_time')
   let isChanged = false
   const items = columns.map((column, index) => {
     const { name, type } = column
     const own = { sql: flinkName(name), type, name }
-    const value = convert(type && times.indexOf(column) > 0 ? cast(own, type) : own, index)
+    const needsCast = times.indexOf(column) > 0 || column.role === 'optional_time'
+    const value = convert(type && needsCast ? cast(own, type) : own, index)
     isChanged ||= value !== own
     return value === own ? own.sql : `${value.sql} AS ${flinkName(value.name ?? name)}`
   })

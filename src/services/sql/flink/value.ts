@@ -30,12 +30,13 @@ export interface Value {
 
 /**
  * `clock` is PROCTIME(), `group_window` is TUMBLE, HOP or SESSION in a GROUP BY, and `sequence` is a
- * ROW_NUMBER in the order of time.
+ * ROW_NUMBER in the order of time. `optional_time` is an event time that an outer join may lack.
  */
 export type Role =
   | 'window_start'
   | 'window_end'
   | 'event_time'
+  | 'optional_time'
   | 'clock'
   | 'group_window'
   | 'sequence'
