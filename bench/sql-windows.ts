@@ -1,7 +1,8 @@
 // Continuous queries beside Flink with parallelism 1: records per processor second, and peak
 // memory. Both read JSON from one broker and write to it in transactions, and their rows must be
 // the same.
-//   npx tsx bench/sql-windows.ts [--records 1000000] [--rounds 2] [--heap 512m]
+//   npx tsx bench/sql-windows.ts [--records 1000000] [--rounds 2] [--heap 512m] [--keys 1000]
+//     [--only windows,cumulate,group,zone,clock]
 //   npx tsx bench/sql-windows.ts --nexmark [--records 300000] [--only q5,q11]
 //
 // Ottla is a new process for each query, and all of it counts, with its start. Flink is one JVM
@@ -9,6 +10,7 @@
 // planning of each job does. It has its own parser for times, periodic watermarks and object reuse,
 // which are its fastest settings. Its memory is the JVM's peak, with the job manager, the planner
 // and --heap.
+import { equal } from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { parseArgs } from 'node:util'
 import { FlinkProcess } from '../compat-tests/flink/flink-process.ts'
@@ -31,13 +33,14 @@ const { values: options } = parseArgs({
   options: {
     records: { type: 'string' },
     rounds: { type: 'string', default: '2' },
+    keys: { type: 'string', default: '1000' },
     heap: { type: 'string', default: '512m' },
     nexmark: { type: 'boolean', default: false },
     only: { type: 'string' },
   },
 })
 const records = Number(options.records ?? (options.nexmark ? 300_000 : 1_000_000))
-const KEYS = 1_000
+const KEYS = Number(options.keys)
 
 const TABLES = `CREATE TABLE payments (id BIGINT, card STRING, shop STRING, amount DOUBLE, note STRING,
   ts TIMESTAMP(3), WATERMARK FOR ts AS ts - INTERVAL '5' SECOND) ${TABLE_OPTIONS};`
@@ -45,6 +48,35 @@ const WINDOWS = `SELECT card, window_start, window_end, COUNT(*) AS n, SUM(amoun
     MAX(amount) AS largest
   FROM TUMBLE(TABLE payments, DESCRIPTOR(ts), INTERVAL '10' SECOND)
   GROUP BY card, window_start, window_end`
+const CUMULATE = WINDOWS.replace('TUMBLE', 'CUMULATE').replace(
+  'SECOND',
+  "SECOND, INTERVAL '1' MINUTE",
+)
+const GROUP = `SELECT card, TUMBLE_END(ts, INTERVAL '10' SECOND) AS window_end, COUNT(*) AS n,
+    SUM(amount) AS total, MAX(amount) AS largest
+  FROM payments GROUP BY card, TUMBLE(ts, INTERVAL '10' SECOND)`
+const ZONE = `SET 'table.local-time-zone' = 'Europe/Berlin'; ${TABLES}
+  CREATE TABLE instants (lt AS TO_TIMESTAMP_LTZ(1700000000000 + id, 3),
+    WATERMARK FOR lt AS lt - INTERVAL '5' SECOND)
+    WITH ('topic' = 'payments') LIKE payments (EXCLUDING WATERMARKS);`
+const CLOCK = `${TABLES} CREATE TABLE arrivals (pt AS PROCTIME())
+  WITH ('topic' = 'payments') LIKE payments (EXCLUDING WATERMARKS);`
+
+type Query = readonly [tables: string, select: string]
+
+const over = (table: string, time: string) =>
+  WINDOWS.replace('payments', table).replace('(ts)', `(${time})`)
+const QUERIES: Readonly<Record<string, Query>> = options.nexmark
+  ? Object.fromEntries(
+      Object.entries(NEXMARK_QUERIES).map(([name, select]) => [name, [NEXMARK_TABLES, select]]),
+    )
+  : {
+      windows: [TABLES, WINDOWS],
+      cumulate: [TABLES, CUMULATE],
+      group: [TABLES, GROUP],
+      zone: [ZONE, over('instants', 'lt')],
+      clock: [CLOCK, over('arrivals', 'pt')],
+    }
 
 interface Cost {
   readonly cpuMs: number
@@ -85,14 +117,13 @@ const topics = await Topics.of(servers)
 const flink = new FlinkProcess([`-Xmx${options.heap}`])
 let lastRun = 0
 
-async function output(query: string) {
+async function output([tables, query]: Query) {
   const topic = `results_${++lastRun}`
   await topics.create(topic)
-  const tables = options.nexmark ? NEXMARK_TABLES : TABLES
   return { topic, script: `${tables}\nINSERT INTO ${topic} ${query};` }
 }
 
-async function inOttla(query: string): Promise<Cost & { topic: string }> {
+async function inOttla(query: Query): Promise<Cost & { topic: string }> {
   const { topic, script } = await output(query)
   const [beforeMs, startMs] = [childrenMs(), performance.now()]
   const run = ottla(servers, 'sql', '-f', saved(topic, script))
@@ -105,7 +136,7 @@ async function inOttla(query: string): Promise<Cost & { topic: string }> {
   return { topic, cpuMs: childrenMs() - beforeMs, wallMs: performance.now() - startMs, peakMB }
 }
 
-async function inFlink(query: string): Promise<Cost & { topic: string }> {
+async function inFlink(query: Query): Promise<Cost & { topic: string }> {
   const { topic, script } = await output(query)
   const printed = (await forFlink(servers, topic, script)).script.replaceAll(
     "'on-event'",
@@ -118,16 +149,22 @@ async function inFlink(query: string): Promise<Cost & { topic: string }> {
 }
 
 /** Returns a row of the table. */
-async function compare(name: string, query: string, rounds: number): Promise<string> {
+async function compare(name: string, query: Query, rounds: number): Promise<string> {
   const [ours, flinks]: [Cost[], Cost[]] = [[], []]
   let rows = 0
   for (let round = 0; round < rounds; round++) {
     const early = round % 2 === 0 ? await inOttla(query) : undefined
     const other = await inFlink(query)
     const own = early ?? (await inOttla(query))
-    const expected = await rowsIn(topics, other.topic)
-    assertSameRows(await rowsIn(topics, own.topic), expected)
-    rows = expected.length
+    const found = await rowsIn(topics, own.topic)
+    // Windows by the clock differ in each run, and Flink drops the last one of a bounded input.
+    if (name === 'clock')
+      equal(
+        found.reduce((sum, row) => sum + JSON.parse(row).n, 0),
+        records,
+      )
+    else assertSameRows(found, await rowsIn(topics, other.topic))
+    rows = found.length
     printLine({ name, round, engine: 'ottla', ...own })
     printLine({ name, round, engine: 'flink', ...other })
     ours.push(own)
@@ -152,10 +189,14 @@ try {
   }
   await topics.send(options.nexmark ? nexmarkRecords(records) : payments())
   await flink.ready
-  const queries = Object.entries(options.nexmark ? NEXMARK_QUERIES : { windows: WINDOWS }).filter(
+  const queries = Object.entries(QUERIES).filter(
     ([name]) => options.only?.split(',').includes(name) ?? true,
   )
-  printLine({ name: 'warm-up', engine: 'flink', ...(await inFlink(queries[0]?.[1] ?? WINDOWS)) })
+  printLine({
+    name: 'warm-up',
+    engine: 'flink',
+    ...(await inFlink(queries[0]?.[1] ?? [TABLES, WINDOWS])),
+  })
   const lines = [
     '| query | rows | Ottla, records per CPU s | Flink | ratio | Ottla, peak MB | Flink | ratio |',
     '| --- | ---: | ---: | ---: | ---: | ---: | ---: | ---: |',

@@ -84,7 +84,11 @@ export const SCALARS: Cases = {
     cardinality(mp); array_contains(ar, 3); list_contains(ar, 3); array_reverse(ar);
     array_slice(ar, 1, 1); r.inner; mp['a']; log(j); rand() < 1; random() < 1; regexp(s, 'l+');
     m::numeric; regexp_replace(s, 'o', '0', 'g'); to_timestamp(j);
-    to_timestamp(strftime(t, '%Y-%m-%dT%H:%M:%SZ'))
+    to_timestamp(strftime(t, '%Y-%m-%dT%H:%M:%SZ')); t + INTERVAL '1 2:03:04.5' DAY TO SECOND;
+    convert_tz(date_format(t, 'yyyy-MM-dd HH:mm:ss'), 'America/New_York', 'GMT+05:30');
+    convert_tz('2024-10-27 02:30:00', 'Europe/Berlin', 'UTC'); convert_tz(s, 'UTC', 'UTC');
+    date_format(t, 'YYYY-ww'); str_to_map(s); str_to_map('a:1|b|a:2:3|', '[|]', ':');
+    current_watermark(w)
   `),
   rewritten: list(`
     CAST(m AS INT); CAST(d AS INT); CAST(2.7 AS INT); m / 7.0; greatest(i, 1); least(i, j, 1);

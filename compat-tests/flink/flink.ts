@@ -2,11 +2,12 @@
 //   --seeds 1,2,…   default: 1
 //   --kills N       of workers and nodes, for each seed; default: 3
 //   --thorough      also checks that each warning of --for flink is deserved
-//   --parts A,B     of expressions, scripts, formats, windows and kills; kills needs windows
+//   --parts A,B     of expressions, scripts, formats, clocks, windows and kills; kills needs windows
 import { parseArgs } from 'node:util'
 import { check, print } from '../runner/check.ts'
 import { startOttla } from '../servers/ottla.ts'
 import { testSettings } from '../servers/server.ts'
+import { compareClocks } from './clocks.ts'
 import { compareExpressions } from './expressions.ts'
 import { FlinkProcess } from './flink-process.ts'
 import { compareFormats } from './formats.ts'
@@ -22,7 +23,7 @@ const { values: options } = parseArgs({
     seeds: { type: 'string', default: '1' },
     kills: { type: 'string', default: '3' },
     thorough: { type: 'boolean', default: false },
-    parts: { type: 'string', default: 'expressions,scripts,formats,windows,kills' },
+    parts: { type: 'string', default: 'expressions,scripts,formats,clocks,windows,kills' },
   },
 })
 
@@ -30,12 +31,13 @@ const parts = options.parts.split(',')
 print({ client: 'Flink SQL', version: flinkVersion })
 const flink = new FlinkProcess()
 
-if (parts.includes('expressions') || parts.includes('scripts') || parts.includes('formats')) {
+if (['expressions', 'scripts', 'formats', 'clocks'].some((part) => parts.includes(part))) {
   const broker = await startOttla({ ...testSettings, 'transaction.state.log.num.partitions': '4' })
   const engines = { flink, servers: broker.address, topics: await Topics.of(broker.address) }
   if (parts.includes('expressions')) await compareExpressions(engines, options.thorough)
   if (parts.includes('scripts')) await checkMovingUp(engines)
   if (parts.includes('formats')) await compareFormats(engines)
+  if (parts.includes('clocks')) await compareClocks(engines)
   engines.topics.close()
   await broker.dispose()
 }

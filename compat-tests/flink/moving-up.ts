@@ -14,7 +14,13 @@ const TOTALS = 'SELECT "user", SUM("it\'s `odd`;") AS "count" FROM "shop.orders-
 const minute = (count: number) => new Date(Date.UTC(2024, 0, 1, 0, count)).toISOString()
 const order = (user: string, count: number) => ({
   topic: 'shop.orders-v2',
-  value: { user, "it's `odd`;": count, Year: 2024, at: minute(count) },
+  value: {
+    user,
+    "it's `odd`;": count,
+    Year: 2024,
+    at: minute(count),
+    items: [{ n: count, s: user }, { n: 0 }],
+  },
 })
 const owner = (city: string, count: number) => ({
   topic: 'owners',
@@ -49,6 +55,16 @@ const SCRIPTS: Readonly<Record<string, string>> = {
       LEFT JOIN owners FOR SYSTEM_TIME AS OF o."at" ON o."user" = owners.name;
     INSERT INTO output SELECT city, window_end, max("at") AS latest
     FROM TUMBLE(TABLE placed, DESCRIPTOR("at"), INTERVAL 150 SECOND, INTERVAL 7 SECOND) GROUP BY ALL;`,
+  'UNNEST gives the fields of rows': `${ORDERS}
+    CREATE TABLE full_orders (items ARRAY<ROW<n INT, s STRING>>) WITH ('topic' = 'shop.orders-v2')
+      LIKE "shop.orders-v2";
+    INSERT INTO output SELECT year, i.* FROM full_orders CROSS JOIN UNNEST(items) AS i (a, b);`,
+  'tables are made with LIKE, a hint and AS SELECT': `${ORDERS}
+    CREATE TABLE timed ("at" TIMESTAMP(3), WATERMARK FOR "at" AS "at") LIKE "shop.orders-v2";
+    CREATE TABLE output (PRIMARY KEY ("user") NOT ENFORCED) WITH ('key.format' = 'raw') AS
+    SELECT timed."user", SUM(year * 1.5), TUMBLE_END("at", INTERVAL '1' HOUR) AS till
+    FROM timed /*+ OPTIONS('topic' = 'shop.orders-v2') */
+    GROUP BY "user", TUMBLE("at", INTERVAL '1' HOUR);`,
 }
 
 /** What Ottla refuses must run in Flink, and so must names and tables of all kinds. */

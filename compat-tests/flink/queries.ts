@@ -64,6 +64,31 @@ export const AT_ONCE: readonly Query[] = [
   },
   ...windows('single', 'one partition'),
   {
+    name: 'cumulate',
+    what: 'cumulating windows',
+    sql: `SELECT card, ${BOUNDS}, COUNT(*) AS n, SUM(amount) AS total
+      FROM CUMULATE(TABLE single, DESCRIPTOR(ts), INTERVAL '15' SECOND, INTERVAL '1:30' MINUTE TO SECOND)
+      GROUP BY card, ${BOUNDS}`,
+    marks: 6,
+  },
+  {
+    name: 'group_session',
+    what: 'GROUP BY SESSION, by an expression and after a filter',
+    sql: `SELECT lower(p.card) AS card, SESSION_START(p.ts, INTERVAL '6' SECOND),
+        SESSION_END(ts, INTERVAL '6' SECOND) AS window_end, COUNT(*) AS n
+      FROM single p WHERE items > 2 OR card LIKE 'mark%'
+      GROUP BY SESSION(ts, INTERVAL '6' SECOND), lower(card)`,
+  },
+  {
+    name: 'group_hop',
+    what: 'GROUP BY HOP over GROUP BY TUMBLE',
+    sql: `SELECT card, HOP_START(t, INTERVAL '20' SECOND, INTERVAL '50' SECOND) AS since, MAX(n) AS n
+      FROM (
+        SELECT card, TUMBLE_ROWTIME(ts, INTERVAL '10' SECOND) AS t, COUNT(*) AS n FROM single
+        GROUP BY card, TUMBLE(ts, INTERVAL '10' SECOND)
+      ) GROUP BY card, HOP(t, INTERVAL '20' SECOND, INTERVAL '50' SECOND)`,
+  },
+  {
     name: 'busiest',
     what: 'the top two of an aggregate, with QUALIFY',
     sql: `SELECT card, ${BOUNDS}, COUNT(*) AS n FROM ${tumble('single', "'420' SECOND")}
