@@ -69,7 +69,6 @@ export const AT_ONCE: readonly Query[] = [
     sql: `SELECT card, ${BOUNDS}, COUNT(*) AS n, SUM(amount) AS total
       FROM CUMULATE(TABLE single, DESCRIPTOR(ts), INTERVAL '15' SECOND, INTERVAL '1:30' MINUTE TO SECOND)
       GROUP BY card, ${BOUNDS}`,
-    marks: 6,
   },
   {
     name: 'group_session',

@@ -72,6 +72,8 @@ export class FromClause {
    */
   #versionsFor({ source }: Join, lefts: readonly Member[]): Relation | undefined {
     if (source.kind !== 'table' || this.#context.keyOf(source.name) === undefined) return undefined
+    // Rows that change follow the changes of the table, in both engines.
+    if (this.isUpdating && source.asOf === undefined) return undefined
     const given = source.asOf && this.#expressions.write(source.asOf)
     const isAtEventTime = given?.role === 'event_time'
     const time = isAtEventTime ? given : this.#scope.withRole('event_time', lefts)[0]

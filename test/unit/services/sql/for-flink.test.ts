@@ -147,10 +147,11 @@ describe('warnings', () => {
 
   it('are not given for change events with a key, which keep their connector', () => {
     const { text, warnings } = printed(`SET 'table.exec.state.ttl' = '1 h';
-      CREATE TABLE c (k STRING PRIMARY KEY NOT ENFORCED) WITH ('format' = 'debezium-json'); FROM c`)
+      CREATE TABLE c (k STRING PRIMARY KEY NOT ENFORCED) WITH ('format' = 'debezium-json');
+      FROM c a JOIN c b ON a.k = b.k`)
     expect(warnings).toEqual([])
     expect(text).toContain("SET 'table.exec.state.ttl' = '1 h';")
-    expect(text).not.toMatch(/upsert|key\.format|EXCEPT_KEY/)
+    expect(text).not.toMatch(/upsert|key\.format|EXCEPT_KEY|SYSTEM_TIME/)
   })
 
   it('say that a query in unknown syntax is copied', () => {
