@@ -2,7 +2,7 @@
 // memory. Both read JSON from one broker and write to it in transactions, and their rows must be
 // the same.
 //   npx tsx bench/sql-windows.ts [--records 1000000] [--rounds 2] [--heap 512m] [--keys 1000]
-//     [--only windows,cumulate,group,zone,clock]
+//     [--only windows,cumulate,group,zone,clock,aggregate,first,last,top,over,join]
 //   npx tsx bench/sql-windows.ts --nexmark [--records 300000] [--only q5,q11]
 //
 // Ottla is a new process for each query, and all of it counts, with its start. Flink is one JVM
@@ -28,6 +28,7 @@ import {
   TABLE_OPTIONS,
 } from './nexmark.ts'
 import { startOttla } from './processes.ts'
+import { UNWINDOWED } from './sql-unwindowed.ts'
 
 const { values: options } = parseArgs({
   options: {
@@ -62,7 +63,7 @@ const ZONE = `SET 'table.local-time-zone' = 'Europe/Berlin'; ${TABLES}
 const CLOCK = `${TABLES} CREATE TABLE arrivals (pt AS PROCTIME())
   WITH ('topic' = 'payments') LIKE payments (EXCLUDING WATERMARKS);`
 
-type Query = readonly [tables: string, select: string]
+type Query = readonly [tables: string, select: string, target?: string | undefined]
 
 const over = (table: string, time: string) =>
   WINDOWS.replace('payments', table).replace('(ts)', `(${time})`)
@@ -76,6 +77,12 @@ const QUERIES: Readonly<Record<string, Query>> = options.nexmark
       group: [TABLES, GROUP],
       zone: [ZONE, over('instants', 'lt')],
       clock: [CLOCK, over('arrivals', 'pt')],
+      ...Object.fromEntries(
+        Object.entries(UNWINDOWED).map(([name, [select, target]]) => [
+          name,
+          [TABLES, select, target],
+        ]),
+      ),
     }
 
 interface Cost {
@@ -117,10 +124,11 @@ const topics = await Topics.of(servers)
 const flink = new FlinkProcess([`-Xmx${options.heap}`])
 let lastRun = 0
 
-async function output([tables, query]: Query) {
+async function output([tables, query, target]: Query) {
   const topic = `results_${++lastRun}`
   await topics.create(topic)
-  return { topic, script: `${tables}\nINSERT INTO ${topic} ${query};` }
+  const declared = target === undefined ? '' : `CREATE TABLE ${topic} ${target};`
+  return { topic, script: `${tables}${declared}\nINSERT INTO ${topic} ${query};` }
 }
 
 async function inOttla(query: Query): Promise<Cost & { topic: string }> {

@@ -1,4 +1,5 @@
 import { DELAY_SECONDS, PARTITIONS } from './payments.ts'
+import { UNWINDOWED } from './unwindowed.ts'
 
 export interface Query {
   /** Part of the name of its topic. */
@@ -63,6 +64,7 @@ export const AT_ONCE: readonly Query[] = [
     marks: PARTITIONS,
   },
   ...windows('single', 'one partition'),
+  ...UNWINDOWED,
   {
     name: 'cumulate',
     what: 'cumulating windows',

@@ -29,6 +29,7 @@ export class KeyedTable {
   readonly #parser: RecordParser
   readonly #name: string
   /** The views that show all versions. Without any, only the latest is kept. */
+  readonly #hasInstants: boolean
   readonly #versions: readonly string[]
   readonly #columns: string
   #offsets: number[] = []
@@ -48,6 +49,7 @@ export class KeyedTable {
     this.#parser = parser
     this.#name = source.name
     this.#versions = versions
+    this.#hasInstants = source.hasInstants
     this.#columns = source.table.columns.map(({ name }) => quoteName(name)).join(', ')
   }
 
@@ -58,7 +60,9 @@ export class KeyedTable {
   async create(): Promise<void> {
     const name = this.#name
     await this.#parser.create()
-    const timeOf = (column: string) => `epoch_ms(least(${column}, ${LAST_WATERMARK / 2})::BIGINT)`
+    const convert = this.#hasInstants ? 'flink_from_utc' : ''
+    const timeOf = (column: string) =>
+      `${convert}(epoch_ms(least(${column}, ${LAST_WATERMARK / 2})::BIGINT))`
     const versions = this.#versions.map(
       (view) => `CREATE VIEW ${view} AS SELECT ${this.#columns}, ${timeOf(FROM)} AS ${view}_from,
         ${timeOf(UNTIL)} AS ${view}_until FROM ${name}_rows WHERE NOT ${IS_DELETED};`,
@@ -114,7 +118,9 @@ export class KeyedTable {
    */
   get #parsedChanges(): string {
     const time = quoteName(this.table.watermark?.column ?? '')
-    const from = this.#versions.length > 0 ? `coalesce(${millisSql(time)}, ${TIMESTAMP})` : ORDER
+    const local = `epoch_ms(flink_from_utc(epoch_ms(${TIMESTAMP}::BIGINT))::TIMESTAMP)`
+    const recorded = this.#hasInstants ? TIMESTAMP : `coalesce(try(${local}), ${TIMESTAMP})`
+    const from = this.#versions.length > 0 ? `coalesce(${millisSql(time)}, ${recorded})` : ORDER
     return `SELECT ${this.#parser.columns}, ${KEY_TEXT}, ${ORDER}, ${IS_DELETED} = 1 AS ${IS_DELETED}, ${from} AS ${FROM}
       FROM ${this.#parser.parsed} POSITIONAL JOIN ${this.#name}_marks WHERE ${ORDER} >= 0`
   }

@@ -257,7 +257,9 @@ export class RecordParser {
     if (EVENT_METADATA.has(key))
       return valueSql(type, fieldSql(VALUE, `${OWN_PREFIX}_${key}`), 'true')
     if (key === 'topic') return quoteText(this.#source.table.topic)
-    if (key === 'timestamp') return `try(epoch_ms(nullif(${OWN_PREFIX}_timestamp, -1)::BIGINT))`
+    if (key === 'timestamp') {
+      return `try(flink_from_utc(epoch_ms(nullif(${OWN_PREFIX}_timestamp, -1)::BIGINT))::${type.sql})`
+    }
     if (key !== 'headers') return `TRY_CAST(${OWN_PREFIX}_${key} AS ${type.sql})`
     const text = HEADERS + this.#headers.indexOf(column)
     return valueSql(type, `from_json(${text}, '"MAP(VARCHAR, VARCHAR)"')`, 'true')

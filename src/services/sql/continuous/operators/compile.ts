@@ -60,7 +60,9 @@ export async function compile(
   const logic =
     spec.kind === 'join' ? await joinOf(plan, spec, inputs) : await logicOf(plan, inputs[0]!)
   const queries: string[] = []
-  const layout = [logic.description]
+  // The text of an instant depends on the zone.
+  const zone = await inputs[0]?.query.constant("current_setting('TimeZone')")
+  const layout = [logic.description, `in ${zone}`]
   for (const [side, { query, keys, keyTypes, cells, values }] of inputs.entries()) {
     const { reads, changes } = query.plan
     const [time] = await query.print([query.plan.time])

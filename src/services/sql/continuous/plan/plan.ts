@@ -14,11 +14,13 @@ import {
   type PlannedVersions,
   QueryPlanner,
 } from './query-planner.ts'
+import { boundTable } from './query-table.ts'
 import { followsWatermark, type PlannedOperator, type PlannedWindow, Reads } from './reads.ts'
 import { isBound, RECORD } from './relation.ts'
 import { checkLimit } from './row-numbers.ts'
 import { type Settings, settingsOf } from './settings.ts'
 import { type Sink, sinkOf } from './sink.ts'
+import { setTimeZone } from './time-zone.ts'
 import { OWN_PREFIX, refuseReservedName, type TopicTable, topicTable } from './topic-table.ts'
 
 export interface Plan {
@@ -78,22 +80,25 @@ export async function planScript(
   if (script.statements.length === 0) {
     throw sql.errorAt(sql.text.trimEnd().length, 'the script has no INSERT and no SELECT')
   }
-  for (const declared of [...tables, ...script.views]) refuseReservedName(sql, declared)
+  const derived = [...script.views, ...script.queryTables].sort((left, right) => left.at - right.at)
+  for (const declared of [...tables, ...derived]) refuseReservedName(sql, declared)
   await workspace.run(CREATE_MACROS)
+  await setTimeZone(workspace, script)
   aggregates ??= new Set((await workspace.database.rows(AGGREGATES)).map(([name]) => String(name)))
   const binder = new Binder(workspace, script, isSandboxed)
   const sources = new Map<TopicTable, Source>()
   for (const table of tables) {
     sources.set(table, await declareTable(binder, table, `${OWN_PREFIX}_${sources.size}`))
   }
-  const changelogs = new Map<TopicTable, TopicTable>()
-  for (const [table, source] of [...sources].filter(([each]) => each.primaryKey.length > 0)) {
-    const copy = { ...table }
-    changelogs.set(table, copy)
-    sources.set(copy, { ...source, table: copy, name: `${source.name}_changelog` })
-  }
   const views = new Map<string, NamedQuery>()
-  for (const { name, columns: names, query } of script.views) {
+  for (const { name, columns: names, query } of derived) {
+    const created = script.queryTables.find((each) => each.query === query)
+    if (created !== undefined) {
+      const table = topicTable(sql, await boundTable(binder, created), settings)
+      tables.push(table)
+      sources.set(table, await declareTable(binder, table, `${OWN_PREFIX}_${sources.size}`))
+      continue
+    }
     const { node, sql: text } = await binder.bind(query)
     const columns = names.map((column) => column.name)
     const list = columns.length > 0 ? `(${columns.map(quoteName).join(', ')})` : ''
@@ -101,6 +106,12 @@ export async function planScript(
       workspace.run(`CREATE VIEW ${quoteName(name)}${list} AS ${text.text}`),
     )
     views.set(foldName(name), { node, sql: text, columns, visible: new Map() })
+  }
+  const changelogs = new Map<TopicTable, TopicTable>()
+  for (const [table, source] of [...sources].filter(([each]) => each.primaryKey.length > 0)) {
+    const copy = { ...table }
+    changelogs.set(table, copy)
+    sources.set(copy, { ...source, table: copy, name: `${source.name}_changelog` })
   }
   const catalog: Catalog = {
     tables: new Map(tables.map((table) => [foldName(table.name), table])),

@@ -2,6 +2,7 @@ import { foldName } from '../../engine/quoting.ts'
 import type { SqlText } from '../../engine/sql-text.ts'
 import { childOf, childrenOf, nodesIn, type SyntaxNode, textsOf } from '../../engine/syntax-tree.ts'
 import type { AsOf, Dialect } from './dialect.ts'
+import { isGroupWindowInput } from './group-windows.ts'
 import { equatesAll, joinedScope } from './joins.ts'
 import { OperatorPlanner, type Place } from './operator-planner.ts'
 import { type PlannedWindow, Reads } from './reads.ts'
@@ -19,7 +20,6 @@ import {
   type PlannedColumn,
   RECORD,
   type Relation,
-  type Role,
   roleOf,
   type Scope,
 } from './relation.ts'
@@ -36,8 +36,7 @@ import { planStreamJoin } from './stream-join.ts'
 import { hasChangeEvents, OWN_PREFIX, type TopicTable } from './topic-table.ts'
 import { allOf, subquery, tableReference } from './trees.ts'
 import { UnwindowedSelect } from './unwindowed.ts'
-import { checkWindowInput, type WindowCall } from './window-call.ts'
-import { WINDOW_COLUMNS } from './window-spec.ts'
+import { checkWindowInput, type WindowCall, windowColumns } from './window-call.ts'
 
 /** A view, or a query of WITH. */
 export interface NamedQuery {
@@ -131,7 +130,10 @@ export class QueryPlanner {
     const filters = conjunctsOf(childOf(node, 'where_clause'))
     const scope = this.#from(node, 'from_table', context, filters)
     const relation = { kind: scope.kind, columns: selectedColumns(node, scope) }
-    this.#expressions(expressionsOf(node), scope, context)
+    const passed = isGroupWindowInput(node) ? childrenOf(node, 'select_list')[0] : undefined
+    if (passed !== undefined) hideColumns(passed, scope)
+    const expressions = expressionsOf(node).filter((each) => each !== passed)
+    this.#expressions(expressions, scope, context)
     if (scope.kind === 'table') return relation
     const isInWindow = equalitiesOf(filters).some(
       ([own, other]) =>
@@ -346,7 +348,7 @@ export class QueryPlanner {
       const advice = 'GROUP BY an expression such as FLOOR(ts TO HOUR) instead'
       throw unboundedState(call.sql, call.at, `rows that change have no windows. ${advice}`)
     }
-    checkWindowInput(call, input)
+    const isByClock = checkWindowInput(call, input)
     for (const { name } of [call.time, ...call.keys]) this.usedColumns?.add(foldName(name))
     query['select_list'] = childrenOf(query, 'select_list').slice(0, 1)
     const isOfWindows = input.kind === 'windows'
@@ -359,17 +361,16 @@ export class QueryPlanner {
         : value,
     )
     const name = `${this.#prefix}_window_${this.windows.size}`
-    const window = this.windows.get(identity) ?? { name, call, input: query, isOfWindows, reads }
+    const planned = { name, call, input: query, isOfWindows, isByClock, reads }
+    const window = this.windows.get(identity) ?? planned
     this.windows.set(identity, window)
     context.reads.windows.add(window)
-    const sizeMs = call.spec.kind === 'fixed' ? call.spec.sizeMs : undefined
-    const roles: Role[] = [{ kind: 'start', sizeMs }, { kind: 'end' }, { kind: 'last' }]
     const columns: PlannedColumn[] = [
       ...input.columns.map(({ name, role }) => ({
         name,
         role: role?.kind === 'clock' ? role : undefined,
       })),
-      ...WINDOW_COLUMNS.map((name, index) => ({ name, role: roles[index] })),
+      ...windowColumns(call),
     ]
     const relation: Relation = { kind: 'windows', columns }
     return { relation, replacement: tableReference(window.name) }

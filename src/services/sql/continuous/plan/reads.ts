@@ -46,6 +46,8 @@ export interface PlannedWindow {
   readonly call: WindowCall
   readonly input: SyntaxNode
   readonly isOfWindows: boolean
+  /** Whether its time is PROCTIME(). */
+  readonly isByClock: boolean
   readonly reads: Reads
 }
 

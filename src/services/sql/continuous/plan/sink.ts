@@ -98,7 +98,7 @@ export function sinkOf(
   const texts = [
     hasEvents ? eventSql(row) : `CASE WHEN ${KIND} <> '-D' THEN ${row} END`,
     encodedSql(sql, table, table.key),
-    timestamp ? `epoch_ms(${quoteName(timestamp.name)})` : 'NULL',
+    timestamp ? `epoch_ms(flink_cast_ltz(${quoteName(timestamp.name)}))` : 'NULL',
     headers
       ? `to_json(map_entries(${jsonSql(headers.type, quoteName(headers.name), false)}))`
       : 'NULL',
@@ -239,25 +239,22 @@ function typeOfResult(type: DuckDBType): ColumnType {
     case id.TIMESTAMP_TZ:
       return { kind: 'timestamp', hasZone: true, precision: 6, sql: 'TIMESTAMPTZ' }
     case id.LIST:
-      return { kind: 'array', element: nestedType(type.valueType), sql }
+      return { kind: 'array', element: typeOfResult(type.valueType), sql }
     case id.MAP:
-      return { kind: 'map', key: nestedType(type.keyType), value: nestedType(type.valueType), sql }
+      return {
+        kind: 'map',
+        key: typeOfResult(type.keyType),
+        value: typeOfResult(type.valueType),
+        sql,
+      }
     case id.STRUCT: {
       const fields = type.entryNames.map((name) => ({
         name,
-        type: nestedType(type.typeForEntry(name)),
+        type: typeOfResult(type.typeForEntry(name)),
       }))
       return type.entryNames.includes('') ? { kind: 'string', sql } : { kind: 'row', fields, sql }
     }
     default:
       return { kind: 'string', sql }
   }
-}
-
-function nestedType(type: DuckDBType): ColumnType {
-  return isZoned(type) ? { kind: 'string', sql: String(type) } : typeOfResult(type)
-}
-
-function isZoned({ typeId }: DuckDBType): boolean {
-  return typeId === loadDuckDb().DuckDBTypeId.TIMESTAMP_TZ
 }

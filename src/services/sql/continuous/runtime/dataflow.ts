@@ -6,6 +6,7 @@ import { Stream } from '../input/stream.ts'
 import type { Stage } from '../operators/stage.ts'
 import { TextTable } from '../output/text-table.ts'
 import type { Plan, StatementPlan } from '../plan/plan.ts'
+import { ZONE_STEP_MS } from '../plan/time-zone.ts'
 import type { TopicTable } from '../plan/topic-table.ts'
 import { immediateViewSql } from '../windows/fixed-windows.ts'
 import { WindowedStatement } from '../windows/windowed-statement.ts'
@@ -99,9 +100,9 @@ function paneMsOf({ statements }: Plan, table: TopicTable): number {
     right === 0 ? left : divisor(right, left % right)
   return statements
     .flatMap(({ kind, windows }) => (kind === 'windows' ? windows : []))
-    .flatMap(({ call: { spec }, reads }) =>
+    .flatMap(({ call: { spec, timeZone }, reads }) =>
       spec.kind === 'fixed' && reads.streams.has(table)
-        ? [spec.slideMs, Math.abs(spec.offsetMs)]
+        ? [spec.slideMs, Math.abs(spec.offsetMs), timeZone === undefined ? 0 : ZONE_STEP_MS]
         : [],
     )
     .reduce(divisor, 0)

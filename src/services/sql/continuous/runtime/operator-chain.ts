@@ -48,6 +48,13 @@ export class OperatorChain {
       for (const plan of this.statement.operators.filter(
         (each) => isAfterWindows(each) === isAfter,
       )) {
+        const needsEventTime = followsWatermark(plan) && (!isAfter || plan.spec.kind === 'join')
+        if (needsEventTime && this.statement.windows.some(({ isByClock }) => isByClock)) {
+          throw plan.sql.errorAt(
+            plan.at,
+            'one statement cannot wait for both event time and processing time',
+          )
+        }
         const compiled = await compile(workspace, plan, this.statement.usedColumns)
         const delays = plan.inputs.map(({ reads }) =>
           reads.windows.size > 0 ? this.windowDelayMs : this.#delayOf(reads),
@@ -67,7 +74,7 @@ export class OperatorChain {
   /** The progress of its windows that the partitions now allow. */
   nextProgress(): Progress {
     const { windowed, windowDelayMs } = this
-    if (windowed === undefined) return NO_PROGRESS
+    if (windowed === undefined || windowDelayMs === 0) return windowed?.next ?? NO_PROGRESS
     const { partitions, progress } = windowed
     const before = { ...progress, watermark: shifted(progress.watermark, windowDelayMs) }
     const next = progressOf(partitions, before)

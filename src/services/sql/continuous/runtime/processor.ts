@@ -100,6 +100,7 @@ export class Processor {
       if (batch !== undefined && batch.count > 0) pushAll(late, await this.#process(stream, batch))
     }
     this.#batchSize.adapt(batches)
+    for (const statement of windowed) await statement.readClock(this.#client.world.clock.now())
     const moving = chains.filter(
       (chain) => chain.windowed && chain.nextProgress() !== chain.windowed.progress,
     )
