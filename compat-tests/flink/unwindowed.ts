@@ -86,6 +86,12 @@ export const UNWINDOWED = [
     marks: PARTITIONS,
   },
   {
+    name: 'regular',
+    what: 'a join of streams by a key',
+    sql: 'SELECT a.card, a.id, b.amount FROM orderly a JOIN orderly b ON a.id = b.id + 1',
+    marks: PARTITIONS,
+  },
+  {
     name: 'near',
     what: 'an interval join',
     sql: `SELECT a.card, a.id, b.id AS other FROM orderly a, orderly b WHERE a.card = b.card AND a.id < b.id AND ${NEAR}`,

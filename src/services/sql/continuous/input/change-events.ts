@@ -7,7 +7,8 @@ import {
 } from '../../../../base/json/exact-json.ts'
 import type { Envelope } from '../../topics/connect-envelope.ts'
 import type { Unreadable } from '../../topics/data-type.ts'
-import type { SourceColumns } from '../../topics/source-columns.ts'
+import { isPlaceholder, type SourceColumns } from '../../topics/source-columns.ts'
+import { UNCHANGED } from '../plan/relation.ts'
 import { type Encoding, EVENT_METADATA, OWN_PREFIX, type TopicTable } from '../plan/topic-table.ts'
 import { type ConnectRows, FULL_IDENTITY, fieldType } from './connect-rows.ts'
 
@@ -74,7 +75,12 @@ export class ChangeEvents {
     if (!this.#isKeyed && inside(source, 'snapshot') === 'incremental') {
       return { refusal: `it is of an incremental snapshot, which repeats rows. ${DECLARE_KEY}` }
     }
-    changes.push([1, this.#rows.text(this.#fields, after, fieldType(type, 'after'), marked, more)])
+    const unchanged = (op === 'u' && changes.length === 0 ? this.#rows.remembered : []).filter(
+      (name) => marked.unchanged?.has(name) || isPlaceholder(member(after, name)),
+    )
+    if (unchanged.length > 0) more.push(`"${UNCHANGED}":${JSON.stringify(unchanged)}`)
+    const sent = this.#fields.filter(({ name }) => !unchanged.includes(name))
+    changes.push([1, this.#rows.text(sent, after, fieldType(type, 'after'), marked, more)])
     return changes
   }
 

@@ -33,8 +33,11 @@ export class ConnectRows {
   warning: string | undefined
   /** The names of the columns that the queries depend on. */
   readonly used: ReadonlySet<string>
+  /** Those that an update may leave out, since their former values are known. */
+  readonly remembered: readonly string[]
 
-  constructor(used: ReadonlySet<string>) {
+  constructor(used: ReadonlySet<string>, remembered: readonly string[]) {
+    this.remembered = remembered
     this.used = used
   }
 

@@ -6,6 +6,7 @@ import type { TopicDecoder } from '../../topics/topic-decoder.ts'
 import type { Source } from '../plan/declare-table.ts'
 import { anyOf, anyPartSql, DOUBTS, hasWrongKindSql, IS_LOST } from '../plan/json-checks.ts'
 import { fieldSql, millisSql, shapeOf, valueSql } from '../plan/json-fields.ts'
+import { UNCHANGED } from '../plan/relation.ts'
 import { EVENT_METADATA, hasChangeEvents, OWN_PREFIX } from '../plan/topic-table.ts'
 import { valueFailure, type Workspace } from '../workspace.ts'
 import type { Batch } from './batch.ts'
@@ -83,18 +84,30 @@ export class RecordParser {
     this.#used = table.columns.filter(
       ({ name }) => needed.includes(name) || (usedColumns?.has(foldName(name)) ?? true),
     )
-    this.#rows = new ConnectRows(withInputs(source, this.#used))
+    const derived = this.#used.filter(
+      ({ kind, name }) => kind !== 'physical' || needed.includes(name),
+    )
+    const inputs = withInputs(source, derived)
+    const remembered = source.isRemembered
+      ? this.#used.map(({ name }) => name).filter((name) => !inputs.has(name))
+      : []
+    this.#rows = new ConnectRows(withInputs(source, this.#used), remembered)
+    const unchanged = source.isRemembered ? [UNCHANGED] : []
     this.#texts = new RecordTexts(decoder, table, this.#rows)
     const keyText = table.primaryKey.length > 0 ? [KEY_TEXT] : []
     this.#stored = [
       PROBLEM,
       WEIGHT,
       ...keyText,
+      ...unchanged,
       ...this.#used.map(({ name }) => quoteName(name)),
     ].join(', ')
     // Names are qualified, since a field may be called rowid, like DuckDB's hidden column.
     const from = (column: Column) => (this.#used.includes(column) ? `${this.parsed}.` : 'NULL AS ')
-    this.columns = table.columns.map((column) => from(column) + quoteName(column.name)).join(', ')
+    this.columns = [
+      ...table.columns.map((column) => from(column) + quoteName(column.name)),
+      ...unchanged,
+    ].join(', ')
     this.#insert = this.#insertSql()
   }
 
@@ -107,7 +120,8 @@ export class RecordParser {
   async create(): Promise<void> {
     const { table } = this.#source
     await this.#workspace.run(`CREATE TABLE ${this.parsed} AS SELECT ${this.#stored}
-      FROM (SELECT *, 0 AS ${PROBLEM}, 1::DOUBLE AS ${WEIGHT}, '' AS ${KEY_TEXT} FROM ${quoteName(table.name)})`)
+      FROM (SELECT *, 0 AS ${PROBLEM}, 1::DOUBLE AS ${WEIGHT}, '' AS ${KEY_TEXT},
+        [''] AS ${UNCHANGED} FROM ${quoteName(table.name)})`)
     if (this.#places === undefined) return
     const columns = ['timestamp', 'partition', 'offset', 'weight'].map(
       (key) => `${OWN_PREFIX}_${key} DOUBLE`,
@@ -183,9 +197,13 @@ export class RecordParser {
       .filter(({ key }) => EVENT_METADATA.has(key))
       .map((column) => ({ name: `${OWN_PREFIX}_${column.key}`, column }))
     const object = objectSql(TEXT, [...table.value.fields, ...ofEvent])
+    const listed = hasChangeEvents(table)
+      ? `try((${TEXT}->'${UNCHANGED}')::VARCHAR[])`
+      : 'NULL::VARCHAR[]'
     const weight = `if(ends_with(${TEXT}, ${quoteText(TOMBSTONE)}), 0, 1) AS ${WEIGHT}`
     add([
       ...(this.#places === undefined ? [weight] : []),
+      `CASE WHEN contains(${TEXT}, '${UNCHANGED}') THEN ${listed} END AS ${UNCHANGED}`,
       `${this.#usesTry ? 'try' : ''}(${object}) AS ${VALUE}`,
       ...(hasKey ? [`try(${objectSql(KEY_TEXT, table.key.fields)}) AS ${KEY}`] : []),
     ])
@@ -209,7 +227,13 @@ export class RecordParser {
       const isNeeded = column.kind !== 'computed' && column.isNotNull
       if (!isTime && !isNeeded && !table.primaryKey.includes(column.name)) continue
       const value = isTime ? `try(epoch_ms(${quoteName(column.name)}))` : quoteName(column.name)
-      this.#checks.push({ sql: `${value} IS NULL`, reason: `${column.name} is missing or null` })
+      const isSent = this.#rows.remembered.includes(column.name)
+        ? ` AND list_contains(${UNCHANGED}, ${quoteText(column.name)}) IS NOT TRUE`
+        : ''
+      this.#checks.push({
+        sql: `${value} IS NULL${isSent}`,
+        reason: `${column.name} is missing or null`,
+      })
     }
     const cases = this.#checks.map((check, index) => `WHEN ${check.sql} THEN ${index}`)
     if (table.primaryKey.length > 0) {

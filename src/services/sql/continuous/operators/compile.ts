@@ -1,6 +1,7 @@
+import { quoteText } from '../../engine/quoting.ts'
 import { childOf, type SyntaxNode } from '../../engine/syntax-tree.ts'
 import type { OperatorSpec, PlannedOperator, TimeBound } from '../plan/reads.ts'
-import { RECORD } from '../plan/relation.ts'
+import { RECORD, UNCHANGED } from '../plan/relation.ts'
 import type { Workspace } from '../workspace.ts'
 import { type Call, compileCall, sortKeySql } from './calls.ts'
 import { GroupBy } from './group-by.ts'
@@ -31,6 +32,8 @@ interface Logic {
 
 interface Input {
   readonly query: InputQuery
+  /** Of the columns that pass through. */
+  readonly names: readonly string[]
   keys: string[]
   keyTypes: string[]
   cells: string[]
@@ -54,7 +57,8 @@ export async function compile(
     const keys = isDistinct ? columns : await query.print(each.keys)
     const keyTypes: string[] = []
     for (const key of keys) keyTypes.push(storedType(await query.typeOf(key)))
-    inputs.push({ query, keys, keyTypes, cells: isDistinct ? [] : columns, values: [] })
+    const names = own.flat().flatMap(({ name, sql }) => (sql ? name : []))
+    inputs.push({ query, names, keys, keyTypes, cells: isDistinct ? [] : columns, values: [] })
   }
   const { spec } = plan
   const logic =
@@ -98,6 +102,11 @@ async function logicOf(
 ): Promise<Logic> {
   const options = { upserts, changes: input.query.plan.changes }
   if (spec.kind === 'upserts') {
+    const names = `[${input.names.map(quoteText)}]::VARCHAR[]`
+    input.values = [
+      "''",
+      `array_to_string([list_position(${names}, x) FOR x IN ${UNCHANGED}], ' ')`,
+    ]
     return {
       description: 'the latest rows',
       operator: new OneRow({ lastWins: true, showsRank: false, ...options }),
@@ -124,7 +133,9 @@ async function logicOf(
     calls.push(await compileCall(sql, input.query, call))
   input.values = calls.map(({ valueSql }) => valueSql)
   const types = calls.map(({ type }) => type)
-  const description = calls.map((call) => call.description).join(', ') || 'DISTINCT'
+  const description =
+    calls.map((call) => call.description).join(', ') ||
+    (spec.kind === 'over' ? 'ORDER BY' : 'DISTINCT')
   if (spec.kind === 'over') {
     const operator = new Over(calls, spec.isByClock, limit)
     return {

@@ -44,6 +44,7 @@ export class Over extends Operator<Partition, Due> {
     this.#isByClock = isByClock
     this.#limit = limit
     this.#keptFor = Math.max(
+      0,
       ...calls.map(({ isRange, preceding }) => (isRange ? preceding : Infinity)),
     )
   }

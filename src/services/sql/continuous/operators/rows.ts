@@ -61,6 +61,31 @@ export function lineSql({ side, hasRecord, time, keys, cells, values }: LineSql)
   return `concat(${[...numbers, cellsSql(keys), cellsSql(cells), ...values].join(', chr(9), ')}, chr(10))`
 }
 
+/** Takes the cells at these positions, counted from 1, from `former`. */
+export function withFormerCells(
+  cells: string,
+  former: string,
+  positions: readonly number[],
+): string {
+  const kept = splitCells(former)
+  return splitCells(cells)
+    .map((cell, at) => (positions.includes(at + 1) ? kept[at] : cell))
+    .join('')
+}
+
+function splitCells(cells: string): string[] {
+  const found: string[] = []
+  for (let at = 1, start = 0, isQuoted = false; at <= cells.length; at++) {
+    if (cells[at] === '\\') at++
+    else if (cells[at] === '"') isQuoted = !isQuoted
+    else if (at === cells.length || (cells[at] === ',' && !isQuoted)) {
+      found.push(cells.slice(start, at))
+      start = at
+    }
+  }
+  return found
+}
+
 /** Reads a page of whole lines. */
 export class Lines {
   readonly #bytes: Buffer

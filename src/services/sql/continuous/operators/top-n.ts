@@ -1,6 +1,6 @@
 // The first value of a row is its sort key: a text that sorts as its ORDER BY says.
 import { getOrMake } from '../../../../base/get-or-make.ts'
-import type { Row } from './rows.ts'
+import { type Row, withFormerCells } from './rows.ts'
 import { emptyList, insert, itemAt, remove, type SortedList, scan } from './sorted-list.ts'
 import { type UpdateOptions, Updating } from './updating.ts'
 
@@ -69,7 +69,10 @@ export class TopN extends Updating<Ranking> {
   }
 }
 
-/** One row for each key: the first by its sort key, or the latest upsert. A weight of -1 deletes it. */
+/**
+ * One row for each key: the first by its sort key, or the latest upsert. A weight of -1 deletes it.
+ * A second value lists the cells that an update leaves as they are.
+ */
 export class OneRow extends Updating<[sortKey: string, cells: string]> {
   readonly #options: Omit<TopOptions, 'limit'>
 
@@ -82,8 +85,10 @@ export class OneRow extends Updating<[sortKey: string, cells: string]> {
     const sortKey = values[0] ?? ''
     if (known && (this.#options.lastWins ? sortKey > known[0] : sortKey >= known[0])) return
     this.beforeChange(key, known)
-    if (weight > 0) this.states.set(key, [sortKey, cells])
-    else this.states.delete(key)
+    if (weight < 0) this.states.delete(key)
+    else if (!values[1]) this.states.set(key, [sortKey, cells])
+    else if (known) known[1] = withFormerCells(cells, known[1], values[1].split(' ').map(Number))
+    else this.output.unknown++
   }
 
   protected rowsOf(_: string, known: [string, string]): string[] {

@@ -13,6 +13,8 @@ export interface Source {
   readonly computed: readonly { readonly name: string; readonly sql: string }[]
   /** Whether its event time is a TIMESTAMPTZ. */
   readonly hasInstants: boolean
+  /** Whether an operator keeps its rows, and so has the values that an update leaves out. */
+  readonly isRemembered?: boolean
 }
 
 /** Creates an empty table with the declared name and columns, against which queries are bound. */

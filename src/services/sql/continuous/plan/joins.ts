@@ -74,10 +74,6 @@ export function equatesAll(table: Scope, names: readonly string[], conditions: S
 
 const BOUNDS = 'ON a.window_start = b.window_start AND a.window_end = b.window_end'
 const ACROSS = `a join across windows needs endless state. Join them ${BOUNDS}`
-export const UNWINDOWED =
-  'a join of streams without a limit in time needs endless state. Compare the columns that have ' +
-  "the watermarks, as in ON … AND b.ts BETWEEN a.ts AND a.ts + INTERVAL '1' HOUR, or join windows " +
-  `${BOUNDS}. If one is a compacted topic, declare its PRIMARY KEY`
 
 /** A side of an outer join that may be missing. */
 export function optional(scope: Scope): Scope {

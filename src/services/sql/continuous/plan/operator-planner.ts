@@ -1,6 +1,7 @@
 import type { SqlText } from '../../engine/sql-text.ts'
 import type { SyntaxNode } from '../../engine/syntax-tree.ts'
 import {
+  followsWatermark,
   type OperatorInput,
   type OperatorSpec,
   type PlannedOperator,
@@ -21,6 +22,9 @@ import {
 } from './relation.ts'
 import { OWN_PREFIX } from './topic-table.ts'
 import { overwrite, selectFrom, star, subquery, tableReference } from './trees.ts'
+
+/** Begins the names of the columns that operators compute. */
+export const RESULT = `${OWN_PREFIX}_result_`
 
 /** The text of a query, and what its current part reads. */
 export interface Place {
@@ -54,7 +58,7 @@ export class OperatorPlanner {
 
   /** The name of a column that the next operator computes. */
   resultName(index: number): string {
-    return `${OWN_PREFIX}_result_${this.all.length}_${index}`
+    return `${RESULT}${this.all.length}_${index}`
   }
 
   /** The operator whose ROW_NUMBER() a column is. */
@@ -89,7 +93,7 @@ export class OperatorPlanner {
     const changes = inputs.some((input) => input.changes) || takesRowsBack(spec)
     const keyRole = (part: number | undefined): Role | undefined =>
       part === undefined ? undefined : { kind: 'key', operator: name, part }
-    const keepsTimes = !changes && spec.kind !== 'distinct' && !reads.isAfterWindows
+    const keepsTimes = (spec.kind === 'over' || followsWatermark(operator)) && !reads.isAfterWindows
     const items: Item[] = sides.flatMap((side) => {
       const keys = spec.kind === 'join' ? [] : side.keys.map((key) => columnOf(side.scope, key))
       const roleAfter = (column: PlannedColumn) => {
@@ -151,6 +155,7 @@ export class OperatorPlanner {
 }
 
 function takesRowsBack(spec: OperatorSpec): boolean {
+  if (spec.kind === 'join') return spec.bounds.length === 0 && spec.isOuter.includes(true)
   return spec.kind === 'aggregate' ? spec.calls.length > 0 : /^(top|upserts)$/.test(spec.kind)
 }
 

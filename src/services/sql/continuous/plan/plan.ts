@@ -111,7 +111,12 @@ export async function planScript(
   for (const [table, source] of [...sources].filter(([each]) => each.primaryKey.length > 0)) {
     const copy = { ...table }
     changelogs.set(table, copy)
-    sources.set(copy, { ...source, table: copy, name: `${source.name}_changelog` })
+    sources.set(copy, {
+      ...source,
+      table: copy,
+      isRemembered: true,
+      name: `${source.name}_changelog`,
+    })
   }
   const catalog: Catalog = {
     tables: new Map(tables.map((table) => [foldName(table.name), table])),

@@ -4,7 +4,7 @@ import { childOf, childrenOf, nodesIn, type SyntaxNode, textsOf } from '../../en
 import type { AsOf, Dialect } from './dialect.ts'
 import { isGroupWindowInput } from './group-windows.ts'
 import { equatesAll, joinedScope } from './joins.ts'
-import { OperatorPlanner, type Place } from './operator-planner.ts'
+import { OperatorPlanner, type Place, RESULT } from './operator-planner.ts'
 import { type PlannedWindow, Reads } from './reads.ts'
 import { placeOf, unboundedState, undeclared } from './refusals.ts'
 import {
@@ -29,6 +29,7 @@ import {
   expressionsOf,
   hideColumns,
   modifierOf,
+  onlyAddsOver,
   reachOf,
   selectedColumns,
 } from './select.ts'
@@ -91,6 +92,8 @@ export class QueryPlanner {
   usedColumns: Set<string> | undefined = new Set()
   readonly #catalog: Catalog
   readonly #prefix: string
+  /** The subqueries and views whose columns another SELECT chooses from. */
+  readonly #inFrom = new Set<SyntaxNode>()
   #relations = 0
 
   constructor(catalog: Catalog, prefix: string) {
@@ -130,7 +133,10 @@ export class QueryPlanner {
     const filters = conjunctsOf(childOf(node, 'where_clause'))
     const scope = this.#from(node, 'from_table', context, filters)
     const relation = { kind: scope.kind, columns: selectedColumns(node, scope) }
-    const passed = isGroupWindowInput(node) ? childrenOf(node, 'select_list')[0] : undefined
+    const isPassing =
+      isGroupWindowInput(node) ||
+      (this.#inFrom.has(node) && onlyAddsOver(node, scope, this.#catalog.aggregates))
+    const passed = isPassing ? childrenOf(node, 'select_list')[0] : undefined
     if (passed !== undefined) hideColumns(passed, scope)
     const expressions = expressionsOf(node).filter((each) => each !== passed)
     this.#expressions(expressions, scope, context)
@@ -157,7 +163,7 @@ export class QueryPlanner {
     const isInWindows = Object.values(reach).includes('window')
     this.waits ||= isInWindows
     let scope = from
-    if ([reach.group, reach.over, reach.limit].includes('stream')) {
+    if ([reach.group, reach.over, reach.order].includes('stream')) {
       if (isInWindows) {
         const reason = 'this SELECT combines rows both within windows and across them'
         throw unboundedState(
@@ -167,7 +173,7 @@ export class QueryPlanner {
         )
       }
       const select = new UnwindowedSelect(node, from, context, this.operators)
-      for (const step of ['group', 'over', 'limit'] as const) {
+      for (const step of ['group', 'over', 'order'] as const) {
         if (reach[step] === undefined) continue
         applyLimits(this.operators, select.scope, conjunctsOf(childOf(node, 'where_clause')))
         select[step](aggregates)
@@ -178,7 +184,7 @@ export class QueryPlanner {
     const unnests = expressionsOf(node).some((each) => each['function_name'] === 'unnest')
     reads.hasFilter ||= filters.length > 0 || unnests
     const columns = selectedColumns(node, scope).map(({ name, role }) => ({
-      name: name?.startsWith(OWN_PREFIX) ? undefined : name,
+      name: name?.startsWith(RESULT) ? undefined : name,
       role,
     }))
     const relation = { kind: scope.kind, changes: scope.changes, columns }
@@ -284,6 +290,7 @@ export class QueryPlanner {
     const query = childOf(childOf(node, 'subquery'), 'node')
     if (node['type'] === 'SUBQUERY' && query !== undefined) {
       const call = this.#catalog.dialect.windows.get(markOf(node))
+      this.#inFrom.add(query)
       return call ? this.#window(call, query, context) : { relation: this.#query(query, context) }
     }
     if (!/^(EMPTY|EXPRESSION_LIST|TABLE_FUNCTION)$/.test(String(node['type']))) {
@@ -306,6 +313,7 @@ export class QueryPlanner {
     const named = context.visible.get(key) ?? views.get(key)
     if (named !== undefined) {
       const query = structuredClone(named.node)
+      this.#inFrom.add(query)
       const relation = this.#query(query, { ...context, sql: named.sql, visible: named.visible })
       if (named.columns.length > 0) this.usedColumns = undefined
       return { relation, replacement: subquery(query, named.columns) }

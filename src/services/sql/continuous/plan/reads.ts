@@ -101,7 +101,7 @@ export type OperatorSpec =
       readonly kind: 'join'
       /** For each side, whether a row without a partner is kept. */
       readonly isOuter: readonly boolean[]
-      /** Empty for a join of changing rows. */
+      /** Empty unless it is an interval join. */
       readonly bounds: readonly TimeBound[]
     }
 

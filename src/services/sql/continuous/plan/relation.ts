@@ -9,6 +9,9 @@ import { OWN_PREFIX } from './topic-table.ts'
  */
 export const RECORD = `${OWN_PREFIX}_record`
 
+/** In the changes of a table with a key: the columns whose TOAST values an update has left out. */
+export const UNCHANGED = `${OWN_PREFIX}_unchanged`
+
 /** The part of an operator's key that is its ROW_NUMBER(). */
 export const RANK = -1
 

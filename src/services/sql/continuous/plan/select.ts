@@ -58,7 +58,7 @@ export function reachOf(
   select: SyntaxNode,
   scope: Scope,
   aggregates: ReadonlySet<string>,
-): Record<'group' | 'over' | 'distinct' | 'limit', Reach> {
+): Record<'group' | 'over' | 'distinct' | 'order', Reach> {
   const columns = selectedColumns(select, scope)
   const isBoundKey = (key: SyntaxNode | undefined) => {
     const position = Number(childOf(key, 'literal')?.['text'])
@@ -88,11 +88,25 @@ export function reachOf(
       overs.every((over) => childrenOf(over, 'partitions').some(isBoundKey)),
     ),
     distinct: reach(distinct, targets.length > 0 ? targets.some(isBoundKey) : hasBound),
-    limit: reach(
-      modifierOf(select, 'ORDER_MODIFIER') && modifierOf(select, 'LIMIT_MODIFIER'),
+    order: reach(
+      modifierOf(select, 'ORDER_MODIFIER') &&
+        (scope.kind === 'rows' || modifierOf(select, 'LIMIT_MODIFIER')),
       false,
     ),
   }
+}
+
+/** Whether this is `SELECT *, … OVER (…)` of one stream, whose `*` uses no column by itself. */
+export function onlyAddsOver(
+  select: SyntaxNode,
+  scope: Scope,
+  aggregates: ReadonlySet<string>,
+): boolean {
+  const [first] = childrenOf(select, 'select_list')
+  const isPlain = first?.['class'] === 'STAR' && expressionsOf(first).length === 0
+  const { over, ...others } = reachOf(select, scope, aggregates)
+  const isAlone = scope.kind === 'rows' && scope.items.length === 1
+  return isPlain && isAlone && over === 'stream' && !Object.values(others).some(Boolean)
 }
 
 /** Throws `SqlError` for a LIMIT over a stream, and for an ORDER BY that is not by window. */

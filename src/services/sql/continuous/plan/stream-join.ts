@@ -1,6 +1,6 @@
-// Plans an interval join, and a join of rows that change.
+// Plans a join of streams without windows: within an interval, or of all their rows.
 import { childOf, type SyntaxNode, textsOf } from '../../engine/syntax-tree.ts'
-import { optional, UNWINDOWED } from './joins.ts'
+import { optional } from './joins.ts'
 import type { OperatorPlanner, Place } from './operator-planner.ts'
 import type { Reads, TimeBound } from './reads.ts'
 import { placeOf, unboundedState } from './refusals.ts'
@@ -44,24 +44,38 @@ export function planStreamJoin(
     /^(REGULAR|CROSS)$/.test(String(join['ref_type'])) &&
     textsOf(join, 'using_columns').length === 0
   if (!isPlain || (type !== 'INNER' && !isOuter.includes(true))) {
-    throw refusal(changes ? 'rows that change need an inner or outer join with ON' : UNWINDOWED)
+    throw refusal('without windows, streams need an inner or outer join with ON')
   }
   const sideOf = ([scope]: [Scope, Reads]): JoinSide => ({ scope, keys: [], conditions: [] })
   const sides: Sides = [sideOf(inputs[0]), sideOf(inputs[1])]
-  const bounds: TimeBound[] = []
+  const [conditions, implied] = [
+    conjunctsOf(childOf(join, 'condition')),
+    type === 'INNER' ? filters : [],
+  ]
+  const found = [...conditions, ...implied]
+    .flatMap(comparisonsOf)
+    .flatMap((each) => boundOf(sides, each) ?? [])
+  const bounds = !changes && new Set(found.map(({ isUpper }) => isUpper)).size === 2 ? found : []
   /** Returns whether the operator checks all that the condition says. */
   const takes = (condition: SyntaxNode): boolean => {
-    const found = changes ? [] : comparisonsOf(condition).map((each) => boundOf(sides, each))
-    for (const bound of found) if (bound) bounds.push(bound)
-    return (found.length > 0 && !found.includes(undefined)) || takesEquality(sides, condition)
+    const parts = bounds.length > 0 ? comparisonsOf(condition) : []
+    return (
+      (parts.length > 0 && parts.every((each) => boundOf(sides, each))) ||
+      takesEquality(sides, condition)
+    )
   }
   const others: SyntaxNode[] = []
-  for (const condition of conjunctsOf(childOf(join, 'condition')).filter((each) => !takes(each))) {
+  for (const condition of conditions.filter((each) => !takes(each))) {
     const side = sides.find(({ scope }) => isOver(scope, condition))
     ;(side?.conditions ?? others).push(condition)
   }
-  if (type === 'INNER') for (const filter of filters) takes(filter)
-  if (!changes && new Set(bounds.map(({ isUpper }) => isUpper)).size < 2) throw refusal(UNWINDOWED)
+  for (const filter of implied) takes(filter)
+  if (!changes && bounds.length + sides[0].keys.length === 0) {
+    const interval = "b.ts BETWEEN a.ts AND a.ts + INTERVAL '1' HOUR"
+    throw refusal(
+      `a join of streams needs a key, as in a.id = b.id, or an interval, as in ${interval}`,
+    )
+  }
   if (others[0] !== undefined && type !== 'INNER') {
     throw refusal(
       'an outer join of streams can compare its sides only with =, and by their times',

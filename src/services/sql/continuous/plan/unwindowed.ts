@@ -80,9 +80,8 @@ export class UnwindowedSelect {
     }
     const [keys, orders] = [childrenOf(first, 'partitions'), childrenOf(first, 'orders')]
     const time = childOf(orders[0], 'expression')
-    const isByClock = this.#isClock(time)
-    const isByTime = orders.length === 1 && (isByClock || isEventTime(roleOf(this.scope, time)))
-    if (isByTime && orders[0]?.['type'] !== 'DESCENDING' && !this.scope.changes) {
+    if (this.#isByTime(orders)) {
+      const isByClock = this.#isClock(time)
       this.#through(first, { kind: 'over', calls, isByClock }, { where, keys, time })
     } else if (calls.length === 1 && first['type'] === 'WINDOW_ROW_NUMBER' && orders.length > 0) {
       this.#through(first, this.#top(orders), { where, keys })
@@ -94,12 +93,27 @@ export class UnwindowedSelect {
     }
   }
 
-  /** ORDER BY with a LIMIT. */
-  limit(): void {
+  /** ORDER BY the time, or with a LIMIT. */
+  order(): void {
     const node = this.#node
-    const limit = modifierOf(node, 'LIMIT_MODIFIER') ?? {}
-    const count = integerOf(childOf(limit, 'limit'))
+    const limit = modifierOf(node, 'LIMIT_MODIFIER')
     const orders = childrenOf(modifierOf(node, 'ORDER_MODIFIER'), 'orders')
+    const time = childOf(orders[0], 'expression') ?? node
+    if (limit !== undefined) this.#limit(limit, orders)
+    else if (this.#isByTime(orders) && childrenOf(node, 'modifiers').length === 1) {
+      node['modifiers'] = []
+      const side = { where: this.#takeWhere('qualify'), keys: [], time }
+      this.#through(time, { kind: 'over', calls: [], isByClock: this.#isClock(time) }, side)
+    } else
+      throw this.#refusal(
+        time,
+        'ORDER BY of a stream needs a LIMIT, or only the column with the WATERMARK',
+      )
+  }
+
+  #limit(limit: SyntaxNode, orders: readonly SyntaxNode[]): void {
+    const node = this.#node
+    const count = integerOf(childOf(limit, 'limit'))
     const isPlain =
       limit['limit_type'] === 'ROW_COUNT' &&
       !limit['offset'] &&
@@ -126,6 +140,13 @@ export class UnwindowedSelect {
     const isTime = isClock || (orders.length === 1 && isEventTime(roleOf(this.scope, last)))
     const lastWins = isTime && orders.at(-1)?.['type'] === 'DESCENDING'
     return { kind: 'top', orders: isClock ? orders.slice(0, -1) : orders, lastWins }
+  }
+
+  /** Whether a new row always comes last in this order. */
+  #isByTime([order, another]: readonly SyntaxNode[]): boolean {
+    const time = childOf(order, 'expression')
+    const isTime = this.#isClock(time) || isEventTime(roleOf(this.scope, time))
+    return isTime && !another && order?.['type'] !== 'DESCENDING' && !this.scope.changes
   }
 
   #isClock(time: SyntaxNode | undefined): boolean {

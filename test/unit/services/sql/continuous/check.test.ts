@@ -41,7 +41,6 @@ it.each([
   ['SELECT a.k FROM t a ▸JOIN t b ON a.ts > b.ts', 'a join of streams'],
   ['SELECT 1 FROM t a LEFT JOIN t b ON a.ts = b.ts AND ▸a.n < b.n', 'an outer join'],
   ['SELECT 1 FROM c a ▸JOIN c FOR SYSTEM_TIME AS OF PROCTIME() b ON a.k = b.k', 'cannot look up'],
-  ['SELECT a.k FROM t a ▸JOIN t b ON a.k = b.k', 'a join of streams'],
   ['SELECT k FROM t WHERE n > ▸(SELECT n FROM t)', 'a subquery'],
   ['SELECT c.k FROM c ▸LEFT JOIN t ON t.k = c.k', 'take rows back'],
   [`SELECT 1 FROM ${TUMBLE} GROUP BY ROLLUP (▸window_end, k)`, 'ROLLUP'],

@@ -8,7 +8,17 @@ import {
   takeFirst,
 } from '../../../../../src/services/sql/continuous/operators/sorted-list.ts'
 import { SeededRandom } from '../../../../sim/seeded-random.ts'
-import { BOUNDED, clusterWith, printed, recordsIn, rowsIn, send, started } from './with-query.ts'
+import { event } from '../connect-records.ts'
+import {
+  BOUNDED,
+  clusterWith,
+  printed,
+  recordsIn,
+  rowsIn,
+  send,
+  started,
+  store,
+} from './with-query.ts'
 
 const TIMED = "k STRING, ts TIMESTAMP(3), WATERMARK FOR ts AS ts - INTERVAL '1' SECOND"
 const EVENTS = BOUNDED.replace(')', ", 'format' = 'debezium-json')")
@@ -113,6 +123,34 @@ it.each([
     expect(await rowsIn(client, 'late')).toMatchObject([{ k: 'late' }])
   },
 )
+
+it('sorts a stream by its time', async () => {
+  const client = await clusterWith({ t: 2 })
+  await send(client, 't', [at('b', 2), at('d', 4)])
+  await send(client, 't', [at('a', 1), at('c', 3)], 1)
+  const { rows } = await printed(
+    client,
+    `CREATE TABLE t (${TIMED}) ${BOUNDED}; SELECT k FROM t ORDER BY ts`,
+  )
+  expect(texts(rows)).toEqual([...'abcd'])
+})
+
+it('a table with a key keeps the large values that an update leaves out', async () => {
+  const client = await clusterWith({ items: 1 })
+  const note = 'a\\",b'
+  await store(client, [
+    event('c', null, { id: 1, note, made: 1 }),
+    event('u', null, { id: 1, note: '__debezium_unavailable_value', made: 2 }),
+    event('u', null, { id: 1, note: null, made: 3 }, { unchanged: ['note'] }),
+  ])
+  const table = `CREATE TABLE items (id INT PRIMARY KEY NOT ENFORCED, note STRING NOT NULL, made BIGINT, loud AS UPPER(note)) ${EVENTS};`
+  await printed(
+    client,
+    `${table} CREATE TABLE out (PRIMARY KEY (id) NOT ENFORCED) AS SELECT id, note, made FROM items`,
+  )
+  expect(await rowsIn(client, 'out')).toEqual([1, 2, 3].map((made) => ({ id: 1, note, made })))
+  expect((await printed(client, `${table} SELECT loud FROM items`)).status.unreadable).toBe(2)
+})
 
 it('forgets a key after its time to live, also across restarts', async () => {
   const client = await clusterWith({ t: 1 })

@@ -46,6 +46,8 @@ const overAnyTable = (t: string): Query[] => [
 const QUERIES: Record<string, Query[]> = {
   'of a stream': [
     ...overAnyTable('a'),
+    ['SELECT a.id, b.k FROM a LEFT JOIN b ON a.id = 2 * b.id', 1],
+    ['SELECT a.id FROM a JOIN b ON a.id = b.id AND a.ts > b.ts'],
     ['SELECT k, id FROM a QUALIFY ROW_NUMBER() OVER (PARTITION BY k ORDER BY ts DESC) = 1', 1],
     [
       'SELECT k, COUNT(*) FROM (SELECT k FROM a UNION ALL SELECT DISTINCT k FROM a UNION ALL SELECT k FROM b) GROUP BY k',
