@@ -27,7 +27,7 @@ function comparable({ key, value, headers }: ReceivedRecord, prefix: string) {
     // Debezium has no position before its first commit.
     event: event?.replace(/"sequence":"\[[^,]*/, '"sequence":"['),
     headers: headers
-      .filter((header) => !header.key.startsWith('__debezium.context.'))
+      .filter((header) => !/^__(debezium\.context\.|ottla\.columns$)/.test(header.key))
       .map((header) => [header.key, text(header.value)]),
   }
 }

@@ -117,7 +117,7 @@ export const interruptionChecks: Checks = {
     await pipeline.sql('create table t as select generate_series(1, 5000) as id, 0 as version')
     await pipeline.start({ 'max.batch.size': '100', 'table.include.list': 'public.t' })
     for (let step = 0; step < 5; step++) await pipeline.step()
-    equal(pipeline.offset, undefined)
+    deepEqual(pipeline.offset?.offset['snapshot'], { rows: 0, tables: [] })
     ok(Number(pipeline.progress.snapshot?.['rows']) > 0)
     await pipeline.restart({ 'max.batch.size': '100', 'table.include.list': 'public.t' })
     await stepFor(pipeline, 1)
@@ -184,14 +184,39 @@ export const interruptionChecks: Checks = {
 
   async 'snapshot.mode=always ends an interrupted snapshot, and then begins anew'(pipeline) {
     await interruptedInNumbered(pipeline, { 'snapshot.mode': 'always' })
-    for (const step of ['delete from numbered where id = 2', 'delete from numbered where id > 8']) {
-      await pipeline.sql(step)
-      await pipeline.restart()
-      await pipeline.step()
-      await pipeline.catchUp()
-      await assertEqualToTable(pipeline, 'numbered')
-      pipeline.events.length = 0
-    }
+    await pipeline.sql('delete from numbered where id = 2')
+    await pipeline.restart()
+    await pipeline.catchUp()
+    await assertEqualToTable(pipeline, 'numbered')
+    await pipeline.sql('delete from numbered where id > 8')
+    await pipeline.restart()
+    await pipeline.step()
+    await pipeline.catchUp()
+    deepEqual(pipeline.summary().slice(-3), ['r 4', 'r 6', 'r 8'])
+    pipeline.events.length -= 3
+    await assertEqualToTable(pipeline, 'numbered')
+  },
+
+  async 'the snapshot after a reset sends the deletes of the slot, also if interrupted'(pipeline) {
+    await interruptedInNumbered(pipeline)
+    await pipeline.start()
+    await pipeline.catchUp()
+    await pipeline.stop()
+    await pipeline.sql(`delete from numbered where id = 2; update numbered set id = 5 where id = 4;
+      update numbered set version = 1 where id = 6; insert into numbered values (7, 0)`)
+    pipeline.offset = undefined
+    pipeline.events.length = 0
+    await pipeline.start({ 'max.batch.size': '1' })
+    await stepFor(pipeline, 1)
+    await pipeline.restart()
+    await stepFor(pipeline, 1000)
+    await pipeline.sql(`delete from numbered where id = 20000;
+      update numbered set id = 1 where id = 19998`)
+    await pipeline.restart()
+    await pipeline.catchUp()
+    const changes = pipeline.summary().filter((event) => !event.startsWith('r'))
+    deepEqual(changes, ['d 2', 'd 4', 'd 20000', 'd 19998', 'c 1'])
+    equal(pipeline.events.length - changes.length, 9998)
   },
 
   async 'a snapshot goes on after a new column, but not after a new type of its key'(pipeline) {

@@ -4,7 +4,7 @@ import { startPostgres } from '../servers/postgres.ts'
 import { until } from '../servers/until.ts'
 import { type Checks, Pipeline } from './harness.ts'
 
-const fails = (starting: Promise<unknown>, message: RegExp) =>
+export const fails = (starting: Promise<unknown>, message: RegExp) =>
   rejects(starting, { name: 'ConnectError', message })
 
 async function slotsOf(pipeline: Pipeline): Promise<number> {
@@ -22,7 +22,7 @@ async function withOneRow(pipeline: Pipeline): Promise<void> {
   await until('the slot is free', async () => (await pipeline.sql(active)).length === 0)
 }
 
-const warning = (pipeline: Pipeline, pattern: RegExp) =>
+export const warning = (pipeline: Pipeline, pattern: RegExp) =>
   until(`a warning like ${pattern}`, () => pipeline.progress.warnings?.some((w) => pattern.test(w)))
 
 export const mistakeChecks: Checks = {
@@ -152,6 +152,10 @@ export const mistakeChecks: Checks = {
       /publication \w+ does not exist/,
     )
     await fails(pipeline.restart(), /publication \w+ does not exist/)
+    pipeline.offset = undefined
+    await pipeline.restart()
+    await pipeline.catchUp()
+    await warning(pipeline, /deletes from before this snapshot may be missing/)
   },
 
   async 'a snapshot keeps to the rows and columns of the publication'(pipeline) {

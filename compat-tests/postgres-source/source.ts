@@ -5,13 +5,14 @@ import { runChecks } from './harness.ts'
 import { interruptionChecks } from './interruptions.ts'
 import { mistakeChecks } from './mistakes.ts'
 import { tlsChecks } from './tls.ts'
+import { valueChecks } from './values.ts'
 
 print({ client: 'the source from PostgreSQL', version: postgresVersion })
 const server = await startPostgres({ fsync: 'off', autovacuum: 'off' })
 try {
   await runChecks(
     server,
-    { ...interruptionChecks, ...tlsChecks, ...mistakeChecks },
+    { ...interruptionChecks, ...valueChecks, ...tlsChecks, ...mistakeChecks },
     process.argv[2],
   )
 } finally {

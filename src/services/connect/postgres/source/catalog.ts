@@ -16,6 +16,12 @@ export interface Column {
   readonly isRequired: boolean
   readonly isGenerated: boolean
   readonly defaultExpression?: string | undefined
+  /** Whether it was added or altered after its table was created. */
+  readonly isAltered?: boolean | undefined
+  /** What rows that are older than the column have in it. A rewrite of the table forgets that. */
+  readonly initialText?: string | undefined
+  /** Whether it is generated, and the changes that follow the snapshot lack it. */
+  readonly isSnapshotOnly?: boolean
   /** As SQL. */
   readonly collation?: string | undefined
 }
@@ -51,6 +57,9 @@ const COLUMNS = `
   select a.attname as name, a.atttypid::int8 as "typeOid", a.atttypmod as modifier,
     a.attnotnull or t.typnotnull as "isRequired", a.attgenerated <> '' as "isGenerated",
     pg_get_expr(d.adbin, d.adrelid) as expression,
+    array_to_string(a.attmissingval, '') as initial,
+    a.xmin <> (select xmin from pg_attribute where attrelid = $1 and attname = 'ctid')
+      as "isAltered",
     (select format('%s.%I', collnamespace::regnamespace, collname)
       from pg_collation where oid = a.attcollation) as collation
   from pg_attribute a
@@ -80,6 +89,8 @@ const TYPE = `
 interface ColumnRow extends Pick<Column, 'name' | 'modifier' | 'isRequired' | 'isGenerated'> {
   readonly typeOid: number
   readonly expression: string | null
+  readonly initial: string | null
+  readonly isAltered: boolean
   readonly collation: string | null
 }
 
@@ -106,10 +117,11 @@ export class Catalog {
   async describe({ oid, schema, name }: TableName): Promise<TableDescription> {
     const columns: Column[] = []
     for (const row of await jsonRows<ColumnRow>(this.connection, COLUMNS, [oid])) {
-      const { typeOid, expression, collation, ...rest } = row
+      const { typeOid, expression, initial, collation, ...rest } = row
       columns.push({
         type: await this.typeOf(typeOid),
         defaultExpression: expression ?? undefined,
+        initialText: initial ?? undefined,
         collation: collation ?? undefined,
         ...rest,
       })

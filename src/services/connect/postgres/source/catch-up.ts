@@ -1,6 +1,6 @@
 import pg from 'pg'
 import type { Catalog, Column } from './catalog.ts'
-import type { Change } from './events.ts'
+import { type Change, hasNewKey } from './events.ts'
 import type { PartOfTable, Snapshot } from './offset.ts'
 import { columnsOf, fromText, isAfter, sortKeysOf } from './row-order.ts'
 import type { Row, Table } from './table.ts'
@@ -10,7 +10,8 @@ import type { ListedTable } from './tables.ts'
 /**
  * An interrupted snapshot continues at a later point in the log. Before it does, the rows that were
  * sent already must get their changes up to that point. This class removes the changes of all other
- * rows, since the snapshot will read those rows with the changes applied.
+ * rows, since the snapshot will read those rows with the changes applied. No snapshot shows a
+ * deleted row, so deletes stay if the topics may have their rows from an earlier one.
  */
 export class CatchUp {
   /** The later point in the log, which the catalog's transaction shows. */
@@ -34,18 +35,26 @@ export class CatchUp {
       const { table, before, after } = change
       const listed = this.#unfinished.get(table.description.oid)
       if (listed === undefined) kept.push(change)
-      if (!isSent || listed?.oid !== part.table) continue
-      const [old, next] = [before && isSent.get(before), after && isSent.get(after)]
-      const [isOldSent, isNewSent] = [old ?? next ?? true, next ?? old ?? true]
-      if (isOldSent && isNewSent) kept.push(change)
-      // An update has moved the row out of the part, or into it.
-      else if (isOldSent) kept.push({ ...change, operation: 'd', after: undefined })
-      else if (isNewSent && after) {
+      else if (isSent && listed.oid === part.table) {
+        const [old, next] = [before && isSent.get(before), after && isSent.get(after)]
+        const [isOldSent, isNewSent] = [old ?? next ?? true, next ?? old ?? true]
+        // An update may have moved the row out of the part, or into it.
+        if (isOldSent) kept.push(isNewSent ? change : asDelete(change))
+        else kept.push(...this.#deletesOf(change))
+        if (isOldSent || !isNewSent || !after) continue
         const whole = await this.#completed(after, table, listed, part)
         kept.push({ ...change, operation: 'c', before: undefined, after: whole })
-      }
+      } else kept.push(...this.#deletesOf(change))
     }
     return kept
+  }
+
+  /** Returns what is sent of a change to a row that this snapshot has not sent. */
+  #deletesOf(change: Change): Change[] {
+    const { before, after } = change
+    if (!this.sent.all_deletes) return []
+    if (after === undefined) return [change]
+    return before && hasNewKey(change, before, after) ? [asDelete(change)] : []
   }
 
   /** Returns whether each row is in the part, as far as its values tell. */
@@ -96,6 +105,10 @@ export class CatchUp {
       .catch((error: unknown) => Promise.reject(orChanged(error, listed)))
     return row.map((text, index) => (text === undefined ? found?.[index] : text))
   }
+}
+
+function asDelete(change: Change): Change {
+  return { ...change, operation: 'd', after: undefined }
 }
 
 /** Returns where rows have the columns of the order, and its keys for those in `found.texts`. */

@@ -2,6 +2,7 @@
 import type { ConnectRecord, Header } from '../../data/record.ts'
 import { type Data, NO_DATA, type Value } from '../../data/schema.ts'
 import { HEARTBEAT_KEY, HEARTBEAT_VALUE, VERSION } from './envelope.ts'
+import { NO_HEADERS } from './header-writer.ts'
 import type { Settings } from './settings.ts'
 import type { Row, Table } from './table.ts'
 
@@ -38,7 +39,7 @@ export function instantOf(us: number): Instant {
   return { ms: Math.floor(us / 1000), us, ns: BigInt(us) * 1000n }
 }
 
-const NO_HEADERS: readonly Header[] = []
+type Rows = Partial<Pick<Change, 'before' | 'after' | 'identity'>>
 
 /** Collects the records of one batch. */
 export class EventBatch {
@@ -52,7 +53,7 @@ export class EventBatch {
   }
 
   addRead(table: Table, row: Row, source: Value): void {
-    this.#add(table, table.keyOf(row), 'r', null, table.valuesOf(row), source)
+    this.#add(table, table.keyOf(row), 'r', { after: row }, source)
   }
 
   addChange(change: Change): void {
@@ -61,18 +62,16 @@ export class EventBatch {
     const source = sourceOf(this.#settings, table, change.transaction, change.lsn, 'false')
     if (before !== undefined && after !== undefined && hasNewKey(change, before, after)) {
       const [oldKey, newKey] = [table.keyOf(before), table.keyOf(after)]
-      this.#addDelete(table, before, source, [{ key: '__debezium.newkey', data: newKey }])
+      this.#addDelete(change, before, source, [{ key: '__debezium.newkey', data: newKey }])
       const headers = [{ key: '__debezium.oldkey', data: oldKey }]
-      if (!skipped.has('c'))
-        this.#add(table, newKey, 'c', null, table.valuesOf(after), source, headers)
+      if (!skipped.has('c')) this.#add(table, newKey, 'c', { after }, source, headers)
     } else if (after !== undefined) {
       if (skipped.has(operation) || (skipsUnchanged && isWithoutChange(change))) return
-      const old = before === undefined ? null : table.valuesOf(before)
-      this.#add(table, table.keyOf(after), operation, old, table.valuesOf(after), source)
+      this.#add(table, table.keyOf(after), operation, change, source)
     } else if (before !== undefined) {
-      this.#addDelete(table, before, source, NO_HEADERS)
+      this.#addDelete(change, before, source, NO_HEADERS)
     } else if (!skipped.has('t')) {
-      this.#add(table, NO_DATA, 't', null, null, source)
+      this.#add(table, NO_DATA, 't', {}, source)
     }
   }
 
@@ -86,23 +85,41 @@ export class EventBatch {
     })
   }
 
-  #addDelete(table: Table, row: Row, source: Value, headers: readonly Header[]): void {
+  #addDelete(
+    { table, identity }: Change,
+    row: Row,
+    source: Value,
+    headers: readonly Header[],
+  ): void {
     if (this.#settings.skipped.has('d')) return
     const key = table.keyOf(row)
-    this.#add(table, key, 'd', table.valuesOf(row), null, source, headers)
+    this.#add(table, key, 'd', { before: row, identity }, source, headers)
     if (!this.#settings.hasTombstones) return
     this.records.push({ topic: table.topic, key, value: NO_DATA, headers })
   }
 
   #add(
-    { topic, envelope }: Table,
+    table: Table,
     key: Data,
     operation: string,
-    before: Value,
-    after: Value,
+    rows: Rows,
     source: Value,
-    headers = NO_HEADERS,
+    ofKey = NO_HEADERS,
   ): void {
+    const { topic, envelope, header } = table
+    let before: Value[] | null = null
+    let after: Value[] | null = null
+    let members = ''
+    if (rows.after !== undefined) {
+      after = table.valuesOf(rows.after)
+      members = header.ofAfter(rows.after, after)
+    }
+    if (rows.before !== undefined) {
+      before = table.valuesOf(rows.before)
+      members += header.ofBefore(rows.before, before, rows.identity)
+    }
+    const ofColumns = header.headersOf(members)
+    const headers = ofKey.length === 0 ? ofColumns : [...ofKey, ...ofColumns]
     const { ms, us, ns } = this.#now
     const value = [before, after, source, null, operation, ms, us, ns]
     this.records.push({ topic, key, value: { schema: envelope, value }, headers })
@@ -137,7 +154,7 @@ export function sourceOf(
   ]
 }
 
-function hasNewKey({ table, identity }: Change, before: Row, after: Row): boolean {
+export function hasNewKey({ table, identity }: Change, before: Row, after: Row): boolean {
   const { keyIndexes } = table
   // What the log does not say of the old key cannot be deleted.
   if (identity !== undefined && keyIndexes.some((index) => !identity.has(index))) return false

@@ -24,6 +24,8 @@ export type Snapshot = {
   readonly part?: PartOfTable
   /** How many it has sent. */
   readonly rows: number
+  /** The topics may have rows from before this snapshot, so every delete is sent. */
+  readonly all_deletes?: true
 }
 
 export type Order = {
@@ -34,6 +36,8 @@ export type Order = {
 
 /** The rows of a table up to a place in an order. */
 export type PartOfTable = Order & { readonly table: number; readonly through: readonly string[] }
+
+export const NOTHING_SENT: Snapshot = { rows: 0, tables: [] }
 
 const VERSION = 1
 
@@ -90,7 +94,12 @@ function isOffset(value: Json): value is Offset {
       objectOf({ commit_lsn: isCount, change_lsn: isCount, changes: isCount }),
     ),
     snapshot: orMissing(
-      objectOf({ rows: isCount, tables: listOf(isCount), part: orMissing(isPartOfTable) }),
+      objectOf({
+        rows: isCount,
+        tables: listOf(isCount),
+        part: orMissing(isPartOfTable),
+        all_deletes: orMissing((value) => value === true),
+      }),
     ),
   })(value)
 }

@@ -4,9 +4,9 @@ import { ConnectError } from '../../errors.ts'
 import type { SourceOffset } from '../../plugins/task.ts'
 import type { Connection } from '../connection.ts'
 import { sqlStateOf } from '../failures.ts'
-import { type Offset, storedOffsetOf } from './offset.ts'
+import { NOTHING_SENT, type Offset, storedOffsetOf } from './offset.ts'
 import type { Progress } from './progress.ts'
-import { preparePublication } from './publication.ts'
+import { isNewerThanSlot, preparePublication } from './publication.ts'
 import { checkServer, gapError, gapOf, type ServerState, stateOf } from './server-state.ts'
 import type { Sessions } from './sessions.ts'
 import type { Settings } from './settings.ts'
@@ -52,6 +52,7 @@ export async function prepare(
     return { connection, replication: undefined, state, stored, willRead, slotLsn: undefined }
   }
   const replication = await openReplication(sessions, settings)
+  const reached = gapOf(state, stored, settings) === undefined ? stored : undefined
   if (mode === 'always' && !stored?.snapshot) stored = undefined
   let slotLsn = state.slot?.confirmedLsn ?? undefined
   const gap = gapOf(state, stored, settings)
@@ -70,6 +71,19 @@ export async function prepare(
   const isNew = stored === undefined && (willRead || slotLsn === undefined)
   const tables = await preparePublication(connection, settings, { isNew, willRead })
   if (willRead) checkReadable(snapshotTablesOf(tables, settings), settings)
+  if (willRead && stored === undefined && slotLsn !== undefined) {
+    const isUnsure = await isNewerThanSlot(connection, settings)
+    if (isUnsure) {
+      progress.warn(
+        `The publication ${settings.publication} may be newer than the changes in the slot, so ` +
+          'deletes from before this snapshot may be missing.',
+      )
+    }
+    // Older servers fail at a change from before the publication.
+    if (!isUnsure || state.version >= 180_000) {
+      stored = { lsn: slotLsn, ...reached, snapshot: { all_deletes: true, ...NOTHING_SENT } }
+    }
+  }
   return { connection, replication, state, stored, willRead, slotLsn }
 }
 

@@ -22,6 +22,13 @@ export async function findPublication(connection: Connection, settings: Settings
   return (await jsonRows<Publication>(connection, query, [settings.publication]))[0]
 }
 
+/** False if the publication is certain to have existed at every change that the slot has. */
+export async function isNewerThanSlot(connection: Connection, { publication, slot }: Settings) {
+  const query = `select from pg_publication p, pg_replication_slots s
+    where pubname = $1 and slot_name = $2 and age(p.xmin) between 0 and age(s.catalog_xmin)`
+  return (await connection.query(query, [publication, slot])).length > 0
+}
+
 export function missingPublication({ publication }: Settings): ConnectError {
   return new ConnectError(
     `The publication ${publication} does not exist, and the server does not send changes from a ` +

@@ -86,13 +86,17 @@ export class Relations {
       const known = today.columns.find((column) => column.name === name)
       const wasNull =
         row?.[index] === null || older?.table.description.columns[index]?.isRequired === false
+      const type = await this.#catalog.typeOf(typeOid)
+      const isSameType = known?.type.name === type.name && known.modifier === modifier
       columns.push({
         name,
-        type: await this.#catalog.typeOf(typeOid),
+        type,
         modifier,
         isRequired: !wasNull && (known?.isRequired ?? (isIdentity && relation.identity !== 'f')),
         isGenerated: false,
         defaultExpression: known?.defaultExpression,
+        isAltered: known?.isAltered,
+        initialText: isSameType ? known.initialText : undefined,
         collation: known?.collation,
       })
     }

@@ -4,7 +4,7 @@ import { type Catalog, nameOf } from './catalog.ts'
 import { CatchUp } from './catch-up.ts'
 import type { Batch, SourceContext } from './context.ts'
 import { EventBatch, instantOf, sourceOf, type Transaction } from './events.ts'
-import type { Offset, PartOfTable, Snapshot } from './offset.ts'
+import { NOTHING_SENT, type Offset, type PartOfTable, type Snapshot } from './offset.ts'
 import type { ChangeStream } from './stream.ts'
 import type { Row } from './table.ts'
 import { fromOf, orChanged, readTable, rowOf } from './table-rows.ts'
@@ -98,7 +98,8 @@ export class SnapshotReader {
   }
 
   #offsetAt(part?: PartOfTable): Offset {
-    const snapshot = { rows: this.#rows, tables: this.#done, ...(part && { part }) }
+    const { part: _, ...sent } = this.#start.sent ?? NOTHING_SENT
+    const snapshot = { ...sent, rows: this.#rows, tables: this.#done, ...(part && { part }) }
     return { lsn: this.#start.lsn, snapshot }
   }
 

@@ -70,7 +70,10 @@ export async function readTable(
   if (storage === undefined || storage.hasChanged) throw changedTable(listed)
   const whole = await catalog.describe(listed)
   const names = listed.isNarrowed ? listed.published?.attnames : undefined
-  const columns = whole.columns.filter(({ name }) => names?.includes(name) ?? true)
+  const lacking = context.settings.snapshotMode === 'initial_only' ? [] : listed.unpublishedColumns
+  const columns = whole.columns
+    .filter(({ name }) => names?.includes(name) ?? true)
+    .map((column) => ({ isSnapshotOnly: lacking.includes(column.name), ...column }))
   const table = new Table({ ...whole, columns }, context)
   const isLarge = storage.bytes > (isRepeated ? REPEATED_TABLE_BYTES : SMALL_TABLE_BYTES)
   const order = sent ?? (isLarge ? orderOf(table) : undefined)

@@ -1,6 +1,7 @@
 import { nameOf } from './catalog.ts'
 import { captures, type Settings } from './settings.ts'
 import {
+  firstOf,
   IDENTITY_ADVICE,
   type ListedTable,
   MAX_NAMES,
@@ -27,6 +28,10 @@ export function warningsOf(
   const unmatched = settings.tables.included.filter(
     (pattern) => !captured.some((table) => pattern.matches(nameOf(table))),
   )
+  const generated = captured
+    .filter((table) => table.published !== null && !table.isNarrowed)
+    .flatMap((table) => table.unpublishedColumns.map((name) => `${nameOf(table)}.${name}`))
+    .filter((name) => settings.columns.has(name))
   return [
     ...about(
       pubupdate || pubdelete ? withPartitions(published, all).filter((t) => !t.hasIdentity) : [],
@@ -47,6 +52,13 @@ export function warningsOf(
     ...(pubinsert && pubupdate && pubdelete
       ? []
       : [`The publication ${settings.publication} leaves out inserts, updates or deletes.`]),
+    ...(generated.length === 0
+      ? []
+      : [
+          `Changes lack the generated columns ${firstOf(generated)}, so no copy can keep them. ` +
+            'Put them into column.exclude.list, or in PostgreSQL 18 give the publication ' +
+            'publish_generated_columns = stored.',
+        ]),
     ...unmatched
       .slice(0, MAX_NAMES)
       .map(({ text }) => `No table matches ${text} of table.include.list, as SCHEMA.TABLE.`),

@@ -3,6 +3,7 @@ import { NO_DATA } from '../../data/schema.ts'
 import { ConnectError } from '../../errors.ts'
 import { type Column, nameOf, type TableDescription } from './catalog.ts'
 import { envelopeOf } from './envelope.ts'
+import { HeaderWriter } from './header-writer.ts'
 import { keyColumnsOf } from './patterns.ts'
 import { type ColumnType, textual, UnconvertibleValue } from './types/column-type.ts'
 import { defaultOf } from './types/defaults.ts'
@@ -16,7 +17,8 @@ export interface TableContext {
   warn(message: string): void
 }
 
-interface Field {
+export interface Field {
+  readonly column: Column
   readonly name: string
   readonly schema: Schema
   /** In a `Row`. */
@@ -36,6 +38,7 @@ export class Table {
   readonly keyIndexes: readonly number[]
   /** The same for all columns that events have. */
   readonly usedIndexes: ReadonlySet<number>
+  readonly header: HeaderWriter
   readonly #context: TableContext
   readonly #keySchema: StructSchema | undefined
   readonly #keyFields: readonly Field[]
@@ -58,6 +61,7 @@ export class Table {
       )
     }
     this.usedIndexes = new Set([...this.keyIndexes, ...this.#fields.map(({ index }) => index)])
+    this.header = new HeaderWriter(this.#fields, this.keyIndexes)
     this.topic = `${settings.prefix}.${nameOf(description)}`
       .replace(/[^\w.-]/g, '_')
       .slice(0, MAX_TOPIC_LENGTH)
@@ -134,6 +138,7 @@ export class Table {
       {
         name: settings.adjustsFieldNames ? forAvro(column.name, /\W/g) : column.name,
         schema: { ...type.schema, isOptional, defaultValue },
+        column,
         index,
         type,
         whenNull: isOptional ? null : (defaultValue ?? type.zero),

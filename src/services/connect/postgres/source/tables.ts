@@ -20,6 +20,8 @@ export interface ListedTable extends TableName {
   } | null
   /** Whether the publication leaves rows or columns out. */
   readonly isNarrowed: boolean
+  /** The generated columns that its changes lack. */
+  readonly unpublishedColumns: readonly string[]
 }
 
 export interface Publication {
@@ -49,7 +51,10 @@ const TABLES = `
     greatest(c.reltuples, 0)::int8 as "estimatedRows", p.facts as published,
     p.facts->>'rowfilter' is not null or coalesce(p.facts ? 'attnames' and exists (
       select from pg_attribute a where a.attrelid = c.oid and a.attnum > 0 and not a.attisdropped
-        and a.attgenerated = '' and not p.facts->'attnames' ? a.attname), false) as "isNarrowed"
+        and a.attgenerated = '' and not p.facts->'attnames' ? a.attname), false) as "isNarrowed",
+    array(select a.attname from pg_attribute a where a.attrelid = c.oid and not a.attisdropped
+      and a.attgenerated <> '' and (current_setting('server_version_num')::int < 180000
+        or not coalesce(p.facts->'attnames' ? a.attname, false))) as "unpublishedColumns"
   from pg_class c join pg_namespace n on n.oid = c.relnamespace
     left join published p on p.schemaname = n.nspname and p.tablename = c.relname
   where c.relkind in ('r', 'p') and c.relpersistence <> 't'
@@ -112,6 +117,10 @@ export function unpublishedOf(tables: readonly ListedTable[], all: readonly List
 }
 
 export function namesOf(tables: readonly TableName[]): string {
-  const more = tables.length > MAX_NAMES ? ` and ${tables.length - MAX_NAMES} more` : ''
-  return tables.slice(0, MAX_NAMES).map(nameOf).join(', ') + more
+  return firstOf(tables.map(nameOf))
+}
+
+export function firstOf(names: readonly string[]): string {
+  const more = names.length > MAX_NAMES ? ` and ${names.length - MAX_NAMES} more` : ''
+  return names.slice(0, MAX_NAMES).join(', ') + more
 }

@@ -10,7 +10,7 @@ import type { Connection } from '../connection.ts'
 import { Catalog } from './catalog.ts'
 import type { Batch, SourceContext } from './context.ts'
 import { monitor } from './monitor.ts'
-import { sourceOffsetOf } from './offset.ts'
+import { NOTHING_SENT, sourceOffsetOf } from './offset.ts'
 import { prepare, type StartPlan } from './prepare.ts'
 import { Progress } from './progress.ts'
 import { Replication } from './replication.ts'
@@ -120,8 +120,11 @@ class PostgresSource implements SourceTask {
     if (stored !== undefined) this.#replication.acknowledge(stored.lsn)
     monitor(source).catch(this.#fail)
     const stream = new ChangeStream(source, catalog, this.#replication, from)
+    // Without this offset, the next task would take the new slot for one from before a reset.
+    if (plan.slotLsn === undefined) {
+      yield { records: [], offset: reader ? { snapshot: NOTHING_SENT, ...from } : from }
+    }
     if (reader !== undefined) yield* reader.batches(stream)
-    else if (plan.slotLsn === undefined) yield { records: [], offset: from }
     progress.enter('streaming')
     yield* stream.batches()
   }

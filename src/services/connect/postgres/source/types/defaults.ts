@@ -36,6 +36,11 @@ const RULES = new Map<string, readonly [RegExp, string?]>([
   ['interval', [/^P(-?\d+[YMD])*(T(-?[\d.]+[HMS])+)?$/, 'PT0S']],
 ])
 
+/** Whether `defaultOf` gives the value of an expression, and not a zero or one of its operands. */
+export function isConstant(expression: string): boolean {
+  return !CALL.test(expression) && /^['\dtf]/.test(expression)
+}
+
 export function defaultOf(
   column: { readonly type: SqlType; readonly modifier: number },
   expression: string | undefined,

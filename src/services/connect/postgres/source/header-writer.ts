@@ -1,0 +1,104 @@
+import { jsonWriter } from '../../data/json-text.ts'
+import type { Header } from '../../data/record.ts'
+import type { Value } from '../../data/schema.ts'
+import { COLUMNS_HEADER, type ColumnsHeader } from '../columns-header.ts'
+import type { Field, Row } from './table.ts'
+import { plain, UnconvertibleValue } from './types/column-type.ts'
+import { isConstant } from './types/defaults.ts'
+
+export const NO_HEADERS: readonly Header[] = []
+
+/** Every event of a table repeats its initial values. */
+const MAX_INITIAL_LENGTH = 1000
+const STRING = plain('string')
+const STYLE = { hasNumericDecimals: false, replacesNullWithDefault: false }
+
+/** Writes the header that tells real values from Debezium's stand-ins, for the events of a table. */
+export class HeaderWriter {
+  readonly #fields: readonly Field[]
+  /** The members that all new rows have. Each member begins with a comma. */
+  readonly #ofTable: string
+  #lastMembers = ''
+  #lastHeaders = NO_HEADERS
+
+  constructor(fields: readonly Field[], keyIndexes: readonly number[]) {
+    this.#fields = fields
+    const others = fields.filter(({ index }) => !keyIndexes.includes(index))
+    const generated = others.filter(({ column }) => column.isSnapshotOnly)
+    const initial = others.flatMap((field) => {
+      const json = initialOf(field)
+      return json === undefined ? [] : `${JSON.stringify(field.name)}:${json}`
+    })
+    this.#ofTable =
+      member('snapshotOnly', generated.map(item).join('')) +
+      (initial.length === 0 ? '' : `,"initial":{${initial.join()}}`)
+  }
+
+  /** Returns the members for a new row, and the values that it was converted to. */
+  ofAfter(row: Row, values: readonly Value[]): string {
+    let nulls = ''
+    let unchanged = ''
+    let unconverted = ''
+    for (let at = 0; at < values.length; at++) {
+      const field = this.#fields[at]!
+      const text = row[field.index]
+      if (text === undefined) unchanged += item(field)
+      else if (text === null) nulls += hidesNull(field) ? item(field) : ''
+      else if (values[at] === null) unconverted += item(field)
+    }
+    const ofRow = member('null', nulls) + member('unchanged', unchanged)
+    return ofRow + member('unconverted', unconverted) + this.#ofTable
+  }
+
+  /** The same for an old row. `identity` is as in `Change`. */
+  ofBefore(row: Row, values: readonly Value[], identity: ReadonlySet<number> | undefined): string {
+    const isReal = ({ index }: Field) => row[index] !== undefined && (identity?.has(index) ?? true)
+    const real = this.#fields.filter(isReal).map(({ name }) => name)
+    const nulls = this.#fields.filter(
+      (field, at) =>
+        hidesNull(field) && isReal(field) && (row[field.index] === null || values[at] === null),
+    )
+    const only = real.length === values.length ? '' : `,"beforeOnly":${JSON.stringify(real)}`
+    return member('beforeNull', nulls.map(item).join('')) + only
+  }
+
+  headersOf(members: string): readonly Header[] {
+    if (members === '') return NO_HEADERS
+    if (members !== this.#lastMembers) {
+      const data = { schema: STRING, value: `{${members.slice(1)}}` }
+      this.#lastMembers = members
+      this.#lastHeaders = [{ key: COLUMNS_HEADER, data }]
+    }
+    return this.#lastHeaders
+  }
+}
+
+function item({ name }: Field): string {
+  return `,${JSON.stringify(name)}`
+}
+
+function member(name: keyof ColumnsHeader, items: string): string {
+  return items === '' ? '' : `,"${name}":[${items.slice(1)}]`
+}
+
+function hidesNull({ schema }: Field): boolean {
+  return schema.defaultValue !== undefined || !schema.isOptional
+}
+
+/** Returns the JSON of what older rows have, unless the schema's default says the same. */
+function initialOf({ column, schema, type }: Field): string | undefined {
+  const { initialText, defaultExpression, isAltered } = column
+  const write = jsonWriter({ ...schema, isOptional: true }, STYLE)
+  let json = 'null'
+  if (initialText === undefined) {
+    if (!isAltered && isConstant(defaultExpression ?? '')) return undefined
+  } else {
+    try {
+      json = write(type.read(initialText))
+    } catch (error) {
+      if (!(error instanceof UnconvertibleValue)) throw error
+    }
+  }
+  if (json === write(schema.defaultValue ?? null)) return undefined
+  return json.length > MAX_INITIAL_LENGTH ? 'null' : json
+}
