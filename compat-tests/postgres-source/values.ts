@@ -13,13 +13,58 @@ async function headersAfter(pipeline: Pipeline, changes = ''): Promise<unknown[]
   })
 }
 
+/** Returns the columns of the table `t` that the status names after `changes`. */
+async function namedAfter(pipeline: Pipeline, changes: string): Promise<string[]> {
+  await pipeline.sql(changes)
+  await pipeline.catchUp()
+  return `${pipeline.progress.warnings}`.match(/(?<=public\.t\.)\w+/g) ?? []
+}
+
+/** A type, a value that events keep, and one that they do not. */
+const LOSSES = [
+  ['interval', '3 days 4 min', '1 mon'],
+  ['timetz', '01:00+00', '01:00+02'],
+  ['varbit(4)', '0011', '11'],
+  ['varbit', '10', '01'],
+  ['int[]', '{1,2}', '[0:1]={1,2}'],
+  ['time', '01:00:00.123', '01:00:00.1234'],
+  ['timestamp[]', '{2020-01-01,NULL}', '{NULL,2020-01-01 00:00:00.000001}'],
+  ['numeric', '-0.012500000000000000000', '9007199254740993'],
+  ['money', '12.34', '90071992547409931.01'],
+]
+
 export const valueChecks: Checks = {
+  async 'the status names a column once events lose a part of a value'(pipeline) {
+    await pipeline.sql(`create table t (${LOSSES.map(([type], at) => `c${at} ${type}`)})`)
+    await pipeline.start({ 'time.precision.mode': 'connect', 'decimal.handling.mode': 'double' })
+    const insert = (at: number) => `insert into t values (${LOSSES.map((row) => `'${row[at]}'`)})`
+    deepEqual(await namedAfter(pipeline, insert(1)), [])
+    deepEqual(
+      await namedAfter(pipeline, insert(2)),
+      LOSSES.map((_, at) => `c${at}`),
+    )
+  },
+
+  async 'the status names the columns in which ALTER TABLE has changed older rows'(pipeline) {
+    await pipeline.sql('create table t (id serial primary key, a int, b int, c int, d varchar(3))')
+    await pipeline.start()
+    await pipeline.catchUp()
+    const after = (action: string) =>
+      namedAfter(pipeline, `alter table t ${action}; insert into t default values`)
+    deepEqual(await after('add e int, alter d type text'), [])
+    await after('alter a type int using a + 1')
+    await after('drop b, add b int')
+    await after('rename c to renamed')
+    await after('add g float default random()')
+    deepEqual(await after('add f date default now()'), ['a', 'b', 'renamed', 'g'])
+  },
+
   async 'the header names what is NULL, unchanged, unconverted or absent'(pipeline) {
     await pipeline.sql(`create table t (id serial primary key, n numeric(5) default 7, list numeric(9,2)[]);
       alter table t alter list set storage external;
       insert into t values (1, 1, array_fill(1, '{3000}')), (2, null, null), (3, 'NaN', null)`)
     await pipeline.start()
-    deepEqual(await headersAfter(pipeline), [undefined, { null: ['n'] }, { unconverted: ['n'] }])
+    deepEqual(await headersAfter(pipeline), [{}, { null: ['n'] }, { unconverted: ['n'] }])
     const changes = `update t set n = null where id = 1; update t set id = 4, n = 1 where id = 1;
       alter table t replica identity full; delete from t where id = 2`
     deepEqual(await headersAfter(pipeline, changes), [
@@ -40,7 +85,9 @@ export const valueChecks: Checks = {
         add dropped int[] default '{1,2}', add later int;
       alter table t alter dropped drop default, alter later set default 5; insert into t values (1)`
     deepEqual(await headersAfter(pipeline, changes), [
-      { initial: { made: null, joined: null, called: 'A,"', dropped: [1, 2], later: null } },
+      {
+        initial: { made: null, joined: null, same: 7, called: 'A,"', dropped: [1, 2], later: null },
+      },
     ])
   },
 

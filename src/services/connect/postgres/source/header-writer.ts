@@ -9,7 +9,7 @@ import { isConstant } from './types/defaults.ts'
 export const NO_HEADERS: readonly Header[] = []
 
 /** Every event of a table repeats its initial values. */
-const MAX_INITIAL_LENGTH = 1000
+export const MAX_INITIAL_LENGTH = 1000
 const STRING = plain('string')
 const STYLE = { hasNumericDecimals: false, replacesNullWithDefault: false }
 
@@ -18,6 +18,8 @@ export class HeaderWriter {
   readonly #fields: readonly Field[]
   /** The members that all new rows have. Each member begins with a comma. */
   readonly #ofTable: string
+  /** An empty header says that a default, or a null array, is no stand-in. */
+  readonly #whenEmpty: readonly Header[]
   #lastMembers = ''
   #lastHeaders = NO_HEADERS
 
@@ -29,6 +31,9 @@ export class HeaderWriter {
       const json = initialOf(field)
       return json === undefined ? [] : `${JSON.stringify(field.name)}:${json}`
     })
+    const isInDoubt = ({ schema }: Field) =>
+      schema.defaultValue !== undefined || (schema.isOptional && schema.type === 'array')
+    this.#whenEmpty = others.some(isInDoubt) ? headersWith('') : NO_HEADERS
     this.#ofTable =
       member('snapshotOnly', generated.map(item).join('')) +
       (initial.length === 0 ? '' : `,"initial":{${initial.join()}}`)
@@ -63,14 +68,17 @@ export class HeaderWriter {
   }
 
   headersOf(members: string): readonly Header[] {
-    if (members === '') return NO_HEADERS
+    if (members === '') return this.#whenEmpty
     if (members !== this.#lastMembers) {
-      const data = { schema: STRING, value: `{${members.slice(1)}}` }
       this.#lastMembers = members
-      this.#lastHeaders = [{ key: COLUMNS_HEADER, data }]
+      this.#lastHeaders = headersWith(members)
     }
     return this.#lastHeaders
   }
+}
+
+function headersWith(members: string): Header[] {
+  return [{ key: COLUMNS_HEADER, data: { schema: STRING, value: `{${members.slice(1)}}` } }]
 }
 
 function item({ name }: Field): string {
@@ -85,20 +93,19 @@ function hidesNull({ schema }: Field): boolean {
   return schema.defaultValue !== undefined || !schema.isOptional
 }
 
-/** Returns the JSON of what older rows have, unless the schema's default says the same. */
+/** Returns the JSON of what older rows have, if it is known or the schema's default may mislead. */
 function initialOf({ column, schema, type }: Field): string | undefined {
-  const { initialText, defaultExpression, isAltered } = column
-  const write = jsonWriter({ ...schema, isOptional: true }, STYLE)
-  let json = 'null'
+  const { initialText, defaultExpression = '', isAltered } = column
   if (initialText === undefined) {
-    if (!isAltered && isConstant(defaultExpression ?? '')) return undefined
-  } else {
-    try {
-      json = write(type.read(initialText))
-    } catch (error) {
-      if (!(error instanceof UnconvertibleValue)) throw error
-    }
+    const isTrue =
+      schema.defaultValue === undefined || (!isAltered && isConstant(defaultExpression))
+    return isTrue ? undefined : 'null'
   }
-  if (json === write(schema.defaultValue ?? null)) return undefined
-  return json.length > MAX_INITIAL_LENGTH ? 'null' : json
+  try {
+    const json = jsonWriter(schema, STYLE)(type.read(initialText))
+    return json.length > MAX_INITIAL_LENGTH ? 'null' : json
+  } catch (error) {
+    if (error instanceof UnconvertibleValue) return 'null'
+    throw error
+  }
 }

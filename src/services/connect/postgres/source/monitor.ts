@@ -41,6 +41,7 @@ export async function monitor(source: SourceContext): Promise<never> {
       listedMs = clock.monotonicMs()
       const tables = await listTables(connection, settings)
       progress.warnOfTables(warningsOf(tables, publication, settings))
+      await source.alteredColumns.checkAll(connection, tables)
     } catch (error) {
       if (sqlStateOf(error) !== LOCKED) throw error
     } finally {

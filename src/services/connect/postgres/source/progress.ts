@@ -1,12 +1,13 @@
 import type { JsonObject } from '../../../../base/json/json.ts'
 import type { TaskContext } from '../../plugins/task.ts'
 
-const MAX_WARNINGS = 20
+const [MAX_SHOWN, MAX_WARNINGS] = [50, 10_000]
 
 /** What the status of the task shows. */
 export class Progress {
   readonly #context: Pick<TaskContext, 'report' | 'logger'>
   readonly #ofRows = new Set<string>()
+  #latest: readonly string[] = []
   #ofTables: readonly string[] = []
   #facts: JsonObject = {}
 
@@ -22,7 +23,9 @@ export class Progress {
 
   show(facts: JsonObject): void {
     this.#facts = { ...this.#facts, ...facts }
-    const warnings = [...this.#ofTables, ...this.#ofRows]
+    const warnings = [...this.#ofTables, ...this.#latest]
+    const earlier = this.#ofRows.size - this.#latest.length
+    if (earlier > 0) warnings.push(`The log has ${earlier} earlier warnings.`)
     this.#context.report(warnings.length === 0 ? this.#facts : { ...this.#facts, warnings })
   }
 
@@ -30,6 +33,7 @@ export class Progress {
   readonly warn = (message: string): void => {
     if (this.#ofRows.has(message) || this.#ofRows.size >= MAX_WARNINGS) return
     this.#ofRows.add(message)
+    this.#latest = [...this.#latest, message].slice(-MAX_SHOWN)
     this.#context.logger.warn({}, message)
     this.show({})
   }

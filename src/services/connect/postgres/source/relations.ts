@@ -79,6 +79,7 @@ export class Relations {
     const relation = this.#relations.get(oid)
     if (relation === undefined) throw new ConnectError(`PostgreSQL has not announced table ${oid}`)
     await this.#untilVisible(transactionId)
+    await this.#source.alteredColumns.check(this.#catalog.connection, [oid])
     const today = await this.#catalog.describe(relation)
     const older = this.#tables.get(oid)
     const columns: Column[] = []

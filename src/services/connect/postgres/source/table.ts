@@ -25,6 +25,8 @@ export interface Field {
   readonly index: number
   readonly type: ColumnType
   readonly whenNull: Value
+  /** That of its type, until it has found a loss. */
+  lossOf: ColumnType['lossOf']
 }
 
 const MAX_TOPIC_LENGTH = 249
@@ -91,13 +93,23 @@ export class Table {
       const text = row[field.index]
       try {
         if (text === null) values[at] = field.whenNull
-        else values[at] = text === undefined ? this.#unchanged(field) : field.type.read(text)
+        else values[at] = text === undefined ? this.#unchanged(field) : this.#read(field, text)
       } catch (error) {
         if (!(error instanceof UnconvertibleValue)) throw error
         values[at] = this.#insteadOf(field, error)
       }
     }
     return values
+  }
+
+  #read(field: Field, text: string): Value {
+    const value = field.type.read(text)
+    const loss = field.lossOf?.(text)
+    if (loss !== undefined) {
+      field.lossOf = undefined
+      this.#context.warn(`In events, the column ${this.#nameOf(field.index)} loses ${loss}.`)
+    }
+    return value
   }
 
   #unchanged({ type }: Field): Value {
@@ -141,6 +153,7 @@ export class Table {
         column,
         index,
         type,
+        lossOf: type.lossOf,
         whenNull: isOptional ? null : (defaultValue ?? type.zero),
       },
     ]

@@ -7,6 +7,7 @@ import type {
   TaskContext,
 } from '../../plugins/task.ts'
 import type { Connection } from '../connection.ts'
+import { AlteredColumns } from './altered-columns.ts'
 import { Catalog } from './catalog.ts'
 import type { Batch, SourceContext } from './context.ts'
 import { monitor } from './monitor.ts'
@@ -19,6 +20,7 @@ import { settingsOf } from './settings.ts'
 import { createSlot, dropSlot } from './slot.ts'
 import { SnapshotReader } from './snapshot.ts'
 import { ChangeStream } from './stream.ts'
+import { listTables } from './tables.ts'
 
 export const startPostgresSource: StartSource = async (context, offsets) => {
   const settings = settingsOf(context.config)
@@ -28,13 +30,14 @@ export const startPostgresSource: StartSource = async (context, offsets) => {
   context.signal.addEventListener('abort', sessions.destroy)
   try {
     const plan = await prepare(sessions, settings, progress, context.clock, offsets)
-    const source = {
+    const ofTables = {
       settings: { serverMoneyScale: plan.state.moneyScale, ...settings },
-      clock: context.clock,
-      sessions,
-      progress,
       warn: progress.warn,
     }
+    const tables = await listTables(plan.connection, settings)
+    const alteredColumns = new AlteredColumns(ofTables)
+    await alteredColumns.checkAll(plan.connection, tables)
+    const source = { clock: context.clock, sessions, progress, alteredColumns, ...ofTables }
     return new PostgresSource(context, source, plan)
   } catch (error) {
     await sessions.close()

@@ -1,4 +1,4 @@
-import type { Schema, Value } from '../../../data/schema.ts'
+import type { Schema } from '../../../data/schema.ts'
 import type { Settings } from '../settings.ts'
 import {
   type ColumnType,
@@ -20,28 +20,33 @@ function quotedAt(text: string, start: number): [string, number] {
 
 /** Debezium makes the items required unless it knows their type by name. */
 export function arrayOf(item: ColumnType, hasNulls: boolean, delimiter: string): ColumnType {
-  const read = (text: string) => {
-    const values: Value[] = []
+  const map = <Item>(text: string, convert: (text: string) => Item) => {
+    const values: (Item | null)[] = []
     // Bounds other than the usual ones come before the brace.
     let at = text.indexOf('{') + 1
     if (text[at] === '{') throw new UnconvertibleValue('an array of several dimensions')
     while (at < text.length - 1) {
       if (text[at] === '"') {
         const [quoted, end] = quotedAt(text, at)
-        values.push(item.read(quoted))
+        values.push(convert(quoted))
         at = end + 1
         continue
       }
       const next = text.indexOf(delimiter, at)
       const word = text.slice(at, next === -1 ? text.length - 1 : next)
       if (word === 'NULL' && !hasNulls) throw new UnconvertibleValue('an array with a null in it')
-      values.push(word === 'NULL' ? null : item.read(word))
+      values.push(word === 'NULL' ? null : convert(word))
       at += word.length + 1
     }
     return values
   }
+  const read = (text: string) => map(text, item.read)
+  const lossOf = (text: string) => {
+    if (text[0] === '[') return 'the lower bounds of its arrays'
+    return (item.lossOf && map(text, item.lossOf).find(Boolean)) ?? undefined
+  }
   const items = hasNulls ? optional(item.schema) : item.schema
-  return { schema: { type: 'array', isOptional: false, items }, read, zero: [] }
+  return { schema: { type: 'array', isOptional: false, items }, read, lossOf, zero: [] }
 }
 
 export function hstore({ hstoreMode, placeholder }: Settings): ColumnType {

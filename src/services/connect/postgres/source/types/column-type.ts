@@ -9,7 +9,9 @@ export interface ColumnType {
   /** What Debezium puts into a required field of an old row that the log does not have. */
   readonly zero: Value
   /** What stands for an unchanged TOAST value, if the schema alone does not tell. */
-  readonly unchanged?: Value
+  readonly unchanged?: Value | undefined
+  /** Returns what `read` loses of this value, if anything, and what would keep it. */
+  readonly lossOf?: ((text: string) => string | undefined) | undefined
 }
 
 /** The schema of its column cannot hold a value. The message has none of its text. */
@@ -46,6 +48,15 @@ export function mapOf(keys: Schema, values: Schema): Schema {
 
 export function textual(schema: Schema = plain('string')): ColumnType {
   return { schema, read: (text) => text, zero: '' }
+}
+
+/** Returns a type that has this loss in the values for which `isLost` is true. */
+export function lossy(
+  type: ColumnType,
+  loss: string,
+  isLost: (text: string) => boolean,
+): ColumnType {
+  return { ...type, lossOf: (text) => (isLost(text) ? loss : undefined) }
 }
 
 /** `zero` is given as the server would write it. */

@@ -1,7 +1,14 @@
 import { unscaledBytes } from '../../../data/decimals.ts'
 import { decimalSchema, VARIABLE_DECIMAL } from '../../../data/logical-types.ts'
 import type { Settings } from '../settings.ts'
-import { type ColumnType, columnType, named, plain, UnconvertibleValue } from './column-type.ts'
+import {
+  type ColumnType,
+  columnType,
+  lossy,
+  named,
+  plain,
+  UnconvertibleValue,
+} from './column-type.ts'
 
 /** Up to this many characters, an integer is exact as a number, and fits six bytes. */
 const SHORT = 14
@@ -18,6 +25,16 @@ export const INT64 = columnType(
 )
 
 const DOUBLE = columnType(plain('float64'), Number, '0')
+
+const DIGITS = 'digits, which decimal.handling.mode=string keeps'
+
+/** Whether the nearest double is written with other digits than this decimal. */
+function isRounded(decimal: string): boolean {
+  if (decimal.length <= SHORT) return false
+  const [kept = ''] = Math.abs(Number(decimal)).toExponential().replace('.', '').split('e')
+  const digits = decimal.replace('.', '').replace(/^[-0]+/, '')
+  return digits !== '' && digits !== kept.padEnd(digits.length, '0')
+}
 
 const VARIABLE_SCALE = columnType(
   { ...VARIABLE_DECIMAL, doc: 'Variable scaled decimal' },
@@ -39,7 +56,7 @@ export function precisionOf(modifier: number): { precision: number; scale: numbe
 
 export function numeric(modifier: number, { decimalMode }: Settings): ColumnType {
   const { precision, scale = 0 } = precisionOf(modifier) ?? {}
-  if (decimalMode === 'double') return DOUBLE
+  if (decimalMode === 'double') return lossy(DOUBLE, DIGITS, isRounded)
   if (decimalMode === 'string') {
     return columnType(plain('string'), (text) => SPECIAL.get(text) ?? text, padded('0', scale))
   }
@@ -57,12 +74,17 @@ export function money(serverScale: number, { decimalMode, moneyScale }: Settings
     return `${/[-(−]/.test(text) ? '-' : ''}${digits.slice(0, point)}${fraction}`
   }
   if (decimalMode === 'string') return columnType(plain('string'), decimalOf, '0')
-  if (decimalMode === 'double') return { ...DOUBLE, read: (text) => Number(decimalOf(text)) }
+  if (decimalMode === 'double') {
+    const type = { ...DOUBLE, read: (text: string) => Number(decimalOf(text)) }
+    return lossy(type, DIGITS, (text) => isRounded(decimalOf(text)))
+  }
   const read = (text: string) => {
     const finer = BigInt(unscaled(decimalOf(text), moneyScale + 1))
     return bytesOf(`${(finer + (finer < 0n ? -5n : 5n)) / 10n}`)
   }
-  return columnType(decimalSchema(moneyScale), read, '0')
+  const isCut = (text: string) =>
+    moneyScale < serverScale && Number(decimalOf(text).slice(moneyScale - serverScale)) > 0
+  return lossy(columnType(decimalSchema(moneyScale), read, '0'), DIGITS, isCut)
 }
 
 /** Returns a decimal with at least `scale` digits after its point. */
@@ -96,7 +118,13 @@ function bytesOf(integer: string): Buffer {
   return bytes
 }
 
+/** Readers give a value the length of its type, or without one begin at its first 1. */
 export function bits(length: number): ColumnType {
+  const isLost = (text: string) => (length < 0 ? !text.startsWith('1') : text.length < length)
+  return lossy(bitsUpTo(length < 0 ? 2 ** 31 - 1 : length), 'the lengths of its values', isLost)
+}
+
+function bitsUpTo(length: number): ColumnType {
   if (length === 1) return columnType(plain('boolean'), (text) => text === '1', '0')
   const read = (text: string) => {
     // The lowest byte comes first, and leading zeros are left out.

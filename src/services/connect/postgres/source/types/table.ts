@@ -58,8 +58,8 @@ const FIXED = new Map<string, ColumnType>([
 const MADE = new Map<string, Maker>([
   ['numeric', numeric],
   ['money', (_, settings) => money(settings.serverMoneyScale, settings)],
-  ['bit', (length) => bits(length < 0 ? 2 ** 31 - 1 : length)],
-  ['varbit', (length) => bits(length < 0 ? 2 ** 31 - 1 : length)],
+  ['bit', bits],
+  ['varbit', bits],
   ['date', (_, settings) => date(settings)],
   ['time', time],
   ['timestamp', timestamp],

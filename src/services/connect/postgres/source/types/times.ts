@@ -2,7 +2,7 @@
 import type { Value } from '../../../data/schema.ts'
 import { dateText, daysSince1970 } from '../../../data/times.ts'
 import type { Settings } from '../settings.ts'
-import { type ColumnType, columnType, named, UnconvertibleValue } from './column-type.ts'
+import { type ColumnType, columnType, lossy, named, UnconvertibleValue } from './column-type.ts'
 
 const DEBEZIUM = 'io.debezium.time.'
 const CONNECT = 'org.apache.kafka.connect.data.'
@@ -89,6 +89,11 @@ function nameOf(kind: string, digits: 3 | 6 | 9, timeMode: string): string {
   return DEBEZIUM + { 3: '', 6: 'Micro', 9: 'Nano' }[digits] + kind
 }
 
+function cutIn(timeMode: string, type: ColumnType): ColumnType {
+  const loss = 'microseconds, which time.precision.mode=adaptive keeps'
+  return timeMode === 'connect' ? lossy(type, loss, (text) => /\.\d{4}/.test(text)) : type
+}
+
 export function date({ timeMode }: Settings): ColumnType {
   if (timeMode === 'isostring') {
     const read = orInfinite(INFINITE.isoDate, (text) => `${isoDateOf(text)}Z`)
@@ -101,12 +106,14 @@ export function date({ timeMode }: Settings): ColumnType {
 export function time(precision: number, { timeMode }: Settings): ColumnType {
   if (timeMode === 'isostring') {
     const read = (text: string) => `${text.replace(/^24/, '00')}Z`
-    return columnType(named('string', `${DEBEZIUM}IsoTime`), read, '00:00:00')
+    const type = columnType(named('string', `${DEBEZIUM}IsoTime`), read, '00:00:00')
+    const loss = 'the hour 24, which time.precision.mode=adaptive keeps'
+    return lossy(type, loss, (text) => text.startsWith('24'))
   }
   const digits = timeMode === 'adaptive_time_microseconds' ? 6 : digitsOf(timeMode, precision)
   const schema = named(digits === 3 ? 'int32' : 'int64', nameOf('Time', digits, timeMode))
   const read = (text: string) => secondsAt(text, 0) * 10 ** digits + fractionAt(text, 0, digits)
-  return columnType(schema, read, '00:00:00')
+  return cutIn(timeMode, columnType(schema, read, '00:00:00'))
 }
 
 export function timestamp(precision: number, { timeMode }: Settings): ColumnType {
@@ -123,7 +130,8 @@ export function timestamp(precision: number, { timeMode }: Settings): ColumnType
     if ((Math.abs(seconds) + 1) * perSecond < 2 ** 53) return seconds * perSecond + fraction
     return int64(BigInt(seconds) * BigInt(perSecond) + BigInt(fraction))
   })
-  return columnType(named('int64', nameOf('Timestamp', digits, timeMode)), read, EPOCH)
+  const schema = named('int64', nameOf('Timestamp', digits, timeMode))
+  return cutIn(timeMode, columnType(schema, read, EPOCH))
 }
 
 /** The fraction gets at least `digits` digits. */
@@ -143,7 +151,7 @@ export function zonedTimestamp(precision: number): ColumnType {
   }
 }
 
-export const ZONED_TIME = columnType(
+const TIME_IN_UTC = columnType(
   named('string', `${DEBEZIUM}ZonedTime`),
   (text) => {
     const end = endOfTime(text, 0)
@@ -155,6 +163,12 @@ export const ZONED_TIME = columnType(
     return `${clock}${text.slice(8, end)}Z`
   },
   '00:00:00+00',
+)
+
+export const ZONED_TIME = lossy(
+  TIME_IN_UTC,
+  'its offsets from UTC',
+  (text) => !text.endsWith('+00'),
 )
 
 const DURATION =
@@ -180,5 +194,7 @@ export function interval({ intervalMode }: Settings): ColumnType {
     const seconds = SECONDS_OF_PARTS.reduce((sum, unit, at) => sum + unit * BigInt(parts[at]!), 0n)
     return int64(seconds * 1_000_000n + BigInt(Math.round(Number(parts[5]) * 1e6)))
   })
-  return columnType(named('int64', `${DEBEZIUM}MicroDuration`), read, 'PT0S')
+  const type = columnType(named('int64', `${DEBEZIUM}MicroDuration`), read, 'PT0S')
+  const loss = 'its months, which become 30.4375 days unless interval.handling.mode=string'
+  return lossy(type, loss, (text) => /^P-?\d+[YM]/.test(text))
 }
