@@ -58,6 +58,17 @@ export const CASES: Readonly<Record<string, Config>> = {
     'skip.messages.without.change': 'true',
     'skipped.operations': 'd',
   },
+  masks: {
+    ...tables('masked', 'orders', 'whole', 'toasted', 'keyless'),
+    'column.mask.with.5.chars': 'public.masked.stars,public.orders.secret',
+    'column.mask.hash.SHA-256.with.salt.pep.per': 'public.masked.(first|short),public.toasted.long',
+    'column.mask.hash.v2.MD5.with.salt.salt': 'public.masked.second,public.whole.long',
+    'column.truncate.to.3.chars': 'public.masked.(cut|tiny|bytes),public.toasted.doc',
+    'snapshot.select.statement.overrides': 'public.orders',
+    'snapshot.select.statement.overrides.public.orders': `select * from orders where region = 'us';`,
+    'provide.transaction.metadata': 'true',
+    'skipped.operations': 'none',
+  },
   options: {
     'table.exclude.list':
       'public.(numbers|special|texts|arrays|shapes|far|toasted|defaults|required)',

@@ -32,6 +32,12 @@ function comparable({ key, value, headers }: ReceivedRecord, prefix: string) {
   }
 }
 
+/** Debezium also has BEGIN and END for a transaction without events. */
+function withEvents(records: readonly ReceivedRecord[]): ReceivedRecord[] {
+  const isEmpty = (at: number) => records[at]?.value?.includes('"event_count":0,')
+  return records.filter((_, at) => !isEmpty(at) && !isEmpty(at + 1))
+}
+
 print({ client: 'Debezium for PostgreSQL', version: debeziumVersion })
 // Neither the settings of the server nor the zone of the worker may matter.
 process.env['TZ'] = 'Pacific/Chatham'
@@ -86,7 +92,7 @@ try {
       const tablesOf = (prefix: string) =>
         topics.filter((topic) => topic.startsWith(`${prefix}.`)).map((t) => t.slice(prefix.length))
       const read = async (prefix: string, table: string) =>
-        (await worker.read(prefix + table)).map((record) => comparable(record, prefix))
+        withEvents(await worker.read(prefix + table)).map((record) => comparable(record, prefix))
       ok(tablesOf(ours).length >= 4)
       deepEqual(tablesOf(ours), tablesOf(theirs))
       for (const table of tablesOf(ours)) {

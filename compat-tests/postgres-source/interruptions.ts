@@ -79,7 +79,7 @@ async function stepFor(pipeline: Pipeline, events: number): Promise<void> {
   while (pipeline.events.length < wanted && (isReading() || pipeline.offset === undefined))
 }
 
-async function interruptedInNumbered(pipeline: Pipeline, config = {}): Promise<void> {
+export async function interruptedInNumbered(pipeline: Pipeline, config = {}): Promise<void> {
   await pipeline.sql(LARGE_TABLES.split(';').slice(0, 2).join(';'))
   pipeline.config = config
   await pipeline.start()

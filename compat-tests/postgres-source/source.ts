@@ -4,6 +4,7 @@ import { postgresVersion, startPostgres } from '../servers/postgres.ts'
 import { runChecks } from './harness.ts'
 import { interruptionChecks } from './interruptions.ts'
 import { mistakeChecks } from './mistakes.ts'
+import { optionChecks } from './options.ts'
 import { tlsChecks } from './tls.ts'
 import { valueChecks } from './values.ts'
 
@@ -12,7 +13,7 @@ const server = await startPostgres({ fsync: 'off', autovacuum: 'off' })
 try {
   await runChecks(
     server,
-    { ...interruptionChecks, ...valueChecks, ...tlsChecks, ...mistakeChecks },
+    { ...interruptionChecks, ...valueChecks, ...optionChecks, ...tlsChecks, ...mistakeChecks },
     process.argv[2],
   )
 } finally {

@@ -162,5 +162,12 @@ create table empty (id int primary key);
 create schema "Odd one";
 create table "Odd one"."1 tä$ble-x" ("The key" int primary key, "a.b" text, "2 ü" text);
 insert into "Odd one"."1 tä$ble-x" values (1, 'one', 'two');
+create table masked (
+  id int primary key, stars text, first text, short varchar(9) not null, second text, cut text,
+  tiny varchar(3), bytes bytea
+);
+insert into masked values (1, 'a', 'bä€😀', 'c', 'dä😀', 'efghi', 'j', 'klmno'),
+  (2, null, null, '', null, null, null, null), (3, '', repeat('x', 70000), '', '', 'ä😀b', '', '');
+
 create table the_end (id int primary key);
 insert into the_end values (1);

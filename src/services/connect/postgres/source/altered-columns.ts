@@ -1,6 +1,8 @@
+import { ConnectError } from '../../errors.ts'
 import type { Connection } from '../connection.ts'
 import { jsonRows, type TableName } from './catalog.ts'
 import { MAX_INITIAL_LENGTH } from './header-writer.ts'
+import { maskFor } from './masks.ts'
 import { captures } from './settings.ts'
 import type { TableContext } from './table.ts'
 import { firstOf } from './tables.ts'
@@ -30,7 +32,8 @@ const STATES = `
         'lacksInitial', c.relkind = 'p' and atthasdef
           or coalesce(length(attmissingval::text), 0) > ${MAX_INITIAL_LENGTH / 2})
       from pg_attribute a where attrelid = c.oid and attnum > 0 and not attisdropped) as columns
-  from pg_class c join pg_namespace n on n.oid = c.relnamespace where c.oid = any ($1::oid[])`
+  from pg_class c join pg_namespace n on n.oid = c.relnamespace
+  where c.oid = any ($1::oid[] || array(select pg_partition_ancestors(unnest($1::oid[]))::oid))`
 
 /** Warns of an ALTER TABLE that changes the values of rows, for which the log has no changes. */
 export class AlteredColumns {
@@ -44,12 +47,15 @@ export class AlteredColumns {
   /** Forgets the tables that are not among `all`. */
   async checkAll(connection: Connection, all: readonly TableName[]): Promise<void> {
     const captured = all.filter((table) => captures(this.#context.settings, table))
-    const oids = new Set(captured.map(({ oid }) => oid))
+    const oids = new Set(all.map(({ oid }) => oid))
     for (const oid of this.#known.keys()) if (!oids.has(oid)) this.#known.delete(oid)
-    await this.check(connection, [...oids])
+    await this.check(
+      connection,
+      captured.map(({ oid }) => oid),
+    )
   }
 
-  /** Compares tables with what they were at their last check. */
+  /** Compares tables, and those of which they are partitions, with what they were at their last check. */
   async check(connection: Connection, oids: readonly number[]): Promise<void> {
     for (const table of await jsonRows<TableState>(connection, STATES, [oids])) {
       const known = this.#known.get(table.oid)
@@ -62,6 +68,14 @@ export class AlteredColumns {
     const { settings, warn } = this.#context
     const isRewritten = known.file !== table.file
     const byNumber = new Map(known.columns.map((column) => [column.number, column]))
+    for (const { number, name } of table.columns) {
+      const column = byNumber.get(number)
+      const [old, now] = [`${known.name}.${column?.name}`, `${table.name}.${name}`]
+      if (column === undefined || old === now || !settings.columns.has(now)) continue
+      if (maskFor(settings.masks, [old]) && !maskFor(settings.masks, [now])) {
+        throw new ConnectError(`The masked column ${old} is now ${now}. Add that name to its mask.`)
+      }
+    }
     const altered = table.columns
       .filter(({ number, name, version, lacksInitial }) => {
         const old = byNumber.get(number)

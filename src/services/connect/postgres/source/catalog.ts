@@ -24,6 +24,7 @@ export interface Column {
   readonly isSnapshotOnly?: boolean
   /** As SQL. */
   readonly collation?: string | undefined
+  readonly sqlType?: string
 }
 
 export interface TableDescription extends TableName {
@@ -32,6 +33,8 @@ export interface TableDescription extends TableName {
   readonly key: readonly string[]
   /** False if that index is partial. */
   readonly isKeyTotal: boolean
+  /** The names of the tables of which it is a partition. */
+  readonly ancestors: readonly string[]
 }
 
 export function sqlNameOf({ schema, name }: TableName): string {
@@ -40,6 +43,11 @@ export function sqlNameOf({ schema, name }: TableName): string {
 
 export function nameOf({ schema, name }: TableName): string {
   return `${schema}.${name}`
+}
+
+/** Returns `schema.table.column` for the table and for each of its ancestors. */
+export function namesOfColumn(table: TableDescription, { name }: Column): string[] {
+  return [nameOf(table), ...table.ancestors].map((each) => `${each}.${name}`)
 }
 
 /** Returns the rows of a query with the types of JSON, which the caller states. */
@@ -58,6 +66,7 @@ const COLUMNS = `
     a.attnotnull or t.typnotnull as "isRequired", a.attgenerated <> '' as "isGenerated",
     pg_get_expr(d.adbin, d.adrelid) as expression,
     array_to_string(a.attmissingval, '') as initial,
+    format_type(a.atttypid, a.atttypmod) as "sqlType",
     a.xmin <> (select xmin from pg_attribute where attrelid = $1 and attname = 'ctid')
       as "isAltered",
     (select format('%s.%I', collnamespace::regnamespace, collname)
@@ -78,6 +87,11 @@ const KEY = `
   order by i.indisprimary desc, i.indisreplident desc, i.indisclustered desc, c.relname
   limit 1`
 
+const ANCESTORS = `
+  select n.nspname as schema, c.relname as name from pg_partition_ancestors($1::oid)
+    join pg_class c on c.oid = relid join pg_namespace n on n.oid = c.relnamespace
+  where c.oid <> $1::oid`
+
 const TYPE = `
   select t.typname as name, t.typnamespace = 'pg_catalog'::regnamespace as "isBuiltIn",
     t.typtype as kind, t.typdelim as delimiter, t.typbasetype::int8 as base,
@@ -91,6 +105,7 @@ interface ColumnRow extends Pick<Column, 'name' | 'modifier' | 'isRequired' | 'i
   readonly expression: string | null
   readonly initial: string | null
   readonly isAltered: boolean
+  readonly sqlType: string
   readonly collation: string | null
 }
 
@@ -130,7 +145,8 @@ export class Catalog {
       oid,
     ])
     const isKeyTotal = key?.isTotal ?? false
-    return { oid, schema, name, columns, key: key?.columns ?? [], isKeyTotal }
+    const ancestors = (await jsonRows<TableName>(this.connection, ANCESTORS, [oid])).map(nameOf)
+    return { oid, schema, name, columns, key: key?.columns ?? [], isKeyTotal, ancestors }
   }
 
   async typeOf(oid: number): Promise<SqlType> {

@@ -1,8 +1,9 @@
 import pg from 'pg'
-import type { Catalog, Column } from './catalog.ts'
+import { type Catalog, type Column, nameOf } from './catalog.ts'
 import { type Change, hasNewKey } from './events.ts'
 import type { PartOfTable, Snapshot } from './offset.ts'
 import { columnsOf, fromText, isAfter, sortKeysOf } from './row-order.ts'
+import type { Settings } from './settings.ts'
 import type { Row, Table } from './table.ts'
 import { fromOf, orChanged } from './table-rows.ts'
 import type { ListedTable } from './tables.ts'
@@ -18,12 +19,20 @@ export class CatchUp {
   readonly lsn: number
   readonly sent: Snapshot
   readonly #catalog: Catalog
+  readonly #settings: Settings
   readonly #unfinished: ReadonlyMap<number, ListedTable>
 
-  constructor(catalog: Catalog, lsn: number, sent: Snapshot, unfinished: readonly ListedTable[]) {
+  constructor(
+    catalog: Catalog,
+    settings: Settings,
+    lsn: number,
+    sent: Snapshot,
+    unfinished: readonly ListedTable[],
+  ) {
     this.lsn = lsn
     this.sent = sent
     this.#catalog = catalog
+    this.#settings = settings
     this.#unfinished = new Map(unfinished.map((table) => [table.oid, table]))
   }
 
@@ -34,17 +43,21 @@ export class CatchUp {
     for (const change of changes) {
       const { table, before, after } = change
       const listed = this.#unfinished.get(table.description.oid)
-      if (listed === undefined) kept.push(change)
-      else if (isSent && listed.oid === part.table) {
-        const [old, next] = [before && isSent.get(before), after && isSent.get(after)]
-        const [isOldSent, isNewSent] = [old ?? next ?? true, next ?? old ?? true]
-        // An update may have moved the row out of the part, or into it.
-        if (isOldSent) kept.push(isNewSent ? change : asDelete(change))
-        else kept.push(...this.#deletesOf(change))
-        if (isOldSent || !isNewSent || !after) continue
+      // A user's SELECT may never read the row, so its changes are needed.
+      const isNeeded = listed === undefined || this.#settings.overrides.has(nameOf(listed))
+      if (!isSent || listed?.oid !== part.table) {
+        kept.push(...(isNeeded ? [change] : this.#deletesOf(change)))
+        continue
+      }
+      const [old, next] = [before && isSent.get(before), after && isSent.get(after)]
+      const [isOldSent, isNewSent] = [old ?? next ?? true, next ?? old ?? true]
+      // An update may have moved the row into the part, or out of it.
+      if (!isOldSent && isNewSent && after) {
         const whole = await this.#completed(after, table, listed, part)
+        kept.push(...(isNeeded ? [asDelete(change)] : this.#deletesOf(change)))
         kept.push({ ...change, operation: 'c', before: undefined, after: whole })
-      } else kept.push(...this.#deletesOf(change))
+      } else if (isNewSent || isNeeded) kept.push(change)
+      else kept.push(...(isOldSent ? [asDelete(change)] : this.#deletesOf(change)))
     }
     return kept
   }

@@ -1,8 +1,17 @@
 import type { Config, ConfigKey, ConnectorDefinition, Problem } from '../../plugins/definition.ts'
-import { choice, key } from '../../plugins/key.ts'
+import { choice, flag, key, textKey } from '../../plugins/key.ts'
+import { listIn } from '../../plugins/values.ts'
 import { locationsOfServer, problemsOfServer, SSL_MODES } from '../server.ts'
-import { keyRulesOf, patternsOf } from './patterns.ts'
-import { serverOf } from './settings.ts'
+import { MASK_KEY, maskOf } from './masks.ts'
+import { identityRulesOf, keyRulesOf, patternsOf } from './patterns.ts'
+import {
+  givenNameOf,
+  HEARTBEAT_PREFIX,
+  OLDER_NAMES,
+  OVERRIDES,
+  PLACEHOLDER,
+  serverOf,
+} from './settings.ts'
 
 const required = (name: string, documentation: string): ConfigKey => ({
   name,
@@ -13,7 +22,7 @@ const required = (name: string, documentation: string): ConfigKey => ({
 const FILTERED = { schema: 'schema', table: 'schema.table', column: 'schema.table.column' }
 
 const KEYS: readonly ConfigKey[] = [
-  required('topic.prefix', 'Changes go to the topic PREFIX.SCHEMA.TABLE.'),
+  textKey('topic.prefix', null, 'Required. Changes go to the topic PREFIX.SCHEMA.TABLE.'),
   required('database.hostname', 'The name or address of the server.'),
   key('database.port', 'INT', '5432', 'Its port.', { min: 1, max: 65_535 }),
   required('database.user', 'A role with REPLICATION, which may read the tables.'),
@@ -24,7 +33,18 @@ const KEYS: readonly ConfigKey[] = [
   key('database.sslcert', 'STRING', null, "The client's certificate."),
   key('database.sslkey', 'PASSWORD', null, "The client's key."),
   key('database.sslpassword', 'PASSWORD', null, 'The password of that key.'),
-  choice('plugin.name', ['pgoutput'], 'The output plugin, which is part of PostgreSQL.'),
+  choice(
+    'plugin.name',
+    [
+      'pgoutput',
+      'decoderbufs',
+      'wal2json',
+      'wal2json_streaming',
+      'wal2json_rds',
+      'wal2json_rds_streaming',
+    ],
+    'All stand for pgoutput, which is part of PostgreSQL.',
+  ),
   key('slot.name', 'STRING', 'debezium', 'The replication slot. Each connector needs its own.'),
   key('slot.drop.on.stop', 'BOOLEAN', 'false', 'For tests: changes until the next start are lost.'),
   key('publication.name', 'STRING', 'dbz_publication', 'The publication of the tables.'),
@@ -46,9 +66,16 @@ const KEYS: readonly ConfigKey[] = [
   key('message.key.columns', 'STRING', null, 'Other keys, as in public.a:x,y;public.b:z.'),
   choice(
     'snapshot.mode',
-    ['initial', 'initial_only', 'no_data', 'never', 'when_needed', 'always'],
+    ['initial', 'initial_only', 'no_data', 'never', 'when_needed', 'always', 'exported'],
     'When the rows that exist are read.',
   ),
+  textKey(OVERRIDES, null, 'Each schema.table that has its own SELECT for snapshots.'),
+  textKey(`${OVERRIDES}.*`, null, 'The SELECT for that table.'),
+  textKey('column.mask.*', null, 'Patterns for each schema.table.column to mask.'),
+  textKey('column.truncate.*', null, 'Patterns for each schema.table.column to shorten.'),
+  textKey('replica.identity.autoset.values', null, 'As in public.a:FULL,public.b:INDEX name.'),
+  flag('provide.transaction.metadata', false, 'Whether transactions have BEGIN and END events.'),
+  textKey('topic.transaction', 'transaction', 'Their topic, after the prefix.'),
   key('skipped.operations', 'LIST', 't', 'Of create, update, delete and truncate.', {
     values: ['c', 'u', 'd', 't', 'none'],
   }),
@@ -75,7 +102,7 @@ const KEYS: readonly ConfigKey[] = [
   key(
     'unavailable.value.placeholder',
     'STRING',
-    '__debezium_unavailable_value',
+    PLACEHOLDER,
     'Stands for a large value that an update has not changed.',
   ),
   choice(
@@ -86,12 +113,13 @@ const KEYS: readonly ConfigKey[] = [
   choice('schema.name.adjustment.mode', ['none', 'avro'], 'Makes schema names valid in Avro.'),
   choice('field.name.adjustment.mode', ['none', 'avro'], 'The same for field names.'),
   key('heartbeat.interval.ms', 'INT', '0', 'Between heartbeats. 0 for none.', { min: 0 }),
-  key('topic.heartbeat.prefix', 'STRING', '__debezium-heartbeat', 'Of their topic.'),
+  key('topic.heartbeat.prefix', 'STRING', HEARTBEAT_PREFIX, 'Of their topic.'),
+  textKey('heartbeat.action.query', null, 'A statement to run at the same interval.'),
   key('max.batch.size', 'INT', '2048', 'The most changes that are passed on at once.', { min: 1 }),
+  ...[...OLDER_NAMES].map(([name, older]) => textKey(older, null, `The older name of ${name}.`)),
 ]
 
 const NO_SIGNALS = { advice: 'for a new snapshot, stop the connector and reset its offsets' }
-const NO_MASKS = { advice: 'leave the column out with column.exclude.list' }
 
 export const postgresSource: ConnectorDefinition = {
   className: 'io.debezium.connector.postgresql.PostgresConnector',
@@ -99,9 +127,9 @@ export const postgresSource: ConnectorDefinition = {
   keys: KEYS,
   ignored: [
     // Often copied from other connectors. Debezium's has no use for them either.
-    'database.server.name',
     'database.server.id',
     'database.include.list',
+    'database.whitelist',
     'database.history',
     'database.history.*',
     'schema.history.internal',
@@ -122,30 +150,17 @@ export const postgresSource: ConnectorDefinition = {
   ],
   unsupported: {
     'database.initial.statements': { advice: 'use ALTER ROLE … SET' },
-    'schema.whitelist': { advice: 'use schema.include.list' },
-    'schema.blacklist': { advice: 'use schema.exclude.list' },
-    'column.whitelist': { advice: 'use column.include.list' },
-    'column.blacklist': { advice: 'use column.exclude.list' },
-    'table.whitelist': { advice: 'use table.include.list' },
-    'table.blacklist': { advice: 'use table.exclude.list' },
     'table.ignore.builtin': { only: 'true' },
-    'heartbeat.action.query': { advice: 'a quiet slot advances without it' },
-    'provide.transaction.metadata': { only: 'false', advice: 'source.txId names the transaction' },
     'extended.headers.enabled': { only: 'false' },
     'signal.*': NO_SIGNALS,
     'incremental.snapshot.*': NO_SIGNALS,
     'notification.*': { advice: 'the status of the task shows its progress' },
-    'snapshot.select.statement.overrides': { advice: 'give the publication a row filter' },
-    'snapshot.select.statement.overrides.*': { advice: 'give the publication a row filter' },
     'snapshot.include.collection.list': { advice: 'a snapshot has all captured tables' },
     'snapshot.locking.mode': { only: 'none' },
     'snapshot.delay.ms': { only: '0' },
-    'column.mask.*': NO_MASKS,
-    'column.truncate.*': NO_MASKS,
     'column.propagate.source.type': {},
     'datatype.propagate.source.type': {},
     converters: { advice: 'choose among the handling modes' },
-    'replica.identity.autoset.values': { advice: 'run ALTER TABLE … REPLICA IDENTITY yourself' },
     'slot.failover': { only: 'false', advice: 'create the slot yourself, with failover' },
     'slot.stream.params': {},
     'flush.lsn.source': { only: 'true' },
@@ -164,6 +179,7 @@ export const postgresSource: ConnectorDefinition = {
     ...problemsOfServer(serverOf(config)),
     ...problemsOfNames(config),
     ...problemsOfPatterns(config),
+    ...problemsOfOverrides(config),
   ],
   locations: (config) => locationsOfServer(serverOf(config)),
 }
@@ -172,15 +188,28 @@ const TOPIC_PART = [/^[\w.-]{1,120}$/, 'up to 120 letters, digits, dots, hyphens
 const NAMES = {
   'topic.prefix': TOPIC_PART,
   'topic.heartbeat.prefix': TOPIC_PART,
+  'topic.transaction': TOPIC_PART,
   'slot.name': [/^[a-z0-9_]{1,63}$/, 'up to 63 lower-case letters, digits and _'],
   'publication.name': [/^[\w$-]{1,63}$/, 'up to 63 letters, digits, hyphens, $ and _'],
   'unavailable.value.placeholder': [/^(hex:([0-9a-f]{2})+$|(?!hex:).)/is, 'text, or hex:BYTES'],
 } as const
 
 function problemsOfNames(config: Config): Problem[] {
-  return Object.entries(NAMES)
-    .filter(([name, [pattern]]) => !pattern.test(config[name] ?? ''))
-    .map(([name, [, expected]]) => ({ key: name, message: `must be ${expected}` }))
+  return Object.entries(NAMES).flatMap(([name, [pattern, expected]]) => {
+    const key = givenNameOf(config, name)
+    const text = config[key]
+    if (text !== undefined) return pattern.test(text) ? [] : { key, message: `must be ${expected}` }
+    return { key, message: `Missing required configuration "${key}" which has no default value.` }
+  })
+}
+
+function problemsOfOverrides(config: Config): Problem[] {
+  const listed = new Set(listIn(config[OVERRIDES]).map((table) => `${OVERRIDES}.${table}`))
+  const given = Object.keys(config).filter((key) => key.startsWith(`${OVERRIDES}.`))
+  return [
+    ...[...listed].filter((key) => !config[key]).map((key) => `needs a SELECT in ${key}`),
+    ...given.filter((key) => !listed.has(key)).map((key) => `must list the table of ${key}`),
+  ].map((message) => ({ key: OVERRIDES, message: `${OVERRIDES} ${message}` }))
 }
 
 function problemsOfPatterns(config: Config): Problem[] {
@@ -194,7 +223,8 @@ function problemsOfPatterns(config: Config): Problem[] {
     }
   }
   for (const kind of Object.keys(FILTERED)) {
-    const [include, exclude] = [`${kind}.include.list`, `${kind}.exclude.list`]
+    const include = givenNameOf(config, `${kind}.include.list`)
+    const exclude = givenNameOf(config, `${kind}.exclude.list`)
     parse(include, patternsOf)
     parse(exclude, patternsOf)
     if (config[include] && config[exclude]) {
@@ -202,5 +232,9 @@ function problemsOfPatterns(config: Config): Problem[] {
     }
   }
   parse('message.key.columns', keyRulesOf)
+  parse('replica.identity.autoset.values', identityRulesOf)
+  for (const name of Object.keys(config)) {
+    if (MASK_KEY.test(name)) parse(name, (list) => maskOf(name, list))
+  }
   return problems
 }

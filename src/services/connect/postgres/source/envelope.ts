@@ -43,6 +43,30 @@ const TRANSACTION = optional(
   ),
 )
 
+export const TRANSACTION_KEY = struct(
+  'io.debezium.connector.common.TransactionMetadataKey',
+  { id: STRING },
+  { version: 1 },
+)
+
+const COUNT = struct(
+  'event.collection',
+  { data_collection: STRING, event_count: INT64 },
+  { version: 1 },
+)
+
+export const TRANSACTION_VALUE = struct(
+  'io.debezium.connector.common.TransactionMetadataValue',
+  {
+    status: STRING,
+    id: STRING,
+    event_count: OPTIONAL_INT64,
+    data_collections: { type: 'array', isOptional: true, items: optional(COUNT) },
+    ts_ms: INT64,
+  },
+  { version: 1 },
+)
+
 export const HEARTBEAT_KEY = struct(
   'io.debezium.connector.common.ServerNameKey',
   { serverName: STRING },

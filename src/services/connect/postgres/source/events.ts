@@ -5,13 +5,17 @@ import { HEARTBEAT_KEY, HEARTBEAT_VALUE, VERSION } from './envelope.ts'
 import { NO_HEADERS } from './header-writer.ts'
 import type { Settings } from './settings.ts'
 import type { Row, Table } from './table.ts'
+import type { TransactionMetadata } from './transaction-metadata.ts'
 
 /** What the `source` of an event says of its transaction, or of its snapshot. */
 export interface Transaction {
   readonly id: number
   readonly time: Instant
+  readonly beginLsn: number
   /** Where it has committed. */
   readonly commitLsn: number
+  /** Set when all its changes are received. */
+  endLsn?: number
   /** Where the one before it has ended. Null for a snapshot. */
   readonly previousLsn: number | null
   /** If it was replicated from another server. */
@@ -39,15 +43,18 @@ export function instantOf(us: number): Instant {
   return { ms: Math.floor(us / 1000), us, ns: BigInt(us) * 1000n }
 }
 
-type Rows = Partial<Pick<Change, 'before' | 'after' | 'identity'>>
+/** A row of a snapshot. */
+type Read = { readonly after: Row }
 
 /** Collects the records of one batch. */
 export class EventBatch {
   readonly records: ConnectRecord[] = []
   readonly #settings: Settings
   readonly #now: Instant
+  readonly #metadata: TransactionMetadata | undefined
 
-  constructor(settings: Settings, nowMs: number) {
+  constructor(settings: Settings, nowMs: number, metadata?: TransactionMetadata) {
+    this.#metadata = metadata
     this.#settings = settings
     this.#now = instantOf(Math.floor(nowMs) * 1000)
   }
@@ -64,14 +71,14 @@ export class EventBatch {
       const [oldKey, newKey] = [table.keyOf(before), table.keyOf(after)]
       this.#addDelete(change, before, source, [{ key: '__debezium.newkey', data: newKey }])
       const headers = [{ key: '__debezium.oldkey', data: oldKey }]
-      if (!skipped.has('c')) this.#add(table, newKey, 'c', { after }, source, headers)
+      if (!skipped.has('c')) this.#add(table, newKey, 'c', change, source, headers)
     } else if (after !== undefined) {
       if (skipped.has(operation) || (skipsUnchanged && isWithoutChange(change))) return
       this.#add(table, table.keyOf(after), operation, change, source)
     } else if (before !== undefined) {
       this.#addDelete(change, before, source, NO_HEADERS)
     } else if (!skipped.has('t')) {
-      this.#add(table, NO_DATA, 't', {}, source)
+      this.#add(table, NO_DATA, 't', change, source)
     }
   }
 
@@ -85,15 +92,11 @@ export class EventBatch {
     })
   }
 
-  #addDelete(
-    { table, identity }: Change,
-    row: Row,
-    source: Value,
-    headers: readonly Header[],
-  ): void {
+  #addDelete(change: Change, row: Row, source: Value, headers: readonly Header[]): void {
     if (this.#settings.skipped.has('d')) return
+    const { table } = change
     const key = table.keyOf(row)
-    this.#add(table, key, 'd', { before: row, identity }, source, headers)
+    this.#add(table, key, 'd', change, source, headers)
     if (!this.#settings.hasTombstones) return
     this.records.push({ topic: table.topic, key, value: NO_DATA, headers })
   }
@@ -102,26 +105,29 @@ export class EventBatch {
     table: Table,
     key: Data,
     operation: string,
-    rows: Rows,
+    rows: Change | Read,
     source: Value,
     ofKey = NO_HEADERS,
   ): void {
     const { topic, envelope, header } = table
+    const change = 'lsn' in rows ? rows : undefined
     let before: Value[] | null = null
     let after: Value[] | null = null
     let members = ''
-    if (rows.after !== undefined) {
+    // The two events of a changed key have one row each.
+    if (rows.after !== undefined && operation !== 'd') {
       after = table.valuesOf(rows.after)
       members = header.ofAfter(rows.after, after)
     }
-    if (rows.before !== undefined) {
-      before = table.valuesOf(rows.before)
-      members += header.ofBefore(rows.before, before, rows.identity)
+    if (change?.before !== undefined && operation !== 'c') {
+      before = table.valuesOf(change.before)
+      members += header.ofBefore(change.before, before, change.identity)
     }
     const ofColumns = header.headersOf(members)
     const headers = ofKey.length === 0 ? ofColumns : [...ofKey, ...ofColumns]
     const { ms, us, ns } = this.#now
-    const value = [before, after, source, null, operation, ms, us, ns]
+    const place = (change && this.#metadata?.count(change, this.records)) ?? null
+    const value = [before, after, source, place, operation, ms, us, ns]
     this.records.push({ topic, key, value: { schema: envelope, value }, headers })
   }
 }

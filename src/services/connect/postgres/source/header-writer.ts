@@ -89,8 +89,8 @@ function member(name: keyof ColumnsHeader, items: string): string {
   return items === '' ? '' : `,"${name}":[${items.slice(1)}]`
 }
 
-function hidesNull({ schema }: Field): boolean {
-  return schema.defaultValue !== undefined || !schema.isOptional
+function hidesNull({ schema, type }: Field): boolean {
+  return (schema.defaultValue !== undefined || !schema.isOptional) && type.forNull === undefined
 }
 
 /** Returns the JSON of what older rows have, if it is known or the schema's default may mislead. */

@@ -16,6 +16,8 @@ export type PartOfTransaction = {
   readonly commit_lsn: number
   readonly change_lsn: number
   readonly changes: number
+  /** With transaction metadata: how many events each table has had. */
+  readonly events?: Readonly<Record<string, number>>
 }
 
 export type Snapshot = {
@@ -91,7 +93,12 @@ function isOffset(value: Json): value is Offset {
   return objectOf({
     lsn: isCount,
     transaction: orMissing(
-      objectOf({ commit_lsn: isCount, change_lsn: isCount, changes: isCount }),
+      objectOf({
+        commit_lsn: isCount,
+        change_lsn: isCount,
+        changes: isCount,
+        events: orMissing((value) => isObject(value) && Object.values(value).every(isCount)),
+      }),
     ),
     snapshot: orMissing(
       objectOf({

@@ -1,6 +1,7 @@
 /** Debezium's lists of patterns. Each matches a whole name, without regard to case. */
 import type { LinearPattern } from '../../../../base/linear-pattern.ts'
 import { compileRe2, RE2JSException } from '../../../../base/re2.ts'
+import { listIn } from '../../plugins/values.ts'
 
 /** It is compiled at the first match, in the process of its connector. Validating only parses it. */
 export class Pattern {
@@ -86,6 +87,18 @@ export function keyColumnsOf(rule: KeyRule, table: string, names: readonly strin
   const chosen = names.filter((name) => rule.pattern.matches(`${table}.${name}`))
   const ordered = rule.columns.flatMap((column) => chosen.filter((name) => column.matches(name)))
   return [...new Set([...ordered, ...chosen])]
+}
+
+/** Reads `replica.identity.autoset.values`. Throws `SyntaxError`. */
+export function identityRulesOf(rules: string | undefined) {
+  return listIn(rules).map((rule) => {
+    const [, table, word = 'index', index] =
+      /^([^\s:]+):(?:(default|full|nothing)|index (\w+))$/i.exec(rule) ?? []
+    if (table === undefined) {
+      throw new SyntaxError('must be like public.a:FULL, with DEFAULT, FULL, NOTHING or INDEX name')
+    }
+    return { pattern: new Pattern(table), identity: word, index: index?.toLowerCase() }
+  })
 }
 
 /** An include list and an exclude list, of which at most one has patterns. */

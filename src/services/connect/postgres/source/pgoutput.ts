@@ -27,7 +27,13 @@ export type Message =
   | Relation
   | RowMessage
   | { readonly kind: 't'; readonly lsn: number; readonly oids: readonly number[] }
-  | { readonly kind: 'begin'; readonly commitLsn: number; readonly us: number; readonly id: number }
+  | {
+      readonly kind: 'begin'
+      readonly lsn: number
+      readonly commitLsn: number
+      readonly us: number
+      readonly id: number
+    }
   | { readonly kind: 'commit'; readonly endLsn: number }
   | { readonly kind: 'origin'; readonly lsn: number; readonly name: string }
   | { readonly kind: 'keepalive'; readonly lsn: number; readonly wantsAnswer: boolean }
@@ -78,7 +84,7 @@ export function decode(bytes: Buffer): Message | undefined {
       return readRows(reader, 'd', lsn)
     case 'B': {
       const [commitLsn, us] = [reader.int64(), reader.int64() + EPOCH_US]
-      return { kind: 'begin', commitLsn, us, id: reader.uint32() }
+      return { kind: 'begin', lsn, commitLsn, us, id: reader.uint32() }
     }
     case 'C':
       reader.skip(9)

@@ -7,6 +7,7 @@ import { sqlStateOf } from '../failures.ts'
 import { NOTHING_SENT, type Offset, storedOffsetOf } from './offset.ts'
 import type { Progress } from './progress.ts'
 import { isNewerThanSlot, preparePublication } from './publication.ts'
+import { setReplicaIdentities } from './replica-identity.ts'
 import { checkServer, gapError, gapOf, type ServerState, stateOf } from './server-state.ts'
 import type { Sessions } from './sessions.ts'
 import type { Settings } from './settings.ts'
@@ -69,6 +70,7 @@ export async function prepare(
   const willRead = mode !== 'no_data' && (stored === undefined || stored.snapshot !== undefined)
   // Without a snapshot, the changes that a slot has kept are sent, and need the publication.
   const isNew = stored === undefined && (willRead || slotLsn === undefined)
+  await setReplicaIdentities(connection, settings)
   const tables = await preparePublication(connection, settings, { isNew, willRead })
   if (willRead) checkReadable(snapshotTablesOf(tables, settings), settings)
   if (willRead && stored === undefined && slotLsn !== undefined) {

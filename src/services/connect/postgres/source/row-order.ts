@@ -15,7 +15,7 @@ const MAX_HASHED_COLUMNS = 99
 const rootTypeOf = ({ type, modifier }: Column) => rootOf(type, modifier).type
 
 /** By a unique index, else by a hash of its columns, of the records' key or of the whole row. */
-export function orderOf({ description, keyIndexes, usedIndexes }: Table): Order {
+export function orderOf({ description, keyIndexes, usedIndexes, maskedIndexes }: Table): Order {
   const { columns, key, isKeyTotal } = description
   // The log has no generated columns.
   const logged = (indexes: readonly number[]) =>
@@ -23,8 +23,9 @@ export function orderOf({ description, keyIndexes, usedIndexes }: Table): Order 
   const unique = logged(key.map((name) => columns.findIndex((column) => column.name === name)))
   const isWhole = isKeyTotal && unique.length === key.length
   const by = isWhole && unique.every(isComparable) ? 'key' : 'hash'
+  const clear = [...usedIndexes].filter((index) => !maskedIndexes.has(index))
   // The old values of the primary key are in the log, those of `message.key.columns` may not be.
-  const choices = [isWhole ? unique : [], logged(keyIndexes), logged([...usedIndexes])]
+  const choices = [isWhole ? unique : [], logged(keyIndexes), logged(clear)]
   const chosen = (choices.find(({ length }) => length > 0) ?? []).slice(0, MAX_HASHED_COLUMNS)
   return {
     by,

@@ -1,7 +1,37 @@
 import { withoutBrackets } from '../../../../base/host-port.ts'
 import type { Config } from '../../plugins/definition.ts'
+import { listIn } from '../../plugins/values.ts'
 import { type Server, sslModeOf } from '../server.ts'
-import { keyRulesOf, NameFilter } from './patterns.ts'
+import { MASK_KEY, maskOf } from './masks.ts'
+import { identityRulesOf, keyRulesOf, NameFilter } from './patterns.ts'
+
+export const OVERRIDES = 'snapshot.select.statement.overrides'
+
+/** The names that keys had in Debezium 1. */
+export const OLDER_NAMES: ReadonlyMap<string, string> = new Map([
+  ['topic.prefix', 'database.server.name'],
+  ['topic.heartbeat.prefix', 'heartbeat.topics.prefix'],
+  ['unavailable.value.placeholder', 'toasted.value.placeholder'],
+  ...['schema', 'table', 'column'].flatMap((kind): [string, string][] => [
+    [`${kind}.include.list`, `${kind}.whitelist`],
+    [`${kind}.exclude.list`, `${kind}.blacklist`],
+  ]),
+])
+
+export const HEARTBEAT_PREFIX = '__debezium-heartbeat'
+export const PLACEHOLDER = '__debezium_unavailable_value'
+
+/** Of the keys that have an older name. */
+const DEFAULTS: Config = {
+  'topic.heartbeat.prefix': HEARTBEAT_PREFIX,
+  'unavailable.value.placeholder': PLACEHOLDER,
+}
+
+/** Returns the older name of a key if the config sets only that, and else its present name. */
+export function givenNameOf(config: Config, name: string): string {
+  const older = OLDER_NAMES.get(name) ?? name
+  return config[name] === DEFAULTS[name] && config[older] !== undefined ? older : name
+}
 
 export function serverOf(config: Config): Server {
   return {
@@ -32,10 +62,10 @@ export type Settings = Readonly<ReturnType<typeof settingsOf>>
 
 /** The config is valid, and has its defaults. definition.ts says what each key means. */
 export function settingsOf(config: Config) {
-  const text = (key: string) => config[key] ?? ''
+  const text = (key: string) => config[givenNameOf(config, key)] ?? ''
   const isOn = (key: string) => config[key] === 'true'
   const filter = (kind: string) =>
-    new NameFilter(config[`${kind}.include.list`], config[`${kind}.exclude.list`])
+    new NameFilter(text(`${kind}.include.list`), text(`${kind}.exclude.list`))
   const placeholder = text('unavailable.value.placeholder')
   return {
     server: serverOf(config),
@@ -49,7 +79,18 @@ export function settingsOf(config: Config) {
     tables: filter('table'),
     columns: filter('column'),
     keyRules: keyRulesOf(config['message.key.columns']),
-    snapshotMode: text('snapshot.mode').replace('never', 'no_data'),
+    snapshotMode: text('snapshot.mode').replace('never', 'no_data').replace('exported', 'initial'),
+    overrides: new Map(
+      listIn(config[OVERRIDES]).map((table) => [
+        table.replaceAll('"', ''),
+        text(`${OVERRIDES}.${table}`),
+      ]),
+    ),
+    masks: Object.keys(config).flatMap((key) => (MASK_KEY.test(key) ? maskOf(key, text(key)) : [])),
+    identityRules: identityRulesOf(config['replica.identity.autoset.values']),
+    transactionTopic: isOn('provide.transaction.metadata')
+      ? `${text('topic.prefix')}.${text('topic.transaction')}`
+      : undefined,
     skipped: new Set(text('skipped.operations').split(',')),
     hasTombstones: isOn('tombstones.on.delete'),
     skipsUnchanged: isOn('skip.messages.without.change'),
@@ -68,6 +109,7 @@ export function settingsOf(config: Config) {
     adjustsFieldNames: text('field.name.adjustment.mode') === 'avro',
     heartbeatMs: Number(text('heartbeat.interval.ms')),
     heartbeatTopic: `${text('topic.heartbeat.prefix')}.${text('topic.prefix')}`,
+    heartbeatQuery: text('heartbeat.action.query'),
     maxBatchSize: Number(text('max.batch.size')),
   }
 }

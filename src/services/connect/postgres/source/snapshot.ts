@@ -5,6 +5,7 @@ import { CatchUp } from './catch-up.ts'
 import type { Batch, SourceContext } from './context.ts'
 import { EventBatch, instantOf, sourceOf, type Transaction } from './events.ts'
 import { NOTHING_SENT, type Offset, type PartOfTable, type Snapshot } from './offset.ts'
+import { overrideOf } from './select-override.ts'
 import type { ChangeStream } from './stream.ts'
 import type { Row } from './table.ts'
 import { fromOf, orChanged, readTable, rowOf } from './table-rows.ts'
@@ -34,7 +35,7 @@ export class SnapshotReader {
     this.#catalog = catalog
     this.#start = start
     const time = instantOf(Math.floor(source.clock.now()) * 1000)
-    this.#transaction = { id, time, commitLsn: start.lsn, previousLsn: null }
+    this.#transaction = { id, time, beginLsn: start.lsn, commitLsn: start.lsn, previousLsn: null }
     this.#done = start.sent?.tables ?? []
     this.#rows = start.sent?.rows ?? 0
   }
@@ -73,11 +74,15 @@ export class SnapshotReader {
     tables.sort((one, other) => isBegun(other) - isBegun(one))
     let [current] = tables
     if (current) show(current)
-    if (stream && sent) yield* stream.batches(new CatchUp(this.#catalog, lsn, sent, tables))
+    if (stream && sent)
+      yield* stream.batches(new CatchUp(this.#catalog, settings, lsn, sent, tables))
     try {
       let last: ListedTable | undefined
       for (current of tables.toReversed()) {
-        if ((await connection.query(`select ${fromOf(current)} limit 1`)).length === 0) continue
+        const from = fromOf(current, 'true', await overrideOf(this.#catalog, this.#source, current))
+        const rows = await connection.query(`select ${from} limit 1`)
+        await connection.query('rollback to unlocked')
+        if (rows.length === 0) continue
         last = current
         break
       }

@@ -7,6 +7,7 @@ import type { Offset, PartOfTransaction, Snapshot } from './offset.ts'
 import type { Message } from './pgoutput.ts'
 import { Relations } from './relations.ts'
 import type { Replication } from './replication.ts'
+import { TransactionMetadata } from './transaction-metadata.ts'
 
 /** An offset without records is stored at most this often. */
 const QUIET_INTERVAL_MS = 900
@@ -16,6 +17,7 @@ export class ChangeStream {
   readonly #source: SourceContext
   readonly #replication: Replication
   readonly #relations: Relations
+  readonly #metadata: TransactionMetadata | undefined
   /** Messages that were received, but lie beyond the end of a catch-up. */
   #ahead: Message[] | undefined
   #endLsn = Infinity
@@ -31,6 +33,8 @@ export class ChangeStream {
     this.#source = source
     this.#replication = replication
     this.#relations = new Relations(source, catalog)
+    const topic = source.settings.transactionTopic
+    this.#metadata = topic ? new TransactionMetadata(topic, from.transaction) : undefined
     this.#lsn = from.lsn
     this.#previousLsn = from.lsn
     this.#sent = from.transaction
@@ -43,9 +47,10 @@ export class ChangeStream {
     this.#endLsn = catchUp?.lsn ?? Infinity
     while (this.#lsn < this.#endLsn) {
       const changes = await this.#changesOf(await this.#take())
-      const events = new EventBatch(settings, clock.now())
+      const events = new EventBatch(settings, clock.now(), this.#metadata)
       for (const change of catchUp ? await catchUp.remove(changes) : changes)
         events.addChange(change)
+      this.#metadata?.endIfCommitted(events.records)
       const nowMs = clock.monotonicMs()
       if (settings.heartbeatMs > 0 && nowMs - heartbeatMs >= 0.9 * settings.heartbeatMs) {
         heartbeatMs = nowMs
@@ -59,7 +64,7 @@ export class ChangeStream {
   }
 
   #offset(snapshot: Snapshot | undefined): Offset {
-    const [lsn, transaction] = [this.#lsn, this.#sent]
+    const [lsn, transaction] = [this.#lsn, this.#sent && { ...this.#sent, ...this.#metadata?.sent }]
     return { lsn, ...(transaction && { transaction }), ...(snapshot && { snapshot }) }
   }
 
@@ -112,8 +117,15 @@ export class ChangeStream {
   #note(message: Exclude<Message, { kind: Change['operation'] }>): void {
     switch (message.kind) {
       case 'begin': {
-        const { id, commitLsn, us } = message
-        this.#transaction = { id, time: instantOf(us), commitLsn, previousLsn: this.#previousLsn }
+        const { id, lsn: beginLsn, commitLsn, us } = message
+        this.#transaction = {
+          id,
+          time: instantOf(us),
+          beginLsn,
+          commitLsn,
+          previousLsn: this.#previousLsn,
+        }
+        if (commitLsn === this.#sent?.commit_lsn) this.#metadata?.resume(this.#transaction)
         break
       }
       case 'origin':
@@ -123,6 +135,7 @@ export class ChangeStream {
         this.#relations.announce(message)
         break
       case 'commit':
+        if (this.#transaction !== undefined) this.#transaction.endLsn = message.endLsn
         this.#transaction = undefined
         this.#previousLsn = message.endLsn
         this.#advance(message.endLsn)

@@ -6,6 +6,7 @@ import { type Catalog, jsonRows, nameOf, sqlNameOf } from './catalog.ts'
 import { CopyReader } from './copy-reader.ts'
 import type { Order, PartOfTable } from './offset.ts'
 import { columnsOf, isAfter, orderOf, sortKeysOf } from './row-order.ts'
+import { overrideOf } from './select-override.ts'
 import { type Row, Table, type TableContext } from './table.ts'
 import type { ListedTable } from './tables.ts'
 
@@ -47,9 +48,9 @@ export function orChanged(error: unknown, table: ListedTable): unknown {
 }
 
 /** Returns what follows SELECT and its columns. */
-export function fromOf(table: ListedTable, condition = 'true'): string {
+export function fromOf(table: ListedTable, condition = 'true', override?: string): string {
   // Tables that inherit have their own changes, and so their own topics.
-  const name = `${table.isPartitioned ? '' : 'only '}${sqlNameOf(table)}`
+  const name = override ?? `${table.isPartitioned ? '' : 'only '}${sqlNameOf(table)}`
   return `from ${name} where (${table.published?.rowfilter ?? 'true'}) and ${condition}`
 }
 
@@ -85,7 +86,8 @@ export async function readTable(
   const indexes = sortKeys.map((key) =>
     selected.includes(key) ? selected.indexOf(key) : selected.push(key) - 1,
   )
-  const from = fromOf(listed, sent && isAfter(sortKeys, sent.through))
+  const override = await overrideOf(catalog, context, listed)
+  const from = fromOf(listed, sent && isAfter(sortKeys, sent.through), override)
   const orderBy = order ? `order by ${indexes.map((index) => index + 1).join(', ')}` : ''
   const command = `copy (select ${selected.join(', ')} ${from} ${orderBy}) to stdout`
   return {

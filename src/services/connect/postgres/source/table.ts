@@ -1,13 +1,14 @@
 import type { Data, Schema, StructSchema, Value } from '../../data/schema.ts'
 import { NO_DATA } from '../../data/schema.ts'
 import { ConnectError } from '../../errors.ts'
-import { type Column, nameOf, type TableDescription } from './catalog.ts'
+import { type Column, nameOf, namesOfColumn, type TableDescription } from './catalog.ts'
 import { envelopeOf } from './envelope.ts'
 import { HeaderWriter } from './header-writer.ts'
+import { masked, maskFor } from './masks.ts'
 import { keyColumnsOf } from './patterns.ts'
 import { type ColumnType, textual, UnconvertibleValue } from './types/column-type.ts'
 import { defaultOf } from './types/defaults.ts'
-import { columnTypeOf, placeholderOf, type TypeSettings } from './types/table.ts'
+import { columnTypeOf, placeholderOf, rootOf, type TypeSettings } from './types/table.ts'
 
 /** The text of each column: null for NULL, undefined for a TOAST value that has not changed. */
 export type Row = (string | null | undefined)[]
@@ -40,6 +41,7 @@ export class Table {
   readonly keyIndexes: readonly number[]
   /** The same for all columns that events have. */
   readonly usedIndexes: ReadonlySet<number>
+  readonly maskedIndexes = new Set<number>()
   readonly header: HeaderWriter
   readonly #context: TableContext
   readonly #keySchema: StructSchema | undefined
@@ -134,16 +136,17 @@ export class Table {
   #fieldOf(column: Column, index: number): Field[] {
     const { settings } = this.#context
     // Without a column of its key, different rows would share a key.
-    const type =
+    const clear =
       columnTypeOf(column.type, column.modifier, settings) ??
       (this.keyIndexes.includes(index) ? textual() : undefined)
-    if (type === undefined) {
+    if (clear === undefined) {
       const advice = settings.hasUnknownTypes ? '' : ' Try include.unknown.datatypes=true.'
       this.#context.warn(
         `The column ${this.#nameOf(index)} is left out, as events have no type for it.${advice}`,
       )
       return []
     }
+    const type = this.#masked(clear, column, index)
     const isOptional = type.schema.isOptional || !column.isRequired
     const defaultValue = defaultOf(column, column.defaultExpression, type)
     return [
@@ -154,9 +157,40 @@ export class Table {
         index,
         type,
         lossOf: type.lossOf,
-        whenNull: isOptional ? null : (defaultValue ?? type.zero),
+        whenNull: type.forNull ?? (isOptional ? null : (defaultValue ?? type.zero)),
       },
     ]
+  }
+
+  #masked(clear: ColumnType, column: Column, index: number): ColumnType {
+    const { masks, placeholder } = this.#context.settings
+    const mask = maskFor(masks, namesOfColumn(this.description, column))
+    if (mask === undefined) return clear
+    const {
+      type: { name },
+      modifier,
+    } = rootOf(column.type, column.modifier)
+    const maxLength = /^(var|bp)char$/.test(name) && modifier > 0 ? modifier - 4 : Infinity
+    const whole = { ...clear, unchanged: placeholderOf(clear, placeholder) }
+    const type = masked(whole, mask, maxLength)
+    if (type === whole) return clear
+    const subject = `The column ${this.#nameOf(index)}`
+    if (type === undefined) {
+      if (mask.kind !== 'truncate') {
+        throw new ConnectError(`${subject} has no text to mask. Put it into column.exclude.list.`)
+      }
+      this.#context.warn(`${subject} is not truncated, as it has neither text nor bytes.`)
+      return clear
+    }
+    // Masked keys would not tell rows apart, and the offsets of snapshots have the table's key.
+    if (this.keyIndexes.includes(index) || this.description.key.includes(column.name)) {
+      throw new ConnectError(
+        `${subject} is part of a key, which would show it. Take it out of column.mask and ` +
+          'column.truncate, or give the table another key.',
+      )
+    }
+    this.maskedIndexes.add(index)
+    return type
   }
 
   #nameOf(index: number): string {

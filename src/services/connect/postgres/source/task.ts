@@ -9,12 +9,15 @@ import type {
 import type { Connection } from '../connection.ts'
 import { AlteredColumns } from './altered-columns.ts'
 import { Catalog } from './catalog.ts'
+import { checkMasks } from './check-masks.ts'
 import type { Batch, SourceContext } from './context.ts'
+import { runHeartbeatAction } from './heartbeat-action.ts'
 import { monitor } from './monitor.ts'
 import { NOTHING_SENT, sourceOffsetOf } from './offset.ts'
 import { prepare, type StartPlan } from './prepare.ts'
 import { Progress } from './progress.ts'
 import { Replication } from './replication.ts'
+import { checkOverrides } from './select-override.ts'
 import { Sessions } from './sessions.ts'
 import { settingsOf } from './settings.ts'
 import { createSlot, dropSlot } from './slot.ts'
@@ -35,6 +38,9 @@ export const startPostgresSource: StartSource = async (context, offsets) => {
       warn: progress.warn,
     }
     const tables = await listTables(plan.connection, settings)
+    const catalog = new Catalog(plan.connection)
+    await checkMasks(catalog, ofTables, tables)
+    if (plan.willRead) await checkOverrides(catalog, ofTables, tables)
     const alteredColumns = new AlteredColumns(ofTables)
     await alteredColumns.checkAll(plan.connection, tables)
     const source = { clock: context.clock, sessions, progress, alteredColumns, ...ofTables }
@@ -129,6 +135,7 @@ class PostgresSource implements SourceTask {
     }
     if (reader !== undefined) yield* reader.batches(stream)
     progress.enter('streaming')
+    runHeartbeatAction(source).catch(this.#fail)
     yield* stream.batches()
   }
 

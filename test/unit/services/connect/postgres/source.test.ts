@@ -46,7 +46,13 @@ describe('the config of the Postgres source', () => {
     ['table.include.list', 'public.a)|(b'],
     ['message.key.columns', 'public.orders'],
     ['unavailable.value.placeholder', 'hex:xyz'],
-    ['plugin.name', 'decoderbufs'],
+    ['plugin.name', 'test_decoding'],
+    ['topic.prefix', ''],
+    ['table.whitelist', '('],
+    ['column.mask.with.some.chars', 'public.a.b'],
+    ['column.mask.hash.MD2.with.salt.x', 'public.a.b'],
+    ['replica.identity.autoset.values', 'public.a:FULL; drop table a'],
+    ['snapshot.select.statement.overrides', 'public.a'],
     ['signal.data.collection', 'public.signals'],
   ])('refuses %s=%j', (key, value) => {
     expect(validate({ ...CONFIG, [key]: value }).problems.map((each) => each.key)).toEqual([key])
@@ -63,6 +69,25 @@ describe('the config of the Postgres source', () => {
       'schema.history.internal.kafka.topic': 'schema-changes',
     })
     expect(problems).toEqual([])
+  })
+
+  it('reads the older names of keys and modes, unless the present ones are set', () => {
+    const older = {
+      'database.server.name': 'old',
+      'heartbeat.topics.prefix': 'beats',
+      'table.whitelist': 'public.a',
+      'column.blacklist': 'public.a.b',
+      'plugin.name': 'wal2json',
+      'snapshot.mode': 'exported',
+    }
+    const { heartbeatTopic, snapshotMode, tables, columns } = settingsWith({
+      ...older,
+      'topic.prefix': '',
+    })
+    expect([heartbeatTopic, snapshotMode]).toEqual(['beats.old', 'initial'])
+    expect(['public.a', 'public.b'].map((name) => tables.has(name))).toEqual([true, false])
+    expect(columns.has('public.a.b')).toBe(false)
+    expect(settingsWith(older).prefix).toBe('shop')
   })
 
   it('refuses an include list together with an exclude list', () => {

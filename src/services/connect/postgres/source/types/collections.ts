@@ -75,8 +75,8 @@ export function hstore({ hstoreMode, placeholder }: Settings): ColumnType {
   }
 }
 
-/** Debezium's text of an hstore has its keys in the order of a `java.util.HashMap`. */
-function inOrderOfJava<Entry extends [string, unknown]>(entries: Entry[]): Entry[] {
+/** Debezium has the keys of maps, such as an hstore, in the order of a `java.util.HashMap`. */
+export function inOrderOfJava<Entry extends [string, unknown]>(entries: Entry[]): Entry[] {
   let buckets = 16
   while (entries.length > 0.75 * buckets) buckets *= 2
   const bucketOf = (key: string) => {

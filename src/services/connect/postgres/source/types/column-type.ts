@@ -10,6 +10,8 @@ export interface ColumnType {
   readonly zero: Value
   /** What stands for an unchanged TOAST value, if the schema alone does not tell. */
   readonly unchanged?: Value | undefined
+  /** What a mask puts in place of NULL. */
+  readonly forNull?: Value
   /** Returns what `read` loses of this value, if anything, and what would keep it. */
   readonly lossOf?: ((text: string) => string | undefined) | undefined
 }

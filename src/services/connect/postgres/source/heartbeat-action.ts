@@ -1,0 +1,29 @@
+import { errorText } from '../../../../base/error-text.ts'
+import { pause } from '../../../../env/pause.ts'
+import { sqlStateOf } from '../failures.ts'
+import type { SourceContext } from './context.ts'
+
+/** Runs `heartbeat.action.query` on a connection of its own, so that no change waits for it. */
+export async function runHeartbeatAction({
+  settings,
+  sessions,
+  clock,
+  warn,
+}: SourceContext): Promise<void> {
+  const { heartbeatQuery, heartbeatMs } = settings
+  if (heartbeatQuery === '' || heartbeatMs === 0) return
+  const connection = await sessions.open({ settings: { statement_timeout: '60s' } })
+  await connection.query('reset search_path; reset row_security; reset timezone')
+  let hasFailed = false
+  for (;;) {
+    try {
+      await connection.query(heartbeatQuery)
+    } catch (error) {
+      if (sqlStateOf(error) === undefined) throw error
+      if (!hasFailed) warn(`heartbeat.action.query has failed. ${errorText(error)}`)
+      hasFailed = true
+      await connection.query('rollback')
+    }
+    await pause(clock, heartbeatMs)
+  }
+}
