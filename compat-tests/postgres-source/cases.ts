@@ -43,6 +43,7 @@ export const CASES: Readonly<Record<string, Config>> = {
     'decimal.handling.mode': 'double',
     'time.precision.mode': 'connect',
     'binary.handling.mode': 'base64',
+    'signal.data.collection': 'public.signals',
   },
   micros: {
     ...tables('times', 'far', 'texts'),

@@ -45,5 +45,3 @@ update "Odd one"."1 tä$ble-x" set "a.b" = 'changed';
 
 update masked set id = 4 where id = 1;
 update masked set tiny = 'p' where id = 2;
-
-insert into the_end values (2);

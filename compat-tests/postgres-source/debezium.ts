@@ -83,6 +83,20 @@ try {
   process.kill(debezium.pid, 'SIGSTOP')
   for (const transaction of changes) await server.query(transaction)
   process.kill(debezium.pid, 'SIGCONT')
+  await server.query(
+    `insert into signals values ('1', 'execute-snapshot', '{"data-collections": ["public.numbers"]}')`,
+  )
+  for (const prefix of ['ours', 'theirs']) {
+    await until(
+      `the incremental snapshot of ${prefix}`,
+      async () => {
+        const records = await worker.read(`${prefix}_doubles.public.numbers`)
+        return records.at(-1)?.value?.includes('"snapshot":"incremental"')
+      },
+      180_000,
+    )
+  }
+  await server.query('insert into the_end values (2)')
   await untilEnd(2)
 
   for (const name of Object.keys(CASES)) {
@@ -95,7 +109,8 @@ try {
         withEvents(await worker.read(prefix + table)).map((record) => comparable(record, prefix))
       ok(tablesOf(ours).length >= 4)
       deepEqual(tablesOf(ours), tablesOf(theirs))
-      for (const table of tablesOf(ours)) {
+      // Debezium may still be writing its watermarks into the table of signals.
+      for (const table of tablesOf(ours).filter((each) => each !== '.public.signals')) {
         const own = await read(ours, table)
         // Debezium's producer keeps no order between topics.
         const other = await until(`Debezium has sent ${table}`, async () => {

@@ -5,6 +5,7 @@ import { runChecks } from './harness.ts'
 import { interruptionChecks } from './interruptions.ts'
 import { mistakeChecks } from './mistakes.ts'
 import { optionChecks } from './options.ts'
+import { signalChecks } from './signals.ts'
 import { tlsChecks } from './tls.ts'
 import { valueChecks } from './values.ts'
 
@@ -13,7 +14,14 @@ const server = await startPostgres({ fsync: 'off', autovacuum: 'off' })
 try {
   await runChecks(
     server,
-    { ...interruptionChecks, ...valueChecks, ...optionChecks, ...tlsChecks, ...mistakeChecks },
+    {
+      ...interruptionChecks,
+      ...valueChecks,
+      ...optionChecks,
+      ...signalChecks,
+      ...tlsChecks,
+      ...mistakeChecks,
+    },
     process.argv[2],
   )
 } finally {

@@ -169,5 +169,7 @@ create table masked (
 insert into masked values (1, 'a', 'bä€😀', 'c', 'dä😀', 'efghi', 'j', 'klmno'),
   (2, null, null, '', null, null, null, null), (3, '', repeat('x', 70000), '', '', 'ä😀b', '', '');
 
+create table signals (id text primary key, type text not null, data text);
+
 create table the_end (id int primary key);
 insert into the_end values (1);

@@ -149,6 +149,13 @@ export class Catalog {
     return { oid, schema, name, columns, key: key?.columns ?? [], isKeyTotal, ancestors }
   }
 
+  /** Returns a test of whether a transaction has ended, for all queries from now on. */
+  async visibility(): Promise<(id: number) => boolean> {
+    const [row] = await this.connection.query('select pg_current_snapshot() as ids')
+    const [, next = 0, ...running] = (row?.['ids']?.match(/\d+/g) ?? []).map((id) => +id >>> 0)
+    return (id) => ((next - id) | 0) > 0 && !running.includes(id)
+  }
+
   async typeOf(oid: number): Promise<SqlType> {
     const known = this.#builtIn.get(oid)
     if (known !== undefined) return known

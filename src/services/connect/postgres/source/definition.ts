@@ -71,6 +71,10 @@ const KEYS: readonly ConfigKey[] = [
   ),
   textKey(OVERRIDES, null, 'Each schema.table that has its own SELECT for snapshots.'),
   textKey(`${OVERRIDES}.*`, null, 'The SELECT for that table.'),
+  textKey('signal.data.collection', null, 'The schema.table whose new rows ask for snapshots.'),
+  key('incremental.snapshot.chunk.size', 'INT', '1024', 'The rows that they read at once.', {
+    min: 1,
+  }),
   textKey('column.mask.*', null, 'Patterns for each schema.table.column to mask.'),
   textKey('column.truncate.*', null, 'Patterns for each schema.table.column to shorten.'),
   textKey('replica.identity.autoset.values', null, 'As in public.a:FULL,public.b:INDEX name.'),
@@ -119,8 +123,6 @@ const KEYS: readonly ConfigKey[] = [
   ...[...OLDER_NAMES].map(([name, older]) => textKey(older, null, `The older name of ${name}.`)),
 ]
 
-const NO_SIGNALS = { advice: 'for a new snapshot, stop the connector and reset its offsets' }
-
 export const postgresSource: ConnectorDefinition = {
   className: 'io.debezium.connector.postgresql.PostgresConnector',
   type: 'source',
@@ -147,13 +149,18 @@ export const postgresSource: ConnectorDefinition = {
     'slot.retry.delay.ms',
     'retriable.restart.connector.wait.ms',
     'database.tcpKeepAlive',
+    'signal.poll.interval.ms',
+    // Incremental snapshots write no watermarks, and always follow changes of schema.
+    'read.only',
+    'incremental.snapshot.watermarking.strategy',
+    'incremental.snapshot.allow.schema.changes',
   ],
   unsupported: {
     'database.initial.statements': { advice: 'use ALTER ROLE … SET' },
     'table.ignore.builtin': { only: 'true' },
     'extended.headers.enabled': { only: 'false' },
-    'signal.*': NO_SIGNALS,
-    'incremental.snapshot.*': NO_SIGNALS,
+    'signal.enabled.channels': { only: 'source', advice: 'insert signals into a table' },
+    'signal.*': { advice: 'insert signals into the table of signal.data.collection' },
     'notification.*': { advice: 'the status of the task shows its progress' },
     'snapshot.include.collection.list': { advice: 'a snapshot has all captured tables' },
     'snapshot.locking.mode': { only: 'none' },

@@ -43,6 +43,9 @@ export function instantOf(us: number): Instant {
   return { ms: Math.floor(us / 1000), us, ns: BigInt(us) * 1000n }
 }
 
+/** An incremental snapshot has no transaction. */
+type Moment = Pick<Transaction, 'time' | 'previousLsn' | 'origin'> & { readonly id: number | null }
+
 /** A row of a snapshot. */
 type Read = { readonly after: Row }
 
@@ -61,6 +64,13 @@ export class EventBatch {
 
   addRead(table: Table, row: Row, source: Value): void {
     this.#add(table, table.keyOf(row), 'r', { after: row }, source)
+  }
+
+  /** Adds rows of an incremental snapshot, which are as they were at `lsn`. */
+  addChunk(table: Table, rows: Iterable<Row>, lsn: number): void {
+    const moment = { id: null, time: this.#now, previousLsn: lsn }
+    const source = sourceOf(this.#settings, table, moment, lsn, 'incremental')
+    for (const row of rows) this.addRead(table, row, source)
   }
 
   addChange(change: Change): void {
@@ -136,7 +146,7 @@ export class EventBatch {
 export function sourceOf(
   settings: Settings,
   { description }: Table,
-  { id, time, previousLsn, origin }: Transaction,
+  { id, time, previousLsn, origin }: Moment,
   lsn: number,
   snapshot: string,
 ): Value {
@@ -153,7 +163,7 @@ export function sourceOf(
     description.schema,
     description.name,
     id,
-    lsn,
+    id === null ? null : lsn,
     null,
     origin?.name ?? null,
     origin?.lsn ?? null,

@@ -9,6 +9,8 @@ export type Offset = {
   readonly transaction?: PartOfTransaction
   /** Present until all tables are read. Changes have been sent only for the rows that it covers. */
   readonly snapshot?: Snapshot
+  /** Present while tables that signals have asked for are not read. */
+  readonly incremental?: Incremental
 }
 
 /** How much of the next transaction has been sent. Several changes can share one position. */
@@ -39,6 +41,23 @@ export type Order = {
 /** The rows of a table up to a place in an order. */
 export type PartOfTable = Order & { readonly table: number; readonly through: readonly string[] }
 
+export type Incremental = { readonly tables: readonly RequestedTable[]; readonly paused?: true }
+
+export type RequestedTable = {
+  readonly table: number
+  readonly filter?: string
+  readonly rows?: number
+  readonly range?: KeyRange
+  /** The new keys of rows whose changes have lacked their large values. */
+  readonly moved?: readonly (readonly string[])[]
+}
+
+/** The keys after `through` and up to `last`, which is missing for an empty table. */
+export type KeyRange = Omit<Order, 'by'> & {
+  readonly through?: readonly string[]
+  readonly last?: readonly string[]
+}
+
 export const NOTHING_SENT: Snapshot = { rows: 0, tables: [] }
 
 const VERSION = 1
@@ -65,6 +84,7 @@ export function storedOffsetOf(prefix: string, all: readonly SourceOffset[]): Of
 type Check = (value: Json | undefined) => boolean
 
 const isCount: Check = (value) => Number.isSafeInteger(value) && Number(value) >= 0
+const isTrue: Check = (value) => value === true
 const isText: Check = (value) => typeof value === 'string' && !value.includes('\0')
 const orMissing =
   (check: Check): Check =>
@@ -89,6 +109,21 @@ const isPartOfTable = objectOf({
   through: listOf(isText),
 })
 
+const isRequestedTable = objectOf({
+  table: isCount,
+  filter: orMissing(isText),
+  rows: orMissing(isCount),
+  range: orMissing(
+    objectOf({
+      columns: listOf(isText),
+      types: listOf(isText),
+      through: orMissing(listOf(isText)),
+      last: orMissing(listOf(isText)),
+    }),
+  ),
+  moved: orMissing(listOf(listOf(isText))),
+})
+
 function isOffset(value: Json): value is Offset {
   return objectOf({
     lsn: isCount,
@@ -105,8 +140,11 @@ function isOffset(value: Json): value is Offset {
         rows: isCount,
         tables: listOf(isCount),
         part: orMissing(isPartOfTable),
-        all_deletes: orMissing((value) => value === true),
+        all_deletes: orMissing(isTrue),
       }),
+    ),
+    incremental: orMissing(
+      objectOf({ tables: listOf(isRequestedTable), paused: orMissing(isTrue) }),
     ),
   })(value)
 }

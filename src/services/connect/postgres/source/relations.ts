@@ -118,9 +118,7 @@ export class Relations {
   /** The log has a commit a moment before other sessions see what it did to the catalog. */
   async #untilVisible(id: number): Promise<void> {
     for (let round = 0; round < MAX_VISIBLE_RETRIES; round++) {
-      const [row] = await this.#catalog.connection.query('select pg_current_snapshot() as ids')
-      const [, next = 0, ...running] = (row?.['ids']?.match(/\d+/g) ?? []).map((id) => +id >>> 0)
-      if (((next - id) | 0) > 0 && !running.includes(id)) return
+      if ((await this.#catalog.visibility())(id)) return
       await pause(this.#source.clock, VISIBLE_RETRY_MS)
     }
   }

@@ -7,6 +7,7 @@ import { CopyReader } from './copy-reader.ts'
 import { decode, lsnText, type Message, statusUpdate } from './pgoutput.ts'
 
 const STATUS_INTERVAL_MS = 1_000
+const URGENT_MS = 5
 const SHORTEST_INTERVAL_MS = 20
 
 /** The stream of a slot. It stays alive however long nobody takes its messages. */
@@ -44,9 +45,11 @@ export class Replication {
     return replication
   }
 
-  /** Resolves at least once a second, with a keepalive if there is nothing else. */
-  async take(most: number): Promise<Message[]> {
-    const messages = await this.#reader.take(most)
+  /** Resolves within a second, or soon if it is urgent, with a keepalive if there is nothing else. */
+  async take(most: number, isUrgent: boolean): Promise<Message[]> {
+    const ask = () => this.#sendStatus(true)
+    const timer = isUrgent ? this.#source.clock.after(URGENT_MS, ask) : undefined
+    const messages = await this.#reader.take(most).finally(() => timer?.cancel())
     if (messages === undefined) throw new RetriableError('PostgreSQL has ended the replication')
     return messages
   }

@@ -110,6 +110,8 @@ export function settingsOf(config: Config) {
     heartbeatMs: Number(text('heartbeat.interval.ms')),
     heartbeatTopic: `${text('topic.heartbeat.prefix')}.${text('topic.prefix')}`,
     heartbeatQuery: text('heartbeat.action.query'),
+    signalTable: config['signal.data.collection']?.replaceAll('"', ''),
+    chunkSize: Number(text('incremental.snapshot.chunk.size')),
     maxBatchSize: Number(text('max.batch.size')),
   }
 }
@@ -120,5 +122,6 @@ const NEVER_CAPTURED = new Set(['ottla_connect_offsets', 'spatial_ref_sys'])
 export function captures(settings: Settings, table: { schema: string; name: string }): boolean {
   const { schema, name } = table
   if (NEVER_CAPTURED.has(name)) return false
+  if (`${schema}.${name}` === settings.signalTable) return true
   return settings.schemas.has(schema) && settings.tables.has(`${schema}.${name}`)
 }

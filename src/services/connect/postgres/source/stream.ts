@@ -3,6 +3,7 @@ import type { Catalog } from './catalog.ts'
 import type { CatchUp } from './catch-up.ts'
 import type { Batch, SourceContext } from './context.ts'
 import { type Change, EventBatch, instantOf, type Transaction } from './events.ts'
+import { IncrementalSnapshot } from './incremental/incremental-snapshot.ts'
 import type { Offset, PartOfTransaction, Snapshot } from './offset.ts'
 import type { Message } from './pgoutput.ts'
 import { Relations } from './relations.ts'
@@ -14,6 +15,7 @@ const QUIET_INTERVAL_MS = 900
 
 /** Turns the messages of a slot into batches, from an offset on. */
 export class ChangeStream {
+  readonly incremental: IncrementalSnapshot
   readonly #source: SourceContext
   readonly #replication: Replication
   readonly #relations: Relations
@@ -33,6 +35,7 @@ export class ChangeStream {
     this.#source = source
     this.#replication = replication
     this.#relations = new Relations(source, catalog)
+    this.incremental = new IncrementalSnapshot(source, catalog, from)
     const topic = source.settings.transactionTopic
     this.#metadata = topic ? new TransactionMetadata(topic, from.transaction) : undefined
     this.#lsn = from.lsn
@@ -46,18 +49,22 @@ export class ChangeStream {
     let [yieldedLsn, yieldedMs, heartbeatMs] = [this.#lsn, -Infinity, -Infinity]
     this.#endLsn = catchUp?.lsn ?? Infinity
     while (this.#lsn < this.#endLsn) {
-      const changes = await this.#changesOf(await this.#take())
+      const chunkLsn = catchUp ? undefined : await this.incremental.read()
+      const isThere = chunkLsn !== undefined && chunkLsn <= this.#lsn
+      const changes = isThere ? [] : await this.#changesOf(await this.#take(chunkLsn !== undefined))
+      await this.incremental.follow(changes)
       const events = new EventBatch(settings, clock.now(), this.#metadata)
       for (const change of catchUp ? await catchUp.remove(changes) : changes)
         events.addChange(change)
       this.#metadata?.endIfCommitted(events.records)
+      const hasChunk = this.incremental.send(events, this.#lsn)
       const nowMs = clock.monotonicMs()
       if (settings.heartbeatMs > 0 && nowMs - heartbeatMs >= 0.9 * settings.heartbeatMs) {
         heartbeatMs = nowMs
         events.addHeartbeat()
       }
       const isDue = this.#lsn > yieldedLsn && nowMs - yieldedMs >= QUIET_INTERVAL_MS
-      if (events.records.length === 0 && !isDue) continue
+      if (events.records.length === 0 && !isDue && !hasChunk) continue
       ;[yieldedLsn, yieldedMs] = [this.#lsn, nowMs]
       yield { records: events.records, offset: this.#offset(catchUp?.sent) }
     }
@@ -65,13 +72,18 @@ export class ChangeStream {
 
   #offset(snapshot: Snapshot | undefined): Offset {
     const [lsn, transaction] = [this.#lsn, this.#sent && { ...this.#sent, ...this.#metadata?.sent }]
-    return { lsn, ...(transaction && { transaction }), ...(snapshot && { snapshot }) }
+    return {
+      lsn,
+      ...(transaction && { transaction }),
+      ...(snapshot && { snapshot }),
+      ...this.incremental.sent,
+    }
   }
 
-  async #take(): Promise<Message[]> {
+  async #take(isUrgent: boolean): Promise<Message[]> {
     const lsn = this.#endLsn
     const messages =
-      this.#ahead ?? (await this.#replication.take(this.#source.settings.maxBatchSize))
+      this.#ahead ?? (await this.#replication.take(this.#source.settings.maxBatchSize, isUrgent))
     const end = messages.findIndex((each) => each.kind === 'begin' && each.commitLsn >= lsn)
     this.#ahead = end === -1 ? undefined : messages.splice(end)
     return end === -1 ? messages : [...messages, { kind: 'keepalive', lsn, wantsAnswer: false }]

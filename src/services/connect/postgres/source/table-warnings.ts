@@ -23,6 +23,7 @@ export function warningsOf(
   const unpublished = new Set(unpublishedOf(captured, all))
   const followed = rootsOf(captured.filter((table) => table.published !== null))
   const { pubinsert, pubupdate, pubdelete } = publication
+  const { signalTable } = settings
   const about = (tables: readonly ListedTable[], text: (names: string) => string) =>
     tables.length === 0 ? [] : [text(namesOf(tables))]
   const unmatched = settings.tables.included.filter(
@@ -59,6 +60,9 @@ export function warningsOf(
             'Put them into column.exclude.list, or in PostgreSQL 18 give the publication ' +
             'publish_generated_columns = stored.',
         ]),
+    ...(signalTable === undefined || captured.some((table) => nameOf(table) === signalTable)
+      ? []
+      : [`There is no table ${signalTable} for signal.data.collection, as SCHEMA.TABLE.`]),
     ...unmatched
       .slice(0, MAX_NAMES)
       .map(({ text }) => `No table matches ${text} of table.include.list, as SCHEMA.TABLE.`),

@@ -133,7 +133,9 @@ class PostgresSource implements SourceTask {
     if (plan.slotLsn === undefined) {
       yield { records: [], offset: reader ? { snapshot: NOTHING_SENT, ...from } : from }
     }
-    if (reader !== undefined) yield* reader.batches(stream)
+    for await (const { records, offset } of reader?.batches(stream) ?? []) {
+      yield { records, offset: offset && { ...offset, ...stream.incremental.sent } }
+    }
     progress.enter('streaming')
     runHeartbeatAction(source).catch(this.#fail)
     yield* stream.batches()

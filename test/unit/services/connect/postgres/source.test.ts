@@ -53,7 +53,7 @@ describe('the config of the Postgres source', () => {
     ['column.mask.hash.MD2.with.salt.x', 'public.a.b'],
     ['replica.identity.autoset.values', 'public.a:FULL; drop table a'],
     ['snapshot.select.statement.overrides', 'public.a'],
-    ['signal.data.collection', 'public.signals'],
+    ['signal.enabled.channels', 'source,kafka'],
   ])('refuses %s=%j', (key, value) => {
     expect(validate({ ...CONFIG, [key]: value }).problems.map((each) => each.key)).toEqual([key])
   })

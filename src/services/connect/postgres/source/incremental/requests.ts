@@ -1,0 +1,68 @@
+import { shortened } from '../../../plugins/values.ts'
+import type { Connection } from '../../connection.ts'
+import { nameOf } from '../catalog.ts'
+import type { Incremental, RequestedTable } from '../offset.ts'
+import { captures } from '../settings.ts'
+import type { Row, TableContext } from '../table.ts'
+import { type ListedTable, listTables } from '../tables.ts'
+import { type Selection, selectionOf } from './signals.ts'
+
+/** Of the tables that wait, as JSON. Every offset has them. */
+const MAX_WAITING_LENGTH = 65_536
+
+/** Returns what is to be read after a signal. One that cannot be followed gives a warning. */
+export async function afterSignal(
+  state: Incremental,
+  [id, type, data]: Row,
+  connection: Connection,
+  { settings, warn }: TableContext,
+): Promise<Incremental> {
+  const { tables } = state
+  if (type === 'pause-snapshot') return tables.length === 0 ? state : { tables, paused: true }
+  if (type === 'resume-snapshot') return { tables }
+  // A Debezium on the same database writes these.
+  if (type?.startsWith('snapshot-window-')) return state
+  try {
+    if (type !== 'execute-snapshot' && type !== 'stop-snapshot') {
+      throw new SyntaxError(`its type ${JSON.stringify(type)} is not supported`)
+    }
+    const selection = selectionOf(data || '{}')
+    const all = (await listTables(connection, settings)).filter(
+      (table) =>
+        table.published !== null &&
+        captures(settings, table) &&
+        nameOf(table) !== settings.signalTable,
+    )
+    const chosen = chosenOf(selection, all)
+    if (type === 'stop-snapshot') {
+      const stopped = new Set(chosen.map(({ table }) => table))
+      const left = tables.filter(({ table }) => stopped.size > 0 && !stopped.has(table))
+      return left.length === 0 ? { tables: [] } : { ...state, tables: left }
+    }
+    if (chosen.length === 0) throw new SyntaxError('it has no data-collections')
+    const more = [...tables, ...chosen]
+    if (JSON.stringify(more).length <= MAX_WAITING_LENGTH) return { ...state, tables: more }
+    throw new SyntaxError('too many tables wait for their snapshots')
+  } catch (error) {
+    if (!(error instanceof SyntaxError)) throw error
+    warn(
+      `The signal ${JSON.stringify(shortened(`${id}`))} is ignored: ${shortened(error.message)}.`,
+    )
+    return state
+  }
+}
+
+function chosenOf(
+  { tables, conditions }: Selection,
+  all: readonly ListedTable[],
+): RequestedTable[] {
+  for (const pattern of [...tables, ...conditions.map(({ table }) => table)]) {
+    if (all.some((table) => pattern.matches(nameOf(table)))) continue
+    throw new SyntaxError(`${JSON.stringify(pattern.text)} matches no table whose changes are sent`)
+  }
+  const chosen = tables.flatMap((pattern) => all.filter((table) => pattern.matches(nameOf(table))))
+  return [...new Set(chosen)].map((listed) => {
+    const filter = conditions.find(({ table }) => table.matches(nameOf(listed)))?.filter
+    return { table: listed.oid, ...(filter && { filter }) }
+  })
+}
