@@ -30,6 +30,7 @@ const LOSSES = [
   ['time', '01:00:00.123', '01:00:00.1234'],
   ['timestamp[]', '{2020-01-01,NULL}', '{NULL,2020-01-01 00:00:00.000001}'],
   ['numeric', '-0.012500000000000000000', '9007199254740993'],
+  ['polygon', '(0,0),(1,1)', '(0,0),(1,1),(0,0)'],
   ['money', '12.34', '90071992547409931.01'],
 ]
 
@@ -60,16 +61,16 @@ export const valueChecks: Checks = {
   },
 
   async 'the header names what is NULL, unchanged, unconverted or absent'(pipeline) {
-    await pipeline.sql(`create table t (id serial primary key, n numeric(5) default 7, list numeric(9,2)[]);
+    await pipeline.sql(`create table t (id serial primary key, n numeric(5) default 7, list numeric(9,2)[] not null);
       alter table t alter list set storage external;
-      insert into t values (1, 1, array_fill(1, '{3000}')), (2, null, null), (3, 'NaN', null)`)
+      insert into t values (1, 1, array_fill(1, '{3000}')), (2, null, '{}'), (3, 'NaN', '{}')`)
     await pipeline.start()
     deepEqual(await headersAfter(pipeline), [{}, { null: ['n'] }, { unconverted: ['n'] }])
     const changes = `update t set n = null where id = 1; update t set id = 4, n = 1 where id = 1;
       alter table t replica identity full; delete from t where id = 2`
     deepEqual(await headersAfter(pipeline, changes), [
       { null: ['n'], unchanged: ['list'] },
-      { beforeOnly: ['id'] },
+      { beforeOnly: ['id'], beforeAbsent: ['n', 'list'] },
       { unchanged: ['list'] },
       { beforeNull: ['n'] },
     ])

@@ -19,4 +19,6 @@ export interface ColumnsHeader {
   readonly beforeNull?: readonly string[]
   /** The only fields of `before` that have real values. */
   readonly beforeOnly?: readonly string[]
+  /** All its others, which tells them from fields that a transform has added. */
+  readonly beforeAbsent?: readonly string[]
 }

@@ -15,7 +15,8 @@ const STYLE = { hasNumericDecimals: false, replacesNullWithDefault: false }
 
 /** Writes the header that tells real values from Debezium's stand-ins, for the events of a table. */
 export class HeaderWriter {
-  readonly #fields: readonly Field[]
+  /** Each with a comma and its name in JSON. */
+  readonly #fields: readonly (Field & { readonly item: string })[]
   /** The members that all new rows have. Each member begins with a comma. */
   readonly #ofTable: string
   /** An empty header says that a default, or a null array, is no stand-in. */
@@ -24,8 +25,8 @@ export class HeaderWriter {
   #lastHeaders = NO_HEADERS
 
   constructor(fields: readonly Field[], keyIndexes: readonly number[]) {
-    this.#fields = fields
-    const others = fields.filter(({ index }) => !keyIndexes.includes(index))
+    this.#fields = fields.map((field) => ({ item: `,${JSON.stringify(field.name)}`, ...field }))
+    const others = this.#fields.filter(({ index }) => !keyIndexes.includes(index))
     const generated = others.filter(({ column }) => column.isSnapshotOnly)
     const initial = others.flatMap((field) => {
       const json = initialOf(field)
@@ -35,7 +36,7 @@ export class HeaderWriter {
       schema.defaultValue !== undefined || (schema.isOptional && schema.type === 'array')
     this.#whenEmpty = others.some(isInDoubt) ? headersWith('') : NO_HEADERS
     this.#ofTable =
-      member('snapshotOnly', generated.map(item).join('')) +
+      member('snapshotOnly', generated.map(({ item }) => item).join('')) +
       (initial.length === 0 ? '' : `,"initial":{${initial.join()}}`)
   }
 
@@ -47,9 +48,9 @@ export class HeaderWriter {
     for (let at = 0; at < values.length; at++) {
       const field = this.#fields[at]!
       const text = row[field.index]
-      if (text === undefined) unchanged += item(field)
-      else if (text === null) nulls += hidesNull(field) ? item(field) : ''
-      else if (values[at] === null) unconverted += item(field)
+      if (text === undefined) unchanged += field.item
+      else if (text === null) nulls += hidesNull(field) ? field.item : ''
+      else if (values[at] === null) unconverted += field.item
     }
     const ofRow = member('null', nulls) + member('unchanged', unchanged)
     return ofRow + member('unconverted', unconverted) + this.#ofTable
@@ -58,13 +59,20 @@ export class HeaderWriter {
   /** The same for an old row. `identity` is as in `Change`. */
   ofBefore(row: Row, values: readonly Value[], identity: ReadonlySet<number> | undefined): string {
     const isReal = ({ index }: Field) => row[index] !== undefined && (identity?.has(index) ?? true)
-    const real = this.#fields.filter(isReal).map(({ name }) => name)
-    const nulls = this.#fields.filter(
-      (field, at) =>
-        hidesNull(field) && isReal(field) && (row[field.index] === null || values[at] === null),
-    )
-    const only = real.length === values.length ? '' : `,"beforeOnly":${JSON.stringify(real)}`
-    return member('beforeNull', nulls.map(item).join('')) + only
+    let real = ''
+    let absent = ''
+    let nulls = ''
+    for (const [at, field] of this.#fields.entries()) {
+      if (!isReal(field)) {
+        absent += field.item
+        continue
+      }
+      real += field.item
+      if (hidesNull(field) && (row[field.index] === null || values[at] === null))
+        nulls += field.item
+    }
+    const only = absent === '' ? '' : `,"beforeOnly":[${real.slice(1)}]`
+    return member('beforeNull', nulls) + only + member('beforeAbsent', absent)
   }
 
   headersOf(members: string): readonly Header[] {
@@ -79,10 +87,6 @@ export class HeaderWriter {
 
 function headersWith(members: string): Header[] {
   return [{ key: COLUMNS_HEADER, data: { schema: STRING, value: `{${members.slice(1)}}` } }]
-}
-
-function item({ name }: Field): string {
-  return `,${JSON.stringify(name)}`
 }
 
 function member(name: keyof ColumnsHeader, items: string): string {

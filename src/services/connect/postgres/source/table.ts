@@ -98,7 +98,7 @@ export class Table {
         else values[at] = text === undefined ? this.#unchanged(field) : this.#read(field, text)
       } catch (error) {
         if (!(error instanceof UnconvertibleValue)) throw error
-        values[at] = this.#insteadOf(field, error)
+        values[at] = this.#insteadOf(field, error, text === undefined)
       }
     }
     return values
@@ -122,15 +122,21 @@ export class Table {
     )
   }
 
-  #insteadOf({ index, schema }: Field, { message }: UnconvertibleValue): null {
+  #insteadOf(
+    { index, schema, type }: Field,
+    { message }: UnconvertibleValue,
+    isUnchanged: boolean,
+  ): Value {
     const { conversionFailureMode } = this.#context.settings
     const fact = `The column ${this.#nameOf(index)} has ${message}.`
-    if (conversionFailureMode === 'fail' || !schema.isOptional) {
+    if (conversionFailureMode === 'fail' || !(schema.isOptional || isUnchanged)) {
       throw new ConnectError(`${fact} Change that, or put the column into column.exclude.list.`)
     }
-    if (conversionFailureMode === 'warn')
-      this.#context.warn(`${fact} Events have null in its place.`)
-    return null
+    if (conversionFailureMode === 'warn' || !schema.isOptional) {
+      const standIn = schema.isOptional ? 'null' : 'zero or an empty value'
+      this.#context.warn(`${fact} Events have ${standIn} in its place.`)
+    }
+    return schema.isOptional ? null : type.zero
   }
 
   #fieldOf(column: Column, index: number): Field[] {

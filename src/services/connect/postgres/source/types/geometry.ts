@@ -1,6 +1,14 @@
 /** The shapes of PostgreSQL and of PostGIS, which Debezium sends in Well-Known Binary. */
 import type { Value } from '../../../data/schema.ts'
-import { type ColumnType, columnType, mapOf, optional, plain, struct } from './column-type.ts'
+import {
+  type ColumnType,
+  columnType,
+  lossy,
+  mapOf,
+  optional,
+  plain,
+  struct,
+} from './column-type.ts'
 
 const PREFIX = 'io.debezium.data.geometry.'
 const [POINT_CODE, LINE_STRING_CODE, POLYGON_CODE] = [1, 2, 3]
@@ -65,10 +73,13 @@ function box(text: string): Value {
   return polygonOf([x1, y1, x1, y2, x2, y2, x2, y1, x1, y1], 'box')
 }
 
+function isClosed(ring: readonly number[]): boolean {
+  return ring[0] === ring.at(-2) && ring[1] === ring.at(-1)
+}
+
 function polygon(text: string): Value {
   const ring = numbersOf(text)
-  const isClosed = ring[0] === ring.at(-2) && ring[1] === ring.at(-1)
-  return polygonOf(isClosed ? ring : ring.concat(ring.slice(0, 2)), 'polygon')
+  return polygonOf(isClosed(ring) ? ring : ring.concat(ring.slice(0, 2)), 'polygon')
 }
 
 function circle(text: string): Value {
@@ -95,7 +106,9 @@ export const SHAPES: Readonly<Record<string, ColumnType>> = {
   path: alwaysOptional(GEOMETRY, (text) =>
     lineOf(numbersOf(text), { type: 'path', closed: `${text.startsWith('(')}` }),
   ),
-  polygon: alwaysOptional(GEOMETRY, polygon),
+  polygon: lossy(alwaysOptional(GEOMETRY, polygon), 'a last point that repeats the first', (text) =>
+    isClosed(numbersOf(text)),
+  ),
   circle: alwaysOptional(CIRCLE, circle),
   line: alwaysOptional(LINE, numbersOf),
   geometry: alwaysOptional(GEOMETRY, (text) => [...postgis(text), null]),
