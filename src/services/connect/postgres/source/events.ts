@@ -5,7 +5,6 @@ import { HEARTBEAT_KEY, HEARTBEAT_VALUE, VERSION } from './envelope.ts'
 import { NO_HEADERS } from './header-writer.ts'
 import type { Settings } from './settings.ts'
 import type { Row, Table } from './table.ts'
-import type { TransactionMetadata } from './transaction-metadata.ts'
 
 /** What the `source` of an event says of its transaction, or of its snapshot. */
 export interface Transaction {
@@ -49,14 +48,19 @@ type Moment = Pick<Transaction, 'time' | 'previousLsn' | 'origin'> & { readonly 
 /** A row of a snapshot. */
 type Read = { readonly after: Row }
 
+export interface EventCounter {
+  /** Returns the field `transaction` for the event that is added to `records` next. */
+  count(change: Change, records: ConnectRecord[]): Value
+}
+
 /** Collects the records of one batch. */
 export class EventBatch {
   readonly records: ConnectRecord[] = []
   readonly #settings: Settings
   readonly #now: Instant
-  readonly #metadata: TransactionMetadata | undefined
+  readonly #metadata: EventCounter | undefined
 
-  constructor(settings: Settings, nowMs: number, metadata?: TransactionMetadata) {
+  constructor(settings: Settings, nowMs: number, metadata?: EventCounter) {
     this.#metadata = metadata
     this.#settings = settings
     this.#now = instantOf(Math.floor(nowMs) * 1000)

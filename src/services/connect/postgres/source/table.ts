@@ -1,4 +1,4 @@
-import type { Data, Schema, StructSchema, Value } from '../../data/schema.ts'
+import type { Data, StructSchema, Value } from '../../data/schema.ts'
 import { NO_DATA } from '../../data/schema.ts'
 import { ConnectError } from '../../errors.ts'
 import { type Column, nameOf, namesOfColumn, type TableDescription } from './catalog.ts'
@@ -6,28 +6,16 @@ import { envelopeOf } from './envelope.ts'
 import { HeaderWriter } from './header-writer.ts'
 import { masked, maskFor } from './masks.ts'
 import { keyColumnsOf } from './patterns.ts'
+import type { Field, Row } from './row.ts'
 import { type ColumnType, textual, UnconvertibleValue } from './types/column-type.ts'
 import { defaultOf } from './types/defaults.ts'
 import { columnTypeOf, placeholderOf, rootOf, type TypeSettings } from './types/table.ts'
 
-/** The text of each column: null for NULL, undefined for a TOAST value that has not changed. */
-export type Row = (string | null | undefined)[]
+export type { Row }
 
 export interface TableContext {
   readonly settings: TypeSettings
   warn(message: string): void
-}
-
-export interface Field {
-  readonly column: Column
-  readonly name: string
-  readonly schema: Schema
-  /** In a `Row`. */
-  readonly index: number
-  readonly type: ColumnType
-  readonly whenNull: Value
-  /** That of its type, until it has found a loss. */
-  lossOf: ColumnType['lossOf']
 }
 
 const MAX_TOPIC_LENGTH = 249

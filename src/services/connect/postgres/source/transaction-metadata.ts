@@ -2,13 +2,13 @@ import type { ConnectRecord } from '../../data/record.ts'
 import type { Value } from '../../data/schema.ts'
 import { nameOf } from './catalog.ts'
 import { TRANSACTION_KEY, TRANSACTION_VALUE } from './envelope.ts'
-import type { Change, Transaction } from './events.ts'
+import type { Change, EventCounter, Transaction } from './events.ts'
 import { NO_HEADERS } from './header-writer.ts'
 import type { PartOfTransaction } from './offset.ts'
 import { inOrderOfJava } from './types/collections.ts'
 
 /** Counts the events of each transaction, and puts BEGIN before the first and END after the last. */
-export class TransactionMetadata {
+export class TransactionMetadata implements EventCounter {
   readonly #topic: string
   /** The transaction whose BEGIN is sent, and its events by table. */
   #open: Transaction | undefined
@@ -31,7 +31,6 @@ export class TransactionMetadata {
     if (this.#total > 0) this.#open = transaction
   }
 
-  /** Returns the field `transaction` for the event that is added to `records` next. */
   count({ transaction, table, lsn }: Change, records: ConnectRecord[]): Value {
     if (transaction !== this.#open) {
       this.endIfCommitted(records)
