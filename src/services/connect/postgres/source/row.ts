@@ -14,6 +14,8 @@ export interface Field {
   readonly index: number
   readonly type: ColumnType
   readonly whenNull: Value
+  /** Whether a converter may write a default for null, until a warning has said so. */
+  warnsOfNull: boolean
   /** That of its type, until it has found a loss. */
   lossOf: ColumnType['lossOf']
 }

@@ -82,7 +82,7 @@ export class Table {
       const field = fields[at]!
       const text = row[field.index]
       try {
-        if (text === null) values[at] = field.whenNull
+        if (text === null) values[at] = this.#null(field)
         else values[at] = text === undefined ? this.#unchanged(field) : this.#read(field, text)
       } catch (error) {
         if (!(error instanceof UnconvertibleValue)) throw error
@@ -90,6 +90,18 @@ export class Table {
       }
     }
     return values
+  }
+
+  #null(field: Field): Value {
+    if (field.warnsOfNull) {
+      field.warnsOfNull = false
+      this.#context.warn(
+        `Where ${this.#nameOf(field.index)} is NULL or absent, converters write a default, unless ` +
+          'replace.null.with.default=false (JSON) or ignore.default.for.nullables=true (Avro). ' +
+          'The Postgres sink stores NULL either way.',
+      )
+    }
+    return field.whenNull
   }
 
   #read(field: Field, text: string): Value {
@@ -150,6 +162,7 @@ export class Table {
         column,
         index,
         type,
+        warnsOfNull: isOptional && defaultValue !== undefined && type.forNull === undefined,
         lossOf: type.lossOf,
         whenNull: type.forNull ?? (isOptional ? null : (defaultValue ?? type.zero)),
       },
