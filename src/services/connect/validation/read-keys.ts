@@ -39,6 +39,13 @@ const MAX_HINTS = 20
 export function readKeys(section: Section): ParsedKeys {
   const { prefix, given, definition, common, isResolved, budget } = section
   const keys = new Map([...common.keys, ...(definition?.keys ?? [])].map((key) => [key.name, key]))
+  // A key such as `column.mask.*` stands for all given keys that begin like it.
+  for (const key of [...keys.values()].filter(({ name }) => name.endsWith('*'))) {
+    keys.delete(key.name)
+    for (const name of given.keys()) {
+      if (matchesWildcard(key.name, name)) keys.set(name, { ...key, name })
+    }
+  }
   const values = new Map<string, string>()
   const problems: Problem[] = []
   const pending = new Set<string>()
@@ -73,8 +80,9 @@ export function readKeys(section: Section): ParsedKeys {
     }
   }
   for (const [name, text] of given) {
+    if (keys.has(name)) continue
     const candidates = problems.length < MAX_HINTS ? [...keys.keys()] : []
-    const message = keys.has(name) ? undefined : refusalOf(section, name, text.trim(), candidates)
+    const message = refusalOf(section, name, text.trim(), candidates)
     if (message !== undefined) problems.push({ key: prefix + name, message })
   }
   const named = [...keys.values()].map((key) => ({ ...key, name: prefix + key.name }))
