@@ -40,6 +40,17 @@ export const UPSERT = {
 export const EVOLVE = { 'schema.evolution': 'basic' }
 export const TOAST = '__debezium_unavailable_value'
 
+export const field = (name: string, type: string, more: object = {}) => ({
+  field: name,
+  type,
+  optional: true,
+  ...more,
+})
+export const struct = (fields: readonly object[], payload: object, name?: string) => ({
+  schema: { type: 'struct', fields, name },
+  payload,
+})
+
 export function envelope(op: string, after: unknown, source: object = {}) {
   return { before: null, after, source, op }
 }

@@ -5,14 +5,25 @@ import { runChecks } from './harness.ts'
 import { checkInWorker } from './in-worker.ts'
 import { offsetChecks } from './offsets.ts'
 import { orderChecks } from './order.ts'
+import { checkRandomCopy } from './random-copy.ts'
+import { standInChecks } from './stand-ins.ts'
 import { tableChecks } from './tables.ts'
 import { valueChecks } from './values.ts'
 
 print({ client: 'the sink to PostgreSQL', version: postgresVersion })
 const server = await startPostgres({ fsync: 'off', deadlock_timeout: '50ms', timezone: 'UTC' })
 try {
-  const checks = { ...tableChecks, ...valueChecks, ...orderChecks, ...offsetChecks }
+  const checks = {
+    ...tableChecks,
+    ...valueChecks,
+    ...standInChecks,
+    ...orderChecks,
+    ...offsetChecks,
+  }
   await runChecks(server, checks, process.argv[2])
+  if ('random'.includes(process.argv[2] ?? '')) {
+    for (const seed of [0, 1, 2]) await checkRandomCopy(server, seed)
+  }
   if ('in a worker'.includes(process.argv[2] ?? '')) await checkInWorker(server)
 } finally {
   await server.dispose()

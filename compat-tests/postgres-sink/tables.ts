@@ -1,16 +1,5 @@
 import { deepEqual, equal, match, rejects } from 'node:assert/strict'
-import { type Checks, change, EVOLVE, envelope, UPSERT } from './harness.ts'
-
-const field = (name: string, type: string, more: object = {}) => ({
-  field: name,
-  type,
-  optional: true,
-  ...more,
-})
-const struct = (fields: readonly object[], payload: object) => ({
-  schema: { type: 'struct', fields },
-  payload,
-})
+import { type Checks, change, EVOLVE, envelope, field, struct, UPSERT } from './harness.ts'
 
 export const tableChecks: Checks = {
   async 'upserts and deletes; a table is created and extended from plain JSON'(scene) {

@@ -41,6 +41,7 @@ const PLAIN: readonly Case[] = [
   ['uuid', '"A0EEBC999C0B4EF8BB6D6BB9BD380A11"', 'a0eebc99-9c0b-4ef8-bb6d-6bb9bd380a11'],
   ['mood', '"angry"', /invalid input value for enum/],
   ['inet', '"x"', /invalid input syntax/],
+  ['regclass', '"nowhere"', /does not exist/],
   ['bit(3)', '"10"', /does not have 3 bits/],
   ['box', '"(1,2),(0,0)"', '(1,2),(0,0)'],
   ['int[]', '[[1,null],[3,4]]', '{{1,NULL},{3,4}}'],
@@ -94,6 +95,7 @@ const OF_DEBEZIUM: readonly Case[] = [
   ['jsonb', String.raw`"{\"a\": 1}"`, '{"a": 1}'],
   ['bit(10)', '"AwI="', '1000000011'],
   ['point', '{"x":1.5,"y":-2,"wkb":"","srid":null}', '(1.5,-2)'],
+  ['path', '{"wkb":"AQIAAAD/////"}', /form of that shape/],
 ]
 
 const inEnvelope = (row: string) => `{"op":"c","source":{},"after":${row}}`

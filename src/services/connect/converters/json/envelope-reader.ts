@@ -8,7 +8,7 @@ import {
   OPEN_OBJECT,
   parseSchemaless,
 } from '../../data/json-scanner.ts'
-import type { Data } from '../../data/schema.ts'
+import type { Data, Schema } from '../../data/schema.ts'
 import { parseEmbedded } from './embedded-schema.ts'
 import { valueReader } from './value-reader.ts'
 
@@ -25,11 +25,18 @@ const MAX_SCHEMA_CHARACTERS = 16 * 1024 * 1024
 const HEADS_OF_TOPIC = 4
 const MAX_HEAD_BYTES = 256 * 1024
 
+/** Whether it is the schema of a change event, or of the row in one. */
+export function isOfDebezium(schema: Schema | null): boolean {
+  const name = schema?.name ?? ''
+  return name.endsWith('.Envelope') || name.endsWith('.Value')
+}
+
 export function payloadReader(schemaText: string, replacesNull: boolean): PayloadReader {
   const embedded = parseSchemaless(schemaText)
   if (embedded === null) return (json) => ({ schema: null, value: json.value() })
   const schema = parseEmbedded(embedded)
-  const read = valueReader(schema, { replacesNull })
+  // Null in a table's row is NULL, and Debezium's defaults may be values that the table never had.
+  const read = valueReader(schema, { replacesNull: replacesNull && !isOfDebezium(schema) })
   return (json) => ({ schema, value: read(json) })
 }
 

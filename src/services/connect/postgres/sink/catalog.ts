@@ -17,7 +17,7 @@ type ColumnRow = Texts<
   | 'is_array'
   | 'is_generated'
   | 'identity'
-  | 'has_sequence'
+  | 'default'
   | 'is_key'
   | 'is_deterministic'
 >
@@ -25,6 +25,8 @@ type ColumnRow = Texts<
 /** Plain, partitioned and foreign tables, and views. */
 const WRITABLE_KINDS = 'rpfv'
 const CANONICAL_TEXT = new Set(['int2', 'int4', 'int8', 'text', 'varchar', 'uuid', 'bytea', 'date'])
+/** Such as `now()` and `CURRENT_DATE`. */
+const CALL = /^\(*(?:[a-z_][\w.]*\(|CURRENT_|LOCALTIME)/
 
 const TABLE = `
   select c.oid, n.nspname as schema, c.relname as table, c.relkind as kind,
@@ -60,10 +62,9 @@ const COLUMNS = `
     nspname as type_schema, typname as type, is_array,
     case type when 'money'::regtype then scale(0::money::numeric) else modifier end as modifier,
     attgenerated <> '' as is_generated, attidentity as identity,
-    attidentity <> '' or exists (
-      select from pg_attrdef
-      where adrelid = attrelid and adnum = attnum and pg_get_expr(adbin, adrelid) like '%nextval(%'
-    ) as has_sequence,
+    coalesce((
+      select pg_get_expr(adbin, adrelid) from pg_attrdef where adrelid = attrelid and adnum = attnum
+    ), '') as default,
     exists (
       select from pg_constraint where conrelid = attrelid and contype = 'p' and attnum = any (conkey)
     ) as is_key,
@@ -107,7 +108,7 @@ export async function readTable(connection: Connection, name: TableName): Promis
     hasTriggers,
     hasForeignKeys,
     hasDependentRows: hasTriggers || hasForeignKeys || found.has_unique === 't',
-    hasSequence: rows.some((row) => row.has_sequence === 't'),
+    hasSequence: rows.some((row) => row.identity !== '' || row.default.includes('nextval(')),
   }
 }
 
@@ -123,6 +124,7 @@ function columnOf(row: ColumnRow, index: number): Column {
     isArray,
     declared: row.declared,
     isGenerated: row.is_generated === 't',
+    isSetByServer: row.is_generated === 't' || row.identity !== '' || CALL.test(row.default),
     isAlwaysIdentity: row.identity === 'a',
     hasCanonicalText: CANONICAL_TEXT.has(name) && !isArray && row.is_deterministic === 't',
   }

@@ -29,6 +29,13 @@ const OF_BOTH: readonly ConfigKey[] = [
     defaultValue: '__debezium_unavailable_value',
     documentation: 'What the source sends for an unchanged TOAST value. It is never stored.',
   },
+  key(
+    'replace.null.with.default',
+    'STRING',
+    null,
+    "false says that the source's converter keeps null, so that no value is taken for a stand-in.",
+    { values: ['false'] },
+  ),
   flag(
     SAME_TYPES,
     false,

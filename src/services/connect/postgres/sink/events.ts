@@ -1,12 +1,16 @@
 /** What a record asks for, before any table is known. */
 import { isUtf8 } from 'node:buffer'
+import { member } from '../../../../base/json/exact-json.ts'
+import { isOfDebezium } from '../../converters/json/envelope-reader.ts'
 import { memberOf } from '../../data/members.ts'
 import type { SinkRecord } from '../../data/record.ts'
 import type { Data, Schema } from '../../data/schema.ts'
 import { DataError } from '../../errors.ts'
 import { type Field, fieldsOf } from './fields.ts'
+import { notesOf, type RowNotes, realFields } from './header-reader.ts'
 import { shown } from './names.ts'
 import type { Options } from './options.ts'
+import { FULL_IDENTITY } from './warnings.ts'
 
 export interface Event {
   readonly action: 'write' | 'delete' | 'truncate'
@@ -17,7 +21,11 @@ export interface Event {
   readonly fields: readonly Field[]
   /** Debezium's, if the record is in its envelope. */
   readonly source: Data | undefined
-  readonly isSnapshot: boolean
+  /** Debezium's. In a write, `d` is a delete that ExtractNewRecordState has rewritten as a row. */
+  readonly op?: string | undefined
+  /** Whether it is known to be a row of a source's table, in the envelope or taken out of it. */
+  readonly isChange: boolean
+  readonly notes?: RowNotes | undefined
 }
 
 /** Why a record changes nothing. A tombstone that merely follows a delete event is not counted. */
@@ -36,17 +44,28 @@ export function eventOf(record: SinkRecord, options: Options): Event | Skipped {
   if (value.value === null) return tombstoneOf(record, options)
   const op = memberOf(value, 'op')?.value
   const source = typeof op === 'string' && OPERATIONS.has(op) ? sourceOf(value, op) : undefined
-  if (source === undefined) return writeOf(record, options, value, undefined, false)
+  if (source === undefined) {
+    const isDeleted = memberOf(value, '__deleted')?.value
+    const flatOp = isDeleted === 'true' || isDeleted === true ? 'd' : undefined
+    return writeOf(record, options, value, undefined, flatOp)
+  }
   if (op === 'm') return 'message'
   if (op === 't') {
     if (!options.truncates) return 'truncate'
-    return { action: 'truncate', key: NONE, fields: NONE, source, isSnapshot: false }
+    return { action: 'truncate', key: NONE, fields: NONE, source, isChange: true }
   }
-  if (op !== 'd') return writeOf(record, options, memberOf(value, 'after'), source, op === 'r')
+  if (op !== 'd') return writeOf(record, options, memberOf(value, 'after'), source, String(op))
   if (!options.deletes) return 'delete'
   const before = memberOf(value, 'before')
-  const key = keyOf(record, options, (before && fieldsOf(before)) ?? NONE)
-  return { action: 'delete', key, fields: NONE, source, isSnapshot: false }
+  const notes = notesOf(record)?.before
+  const key = keyOf(record, options, (before && fieldsOf(before)) ?? NONE, notes)
+  return { action: 'delete', key, fields: NONE, source, isChange: true }
+}
+
+/** A null without a schema has none. Its column is added when it, or an older row, has a value. */
+export function hasType({ name, schema, value }: Field, { notes }: Event): boolean {
+  if (schema !== null || value !== null) return true
+  return notes !== undefined && (member(notes.initial, name) ?? null) !== null
 }
 
 /** Undefined for a flat record that happens to have a field `op`. */
@@ -68,7 +87,7 @@ function tombstoneOf(record: SinkRecord, options: Options): Event | Skipped {
   // It follows the delete event of a table without a key.
   if (record.key.value === null) return 'tombstone'
   const key = keyOf(record, options, NONE)
-  return { action: 'delete', key, fields: NONE, source: undefined, isSnapshot: false }
+  return { action: 'delete', key, fields: NONE, source: undefined, isChange: false }
 }
 
 function writeOf(
@@ -76,11 +95,15 @@ function writeOf(
   options: Options,
   row: Data | undefined,
   source: Data | undefined,
-  isSnapshot: boolean,
+  op: string | undefined,
 ): Event {
   const fields = row && fieldsOf(row)
   if (fields !== undefined) {
-    return { action: 'write', key: keyOf(record, options, fields), fields, source, isSnapshot }
+    const notes = notesOf(record)?.[op === 'd' ? 'before' : 'after']
+    const isChange =
+      source !== undefined || notes !== undefined || isOfDebezium(record.value.schema)
+    const key = keyOf(record, options, fields, notes)
+    return { action: 'write', key, fields: realFields(fields, notes), source, op, isChange, notes }
   }
   if (source !== undefined) throw new DataError('its envelope has no row in "after"')
   throw new DataError(
@@ -88,7 +111,12 @@ function writeOf(
   )
 }
 
-function keyOf(record: SinkRecord, options: Options, row: readonly Field[]): readonly Field[] {
+function keyOf(
+  record: SinkRecord,
+  options: Options,
+  row: readonly Field[],
+  notes?: RowNotes,
+): readonly Field[] {
   const { keyMode, keyFields, keyNames } = options
   if (keyMode === 'none') return NONE
   if (keyMode === 'kafka') return coordinatesOf(record, keyFields)
@@ -99,7 +127,13 @@ function keyOf(record: SinkRecord, options: Options, row: readonly Field[]): rea
         ? fieldsOfKey(record.key, options)
         : headersOf(record)
   const key = keyFields.length === 0 ? all : keyFields.map((name) => named(name, all, options))
-  const empty = key.find(({ value }) => value === null)
+  const standIn = notes && key.find(({ name }) => notes.fields.has(name))
+  if (standIn !== undefined && notes?.fields.get(standIn.name) !== 'null') {
+    throw new DataError(
+      `the source did not send ${shown(standIn.name)} of its key. ${FULL_IDENTITY}`,
+    )
+  }
+  const empty = standIn ?? key.find(({ value }) => value === null)
   if (key.length > 0 && empty === undefined) return key
   const what = empty ? `the field ${shown(empty.name)} of its key is null` : 'it has no key'
   throw new DataError(`${what}. Give it one, or change ${keyNames.keyMode}=${keyMode}`)

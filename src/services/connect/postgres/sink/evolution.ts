@@ -1,10 +1,11 @@
 /** Creates tables and adds columns, each in a transaction of its own. */
-import type { Data } from '../../data/schema.ts'
+import pg from 'pg'
 import { ConnectError, DataError } from '../../errors.ts'
 import type { Connection } from '../connection.ts'
 import { serverErrorOf } from '../failures.ts'
 import { readTable } from './catalog.ts'
 import type { Field } from './fields.ts'
+import type { NewColumn } from './initial-values.ts'
 import { folded, problemOfName, qualified, quoted, shown, type TableName } from './names.ts'
 import type { Options } from './options.ts'
 import { inTransaction } from './session.ts'
@@ -44,39 +45,38 @@ export async function createTable(
   await runDdl(connection.query(`create table if not exists ${qualified(name)} (${parts})`))
 }
 
-/** Rows that are there get the field's default, as they did in the source. */
+/** The initial value stays the default, for older records that are still to be written. */
 export async function addColumns(
   connection: Connection,
   table: Table,
-  fields: readonly Field[],
+  columns: readonly NewColumn[],
   options: Options,
 ): Promise<void> {
-  const names = columnNamesOf(fields, options)
+  const names = columnNamesOf(
+    columns.map(({ field }) => field),
+    options,
+  )
   const alter = (action: string) => connection.query(`alter table ${table.sql} ${action}`)
-  const add = async (field: Field) => {
-    const [column, type] = [names.get(field.name), columnTypeOf(field, false)]
-    const initial = await defaultOf(field, type)
-    if (initial === null) return alter(`add column if not exists ${column} ${type}`)
-    // DDL takes no parameters, so the value comes by way of a setting.
-    await connection.query("select set_config('ottla.default', $1, true)", [initial])
-    const setting = `current_setting('ottla.default')::${type}`
-    await alter(`add column if not exists ${column} ${type} default ${setting}`)
-    return alter(`alter column ${column} drop default`)
+  const add = async (column: NewColumn) => {
+    const type = columnTypeOf(column.field, false)
+    const initial = await defaultOf(column, type)
+    // DDL takes no parameters.
+    const rule = initial === null ? '' : `default ${pg.escapeLiteral(initial)}`
+    return alter(`add column if not exists ${names.get(column.field.name)} ${type} ${rule}`)
   }
   /** The text of a default depends on its column, so the column is added and rolled back first. */
-  const defaultOf = async ({ name: field, schema }: Field, type: string) => {
-    if (schema?.defaultValue === undefined) return null
+  const defaultOf = async ({ field, initial }: NewColumn, type: string) => {
+    if (initial.value === null) return null
     await connection.query('savepoint trial')
-    await alter(`add column if not exists ${names.get(field)} ${type}`)
+    await alter(`add column if not exists ${names.get(field.name)} ${type}`)
     const tried = await readTable(connection, table.name)
     await connection.query('rollback to savepoint trial')
-    const column = tried?.columns.find((each) => quoted(each.name) === names.get(field))
-    const data: Data = { schema, value: schema.defaultValue }
-    return column === undefined ? null : new Encoder(column, false).encode(data, false)
+    const column = tried?.columns.find((each) => quoted(each.name) === names.get(field.name))
+    return column === undefined ? null : new Encoder(column, false).encode(initial, false)
   }
   await runDdl(
     inTransaction(connection, async () => {
-      for (const field of fields) await add(field)
+      for (const column of columns) await add(column)
     }),
   )
 }

@@ -32,6 +32,8 @@ export interface Options {
   readonly keepsCase: boolean
   /** Whether the user has declared that columns have the scales and precisions of the source's. */
   readonly hasSourceTypes: boolean
+  /** Whether the user has declared that no converter has put a default in place of null. */
+  readonly hasRealNulls: boolean
   readonly batchSize: number
   readonly placeholder: string
   readonly keyNames: KeyNames
@@ -85,6 +87,7 @@ export function optionsOf(config: Config): Options {
     keepsCase:
       config['quote.identifiers'] === 'true' || config['quote.sql.identifiers'] === 'always',
     hasSourceTypes: config[SAME_TYPES] === 'true',
+    hasRealNulls: config['replace.null.with.default'] === 'false',
     batchSize: Number(config['batch.size']),
     placeholder: config['unavailable.value.placeholder'] ?? '',
     keyNames,

@@ -1,6 +1,13 @@
-/** Counts the records that the config has the sink skip, so that none vanishes unseen. */
+/** The task's status: counts of the records that the config has it skip, and its warnings. */
+import { getOrMake } from '../../../../base/get-or-make.ts'
 import type { TaskContext } from '../../plugins/task.ts'
 import type { Bisected } from './bisect.ts'
+import { shown } from './names.ts'
+import { WARNINGS, type Warn, type Warning } from './warnings.ts'
+
+/** Of the names in one warning. A status that is too long would be left out as a whole. */
+const MAX_CHARACTERS = 1_500
+const MORE = 'and more'
 
 const WHY_SKIPPED = {
   skippedDeletes: 'deletes are skipped: set delete.enabled=true to apply them',
@@ -15,6 +22,7 @@ export class Progress {
     skippedTruncates: 0,
     updatesWithoutRow: 0,
   }
+  readonly #warned = new Map<Warning, Set<string>>()
 
   constructor(context: TaskContext) {
     this.#context = context
@@ -26,8 +34,27 @@ export class Progress {
       else if (outcome === 'truncate') this.#skip('skippedTruncates', 1)
     }
     if (unmatched > 0) this.#skip('updatesWithoutRow', unmatched)
-    const counted = Object.entries(this.#counts).filter(([, count]) => count > 0)
-    if (counted.length > 0) this.#context.report(Object.fromEntries(counted))
+    this.#report()
+  }
+
+  /** It stays until the task ends. */
+  readonly warn: Warn = (table, name, warning) => {
+    const columns = getOrMake(this.#warned, warning, () => new Set())
+    const column = `${table.sql}.${shown(name)}`
+    if (columns.has(column) || columns.has(MORE)) return
+    columns.add(JSON.stringify([...columns, column]).length > MAX_CHARACTERS ? MORE : column)
+    this.#context.logger.warn({ column }, WARNINGS[warning])
+    this.#report()
+  }
+
+  #report(): void {
+    const counts = Object.fromEntries(Object.entries(this.#counts).filter(([, count]) => count > 0))
+    const warnings = Array.from(
+      this.#warned,
+      ([warning, columns]) => `In ${[...columns].join(', ')}: ${WARNINGS[warning]}`,
+    )
+    if (warnings.length > 0) this.#context.report({ warnings, ...counts })
+    else if (Object.keys(counts).length > 0) this.#context.report(counts)
   }
 
   #skip(kind: keyof typeof WHY_SKIPPED, count: number): void {

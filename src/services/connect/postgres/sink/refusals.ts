@@ -5,7 +5,7 @@ import { shortened } from '../../plugins/values.ts'
 import { serverErrorOf } from '../failures.ts'
 import { shown } from './names.ts'
 import type { Statement } from './plan.ts'
-import { FULL_IDENTITY } from './target.ts'
+import { FULL_IDENTITY } from './warnings.ts'
 
 /**
  * The SQLSTATEs that a row can cause: bad data, a violated constraint, a key twice in one
@@ -13,6 +13,8 @@ import { FULL_IDENTITY } from './target.ts'
  * column.
  */
 const OF_ROWS = /^(22|23|21000|44|5400[01]|P000[14]|428C9)/
+/** Those that the text of a parameter can cause: bad syntax, or an unknown name, as for `regclass`. */
+const OF_TEXT = /^(4260[12]|42P01|42704|42883|3F000)/
 const ADVICE: Readonly<Record<string, string>> = {
   '23502': 'Give the column a default or drop its NOT NULL, or correct the record',
   '23503':
@@ -47,7 +49,7 @@ export function classifyError(error: unknown, statement: Statement | undefined):
   const parameter = /parameter \$(\d+)/.exec(where)?.[1]
   const count = statement?.columns.length ?? 1
   const unread = parameter ? statement?.columns[(Number(parameter) - 1) % count] : undefined
-  if (!OF_ROWS.test(code) && !(unread !== undefined && code === '42601')) return error
+  if (!OF_ROWS.test(code) && !(unread !== undefined && OF_TEXT.test(code))) return error
   const column = unread ?? statement?.table.byName.get(cause?.column ?? '')
   const place = column
     ? `column ${shown(column.name)} (${column.declared}): `

@@ -21,6 +21,8 @@ export interface Column {
   readonly declared: string
   /** The server computes it, so it is not written. */
   readonly isGenerated: boolean
+  /** Whether it is generated, an identity, or has a function as its default. */
+  readonly isSetByServer: boolean
   readonly isAlwaysIdentity: boolean
   /** Whether two values are equal only if the sink writes them with the same text. */
   readonly hasCanonicalText: boolean

@@ -1,15 +1,19 @@
 /** Turns events into changes of one table. */
 
+import { JsonNumber } from '../../../../base/json/exact-json.ts'
 import { memberOf } from '../../data/members.ts'
 import type { Data } from '../../data/schema.ts'
 import { DataError } from '../../errors.ts'
-import type { Event } from './events.ts'
+import { type Event, hasType } from './events.ts'
 import type { Field } from './fields.ts'
 import { folded, shown } from './names.ts'
 import type { Options } from './options.ts'
+import { hasInventedDefault, mayBeNull, mayBeUnchanged } from './stand-ins.ts'
 import type { Column, Row, Table } from './table.ts'
 import { Encoder } from './values/encoder.ts'
+import { fitInteger } from './values/fit-number.ts'
 import type { Placeholder } from './values/placeholder.ts'
+import { FULL_IDENTITY, type Warn } from './warnings.ts'
 
 export interface Change {
   /** A patch is an upsert that lacks TOAST values, so its row must exist. */
@@ -24,19 +28,19 @@ export interface Change {
 
 export class MissingColumn extends DataError {}
 
-export const FULL_IDENTITY = "Set REPLICA IDENTITY FULL on the source's table"
-
 export class TargetTable {
   readonly table: Table
   readonly #options: Options
   readonly #placeholder: Placeholder
+  readonly #warn: Warn
   readonly #encoders: ReadonlyMap<string, Encoder>
   #lastKey: readonly Column[]
 
-  constructor(table: Table, options: Options, placeholder: Placeholder) {
+  constructor(table: Table, options: Options, placeholder: Placeholder, warn: Warn) {
     this.table = table
     this.#options = options
     this.#placeholder = placeholder
+    this.#warn = warn
     this.#encoders = new Map(
       table.columns.map((column) => [column.name, new Encoder(column, options.hasSourceTypes)]),
     )
@@ -59,6 +63,15 @@ export class TargetTable {
     }
     const unavailable = this.#putFields(row, event, key, topic)
     const { insertMode } = this.#options
+    if (event.isChange) this.#compareColumns(event, row, topic)
+    // A rewritten delete that has only its key marks the row that is there.
+    if (
+      insertMode === 'upsert' &&
+      event.op === 'd' &&
+      [...(event.notes?.fields.values() ?? [])].includes('absent')
+    ) {
+      return { kind: 'update', table, key, row }
+    }
     if (unavailable === undefined) return { kind: insertMode, table, key, row }
     if (insertMode !== 'insert') {
       return { kind: insertMode === 'upsert' ? 'patch' : 'update', table, key, row }
@@ -104,17 +117,50 @@ export class TargetTable {
     let isEmpty = key.length === 0
     for (const field of event.fields) {
       if (!isWritten(topic, field.name)) continue
-      const isUntyped = field.schema === null && field.value === null
-      const encoder = isUntyped ? this.encoderOf(field.name) : this.#required(field)
+      const encoder = hasType(field, event) ? this.#required(field) : this.encoderOf(field.name)
       if (encoder === undefined || encoder.column.isGenerated) continue
       if (key.includes(encoder.column) && event.key.some(({ name }) => name === field.name))
         continue
-      if (!event.isSnapshot && this.#placeholder.is(field.value)) unavailable = encoder.column
-      else this.#put(row, encoder, field, event.source !== undefined)
+      if (this.#isUnchanged(field, event)) unavailable = encoder.column
+      else this.#put(row, encoder, this.#withoutStandIn(field, event), event.source !== undefined)
       isEmpty = false
     }
     if (isEmpty) throw new DataError('it has no field to write. Correct the record')
     return unavailable
+  }
+
+  #isUnchanged({ name, value }: Field, { notes, op }: Event): boolean {
+    return notes?.fields.get(name) === 'unchanged' || (op !== 'r' && this.#placeholder.is(value))
+  }
+
+  /** Judges a value of Debezium itself, whose events have no header that names stand-ins. */
+  #withoutStandIn(field: Field, { isChange, notes, op = 'u' }: Event): Field {
+    if (!isChange || notes !== undefined) return field
+    if (op === 'u' && mayBeUnchanged(field)) this.#warn(this.table, field.name, 'nullArray')
+    if (op === 'd' && !field.value) this.#warn(this.table, field.name, 'emptyDelete')
+    if (this.#options.hasRealNulls || !mayBeNull(field)) return field
+    const isInvented = hasInventedDefault(field.schema)
+    this.#warn(this.table, field.name, isInvented ? 'nullStored' : 'defaultStored')
+    return isInvented ? { ...field, value: null } : field
+  }
+
+  /** Warns of the columns, and of the names in the header, for which a change has no field. */
+  #compareColumns({ fields, notes, op, source }: Event, row: Row, topic: string): void {
+    const { table } = this
+    let sent: ReadonlySet<Column | string> | undefined
+    const placeOf = (name: string) => this.encoderOf(name)?.column ?? name
+    const lacks = (name: string) => {
+      sent ??= new Set(fields.map((field) => placeOf(field.name)))
+      return !sent.has(placeOf(name))
+    }
+    for (const { name, index, isSetByServer } of table.columns) {
+      if (row[index] !== undefined || isSetByServer || op === 'd') continue
+      if (this.#options.isWritten(topic, name) && lacks(name)) this.#warn(table, name, 'notSent')
+    }
+    if (source !== undefined || notes === undefined) return
+    for (const [name, note] of notes.fields) {
+      if (note !== 'absent' && lacks(name)) this.#warn(table, name, 'transformed')
+    }
   }
 
   #put(row: Row, encoder: Encoder, field: Field, isDebezium: boolean): void {
@@ -149,10 +195,14 @@ export class TargetTable {
     if (isFixed || this.#options.insertMode !== 'upsert') return undefined
     const row: Row = new Array(this.table.columns.length)
     try {
-      for (const { name } of event.key) {
+      for (const { name, schema } of event.key) {
         const data = memberOf(newKey, name)
         if (data === undefined || data.value === null) return undefined
-        const field = { name, ...data }
+        // The header has no schema, and so not the unit of a time.
+        const field: Field =
+          schema?.type.startsWith('int') && data.value instanceof JsonNumber
+            ? { name, schema, value: BigInt(fitInteger(data.value.text)) }
+            : { name, ...data }
         this.#put(row, this.#required(field), field, true)
       }
       return row

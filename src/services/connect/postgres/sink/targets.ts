@@ -6,34 +6,36 @@ import { ConnectError, DataError } from '../../errors.ts'
 import type { TaskContext } from '../../plugins/task.ts'
 import type { Connection } from '../connection.ts'
 import { readTable } from './catalog.ts'
-import type { Event } from './events.ts'
+import { type Event, hasType } from './events.ts'
 import { addColumns, createTable } from './evolution.ts'
 import type { Field } from './fields.ts'
+import { newColumnsOf } from './initial-values.ts'
 import { folded, NAME_PLACEHOLDER, qualified, shown, type TableName, tableNameOf } from './names.ts'
 import type { Options } from './options.ts'
 import { TargetTable } from './target.ts'
 import { Placeholder } from './values/placeholder.ts'
+import type { Warn } from './warnings.ts'
 
 /** Tables are read again after this time, as users may alter them, and at once after an error. */
 const MAX_AGE_MS = 5_000
-const UNTYPED =
-  "Debezium's envelope has no schema, so decimals and bytes are stored as text in base64, and times as numbers: send schemas, or create the table yourself"
 
 export class TargetTables {
   readonly #context: TaskContext
   readonly #connection: Connection
   readonly #options: Options
   readonly #placeholder: Placeholder
+  readonly #warn: Warn
   readonly #sourceFields: readonly string[]
   /** By what the name is made of. Null if there is no such table. */
   readonly #known = new Map<string, TargetTable | null>()
   #readAtMs = 0
 
-  constructor(context: TaskContext, connection: Connection, options: Options) {
+  constructor(context: TaskContext, connection: Connection, options: Options, warn: Warn) {
     this.#context = context
     this.#connection = connection
     this.#options = options
     this.#placeholder = new Placeholder(options.placeholder)
+    this.#warn = warn
     this.#sourceFields = options.nameFormat
       .flatMap(({ text }) => [...text.matchAll(NAME_PLACEHOLDER)])
       .flatMap(([, name = '']) => (name === 'topic' ? [] : name.slice('source.'.length)))
@@ -64,9 +66,8 @@ export class TargetTables {
       const fields = this.#typedFields(topic, event)
       await createTable(this.#connection, name, event.key, fields, this.#options)
       this.#context.logger.info({ table: qualified(name) }, 'created a table')
-      if (event.source?.schema === null)
-        this.#context.logger.warn({ table: qualified(name) }, UNTYPED)
       target = await this.#readAgain(topic, event)
+      if (target !== null) this.#warnIfUntyped(target, fields, event)
     }
     if (target !== null) return target
     throw new ConnectError(
@@ -76,24 +77,38 @@ export class TargetTables {
 
   /** Adds the columns that the event needs. */
   async extend(topic: string, event: Event, target: TargetTable): Promise<TargetTable> {
-    const missing = new Map(
-      [...event.key, ...this.#typedFields(topic, event)]
-        .filter(({ name }) => target.encoderOf(name) === undefined)
-        .map((field) => [field.name, field]),
-    )
     const { table } = target
-    await addColumns(this.#connection, table, [...missing.values()], this.#options)
-    this.#context.logger.info({ table: table.sql, fields: [...missing.keys()] }, 'added columns')
+    const columns = newColumnsOf([...event.key, ...this.#typedFields(topic, event)], event, target)
+    await addColumns(this.#connection, table, columns, this.#options)
+    const fields = columns.map(({ field }) => field)
+    const names = fields.map(({ name }) => name)
+    this.#context.logger.info({ table: table.sql, fields: names }, 'added columns')
+    for (const { field, isInDoubt } of columns)
+      if (isInDoubt) this.#warn(table, field.name, 'added')
+    this.#warnIfUntyped(target, fields, event)
     return (await this.#readAgain(topic, event)) ?? target
   }
 
-  /** A null without a schema has no type. Its column is added when a value comes. */
-  #typedFields(topic: string, { fields, key }: Event): Field[] {
-    return fields.filter(
-      ({ name, schema, value }) =>
-        (this.#options.isWritten(topic, name) || key.some((each) => each.name === name)) &&
-        (schema !== null || value !== null),
-    )
+  #warnIfUntyped({ table }: TargetTable, fields: readonly Field[], { isChange }: Event): void {
+    for (const { name, schema } of fields) {
+      if (isChange && schema === null) this.#warn(table, name, 'untyped')
+    }
+  }
+
+  /** Those that get a column. Without a schema, null takes the type of what older rows have. */
+  #typedFields(topic: string, event: Event): Field[] {
+    const { fields, key, notes } = event
+    return fields
+      .filter(
+        ({ name }) =>
+          this.#options.isWritten(topic, name) || key.some((each) => each.name === name),
+      )
+      .filter((field) => hasType(field, event))
+      .map((field) =>
+        field.schema === null
+          ? { ...field, value: field.value ?? notes?.initial[field.name] ?? null }
+          : field,
+      )
   }
 
   /** Other topics may go to the same table. */
@@ -111,7 +126,7 @@ export class TargetTables {
     if (qualified(asWritten) !== qualified(usual)) {
       table ??= await readTable(this.#connection, asWritten)
     }
-    const target = table && new TargetTable(table, this.#options, this.#placeholder)
+    const target = table && new TargetTable(table, this.#options, this.#placeholder, this.#warn)
     this.#known.set(this.#idOf(topic, event), target)
     return target
   }

@@ -55,8 +55,9 @@ export class Writer {
     this.#context = context
     this.#connection = connection
     this.#offsets = offsets
-    this.#translator = new Translator(new TargetTables(context, connection, options), options)
     this.#progress = new Progress(context)
+    const targets = new TargetTables(context, connection, options, this.#progress.warn)
+    this.#translator = new Translator(targets, options)
     this.#maxRows = options.batchSize
   }
 

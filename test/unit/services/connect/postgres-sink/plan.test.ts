@@ -13,6 +13,7 @@ function tableOf(name: string, traits: Partial<Table> = {}): Table {
       isArray: false,
       declared: 'text',
       isGenerated: false,
+      isSetByServer: false,
       isAlwaysIdentity: false,
       hasCanonicalText: true,
     }),

@@ -2,8 +2,9 @@
 import { JsonNumber } from '../../../../../base/json/exact-json.ts'
 import { type LogicalType, logicalTypeOf } from '../../../data/logical-types.ts'
 import type { Data, Schema } from '../../../data/schema.ts'
-import { bitsOf, POINT } from './from-schema.ts'
+import { bitsOf } from './from-schema.ts'
 
+const POINT = 'io.debezium.data.geometry.Point'
 const MAX_PRECISION = 1_000
 
 const OF_PHYSICAL: Readonly<Record<Exclude<Schema['type'], 'array'>, string>> = {

@@ -11,6 +11,8 @@ const NAME_BYTES = 63
 const HEADER_BYTES = 4
 /** Types whose check lets no arbitrary character pass. */
 const HAVE_A_FORM = /^(int\d|numeric|money|float\d|time|timetz|uuid)$/
+/** How PostgreSQL writes a `"char"` beyond ASCII. */
+const OCTAL_BYTE = /^\\[23][0-7]{2}$/
 const UUID = /^[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}$/
 
 export function fitOf({ name, modifier }: BaseType): Fit {
@@ -52,7 +54,7 @@ function fitOfType(name: string, modifier: number): Fit | undefined {
     case 'name':
       return bytesFit(NAME_BYTES)
     case 'char':
-      return bytesFit(1)
+      return (text) => (OCTAL_BYTE.test(text) ? text : bytesFit(1)(text))
     case 'uuid':
       return fitUuid
     default:

@@ -20,6 +20,7 @@ import type { BaseType, Column } from '../table.ts'
 import { fitOf } from './fit.ts'
 import { fitInteger, scaleOf } from './fit-number.ts'
 import { arrayOf, bitsText, byteaOf, hstoreOf, item } from './literals.ts'
+import { SHAPES } from './shapes.ts'
 import { textOfDays, textOfDuration, textOfTime, textOfTimestamp } from './time-text.ts'
 
 /** The value is not null. Throws `DataError`. */
@@ -59,7 +60,7 @@ function plainWriter({ name }: BaseType): EncodeJson {
     if (typeof json === 'boolean' && name.endsWith('bit')) return json ? '1' : '0'
     if (json instanceof JsonNumber) return json.text
     if (name === 'hstore' && isExactObject(json)) return hstoreOfObject(json)
-    return (name === 'point' && pointText(json)) || schemalessText(json)
+    return SHAPES.get(name)?.({ schema: null, value: json }) ?? schemalessText(json)
   }
 }
 
@@ -147,11 +148,6 @@ function isBase64(text: string): boolean {
 function base64Bytes(text: string): Buffer {
   if (isBase64(text)) return Buffer.from(text, 'base64')
   throw new DataError(`${excerpt(text)} is not text in base64`)
-}
-
-function pointText(json: ExactJson): string | undefined {
-  const [x, y] = isExactObject(json) ? [member(json, 'x'), member(json, 'y')] : []
-  return x instanceof JsonNumber && y instanceof JsonNumber ? `(${x.text},${y.text})` : undefined
 }
 
 /** Debezium sends an hstore as the text of a JSON object. */

@@ -10,13 +10,13 @@ import { DataError } from '../../../errors.ts'
 import type { BaseType, Column } from '../table.ts'
 import { fitOf } from './fit.ts'
 import { hstoreOfText, TIME_TYPES } from './from-json.ts'
-import { arrayOf, bitsText, byteaOf, hstoreOf, item } from './literals.ts'
+import { arrayOf, bitsText, byteaOf, floatText, hstoreOf, item } from './literals.ts'
+import { SHAPES } from './shapes.ts'
 import { textOfDays, textOfDuration, textOfTime, textOfTimestamp } from './time-text.ts'
 
 /** The value is not null. Throws `DataError`. */
 export type Encode = (value: Value) => string
 
-export const POINT = 'io.debezium.data.geometry.Point'
 /** Of `bit(n)`. Debezium has a larger length for a `bit varying` without one. */
 const MAX_BITS = 83_886_080
 const JSON_STYLE = { hasNumericDecimals: true, replacesNullWithDefault: false }
@@ -60,6 +60,8 @@ function textWriter(schema: Schema, { name }: BaseType): Encode {
   if (TIME_TYPES.has(name) && schema.type !== 'string' && schema.type !== 'bytes') {
     return refusing('its schema does not say that it is a time')
   }
+  const shapeText = schema.type === 'struct' && SHAPES.get(name)
+  if (shapeText) return (value) => shapeText({ schema, value })
   switch (schema.type) {
     case 'string':
       return name === 'hstore' ? (value) => hstoreOfText(stringOf(value)) : stringOf
@@ -74,7 +76,6 @@ function textWriter(schema: Schema, { name }: BaseType): Encode {
     case 'array':
     case 'map':
     case 'struct':
-      if (name === 'point' && schema.name === POINT) return pointText
       return name === 'hstore' && schema.type === 'map' ? mapText : jsonWriter(schema, JSON_STYLE)
     default:
       return integerText
@@ -116,20 +117,11 @@ function integerText(value: Value): string {
   return `${integerOf(value)}`
 }
 
-function floatText(number: number): string {
-  return Object.is(number, -0) ? '-0' : `${number}`
-}
-
 /** Debezium sends the text of a type that it does not know as bytes. */
 function utf8Text(value: Value): string {
   const bytes = bytesOf(value)
   if (isUtf8(bytes)) return bytes.toString()
   throw new DataError('its bytes are not text in UTF-8')
-}
-
-function pointText(value: Value): string {
-  const [x, y] = itemsOf(value)
-  return `(${floatText(numberOf(x))},${floatText(numberOf(y))})`
 }
 
 function mapText(value: Value): string {

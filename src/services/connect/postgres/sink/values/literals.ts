@@ -17,6 +17,10 @@ export function hstoreOf(entries: readonly (readonly [string, string | null])[])
   return entries.map(([key, value]) => `${item(key)}=>${item(value)}`).join()
 }
 
+export function floatText(number: number): string {
+  return Object.is(number, -0) ? '-0' : `${number}`
+}
+
 export function byteaOf(bytes: Buffer): string {
   return `\\x${bytes.toString('hex')}`
 }

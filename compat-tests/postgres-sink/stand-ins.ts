@@ -1,0 +1,87 @@
+/** Events of Debezium itself, and rows that transforms have changed. */
+import { deepEqual, match } from 'node:assert/strict'
+import { type Checks, EVOLVE, field, type Given, type Sink, struct, UPSERT } from './harness.ts'
+
+const ID = field('id', 'int32')
+const MADE = field('made', 'int64', { name: 'io.debezium.time.MicroTimestamp', default: 0 })
+const STOCK = field('stock', 'int32', { default: 7 })
+const FLAGS = field('flags', 'array', { items: { type: 'boolean' } })
+const DELETED = field('__deleted', 'string')
+const CONFIG = { ...UPSERT, ...EVOLVE }
+
+type Row = { readonly id: number } & Record<string, unknown>
+
+function event(op: string, fields: readonly object[], after: Row): Given {
+  const parts = [field('op', 'string'), field('after', 'struct', { fields })]
+  return { key: { id: after.id }, value: struct(parts, { op, after }, 't.Envelope') }
+}
+
+function flat(fields: readonly object[], row: Row, header: unknown): Given {
+  const headers = { '__ottla.columns': JSON.stringify(header) }
+  return { key: { id: row.id }, value: struct(fields, row, 't.Value'), headers }
+}
+
+const told = ({ progress }: Sink) => Object.values(progress).flat().join('\n')
+
+export const standInChecks: Checks = {
+  async "Debezium's 1970 is not stored, and what may be a stand-in is named"(scene) {
+    const sink = await scene.sink(CONFIG)
+    const fields = [ID, MADE, STOCK, FLAGS]
+    const snapshot = [...fields, field('total', 'int32')]
+    await sink.put(event('r', snapshot, { id: 1, made: null, stock: null, total: 1 }))
+    deepEqual(sink.progress, {})
+    await sink.put(event('u', fields, { id: 2, made: 0, stock: 7 }))
+    deepEqual(await scene.rows('select made, stock from t order by id'), ['NULL|NULL', 'NULL|7'])
+    match(told(sink), /"made": NULL was stored/)
+    match(told(sink), /"stock": a default was stored/)
+    match(told(sink), /"flags": .*REPLICA IDENTITY FULL/)
+    match(told(sink), /"total": changes have no such field/)
+    const deleted = { id: 1, stock: 0, __deleted: 'true' }
+    await sink.put({ ...flat([ID, STOCK, DELETED], deleted, {}), headers: {} })
+    match(told(sink), /"stock": a rewritten delete/)
+  },
+
+  async 'no value is a stand-in if the user says that null is kept'(scene) {
+    const sink = await scene.sink({ ...CONFIG, 'replace.null.with.default': 'false' })
+    await sink.put(event('c', [ID, MADE, STOCK], { id: 1, made: 0, stock: 7 }))
+    deepEqual(await scene.rows('select made, stock from t'), ['1970-01-01 00:00:00|7'])
+    deepEqual(sink.progress, {})
+  },
+
+  async 'older rows get no stand-in in an added column, and no default in a renamed one'(scene) {
+    const sink = await scene.sink(CONFIG)
+    await sink.put(
+      event('c', [ID], { id: 1 }),
+      event('c', [ID, MADE, STOCK], { id: 2, made: 1, stock: 2 }),
+      event('c', [ID, MADE, { ...STOCK, field: 'amount' }], { id: 3, made: 1, amount: 3 }),
+    )
+    deepEqual(await scene.rows('select made, stock, amount from t where id = 1'), ['NULL|7|NULL'])
+    match(told(sink), /"made".*"stock".*"amount": the sink has added/)
+  },
+
+  async 'the header names the stand-ins of flat rows and of rewritten deletes'(scene) {
+    const sink = await scene.sink(CONFIG, { isTolerant: true })
+    const fields = [ID, STOCK, DELETED]
+    await sink.put(
+      flat(fields, { id: 1, stock: 7 }, { null: ['stock'] }),
+      flat(fields, { id: 2, stock: 7 }, { beforeNull: ['stock'] }),
+      flat(fields, { id: 3, stock: 3 }, {}),
+      flat(fields, { id: 3, stock: 7, __deleted: 'true' }, { beforeAbsent: ['stock'] }),
+      flat(fields, { id: 0, __deleted: 'true' }, { beforeAbsent: ['id'] }),
+      flat(fields, { id: 4 }, 'text'),
+    )
+    deepEqual(await scene.rows('select * from t order by id'), [
+      '1|NULL|NULL',
+      '2|7|NULL',
+      '3|3|true',
+    ])
+    deepEqual(sink.progress, {})
+    match(sink.dead[0]!.message, /did not send "id" of its key/)
+    match(sink.dead[1]!.message, /is no JSON object/)
+    await sink.put(flat(fields, { id: 5, stock: 7 }, { null: ['amount'] }))
+    match(told(sink), /"amount": .*renamed the field/)
+    const names = Array.from({ length: 1_000 }, (_, at) => `column${at}`)
+    await sink.put(flat(fields, { id: 6 }, { null: names }))
+    match(told(sink), /^.{1,1500}, and more: /)
+  },
+}

@@ -1,0 +1,66 @@
+/** What the rows of a table get in a column that is added to it. */
+import { member } from '../../../../base/json/exact-json.ts'
+import { valueReader } from '../../converters/json/value-reader.ts'
+import { JsonScanner } from '../../data/json-scanner.ts'
+import { schemalessText } from '../../data/json-text.ts'
+import { DATE, TIME, TIMESTAMP } from '../../data/logical-types.ts'
+import { type Data, NO_DATA } from '../../data/schema.ts'
+import { DataError } from '../../errors.ts'
+import type { Event } from './events.ts'
+import type { Field } from './fields.ts'
+import { hasInventedDefault } from './stand-ins.ts'
+import type { TargetTable } from './target.ts'
+
+export interface NewColumn {
+  readonly field: Field
+  readonly initial: Data
+  /** Whether the older rows of the source's table may have other values. */
+  readonly isInDoubt: boolean
+}
+
+/** Returns the columns for those of the event's `fields` that have none. */
+export function newColumnsOf(
+  fields: readonly Field[],
+  event: Event,
+  target: TargetTable,
+): NewColumn[] {
+  const sent = new Set(event.fields.map(({ name }) => target.encoderOf(name)?.column))
+  const isGone = target.table.columns.map(
+    (column) => event.isChange && !sent.has(column) && !column.isSetByServer,
+  )
+  const isDescribed = event.notes && event.source && !isGone.includes(true)
+  const added = new Map<string, NewColumn>()
+  let next = 0
+  for (const field of fields) {
+    const column = target.encoderOf(field.name)?.column
+    if (column !== undefined) {
+      next = column.index + 1
+      continue
+    }
+    // In the place of a column that is gone, it may be that column with a new name.
+    const initial = isGone[next] ? undefined : initialOf(field, event)
+    const isInDoubt = event.isChange && (initial === undefined || !isDescribed)
+    added.set(field.name, { field, initial: initial ?? NO_DATA, isInDoubt })
+  }
+  return [...added.values()]
+}
+
+/** Undefined if it is unknown. */
+function initialOf({ name, schema }: Field, { notes, source, isChange }: Event): Data | undefined {
+  const json = notes && member(notes.initial, name)
+  if (json === undefined) {
+    if (schema === null || (isChange && hasInventedDefault(schema))) return undefined
+    return { schema, value: schema.defaultValue ?? null }
+  }
+  if (json === null) return undefined
+  if (schema === null) return { schema, value: json }
+  // Transforms change a flat row but not the header, which may then have another unit or type.
+  if (source === undefined && [DATE, TIME, TIMESTAMP].includes(schema.name ?? '')) return undefined
+  try {
+    const read = valueReader(schema, { replacesNull: false })
+    return { schema, value: read(new JsonScanner(schemalessText(json))) }
+  } catch (error) {
+    if (error instanceof DataError) return undefined
+    throw error
+  }
+}
