@@ -1,5 +1,5 @@
 import { deepEqual, equal, match } from 'node:assert/strict'
-import type { Checks, Scene } from './harness.ts'
+import { type Checks, field, type Scene, struct } from './harness.ts'
 
 /** The type of a column, a value in JSON, and its text in the table or why it is refused. */
 type Case = readonly [type: string, json: string, outcome: string | RegExp]
@@ -98,22 +98,55 @@ const OF_DEBEZIUM: readonly Case[] = [
   ['path', '{"wkb":"AQIAAAD/////"}', /form of that shape/],
 ]
 
-const inEnvelope = (row: string) => `{"op":"c","source":{},"after":${row}}`
+const plain = (text: string) => JSON.stringify({ v: text })
+const typed = (name: string, v: number | string) => {
+  const type = typeof v === 'string' ? 'string' : name.endsWith('stamp') ? 'int64' : 'int32'
+  return JSON.stringify(struct([field('v', type, { name })], { v }))
+}
+const CONNECT = 'org.apache.kafka.connect.data'
+
+/** These have whole records. */
+const IN_NEW_YORK: readonly Case[] = [
+  ['timestamp', typed(`${CONNECT}.Timestamp`, 1), '1969-12-31 19:00:00.001'],
+  ['timestamptz', typed(`${CONNECT}.Timestamp`, 0), '1970-01-01 00:00:00+00'],
+  ['time', typed(`${CONNECT}.Time`, 0), '19:00:00'],
+  ['date', typed(`${CONNECT}.Date`, 0), '1970-01-01'],
+  ['timestamp', typed('io.debezium.time.MicroTimestamp', 0), '1970-01-01 00:00:00'],
+  [
+    'timestamp',
+    typed('io.debezium.time.IsoTimestamp', '2024-01-01T00:00:00Z'),
+    '2024-01-01 00:00:00',
+  ],
+  ['timestamp[]', '{"v":["2024-07-01T12:00+02","infinity"]}', '{"2024-07-01 06:00:00",infinity}'],
+  ['timestamp', plain('2024-03-10T06:59:59.999999Z'), '2024-03-10 01:59:59.999999'],
+  ['timestamp', plain('2024-03-10T02:30:00'), '2024-03-10 02:30:00'],
+  ['timestamptz', plain('2024-03-10T02:30:00'), '2024-03-10 07:30:00+00'],
+  ['timestamptz', plain('2024-03-10T03:30:00'), '2024-03-10 07:30:00+00'],
+  ['timestamptz', plain('2024-11-03T01:30:00'), '2024-11-03 05:30:00+00'],
+  ['timestamptz', plain('2024-11-03T02:30:00'), '2024-11-03 07:30:00+00'],
+  ['timestamptz', plain('2023-02-29'), /out of range/],
+]
+
+const IN_INDIA: readonly Case[] = [
+  ['timestamp', typed(`${CONNECT}.Timestamp`, 0), '1970-01-01 00:00:00'],
+  ['timestamp', plain('-0043-03-15T00:00:00Z'), '0044-03-15 05:30:00 BC'],
+  ['timestamptz', typed('io.debezium.time.Timestamp', 0), '1969-12-31 18:30:00+00'],
+]
+
+const inRow = (json: string) => `{"v":${json}}`
+const inEnvelope = (json: string) => `{"op":"c","source":{},"after":${inRow(json)}}`
 
 async function compare(
   scene: Scene,
   cases: readonly Case[],
-  wrap: (row: string) => string,
+  wrap: (json: string) => string,
   config = {},
 ) {
   await scene.run(`create type mood as enum ('ok');
     create domain price as numeric(5,2) check (value >= 0);
     ${cases.map(([type], at) => `create table t${at} (v ${type})`).join(';')}`)
-  const format = { 'collection.name.format': `\${topic}` }
-  const sink = await scene.sink({ ...format, ...config }, { isTolerant: true })
-  await sink.put(
-    ...cases.map(([, json], at) => ({ topic: `t${at}`, value: wrap(`{"v":${json}}`) })),
-  )
+  const sink = await scene.sink(config, { isTolerant: true })
+  await sink.put(...cases.map(([, json], at) => ({ topic: `t${at}`, value: wrap(json) })))
   const messages = sink.dead.map(({ message }) => message)
   for (const [at, [type, json, outcome]] of cases.entries()) {
     const message = messages.find((each) => each.includes(`."t${at}":`))
@@ -130,7 +163,14 @@ async function compare(
 
 export const valueChecks: Checks = {
   'plain JSON arrives exactly, or is refused with its column': (scene) =>
-    compare(scene, PLAIN, (row) => row),
+    compare(scene, PLAIN, inRow),
+  'db.timezone turns instants into local times and back, and leaves the rest': (scene) =>
+    compare(scene, IN_NEW_YORK, String, {
+      'connector.class': 'io.confluent.connect.jdbc.JdbcSinkConnector',
+      'db.timezone': 'America/New_York',
+    }),
+  "use.time.zone does so too, but not with Connect's types": (scene) =>
+    compare(scene, IN_INDIA, String, { 'use.time.zone': 'GMT+05:30' }),
   "in Debezium's envelope without a schema, no scale and no unit is guessed": (scene) =>
     compare(scene, OF_DEBEZIUM, inEnvelope),
   'the columns give them, if the user says that they are like those of the source': (scene) =>

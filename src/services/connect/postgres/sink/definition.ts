@@ -10,7 +10,8 @@ const NAME_FORMAT = `The table or schema.table, with \${topic} (the default) and
 const KEY_MODE = 'Where the primary key of a row comes from.'
 const KEY_FIELDS = 'The fields of the primary key. Default: all of that place.'
 const INCLUDED = 'The only fields that are written besides the key, each as FIELD or TOPIC:FIELD.'
-const ONLY_UTC = { only: 'UTC', advice: 'times are written in UTC' }
+const ZONE = 'The zone of the times that have none. Default: UTC.'
+const OF_CONFLUENT = "A key of Confluent's class. It must agree with the key that this class has."
 const RENAME = 'rename topics with RegexRouter, or set collection.name.format'
 
 const OF_BOTH: readonly ConfigKey[] = [
@@ -58,6 +59,12 @@ export const postgresSink: ConnectorDefinition = {
     flag('quote.identifiers', false, 'Whether names keep their capital letters.'),
     optional('field.include.list', 'LIST', INCLUDED),
     optional('field.exclude.list', 'LIST', 'Fields that are left out, as FIELD or TOPIC:FIELD.'),
+    optional('use.time.zone', 'STRING', ZONE),
+    optional('database.time_zone', 'STRING', 'The older name of use.time.zone.'),
+    optional('auto.create', 'BOOLEAN', OF_CONFLUENT),
+    optional('auto.evolve', 'BOOLEAN', OF_CONFLUENT),
+    optional('pk.mode', 'STRING', OF_CONFLUENT),
+    optional('pk.fields', 'LIST', OF_CONFLUENT),
   ],
   // There is one connection, and what may pass by itself is retried until it does.
   ignored: [
@@ -66,8 +73,6 @@ export const postgresSink: ConnectorDefinition = {
     ...['dialect.postgres.unnest.insert.enabled', 'dialect.postgres.postgis.schema'],
   ],
   unsupported: {
-    'use.time.zone': ONLY_UTC,
-    'database.time_zone': ONLY_UTC,
     'collection.naming.strategy': {
       only: 'io.debezium.sink.naming.DefaultCollectionNamingStrategy',
       advice: RENAME,
@@ -80,10 +85,6 @@ export const postgresSink: ConnectorDefinition = {
     'hibernate.dialect': { only: 'org.hibernate.dialect.PostgreSQLDialect' },
     'hibernate.*': { advice: 'this sink does not use Hibernate' },
     'connection.user': { advice: 'this class calls it connection.username' },
-    'pk.mode': { advice: 'this class calls it primary.key.mode' },
-    'pk.fields': { advice: 'this class calls it primary.key.fields' },
-    'auto.create': { advice: 'set schema.evolution=basic' },
-    'auto.evolve': { advice: 'set schema.evolution=basic' },
   },
   check,
   locations,
@@ -102,13 +103,16 @@ export const confluentPostgresSink: ConnectorDefinition = {
     optional('table.name.format', 'STRING', NAME_FORMAT),
     choice('quote.sql.identifiers', ['always', 'never'], 'always keeps capital letters in names.'),
     optional('fields.whitelist', 'LIST', INCLUDED),
+    optional('db.timezone', 'STRING', ZONE),
   ],
   ignored: [
     ...['connection.attempts', 'connection.backoff.ms', 'max.retries', 'retry.backoff.ms'],
     'table.types',
+    // They tune the JDBC source, and are often copied from its config.
+    ...['poll.interval.ms', 'batch.max.rows'],
   ],
   unsupported: {
-    'db.timezone': ONLY_UTC,
+    'date.timezone': { only: 'UTC', advice: 'a date is the same in every zone' },
     'dialect.name': {
       only: 'PostgreSqlDatabaseDialect',
       advice: 'Ottla writes to PostgreSQL only',

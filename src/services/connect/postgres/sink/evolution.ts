@@ -72,7 +72,7 @@ export async function addColumns(
     const tried = await readTable(connection, table.name)
     await connection.query('rollback to savepoint trial')
     const column = tried?.columns.find((each) => quoted(each.name) === names.get(field.name))
-    return column === undefined ? null : new Encoder(column, false).encode(initial, false)
+    return column === undefined ? null : new Encoder(column, options).encode(initial, false)
   }
   await runDdl(
     inTransaction(connection, async () => {

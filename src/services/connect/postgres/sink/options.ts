@@ -2,9 +2,11 @@
 import type { Config } from '../../plugins/definition.ts'
 import { listIn } from '../../plugins/values.ts'
 import { type NamePart, partsOf } from './names.ts'
+import { offsetsOf, type TimeZone } from './values/time-zone.ts'
 
 export const INSERT_MODES = ['insert', 'upsert', 'update'] as const
 export const KEY_MODES = ['none', 'kafka', 'record_key', 'record_value', 'record_header'] as const
+export const ZONE_KEYS = ['db.timezone', 'use.time.zone', 'database.time_zone']
 export const SAME_TYPES = 'column.types.match.source'
 
 /** What the class calls its keys, for messages. */
@@ -34,6 +36,8 @@ export interface Options {
   readonly hasSourceTypes: boolean
   /** Whether the user has declared that no converter has put a default in place of null. */
   readonly hasRealNulls: boolean
+  /** Undefined for UTC. */
+  readonly timeZone: TimeZone | undefined
   readonly batchSize: number
   readonly placeholder: string
   readonly keyNames: KeyNames
@@ -61,7 +65,7 @@ const DEBEZIUM: KeyNames = {
 }
 
 export function keyNamesOf(config: Config): KeyNames {
-  if ('pk.mode' in config) return CONFLUENT
+  if ('quote.sql.identifiers' in config) return CONFLUENT
   const hasOlderName = 'table.name.format' in config && !('collection.name.format' in config)
   return hasOlderName ? { ...DEBEZIUM, nameFormat: 'table.name.format' } : DEBEZIUM
 }
@@ -74,6 +78,8 @@ export function optionsOf(config: Config): Options {
   const excluded = new Set(listIn(config['field.exclude.list']))
   const has = (list: ReadonlySet<string>, topic: string, field: string) =>
     list.size > 0 && (list.has(field) || list.has(`${topic}:${field}`))
+  const [zone = 'UTC'] = ZONE_KEYS.flatMap((key) => config[key] ?? [])
+  const offsetMsAt = zone === 'UTC' ? undefined : offsetsOf(zone)
   return {
     insertMode: INSERT_MODES.find((mode) => mode === config['insert.mode']) ?? 'insert',
     keyMode: KEY_MODES.find((mode) => mode === config[keyNames.keyMode]) ?? 'none',
@@ -88,6 +94,7 @@ export function optionsOf(config: Config): Options {
       config['quote.identifiers'] === 'true' || config['quote.sql.identifiers'] === 'always',
     hasSourceTypes: config[SAME_TYPES] === 'true',
     hasRealNulls: config['replace.null.with.default'] === 'false',
+    timeZone: offsetMsAt && { offsetMsAt, shiftsConnectTypes: keyNames === CONFLUENT },
     batchSize: Number(config['batch.size']),
     placeholder: config['unavailable.value.placeholder'] ?? '',
     keyNames,

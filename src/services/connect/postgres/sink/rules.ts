@@ -3,13 +3,19 @@ import { ConnectError } from '../../errors.ts'
 import type { Config, Location, Problem } from '../../plugins/definition.ts'
 import { locationsOfServer, problemsOfServer } from '../server.ts'
 import { loginOf } from './jdbc-url.ts'
-import { keyNamesOf, type Options, optionsOf } from './options.ts'
+import { keyNamesOf, type Options, optionsOf, ZONE_KEYS } from './options.ts'
+import { offsetsOf } from './values/time-zone.ts'
 
 export function check(config: Config): Problem[] {
   const keyNames = keyNamesOf(config)
   return [
     ...about('connection.url', () => problemsOfLogin(config, keyNames.user)),
     ...about(keyNames.nameFormat, () => problemsOfOptions(config, optionsOf(config))),
+    ...ZONE_KEYS.filter((key) => offsetsOf(config[key] ?? 'UTC') === undefined).map((key) => ({
+      key,
+      message: `${key} must be a time zone such as Europe/Berlin, or an offset such as +05:30.`,
+    })),
+    ...('schema.evolution' in config ? problemsOfConfluentKeys(config) : []),
   ]
 }
 
@@ -25,6 +31,25 @@ function about(key: string, problems: () => Problem[]): Problem[] {
     if (error instanceof ConnectError) return [{ key, message: error.message }]
     throw error
   }
+}
+
+/** Debezium's class ignores these. They may stay in a config whose own keys do the same. */
+function problemsOfConfluentKeys(config: Config): Problem[] {
+  const evolves = String(config['schema.evolution'] === 'basic')
+  // The whole key of a record tells rows apart, whichever of its fields pk.fields names.
+  const ofKey = config['primary.key.mode'] === 'record_key' ? config['pk.fields'] : undefined
+  const pairs = [
+    ['auto.create', 'schema.evolution', evolves],
+    ['auto.evolve', 'schema.evolution', evolves],
+    ['pk.mode', 'primary.key.mode', config['primary.key.mode']],
+    ['pk.fields', 'primary.key.fields', config['primary.key.fields'] ?? ofKey],
+  ] as const
+  return pairs
+    .filter(([key, , value]) => key in config && config[key] !== value)
+    .map(([key, own]) => {
+      const advice = config[key] === 'true' ? `${own}=basic` : own
+      return { key, message: `${key} has no effect in this class: set ${advice}, or remove ${key}` }
+    })
 }
 
 function problemsOfLogin(config: Config, userKey: string): Problem[] {

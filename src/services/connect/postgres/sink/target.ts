@@ -42,7 +42,7 @@ export class TargetTable {
     this.#placeholder = placeholder
     this.#warn = warn
     this.#encoders = new Map(
-      table.columns.map((column) => [column.name, new Encoder(column, options.hasSourceTypes)]),
+      table.columns.map((column) => [column.name, new Encoder(column, options)]),
     )
     this.#lastKey = table.primaryKey
   }

@@ -62,10 +62,18 @@ describe('the config of the Postgres sink', () => {
     [{ 'collection.name.format': `\${table}` }, /knows only/],
     [{ 'table.name.format': 'a..b' }, /^table.name.format: .* schema.table/],
     [{ 'auto.create': 'true' }, /set schema.evolution=basic/],
-    [{ 'use.time.zone': 'CET' }, /only with the value UTC/],
+    [{ 'use.time.zone': 'Europe/Nowhere' }, /^use.time.zone: .* must be a time zone/],
+    [{ 'pk.mode': 'record_key' }, /set primary.key.mode/],
     [{ 'connection.username': '' }, /Set connection.username/],
   ])('says what is wrong with %j', (config, message) => {
     expect(problemsOf(config)).toEqual([expect.stringMatching(message)])
+  })
+
+  it("accepts Confluent's keys beside Debezium's that do the same", () => {
+    const own = { 'schema.evolution': 'basic', 'primary.key.mode': 'record_key' }
+    expect(
+      problemsOf({ 'auto.create': 'true', 'pk.mode': 'record_key', 'pk.fields': 'id', ...own }),
+    ).toEqual([])
   })
 
   it('splits the format of names at dots outside of quotes and placeholders', () => {

@@ -1,5 +1,6 @@
 import { getOrMake } from '../../../../../base/get-or-make.ts'
 import type { Data, Schema } from '../../../data/schema.ts'
+import type { Options } from '../options.ts'
 import type { Column } from '../table.ts'
 import { type EncodeJson, type Envelope, jsonEncoder } from './from-json.ts'
 import { type Encode, schemaEncoder } from './from-schema.ts'
@@ -9,12 +10,14 @@ export class Encoder {
   readonly column: Column
   readonly #bySchema = new WeakMap<Schema, Encode>()
   readonly #envelope: Envelope
+  readonly #zone: Options['timeZone']
   #ofJson: EncodeJson | undefined
   #ofDebezium: EncodeJson | undefined
 
-  constructor(column: Column, hasSourceType: boolean) {
+  constructor(column: Column, { hasSourceTypes, timeZone }: Options) {
     this.column = column
-    this.#envelope = hasSourceType ? 'of its type' : 'of any type'
+    this.#zone = timeZone
+    this.#envelope = hasSourceTypes ? 'of its type' : 'of any type'
   }
 
   /** Throws `DataError`. */
@@ -22,13 +25,16 @@ export class Encoder {
     if (data.value === null) return null
     if (data.schema !== null) {
       const { schema, value } = data
-      return getOrMake(this.#bySchema, schema, () => schemaEncoder(schema, this.column))(value)
+      return getOrMake(this.#bySchema, schema, () =>
+        schemaEncoder(schema, this.column, this.#zone),
+      )(value)
     }
     if (isDebezium) {
+      // It gets no zone, since Z does not say here that a time is an instant.
       this.#ofDebezium ??= jsonEncoder(this.column, this.#envelope)
       return this.#ofDebezium(data.value)
     }
-    this.#ofJson ??= jsonEncoder(this.column, 'none')
+    this.#ofJson ??= jsonEncoder(this.column, 'none', this.#zone)
     return this.#ofJson(data.value)
   }
 }

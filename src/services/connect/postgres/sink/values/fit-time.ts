@@ -2,6 +2,7 @@
  * Takes dates and times in ISO 8601 alone, since PostgreSQL would also read `today` and `1/2/3`.
  * Refuses what it would round or leave out.
  */
+import { instantNanos } from '../../../data/times.ts'
 import { DataError } from '../../../errors.ts'
 import { shown } from '../names.ts'
 import type { Fit } from './fit-number.ts'
@@ -52,6 +53,16 @@ export function timestampFit(modifier: number): Fit {
     const { date, time, zone, era } = partsOf(checkFraction(text))
     return `${date} ${time || '00:00'}${zone}${era}`
   }
+}
+
+/** Takes what `timestampFit` returns. Text without an offset is counted as if it were in UTC. */
+export function readTimestamp(text: string): { nanos: bigint; hasOffset: boolean } {
+  const { date, time, zone, era } = partsOf(text)
+  const year = Number.parseInt(date, 10)
+  const isoDate = era ? `-${String(year - 1).padStart(4, '0')}${date.slice(-6)}` : date
+  const nanos = instantNanos(`${isoDate}T${time.slice(0, 18)}${zone.toUpperCase() || 'Z'}`)
+  if (nanos === undefined) throw new DataError(`${shown(text)} is out of range`)
+  return { nanos, hasOffset: zone !== '' }
 }
 
 export function timeFit(modifier: number, hasZone: boolean): Fit {

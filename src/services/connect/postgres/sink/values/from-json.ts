@@ -17,11 +17,11 @@ import { schemalessText } from '../../../data/json-text.ts'
 import { DataError } from '../../../errors.ts'
 import { SAME_TYPES } from '../options.ts'
 import type { BaseType, Column } from '../table.ts'
-import { fitOf } from './fit.ts'
 import { fitInteger, scaleOf } from './fit-number.ts'
 import { arrayOf, bitsText, byteaOf, hstoreOf, item } from './literals.ts'
 import { SHAPES } from './shapes.ts'
 import { textOfDays, textOfDuration, textOfTime, textOfTimestamp } from './time-text.ts'
+import { fitInZone, type TimeZone } from './time-zone.ts'
 
 /** The value is not null. Throws `DataError`. */
 export type EncodeJson = (json: ExactJson) => string
@@ -34,8 +34,12 @@ const BASE64 = /^[a-z\d+/]*={0,2}$/i
 const DIGITS = /^(\d+|Infinity)$/
 const HEX = /^\\x[\da-f]*$/i
 
-export function jsonEncoder({ type, isArray }: Column, envelope: Envelope): EncodeJson {
-  const checked = fitOf(type)
+export function jsonEncoder(
+  { type, isArray }: Column,
+  envelope: Envelope,
+  zone?: TimeZone,
+): EncodeJson {
+  const checked = fitInZone(type, null, zone)
   const plain = plainWriter(type)
   const special = envelope === 'none' ? undefined : debeziumWriter(type, envelope === 'of its type')
   const encode: EncodeJson = (json) => checked(special?.(json) ?? plain(json))

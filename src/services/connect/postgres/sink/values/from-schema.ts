@@ -8,11 +8,11 @@ import type { Schema, Value } from '../../../data/schema.ts'
 import { bytesOf, integerOf, itemsOf, numberOf, stringOf } from '../../../data/values.ts'
 import { DataError } from '../../../errors.ts'
 import type { BaseType, Column } from '../table.ts'
-import { fitOf } from './fit.ts'
 import { hstoreOfText, TIME_TYPES } from './from-json.ts'
 import { arrayOf, bitsText, byteaOf, floatText, hstoreOf, item } from './literals.ts'
 import { SHAPES } from './shapes.ts'
 import { textOfDays, textOfDuration, textOfTime, textOfTimestamp } from './time-text.ts'
+import { fitInZone, type TimeZone } from './time-zone.ts'
 
 /** The value is not null. Throws `DataError`. */
 export type Encode = (value: Value) => string
@@ -22,14 +22,16 @@ const MAX_BITS = 83_886_080
 const JSON_STYLE = { hasNumericDecimals: true, replacesNullWithDefault: false }
 const NUMBER_TYPES = new Set(['int2', 'int4', 'int8', 'numeric', 'float4', 'float8'])
 
-export function schemaEncoder(schema: Schema, { type, isArray }: Column): Encode {
-  if (!isArray) return scalarEncoder(schema, type)
-  return schema.type === 'array' ? arrayEncoder(schema.items, type) : refusing('it is not an array')
+export function schemaEncoder(schema: Schema, { type, isArray }: Column, zone?: TimeZone): Encode {
+  if (!isArray) return scalarEncoder(schema, type, zone)
+  return schema.type === 'array'
+    ? arrayEncoder(schema.items, type, zone)
+    : refusing('it is not an array')
 }
 
-function arrayEncoder(items: Schema, type: BaseType): Encode {
+function arrayEncoder(items: Schema, type: BaseType, zone?: TimeZone): Encode {
   const isNested = items.type === 'array' && !type.name.startsWith('json')
-  const encode = isNested ? arrayEncoder(items.items, type) : scalarEncoder(items, type)
+  const encode = isNested ? arrayEncoder(items.items, type, zone) : scalarEncoder(items, type, zone)
   const encodeItem = (each: Value) => {
     if (each === null) return 'NULL'
     return isNested ? encode(each) : item(encode(each))
@@ -37,11 +39,11 @@ function arrayEncoder(items: Schema, type: BaseType): Encode {
   return (value) => arrayOf(itemsOf(value).map(encodeItem), type.name)
 }
 
-function scalarEncoder(schema: Schema, type: BaseType): Encode {
+function scalarEncoder(schema: Schema, type: BaseType, zone?: TimeZone): Encode {
   const isInteger = schema.type.startsWith('int')
   // Also the number of a time: a bigint can hold nanoseconds, which a timestamp cannot.
   const text = isInteger && NUMBER_TYPES.has(type.name) ? integerText : textWriter(schema, type)
-  const checked = fitOf(type)
+  const checked = fitInZone(type, schema, zone)
   return (value) => checked(text(value))
 }
 
