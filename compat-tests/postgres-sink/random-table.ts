@@ -29,7 +29,7 @@ export class RandomTable {
   readonly #keyOf: (n: number) => string
   readonly #keys: string[] = []
   readonly #added: RandomColumn[] = []
-  /** A column that is added then looks like a renamed one. */
+  /** Whether events lack a column of the copy. One that is added then looks like a renamed one. */
   #hasLostColumn = false
   #count = 0
 
@@ -83,6 +83,7 @@ export class RandomTable {
     const random = this.#random
     const column = random.pick(this.columns)
     if (random.oneIn(2) || column.values.length === 0) {
+      this.#hasLostColumn ||= this.columns.at(-1)?.type.isUnknown === true
       const statement = this.#add(random.pick(ADDABLE), !this.#hasSchemas || this.#hasLostColumn)
       this.#added.push(this.columns.at(-1)!)
       return statement

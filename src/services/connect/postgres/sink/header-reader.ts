@@ -3,7 +3,7 @@ import { type ExactObject, isExactObject, isList } from '../../../../base/json/e
 import { parseSchemaless } from '../../data/json-scanner.ts'
 import type { SinkRecord } from '../../data/record.ts'
 import { DataError } from '../../errors.ts'
-import { COLUMNS_HEADER } from '../columns-header.ts'
+import { COLUMNS_HEADER, type ColumnsHeader } from '../columns-header.ts'
 import type { Field } from './fields.ts'
 
 /** What the header says of the fields of one row. */
@@ -43,7 +43,7 @@ export function realFields(
 
 function parse(bytes: Buffer): Notes {
   const json = objectOf(bytes)
-  const noted = <Note extends string>(member: string, note: Note) => {
+  const noted = <Note extends string>(member: keyof ColumnsHeader, note: Note) => {
     const names = json[member]
     if (!isList(names)) return []
     return names.filter((name) => typeof name === 'string').map((name) => [name, note] as const)
