@@ -32,6 +32,8 @@ const SETUPS = [
   { createsTables: false, hasSchemas: true },
   { createsTables: false, hasSchemas: false, source: STRINGS },
 ]
+/** These warnings are for consumers that do not read the source's header, and excuse nothing. */
+const FOR_OTHERS = /converters write a default|that updates leave out/
 const COLUMNS_OF_TABLE = 7
 const ROUNDS = 3
 const CHANGES_OF_ROUND = 6
@@ -108,7 +110,8 @@ function recordsOf({ events }: Pipeline, hasSchemas: boolean): Promise<Given[]> 
 }
 
 async function faultsOf(tables: RandomTable[], client: pg.Client, source: Pipeline, sink: Sink) {
-  const told = JSON.stringify([source.progress, sink.progress])
+  const ofSource = source.progress.warnings?.filter((text) => !FOR_OTHERS.test(text))
+  const told = JSON.stringify([ofSource, sink.progress])
   const named = new Set(told.match(/\w+/g))
   const faults: string[] = []
   for (const table of tables) {
@@ -131,13 +134,15 @@ async function faultsOf(tables: RandomTable[], client: pg.Client, source: Pipeli
 
 async function differenceIn(client: pg.Client, table: RandomTable, { name, type }: RandomColumn) {
   const form = type.hasSpellings ? '' : '::text'
+  // With decimal.handling.mode=string, a new column is text, and has Debezium's words for infinity.
+  const copied = `replace(replace(b.${name}::text, 'POSITIVE_', ''), 'NEGATIVE_', '-')`
   // Without a schema, a column that has only NULL is not created.
   await client.query(`alter table copy.${table.name} add if not exists ${name} text`)
   try {
     const { rows } = await client.query(`
       select left(a.${name}::text, 80) as original, left(b.${name}::text, 80) as copy
       from ${table.name} a full join copy.${table.name} b on a.id = b.id::${table.keyType}
-      where a.${name}${form} is distinct from b.${name}::text::${type.name}${form}`)
+      where a.${name}${form} is distinct from ${copied}::${type.name}${form}`)
     return rows.length === 0 ? undefined : JSON.stringify(rows[0])
   } catch (error) {
     return String(error)

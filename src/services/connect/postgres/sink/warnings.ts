@@ -1,7 +1,8 @@
 /** What the status says of a column whose values may differ from the source's. */
 import type { Table } from './table.ts'
 
-const KEEP_NULL = "Set replace.null.with.default=false in the source's converter and in this sink"
+const KEEP_NULL =
+  "Set replace.null.with.default=false in this sink and in the source's converter (for Avro, ignore.default.for.nullables=true)"
 
 export const FULL_IDENTITY = "Set REPLICA IDENTITY FULL on the source's table"
 
