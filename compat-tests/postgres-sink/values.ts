@@ -124,6 +124,7 @@ const IN_NEW_YORK: readonly Case[] = [
   ['timestamptz', plain('2024-03-10T03:30:00'), '2024-03-10 07:30:00+00'],
   ['timestamptz', plain('2024-11-03T01:30:00'), '2024-11-03 05:30:00+00'],
   ['timestamptz', plain('2024-11-03T02:30:00'), '2024-11-03 07:30:00+00'],
+  ['timestamptz', plain('1800-01-01'), '1800-01-01 04:56:02+00'],
   ['timestamptz', plain('2023-02-29'), /out of range/],
 ]
 

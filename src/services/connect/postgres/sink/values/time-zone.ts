@@ -1,8 +1,9 @@
 /** The zone in which the database keeps times that have none. The session itself stays in UTC. */
+
+import { DAY_MS, isTimeZone, localTime } from '../../../data/local-time.ts'
 import { logicalTypeOf, TIME, TIMESTAMP } from '../../../data/logical-types.ts'
 import type { Schema } from '../../../data/schema.ts'
 import { timestampText, timeText } from '../../../data/times.ts'
-import { DAY_MS, isTimeZone, localTime } from '../../../files/local-time.ts'
 import type { BaseType } from '../table.ts'
 import { fitOf } from './fit.ts'
 import type { Fit } from './fit-number.ts'
@@ -37,7 +38,7 @@ export function fitInZone(type: BaseType, schema: Schema | null, zone: TimeZone 
   if (zone === undefined) return check
   if (type.name === 'time' && schema?.name === TIME && zone.shiftsConnectTypes) {
     return (text) => {
-      const ms = Date.parse(`1970-01-01T${text}Z`)
+      const ms = Number(readTimestamp(`1970-01-01T${text}`).nanos / NANOS_OF_MS)
       return check(timeText((ms + zone.offsetMsAt(ms) + DAY_MS) % DAY_MS, 3))
     }
   }
