@@ -1,10 +1,10 @@
 import { parseHttpUrl } from '../../../base/http-url.ts'
 import { parseStoreUrl } from '../../../base/store-url.ts'
 import { CANNED_ACLS, ENCRYPTIONS } from '../../../env/object-store.ts'
+import { isTimeZone } from '../data/local-time.ts'
 import type { Config, ConnectorDefinition, Location, Problem } from '../plugins/definition.ts'
 import { choice, flag, textKey as key } from '../plugins/key.ts'
 import { listIn, locationOfUrl } from '../plugins/values.ts'
-import { isTimeZone } from './local-time.ts'
 import { PARTITIONERS, parsePathFormat } from './partitioner.ts'
 import { isInsideFolder } from './paths.ts'
 import {

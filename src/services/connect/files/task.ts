@@ -12,12 +12,12 @@ import {
   type TopicPartition,
 } from '../../../client/topic-partition.ts'
 import { type ObjectStore, ObjectStoreError } from '../../../env/object-store.ts'
+import { DAY_MS, localTime } from '../data/local-time.ts'
 import type { SinkRecord } from '../data/record.ts'
 import { ConnectError, DataError, RetriableError } from '../errors.ts'
 import type { SinkBatch, SinkContext, SinkTask, StartSink } from '../plugins/task.ts'
 import { listIn } from '../plugins/values.ts'
 import { contentStarter } from './formats.ts'
-import { DAY_MS, localTime } from './local-time.ts'
 import {
   type EndedFiles,
   type FileRules,
