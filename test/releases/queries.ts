@@ -1,0 +1,41 @@
+// What the recording of queries with state and its test have in common.
+const ranked = (from: string, order: string, limit: number) =>
+  `SELECT k, n FROM ${from} QUALIFY ROW_NUMBER() OVER (PARTITION BY k ORDER BY ${order}) <= ${limit}`
+
+export const QUERIES = [
+  `SELECT k, COUNT(DISTINCT n) AS kinds, SUM(n * 1.5) AS total, AVG(n::DOUBLE) AS mean, MAX(n) AS high,
+    VAR_POP(n) AS spread, FIRST_VALUE(n) AS oldest, LISTAGG(n) AS every FROM t GROUP BY k`,
+  'SELECT MIN(n) AS low FROM latest',
+  ranked('t', 'n DESC', 2),
+  ranked('t', 'ts DESC', 1),
+  ranked('latest', 'n', 2),
+  `SELECT n, LAG(n) OVER w AS former, SUM(n) OVER w AS total FROM t
+    WINDOW w AS (ORDER BY ts RANGE INTERVAL '5' SECOND PRECEDING)`,
+  "SELECT a.n, b.n AS later FROM t a LEFT JOIN t b ON a.k = b.k AND b.ts = a.ts + INTERVAL '4' SECOND",
+  'SELECT a.n, b.k FROM t a JOIN t b ON a.n = b.n',
+  `SELECT window_end, SUM(n) AS total
+    FROM CUMULATE(TABLE t, DESCRIPTOR(ts), INTERVAL '5' SECOND, INTERVAL '20' SECOND) GROUP BY window_end`,
+  "SELECT SUM(n) AS total FROM t GROUP BY TUMBLE(arrived, INTERVAL '36500' DAY)",
+]
+
+/** Each query writes to the topic that has its index after `output`. */
+export function scriptOf(output: string, options = ''): string {
+  const inserts = QUERIES.map(
+    (query, index) =>
+      `CREATE TABLE ${output}${index} WITH ('format' = 'debezium-json') AS ${query};`,
+  )
+  return `SET 'table.local-time-zone' = 'Asia/Tokyo'; SET 'table.exec.state.ttl' = '36500 d';
+    CREATE TABLE t (id INT, k STRING, n INT, arrived AS PROCTIME(), ts TIMESTAMP_LTZ(3),
+      WATERMARK FOR ts AS ts - INTERVAL '2' SECOND) ${options};
+    CREATE TABLE latest (PRIMARY KEY (id) NOT ENFORCED) WITH ('topic' = 't') LIKE t; ${inserts.join('\n')}`
+}
+
+export const EVENTS = Array.from({ length: 16 }, (_, at) => ({
+  id: at % 5,
+  k: at % 2 === 0 ? 'a' : 'ä',
+  n: (at * 5) % 11,
+  ts: Date.UTC(2024, 0, 1, 0, 0, at),
+}))
+
+/** So many are in the archive. */
+export const RECORDED = 8

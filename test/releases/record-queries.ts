@@ -1,0 +1,48 @@
+// npx tsx test/releases/record-queries.ts FOLDER
+//
+// Records one node with a query that has a snapshot of each operator, and a log after it.
+import { mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { until } from '../../compat-tests/servers/until.ts'
+import { startBroker } from '../../src/embed/index.ts'
+import { runScript } from '../../src/services/sql/continuous/runtime/run.ts'
+import { clusterClient } from '../cluster-client.ts'
+import { archive } from './archives.ts'
+import { SETTINGS } from './deployments.ts'
+import { EVENTS, RECORDED, scriptOf } from './queries.ts'
+
+const dir = mkdtempSync(join(tmpdir(), 'ottla-release-'))
+const broker = await startBroker({
+  storage: { dir },
+  topics: [{ name: 't' }],
+  properties: SETTINGS,
+})
+const client = await clusterClient(broker.bootstrapServers)
+const stopping = new AbortController()
+let read = 0
+const run = runScript(scriptOf('out'), {
+  client,
+  name: 'test',
+  signal: stopping.signal,
+  onStatus: (status) => {
+    read = status.read
+  },
+})
+for (const [start, end] of [
+  [0, RECORDED - 2],
+  [RECORDED - 2, RECORDED],
+] as const) {
+  await broker.produce(
+    't',
+    EVENTS.slice(start, end).map((value) => ({ value })),
+  )
+  // Two tables read the topic.
+  await Promise.race([run, until('the records are read', () => read === 2 * end)])
+}
+stopping.abort()
+await run
+client.close()
+await broker.close()
+archive(process.argv[2] ?? '', 'queries', dir)
+rmSync(dir, { recursive: true })
