@@ -24,7 +24,7 @@ export function queryKind(context: ServiceContext, client: KafkaClient): JobKind
       }
       return reason
     },
-    start: (job, rights, reported) =>
+    start: (job, rights, reported, last) =>
       startTask(context, {
         name: 'run',
         sql: sqlOf(job.definition),
@@ -32,8 +32,16 @@ export function queryKind(context: ServiceContext, client: KafkaClient): JobKind
         title: `query ${job.name}`,
         client,
         rights,
-        reported: ({ isRestoring, ...progress }) =>
-          reported(progress, isRestoring && progress.problem === null ? 'starting' : 'running'),
+        reported: ({ isRestoring, ...progress }) => {
+          // A warning outlasts its process, unless a user has ended that.
+          const { generation } = job
+          const warning =
+            progress.warning ?? (last['generation'] === generation ? last['warning'] : null) ?? null
+          reported(
+            { ...progress, generation, warning },
+            isRestoring && progress.problem === null ? 'starting' : 'running',
+          )
+        },
       }),
     cleanUp: async (job) => void (await removeState(client, stateNameOf(job))),
   }

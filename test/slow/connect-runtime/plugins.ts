@@ -21,6 +21,7 @@ export const plugins: Plugins = {
       keys: keysOf({
         ...{ topic: 'numbers', count: '10', batch: '4', 'pause.ms': '0', 'offset.every': '1' },
         ...{ 'large.at': '-1', 'fail.at': '-1', failure: 'lasting', password: '', ends: 'false' },
+        'first.warning': '',
       }),
     },
     {
@@ -42,6 +43,7 @@ export const startNumbers: StartSource = async ({ config, logger, report }, [sto
   })
   let next = Number(stored?.offset['next'] ?? 0)
   let batches = 0
+  const warned = config['first.warning'] && !stored ? { warnings: [config['first.warning']] } : {}
   return {
     async poll() {
       if (next >= setting('count')) {
@@ -62,7 +64,7 @@ export const startNumbers: StartSource = async ({ config, logger, report }, [sto
       return { records, offset: ++batches % setting('offset.every') === 0 ? offset : undefined }
     },
     committed: async ({ offset }) =>
-      report({ committed: offset, variables: Object.keys(process.env).sort().join() }),
+      report({ ...warned, committed: offset, variables: Object.keys(process.env).sort().join() }),
     close: async () => undefined,
   }
 }

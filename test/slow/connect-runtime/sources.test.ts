@@ -126,6 +126,19 @@ describe.concurrent('a source', () => {
     expect(rig.log.join()).not.toContain('swordfish')
   })
 
+  it('keeps the warning of a process that failed, until a user changes it', async ({ expect }) => {
+    const status = async () => JSON.stringify((await rig.describe('warns')).progress)
+    await rig.source('warns', {
+      'first.warning': 'A value was cut.',
+      'fail.at': '4',
+      failure: 'passing',
+    })
+    await expect.poll(status).toContain('Before the task started again: A value was cut.')
+    await rig.connectors.patch(caller, 'warns', { 'fail.at': null })
+    await untilNumbers('warns', upTo(10))
+    await expect.poll(status).not.toContain('A value was cut.')
+  })
+
   it('fails on a worker that lacks its secret, and says why it is there', async () => {
     const config = { 'connector.class': 'Numbers', password: `\${env:TEST_CONNECT_OTHER}` }
     process.env['TEST_CONNECT_OTHER'] = 'swordfish'

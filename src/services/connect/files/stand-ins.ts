@@ -4,6 +4,7 @@
  */
 import { type ExactObject, isExactObject } from '../../../base/json/exact-json.ts'
 import { isObject, type Json, parsedJson } from '../../../base/json/json.ts'
+import { COLUMNS_HEADER } from '../data/columns-header.ts'
 import { memberOf } from '../data/members.ts'
 import type { SinkRecord } from '../data/record.ts'
 import type { Data, Schema, Value } from '../data/schema.ts'
@@ -12,13 +13,12 @@ import type { Warn } from './shared-state.ts'
 /** The fields to make null, by the row that has them: `after`, `before`, or `FLAT`. */
 type Rows = ReadonlyMap<string, ReadonlySet<string>>
 
-const HEADER = '__ottla.columns'
 const FLAT = ''
 
 /** Puts null in place of the stand-ins, and warns of each that must stay. */
 export function withoutStandIns(record: SinkRecord, warn: Warn): SinkRecord {
   const { topic, headers, value: data } = record
-  const bytes = headers.findLast(({ key }) => key === HEADER)?.data.value
+  const bytes = headers.findLast(({ key }) => key === COLUMNS_HEADER)?.data.value
   const header = Buffer.isBuffer(bytes) ? parsedJson(bytes.toString()) : undefined
   if (!isObject(header)) return record
   const named = (...lists: string[]) => new Set(lists.flatMap((list) => namesIn(header[list])))

@@ -7,7 +7,7 @@ import type { Rights } from '../../jobs/rights.ts'
 import type { JobKind, ProgressListener, RunningWorker } from '../../jobs/runner.ts'
 import { Worker } from '../../jobs/worker.ts'
 import type { ServiceContext } from '../../service.ts'
-import { countsIn } from './description.ts'
+import { countsIn, warningsIn } from './description.ts'
 import { redacting } from './limits/redact.ts'
 import type { Loggers } from './loggers.ts'
 import { CONNECTORS } from './names.ts'
@@ -78,10 +78,12 @@ export class ConnectorKind implements JobKind {
       logLevel: loggers.levelOf(plan.connector.className),
       topicsVersion: stored.topicsVersion,
     })
+    const { generation } = job
+    const warnings = last['generation'] === generation ? warningsIn(last['task']) : []
     const worker = new Worker<ConnectorTypes>({
       script,
       title: `connector ${job.name}`,
-      task: { jobId: job.id, plan, limits, secrets, counts: countsIn(last), ...notice() },
+      task: { jobId: job.id, plan, limits, secrets, counts: countsIn(last), warnings, ...notice() },
       client,
       rights,
       logger: env.logger,
@@ -93,7 +95,7 @@ export class ConnectorKind implements JobKind {
       reported: (report) =>
         'line' in report
           ? this.#log(job, report.line)
-          : reported(report.progress, report.isStarted ? 'running' : 'starting'),
+          : reported({ generation, ...report.progress }, report.isStarted ? 'running' : 'starting'),
     })
     const notify = () => worker.notify(notice())
     this.#notifiers.add(notify)

@@ -74,6 +74,10 @@ export function countsIn({ counts }: JsonObject): Counts {
   }
 }
 
+export function warningsIn(task: Json | undefined): string[] {
+  return isObject(task) && Array.isArray(task['warnings']) ? task['warnings'].map(String) : []
+}
+
 function progressOf({ state, progress }: JobDescription): Progress {
   const { task } = progress
   const { lag, waiting } = state === 'running' ? progress : { lag: null, waiting: null }

@@ -38,6 +38,8 @@ export interface Task extends Notice {
   readonly secrets: Secrets
   /** As the last process has reported them. */
   readonly counts: Readonly<Counts>
+  /** Those of the last process, unless a user has ended it. */
+  readonly warnings: readonly string[]
 }
 
 /**

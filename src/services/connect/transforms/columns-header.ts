@@ -4,6 +4,7 @@
  */
 import { type ExactJson, isExactObject, isList } from '../../../base/json/exact-json.ts'
 import { valueReader } from '../converters/json/value-reader.ts'
+import { COLUMNS_HEADER } from '../data/columns-header.ts'
 import { JsonScanner, parseSchemaless } from '../data/json-scanner.ts'
 import { schemalessText } from '../data/json-text.ts'
 import { memberOf } from '../data/members.ts'
@@ -11,8 +12,6 @@ import type { ConnectRecord, Header } from '../data/record.ts'
 import type { Data } from '../data/schema.ts'
 import { operationOf } from './envelope.ts'
 import { asJson, type Change } from './structs.ts'
-
-const COLUMNS_HEADER = '__ottla.columns'
 
 interface Edit {
   /** Whether it is about values in Debezium's envelope, in place of flat rows. */

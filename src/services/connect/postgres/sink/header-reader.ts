@@ -1,9 +1,9 @@
 /** Reads the header by which Ottla's source tells real values from Debezium's stand-ins. */
 import { type ExactObject, isExactObject, isList } from '../../../../base/json/exact-json.ts'
+import { COLUMNS_HEADER, type ColumnsHeader } from '../../data/columns-header.ts'
 import { parseSchemaless } from '../../data/json-scanner.ts'
 import type { SinkRecord } from '../../data/record.ts'
 import { DataError } from '../../errors.ts'
-import { COLUMNS_HEADER, type ColumnsHeader } from '../columns-header.ts'
 import type { Field } from './fields.ts'
 
 /** What the header says of the fields of one row. */

@@ -1,7 +1,7 @@
+import { COLUMNS_HEADER, type ColumnsHeader } from '../../data/columns-header.ts'
 import { jsonWriter } from '../../data/json-text.ts'
 import type { Header } from '../../data/record.ts'
 import type { Value } from '../../data/schema.ts'
-import { COLUMNS_HEADER, type ColumnsHeader } from '../columns-header.ts'
 import type { Field, Row } from './row.ts'
 import { plain, UnconvertibleValue } from './types/column-type.ts'
 import { isConstant } from './types/defaults.ts'

@@ -1,5 +1,6 @@
 import { isObject, type JsonObject, parsedJson } from '../../../../base/json/json.ts'
 import type { Clock, Logger } from '../../../../env/env.ts'
+import { warningsIn } from '../description.ts'
 import { type Redact, redacted } from '../limits/redact.ts'
 import { type ConnectorTypes, type Counts, LOG_LEVELS, type LogLevel, type Task } from '../task.ts'
 
@@ -8,6 +9,9 @@ type Send = (report: ConnectorTypes['report']) => void
 const INTERVAL_MS = 250
 /** Limits a plugin's progress, which is stored every second, and the fields of a log line. */
 const MAX_CHARACTERS = 16 * 1024
+const MAX_WARNING_CHARACTERS = 14 * 1024
+const EARLIER = 'Before the task started again: '
+const MORE_WARNINGS = 'The log has more warnings.'
 /** So that a topic full of bad records does not fill the node's disk with its log. */
 const MAX_LINES_PER_SECOND = 100
 
@@ -21,13 +25,16 @@ export class Reporter {
   readonly #clock: Clock
   readonly #redact: Redact
   readonly #send: Send
+  readonly #earlierWarnings: readonly string[]
+  readonly #ownWarnings = new Set<string>()
   #isStarted = false
   #isDue = false
   #sent = ''
   #lines = { sinceMs: 0, count: 0 }
 
-  constructor(clock: Clock, { counts, logLevel }: Task, redact: Redact, send: Send) {
+  constructor(clock: Clock, { counts, warnings, logLevel }: Task, redact: Redact, send: Send) {
     this.counts = { ...counts }
+    this.#earlierWarnings = warnings.map((each) => each.replace(EARLIER, ''))
     this.#clock = clock
     this.logLevel = logLevel
     this.#redact = redact
@@ -56,7 +63,8 @@ export class Reporter {
     // A report would take the error of the last attempt out of the status.
     if (!isStarted && Object.keys(this.task).length === 0) return
     const { counts, lag, waiting } = this
-    const task = this.#plain(this.task)
+    const warnings = this.#warnings()
+    const task = this.#plain(warnings.length > 0 ? { ...this.task, warnings } : this.task)
     const progress = { counts, lag, waiting: waiting && this.#redact(waiting), task }
     const text = JSON.stringify(progress)
     if (text !== this.#sent) this.#send({ progress, isStarted })
@@ -77,6 +85,30 @@ export class Reporter {
       isLevelEnabled: (level) => this.#logs(level.toUpperCase()),
       child: (fields) => this.logger({ ...bound, ...fields }),
     }
+  }
+
+  /** A logger whose warnings are also in the status. Their messages must be few. */
+  statusLogger(): Logger {
+    const logger = this.logger()
+    const warn = (fields: object, message: string) => {
+      logger.warn(fields, message)
+      this.#ownWarnings.add(message)
+      this.changed()
+    }
+    return { ...logger, warn }
+  }
+
+  /** A value may have been altered only once, so a crash must not take the warning away. */
+  #warnings(): string[] {
+    const present = [...this.#ownWarnings, ...warningsIn(this.task)].map(this.#redact)
+    const earlier = this.#earlierWarnings.filter((each) => !present.includes(each))
+    const all = [...present, ...earlier.map((each) => EARLIER + each)]
+    let length = 0
+    const fitting = all.filter((each) => {
+      length += JSON.stringify(each).length
+      return length <= MAX_WARNING_CHARACTERS
+    })
+    return fitting.length < all.length ? [...fitting, MORE_WARNINGS] : all
   }
 
   #logs(level: string): boolean {

@@ -73,7 +73,11 @@ async function runConnector(
       reporter.changed()
     },
   }
-  const steps = await stepsOf(task.plan, context, dependencies)
+  const steps = await stepsOf(
+    task.plan,
+    { ...context, logger: reporter.statusLogger() },
+    dependencies,
+  )
   if (stopping.aborted) return
   const retried = (step: Steps['key']) => ({
     ...step,

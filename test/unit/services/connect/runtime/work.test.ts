@@ -61,7 +61,7 @@ async function run(
   await workWith({ http: nodeHttp, openStore: openObjectStore, load: async () => plugin })(
     {
       ...{ jobId: '1', plan, limits: LIMITS, secrets: [[REFERENCE, 'swordfish']] },
-      ...{ counts: countsIn({}), logLevel: 'INFO', topicsVersion: '1' },
+      ...{ counts: countsIn({}), warnings: [], logLevel: 'INFO', topicsVersion: '1' },
     },
     {
       ...{ client, signal, mayRead: async () => true, onNotice: () => undefined },
@@ -119,6 +119,12 @@ describe('a source', () => {
     expect(reports).toContain(`logged ${REFERENCE}`)
     expect(reports).toContain(`reported ${REFERENCE}`)
   })
+
+  it('has the first of very many warnings in its status', async () => {
+    const warnings = Array.from({ length: 5_000 }, (_, number) => `warning ${number}`)
+    const reports = await runSource('loud', {}, async ({ report }) => report({ warnings })).result
+    expect(reports).toMatch(/"warning 0",.{10000,16000}"The log has more warnings/)
+  })
 })
 
 /** Runs a source that sends the text to each of the topics. */
@@ -134,6 +140,13 @@ function send(topics: readonly string[], config: Config, text = 'a') {
   })
   return run({ name: topics[0]!, 'connector.class': 'Numbers', ...config }, { source })
 }
+
+it("a transform's warning is in the status", async () => {
+  const keys = { type: 'TimestampConverter$Value', 'target.type': 'Timestamp' }
+  const config = { transforms: 't', ...prefixed('transforms.t', keys) }
+  const reports = await send(['cut'], config, '2024-01-01T00:00:00.000001Z')
+  expect(reports).toContain('"warnings":["TimestampConverter cuts')
+})
 
 it('a new topic has the settings of the first group that includes it', async () => {
   const groups = prefixed('topic.creation', {
