@@ -1,3 +1,4 @@
+import { errorText } from '../../../../base/error-text.ts'
 import { pushAll } from '../../../../base/push-all.ts'
 import type { Clock } from '../../../../env/env.ts'
 import { compile } from '../operators/compile.ts'
@@ -11,6 +12,10 @@ import { NO_PROGRESS, progressOf } from '../windows/watermarks.ts'
 import type { RecordPosition } from '../windows/window-rows.ts'
 import type { WindowedStatement } from '../windows/windowed-statement.ts'
 import type { Workspace } from '../workspace.ts'
+
+const NOT_LATERAL =
+  'A subquery that ranks or aggregates a stream cannot use the tables around it, even with LATERAL. ' +
+  'Give it PARTITION BY or GROUP BY, and join it by that key'
 
 export interface ChainContext {
   readonly clock: Pick<Clock, 'now'>
@@ -55,7 +60,12 @@ export class OperatorChain {
             'one statement cannot wait for both event time and processing time',
           )
         }
-        const compiled = await compile(workspace, plan, this.statement.usedColumns)
+        const compiled = await compile(workspace, plan, this.statement.usedColumns).catch(
+          (error: unknown) => {
+            const [unknown] = /Referenced table .* not found/.exec(errorText(error)) ?? []
+            throw unknown ? plan.sql.errorAt(plan.at, `${unknown}. ${NOT_LATERAL}`) : error
+          },
+        )
         const delays = plan.inputs.map(({ reads }) =>
           reads.windows.size > 0 ? this.windowDelayMs : this.#delayOf(reads),
         )

@@ -184,6 +184,12 @@ it('fails at the limit of its state, and goes on with more memory', async () => 
   expect(await recordsIn(client, 'out')).toHaveLength(5_000)
 })
 
+it('says what to write in place of a LATERAL subquery with a limit', async () => {
+  const script = `CREATE TABLE t (k STRING, n INT) ${BOUNDED};
+    SELECT * FROM t, LATERAL (SELECT n FROM t x WHERE x.k = t.k ORDER BY n LIMIT 1)`
+  await expect(printed(await clusterWith({ t: 1 }), script)).rejects.toThrow('PARTITION BY')
+})
+
 it('fails for a delete of a row that it has not seen', async () => {
   const client = await clusterWith({ t: 1 })
   await send(client, 't', [

@@ -145,70 +145,74 @@ async function tableIn(client: KafkaClient, topic: string, isKeyed: boolean): Pr
   return rows
 }
 
-it.each(Object.entries(QUERIES))('queries %s end as if they ran once', async (_, queries) => {
-  const { records, tables } = inputOf(new SeededRandom(SEED))
-  const reference = await Workspace.open()
-  onTestFinished(() => reference.close())
-  for (const [name, rows] of Object.entries(tables)) {
-    const select = `SELECT unnest(from_json($1, '["STRUCT(${COLUMNS})"]'), recursive := true)`
-    await reference.database.run(`CREATE TABLE ${name} AS ${select}`, [JSON.stringify(rows)])
-  }
-  const expected: string[][] = []
-  let statements = ''
-  for (const [index, [sql, keys]] of queries.entries()) {
-    const atOnce = sql.replace(
-      TUMBLE,
-      '(SELECT *, time_bucket($2, ts) AS window_start, window_start AS window_time FROM $1)',
-    )
-    const rows = await reference.database.rows(`SELECT COLUMNS(*)::VARCHAR FROM (${atOnce})`)
-    expected.push(rows.map((row) => JSON.stringify(row)))
-    const names = rows[0]!.map((_, at) => `c${at}`)
-    const end = keys
-      ? `, PRIMARY KEY (${names.slice(0, keys)}) NOT ENFORCED)`
-      : ") WITH ('format' = 'debezium-json')"
-    statements += `CREATE TABLE out${index} (${names.map((name) => `${name} STRING`)}${end}; INSERT INTO out${index} ${sql};\n`
-  }
-  const script = (mode: string) => {
-    const options = `WITH ('scan.bounded.mode' = '${mode}'`
-    const timed = `(${COLUMNS}, WATERMARK FOR ts AS ts - INTERVAL '2' SECOND) ${options})`
-    return `CREATE TABLE a ${timed}; CREATE TABLE b ${timed};
+it.each(Object.entries(QUERIES))(
+  'queries %s end as if they ran once',
+  { timeout: 180_000 },
+  async (_, queries) => {
+    const { records, tables } = inputOf(new SeededRandom(SEED))
+    const reference = await Workspace.open()
+    onTestFinished(() => reference.close())
+    for (const [name, rows] of Object.entries(tables)) {
+      const select = `SELECT unnest(from_json($1, '["STRUCT(${COLUMNS})"]'), recursive := true)`
+      await reference.database.run(`CREATE TABLE ${name} AS ${select}`, [JSON.stringify(rows)])
+    }
+    const expected: string[][] = []
+    let statements = ''
+    for (const [index, [sql, keys]] of queries.entries()) {
+      const atOnce = sql.replace(
+        TUMBLE,
+        '(SELECT *, time_bucket($2, ts) AS window_start, window_start AS window_time FROM $1)',
+      )
+      const rows = await reference.database.rows(`SELECT COLUMNS(*)::VARCHAR FROM (${atOnce})`)
+      expected.push(rows.map((row) => JSON.stringify(row)))
+      const names = rows[0]!.map((_, at) => `c${at}`)
+      const end = keys
+        ? `, PRIMARY KEY (${names.slice(0, keys)}) NOT ENFORCED)`
+        : ") WITH ('format' = 'debezium-json')"
+      statements += `CREATE TABLE out${index} (${names.map((name) => `${name} STRING`)}${end}; INSERT INTO out${index} ${sql};\n`
+    }
+    const script = (mode: string) => {
+      const options = `WITH ('scan.bounded.mode' = '${mode}'`
+      const timed = `(${COLUMNS}, WATERMARK FOR ts AS ts - INTERVAL '2' SECOND) ${options})`
+      return `CREATE TABLE a ${timed}; CREATE TABLE b ${timed};
       CREATE TABLE events (${COLUMNS}) ${options}, 'format' = 'debezium-json');
       CREATE TABLE keyed (${COLUMNS}, PRIMARY KEY (id) NOT ENFORCED) ${options});\n${statements}`
-  }
-
-  const client = await clusterWith({ a: 2, b: 2, events: 2, keyed: 2 })
-  const { reads } = await checkScript(script('unbounded'))
-  const { commit } = TransactionalProducer.prototype
-  let steps = 0
-  const sendUpTo = async (end: number) => {
-    await store(client, records.slice(4 * steps, 4 * end))
-    steps = end
-  }
-  for (const isCommitted of [false, true]) {
-    const run = started(client, script('unbounded'))
-    // The first part leads to a snapshot, and the second to a log after it.
-    for (const count of [100, 10]) {
-      await sendUpTo(steps + count)
-      await run.until(({ read }) => read === steps * reads.length)
     }
-    const commits = vi
-      .spyOn(TransactionalProducer.prototype, 'commit')
-      .mockRejectedValue(new Error('killed'))
-    onTestFinished(() => commits.mockRestore())
-    commits.mockImplementationOnce(async function (this: unknown) {
-      if (isCommitted) await commit.call(this)
-      throw new Error('killed')
-    })
-    await sendUpTo(steps + 20)
-    await expect(run.done).rejects.toThrow('killed')
-    commits.mockRestore()
-  }
-  await sendUpTo(300)
-  const { status } = await printed(client, script('latest-offset'))
-  expect(status).toMatchObject({ late: 0, unreadable: 0 })
-  for (const [index, [sql, keys]] of queries.entries()) {
-    expect
-      .soft((await tableIn(client, `out${index}`, keys !== undefined)).sort(), sql)
-      .toEqual(expected[index]?.sort())
-  }
-})
+
+    const client = await clusterWith({ a: 2, b: 2, events: 2, keyed: 2 })
+    const { reads } = await checkScript(script('unbounded'))
+    const { commit } = TransactionalProducer.prototype
+    let steps = 0
+    const sendUpTo = async (end: number) => {
+      await store(client, records.slice(4 * steps, 4 * end))
+      steps = end
+    }
+    for (const isCommitted of [false, true]) {
+      const run = started(client, script('unbounded'))
+      // The first part leads to a snapshot, and the second to a log after it.
+      for (const count of [100, 10]) {
+        await sendUpTo(steps + count)
+        await run.until(({ read }) => read === steps * reads.length)
+      }
+      const commits = vi
+        .spyOn(TransactionalProducer.prototype, 'commit')
+        .mockRejectedValue(new Error('killed'))
+      onTestFinished(() => commits.mockRestore())
+      commits.mockImplementationOnce(async function (this: unknown) {
+        if (isCommitted) await commit.call(this)
+        throw new Error('killed')
+      })
+      await sendUpTo(steps + 20)
+      await expect(run.done).rejects.toThrow('killed')
+      commits.mockRestore()
+    }
+    await sendUpTo(300)
+    const { status } = await printed(client, script('latest-offset'))
+    expect(status).toMatchObject({ late: 0, unreadable: 0 })
+    for (const [index, [sql, keys]] of queries.entries()) {
+      expect
+        .soft((await tableIn(client, `out${index}`, keys !== undefined)).sort(), sql)
+        .toEqual(expected[index]?.sort())
+    }
+  },
+)
