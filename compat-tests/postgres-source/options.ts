@@ -12,6 +12,15 @@ const override = (table: string, statement: string) => ({
 })
 
 export const optionChecks: Checks = {
+  async 'a truncate that is skipped gives a warning'(pipeline) {
+    await pipeline.sql('create table t (id int primary key); insert into t values (1)')
+    await pipeline.start({ 'skipped.operations': 't' })
+    await pipeline.catchUp()
+    await pipeline.sql('truncate t')
+    await pipeline.catchUp()
+    await warning(pipeline, /public.t still has the rows of a table that was truncated/)
+  },
+
   async 'a masked value is in no schema, header, partition or renamed column'(pipeline) {
     await pipeline.sql(`create type level as enum ('secret');
       create table t (id int primary key, a text default 'secret', b jsonb, c level) partition by list (id);

@@ -91,7 +91,9 @@ export class EventBatch {
       this.#add(table, table.keyOf(after), operation, change, source)
     } else if (before !== undefined) {
       this.#addDelete(change, before, source, NO_HEADERS)
-    } else if (!skipped.has('t')) {
+    } else if (skipped.has('t')) {
+      table.warnOfSkippedTruncate()
+    } else {
       this.#add(table, NO_DATA, 't', change, source)
     }
   }

@@ -76,6 +76,13 @@ export class Table {
     return this.#convert(this.#fields, row)
   }
 
+  warnOfSkippedTruncate(): void {
+    this.#context.warn(
+      `The topic ${this.topic} still has the rows of a table that was truncated. Set ` +
+        'skipped.operations=none to tell its readers of truncates.',
+    )
+  }
+
   #convert(fields: readonly Field[], row: Row): Value[] {
     const values = new Array<Value>(fields.length)
     for (let at = 0; at < fields.length; at++) {
