@@ -124,8 +124,9 @@ async function scriptOf(options: ParsedOptions, context: ToolContext): Promise<S
   if (word === undefined) {
     return path === undefined && terminal.isTyped ? undefined : readScript(terminal, path)
   }
-  const isFile =
-    word === '-' || /^\S+\.sql$/i.test(word) || (options.has('for') && !/\s/.test(word))
+  // A script for Flink declares a table first, so it has a semicolon. A path may have spaces.
+  const pathPattern = options.has('for') ? /^(\S*|[^;]+\.sql)$/i : /^\S+\.sql$/i
+  const isFile = word === '-' || pathPattern.test(word)
   return isFile ? readScript(terminal, word) : { text: word, file: undefined }
 }
 

@@ -58,6 +58,12 @@ describe('ottla sql', () => {
     expect(csv).toBe(`id,note\n9007199254740993,'=1+1\n-2,"東\u001b[2J\n""a"""\n3,""\n,\n`)
   })
 
+  it('translates a file whose path has spaces', async () => {
+    const file = join(folder, 'my query.sql')
+    writeFileSync(file, 'CREATE TABLE t (n INT); SELECT n FROM t')
+    expect((await sql(['--for', 'flink', file])).stdout).toContain("'connector' = 'kafka'")
+  })
+
   it('writes Parquet, from a file of statements as Windows saves it', async () => {
     const [script, file] = [join(folder, 'a.sql'), join(folder, `it's.parquet`)]
     writeFileSync(script, `\ufeffcreate table t as ${QUERY};\r\nfrom t -- all`, 'utf16le')
