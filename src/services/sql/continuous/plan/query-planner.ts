@@ -246,7 +246,11 @@ export class QueryPlanner {
     if (node['setop_type'] !== 'UNION' || node['setop_all'] !== true) {
       if (node['setop_type'] === 'UNION_BY_NAME' || !columns.some(({ role }) => isBound(role))) {
         const reason = 'UNION, INTERSECT and EXCEPT without window_end need endless state'
-        throw unboundedState(sql, at, `${reason}. UNION ALL needs none`)
+        throw unboundedState(
+          sql,
+          at,
+          `${reason}. UNION ALL needs none, and SELECT DISTINCT can follow it`,
+        )
       }
       this.waits = true
     }

@@ -85,6 +85,9 @@ export class UnwindowedSelect {
       this.#through(first, { kind: 'over', calls, isByClock }, { where, keys, time })
     } else if (calls.length === 1 && first['type'] === 'WINDOW_ROW_NUMBER' && orders.length > 0) {
       this.#through(first, this.#top(orders), { where, keys })
+    } else if (String(first['type']).startsWith('WINDOW_RANK')) {
+      const { sql } = this.#place
+      throw sql.errorAt(placeOf(sql, first), 'without a window, rows are ranked by ROW_NUMBER()')
     } else {
       const reason = this.scope.changes
         ? 'over rows that change, OVER works only for one ROW_NUMBER() with an ORDER BY'

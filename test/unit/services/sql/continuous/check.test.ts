@@ -51,6 +51,7 @@ it.each([
 )
 
 it.each([
+  ['CREATE TABLE t (n INT); SELECT ▸DENSE_RANK() OVER (ORDER BY n) FROM t', /by ROW_NUMBER/],
   ['CREATE TABLE t (k ▸STRNG)', /did you mean STRING/],
   ['CREATE TABLE t (`a"b` INT, ▸`A"B` INT)', /more than case/],
   ['CREATE TABLE t (k INT) ▸SELECT 1', /expected ;/],
