@@ -79,12 +79,12 @@ export async function checkMovingUp({ flink, servers, topics }: Engines): Promis
     })),
   )
 
-  await check('transactions', 'an aggregate without a window runs only in Flink', async () => {
+  await check('transactions', 'an undeclared target gets change events in Flink', async () => {
     const script = `${ORDERS}
       CREATE TABLE totals ("user" STRING, total BIGINT, PRIMARY KEY ("user") NOT ENFORCED);
       INSERT INTO changes ${TOTALS};
       INSERT INTO totals ${TOTALS};`
-    await rejects(ottla(servers, 'sql', '-f', saved('refused', script)), /Flink/)
+    await rejects(ottla(servers, 'sql', '-f', saved('refused', script)), /changes only takes new/)
     const printed = await forFlink(servers, 'refused', script)
     match(printed.warnings, /line 4, column 7: .*debezium-json/)
     await flink.run(printed.script)
