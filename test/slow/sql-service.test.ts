@@ -268,6 +268,25 @@ describe('the SQL service of a broker with users', () => {
   })
 })
 
+it('the warning of a query outlasts its process, until a user restarts the query', async () => {
+  const broker = await startBroker({ sql: true, topics: ['orders'] })
+  onTestFinished(() => broker.close())
+  const { call } = visitorOf(broker.sqlUrl)
+  const described = () => call('GET', '/queries/copy')
+  await broker.produce('orders', [{ value: '{"other":1}' }])
+  await call('PUT', '/queries/copy', COPY)
+  const warned = { counts: { written: 1 }, warning: expect.stringContaining('no record has') }
+  await expect.poll(described).toMatchObject(warned)
+  const { pid, warning } = await described()
+  await broker.waitForRecords('copies', { isolationLevel: 'read_committed' })
+  process.kill(pid, 'SIGKILL')
+  await expect
+    .poll(described)
+    .toMatchObject({ warning: `Before the query started again: ${warning}` })
+  for (const action of ['stop', 'start']) await call('POST', `/queries/copy/${action}`)
+  await expect.poll(described).toMatchObject({ state: 'running', warning: null })
+})
+
 it('a standby takes over from a node that is killed', async () => {
   const properties = { 'group.min.session.timeout.ms': 1_000 }
   const cluster = await startCluster({ host: HOST, sql: true, topics: ['orders'], properties })

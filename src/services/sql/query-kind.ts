@@ -1,3 +1,4 @@
+import type { JsonObject } from '../../base/json/json.ts'
 import type { KafkaClient } from '../../client/kafka-client.ts'
 import type { Job } from '../jobs/job.ts'
 import type { JobKind } from '../jobs/runner.ts'
@@ -9,6 +10,7 @@ import { startTask } from './tasks.ts'
 
 /** Looking for a package takes calls to the file system, and the supervisor asks all the time. */
 const RECHECK_MS = 5_000
+const EARLIER = 'Before the query started again: '
 
 /** Continuous queries as jobs. */
 export function queryKind(context: ServiceContext, client: KafkaClient): JobKind {
@@ -33,10 +35,8 @@ export function queryKind(context: ServiceContext, client: KafkaClient): JobKind
         client,
         rights,
         reported: ({ isRestoring, ...progress }) => {
-          // A warning outlasts its process, unless a user has ended that.
           const { generation } = job
-          const warning =
-            progress.warning ?? (last['generation'] === generation ? last['warning'] : null) ?? null
+          const warning = progress.warning ?? earlierWarning(job, last)
           reported(
             { ...progress, generation, warning },
             isRestoring && progress.problem === null ? 'starting' : 'running',
@@ -45,6 +45,12 @@ export function queryKind(context: ServiceContext, client: KafkaClient): JobKind
       }),
     cleanUp: async (job) => void (await removeState(client, stateNameOf(job))),
   }
+}
+
+/** A warning outlasts its process, unless a user has ended that. */
+function earlierWarning(job: Job, { generation, warning }: JsonObject): string | null {
+  const isKept = generation === job.generation && typeof warning === 'string'
+  return isKept ? EARLIER + warning.replace(EARLIER, '') : null
 }
 
 /** The id keeps a later query of the same name, and `ottla sql -f`, from finding this state. */
