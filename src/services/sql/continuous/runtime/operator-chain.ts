@@ -62,8 +62,11 @@ export class OperatorChain {
         }
         const compiled = await compile(workspace, plan, this.statement.usedColumns).catch(
           (error: unknown) => {
-            const [unknown] = /Referenced table .* not found/.exec(errorText(error)) ?? []
-            throw unknown ? plan.sql.errorAt(plan.at, `${unknown}. ${NOT_LATERAL}`) : error
+            // DuckDB's message is JSON.
+            const name = /Referenced table \\"([^\\]+)/.exec(errorText(error))?.[1]
+            throw name
+              ? plan.sql.errorAt(plan.at, `the table ${name} is not known here. ${NOT_LATERAL}`)
+              : error
           },
         )
         const delays = plan.inputs.map(({ reads }) =>

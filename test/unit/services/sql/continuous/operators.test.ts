@@ -124,6 +124,21 @@ it.each([
   },
 )
 
+it('an interval join finds a partner whose time is the watermark itself', async () => {
+  const client = await clusterWith({ t: 1 })
+  const run = started(
+    client,
+    `CREATE TABLE t (${TIMED}); INSERT INTO out SELECT l.k FROM t l
+    JOIN t r ON l.k = r.k AND r.ts > l.ts AND r.ts <= l.ts + INTERVAL '5' SECOND`,
+  )
+  await send(client, 't', [at('a', 0), at('b', 6)])
+  await run.until(({ read }) => read === 2)
+  await send(client, 't', [at('a', 5)])
+  await run.until(({ read }) => read === 3)
+  await run.stop()
+  expect(await rowsIn(client, 'out')).toEqual([{ k: 'a' }])
+})
+
 it('sorts a stream by its time', async () => {
   const client = await clusterWith({ t: 2 })
   await send(client, 't', [at('b', 2), at('d', 4)])
@@ -187,7 +202,9 @@ it('fails at the limit of its state, and goes on with more memory', async () => 
 it('says what to write in place of a LATERAL subquery with a limit', async () => {
   const script = `CREATE TABLE t (k STRING, n INT) ${BOUNDED};
     SELECT * FROM t, LATERAL (SELECT n FROM t x WHERE x.k = t.k ORDER BY n LIMIT 1)`
-  await expect(printed(await clusterWith({ t: 1 }), script)).rejects.toThrow('PARTITION BY')
+  await expect(printed(await clusterWith({ t: 1 }), script)).rejects.toThrow(
+    /the table t is not known here.*PARTITION BY/,
+  )
 })
 
 it('fails for a delete of a row that it has not seen', async () => {
