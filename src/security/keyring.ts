@@ -1,4 +1,4 @@
-/** Encrypts stored secrets, as docs/reference/encrypted-value-format.md describes. */
+/** Encrypts stored secrets, as docs/formats/encrypted-value-format.md describes. */
 import { createCipheriv, createDecipheriv, createHmac, hkdfSync } from 'node:crypto'
 import type { Logger, Random } from '../env/env.ts'
 import { quietLogger } from '../env/quiet-logger.ts'

@@ -6,7 +6,7 @@ import { crc32c } from '../../records/crc32c.ts'
 import type { TopicDescription } from '../tiered/manifest.ts'
 import { UnreadableObject } from '../tiered/owner.ts'
 
-/** See docs/reference/backup-format.md. */
+/** See docs/formats/backup-format.md. */
 const MAGIC = 'OTBK'
 const VERSION = 1
 const VERSION_AT = 4

@@ -1,4 +1,4 @@
-/** The manifest of a partition and its pages: docs/reference/manifest-format.md. */
+/** The manifest of a partition and its pages: docs/formats/manifest-format.md. */
 import type { ObjectStore } from '../../env/object-store.ts'
 import { crc32c } from '../../records/crc32c.ts'
 import type { EpochStart } from '../log/leader-epochs.ts'

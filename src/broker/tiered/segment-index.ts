@@ -1,4 +1,4 @@
-/** The index object of a segment: docs/reference/manifest-format.md. */
+/** The index object of a segment: docs/formats/manifest-format.md. */
 import type { ObjectStore } from '../../env/object-store.ts'
 import { int64At, putInt64 } from '../../records/batch.ts'
 import { crc32c } from '../../records/crc32c.ts'

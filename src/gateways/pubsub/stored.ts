@@ -1,6 +1,6 @@
 import type { Principal } from '../../security/principal.ts'
 
-// The values in the topic of the store, as docs/reference/pubsub-format.md describes them. Times
+// The values in the topic of the store, as docs/formats/pubsub-format.md describes them. Times
 // follow the clock of `env`.
 
 export type Labels = Readonly<Record<string, string>>

@@ -2,7 +2,7 @@ import { isObject, type Json, type JsonObject, parsedJson } from '../../base/jso
 import type { Ownership, StoredUser } from '../owners.ts'
 import type { Resources } from './rights.ts'
 
-/** Work that the cluster keeps running. docs/reference/query-format.md has its stored form. */
+/** Work that the cluster keeps running. docs/formats/query-format.md has its stored form. */
 export interface Job extends Resources, Pick<Ownership, 'editors'> {
   /** Tells this job from an earlier or later one of the same name. */
   readonly id: string

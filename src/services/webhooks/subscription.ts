@@ -15,7 +15,7 @@ import {
 import { SETTINGS, type Settings, secret, subscriptionName, topicName } from './settings.ts'
 import { invalid } from './subscription-error.ts'
 
-/** All that is stored of a subscription: docs/reference/subscription-format.md. */
+/** All that is stored of a subscription: docs/formats/subscription-format.md. */
 export interface Subscription extends Settings {
   readonly name: string
   /** Tells it from an earlier one of this name. */

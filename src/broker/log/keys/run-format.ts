@@ -1,4 +1,4 @@
-/** The files of the index (docs/reference/key-index-format.md). */
+/** The files of the index (docs/formats/key-index-format.md). */
 import type { DiskFile } from '../../../env/env.ts'
 import { crc32c } from '../../../records/crc32c.ts'
 import type { BloomFilter } from './bloom-filter.ts'

@@ -1,7 +1,7 @@
 import { HEADER_BYTES as BATCH_HEADER_BYTES, sizeOf } from '../../../records/batch.ts'
 import { crc32c } from '../../../records/crc32c.ts'
 
-/** The layout of these files is described in docs/reference/write-ahead-log-format.md. */
+/** The layout of these files is described in docs/formats/write-ahead-log-format.md. */
 export const WAL_FILES = ['ottla-0.wal', 'ottla-1.wal'] as const
 
 /**

@@ -1,7 +1,7 @@
 import { equalRanges, type Hash, type HashRange } from './hash-keys.ts'
 import type { Topic } from './topics.ts'
 
-// docs/reference/kinesis-format.md describes what is stored.
+// docs/formats/kinesis-format.md describes what is stored.
 
 export type Tags = readonly (readonly [key: string, value: string])[]
 

@@ -20,7 +20,7 @@ export interface Pending {
   readonly to?: readonly [name: string, id: string] | undefined
 }
 
-/** A shared subscription, as docs/reference/mqtt-format.md describes it. */
+/** A shared subscription, as docs/formats/mqtt-format.md describes it. */
 export interface GroupRecord {
   /** How many members are connected to each gateway. */
   readonly members: Readonly<Record<string, number>>

@@ -7,7 +7,7 @@ export interface Holder {
   readonly connection: number
 }
 
-/** What docs/reference/mqtt-format.md describes. */
+/** What docs/formats/mqtt-format.md describes. */
 export interface SessionRecord {
   /** Changes with each clean start. */
   readonly id: string

@@ -1,4 +1,4 @@
-/** What Debezium's envelope cannot say of a row: docs/reference/postgres-source-header.md. */
+/** What Debezium's envelope cannot say of a row: docs/formats/postgres-source-header.md. */
 import type { ExactJson } from '../../../base/json/exact-json.ts'
 
 export const COLUMNS_HEADER = '__ottla.columns'

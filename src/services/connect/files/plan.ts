@@ -1,4 +1,4 @@
-/** What the sink stores of a file before it uploads it. See docs/reference/lake-sink-format.md. */
+/** What the sink stores of a file before it uploads it. See docs/formats/lake-sink-format.md. */
 
 import { isObject, type Json, type JsonObject } from '../../../base/json/json.ts'
 import type { ObjectStore } from '../../../env/object-store.ts'

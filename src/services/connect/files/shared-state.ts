@@ -20,7 +20,7 @@ const TOO_MANY = 'there are more warnings than the status has room for'
 
 /**
  * What all partitions and runs know of the files in one `topics.dir`: the columns of each topic, and
- * the warnings. See docs/reference/lake-sink-format.md.
+ * the warnings. See docs/formats/lake-sink-format.md.
  */
 export class SharedState {
   readonly #context: SinkContext

@@ -1,6 +1,6 @@
 /**
  * Debezium's events can have a default or a zero where the row has none. Ottla's source names those
- * fields in a header: docs/reference/postgres-source-header.md.
+ * fields in a header: docs/formats/postgres-source-header.md.
  */
 import { type ExactObject, isExactObject } from '../../../base/json/exact-json.ts'
 import { isObject, type Json, parsedJson } from '../../../base/json/json.ts'

@@ -1,4 +1,4 @@
-/** What a connector keeps in the topic of the offsets. docs/reference/connector-format.md has it. */
+/** What a connector keeps in the topic of the offsets. docs/formats/connector-format.md has it. */
 
 import { isObject, type Json, type JsonObject, parsedJson } from '../../../base/json/json.ts'
 import type { RecordToSend } from '../../../client/producer.ts'

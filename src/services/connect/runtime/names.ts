@@ -1,4 +1,4 @@
-/** What connectors are called in the cluster. docs/reference/connector-format.md has the details. */
+/** What connectors are called in the cluster. docs/formats/connector-format.md has the details. */
 
 import { OWN_TOPICS } from '../../../config/own-topics.ts'
 import type { JobNames } from '../../jobs/store.ts'

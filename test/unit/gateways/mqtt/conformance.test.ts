@@ -26,7 +26,7 @@ const SECTIONS = {
 /** Version 5 begins this section with the number 2. */
 const UNUSED = 'MQTT-2.2.1-1'
 
-const page = new URL('../../../../docs/reference/mqtt-conformance.md', import.meta.url)
+const page = new URL('../../../../docs/internals/mqtt-conformance.md', import.meta.url)
 const idsIn = (cell = '') => cell.match(/MQTT-[\d.]+-\d+/g) ?? []
 const rows = readFileSync(page, 'utf8')
   .split('\n')

@@ -1,4 +1,4 @@
-/** The values in the topic of devices, as docs/reference/device-format.md has them. */
+/** The values in the topic of devices, as docs/formats/device-format.md has them. */
 import type { JsonObject } from '../../../../base/json/json.ts'
 import type { Principal } from '../../../../security/principal.ts'
 import type { Cursor } from '../../../../services/state/follower.ts'

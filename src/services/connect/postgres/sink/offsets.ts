@@ -1,4 +1,4 @@
-/** The table with the next offset of each partition. See docs/reference/postgres-sink-format.md. */
+/** The table with the next offset of each partition. See docs/formats/postgres-sink-format.md. */
 import { createHash } from 'node:crypto'
 import { type Position, partitionKey } from '../../../../client/topic-partition.ts'
 import { ConnectError, RetriableError } from '../../errors.ts'

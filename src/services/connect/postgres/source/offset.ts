@@ -1,4 +1,4 @@
-/** Where a source stands. docs/reference/postgres-source-offsets.md describes the format. */
+/** Where a source stands. docs/formats/postgres-source-offsets.md describes the format. */
 import { isObject, type Json } from '../../../../base/json/json.ts'
 import { ConnectError } from '../../errors.ts'
 import type { SourceOffset } from '../../plugins/task.ts'

@@ -6,7 +6,7 @@ import { emptyList, insert, itemAt, type SortedList, takeFirst } from './sorted-
 /** Fires when the watermark reaches its time, which is in microseconds. */
 export type Timer = [time: number, key: string, ...rest: unknown[]]
 
-/** The lines that are not rows. See docs/reference/query-state-format.md. */
+/** The lines that are not rows. See docs/formats/query-state-format.md. */
 export type Event<State = unknown, Of = Timer> =
   | [kind: 'clock', nowMs: number, ttlMs: number]
   | [kind: 'watermark', watermark: number]

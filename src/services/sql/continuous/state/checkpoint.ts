@@ -2,7 +2,7 @@ import { isObject, parsedJson } from '../../../../base/json/json.ts'
 import { type Counts, QueryError } from '../contract.ts'
 import type { StreamCheckpoint } from '../input/stream-checkpoint.ts'
 
-/** The version of all records in a state topic. See docs/reference/query-state-format.md. */
+/** The version of all records in a state topic. See docs/formats/query-state-format.md. */
 export const STATE_VERSION = 1
 export const CHECKPOINT_KEY = 'checkpoint'
 

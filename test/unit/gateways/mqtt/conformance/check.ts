@@ -1,4 +1,4 @@
 import type { Stage } from '../stage.ts'
 
-/** By the names that docs/reference/mqtt-conformance.md uses, which also says for which versions. */
+/** By the names that docs/internals/mqtt-conformance.md uses, which also says for which versions. */
 export type Checks = Readonly<Record<string, (stage: Stage) => Promise<void>>>
