@@ -115,8 +115,12 @@ export interface DiskFile {
   write(chunks: readonly Buffer[], position: number): Promise<void>
   /** Calls fdatasync: resolves when everything written before the call survives a power failure. */
   sync(): Promise<void>
-  /** The same on the calling thread. Missing where `sync` needs no other thread either. */
-  syncSync?(): void
+  /**
+   * Replaces whole pages of 4 KiB within the file, faster than `write` and `sync` would. Resolves
+   * to true when they survive a power failure, or to false if those two have to be used instead.
+   * One call at a time, and no other write meanwhile.
+   */
+  overwrite?(pages: Buffer, position: number): Promise<boolean>
   truncate(sizeBytes: number): void
   /** Idempotent. */
   close(): void

@@ -193,10 +193,9 @@ export class LogDirectory implements LogHome {
   }
 
   /** Must be called before any log is opened. */
-  startWal(context: LogContext, maxBytes: number, isOnlyDirectory: boolean): void {
+  startWal(context: LogContext, maxBytes: number): void {
     this.wal = new WriteAheadLog(context, {
       path: this.path,
-      isOnlyDirectory,
       maxBytes: () => Math.min(maxBytes, this.#volumeBytes * WAL_MAX_SHARE),
       mayGrow: () => !this.refusesProducers,
       failed: (error) => this.fail(error),

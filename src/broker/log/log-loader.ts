@@ -57,7 +57,7 @@ export class LogLoader {
       const { config } = this.#options
       const flushPolicy = config.get('ottla.flush.policy')
       const walBytes = config.get('ottla.log.wal.max.bytes')
-      directory.startWal(context, walBytes, this.#directories.length === 1)
+      directory.startWal(context, walBytes)
       for (const folder of await directory.readState(flushPolicy)) {
         if (this.#options.foreignFolders?.includes(folder)) continue
         if (partitionOfFolder(folder) !== undefined) found.push({ directory, folder })

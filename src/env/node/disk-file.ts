@@ -1,5 +1,6 @@
 import fs from 'node:fs'
 import { DiskError, type DiskFile } from '../env.ts'
+import { DirectWriter } from './direct-writer.ts'
 import { fileSending } from './sendfile.ts'
 
 /** Maximum number of buffers in one writev call (IOV_MAX). */
@@ -17,6 +18,7 @@ export class NodeDiskFile implements DiskFile {
   readonly path: string
   readonly #descriptor: number
   #open = true
+  #direct: DirectWriter | false | undefined
   /** The descriptor stays open until they have been sent. */
   readonly #sentParts = new Set<SentPart>()
 
@@ -142,11 +144,12 @@ export class NodeDiskFile implements DiskFile {
     })
   }
 
-  syncSync(): void {
+  async overwrite(pages: Buffer, position: number): Promise<boolean> {
+    this.#direct ??= DirectWriter.of(this.#descriptor) ?? false
     try {
-      fs.fdatasyncSync(this.#descriptor)
+      return this.#direct !== false && (await this.#direct.write(pages, position))
     } catch (error) {
-      throw diskError(error, this.path, 'fdatasync')
+      throw diskError(error, this.path, 'write')
     }
   }
 
@@ -164,9 +167,9 @@ export class NodeDiskFile implements DiskFile {
   close(): void {
     if (!this.#open) return
     this.#open = false
-    if (this.#sentParts.size > 0) return
     try {
-      fs.closeSync(this.#descriptor)
+      if (this.#direct) this.#direct.close()
+      if (this.#sentParts.size === 0) fs.closeSync(this.#descriptor)
     } catch (error) {
       throw diskError(error, this.path, 'close')
     }

@@ -63,10 +63,7 @@ export class WalFile {
     return this.#file
   }
 
-  /**
-   * Writes a frame, which may be repeated after a failure. `sync` must follow. Returns whether it
-   * has only overwritten a few pages.
-   */
+  /** Writes a frame, which may be repeated after a failure. Returns false if `sync` must follow. */
   async write(frame: Frame, maxBytes: number): Promise<boolean> {
     const { env, pace } = this.#context
     // Even a write that fails may leave a valid frame.
@@ -76,9 +73,12 @@ export class WalFile {
     this.#isNameDurable = true
     const pages = frame.seal(this.#salt)
     const end = this.position + pages.length
-    const isSmall =
-      this.#header === undefined && end <= this.sizeBytes && pages.length <= MAX_SYNC_WRITE_BYTES
-    if (isSmall && pace.writes.allowsSync) {
+    const isWithin = this.#header === undefined && end <= this.sizeBytes
+    if (isWithin && file.overwrite !== undefined && (await file.overwrite(pages, this.position))) {
+      this.position = end
+      return true
+    }
+    if (isWithin && pages.length <= MAX_SYNC_WRITE_BYTES && pace.writes.allowsSync) {
       const startMs = env.clock.monotonicMs()
       file.writeSync(pages, this.position)
       pace.writes.observe(startMs)
@@ -91,7 +91,7 @@ export class WalFile {
       this.sizeBytes = sizeBytes
     }
     this.position = end
-    return isSmall
+    return false
   }
 
   #count(log: SyncedLog, sizeBytes: number): void {
@@ -111,10 +111,8 @@ export class WalFile {
     return Math.max(end, Math.min(wholePages(end + stepBytes), maxBytes))
   }
 
-  async sync(mayBlock = false): Promise<void> {
-    const file = this.#opened()
-    if (mayBlock && file.syncSync !== undefined) file.syncSync()
-    else await file.sync()
+  async sync(): Promise<void> {
+    await this.#opened().sync()
   }
 
   /** Zeroes the header, which voids all frames. `sync` must follow. */

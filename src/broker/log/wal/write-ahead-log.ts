@@ -8,7 +8,6 @@ import { WalFile } from './file.ts'
 import { MAX_FRAME_BYTES, PAGE_BYTES, WAL_FILES } from './format.ts'
 import { Frame, type SyncedLog, type WalClient } from './frame.ts'
 import type { FoundWalFile } from './reader.ts'
-import { SyncPace } from './sync-pace.ts'
 
 /** From this size on, writing the bytes twice costs more than a sync of their segment. */
 const MAX_ENTRY_BYTES = 256 * 1024
@@ -32,8 +31,6 @@ const SAME_SHORTAGE_MS = 60_000
 /** What a write-ahead log needs from its directory. */
 export interface WalHost {
   readonly path: string
-  /** Otherwise the event loop never syncs: a disk that hangs must not stop the other disks. */
-  readonly isOnlyDirectory: boolean
   /** Limit on both files together; 0 if none may be written. */
   readonly maxBytes: () => number
   /** False while the volume is short of space. */
@@ -62,7 +59,6 @@ export class WriteAheadLog {
   #isBusy = false
   /** Called when the collecting frame is synced or bypassed. */
   #frameWaiters: (() => void)[] = []
-  readonly #pace = new SyncPace()
   readonly #checkpoints = new SerialQueue()
   /** Set after a lack of space or descriptors. No entries are taken until it fires. */
   #retryTimer: Timer | undefined
@@ -141,11 +137,8 @@ export class WriteAheadLog {
     const file = this.#isStopped ? undefined : this.#fileFor(frame.sizeBytes)
     if (file === undefined) return false
     try {
-      const isSmall = await file.write(frame, this.#maxFileBytes)
-      const { clock } = this.#context.env
-      const startMs = clock.monotonicMs()
-      await this.#sync(file, isSmall && this.#mayBlockFor(frame))
-      if (isSmall) this.#pace.observe(clock.monotonicMs() - startMs)
+      const isDurable = await file.write(frame, this.#maxFileBytes)
+      if (!isDurable) await this.#sync(file)
       if (this.#idleTimer === undefined) this.#checkpointWhenIdle()
       if (this.#shortAtMs !== undefined) this.#reportRecovery(this.#shortAtMs)
       return true
@@ -155,16 +148,10 @@ export class WriteAheadLog {
     }
   }
 
-  /** During a checkpoint, a sync may have to wait for megabytes of segments. */
-  #mayBlockFor({ entries }: Frame): boolean {
-    if (!this.#host.isOnlyDirectory || !this.#pace.allowsSync(entries.length)) return false
-    return !this.#files.some(({ state }) => state === 'sealed')
-  }
-
   /** A failed sync is never repeated, whatever its cause; see `Flusher`. */
-  async #sync(file: WalFile, mayBlock = false): Promise<void> {
+  async #sync(file: WalFile): Promise<void> {
     try {
-      await file.sync(mayBlock)
+      await file.sync()
     } catch (error) {
       if (error instanceof DiskError) this.#fail(error)
       throw error

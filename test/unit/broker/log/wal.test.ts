@@ -3,7 +3,6 @@ import { ErrorCode } from '#protocol'
 import type { Log, LogOwner } from '../../../../src/broker/log/log.ts'
 import { LogManager } from '../../../../src/broker/log/log-manager.ts'
 import { BrokerConfig } from '../../../../src/config/broker-config.ts'
-import { MemoryDisk } from '../../../../src/env/memory/memory-disk.ts'
 import { crc32c } from '../../../../src/records/crc32c.ts'
 import { SimulatedDisk } from '../../../sim/disk.ts'
 import { append, batchOf, readAll, TOPIC_ID, testEnv, topicConfig, turn, until } from './harness.ts'
@@ -152,45 +151,6 @@ describe('syncs', () => {
     expect(log.durableOffset).toBe(1)
     release()
     await until(() => log.durableOffset === 3)
-  })
-})
-
-describe('the event loop', () => {
-  /** Returns a function that stores records, and counts the syncs on the event loop. */
-  async function blockingSyncs(directories: string[]) {
-    const disk = new MemoryDisk()
-    const env = testEnv(disk)
-    const open = disk.open.bind(disk)
-    let syncMs = 0
-    let count = 0
-    disk.open = (path, mode) => {
-      const file = open(path, mode)
-      const syncSync = () => {
-        count++
-        env.clock.advance(syncMs)
-      }
-      return Object.assign(file, { syncSync, sync: async () => env.clock.advance(syncMs) })
-    }
-    const logs = await LogManager.open({ env, config: new BrokerConfig(), directories, nodeId: 1 })
-    const log = await logs.create('t', 0, TOPIC_ID, owner())
-    return async (records: number, durationMs: number) => {
-      syncMs = durationMs
-      count = 0
-      await store(log, ...Array.from({ length: records }, () => 'a'))
-      return count
-    }
-  }
-
-  it('syncs while the device is quick, and stops after one slow sync', async () => {
-    const during = await blockingSyncs(['/data'])
-    expect(await during(20, 5)).toBe(0)
-    expect(await during(20, 1)).toBeGreaterThan(8)
-    expect(await during(20, 5)).toBe(1)
-  })
-
-  it('never syncs if there are several directories', async () => {
-    const during = await blockingSyncs(['/data', '/more'])
-    expect(await during(40, 0)).toBe(0)
   })
 })
 

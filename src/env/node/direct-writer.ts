@@ -1,0 +1,50 @@
+import fs from 'node:fs'
+
+/** Larger writes go through the page cache, so that a writer keeps little memory. */
+const MAX_BYTES = 2 * 1024 * 1024
+
+/**
+ * Stores whole pages of a file with one system call, past the page cache (O_DIRECT and O_DSYNC).
+ * That saves about as much time as the way to another thread and back takes.
+ */
+export class DirectWriter {
+  readonly #descriptor: number
+  /** The kernel wants aligned memory, and V8 gives a resizable buffer pages of its own. */
+  readonly #memory = new Uint8Array(new ArrayBuffer(MAX_BYTES, { maxByteLength: MAX_BYTES }))
+  #isRefused = false
+
+  private constructor(descriptor: number) {
+    this.#descriptor = descriptor
+  }
+
+  /** Opens the file of `descriptor` again. Returns undefined if that is not possible. */
+  static of(descriptor: number): DirectWriter | undefined {
+    // On macOS, O_DSYNC leaves the bytes in the cache of the device.
+    if (process.platform !== 'linux') return undefined
+    const { O_WRONLY, O_DIRECT, O_DSYNC } = fs.constants
+    try {
+      const flags = O_WRONLY | O_DIRECT | O_DSYNC
+      return new DirectWriter(fs.openSync(`/proc/self/fd/${descriptor}`, flags))
+    } catch {
+      return undefined
+    }
+  }
+
+  /** Resolves to false if the pages have to be written in the usual way. One call at a time. */
+  write(pages: Buffer, position: number): Promise<boolean> {
+    if (this.#isRefused || pages.length > MAX_BYTES) return Promise.resolve(false)
+    this.#memory.set(pages)
+    return new Promise((resolve, reject) => {
+      fs.write(this.#descriptor, this.#memory, 0, pages.length, position, (error, count) => {
+        // The file system has larger blocks, or no direct writes after all.
+        this.#isRefused = error?.code === 'EINVAL'
+        if (error === null || this.#isRefused) resolve(error === null && count === pages.length)
+        else reject(error)
+      })
+    })
+  }
+
+  close(): void {
+    fs.closeSync(this.#descriptor)
+  }
+}
