@@ -1,7 +1,9 @@
 /** Stores a secret with each service, and reads them again. */
-import { readdirSync, readFileSync } from 'node:fs'
+
+import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { EmbeddedBroker } from '../src/embed/contract.ts'
+import { filesBelow } from './live-folder.ts'
 
 /** The options of `startBroker` for the services that store secrets. */
 export const SERVICES = { http: true, connect: true, sql: true, pubsub: true, mqtt: true }
@@ -82,15 +84,13 @@ INSERT INTO totals SELECT n, '${SECRETS.query}' AS word FROM ${TOPIC}`
 
 /** Returns which of the texts any file below a folder has. */
 export function textsIn(folder: string, texts: readonly string[]): string[] {
-  const contents = readdirSync(folder, { recursive: true, withFileTypes: true }).flatMap(
-    (entry) => {
-      try {
-        return entry.isFile() ? [readFileSync(join(entry.parentPath, entry.name))] : []
-      } catch (error) {
-        if ((error as NodeJS.ErrnoException).code === 'ENOENT') return []
-        throw error
-      }
-    },
-  )
+  const contents = filesBelow(folder).flatMap((name) => {
+    try {
+      return [readFileSync(join(folder, name))]
+    } catch (error) {
+      if ((error as NodeJS.ErrnoException).code === 'ENOENT') return []
+      throw error
+    }
+  })
   return texts.filter((text) => contents.some((content) => content.includes(text)))
 }

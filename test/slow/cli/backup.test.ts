@@ -1,10 +1,11 @@
-import { mkdtempSync, readdirSync, rmSync } from 'node:fs'
+import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { dirname, join } from 'node:path'
 import { describe, expect, it, onTestFinished } from 'vitest'
 import { readPage } from '../../docs/markdown.ts'
 import { ShellCommand } from '../../docs/shell.ts'
 import { stepsOf } from '../../docs/steps.ts'
+import { filesBelow } from '../../live-folder.ts'
 import { built, OttlaProcess } from '../../unit/cli/process.ts'
 import { tool } from '../../unit/cli/tools/tool-run.ts'
 
@@ -66,8 +67,13 @@ class Reader {
 
   /** The names of the objects in the bucket, but for those that a running node rewrites. */
   objects(): string[] {
-    const names = readdirSync(join(this.#directory, 'bucket'), { recursive: true }).map(String)
-    return names.filter((name) => /\.(log|index)$|stray|backup.\d+$|lease-\d+$/.test(name)).sort()
+    const names = filesBelow(join(this.#directory, 'bucket')).flatMap((name) => [
+      name,
+      dirname(name),
+    ])
+    return [...new Set(names)]
+      .filter((name) => /\.(log|index)$|stray|backup.\d+$|lease-\d+$/.test(name))
+      .sort()
   }
 
   /** Runs the commands of a section, or some of them. Rejects if one fails. */

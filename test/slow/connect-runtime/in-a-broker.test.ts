@@ -1,7 +1,8 @@
-import { mkdtempSync, readdirSync } from 'node:fs'
+import { mkdtempSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, inject, it, onTestFinished } from 'vitest'
 import { startBroker } from '../../../src/embed/index.ts'
+import { filesBelow } from '../../live-folder.ts'
 import { callAt, startGuardedGateway } from '../../unit/gateways/gateway.ts'
 import { newUser } from '../../unit/gateways/users.ts'
 
@@ -10,10 +11,7 @@ const sinkTo = (folder: string) => ({
   ...{ 'format.class': 'io.confluent.connect.s3.format.json.JsonFormat', 'flush.size': '1' },
   'value.converter': 'StringConverter',
 })
-const filesIn = (folder: string) =>
-  readdirSync(folder, { recursive: true, encoding: 'utf8' }).filter((name) =>
-    name.endsWith('.json'),
-  )
+const filesIn = (folder: string) => filesBelow(folder).filter((name) => name.endsWith('.json'))
 
 async function guardedLake() {
   const lake = mkdtempSync(join(inject('sharedFolder'), 'lake-'))

@@ -1,9 +1,10 @@
-import { cpSync, lstatSync, readdirSync } from 'node:fs'
+import { cpSync, lstatSync, readdirSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { Kafka, logLevel, Partitioners } from 'kafkajs'
 import { until } from '../../../compat-tests/servers/until.ts'
 import type { EmbeddedBroker, EmbeddedKafka } from '../../../src/embed/contract.ts'
 import { SERVICES, type Service } from '../../../src/launch/table.ts'
+import { filesBelow } from '../../live-folder.ts'
 import { kafkaOf, LOGIN } from '../../releases/content.ts'
 import { libraryOf, SETTINGS } from '../../releases/deployments.ts'
 import { base64, callsOf, DEVICE_KEY, mqttSession } from '../../releases/gateways.ts'
@@ -81,9 +82,16 @@ export function settingsFor(folder: string) {
 /** Takes some seconds. Everything is created in `folder`. */
 export async function makeFullNode(folder: string): Promise<FullNode> {
   const live = join(folder, 'live')
-  const copy = (name: string) => {
+  const copy = (name: string, attempt = 1): string => {
     const filter = (path: string) => !lstatSync(path).isSocket()
-    cpSync(live, join(folder, name), { recursive: true, preserveTimestamps: true, filter })
+    try {
+      cpSync(live, join(folder, name), { recursive: true, preserveTimestamps: true, filter })
+    } catch (error) {
+      // A rename or removal that another thread had begun has ended during the copy.
+      if ((error as NodeJS.ErrnoException).code !== 'ENOENT' || attempt === 10) throw error
+      rmSync(join(folder, name), { recursive: true })
+      return copy(name, attempt + 1)
+    }
     return join(folder, name)
   }
   const written = Object.fromEntries(TOPIC_NAMES.map((topic) => [topic, [] as Expected[]]))
@@ -184,7 +192,7 @@ async function settle(broker: EmbeddedBroker, live: string, records: Record<Topi
     await until(`the uploads of ${topic}`, isUploaded)
   }
   await until('the deletion of local copies', async () => bases('tiered').length <= 3)
-  const inBucket = () => readdirSync(join(live, 'bucket'), { recursive: true }).join(' ')
+  const inBucket = () => filesBelow(join(live, 'bucket')).join(' ')
   // Only `uploaded` still has its first segment there.
   const firstCount = () => inBucket().match(/0{20}\S*\.log/g)?.length
   await until('the deletion', async () => records.tiered[0]?.offset === 0 || firstCount() === 1)
