@@ -56,6 +56,7 @@ const KINDS = {
   mkdir: () => 'write',
   rename: () => 'write',
   ftruncate: () => 'write',
+  utimes: () => 'write',
 }
 for (const [name, kindOf] of Object.entries(KINDS)) {
   const [later, now] = [fs[name], fs[`${name}Sync`]]

@@ -65,6 +65,13 @@ export interface Disk {
   remove(path: string): Promise<void>
   /** Makes file creations, renames and removals in the directory durable. */
   syncDirectory(path: string): Promise<void>
+  /** Reports whether a device is so slow at present that synchronous calls might wait for it. */
+  isSlow?(): boolean
+  /**
+   * Resolves when the file system has just taken a change of this directory, so that a synchronous
+   * one is unlikely to wait. Never rejects. Missing where synchronous calls cannot wait.
+   */
+  whenWritable?(directory: string): Promise<void>
   /** Returns the free and total space of the file system that contains `path`. */
   space(path: string): { freeBytes: number; totalBytes: number }
   /**

@@ -1,3 +1,4 @@
+import { dirname } from 'node:path'
 import { BrokenInvariant } from '../../base/assert.ts'
 import { bigBuffers } from '../../base/big-buffers.ts'
 import { type Clock, DiskError, type DiskFile } from '../../env/env.ts'
@@ -176,20 +177,27 @@ export class Appender {
 
   /** Returns true if the group was written synchronously. */
   #write(group: WriteGroup): boolean {
-    const { writes } = this.#context.pace
+    const { pace } = this.#context
+    const { segment, chunks } = group
+    const writable = segment.exists ? undefined : pace.whenWritable(dirname(segment.path('.log')))
+    if (writable !== undefined) {
+      const write = () => this.#host.fileOf(segment).write(chunks, group.position)
+      this.#follow(group, writable.then(write))
+      return false
+    }
     try {
-      const file = this.#host.fileOf(group.segment)
-      if (group.sizeBytes > MAX_BLOCK_BYTES || !writes.allowsSync) {
-        this.#writeLater(file, group)
+      const file = this.#host.fileOf(segment)
+      if (group.sizeBytes > MAX_BLOCK_BYTES || !pace.writes.allowsSync) {
+        this.#follow(group, file.write(chunks, group.position))
         return false
       }
       const startMs = this.#clock.monotonicMs()
       let position = group.position
-      for (const chunk of group.chunks) {
+      for (const chunk of chunks) {
         file.writeSync(chunk, position)
         position += chunk.length
       }
-      writes.observe(startMs)
+      pace.writes.observe(startMs)
     } catch (error) {
       this.#failed(group, error)
       return false
@@ -198,10 +206,10 @@ export class Appender {
     return true
   }
 
-  #writeLater(file: DiskFile, group: WriteGroup): void {
+  #follow(group: WriteGroup, writing: Promise<void>): void {
     this.#inFlight = group
     group.segment.pins++
-    file.write(group.chunks, group.position).then(
+    writing.then(
       () => {
         this.#landed(group)
         this.#finished(group)

@@ -239,7 +239,8 @@ export class BatchReader {
     const { reads } = this.#context.pace
     const source = { segment, file, limit, request, endOffset, hints: this.#hints }
     const fromOffset = hinted === undefined ? undefined : request.offset
-    if (!reads.allowsSync && !isHot(segment, start))
+    const isCached = () => file.canSend(start, Math.min(limit - start, request.maxBytes))
+    if (!isHot(segment, start) && !reads.allowsSync && !isCached())
       return this.#readLater(source, start, fromOffset)
     const startMs = this.#context.env.clock.monotonicMs()
     const slice = this.#readNow(source, start, fromOffset)

@@ -1,4 +1,4 @@
-import type { Clock } from '../../env/env.ts'
+import type { Clock, Disk } from '../../env/env.ts'
 
 /**
  * The page cache is always faster: either the device was accessed, or the process was preempted.
@@ -11,28 +11,36 @@ const SLOW_READ_MS = 5
  */
 const SLOW_CALLS = 3
 const SLOW_CALLS_WITHIN_MS = 5_000
+/** A single call that takes this long is enough. */
+const VERY_SLOW_MS = 500
 const FIRST_BACK_OFF_MS = 1_000
 const MAX_BACK_OFF_MS = 32_000
+
+type PacedDisk = Pick<Disk, 'isSlow' | 'whenWritable'>
 
 /**
  * Decides between synchronous and asynchronous calls. Synchronous ones are faster while the page
  * cache serves them. After several slow ones, all calls are asynchronous for a while. If the first
- * synchronous call after that is slow too, the time doubles.
+ * synchronous call after that is slow too, the time doubles. They are also asynchronous while the
+ * disk is slow on other threads.
  */
 class Pace {
   readonly #clock: Clock
+  readonly #disk: PacedDisk
   readonly #slowMs: number
   readonly #slowCallsMs: number[] = []
   #asyncUntilMs = Number.NEGATIVE_INFINITY
   #backOffMs = FIRST_BACK_OFF_MS
   #onTrial = false
 
-  constructor(clock: Clock, slowMs: number) {
+  constructor(clock: Clock, disk: PacedDisk, slowMs: number) {
+    this.#disk = disk
     this.#clock = clock
     this.#slowMs = slowMs
   }
 
   get allowsSync(): boolean {
+    if (this.#disk.isSlow?.()) return false
     return (
       this.#asyncUntilMs === Number.NEGATIVE_INFINITY ||
       this.#clock.monotonicMs() >= this.#asyncUntilMs
@@ -42,6 +50,7 @@ class Pace {
   /** Records the duration of a synchronous call that started at `startMs`. */
   observe(startMs: number): void {
     const nowMs = this.#clock.monotonicMs()
+    this.#onTrial ||= nowMs - startMs > VERY_SLOW_MS
     if (nowMs - startMs > this.#slowMs) this.#observeSlow(nowMs)
     else if (this.#onTrial) this.#acquit()
   }
@@ -68,9 +77,19 @@ class Pace {
 export class DiskPace {
   readonly writes: Pace
   readonly reads: Pace
+  readonly #disk: PacedDisk
 
-  constructor(clock: Clock) {
-    this.writes = new Pace(clock, SLOW_WRITE_MS)
-    this.reads = new Pace(clock, SLOW_READ_MS)
+  constructor(clock: Clock, disk: PacedDisk) {
+    this.#disk = disk
+    this.writes = new Pace(clock, disk, SLOW_WRITE_MS)
+    this.reads = new Pace(clock, disk, SLOW_READ_MS)
+  }
+
+  /**
+   * To be awaited before a file in the directory is created, renamed or truncated, since these
+   * calls are synchronous. Returns undefined unless the disk is slow.
+   */
+  whenWritable(directory: string): Promise<void> | undefined {
+    return this.writes.allowsSync ? undefined : this.#disk.whenWritable?.(directory)
   }
 }

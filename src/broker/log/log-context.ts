@@ -62,7 +62,7 @@ export function makeContext(env: LogEnv, limits: ContextLimits = {}): LogContext
       indexBytes: limits.maxIndexBytes ?? DEFAULT_MAX_INDEX_BYTES,
     }),
     blocks: new BlockPool(),
-    pace: new DiskPace(env.clock),
+    pace: new DiskPace(env.clock, env.disk),
     writes: new TickQueue(env.clock),
     sealedSyncs: new SerialQueue(),
     unwrittenBytes: 0,

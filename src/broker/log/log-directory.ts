@@ -473,6 +473,7 @@ export class LogDirectory implements LogHome {
     this.logs.delete(folder)
     this.#writer.gone.add(folder)
     await log.abandon()
+    if (this.#disk.isSlow?.()) await this.#disk.whenWritable?.(this.path)
     if (this.offline !== undefined) return
     try {
       this.#disk.rename(log.directory, `${this.path}/${target}`)

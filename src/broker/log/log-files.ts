@@ -99,6 +99,9 @@ export class LogFiles {
    * them.
    */
   async #storeTopicId(topicId: string): Promise<void> {
+    const writable = this.#context.pace.whenWritable(this.#directory)
+    if (writable !== undefined) await writable
+    if (this.#isClosed) return
     const file = this.#context.env.disk.open(`${this.#directory}/${PARTITION_METADATA}`, 'create')
     try {
       const content = formatPartitionMetadata(topicId)
@@ -131,7 +134,9 @@ export class LogFiles {
    * folder may be in use again.
    */
   #serially(work: () => Promise<void>): Promise<void> {
-    return this.#isClosed ? Promise.resolve() : this.#turns.run(work)
+    if (this.#isClosed) return Promise.resolve()
+    const { pace } = this.#context
+    return this.#turns.run(() => pace.whenWritable(this.#directory)?.then(work) ?? work())
   }
 
   flushIndexes(segment: Segment, durably: boolean): Promise<void> {

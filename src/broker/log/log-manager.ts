@@ -222,6 +222,7 @@ export class LogManager {
     directory.expectedLogs++
     try {
       await directory.forgetEarlier(topic, partition, topicId)
+      await this.#context.pace.whenWritable(directory.path)
       const { env } = this.#options
       const path = `${directory.path}/${folder}`
       const isNew = env.disk.makeDirectory(path)

@@ -1,3 +1,4 @@
+import { dirname } from 'node:path'
 import { baseOffsetOf, lastOffsetOf } from '../../records/batch.ts'
 import { scanBatches } from './batch-scan.ts'
 import type { LogContext } from './log-context.ts'
@@ -83,6 +84,7 @@ async function findEnd(cut: Cut, segment: Segment, offset: number) {
 
 async function cutSegment(cut: Cut, segment: Segment, offset: number): Promise<number> {
   const { file, position, endOffset } = await findEnd(cut, segment, offset)
+  await cut.context.pace.whenWritable(dirname(file.path))
   file.truncate(position)
   await file.sync()
   segment.writtenBytes = position

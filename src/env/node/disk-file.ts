@@ -1,6 +1,7 @@
 import fs from 'node:fs'
 import { DiskError, type DiskFile } from '../env.ts'
 import { DirectWriter } from './direct-writer.ts'
+import { type CallKind, diskCalls } from './disk-calls.ts'
 import { fileSending } from './sendfile.ts'
 
 /** Maximum number of buffers in one writev call (IOV_MAX). */
@@ -18,6 +19,7 @@ export class NodeDiskFile implements DiskFile {
   readonly path: string
   readonly #descriptor: number
   #open = true
+  #device: number | undefined
   #direct: DirectWriter | false | undefined
   /** The descriptor stays open until they have been sent. */
   readonly #sentParts = new Set<SentPart>()
@@ -46,8 +48,20 @@ export class NodeDiskFile implements DiskFile {
   }
 
   sizeBytes(): number {
+    return this.#stats().size
+  }
+
+  /** Runs a call when it may have a thread. By then the descriptor may be another file's. */
+  async #call<Result>(kind: CallKind, call: () => Promise<Result>): Promise<Result> {
+    this.#device ??= this.#stats().dev
+    return diskCalls.run(this.#device, kind, () =>
+      this.#open ? call() : Promise.reject(new DiskError('EBADF', this.path, kind)),
+    )
+  }
+
+  #stats(): fs.Stats {
     try {
-      return fs.fstatSync(this.#descriptor).size
+      return fs.fstatSync(this.#descriptor)
     } catch (error) {
       throw diskError(error, this.path, 'stat')
     }
@@ -74,6 +88,10 @@ export class NodeDiskFile implements DiskFile {
   }
 
   read(target: Buffer, position: number): Promise<number> {
+    return this.#call('read', () => this.#read(target, position))
+  }
+
+  #read(target: Buffer, position: number): Promise<number> {
     return new Promise((resolve, reject) => {
       let filled = 0
       const next = () => {
@@ -115,8 +133,12 @@ export class NodeDiskFile implements DiskFile {
   }
 
   write(chunks: readonly Buffer[], position: number): Promise<void> {
+    const rest = chunks.filter((chunk) => chunk.length > 0)
+    return this.#call('write', () => this.#write(rest, position))
+  }
+
+  #write(rest: Buffer[], position: number): Promise<void> {
     return new Promise((resolve, reject) => {
-      const rest = chunks.filter((chunk) => chunk.length > 0)
       let at = position
       const done = (error: NodeJS.ErrnoException | null, count: number) => {
         if (error !== null) return reject(diskError(error, this.path, 'write'))
@@ -136,6 +158,10 @@ export class NodeDiskFile implements DiskFile {
   }
 
   sync(): Promise<void> {
+    return this.#call('sync', () => this.#sync())
+  }
+
+  #sync(): Promise<void> {
     return new Promise((resolve, reject) => {
       fs.fdatasync(this.#descriptor, (error) => {
         if (error === null) resolve()
@@ -146,8 +172,9 @@ export class NodeDiskFile implements DiskFile {
 
   async overwrite(pages: Buffer, position: number): Promise<boolean> {
     this.#direct ??= DirectWriter.of(this.#descriptor) ?? false
+    const direct = this.#direct
     try {
-      return this.#direct !== false && (await this.#direct.write(pages, position))
+      return direct && (await this.#call('write', () => direct.write(pages, position)))
     } catch (error) {
       throw diskError(error, this.path, 'write')
     }

@@ -3,6 +3,7 @@ import os from 'node:os'
 import path from 'node:path'
 import { type DirectoryEntry, type DirectoryLock, type Disk, DiskError } from '../env.ts'
 import { lockDirectory } from './directory-lock.ts'
+import { type CallKind, diskCalls } from './disk-calls.ts'
 import { diskError, isSystemError, NodeDiskFile } from './disk-file.ts'
 
 const MAX_RENAMES = 100
@@ -61,9 +62,9 @@ export class NodeDisk implements Disk {
   async replaceWhole(file: string, content: Buffer): Promise<void> {
     const temporary = `${file}.tmp`
     try {
-      await writeDurably(temporary, content)
+      await callFor(file, 'sync', () => writeDurably(temporary, content))
       if (process.platform === 'win32') renameWithRetries(temporary, file)
-      else await fs.promises.rename(temporary, file)
+      else await callFor(file, 'write', () => fs.promises.rename(temporary, file))
     } catch (error) {
       throw diskError(error, file, 'replace')
     }
@@ -80,7 +81,8 @@ export class NodeDisk implements Disk {
 
   async remove(target: string): Promise<void> {
     try {
-      await fs.promises.rm(target, { recursive: true, force: true })
+      // Freeing the blocks of a large file takes as long as a sync.
+      await callFor(target, 'sync', () => fs.promises.rm(target, { recursive: true, force: true }))
     } catch (error) {
       throw diskError(error, target, 'remove')
     }
@@ -90,16 +92,28 @@ export class NodeDisk implements Disk {
     // Windows cannot open directories for syncing, and NTFS journals file names itself.
     if (process.platform === 'win32') return
     try {
-      const handle = await fs.promises.open(directory, 'r')
-      try {
-        await handle.sync()
-      } finally {
-        await handle.close()
-      }
+      await diskCalls.run(deviceOf(directory), 'sync', async () => {
+        const handle = await fs.promises.open(directory, 'r')
+        try {
+          await handle.sync()
+        } finally {
+          await handle.close()
+        }
+      })
     } catch (error) {
       // Some file systems, mostly read-only ones, have no sync for directories.
       if (!isSystemError(error, 'EINVAL')) throw diskError(error, directory, 'fsync')
     }
+  }
+
+  isSlow(): boolean {
+    return diskCalls.isSlow
+  }
+
+  async whenWritable(directory: string): Promise<void> {
+    // Setting a time needs the journal of the file system, as creating and renaming do.
+    const touch = () => new Promise((done) => fs.utimes(directory, new Date(), new Date(), done))
+    await diskCalls.run(deviceOf(directory), 'write', touch)
   }
 
   space(directory: string): { freeBytes: number; totalBytes: number } {
@@ -122,6 +136,19 @@ export class NodeDisk implements Disk {
     } catch (error) {
       throw diskError(error, directory, 'stat')
     }
+  }
+}
+
+function callFor(file: string, kind: CallKind, call: () => Promise<void>): Promise<void> {
+  return diskCalls.run(deviceOf(path.dirname(file)), kind, call)
+}
+
+function deviceOf(directory: string): number {
+  try {
+    return fs.statSync(directory).dev
+  } catch {
+    // The call that follows meets the same error.
+    return 0
   }
 }
 

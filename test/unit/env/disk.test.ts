@@ -2,7 +2,7 @@ import fs from 'node:fs'
 import os from 'node:os'
 import path from 'node:path'
 import fc from 'fast-check'
-import { afterAll, describe, expect, it, vi } from 'vitest'
+import { afterAll, describe, expect, it, onTestFinished, vi } from 'vitest'
 import { type Disk, DiskError } from '../../../src/env/env.ts'
 import { MemoryDisk } from '../../../src/env/memory/memory-disk.ts'
 import { NodeDisk } from '../../../src/env/node/disk.ts'
@@ -44,6 +44,34 @@ describe('a place where no directory can be created', () => {
 describe('a file system that has no sync for directories', () => {
   it.runIf(process.platform === 'linux')('can have a log directory mounted in it', async () => {
     await expect(new NodeDisk().syncDirectory('/proc')).resolves.toBeUndefined()
+  })
+})
+
+describe.runIf(process.platform === 'linux')('overwriting pages', () => {
+  const page = (letter: string) => Buffer.alloc(4096, letter)
+  async function threePages() {
+    const file = new NodeDisk().open(path.join(scratch, `pages-${directories++}`), 'create')
+    onTestFinished(() => file.close())
+    await file.write([page('a'), page('a'), page('a')], 0)
+    return file
+  }
+  const EXT4 = 0xef53
+  const onExt4 = it.runIf(fs.statfsSync(scratch).type === EXT4)
+
+  onExt4('stores them through a descriptor that syncs, and later reads see them', async () => {
+    const file = await threePages()
+    const write = vi.spyOn(fs, 'write')
+    onTestFinished(() => write.mockRestore())
+    expect(await file.overwrite(page('b'), 4096)).toBe(true)
+    const info = fs.readFileSync(`/proc/self/fdinfo/${write.mock.calls[0]![0]}`, 'utf8')
+    expect(Number.parseInt(/flags:\s(\d+)/.exec(info)![1]!, 8) & fs.constants.O_DSYNC).not.toBe(0)
+    expect(fs.readFileSync(file.path)).toEqual(Buffer.concat([page('a'), page('b'), page('a')]))
+  })
+
+  onExt4('declines what is too large, or what the file system refuses', async () => {
+    const file = await threePages()
+    expect(await file.overwrite(Buffer.alloc(4 * 2 ** 20), 0)).toBe(false)
+    expect(await file.overwrite(page('b'), 1)).toBe(false)
   })
 })
 

@@ -142,6 +142,7 @@ async function writeRun(
   const { disk } = context.env
   const { files } = context.keyIndexes
   const path = `${log.directory}/${runName(plan.from, plan.to)}`
+  await context.pace.whenWritable(log.directory)
   mustGoOn()
   const file = disk.open(`${path}.tmp`, 'create')
   try {

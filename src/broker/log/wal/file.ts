@@ -68,6 +68,7 @@ export class WalFile {
     const { env, pace } = this.#context
     // Even a write that fails may leave a valid frame.
     for (const { client, sizeBytes } of frame.entries) this.#count(client, sizeBytes)
+    if (!this.exists) await pace.whenWritable(dirname(this.path))
     const file = this.#opened()
     if (!this.#isNameDurable) await env.disk.syncDirectory(dirname(this.path))
     this.#isNameDurable = true

@@ -21,7 +21,7 @@ const IDLE_MS = 100
 /** With less than this in the file, or than that for each log, it is not worth its syncs. */
 const IDLE_BYTES = 8 * 1024 * 1024
 const IDLE_BYTES_PER_LOG = 32 * 1024
-/** Node has four threads for files, and the frames need one. */
+/** A checkpoint leaves threads to the syncs that producers wait for. */
 const SYNCS_AT_ONCE = 3
 /** Logs with more than this are synced one at a time, which lets frames in between. */
 const SMALL_SYNC_BYTES = 1024 * 1024

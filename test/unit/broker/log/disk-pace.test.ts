@@ -5,7 +5,7 @@ import { ManualClock } from '../../manual-clock.ts'
 describe('DiskPace', () => {
   function pace() {
     const clock = new ManualClock()
-    const { reads } = new DiskPace(clock)
+    const { reads } = new DiskPace(clock, {})
     const call = (tookMs: number) => {
       const startMs = clock.monotonicMs()
       clock.advance(tookMs)
@@ -37,6 +37,12 @@ describe('DiskPace', () => {
     call(1)
     call(6)
     expect(reads.allowsSync).toBe(true)
+  })
+
+  it('switches after one very slow call', () => {
+    const { reads, call } = pace()
+    call(3_000)
+    expect(reads.allowsSync).toBe(false)
   })
 
   it('doubles the time whenever the next synchronous call is slow again', () => {

@@ -1,0 +1,125 @@
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { fileURLToPath } from 'node:url'
+import { describe, expect, inject, it, onTestFinished } from 'vitest'
+import { ErrorCode, errorName } from '#protocol'
+import { buildBatch } from '../../../src/records/build.ts'
+import { BrokerClient } from '../../broker-client.ts'
+import { OttlaProcess } from '../../unit/cli/process.ts'
+import { append, patiently, readAll } from '../damage/disk-reading.ts'
+
+const PRELOAD = fileURLToPath(new URL('../../slow-disk.cjs', import.meta.url))
+/** More than the process has threads for files. */
+const UNUSED = Array.from({ length: 12 }, (_, index) => `unused-${index}`)
+
+async function startNode(...settings: string[]) {
+  const folder = mkdtempSync(join(inject('sharedFolder'), 'slow-disk-'))
+  const marker = join(folder, 'hang')
+  const sets = ['group.initial.rebalance.delay.ms=0', 'log.segment.bytes=1048576', ...settings]
+  const node = new OttlaProcess(
+    ['serve', '--port', '0', ...sets.flatMap((setting) => ['--set', setting])],
+    folder,
+    { NODE_OPTIONS: `--require "${PRELOAD}"`, OTTLA_TEST_HANG: marker },
+  )
+  onTestFinished(() => void node.process.kill('SIGKILL'))
+  const port = Number((await node.ready()).addresses[0]!.split(':').at(-1))
+  const connect = async () => {
+    const client = await BrokerClient.connect(port)
+    onTestFinished(() => client.close())
+    return client
+  }
+  const client = await connect()
+  const names = ['read', 'written', 'small', 'rolling', ...UNUSED]
+  const topics = names.map((name) => ({ name, numPartitions: 1, replicationFactor: 1 }))
+  await client.send('CreateTopics', 5, {
+    topics: topics.map((topic) => ({ ...topic, assignments: [], configs: [] })),
+    timeoutMs: 30_000,
+  })
+  for (const name of ['written', 'small']) await append(client, name, 'k', 'first')
+  await append(client, 'rolling', 'k', 'x'.repeat(600_000))
+  const heartbeat = await joinGroup(client)
+  for (let count = 0; count < 45; count++) await append(client, 'read', 'k', 'cached')
+  return {
+    client,
+    hang: (what: 'syncs' | 'writes') => writeFileSync(marker, what),
+    recover: () => rmSync(marker),
+    hungCalls: () => readFileSync(`${marker}.calls`, 'utf8').split('\n').slice(0, -1),
+    /** On a connection of its own, and without retries. Resolves to the error code. */
+    async produce(name: string, value = 'late') {
+      const batch = { records: [{ key: null, value: Buffer.from(value) }], timestampMs: Date.now() }
+      const topicData = [{ name, partitionData: [{ index: 0, records: buildBatch(batch) }] }]
+      const request = { acks: -1, timeoutMs: 60_000, topicData }
+      const { responses } = await (await connect()).send('Produce', 9, request)
+      return responses[0]!.partitionResponses[0]!.errorCode
+    },
+    async expectAnswers() {
+      const other = await connect()
+      const { topics } = await other.send('Metadata', 9, { topics: [{ name: 'read' }] })
+      expect(topics[0]!.partitions[0]!.errorCode).toBe(ErrorCode.NONE)
+      expect((await heartbeat()).errorCode).toBe(ErrorCode.NONE)
+      expect((await readAll(other, 'read', false)).records).toHaveLength(45)
+    },
+    /** The broker's own timer ends this fetch, so the disk has hung for that long by its clock. */
+    async fetchNothing() {
+      const partitions = [{ partition: 0, fetchOffset: 45, partitionMaxBytes: 1 }]
+      const topics = [{ topic: 'read', partitions }]
+      await client.send('Fetch', 4, { maxWaitMs: 300, minBytes: 1, maxBytes: 1, topics })
+    },
+  }
+}
+
+/** Resolves to a function that sends a heartbeat. */
+async function joinGroup(client: BrokerClient) {
+  const member = { groupId: 'g', memberId: '', generationId: 0 }
+  await patiently('the group', async () => {
+    await client.send('FindCoordinator', 1, { key: 'g', keyType: 0 })
+    const { errorCode, memberId, generationId } = await client.send('JoinGroup', 3, {
+      ...{ groupId: 'g', memberId: '', protocolType: 'test' },
+      ...{ sessionTimeoutMs: 60_000, rebalanceTimeoutMs: 60_000 },
+      protocols: [{ name: 'v0', metadata: Buffer.alloc(0) }],
+    })
+    Object.assign(member, { memberId, generationId })
+    return errorCode === ErrorCode.NONE ? 0 : errorName(errorCode)
+  })
+  await client.send('SyncGroup', 2, { ...member, assignments: [] })
+  return () => client.send('Heartbeat', 2, member)
+}
+
+describe.skipIf(process.platform === 'win32')('a process whose disk hangs', () => {
+  it.each(['syncs', 'writes'] as const)('in %s holds up only its producers', async (what) => {
+    const node = await startNode()
+    node.hang('syncs')
+    const waiting = [node.produce('written')]
+    await expect.poll(node.hungCalls).not.toEqual([])
+    await node.fetchNothing()
+    node.hang(what)
+    waiting.push(node.produce('small'), node.produce('rolling', 'x'.repeat(600_000)))
+    waiting.push(...UNUSED.map((name) => node.produce(name)))
+    await expect.poll(() => node.hungCalls().length).toBeGreaterThan(4)
+    await node.fetchNothing()
+
+    await node.expectAnswers()
+    expect(await Promise.race([...waiting, 'no acknowledgement'])).toBe('no acknowledgement')
+
+    node.recover()
+    expect(new Set(await Promise.all(waiting))).toEqual(new Set([ErrorCode.NONE]))
+    for (const name of ['written', 'small', 'rolling']) {
+      expect((await readAll(node.client, name, false)).records).toHaveLength(2)
+    }
+  })
+
+  it('in many syncs keeps a thread for writes that need none', async () => {
+    const node = await startNode('ottla.flush.policy=os')
+    node.hang('syncs')
+    // The first record of a partition waits for a sync under both policies.
+    const waiting = UNUSED.map((name) => node.produce(name))
+    await expect.poll(() => node.hungCalls().length).toBeGreaterThan(4)
+    await node.fetchNothing()
+
+    expect(await node.produce('rolling', 'x'.repeat(600_000))).toBe(ErrorCode.NONE)
+    await node.expectAnswers()
+
+    node.recover()
+    expect(new Set(await Promise.all(waiting))).toEqual(new Set([ErrorCode.NONE]))
+  })
+})

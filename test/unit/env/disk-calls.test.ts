@@ -1,0 +1,51 @@
+import { expect, it } from 'vitest'
+import { type CallKind, DiskCalls } from '../../../src/env/node/disk-calls.ts'
+import { ManualClock } from '../manual-clock.ts'
+
+function pool(threads: number) {
+  const clock = new ManualClock()
+  const calls = new DiskCalls(
+    () => clock.monotonicMs(),
+    () => threads,
+  )
+  const started: (() => void)[] = []
+  const hang = (kind: CallKind) =>
+    calls.run(1, kind, () => new Promise<void>((end) => started.push(end)))
+  return { clock, calls, started, hang }
+}
+
+it('leaves a thread to others while all calls on one device hang', async () => {
+  const { calls, started, hang } = pool(8)
+  const kinds = ['sync', 'write', 'read'] as const
+  const all = kinds.flatMap((kind) => Array.from({ length: 20 }, () => hang(kind)))
+  expect(started).toHaveLength(7)
+  expect(await calls.run(2, 'sync', async () => 'synced')).toBe('synced')
+  for (const end of started) {
+    end()
+    await new Promise(setImmediate)
+  }
+  await Promise.all(all)
+  expect(started).toHaveLength(60)
+})
+
+it('frees the thread of a call that fails', async () => {
+  const { calls } = pool(4)
+  const fail = () => calls.run(1, 'sync', () => Promise.reject(new Error('EIO'))).catch(String)
+  expect(await Promise.all([fail(), fail(), fail()])).toEqual(Array(3).fill('Error: EIO'))
+})
+
+it.each([
+  [50, false, false],
+  [200, true, false],
+  [3_000, true, true],
+])('with a call of %d ms, is slow meanwhile: %s, and afterwards: %s', async (ms, during, after) => {
+  const { clock, calls, started, hang } = pool(8)
+  const call = hang('sync')
+  clock.advance(ms)
+  expect(calls.isSlow).toBe(during)
+  started[0]!()
+  await call
+  expect(calls.isSlow).toBe(after)
+  clock.advance(10_000)
+  expect(calls.isSlow).toBe(false)
+})
