@@ -14,3 +14,8 @@ it('only the client and the mirror build Fetch requests outside the broker', () 
     'src/mirror/fetcher.ts',
   ])
 })
+
+it('nothing syncs a file on the calling thread, which may be the event loop', () => {
+  const syncing = sourcesBelow('src').filter(({ text }) => /f(data)?syncSync/.test(text))
+  expect(syncing.map(({ path }) => path)).toEqual([])
+})
