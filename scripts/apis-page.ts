@@ -15,8 +15,8 @@ connection, except ApiVersions, which is answered with the supported versions.
 - **Forwarded** requests are handled by the active controller, whichever broker gets them (KIP-590).
 - **Controller listener** means that a controller listener serves the API too (KIP-919).
 
-| key | API | versions | old versions | notes |
-| ---: | --- | --- | --- | --- |
+| key | API | versions | notes |
+| ---: | --- | --- | --- |
 `
 
 const range = (lowest: number, highest: number): string =>
@@ -26,15 +26,15 @@ function line(name: ApiName): string {
   const row = apis[name]
   if (row === undefined) return ''
   const { versions, modernFrom, enabledBy, forwarding, nodesOnly } = row
-  const old = modernFrom === undefined ? '' : range(versions[0], modernFrom - 1)
   const notes = [
+    modernFrom !== undefined && `old: ${range(versions[0], modernFrom - 1)}`,
     nodesOnly && 'only between nodes, not advertised',
     row.isUnadvertised && 'for the command `ottla`, not advertised',
     enabledBy && `only with \`${enabledBy}\``,
     forwarding && 'forwarded',
     name in controllerApis && 'controller listener',
   ].filter(Boolean)
-  return `| ${[ApiKey[name], name, range(...versions), old, notes.join('; ')].join(' | ')} |\n`
+  return `| ${[ApiKey[name], name, range(...versions), notes.join('; ')].join(' | ')} |\n`
 }
 
 /** Returns the text of docs/reference/apis.md. */

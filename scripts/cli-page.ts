@@ -21,16 +21,13 @@ export async function cliPage(): Promise<string> {
     prose(
       'Written by `npm run docs` from `src/cli/command-table.ts` and the options of each command; do not edit.',
     ),
-    table(
-      ['command', 'what it does'],
-      own.map((row) => [`[\`${row.name}\`](#ottla-${fileNameOf(row)})`, row.summary]),
-    ),
+    own.map((row) => `[\`${row.name}\`](#ottla-${fileNameOf(row)})`).join(' ·\n'),
     prose(
       `Without a command, \`ottla\` runs \`${DEFAULT_COMMAND}\`. [Kafka's tools](#kafkas-tools) are commands, too.`,
     ),
     '## Options',
     prose(
-      'An option is written as `--name value`, `--name=value`, `-n value` or `-nvalue`. Commands that connect to a cluster accept a name that is abbreviated while that is unambiguous; scripts should spell it out, because a release may add options. If an option is given twice and is not repeatable, the last value counts. `--` ends the options.',
+      'An option is written as `--name value`, `--name=value`, `-n value` or `-nvalue`. Commands that connect to a cluster accept a name that is abbreviated while that is unambiguous; scripts should spell it out, because a release may add options. If an option is given twice and is not repeatable, the last value counts. `--` ends the options. `-h` or `--help` explains any command.',
     ),
     '### Times',
     prose(
@@ -40,18 +37,15 @@ export async function cliPage(): Promise<string> {
     prose(
       'The commands that connect to a cluster work with any Kafka cluster, and have these options besides their own.',
     ),
-    optionTable(optionRows(clusterOptions)),
+    termList(optionRows(clusterOptions)),
     ...(await Promise.all(own.map(commandParts))).flat(),
     "## Kafka's tools",
     prose(
       'These take the options of the programs in the `bin` folder of Apache Kafka. Run `ottla kafka-topics`, or a link to `ottla` with the name `kafka-topics` or `kafka-topics.sh`. `--help` lists the options.',
     ),
-    termTable(
-      ['command', 'what it does'],
-      COMMANDS.filter(isKafkaCommand).map(({ name, summary }) => [name, summary]),
-    ),
+    termList(COMMANDS.filter(isKafkaCommand).map(({ name, summary }) => [name, summary])),
   ]
-  return `${parts.join('\n\n')}\n`
+  return `${parts.filter(Boolean).join('\n\n')}\n`
 }
 
 async function commandParts(row: CommandRow): Promise<string[]> {
@@ -63,31 +57,27 @@ async function commandParts(row: CommandRow): Promise<string[]> {
   }
   const noun = await loadNoun(row)
   const { commands, examples } = noun
-  const verbs = listedCommands(noun).flatMap(([verb, command]) => {
+  const verbs = listedCommands(noun).map(([verb, command]) => {
     const isLocal = 'runLocally' in command
-    const options = optionRows({ ...command.options, ...(isLocal ? localOptions : {}) })
-    return [
-      ...(verb === '' ? [] : [`### ottla ${row.name} ${verb}`]),
-      sentence(command.summary),
-      shell([
-        usageOf(
-          row.name,
-          verb,
-          command.words,
-          isLocal
-            ? '[OPTIONS]'
-            : options.length === 0
-              ? '[CLIENT OPTIONS]'
-              : '[OPTIONS] [CLIENT OPTIONS]',
-        ),
-      ]),
-      ...(options.length === 0 ? [] : [optionTable(options)]),
-    ]
+    return {
+      usage: usageOf(row.name, verb, command.words),
+      summary: `${command.summary}${isLocal ? '. It takes no client options' : ''}`,
+      options: optionRows({ ...command.options, ...(isLocal ? localOptions : {}) }),
+    }
   })
+  const isShared = (option: Row) =>
+    verbs.length > 1 &&
+    verbs.every(({ options }) => options.some((other) => termList([other]) === termList([option])))
+  const shared = termList(verbs[0]?.options.filter(isShared) ?? [])
+  const isSingle = Object.hasOwn(commands, '')
+  const parts = verbs.flatMap(({ usage, summary, options }) => [
+    isSingle ? shell([usage]) : `### \`${usage}\``,
+    sentence(summary),
+    termList(options.filter((option) => !isShared(option))),
+  ])
+  if (shared !== '') parts.unshift('All of these commands take:', shared)
   const shown = examples.length === 0 ? [] : sectionParts({ heading: 'Examples', rows: examples })
-  return Object.hasOwn(commands, '')
-    ? [head, ...verbs, ...shown]
-    : [head, sentence(row.summary), ...shown, ...verbs]
+  return isSingle ? [head, ...parts, ...shown] : [head, sentence(row.summary), ...shown, ...parts]
 }
 
 function sectionParts(section: Section): string[] {
@@ -101,28 +91,20 @@ function sectionParts(section: Section): string[] {
       shell(section.rows.map(([line, why]) => (why === '' ? line : `${line}  # ${why}`))),
     ]
   }
-  if (heading === 'Options') return [optionTable(section.rows)]
-  return [...title, termTable(['name', 'meaning'], section.rows)]
+  if (heading === 'Options') return [termList(section.rows)]
+  return [...title, termList(section.rows)]
 }
 
 function usageOf(...words: readonly string[]): string {
   return ['ottla', ...words].filter((word) => word !== '').join(' ')
 }
 
-function optionTable(rows: readonly Row[]): string {
-  return termTable(['option', 'meaning'], rows)
-}
-
-function termTable(head: Row, rows: readonly Row[]): string {
-  return table(
-    head,
-    rows.map(([term, text]) => [`\`${term.trim()}\``, text.replaceAll(/[*<]/g, '\\$&')]),
-  )
-}
-
-function table(head: Row, rows: readonly Row[]): string {
-  const line = (cells: Row) => `| ${cells.map((cell) => cell.replaceAll('|', '\\|')).join(' | ')} |`
-  return [head, ['---', '---'] as const, ...rows].map(line).join('\n')
+/** Leaves out `--help`, which every command has. */
+function termList(rows: readonly Row[]): string {
+  return rows
+    .filter(([term]) => !term.endsWith('--help'))
+    .map(([term, text]) => `- \`${term.trim()}\`: ${text.replaceAll(/[*<]/g, '\\$&')}`)
+    .join('\n')
 }
 
 function shell(lines: readonly string[]): string {

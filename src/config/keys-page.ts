@@ -9,41 +9,58 @@ import { clientMetricsKeyRows, groupKeyRows, type OverridingRow, topicKeyRows } 
 
 /** Returns the content of docs/reference/configuration.md. */
 export function keysPage(): string {
-  return `${[
-    '# Configuration keys',
-    '',
-    'Written by `npm run docs` from the tables in `keys/`; do not edit.',
-    '',
-    'A key can be set in a properties file (`--config`), by an environment variable (`KAFKA_NUM_PARTITIONS` for',
-    '`num.partitions`) and on the command line (`--set num.partitions=3`). If several of them set it, the last in this order',
-    'takes precedence. Kafka tools can change dynamic keys while the broker runs.',
-    '',
-    'Some keys are accepted without being used. "Not implemented" means that Kafka obeys the key and this broker does not yet;',
-    'a warning is logged if it is set. "Not applicable" means that the key configures something that this broker does not',
-    'have, such as threads.',
-    '',
-    '## Topics',
-    '',
-    'A topic inherits the values that it does not set itself from the broker keys listed here.',
-    '',
-    ...topicKeyFacts().map((facts) => overridingLine(facts, topicKeyRows)),
-    '',
-    '## Groups',
-    '',
-    'Set with `kafka-configs.sh --entity-type groups`. A group inherits the values that it does not set itself from the broker keys.',
-    '',
-    ...groupKeyFacts().map((facts) => overridingLine(facts, groupKeyRows)),
-    '',
-    '## Client metrics',
-    '',
-    'Set with `kafka-client-metrics.sh` on a subscription. Used only if `ottla.client.telemetry.enable` is true.',
-    '',
-    ...clientMetricsKeyFacts().map((facts) => overridingLine(facts, clientMetricsKeyRows)),
-    '',
-    '## Brokers',
-    '',
-    ...brokerKeyFacts().map((facts) => line(facts, [])),
-  ].join('\n')}\n`
+  return `# Configuration keys
+
+Written by \`npm run docs\` from \`src/config/keys\`; do not edit.
+
+Set a broker key in a properties file (\`--config\`), by a variable (\`KAFKA_NUM_PARTITIONS\` for
+\`num.partitions\`) or with \`--set num.partitions=3\`. The last of these wins. \`ottla config set\`
+changes dynamic keys while the broker runs. A key without a default is unset or empty.
+
+Each section ends with the keys that are accepted without effect. "Not implemented" keys cause a
+warning. "Not applicable" keys configure something that Ottla does not have, such as Java's threads.
+\`ottla config keys NAME\` explains these keys too.
+
+## Topics
+
+A topic inherits each value that it does not set from the broker key in the parentheses.
+
+${section(topicKeyFacts(), (facts) => overridingLine(facts, topicKeyRows))}
+
+## Groups
+
+Set these with \`ottla config set --group\`. A group inherits from the broker as a topic does.
+
+${section(groupKeyFacts(), (facts) => overridingLine(facts, groupKeyRows))}
+
+## Client metrics
+
+Set these with \`ottla kafka-client-metrics\`. They need \`ottla.client.telemetry.enable=true\`.
+
+${section(clientMetricsKeyFacts(), (facts) => overridingLine(facts, clientMetricsKeyRows))}
+
+## Brokers
+
+${section(brokerKeyFacts(), brokerLine)}
+`
+}
+
+function section(keys: readonly KeyFacts[], lineOf: (facts: KeyFacts) => string): string {
+  const having = (effect: string) => keys.filter((facts) => facts.effect === effect)
+  const unused = [...new Set(keys.map(({ effect }) => effect))].filter(Boolean).map((effect) => {
+    const names = having(effect).map(({ name }) => `\`${name}\``)
+    return `Accepted, but **${effect}**:\n${names.join(',\n')}.`
+  })
+  return [having('').map(lineOf).join('\n'), ...unused].join('\n\n')
+}
+
+/** Refers to the key of topics or groups that has the same explanation, if there is one. */
+function brokerLine(facts: KeyFacts): string {
+  for (const [anchor, rows] of Object.entries({ topics: topicKeyRows, groups: groupKeyRows })) {
+    const same = [...rows].find(([, row]) => row.brokerKey === facts.name && row.doc === facts.doc)
+    if (same !== undefined) return line({ ...facts, doc: `See [\`${same[0]}\`](#${anchor}).` }, [])
+  }
+  return line(facts, [])
 }
 
 function overridingLine(facts: KeyFacts, rows: ReadonlyMap<string, OverridingRow>): string {
@@ -51,13 +68,13 @@ function overridingLine(facts: KeyFacts, rows: ReadonlyMap<string, OverridingRow
   return line({ ...facts, dynamic: '' }, brokerKey === undefined ? [] : [`\`${brokerKey}\``])
 }
 
-function line({ name, type, valid, dynamic, effect, doc, ...facts }: KeyFacts, more: string[]) {
+function line({ name, type, valid, dynamic, doc, ...facts }: KeyFacts, more: string[]) {
+  const isUnset = facts.default === 'none' && !valid.split(', ').includes('none')
   const remarks = [
     type,
     ...(valid === '' ? [] : [`\`${valid}\``]),
-    `default \`${facts.default}\``,
+    ...(isUnset ? [] : [`default \`${facts.default}\``]),
     ...(dynamic === '' ? [] : [dynamic === 'yes' ? 'dynamic' : `dynamic ${dynamic}`]),
-    ...(effect === '' ? [] : [`**${effect}**`]),
     ...more,
   ]
   return `- \`${name}\` (${remarks.join('; ')}): ${doc.replace(/__\w+/g, '`$&`')}`
