@@ -55,7 +55,9 @@ export class NodeDiskFile implements DiskFile {
   async #call<Result>(kind: CallKind, call: () => Promise<Result>): Promise<Result> {
     this.#device ??= this.#stats().dev
     return diskCalls.run(this.#device, kind, () =>
-      this.#open ? call() : Promise.reject(new DiskError('EBADF', this.path, kind)),
+      this.#open || this.#sentParts.size > 0
+        ? call()
+        : Promise.reject(new DiskError('EBADF', this.path, kind)),
     )
   }
 
