@@ -101,7 +101,8 @@ function refusalOf(
   text: string,
   candidates: readonly string[],
 ): string | undefined {
-  if (definition === undefined) return undefined
+  // JSON has no comments, so people write them as keys.
+  if (definition === undefined || name.startsWith('_comment')) return undefined
   const full = shortened(prefix + name)
   for (const { ignored = [], unsupported = {} } of [definition, common]) {
     if (ignored.some((pattern) => matchesWildcard(pattern, name))) return undefined

@@ -79,6 +79,10 @@ describe('the validation of a connector', () => {
     )
   })
 
+  it.each(['_comment', '_comment:', '_comment2'])('takes %s for a comment', (key) => {
+    expect(messagesFor({ [key]: 'why it is so' })).toEqual([])
+  })
+
   it.each(['S3SinkConnector', 'S3Sink'])('knows a class as %s', (name) => {
     expect(messagesFor({ 'connector.class': name })).toEqual([])
   })
