@@ -39,9 +39,9 @@ export class Throttler {
       waitMs = this.#waitMs()
     } while (waitMs > 0)
     this.#sliceStartMs = this.#clock.monotonicMs()
-    // Unused bandwidth does not accumulate.
-    if (this.#sliceStartMs - this.#dueMs() < 1_000) return
-    this.#startMs = this.#sliceStartMs
+    // Unused bandwidth does not accumulate, and a new limit applies only to the bytes that follow.
+    const dueMs = this.#dueMs()
+    this.#startMs = this.#sliceStartMs - dueMs < 1_000 ? dueMs : this.#sliceStartMs
     this.#bytes = 0
   }
 
