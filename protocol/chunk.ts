@@ -5,6 +5,11 @@ export interface FilePart {
   readonly position: number
   /** Size in bytes. */
   readonly length: number
+  /**
+   * Reads some bytes of the part again, because the page cache has dropped them while they waited
+   * to be sent. Rejects if the device has returned other bytes than were stored.
+   */
+  readonly reload: (file: ReadableFile, position: number, length: number) => Promise<void>
 }
 
 export interface ReadableFile {
@@ -13,6 +18,7 @@ export interface ReadableFile {
    * the end of the file.
    */
   readSync(target: Buffer, position: number): number
+  read(target: Buffer, position: number): Promise<number>
 }
 
 /** Part of an encoded message. */

@@ -81,6 +81,7 @@ export function makeNode(
     failed,
     onWaiting: options.onWaiting,
   })
+  logs.tasks.metadataLog = () => metadataLog.log
   const channel = isAlone(config)
     ? undefined
     : new ControllerChannel({

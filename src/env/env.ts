@@ -55,6 +55,12 @@ export interface Disk {
   /** Returns the content of a small file, or undefined if it does not exist. */
   readWhole(path: string): Buffer | undefined
   /**
+   * Opens a file, reads as `DiskFile.read` does, and closes it, all on another thread. With
+   * `isDirect`, the bytes come from the device and stay out of the page cache, where the system
+   * allows that. Missing where there is no device.
+   */
+  readPart?(path: string, target: Buffer, position: number, isDirect: boolean): Promise<number>
+  /**
    * Replaces a small file atomically: after a crash it has either the old or the new content.
    * Writes a temporary file, syncs it, renames it, and syncs the directory.
    */

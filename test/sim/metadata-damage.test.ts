@@ -10,7 +10,9 @@ import type { SimulatedDisk } from './disk.ts'
 import { SimInternet } from './network.ts'
 import { World } from './world.ts'
 
-const SETTINGS = { 'metadata.log.max.record.bytes.between.snapshots': '1500' }
+const SETTINGS: Record<string, string> = {
+  'metadata.log.max.record.bytes.between.snapshots': '1500',
+}
 const TOPICS = Array.from({ length: 30 }, (_, index) => `topic-${index}`)
 const FIRST = { topic: TOPICS[0]!, index: 0 }
 const LIMIT_MS = 60_000
@@ -24,14 +26,17 @@ class Nodes {
   readonly brokers: readonly SimBroker[]
   readonly client: Client
 
-  constructor(count: number, seed: number, disks: readonly SimulatedDisk[] = []) {
+  constructor(
+    count: number,
+    seed: number,
+    disks: readonly SimulatedDisk[] = [],
+    settings = SETTINGS,
+  ) {
     const world = new World(seed)
     const internet = new SimInternet(world)
-    const cluster = count > 1 ? new SimCluster(world, internet, SETTINGS) : undefined
+    const cluster = count > 1 ? new SimCluster(world, internet, settings) : undefined
     this.world = world
-    this.brokers = cluster?.brokers ?? [
-      new SimBroker({ world, internet, name: 'node', settings: SETTINGS }),
-    ]
+    this.brokers = cluster?.brokers ?? [new SimBroker({ world, internet, name: 'node', settings })]
     for (const [id, disk] of disks.entries()) this.brokers[id]!.disk.takeOver(disk)
     this.client = new Client({
       network: internet.networkOf('client'),
@@ -155,4 +160,30 @@ it('nodes that are all damaged refuse to start, and keep their files', async () 
   }
   expect(await nodes.start()).toContain('is damaged')
   expect(snapshots()).toEqual(before)
+})
+
+describe.each([1, 3])('a running node, one of %i,', (count) => {
+  it.each(['flipped', 'cut', 'missing'] as const)(
+    'replaces a metadata log that is %s with a snapshot, and starts from that',
+    async (fault) => {
+      const nodes = new Nodes(count, 1, [], { 'ottla.log.scrub.interval.ms': '2000' })
+      await nodes.start()
+      await nodes.create(TOPICS)
+      const batch = buildBatch({
+        records: [{ key: null, value: Buffer.from('a') }],
+        timestampMs: 1,
+      })
+      await nodes.finish(nodes.client.produce(FIRST, -1, batch))
+      // With all of them damaged, no other node can help.
+      for (const { disk } of nodes.brokers) {
+        disk.damage(`/data/__cluster_metadata-0/${'0'.repeat(20)}.log`, fault, 0.7)
+      }
+      const hasHealed = ({ logger }: SimBroker) =>
+        logger.lines.some((line) => line.includes('has replaced the damaged metadata log'))
+      await nodes.world.runUntil(() => nodes.brokers.every(hasHealed), LIMIT_MS, 'the healing')
+      for (const broker of nodes.brokers) broker.crash('power')
+      expect(await nodes.start()).toBeUndefined()
+      await nodes.expectWhole()
+    },
+  )
 })

@@ -1,19 +1,24 @@
-import { type Chunk, ErrorCode, KafkaError } from '#protocol'
+import type { Chunk, FilePart } from '#protocol'
 import { bigBuffers } from '../../base/big-buffers.ts'
-import { DiskError, type DiskFile } from '../../env/env.ts'
+import { DiskError } from '../../env/env.ts'
 import {
   baseOffsetOf,
   HEADER_BYTES,
-  hasValidCrc,
   lastOffsetOf,
-  leaderEpochOf,
   recordCountOf,
   sizeOf,
-  stampOffset,
 } from '../../records/batch.ts'
-import { isPlausibleHeader, overlapsNext } from './batch-scan.ts'
-import type { LeaderEpochs } from './leader-epochs.ts'
+import { isPlausibleHeader, scanBatches } from './batch-scan.ts'
+import {
+  BatchDamage,
+  type Found,
+  IndexDamage,
+  type ReadRequest,
+  type Walked,
+  walk,
+} from './batch-walk.ts'
 import type { LogContext } from './log-context.ts'
+import { RecentAppends } from './recent-appends.ts'
 import type { Segment } from './segment.ts'
 
 /**
@@ -34,32 +39,10 @@ export interface SendableSlice {
   readonly nextOffset: number
 }
 
-export interface ReadRequest {
-  /** Batches that end below it are skipped. */
-  readonly offset: number
-  /** Batches that end at or above it are left out. */
-  readonly upperOffset: number
-  /** Offset up to which the log is written. */
-  readonly endOffset: number
-  readonly epochs: Pick<LeaderEpochs, 'epochAt'>
-  /** `Log.cutCount` when the read began. */
-  readonly cutCount: number
-  readonly maxBytes: number
-  /** Whether to return the first batch even if it is larger than `maxBytes`. */
-  readonly oversizeFirst: boolean
-}
-
-/** Thrown when the index points to a position without the expected batch. */
-export class IndexDamage extends Error {
-  override readonly name = 'IndexDamage'
-}
-
-/** Thrown where a segment lacks a valid batch. */
-export class BatchDamage extends KafkaError {
-  constructor(segment: Segment, position: number) {
-    const where = `${segment.path('.log')} at position ${position}`
-    super(ErrorCode.CORRUPT_MESSAGE, `damaged batch in ${where}`)
-  }
+/** Whole batches in the file. */
+export interface LocatedSlice extends SendableSlice {
+  /** The bytes that were read to verify the batches; 0 if they were written moments ago. */
+  readonly verifiedBytes: number
 }
 
 /** Enough to find the wanted batch after an index entry: entries are about 4 KiB apart. */
@@ -76,6 +59,11 @@ const LOCATED_FROM_BYTES = 128 * 1024
  */
 const LOCATED_FROM_BYTES_OF_MANY = 16 * 1024
 
+/** Located batches are verified in one go, so more than this would hold up the event loop. */
+const MAX_VERIFIED_BYTES = 8 * 1024 * 1024
+/** Located batches are verified in windows of this size, which fit into a processor's cache. */
+const VERIFY_WINDOW_BYTES = 1024 * 1024
+
 /** Shared buffer for synchronous reads; its content is copied before the call returns. */
 const scratch = Buffer.allocUnsafeSlow(SCRATCH_BYTES)
 
@@ -87,13 +75,8 @@ interface Hint {
 }
 
 /** The input of a read. No batch that starts at or after `limit` is wanted. */
-interface Source {
-  readonly segment: Segment
-  readonly file: DiskFile
+interface Source extends Walked {
   readonly limit: number
-  readonly request: ReadRequest
-  /** Offset up to which the segment is written. */
-  readonly endOffset: number
   /**
    * The hints at the start of the read. A truncation replaces them, so that late results do not
    * count.
@@ -101,26 +84,12 @@ interface Source {
   readonly hints: (Hint | undefined)[]
 }
 
-type Walked = Pick<Source, 'segment' | 'file' | 'request' | 'endOffset'>
-
-/** The result of `walk`: batches between two positions of the segment. */
-interface Found {
-  /** Position of the first wanted batch, or where the search continues. */
-  start: number
-  /** The batch at `start` begins at or above this offset. */
-  fromOffset: number
-  end: number
-  nextOffset: number
-  /** 0, or the window size needed for the first wanted batch. */
-  neededBytes: number
-  /** True if the search ended only because the window did. */
-  moreToCome: boolean
-}
-
 /**
  * Reads batches of one segment. Batch boundaries come from the headers; records are never parsed.
+ * Every batch that is read is verified, whoever wrote it.
  */
 export class BatchReader {
+  readonly recent = new RecentAppends()
   readonly #context: LogContext
   /**
    * Positions where recent reads ended and where the last write started: the next read probably
@@ -146,6 +115,7 @@ export class BatchReader {
   /** Called when batches may have moved. Parts that were located before can no longer be opened. */
   forgetHints(): void {
     this.#hints = []
+    this.recent.forget()
   }
 
   /** Returns undefined if all batches of the segment end below the requested offset. */
@@ -169,15 +139,15 @@ export class BatchReader {
 
   /**
    * Finds the requested batches for a socket that sends them from the file. They must be in the
-   * page cache, with checksums that are known to be valid. Returns undefined if they have to be
-   * read instead.
+   * page cache, and are verified unless they were written moments ago. Returns undefined if they
+   * have to be read instead.
    */
   locate(
     segment: Segment,
     request: ReadRequest,
     endOffset: number,
     isOneOfMany: boolean,
-  ): SendableSlice | undefined {
+  ): LocatedSlice | undefined {
     const { offset, upperOffset, maxBytes } = request
     const hinted = this.#hintedPosition(segment, offset)
     const from = hinted ?? segment.floorPosition(offset)
@@ -189,12 +159,8 @@ export class BatchReader {
     const window = scratch.subarray(0, PROBE_BYTES)
     let filled = file.readSync(window, from)
     const fromOffset = hinted === undefined ? undefined : offset
-    const first = walk(
-      { segment, file, request, endOffset },
-      window.subarray(0, filled),
-      from,
-      fromOffset,
-    )
+    const source = { segment, file, request, endOffset }
+    const first = walk(source, window.subarray(0, filled), from, fromOffset)
     const position = first.start
     const isFound = first.end > position || first.neededBytes > 0
     // Clients take a response without records for the end of the log (see `LogReader`).
@@ -209,9 +175,11 @@ export class BatchReader {
     const end = last + rest.sizeBytes
     // If index entries are far apart, more batches may start after the window.
     if (end < target && rest.sizeBytes + HEADER_BYTES > filled) return undefined
-    if (end === position || !isVerified(segment, position, end)) return undefined
-    this.hint(segment, rest.nextOffset, end, 1)
     const length = end - position
+    if (length === 0) return undefined
+    const isRecent = this.recent.has(offset, this.#context.env.clock.monotonicMs())
+    if (!isRecent && !areIntact(source, first, end)) return undefined
+    this.hint(segment, rest.nextOffset, end, 1)
     const hints = this.#hints
     const open = () => {
       if (hints !== this.#hints) {
@@ -221,8 +189,9 @@ export class BatchReader {
       return this.#context.openFiles.use(segment)
     }
     return {
-      chunks: [{ open, position, length }],
+      chunks: [{ open, position, length, reload: reloaderOf(segment, position, end) }],
       sizeBytes: length,
+      verifiedBytes: isRecent ? 0 : length,
       nextOffset: rest.nextOffset,
     }
   }
@@ -280,8 +249,7 @@ export class BatchReader {
   /** Reads the wanted batches, from `found.start` on, into a buffer of their own. */
   #readWhole(source: Source, found: Found): LogSlice {
     const buffer = bigBuffers.take(wantedBytes(found, source))
-    const filled = source.file.readSync(buffer, found.start)
-    return this.#trim(source, buffer.subarray(0, filled), found)
+    return this.#trim(source, buffer, source.file.readSync(buffer, found.start), found)
   }
 
   async #readLater(
@@ -300,8 +268,7 @@ export class BatchReader {
         const found = walk(source, probe.subarray(0, filled), position, fromOffset)
         if (found.end > found.start || found.neededBytes > 0) {
           const buffer = bigBuffers.take(wantedBytes(found, source))
-          const count = await file.read(buffer, found.start)
-          return this.#trim(source, buffer.subarray(0, count), found)
+          return this.#trim(source, buffer, await file.read(buffer, found.start), found)
         }
         if (isOver(found, position, limit)) return nothing(found, source)
         position = found.start
@@ -312,9 +279,15 @@ export class BatchReader {
     }
   }
 
-  #trim(source: Source, bytes: Buffer, { start: position, fromOffset }: Found): LogSlice {
+  #trim(source: Source, buffer: Buffer, filled: number, wanted: Found): LogSlice {
+    const { start: position, fromOffset } = wanted
+    const bytes = buffer.subarray(0, filled)
     const found = walk(source, bytes, position, fromOffset)
-    if (found.end === found.start) return emptySlice(source.request)
+    if (found.end === found.start) {
+      // The file has been cut inside the batch.
+      if (filled < buffer.length) throw new BatchDamage(source.segment, position)
+      return emptySlice(source.request)
+    }
     const chunk =
       found.end - position === bytes.length ? bytes : bytes.subarray(0, found.end - position)
     return this.#slice(source, chunk, found)
@@ -323,6 +296,41 @@ export class BatchReader {
   #slice({ segment, hints }: Source, chunk: Buffer, found: Found): LogSlice {
     this.hint(segment, found.nextOffset, found.end, 1, hints)
     return { chunks: [chunk], sizeBytes: chunk.length, nextOffset: found.nextOffset }
+  }
+}
+
+/** Reads the batches from `first.start` to `end`, and reports whether the file has them unchanged. */
+function areIntact(source: Walked, first: Found, end: number): boolean {
+  if (end - first.start > MAX_VERIFIED_BYTES) return false
+  let { start: position, fromOffset, neededBytes } = first
+  while (position < end) {
+    const window = bigBuffers.take(
+      Math.min(end - position, Math.max(neededBytes, VERIFY_WINDOW_BYTES)),
+    )
+    try {
+      const filled = source.file.readSync(window, position)
+      const found = walk(source, window.subarray(0, filled), position, fromOffset)
+      const needsMore = found.neededBytes > window.length && found.neededBytes <= end - position
+      if (found.isCorrected || (found.end === position && !needsMore)) return false
+      if (found.end > position) fromOffset = found.nextOffset
+      position = found.end
+      neededBytes = found.neededBytes
+    } finally {
+      bigBuffers.release(window)
+    }
+  }
+  return true
+}
+
+/** Returns `FilePart.reload` for the batches between two positions. */
+function reloaderOf(segment: Segment, start: number, end: number): FilePart['reload'] {
+  let batchStart = start
+  return async (file, position, length) => {
+    const reached = await scanBatches(file, batchStart, end, true, (_bytes, _at, next) => {
+      if (next <= position) batchStart = next
+      return next < position + length
+    })
+    if (reached < position + length) throw new BatchDamage(segment, reached)
   }
 }
 
@@ -367,82 +375,6 @@ function nothing(found: Found, { segment, limit, request }: Source): LogSlice | 
 }
 
 /**
- * Examines the batches in `bytes`, which start at `position` of the segment. Skips those that end
- * below the requested offset, and takes as many of the others as the request allows. The
- * first batch begins at or above `fromOffset`; undefined if `position` comes from the index.
- */
-function walk(
-  source: Walked,
-  bytes: Buffer,
-  position: number,
-  fromOffset: number | undefined,
-): Found {
-  const { segment, request } = source
-  const { offset, upperOffset, maxBytes, oversizeFirst } = request
-  const end = bytes.length
-  let at = 0
-  let start = -1
-  let startOffset = fromOffset ?? segment.baseOffset
-  let expected = startOffset
-  let nextOffset = offset
-  let neededBytes = 0
-  let moreToCome = true
-  if (fromOffset === undefined && end > 0 && !segment.agreesWithIndex(bytes, position)) {
-    throw new IndexDamage()
-  }
-  while (end - at >= HEADER_BYTES) {
-    const size = sizeOf(bytes, at)
-    const lastOffset = lastOffsetOf(bytes, at)
-    // Offsets are not checksummed: a wrong one shows only by comparison with its neighbours.
-    const baseOffset = baseOffsetOf(bytes, at)
-    const isDoubtful = baseOffset > expected && !isTrusted(segment, position + at)
-    const inOrder = baseOffset >= expected && lastOffset < source.endOffset
-    if (
-      !isPlausibleHeader(bytes, at) ||
-      !inOrder ||
-      (isDoubtful && overlapsNext(source.file, bytes, at, position + at))
-    ) {
-      if (start < 0) throw new BatchDamage(segment, position + at)
-      moreToCome = false
-      break
-    }
-    expected = lastOffset + 1
-    if (lastOffset < offset) {
-      if (!isCrossable(source, bytes, at, position + at))
-        throw new BatchDamage(segment, position + at)
-      at += size
-      startOffset = expected
-      continue
-    }
-    if (lastOffset >= upperOffset) {
-      moreToCome = false
-      break
-    }
-    const taken = start < 0 ? 0 : at - start
-    if (taken + size > maxBytes && !(taken === 0 && oversizeFirst)) {
-      moreToCome = false
-      if (start < 0) neededBytes = size
-      break
-    }
-    if (at + size > end) {
-      if (start < 0) neededBytes = size
-      break
-    }
-    if (!isIntact(source, bytes, at, position + at)) {
-      if (start < 0) throw new BatchDamage(segment, position + at)
-      moreToCome = false
-      break
-    }
-    if (start < 0) start = at
-    at += size
-    nextOffset = lastOffset + 1
-  }
-  const first = position + (start < 0 ? at : start)
-  const last = start < 0 ? first : position + at
-  return { start: first, fromOffset: startOffset, end: last, nextOffset, neededBytes, moreToCome }
-}
-
-/**
  * Counts the bytes of the batches whose headers are in `bytes`, up to `maxBytes` and `upperOffset`.
  * Only the headers have to be there.
  */
@@ -461,43 +393,4 @@ function batchesIn(
     nextOffset = lastOffset + 1
   }
   return { sizeBytes, nextOffset }
-}
-
-/**
- * Reports whether all checksums between two positions were verified, by reading the batches or when
- * they were written.
- */
-function isVerified({ verifiedBytes, ownFromBytes }: Segment, start: number, end: number): boolean {
-  return start >= ownFromBytes || end <= verifiedBytes || verifiedBytes >= ownFromBytes
-}
-
-function isTrusted(segment: Segment, position: number): boolean {
-  return position < segment.verifiedBytes || position >= segment.ownFromBytes
-}
-
-/**
- * Verifies the checksum of a batch that this process did not write itself, since disks lose bits.
- * For sequential reads this happens once per process. The checksum leaves out the leader epoch, so
- * a wrong one is corrected in `bytes`.
- */
-function isIntact({ segment, request }: Walked, bytes: Buffer, at: number, position: number) {
-  if (isTrusted(segment, position)) return true
-  if (!hasValidCrc(bytes, at)) return false
-  const baseOffset = baseOffsetOf(bytes, at)
-  const [stored, epoch] = [leaderEpochOf(bytes, at), request.epochs.epochAt(baseOffset)]
-  if (stored !== epoch && stored !== -1 && epoch !== -1) {
-    stampOffset(bytes.subarray(at), baseOffset, epoch)
-  } else if (position === segment.verifiedBytes) segment.verifiedBytes += sizeOf(bytes, at)
-  return true
-}
-
-/**
- * Reports whether a batch can be skipped: it may be damaged, but its length must be right, or
- * others would be skipped too.
- */
-function isCrossable(source: Walked, bytes: Buffer, at: number, position: number): boolean {
-  const behind = at + sizeOf(bytes, at)
-  if (behind + HEADER_BYTES > bytes.length || isIntact(source, bytes, at, position)) return true
-  const goesOn = baseOffsetOf(bytes, behind) === lastOffsetOf(bytes, at) + 1
-  return goesOn && isPlausibleHeader(bytes, behind)
 }

@@ -39,13 +39,20 @@ export function isPlausibleHeader(bytes: Buffer, at: number): boolean {
  * index `at` of `bytes`, and at `position` of the file.
  */
 export function overlapsNext(file: DiskFile, bytes: Buffer, at: number, position: number): boolean {
-  const size = sizeOf(bytes, at)
-  let next = bytes.subarray(at + size)
-  if (next.length < HEADER_BYTES) {
-    next = Buffer.alloc(HEADER_BYTES)
-    file.readSync(next, position + size)
-  }
+  const next = nextHeader(file, bytes, at, position)
   return isPlausibleHeader(next, 0) && baseOffsetOf(next, 0) <= lastOffsetOf(bytes, at)
+}
+
+/**
+ * Returns the header behind the batch at index `at` of `bytes` and at `position` of the file. It
+ * has zeros where the file ends.
+ */
+export function nextHeader(file: DiskFile, bytes: Buffer, at: number, position: number): Buffer {
+  const size = sizeOf(bytes, at)
+  if (at + size + HEADER_BYTES <= bytes.length) return bytes.subarray(at + size)
+  const header = Buffer.alloc(HEADER_BYTES)
+  file.readSync(header, position + size)
+  return header
 }
 
 /**

@@ -46,6 +46,11 @@ export class DamagedOffsets {
     this.changed = true
   }
 
+  /** Reports whether any of the offsets [from, to) is damaged. */
+  overlaps(from: number, to: number): boolean {
+    return this.nextFrom(from) < to
+  }
+
   /** Returns the first damaged offset at or above `offset`, or infinity. */
   nextFrom(offset: number): number {
     let next = Number.POSITIVE_INFINITY

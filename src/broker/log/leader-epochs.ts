@@ -40,11 +40,16 @@ export class LeaderEpochs {
 
   /** Returns the epoch of the record at `offset`, or -1 if it is before the first known epoch. */
   epochAt(offset: number): number {
-    for (let index = this.#entries.length - 1; index >= 0; index--) {
-      const entry = this.#entries[index]!
-      if (entry.startOffset <= offset) return entry.epoch
+    const entries = this.#entries
+    // Each batch that is read asks for its epoch, and a log may have thousands.
+    let low = 0
+    let high = entries.length
+    while (low < high) {
+      const middle = (low + high) >>> 1
+      if (entries[middle]!.startOffset <= offset) low = middle + 1
+      else high = middle
     }
-    return -1
+    return low === 0 ? -1 : entries[low - 1]!.epoch
   }
 
   /**

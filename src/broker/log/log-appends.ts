@@ -199,6 +199,7 @@ export class LogAppends {
       }
       context.producerIds.limit(producers)
     }
+    reader.recent.add(baseOffset, context.env.clock.monotonicMs())
     if (isFirstPending) {
       // A reader waiting at the end of the log continues here.
       reader.hint(segment, baseOffset, segment.sizeBytes - batch.length)

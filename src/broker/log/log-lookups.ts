@@ -1,5 +1,5 @@
+import type { OffsetRange } from './damaged-offsets.ts'
 import type { LogParts } from './log-parts.ts'
-import type { OffsetRange } from './log-reader.ts'
 import type { LogState } from './log-state.ts'
 import type { Segment } from './segment.ts'
 import type { BatchTime, TimestampOffset } from './timestamp-lookup.ts'

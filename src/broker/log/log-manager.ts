@@ -34,10 +34,10 @@ export class LogManager {
   readonly directories: readonly LogDirectory[]
   readonly moves: LogMoves
   readonly placement: LogPlacement
+  readonly tasks: LogTasks
   readonly #options: LogManagerOptions
   readonly #context: LogContext
   readonly #loader: LogLoader
-  readonly #tasks: LogTasks
   readonly #owned = new WeakSet<Log>()
   /** Logs in which retention is at work. */
   readonly #inRetention = new Set<Log>()
@@ -71,7 +71,7 @@ export class LogManager {
       onOpened: (log) => this.#owned.add(log),
     })
     this.placement = new LogPlacement(options, directories)
-    this.#tasks = new LogTasks(options, directories, () => this.applyRetention())
+    this.tasks = new LogTasks(options, directories, () => this.applyRetention())
     this.#missing = new MissingLogs(env, directories)
     this.#unsubscribe = config.onChange((changed) => {
       if (changed.has('cordoned.log.dirs')) this.#checkCordoned()
@@ -98,7 +98,7 @@ export class LogManager {
       const clusterId = await claimDirectories(options, directories)
       const logs = new LogManager(options, clusterId, directories)
       await logs.#openAll()
-      logs.#tasks.start()
+      logs.tasks.start()
       logs.#cleaner.start()
       return logs
     } catch (error) {
@@ -344,7 +344,7 @@ export class LogManager {
    */
   async close(brokerEpoch = -1, wasInService = true, foreignClean = true): Promise<void> {
     this.#unsubscribe()
-    this.#tasks.stop()
+    this.tasks.stop()
     await this.moves.close()
     await this.#cleaner.stop()
     for (const directory of this.directories) {

@@ -3,23 +3,18 @@ import { bigBuffers } from '../../base/big-buffers.ts'
 import { type Disk, DiskError, type DiskFile } from '../../env/env.ts'
 import { endOfTurn } from '../../env/pause.ts'
 import { lastOffsetOf, recordCountOf, sizeOf } from '../../records/batch.ts'
-import {
-  BatchDamage,
-  BatchReader,
-  emptySlice,
-  IndexDamage,
-  type LogSlice,
-  type ReadRequest,
-  type SendableSlice,
-} from './batch-reader.ts'
+import { BatchReader, emptySlice, type LocatedSlice, type LogSlice } from './batch-reader.ts'
 import { scanBatches } from './batch-scan.ts'
-import type { DamagedOffsets } from './damaged-offsets.ts'
+import { BatchDamage, IndexDamage, type ReadRequest } from './batch-walk.ts'
+import type { DamagedOffsets, OffsetRange } from './damaged-offsets.ts'
 import { isRetriable, storageError } from './disk-errors.ts'
+import { FoundDamage } from './found-damage.ts'
 import type { LogContext } from './log-context.ts'
 import type { LogFiles } from './log-files.ts'
 import type { LogState } from './log-state.ts'
 import { replayProducers } from './producer-replay.ts'
 import type { EndedTransaction } from './producer-state.ts'
+import type { RecentAppends } from './recent-appends.ts'
 import type { Segment } from './segment.ts'
 import type { SegmentList } from './segment-list.ts'
 import {
@@ -35,7 +30,6 @@ import type { AbortedTransaction, TransactionIndex } from './transaction-index.t
 /** Number of segment files examined per turn of the event loop. */
 const REQUESTS_AT_ONCE = 128
 const HEADERS_AT_ONCE_BYTES = 64 * 1024
-const NO_DAMAGE: readonly OffsetRange[] = []
 
 /** What the reader needs from its log. */
 export interface ReaderHost {
@@ -43,23 +37,18 @@ export interface ReaderHost {
   /** Called when a read fails. The device is not used again. */
   readonly diskFailed: (error: DiskError) => void
   readonly state: LogState
-}
-
-/** Offsets [from, to) of a log. */
-export interface OffsetRange {
-  readonly from: number
-  readonly to: number
+  readonly damaged: DamagedOffsets
 }
 
 /** Finds batches and records across all segments of one log. */
 export class LogReader {
+  readonly damage: FoundDamage
+  readonly recent: RecentAppends
   readonly #context: LogContext
   readonly #segments: SegmentList
   readonly #files: LogFiles
   readonly #host: ReaderHost
   readonly #batches: BatchReader
-  /** Segments with a `damagedOffset`. The next process finds these by reading again. */
-  readonly #unreadable: Segment[] = []
 
   constructor(context: LogContext, segments: SegmentList, files: LogFiles, host: ReaderHost) {
     this.#context = context
@@ -67,6 +56,8 @@ export class LogReader {
     this.#files = files
     this.#host = host
     this.#batches = new BatchReader(context)
+    this.recent = this.#batches.recent
+    this.damage = new FoundDamage(context.env.logger, host.state)
   }
 
   /** Notes the position of the batch at `offset`, which waiting consumers will read next. */
@@ -91,7 +82,7 @@ export class LogReader {
    * Finds batches in one segment that a socket can send from the file. Returns undefined if they
    * have to be read instead.
    */
-  locate(request: ReadRequest, isOneOfMany: boolean): SendableSlice | undefined {
+  locate(request: ReadRequest, isOneOfMany: boolean): LocatedSlice | undefined {
     const segment = this.#segments.at(this.#segments.floorIndex(request.offset))
     try {
       if (segment?.loadIndexes(this.#context.env.disk)) {
@@ -177,51 +168,48 @@ export class LogReader {
 
   #afterFailure(error: unknown, segment: Segment, request: ReadRequest): Promise<LogSlice> {
     if (error instanceof IndexDamage) return this.#readAnew(segment, request)
+    throw this.#failureOf(error, segment, request)
+  }
+
+  /** Notes damage that a read from `offset` on has met, and returns the error for the client. */
+  #failureOf(
+    error: unknown,
+    segment: Segment,
+    { offset, cutCount }: Pick<ReadRequest, 'offset' | 'cutCount'>,
+  ): unknown {
+    const failure = this.#isMissing(error, segment) ? new BatchDamage(segment, 0) : error
     // After a truncation, what looks like damage may be other batches.
-    if (
-      error instanceof BatchDamage &&
-      !segment.removed &&
-      request.cutCount === this.#host.state.cutCount
-    ) {
-      this.#damageFound(segment, Math.max(request.offset, segment.baseOffset), error.message)
+    if (failure instanceof BatchDamage && cutCount === this.#host.state.cutCount) {
+      this.damage.add(segment, Math.max(offset, segment.baseOffset), failure.message)
     }
-    throw this.translate(error)
+    return this.translate(failure)
   }
 
-  #damageFound(segment: Segment, offset: number, reason: string): void {
-    if (!this.#host.state.isOpen || segment.damagedOffset !== undefined) return
-    segment.damagedOffset = offset
-    this.#unreadable.push(segment)
-    const fields = { directory: this.#host.state.directory, offset, reason }
-    this.#context.env.logger.error(fields, 'stored batches are damaged and cannot be served')
-  }
-
-  /** Returns what recovery and reads have found within the offsets; see `Log.damage`. */
-  damage(damaged: DamagedOffsets, startOffset: number, endOffset: number): readonly OffsetRange[] {
-    if (damaged.isEmpty && this.#unreadable.length === 0) return NO_DAMAGE
-    const found = this.#unreadable.flatMap(({ baseOffset, damagedOffset, removed }) =>
-      removed || damagedOffset === undefined ? [] : { from: baseOffset, to: damagedOffset + 1 },
-    )
-    return [...damaged.ranges, ...found]
-      .map(({ from, to }) => ({ from: Math.max(from, startOffset), to }))
-      .filter(({ from, to }) => from < Math.min(to, endOffset))
-      .sort((a, b) => a.from - b.from)
+  /** Reports whether the file of the segment is gone. If its folder is gone too, the disk has failed. */
+  #isMissing(error: unknown, segment: Segment): boolean {
+    if (!(error instanceof DiskError) || error.code !== 'ENOENT') return false
+    const { disk } = this.#context.env
+    return error.path === segment.path('.log') && disk.list(segment.directory).length > 0
   }
 
   async #readAnew(segment: Segment, request: ReadRequest): Promise<LogSlice> {
-    await this.#rebuildIndexes(segment)
+    await this.#mendIndexes(segment)
     return segment.removed ? this.read(request) : this.#readFrom(segment, request)
+  }
+
+  rebuildIndexes(segment: Segment): Promise<void> {
+    return this.#hold(segment, async (file) => {
+      await segment.rebuildIndexes(file, this.#host.indexIntervalBytes())
+      await this.#files.storeIndexes(segment)
+    })
   }
 
   /**
    * `forTimes`: the time index has no valid last entry, which is no damage if the records have no
    * timestamps.
    */
-  async #rebuildIndexes(segment: Segment, forTimes = false): Promise<void> {
-    await this.#hold(segment, async (file) => {
-      await segment.rebuildIndexes(file, this.#host.indexIntervalBytes())
-      await this.#files.storeIndexes(segment)
-    })
+  async #mendIndexes(segment: Segment, forTimes = false): Promise<void> {
+    await this.rebuildIndexes(segment)
     if (forTimes && segment.maxTimestampMs < 0) return
     const { logger } = this.#context.env
     logger.warn({ segment: segment.path('.log') }, 'missing or damaged indexes were rebuilt')
@@ -232,10 +220,11 @@ export class LogReader {
     segment: Segment,
     work: (file: DiskFile) => Promise<Result>,
   ): Promise<Result> {
+    const { cutCount, localLogStartOffset: offset } = this.#host.state
     try {
       return await segment.hold(() => work(this.#context.openFiles.use(segment)))
     } catch (error) {
-      throw this.translate(error)
+      throw this.#failureOf(error, segment, { offset, cutCount })
     }
   }
 
@@ -413,7 +402,7 @@ export class LogReader {
     let requested = 0
     for (const segment of chosen) {
       if (segment.removed || segment.knowsMaxTimestamp) continue
-      if (!this.#knowsTimes(segment)) await this.#rebuildIndexes(segment, true)
+      if (!this.#knowsTimes(segment)) await this.#mendIndexes(segment, true)
       // A log may have tens of thousands of segments and must not block the event loop.
       requested++
       if (requested % REQUESTS_AT_ONCE === 0) await endOfTurn(this.#context.env.clock)
@@ -434,10 +423,13 @@ export class LogReader {
     visible: OffsetRange,
     search: (range: LookupRange) => Promise<Found | undefined>,
   ): Promise<Found | undefined> {
-    if (!segment.loadIndexes(this.#context.env.disk)) await this.#rebuildIndexes(segment)
+    if (!segment.loadIndexes(this.#context.env.disk)) await this.#mendIndexes(segment)
     if (segment.removed) return undefined
     const { decompressionLimits: limits } = this.#context
-    const range = { segment, fromOffset: visible.from, upperOffset: visible.to, limits }
+    const endOffset = this.#segments.behind(segment)?.baseOffset ?? Number.POSITIVE_INFINITY
+    const isKnown = this.#host.damaged.overlaps(segment.baseOffset, endOffset)
+    const damageAt = isKnown ? undefined : (position: number) => new BatchDamage(segment, position)
+    const range = { segment, fromOffset: visible.from, upperOffset: visible.to, limits, damageAt }
     return this.#hold(segment, (file) => search({ ...range, file: this.#withQuickStart(file) }))
   }
 

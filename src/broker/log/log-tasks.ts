@@ -1,15 +1,23 @@
 import type { Timer } from '../../env/env.ts'
 import { TimeBudget } from '../../env/time-budget.ts'
+import type { Log } from './log.ts'
 import type { LogDirectory } from './log-directory.ts'
 import type { LogManagerOptions } from './log-manager-options.ts'
+import { Scrubber } from './scrubber.ts'
 
 const SPACE_CHECK_MS = 2_000
 const MIN_INTERVAL_MS = 100
 /** Maximum share of a volume that is kept free, unless the reserve is configured explicitly. */
 const DEFAULT_RESERVE_MAX_SHARE = 0.1
 
-/** The periodic tasks of all logs: free space, checkpoints, retention and expiry of producers. */
+/**
+ * The periodic tasks of all logs: free space, checkpoints, retention, the expiry of producers, and
+ * the scrub.
+ */
 export class LogTasks {
+  readonly scrubbers = new Map<LogDirectory, Scrubber>()
+  /** Returns the metadata log if it is open. It is scrubbed with the logs of the first directory. */
+  metadataLog: () => Log | undefined = () => undefined
   readonly #options: LogManagerOptions
   readonly #directories: readonly LogDirectory[]
   readonly #applyRetention: () => Promise<unknown>
@@ -17,6 +25,7 @@ export class LogTasks {
   /** True if a directory refused producers at the last check. */
   #lacksSpace = false
   #closed = false
+  #unsubscribe: (() => void) | undefined
 
   constructor(
     options: LogManagerOptions,
@@ -26,6 +35,15 @@ export class LogTasks {
     this.#options = options
     this.#directories = directories
     this.#applyRetention = applyRetention
+    for (const directory of directories) {
+      const logs = () => this.#logsOf(directory)
+      this.scrubbers.set(directory, new Scrubber(options.env, options.config, directory.path, logs))
+    }
+  }
+
+  #logsOf(directory: LogDirectory): Log[] {
+    const metadataLog = directory === this.#directories[0] ? this.metadataLog() : undefined
+    return [...directory.logs.values(), ...(metadataLog === undefined ? [] : [metadataLog])]
   }
 
   start(): void {
@@ -48,6 +66,10 @@ export class LogTasks {
     this.#every(retentionMs, () => this.#applyRetention(), firstMs)
     const expiryMs = () => config.get('producer.id.expiration.check.interval.ms')
     this.#every(expiryMs, () => this.#expireProducers())
+    for (const scrubber of this.scrubbers.values()) scrubber.start()
+    this.#unsubscribe = config.onChange(() => {
+      for (const scrubber of this.scrubbers.values()) scrubber.schedule()
+    })
   }
 
   #every(intervalMs: () => number, run: () => unknown, firstMs = intervalMs()): void {
@@ -90,5 +112,7 @@ export class LogTasks {
   stop(): void {
     this.#closed = true
     for (const timer of this.#timers) timer.cancel()
+    for (const scrubber of this.scrubbers.values()) scrubber.stop()
+    this.#unsubscribe?.()
   }
 }

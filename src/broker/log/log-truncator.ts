@@ -109,6 +109,8 @@ export class LogTruncator {
     writer.truncated(Math.max(endOffset, this.#start.startOffset))
     epochs.truncateFromEnd(endOffset)
     damaged.clip(this.#start.startOffset, endOffset)
+    // If the damage is still there, the next read finds it.
+    if (segments.active !== undefined) reader.damage.delete(segments.active)
     reader.forgetHints()
     await this.#insist(() => files.removeSnapshots((snapshot) => snapshot > endOffset))
     await this.#insist(() => this.#reloadProducers(endOffset))

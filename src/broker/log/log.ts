@@ -1,10 +1,11 @@
-import { ErrorCode } from '#protocol'
 import { assert } from '../../base/assert.ts'
 import type { TopicConfig } from '../../config/topic-config.ts'
 import type { DiskError } from '../../env/env.ts'
 import type { Admission } from './append-check.ts'
-import { type AppendResult, refused } from './append-result.ts'
-import type { LogSlice, SendableSlice } from './batch-reader.ts'
+import { hasFailed, isClosed, isPaused, isReserved, noSpace } from './append-refusals.ts'
+import type { AppendResult } from './append-result.ts'
+import type { LocatedSlice, LogSlice } from './batch-reader.ts'
+import type { OffsetRange } from './damaged-offsets.ts'
 import { IndexLifecycle } from './keys/index-lifecycle.ts'
 import type { KeyIndex } from './keys/key-index.ts'
 import type { KeyPage, KeyQuery } from './keys/key-query.ts'
@@ -16,7 +17,8 @@ import { LogFiles } from './log-files.ts'
 import { LogLookups } from './log-lookups.ts'
 import type { LogLocation, OwnerOf } from './log-owner.ts'
 import type { LogParts } from './log-parts.ts'
-import { LogReader, type OffsetRange } from './log-reader.ts'
+import { LogReader } from './log-reader.ts'
+import { LogScrub } from './log-scrub.ts'
 import { LogTiering } from './log-tiering.ts'
 import { LogTrimmer } from './log-trimmer.ts'
 import { LogTruncator } from './log-truncator.ts'
@@ -47,15 +49,6 @@ export type LogOptions = LogOwner & LogLocation
  * leader.
  */
 export type AppendOrigin = 'client' | 'coordinator' | 'replication'
-
-const isClosed = refused(ErrorCode.NOT_LEADER_OR_FOLLOWER, 'the log is closed')
-const hasFailed = refused(ErrorCode.KAFKA_STORAGE_ERROR, 'the log directory has failed')
-const isPaused = refused(ErrorCode.NOT_LEADER_OR_FOLLOWER, 'the log is being truncated or moved')
-const noSpace = refused(ErrorCode.KAFKA_STORAGE_ERROR, 'there is no space left for the log')
-const isReserved = refused(
-  ErrorCode.KAFKA_STORAGE_ERROR,
-  'the free space is reserved for the broker itself; free some space, delete records, or lower ottla.log.reserve.bytes and ottla.log.reserve.percent',
-)
 
 /**
  * The log of one partition.
@@ -91,6 +84,7 @@ export class Log {
   readonly checkpoints: LogCheckpoints
   readonly tiering: LogTiering
   readonly compaction: LogCompaction
+  readonly scrub: LogScrub
   readonly #writer: LogWriter
   readonly #trimmer: LogTrimmer
   readonly #truncator: LogTruncator
@@ -118,6 +112,7 @@ export class Log {
       indexIntervalBytes: () => this.#owner.config()['index.interval.bytes'],
       diskFailed: (error) => writer.fail(error),
       state: this,
+      damaged,
     })
     const writer = new LogWriter(context, directory, segments, files, found.logEndOffset, {
       config: () => this.#owner.config(),
@@ -141,6 +136,7 @@ export class Log {
     this.checkpoints = new LogCheckpoints(this, parts, this.#truncator)
     this.tiering = new LogTiering(this, parts, this.#trimmer)
     this.compaction = new LogCompaction(this, parts)
+    this.scrub = new LogScrub(this, parts)
     this.#writer = writer
     this.#joinWal()
   }
@@ -340,7 +336,7 @@ export class Log {
 
   /**
    * Like `read`, for a socket that can send parts of files. Returns undefined if the batches are
-   * not in the page cache, were never verified, or are few: they must be read then. `isOneOfMany`
+   * not in the page cache, may be damaged, or are few: they must be read then. `isOneOfMany`
    * lowers that limit.
    */
   locate(
@@ -348,7 +344,7 @@ export class Log {
     maxBytes: number,
     upperOffset: number,
     isOneOfMany = false,
-  ): SendableSlice | undefined {
+  ): LocatedSlice | undefined {
     const request = readRequest(this, this.#parts, offset, maxBytes, upperOffset, false)
     return this.#parts.reader.locate(request, isOneOfMany)
   }
@@ -503,12 +499,11 @@ export class Log {
   }
 
   /**
-   * The offsets in the log that another copy has to replace. If a read has found the damage, they
-   * begin with its segment: the batch at fault may be any before the one that was wanted.
+   * The offsets in the log that another copy has to replace. If a read or the scrub has found the
+   * damage, they begin with its segment: the batch at fault may be any before the one that was wanted.
    */
   get damage(): readonly OffsetRange[] {
-    const { reader, damaged } = this.#parts
-    return reader.damage(damaged, this.#trimmer.startOffset, this.#writer.endOffset)
+    return this.#parts.reader.damage.with(this.#parts.damaged)
   }
 
   get firstDamagedOffset(): number | undefined {

@@ -49,6 +49,7 @@ export async function replayProducers(
       if (ended?.committed === false && ended.lastOffset >= keptBelow) transactions.append(ended)
     })
     segment.transactionIndex = transactions
+    segment.isReplayed = true
   }
   return producers
 }

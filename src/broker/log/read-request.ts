@@ -1,5 +1,5 @@
 import { ErrorCode, KafkaError } from '#protocol'
-import type { ReadRequest } from './batch-reader.ts'
+import type { ReadRequest } from './batch-walk.ts'
 import { storageError } from './disk-errors.ts'
 import type { LogParts } from './log-parts.ts'
 import type { LogState } from './log-state.ts'

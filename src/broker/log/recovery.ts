@@ -431,8 +431,6 @@ class Recovery {
     this.#rewind(segment, hadIndexes ? hints.recoveryPoint : segment.baseOffset)
     const start = segment.sizeBytes
     let position = await this.#scan(segment, start, fileBytes, true)
-    // Below the recovery point, readers check more than the scan does.
-    segment.verifiedBytes = start === 0 && hints.recoveryPoint <= segment.baseOffset ? position : 0
     while (position < fileBytes && this.#endOffset < hints.recoveryPoint) {
       position = await this.#scanPastDamage(segment, position, fileBytes, resyncPositions)
     }

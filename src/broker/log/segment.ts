@@ -74,9 +74,9 @@ export class Segment {
   bytesSinceIndexEntry = 0
   /** Bytes below this position have been read back and had valid checksums. */
   verifiedBytes = 0
-  /** An offset at which a read has met damage. */
-  damagedOffset: number | undefined
-  /** Bytes from this position on were validated and written by this process. */
+  /** True once producer state was rebuilt from the headers in the file, which are not verified. */
+  isReplayed = false
+  /** Bytes from this position on were written by this process, and may be in the page cache. */
   ownFromBytes: number
 
   /** `sizeBytes` is undefined for a new segment. */

@@ -2,7 +2,7 @@
 export class SerialQueue {
   #last: Promise<void> = Promise.resolve()
 
-  run(work: () => Promise<void>): Promise<void> {
+  run<Result>(work: () => Promise<Result>): Promise<Result> {
     const mine = this.#last.then(work)
     const next = () => undefined
     // A failure is reported to its caller and does not stop later operations.

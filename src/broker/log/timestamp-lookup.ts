@@ -40,11 +40,28 @@ export interface LookupRange {
   /** Exclusive. */
   readonly upperOffset: number
   readonly limits: DecompressionLimits
+  /**
+   * Returns the error for a damaged batch at this position. Without it, only headers are read: the
+   * batches have been verified, or their damage is known.
+   */
+  readonly damageAt?: ((position: number) => Error) | undefined
 }
 
 const nothing: Buffer = Buffer.alloc(0)
 /** Usually reaches the header of a batch from the index entry before it. */
 const NEAR_BYTES = 8 * 1024
+
+/** Visits the batches from `start` on. Rejects at a damaged one, whose times mean nothing. */
+async function scanVerified(range: LookupRange, start: number, visit: VisitBatch): Promise<void> {
+  const { segment, file, damageAt } = range
+  const end = segment.writtenBytes
+  let goesOn = true
+  const reached = await scanBatches(file, start, end, damageAt !== undefined, (...batch) => {
+    goesOn = visit(...batch)
+    return goesOn
+  })
+  if (damageAt !== undefined && goesOn && reached < end) throw damageAt(reached)
+}
 
 /** Finds the first batch with records of a producer, by headers alone. */
 export async function firstBatchTime(range: LookupRange): Promise<BatchTime | undefined> {
@@ -70,12 +87,12 @@ export async function firstRecordAtOrAfter(
   timestampMs: number,
 ): Promise<TimestampOffset | undefined> {
   const { segment, file, fromOffset, upperOffset } = range
-  let position = positionBefore(segment, timestampMs)
+  let position = Math.max(positionBefore(segment, timestampMs), segment.floorPosition(fromOffset))
   for (;;) {
     let candidate = -1
     let size = 0
     let batch = nothing
-    await scanBatches(file, position, segment.writtenBytes, false, (bytes, at, found) => {
+    await scanVerified(range, position, (bytes, at, found) => {
       if (baseOffsetOf(bytes, at) >= upperOffset) return false
       if (lastOffsetOf(bytes, at) < fromOffset || maxTimestampOf(bytes, at) < timestampMs)
         return true
@@ -140,7 +157,7 @@ export async function recordOfMaxTimestamp(
   const { segment, file, fromOffset, upperOffset } = range
   let maxTimestampMs = -1
   let cutBatch: { position: number; size: number } | undefined
-  await scanBatches(file, 0, segment.writtenBytes, false, (bytes, at, position) => {
+  await scanVerified(range, segment.floorPosition(fromOffset), (bytes, at, position) => {
     if (baseOffsetOf(bytes, at) >= upperOffset) return false
     // After compaction, a batch without records still has its old largest timestamp.
     if (lastOffsetOf(bytes, at) < fromOffset || recordCountOf(bytes, at) === 0) return true

@@ -88,9 +88,6 @@ async function cutSegment(cut: Cut, segment: Segment, offset: number): Promise<n
   file.truncate(position)
   await file.sync()
   segment.writtenBytes = position
-  // If the damage is still there, the next read finds it.
-  segment.damagedOffset = undefined
-  segment.verifiedBytes = Math.min(segment.verifiedBytes, position)
   segment.ownFromBytes = Math.min(segment.ownFromBytes, position)
   segment.offsetIndex?.truncateTo(endOffset)
   await segment.recount(file, position, cut.indexIntervalBytes)

@@ -27,5 +27,15 @@ export function directoryFamilies({ replicas }: BrokerContext): readonly Family[
     ),
     ofEach('full', '1 while producers are refused.', ({ isFull }) => (isFull ? 1 : 0)),
     ofEach('hung', '1 while the disk stores nothing.', ({ isHung }) => (isHung ? 1 : 0)),
+    ofEach(
+      'damaged_logs',
+      'Logs with damaged batches that have not healed.',
+      ({ scrubber }) => scrubber?.damagedCount ?? 0,
+    ),
+    ofEach(
+      'last_scrub_timestamp_seconds',
+      'When the last pass of the scrub ended, since 1970; 0 before the first.',
+      ({ scrubber }) => (scrubber?.endedMs ?? 0) / 1_000,
+    ),
   ]
 }

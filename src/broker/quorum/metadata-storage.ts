@@ -233,11 +233,11 @@ export class MetadataStorage {
   }
 
   /**
-   * Drops the part of the log that the older snapshot covers. Returns that snapshot, at whose end
-   * the log now starts, or undefined if nothing was dropped.
+   * Drops the part of the log that the older snapshot covers, or the one that ends at `atLeast`.
+   * Returns that snapshot, at whose end the log now starts, or undefined if nothing was dropped.
    */
-  async dropPrefix(): Promise<SnapshotId | undefined> {
-    const neededFrom = await this.snapshots.prune()
+  async dropPrefix(atLeast = 0): Promise<SnapshotId | undefined> {
+    const neededFrom = Math.max(atLeast, await this.snapshots.prune())
     const older = this.snapshots.list().find(({ endOffset }) => endOffset === neededFrom)
     if (older === undefined || neededFrom <= this.log.logStartOffset) return undefined
     try {

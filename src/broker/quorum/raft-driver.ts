@@ -11,6 +11,7 @@ import type { Env, Timer } from '../../env/env.ts'
 import { afterAwake, pause } from '../../env/pause.ts'
 import { refused } from '../log/append-result.ts'
 import { isRetriable } from '../log/disk-errors.ts'
+import type { Log } from '../log/log.ts'
 import type { Peers } from '../peer/peers.ts'
 import { AppliedWaits } from './applied-waits.ts'
 import { controlBatch, votersOf } from './control-records.ts'
@@ -129,6 +130,11 @@ export class RaftDriver implements MetadataLog {
 
   get leaderEpoch(): number {
     return this.#raft?.epoch ?? 0
+  }
+
+  /** Undefined while the log is not open. */
+  get log(): Log | undefined {
+    return this.#storage.isOpen ? this.#storage.log : undefined
   }
 
   /** See `LogOrigin`. */

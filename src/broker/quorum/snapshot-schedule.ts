@@ -8,7 +8,7 @@ import type { Raft } from './raft.ts'
 
 /**
  * Writes a snapshot whenever enough metadata has been committed, and drops the part of the log that
- * it replaces.
+ * it replaces. That also heals a damaged log, since the metadata in memory is whole.
  */
 export class SnapshotSchedule {
   /** Bytes committed since the last snapshot. */
@@ -17,6 +17,8 @@ export class SnapshotSchedule {
   readonly #logger: Logger
   readonly #storage: MetadataStorage
   #writing: Promise<void> | undefined
+  /** The end of the last snapshot that was meant to replace a damaged log. */
+  #healedOffset = -1
 
   constructor(config: BrokerConfig, logger: Logger, storage: MetadataStorage) {
     this.#config = config
@@ -30,9 +32,11 @@ export class SnapshotSchedule {
    */
   writeWhenDue(raft: Raft, listener: MetadataListener, failed: (error: unknown) => void): void {
     const dueBytes = this.#config.get('metadata.log.max.record.bytes.between.snapshots')
-    if (this.newBytes < dueBytes || this.#writing !== undefined) return
+    if (this.#writing !== undefined) return
+    const heals = this.#canHeal(listener)
+    if (this.newBytes < dueBytes && !heals) return
     this.newBytes = 0
-    this.#writing = this.#write(raft, listener)
+    this.#writing = this.#write(raft, listener, heals)
       .catch(failed)
       .finally(() => {
         this.#writing = undefined
@@ -44,13 +48,24 @@ export class SnapshotSchedule {
     await this.#writing
   }
 
-  async #write(raft: Raft, listener: MetadataListener): Promise<void> {
+  /** Reports whether a snapshot would cover damage in the log, and has not been tried yet. */
+  #canHeal(listener: MetadataListener): boolean {
+    const [damage] = this.#storage.log.damage
+    if (damage === undefined) return false
+    const { endOffset } = listener.snapshot()
+    return endOffset >= damage.to && endOffset !== this.#healedOffset
+  }
+
+  async #write(raft: Raft, listener: MetadataListener, heals: boolean): Promise<void> {
     const { records, endOffset } = listener.snapshot()
     // There are only control records since the last snapshot.
-    if (endOffset <= (raft.log.snapshot?.endOffset ?? 0)) return
+    if (endOffset <= (raft.log.snapshot?.endOffset ?? 0) && !heals) return
     const id = { endOffset, epoch: raft.log.epochAt(endOffset - 1) }
     const { log, origin, snapshots } = this.#storage
+    if (heals) this.#healedOffset = endOffset
     try {
+      // Later records go to a new segment, so that the damaged one can be deleted.
+      if (heals) await log.tiering.seal()
       // The others may have committed records that are not on this disk yet, and a log that ends
       // before its snapshot counts as damaged.
       if (log.recoveryPoint < endOffset) await log.flush()
@@ -67,12 +82,14 @@ export class SnapshotSchedule {
       return
     }
     raft.log.snapshot = id
-    const start = await this.#storage.dropPrefix()
+    const start = await this.#storage.dropPrefix(heals ? endOffset : 0)
     if (start !== undefined) {
       raft.log.trimmed(start)
       raft.voterHistory.forget(start.endOffset)
     }
     const { logStartOffset } = this.#storage.log
-    this.#logger.info({ endOffset, logStartOffset }, 'snapshot written')
+    const fields = { endOffset, logStartOffset }
+    if (heals) this.#logger.warn(fields, 'a snapshot has replaced the damaged metadata log')
+    else this.#logger.info(fields, 'snapshot written')
   }
 }

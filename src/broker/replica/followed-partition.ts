@@ -1,4 +1,5 @@
 import type { FetchRequestPartitionDraft } from '#protocol'
+import type { DamagedBatch } from '../log/log-scrub.ts'
 import type { Partition } from './partition.ts'
 
 const FIRST_RETRY_MS = 20
@@ -25,6 +26,10 @@ export class FollowedPartition {
   told: Position | undefined = undefined
   /** True if the leader has committed records that are missing here, as far as is known. */
   lags = true
+  /** While set, the leader is asked for this batch, which is to be replaced where it is. */
+  damagedBatch: DamagedBatch | undefined = undefined
+  /** True if the leader's batch could not replace the damaged one, so the log must be truncated. */
+  mustTruncate = false
   #retryMs = FIRST_RETRY_MS
 
   constructor(partition: Partition) {
@@ -75,6 +80,11 @@ export class FollowedPartition {
   #position(): Position {
     const { log } = this.partition
     const { logStartOffset } = log
+    if (this.damagedBatch !== undefined && !this.isLost) {
+      // To the leader, this looks like a log that ends before the damage.
+      const { offset } = this.damagedBatch
+      return { fetchOffset: offset, lastFetchedEpoch: log.epochAt(offset - 1), logStartOffset }
+    }
     if (this.isLost || log.damage.length > 0) {
       return { fetchOffset: LOST, lastFetchedEpoch: -1, logStartOffset }
     }

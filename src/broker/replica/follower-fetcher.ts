@@ -12,13 +12,9 @@ import { othersTurn, within } from '../../env/pause.ts'
 import { baseOffsetOf, HEADER_BYTES, lastOffsetOf, sizeOf } from '../../records/batch.ts'
 import { codecWork } from '../../records/decompress.ts'
 import { FollowedPartition } from './followed-partition.ts'
+import { heal, isAboutDamage } from './follower-healing.ts'
 import { FollowerSession, keyOf } from './follower-session.ts'
-import {
-  refetchDamaged,
-  startOver,
-  type TruncationOptions,
-  truncateToLeader,
-} from './follower-truncation.ts'
+import { startOver, type TruncationOptions, truncateToLeader } from './follower-truncation.ts'
 import type { LeaderEndpoint } from './leader-endpoint.ts'
 import type { Partition } from './partition.ts'
 import type { ReplicationThrottle } from './replication-throttle.ts'
@@ -296,8 +292,7 @@ export class FollowerFetcher {
     fetched: FetchResponsePartitionData,
   ): Promise<void> | undefined {
     const { errorCode, divergingEpoch } = fetched
-    if (followed.isToldLost)
-      return this.#change(followed, () => refetchDamaged(this.#options, followed, errorCode))
+    if (isAboutDamage(followed, fetched)) return this.#heal(followed, fetched)
     if (errorCode === ErrorCode.OFFSET_OUT_OF_RANGE && fetched.logStartOffset >= 0) {
       return this.#change(followed, () =>
         startOver(this.#options, followed, fetched.logStartOffset),
@@ -412,6 +407,14 @@ export class FollowerFetcher {
         'the log could not be truncated to match the leader',
       )
     }
+  }
+
+  /** The partition is not fetched meanwhile, since a step may have to read a whole segment. */
+  async #heal(followed: FollowedPartition, fetched: FetchResponsePartitionData): Promise<void> {
+    followed.resumeMs = Number.POSITIVE_INFINITY
+    await this.#change(followed, () => heal(this.#options, followed, fetched))
+    if (followed.resumeMs === Number.POSITIVE_INFINITY) followed.resumeMs = Number.NEGATIVE_INFINITY
+    this.#wake?.()
   }
 
   /**

@@ -9,6 +9,8 @@ export class FollowerState {
   logStartOffset = -1
   /** Broker epoch of the last fetch; -1 until then. */
   brokerEpoch = -1
+  /** True if the last fetch has the offset of the one before, although the log went further. */
+  isStuck = false
   /** When the follower last had the whole log. */
   #caughtUpMs: number
   #fetchedMs = Number.NEGATIVE_INFINITY
@@ -33,6 +35,7 @@ export class FollowerState {
     else if (fetchOffset >= this.#leaderEndThen) {
       this.#caughtUpMs = Math.max(this.#caughtUpMs, this.#fetchedMs)
     }
+    this.isStuck = fetchOffset === this.logEndOffset && fetchOffset < leaderEndOffset
     this.logEndOffset = fetchOffset
     this.#leaderEndThen = leaderEndOffset
     this.#fetchedBeforeMs = this.#fetchedMs

@@ -201,10 +201,14 @@ function readRecords(
   const turnLimit = Math.min(limit, TURN_BYTES)
   try {
     const hasMuch = fetch.heldBytes >= MUCH_BYTES || fetch.directory.fetchMemory.isMuch
-    const located = sendsFiles
-      ? partition.log.locate(target.fetchOffset, limit, upTo, hasMuch)
-      : undefined
-    if (located !== undefined) return fetch.addRecords(target, partition, located)
+    const located =
+      sendsFiles && !asksAgain(fetch.options, partition)
+        ? partition.log.locate(target.fetchOffset, limit, upTo, hasMuch)
+        : undefined
+    if (located !== undefined) {
+      fetch.turnBytes += located.verifiedBytes
+      return fetch.addRecords(target, partition, located)
+    }
     const slice = partition.reads.read(target.fetchOffset, turnLimit, upTo, fetch.bytes === 0)
     if (slice instanceof Promise || isCutShort(slice, limit, upTo)) {
       return readOn(fetch, target, partition, limit, slice)
@@ -215,6 +219,14 @@ function readRecords(
     fetch.addError(target, failureOf(error, target, partition))
   }
   return undefined
+}
+
+/**
+ * Reports whether a follower asks for the same records again. It may have refused them for their
+ * checksum, so they are read and verified even if they were written moments ago.
+ */
+function asksAgain({ follower }: FetchOptions, { leaderState }: Partition): boolean {
+  return follower !== undefined && leaderState.remote?.find(follower.brokerId)?.isStuck === true
 }
 
 /** Clients retry after KAFKA_STORAGE_ERROR, and give up at CORRUPT_MESSAGE. */

@@ -1,6 +1,7 @@
 import { ErrorCode, KafkaError } from '#protocol'
 import { type Disk, DiskError } from '../../env/env.ts'
 import { pause } from '../../env/pause.ts'
+import type { Scrubber } from '../log/scrubber.ts'
 import type { RemoteLogManager } from '../tiered/remote-log-manager.ts'
 import { FetchMemory } from './fetch-memory.ts'
 import { HostedTopics, type ReplicaManagerOptions } from './hosted-topics.ts'
@@ -35,6 +36,7 @@ export interface HostingDirectory {
   readonly reserveBytes: number
   readonly isFull: boolean
   readonly isHung: boolean
+  readonly scrubber: Pick<Scrubber, 'endedMs' | 'damagedCount'> | undefined
   readonly partitions: readonly Partition[]
   /** Copies of partitions that are being moved to this directory (KIP-113). */
   readonly future: readonly FutureReplica[]
@@ -218,6 +220,7 @@ export class ReplicaManager {
       reserveBytes: directory.reserveBytes,
       isFull: directory.refusesProducers,
       isHung: directory.isHung,
+      scrubber: logs.tasks.scrubbers.get(directory),
       ...spaceOf(disk, directory.path),
       partitions: partitions.filter(({ log }) => logs.directoryOf(log) === directory),
       future: partitions.flatMap((partition) => {

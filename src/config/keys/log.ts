@@ -76,6 +76,23 @@ export const logKeys = {
     max: 100,
     doc: 'Like ottla.log.reserve.bytes, as a percentage of the file system. The larger of the two applies.',
   },
+  'ottla.log.scrub.bytes.per.second': {
+    type: 'long',
+    default: 4 * MIB,
+    // Memory has no device that could change a byte.
+    ephemeralDefault: 0,
+    min: 0,
+    dynamic: 'cluster',
+    doc: 'Pace at which the scrub reads the segments of each log directory, to find damage. Each segment counts as at least 256 KiB. With 0, there is no scrub.',
+  },
+  'ottla.log.scrub.interval.ms': {
+    type: 'long',
+    default: DAY_MS,
+    min: 100,
+    odd: [100, 2_000],
+    dynamic: 'cluster',
+    doc: 'Time from the start of one pass of the scrub to the start of the next, unless the pass takes longer. The first pass starts after log.initial.task.delay.ms, or after this time if that is shorter.',
+  },
   'ottla.log.open.files.max': {
     type: 'int',
     default: 1_000,

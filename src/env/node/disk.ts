@@ -5,6 +5,7 @@ import { type DirectoryEntry, type DirectoryLock, type Disk, DiskError } from '.
 import { lockDirectory } from './directory-lock.ts'
 import { type CallKind, diskCalls } from './disk-calls.ts'
 import { diskError, isSystemError, NodeDiskFile } from './disk-file.ts'
+import { readPart } from './read-part.ts'
 
 const MAX_RENAMES = 100
 const RENAME_AGAIN_MS = 20
@@ -55,6 +56,19 @@ export class NodeDisk implements Disk {
       return fs.readFileSync(file)
     } catch (error) {
       if (isSystemError(error, 'ENOENT')) return undefined
+      throw diskError(error, file, 'read')
+    }
+  }
+
+  async readPart(
+    file: string,
+    target: Buffer,
+    position: number,
+    isDirect: boolean,
+  ): Promise<number> {
+    try {
+      return await callFor(file, 'read', () => readPart(file, target, position, isDirect))
+    } catch (error) {
       throw diskError(error, file, 'read')
     }
   }
@@ -139,7 +153,11 @@ export class NodeDisk implements Disk {
   }
 }
 
-function callFor(file: string, kind: CallKind, call: () => Promise<void>): Promise<void> {
+function callFor<Result>(
+  file: string,
+  kind: CallKind,
+  call: () => Promise<Result>,
+): Promise<Result> {
   return diskCalls.run(deviceOf(path.dirname(file)), kind, call)
 }
 

@@ -1,5 +1,5 @@
 import timers from 'node:timers'
-import { type Chunk, inMemory } from '#protocol'
+import { type Chunk, type FilePart, inMemory } from '#protocol'
 import { DiskError } from '../env.ts'
 import { NodeDiskFile, type SentPart } from './disk-file.ts'
 import type { SystemCalls } from './system-calls.ts'
@@ -13,11 +13,9 @@ const CALL_BYTES = 1024 * 1024
 /** Size of the piece that is read into memory when the kernel takes no more from the file. */
 const PIECE_BYTES = 4 * 1024
 
-/** Takes what is read only to have it in the page cache. */
-const unused = Buffer.allocUnsafeSlow(CALL_BYTES)
-
 interface Part extends SentPart {
   readonly file: NodeDiskFile
+  readonly reload: FilePart['reload']
   position: number
   length: number
   /** True if the next bytes were just read into the page cache. */
@@ -197,9 +195,7 @@ export class SendQueue {
   #readAhead(part: Part, bytes: number): void {
     this.#paused = true
     part.isReadAhead = true
-    part.file
-      .read(unused.subarray(0, bytes), part.position)
-      .then(this.#resume, (error) => this.#fail(error))
+    part.reload(part.file, part.position, bytes).then(this.#resume, (error) => this.#fail(error))
   }
 
   #advance(part: Part, bytes: number): void {
@@ -223,10 +219,10 @@ export class SendQueue {
 /** Keeps the file open until the part has been sent. */
 function queueable(chunk: Chunk): Buffer | Part {
   if (Buffer.isBuffer(chunk)) return chunk
-  const { position, length } = chunk
+  const { position, length, reload } = chunk
   const file = chunk.open()
   if (!(file instanceof NodeDiskFile)) return inMemory(chunk)
-  const part = { file, position, length, isLost: false, isReadAhead: false }
+  const part = { file, position, length, reload, isLost: false, isReadAhead: false }
   file.retain(part)
   return part
 }

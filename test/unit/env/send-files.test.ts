@@ -5,6 +5,7 @@ import os from 'node:os'
 import path from 'node:path'
 import { promisify } from 'node:util'
 import { afterAll, afterEach, expect, test, vi } from 'vitest'
+import type { ReadableFile } from '../../../protocol/chunk.ts'
 import type { DiskFile, Socket, SocketReceiver } from '../../../src/env/env.ts'
 import { NodeDisk } from '../../../src/env/node/disk.ts'
 import { NodeDiskFile } from '../../../src/env/node/disk-file.ts'
@@ -74,6 +75,9 @@ const part = (file: DiskFile, position: number, length: number) => ({
   open: () => file,
   position,
   length,
+  reload: async (opened: ReadableFile, from: number, count: number) => {
+    await opened.read(Buffer.alloc(count), from)
+  },
 })
 
 const isOpen = ({ descriptor }: NodeDiskFile) => {
@@ -181,6 +185,18 @@ test.runIf(process.platform === 'linux')(
     const expected = [content.subarray(5, 5 + 9 * MIB), Buffer.from('a'), content.subarray(0, MIB)]
     expect((await read(client)).equals(Buffer.concat(expected))).toBe(true)
     expect(reads.mock.calls.length).toBeGreaterThanOrEqual(10)
+  },
+)
+
+test.runIf(process.platform === 'linux')(
+  'the connection ends if the device returns other bytes than the page cache had',
+  async () => {
+    const { server, client } = await connected()
+    const isCached = vi.spyOn(systemCalls()!, 'isCached').mockReturnValue(false)
+    cleanUp.push(() => isCached.mockRestore())
+    const reload = () => Promise.reject(new Error('damaged'))
+    server.write([{ ...part(openContent(), 0, MIB), reload }, Buffer.from('a')])
+    expect(await read(client)).toHaveLength(0)
   },
 )
 

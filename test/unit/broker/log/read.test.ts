@@ -159,18 +159,6 @@ describe('locating batches for a socket that sends files', () => {
     expect(() => after!.chunks.map(inMemory)).toThrow('ESTALE')
   })
 
-  it('needs batches whose checksums were verified', async () => {
-    const disk = new SimulatedDisk({ seed: 1 })
-    const { log } = await filled(disk, '/data/t-0')
-    await log.close()
-    const again = await openLog(testEnv(disk))
-    const end = again.logEndOffset
-    expect(again.locate(0, 300_000, end)).toBeUndefined()
-    await again.read(0, 300_000, end, false)
-    expect(again.locate(0, 300_000, end)?.sizeBytes).toBeGreaterThan(200_000)
-    await again.close()
-  })
-
   it('leaves empty batches to a read, which adds the records after them', async () => {
     const log = await openLog(testEnv(new SimulatedDisk({ seed: 1 })))
     const header = emptied(batchOf(['a'], { baseOffset: 0, leaderEpoch: 0 }), 0)

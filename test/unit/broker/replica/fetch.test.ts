@@ -120,3 +120,19 @@ it.each([
     expect(sizeOf(inMemory)).toBeLessThanOrEqual(mostBytes)
   },
 )
+
+it('verifies records that were written just now, if a follower asks for them again', async () => {
+  const disk = new SimulatedDisk({ seed: 1 })
+  const world = await World.with({}, { disk })
+  await world.createShorthanded('t', {})
+  append(world, 't', 'x'.repeat(200_000))
+  await turns()
+  const { log } = world.partition('t')
+  disk.flipBit(`${log.directory}/${'0'.repeat(20)}.log`, 1_000, 1)
+  const options = { ...AT_ONCE, follower: FOLLOWER, sendsFiles: true }
+  const fetch = () =>
+    new Fetch(world.replicas, world.clock, [target('t')], options).run(world.caller())
+  expect(await fetch()).toMatchObject([{ errorCode: ErrorCode.NONE }])
+  expect(await fetch()).toMatchObject([{ errorCode: ErrorCode.CORRUPT_MESSAGE }])
+  expect(log.firstDamagedOffset).toBe(0)
+})

@@ -489,7 +489,7 @@ describe('replication', () => {
     expect(cluster.node(3).logger.lines.some((line) => line.includes('fetched again'))).toBe(true)
   })
 
-  it('a damaged follower keeps its records for as long as it could be elected', async () => {
+  it('a damaged follower leaves its log as it is for as long as it could be elected', async () => {
     const cluster = await created(13, MIN_TWO)
     for (const value of ['a', 'b', 'c', 'd']) {
       await cluster.finish(cluster.node(1).produce('t', [value]), 'append')
@@ -504,7 +504,7 @@ describe('replication', () => {
     const { log } = node.find('t')!
     const read = async () => log.read(1, 1000, 4, true)
     await expect(cluster.finish(read(), 'read')).rejects.toThrow('damaged')
-    await cluster.until(() => log.cutCount > 0, 'it truncates')
+    await cluster.until(() => log.damage.length === 0, 'it replaces the batch')
     expect(isInSync()).toBe(false)
     await cluster.until(() => cluster.isInSync('t'), 'it is whole again')
     await expectEqual(cluster, 't')

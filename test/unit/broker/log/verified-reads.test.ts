@@ -1,0 +1,139 @@
+import { describe, expect, it } from 'vitest'
+import { type FilePart, inMemory } from '#protocol'
+import { SimulatedDisk } from '../../../sim/disk.ts'
+import { NOW_MS } from '../../manual-clock.ts'
+import { batchesIn, batchOf, openLog, testEnv } from './harness.ts'
+
+// A log that has written its batches itself, and keeps running while its files are damaged.
+
+const SEGMENT = '/data/t-0/00000000000000000000.log'
+const COUNT = 8
+const LAST_OFFSET_DELTA_AT = 26
+const LEADER_EPOCH_AT = 15
+
+/** Each batch has four records, and is a second later than the one before. */
+async function written(valueBytes: number, overrides: Record<string, string> = {}) {
+  const env = testEnv(new SimulatedDisk({ seed: 1 }))
+  const log = await openLog(env, { overrides })
+  const values = Array.from({ length: 4 }, () => 'x'.repeat(valueBytes))
+  for (let count = 0; count < COUNT; count++) {
+    log.append(batchOf(values, { timestampMs: NOW_MS + 1_000 * count }), 'client', 0)
+  }
+  await log.flush()
+  const stored = env.disk.readWhole(SEGMENT)!
+  const batchBytes = batchOf(values).length
+  const read = async (offset: number) => log.read(offset, 1 << 20, log.logEndOffset, true)
+  const locate = () => log.locate(0, 1 << 20, log.logEndOffset)
+  return { env, disk: env.disk, log, stored, batchBytes, read, locate }
+}
+
+describe('a read', () => {
+  it('ends before a batch with a flipped bit, even if that was written just now', async () => {
+    const { disk, log, env, batchBytes, read } = await written(10)
+    disk.flipBit(SEGMENT, 3 * batchBytes - 3, 1)
+    expect((await read(0)).nextOffset).toBe(8)
+    await expect(read(8)).rejects.toThrow('damaged batch')
+    expect(log.damage).toEqual([{ from: 0, to: 9 }])
+    expect(env.lines).toHaveLength(1)
+  })
+
+  it('verifies a batch again that it has read before', async () => {
+    const { disk, read } = await written(10)
+    expect((await read(0)).nextOffset).toBe(4 * COUNT)
+    disk.flipBit(SEGMENT, 80, 1)
+    await expect(read(0)).rejects.toThrow('damaged batch')
+  })
+
+  it('does not skip a large batch whose last offset has become lower', async () => {
+    const { disk, batchBytes, read } = await written(30_000)
+    disk.flipBit(SEGMENT, batchBytes + LAST_OFFSET_DELTA_AT, 1)
+    await expect(read(7)).rejects.toThrow('damaged batch')
+  })
+
+  it('fails where the file has been cut, instead of waiting for the rest', async () => {
+    const { disk, read } = await written(30_000)
+    disk.damage(SEGMENT, 'cut', 0.99)
+    await expect(read(4 * (COUNT - 1))).rejects.toThrow('damaged batch')
+  })
+
+  it('takes a missing segment for damage, and not for a failed disk', async () => {
+    const { env, log } = await written(10, { 'segment.bytes': '400' })
+    await log.close()
+    const again = await openLog(env)
+    await env.disk.remove(SEGMENT)
+    await expect(async () => again.read(0, 1_000, 4, true)).rejects.toThrow('damaged batch')
+    expect([again.failed, again.firstDamagedOffset]).toEqual([undefined, 0])
+  })
+
+  it('notes damage behind other damage that has been deleted', async () => {
+    const { disk, log, batchBytes, read } = await written(10)
+    for (const batch of [1, 6]) disk.flipBit(SEGMENT, batch * batchBytes - 3, 1)
+    await expect(read(0)).rejects.toThrow('damaged batch')
+    await log.advanceLogStart(12)
+    expect(log.damage).toEqual([])
+    await expect(read(20)).rejects.toThrow('damaged batch')
+    expect(log.damage).toEqual([{ from: 12, to: 21 }])
+  })
+})
+
+describe('a look-up by time', () => {
+  it('fails at a damaged batch, instead of naming another offset', async () => {
+    const { disk, log, batchBytes } = await written(10)
+    const lookUp = () => log.lookups.offsetForTimestamp(NOW_MS + 2_000, log.logEndOffset)
+    expect(await lookUp()).toMatchObject({ offset: 8 })
+    // In its largest timestamp, which becomes earlier.
+    disk.flipBit(SEGMENT, 2 * batchBytes + 37, 0)
+    await expect(lookUp()).rejects.toThrow('damaged batch')
+    await expect(log.lookups.offsetOfMaxTimestamp(log.logEndOffset)).rejects.toThrow('damaged')
+    expect(log.firstDamagedOffset).toBe(0)
+  })
+})
+
+describe('batches that are sent from the file', () => {
+  it('are verified unless they were written within the last second', async () => {
+    const { env, stored, locate } = await written(30_000)
+    expect(locate()).toMatchObject({ sizeBytes: stored.length, verifiedBytes: 0 })
+    env.clock.advance(1_001)
+    expect(locate()).toMatchObject({ sizeBytes: stored.length, verifiedBytes: stored.length })
+    expect(Buffer.concat(locate()!.chunks.map(inMemory)).equals(stored)).toBe(true)
+    env.disk.flipBit(SEGMENT, stored.length - 3, 1)
+    expect(locate()).toBeUndefined()
+  })
+
+  it('do not become recent by a later append', async () => {
+    const { env, log, locate } = await written(30_000)
+    for (let count = 0; count < 4; count++) {
+      env.clock.advance(300)
+      log.append(batchOf(['later']), 'client', 0)
+      await log.flush()
+    }
+    expect(locate()?.verifiedBytes).toBeGreaterThan(0)
+  })
+
+  it('are verified if they are larger than the window for that', async () => {
+    const { env, log, batchBytes } = await written(400_000, { 'max.message.bytes': '2000000' })
+    env.clock.advance(1_001)
+    const locate = () => log.locate(0, 2 * batchBytes, log.logEndOffset)
+    expect(locate()).toMatchObject({ verifiedBytes: 2 * batchBytes })
+    env.disk.flipBit(SEGMENT, 2 * batchBytes - 3, 1)
+    expect(locate()).toBeUndefined()
+  })
+
+  it('are read instead if a leader epoch has to be corrected', async () => {
+    const { env, stored, batchBytes, read, locate } = await written(30_000)
+    env.clock.advance(1_001)
+    env.disk.flipBit(SEGMENT, 3 * batchBytes + LEADER_EPOCH_AT, 2)
+    expect(locate()).toBeUndefined()
+    const batches = batchesIn((await read(0)).chunks)
+    expect(Buffer.concat(batches.map(({ bytes }) => bytes)).equals(stored)).toBe(true)
+  })
+
+  it('are verified again if the page cache drops them before they are sent', async () => {
+    const { disk, batchBytes, locate } = await written(30_000)
+    const { open, reload } = locate()!.chunks[0] as FilePart
+    disk.flipBit(SEGMENT, 5 * batchBytes - 3, 1)
+    await reload(open(), 10, 2 * batchBytes)
+    await reload(open(), 2 * batchBytes + 10, 2 * batchBytes - 10)
+    await expect(reload(open(), 4 * batchBytes, 1)).rejects.toThrow('damaged batch')
+  })
+})
