@@ -3,7 +3,6 @@ import type { Entry } from './manifest.ts'
 import { UnreadableObject } from './owner.ts'
 import { withSecondTry } from './reading/blocks.ts'
 import type { RemoteLog } from './remote-log.ts'
-import { checkSegment } from './segment-check.ts'
 
 /** The uploads of the partition wait meanwhile. The rest is checked in the next round. */
 const MS_PER_CHECK = 10_000
@@ -14,7 +13,7 @@ const MS_PER_CHECK = 10_000
  * `ObjectStoreError` or `UnreadableObject`.
  */
 export async function checkedEndOf(remote: RemoteLog): Promise<number> {
-  const { store, place, partition, bucket } = remote
+  const { place, partition, bucket } = remote
   const untilMs = bucket.clock.monotonicMs() + MS_PER_CHECK
   let offset = partition.log.localLogStartOffset
   try {
@@ -27,7 +26,7 @@ export async function checkedEndOf(remote: RemoteLog): Promise<number> {
       const entries = remote.stored?.manifest.entries ?? []
       const isDue = (entry: Entry) => entry.endOffset > offset && entry.baseOffset < endOffset
       for await (const segment of bucket.pages.segments(place, entries, isDue)) {
-        await checkSegment(store, place, segment)
+        await remote.checkWhole(segment)
         offset = segment.endOffset
         if (bucket.clock.monotonicMs() >= untilMs) break
       }

@@ -14,8 +14,11 @@ import { manifestKey, type PartitionPlace } from './object-keys.ts'
 import { generationOf, UnreadableObject } from './owner.ts'
 import { RemoteReader } from './reading/remote-reader.ts'
 import type { Bucket, RemoteSegments, TieredPartition } from './remote-segments.ts'
-import { checkSegment } from './segment-check.ts'
+import { checkSegment, checkWholeSegment } from './segment-check.ts'
 import { readProducerSnapshot } from './segment-index.ts'
+
+/** For so long, a segment that was verified whole is not read whole again. */
+const VERIFIED_MS = 3_600_000
 
 /** Reports whether the bucket, and not this program, is at fault. The message is for operators. */
 export function isBucketError(error: unknown): error is ObjectStoreError | UnreadableObject {
@@ -49,6 +52,8 @@ export class RemoteLog implements RemoteSegments {
   /** Counts `adopt`, so that the answer to an older read does not undo it. */
   #adoptions = 0
   #reader: RemoteReader | undefined
+  /** The segments that were verified whole and still have a local copy, with the time, by id. */
+  readonly #verified = new Map<string, { readonly endOffset: number; readonly atMs: number }>()
 
   constructor(bucket: Bucket, partition: TieredPartition) {
     const { clusterId } = bucket.metadata.current
@@ -114,6 +119,25 @@ export class RemoteLog implements RemoteSegments {
   adopt(stored: StoredManifest | undefined): void {
     this.#adoptions++
     this.#stored = stored ?? null
+  }
+
+  /**
+   * Verifies a segment before its local copy is deleted. That may take several attempts, if this
+   * replica has cut its segments elsewhere, and only the first one reads it whole.
+   */
+  async checkWhole(segment: RemoteSegment): Promise<void> {
+    const nowMs = this.bucket.clock.monotonicMs()
+    for (const [id, { endOffset, atMs }] of this.#verified) {
+      // They are in the order of their offsets, and of their times.
+      if (endOffset > this.partition.log.localLogStartOffset && nowMs - atMs < VERIFIED_MS) break
+      this.#verified.delete(id)
+    }
+    if (this.#verified.has(segment.id)) {
+      await checkSegment(this.store, this.place, segment)
+      return
+    }
+    await checkWholeSegment(this.store, this.place, segment)
+    this.#verified.set(segment.id, { endOffset: segment.endOffset, atMs: nowMs })
   }
 
   /** True if a cluster that was restored from this one has written the manifest. */
@@ -212,7 +236,7 @@ export class RemoteLog implements RemoteSegments {
       const isLocal = ({ baseOffset, endOffset }: Entry) =>
         Math.max(baseOffset, from) < Math.min(endOffset, log.logEndOffset)
       for await (const each of this.bucket.pages.segments(this.place, manifest.entries, isLocal)) {
-        await checkSegment(this.store, this.place, each)
+        await this.checkWhole(each)
       }
       const producers = await readProducerSnapshot(this.store, this.place, last)
       return { offset: last.endOffset, history: { part: remotePartOf(manifest), producers } }

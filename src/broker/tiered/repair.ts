@@ -10,7 +10,7 @@ import { manifestKey, strayManifestPrefix } from './object-keys.ts'
 import { generationOf, UnreadableObject } from './owner.ts'
 import { Pages } from './pages.ts'
 import { LackingOffsets, type RemoteLog } from './remote-log.ts'
-import { checkSegment, type LastBatch, orDamage } from './segment-check.ts'
+import { checkWholeSegment, type LastBatch, orDamage } from './segment-check.ts'
 import { type FoundSegment, restoreAbortsIn, SegmentListing } from './segment-listing.ts'
 import { abortsIn, localContent, type SegmentContent } from './segment-upload.ts'
 
@@ -149,7 +149,7 @@ export class Repair {
     const isSuspect = entry.baseOffset <= suspectOffset && suspectOffset < entry.endOffset
     if (fits && !isSuspect) return undefined
     try {
-      await checkSegment(store, place, entry)
+      await checkWholeSegment(store, place, entry)
       return undefined
     } catch (error) {
       if (!(error instanceof UnreadableObject)) throw error
@@ -164,7 +164,8 @@ export class Repair {
   ): Promise<readonly Entry[] | undefined> {
     const fromOffset = Math.max(entry.baseOffset, this.#remote.partition.log.logStartOffset)
     const toOffset = entry.endOffset
-    const found = await this.#find(listing, fromOffset, toOffset)
+    // A listing checks only the end of a segment, and would offer the damaged one again.
+    const found = await this.#find(listing, fromOffset, toOffset, entry.level === 0)
     const isFound = found.at(-1)?.endOffset === toOffset
     const entries = isFound ? found : await this.#uploadAgain(entry, fromOffset)
     const fields = { reason, fromOffset, toOffset }
@@ -190,10 +191,21 @@ export class Repair {
     }
   }
 
-  async #find(listing: SegmentListing, from: number, to: number): Promise<Entry[]> {
-    const { log } = this.#remote.partition
-    const accepts = ({ lastBatch }: FoundSegment) =>
-      lastBatch === undefined || mayHave(log, lastBatch)
+  async #find(
+    listing: SegmentListing,
+    from: number,
+    to: number,
+    readsAll = false,
+  ): Promise<Entry[]> {
+    const {
+      store,
+      place,
+      partition: { log },
+    } = this.#remote
+    const accepts = async ({ lastBatch, segment }: FoundSegment) => {
+      if (lastBatch !== undefined && !(await mayHave(log, lastBatch))) return false
+      return !readsAll || (await orDamage(checkWholeSegment(store, place, segment))) === undefined
+    }
     const found = await listing.find({ from, to, logStartOffset: log.logStartOffset, accepts })
     if (this.#isRestored) pushAll(this.aborts, restoreAbortsIn(found))
     return found.map(({ segment }) => segment)

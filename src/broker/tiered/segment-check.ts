@@ -1,10 +1,16 @@
+import { bigBuffers } from '../../base/big-buffers.ts'
+import { inChunks } from '../../base/in-chunks.ts'
 import type { ObjectStore } from '../../env/object-store.ts'
 import { baseOffsetOf, crcOf, leaderEpochOf, sizeOf } from '../../records/batch.ts'
 import { crc32c } from '../../records/crc32c.ts'
 import type { RemoteSegment } from './manifest.ts'
 import { type ObjectName, objectKey, type PartitionPlace } from './object-keys.ts'
 import { UnreadableObject } from './owner.ts'
+import { defectOf, readBytes } from './reading/blocks.ts'
 import { type AbortedRange, readWholeIndex } from './segment-index.ts'
+
+/** So many blocks are read with one request. They usually take 2 to 4 MiB. */
+const BLOCKS_AT_ONCE = 12
 
 /** Logs that have the same leader epoch at an offset have the same records up to there. */
 export interface LastBatch {
@@ -49,6 +55,33 @@ export async function checkSegment(
   }
   const maxTimestampMs = blocks.reduce((most, it) => Math.max(most, it.maxTimestampMs), -1)
   return { id: name.id, level: 0, segmentCount: 1, maxTimestampMs, aborted, lastBatch, ...bounds }
+}
+
+/**
+ * Reads all of a segment, and verifies each block and each batch. That must precede the deletion of
+ * any other copy. Rejects like `checkSegment`.
+ */
+export async function checkWholeSegment(
+  store: ObjectStore,
+  place: PartitionPlace,
+  name: ObjectName,
+): Promise<void> {
+  const { index } = await readWholeIndex(store, place, name)
+  const key = objectKey(place, name, '.log')
+  for (const blocks of inChunks(index.blocks, BLOCKS_AT_ONCE)) {
+    const position = blocks[0]?.position ?? 0
+    const sizeBytes = blocks.reduce((sum, block) => sum + block.sizeBytes, 0)
+    // With one byte more, an object shows that it is too long.
+    const bytes = await readBytes({ store, place }, name, { position, sizeBytes: sizeBytes + 1 })
+    if (bytes.length !== Math.min(sizeBytes + 1, index.sizeBytes - position)) {
+      throw new UnreadableObject(key, `it does not have ${index.sizeBytes} bytes`)
+    }
+    for (const block of blocks) {
+      const defect = defectOf(block, bytes, block.position - position)
+      if (defect !== undefined) throw new UnreadableObject(key, defect)
+    }
+    bigBuffers.release(bytes)
+  }
 }
 
 /** Resolves to the error if an object is missing or damaged. One of a later release is neither. */

@@ -1,9 +1,9 @@
 import type { ObjectStore } from '../../env/object-store.ts'
 import { lastOffsetOf, sizeOf } from '../../records/batch.ts'
-import { crc32c } from '../../records/crc32c.ts'
 import type { RemoteSegment } from './manifest.ts'
 import { objectKey, type PartitionPlace } from './object-keys.ts'
 import { UnreadableObject } from './owner.ts'
+import { defectOf } from './reading/blocks.ts'
 import { type Block, readSegmentIndex } from './segment-index.ts'
 import type { SegmentContent } from './segment-upload.ts'
 
@@ -19,11 +19,12 @@ export async function prefixOf(
   const index = segment && (await readSegmentIndex(store, place, segment))
   const { blocks = [], aborted = [] } = index ?? {}
   const key = segment === undefined ? '' : objectKey(place, segment, '.log')
-  const read = async ({ position, sizeBytes, checksum }: Block) => {
-    const bytes = await store.readRange(key, position, sizeBytes)
+  const read = async (block: Block) => {
+    const bytes = await store.readRange(key, block.position, block.sizeBytes)
     if (bytes === undefined) throw new UnreadableObject(key, 'it is missing')
-    if (crc32c(bytes, 0, bytes.length) === checksum) return bytes
-    throw new UnreadableObject(key, `the checksum at position ${position} is wrong`)
+    const defect = defectOf(block, bytes, 0)
+    if (defect === undefined) return bytes
+    throw new UnreadableObject(key, defect)
   }
   const whole = blocks.filter(({ endOffset }) => endOffset <= offset)
   const cut = blocks[whole.length]

@@ -1,7 +1,9 @@
 import { bigBuffers } from '../../../base/big-buffers.ts'
+import { HEADER_BYTES, hasValidCrc, sizeOf } from '../../../records/batch.ts'
 import { crc32c } from '../../../records/crc32c.ts'
+import { isPlausibleHeader } from '../../log/batch-scan.ts'
 import type { RemoteSegment } from '../manifest.ts'
-import { objectKey } from '../object-keys.ts'
+import { type ObjectName, objectKey } from '../object-keys.ts'
 import { UnreadableObject } from '../owner.ts'
 import type { RemoteSegments } from '../remote-segments.ts'
 import type { Block } from '../segment-index.ts'
@@ -20,8 +22,8 @@ export function firstBlockFrom(blocks: readonly Block[], offset: number): number
 
 /** Reads bytes of a segment, which are yet to be verified. They may be released to `bigBuffers`. */
 export async function readBytes(
-  { store, place }: RemoteSegments,
-  segment: RemoteSegment,
+  { store, place }: Pick<RemoteSegments, 'store' | 'place'>,
+  segment: ObjectName,
   { position, sizeBytes }: Pick<Block, 'position' | 'sizeBytes'>,
 ): Promise<Buffer> {
   if (sizeBytes === 0) return Buffer.alloc(0)
@@ -38,6 +40,14 @@ export function defectOf(block: Block, bytes: Buffer, at: number): string | unde
   const where = `the ${sizeBytes} bytes at position ${position}, up to offset ${endOffset - 1}`
   if (at + sizeBytes > bytes.length) return `it ends before ${where}`
   if (crc32c(bytes, at, at + sizeBytes) !== checksum) return `the checksum of ${where} is wrong`
+  // Some releases have uploaded batches that were damaged on disk, with right checksums of blocks.
+  const batches = bytes.subarray(at, at + sizeBytes)
+  for (let next = 0; next < sizeBytes; next += sizeOf(batches, next)) {
+    const isBatch = next + HEADER_BYTES <= sizeBytes && isPlausibleHeader(batches, next)
+    if (!isBatch || next + sizeOf(batches, next) > sizeBytes || !hasValidCrc(batches, next)) {
+      return `the batch at position ${position + next} is damaged`
+    }
+  }
   return undefined
 }
 

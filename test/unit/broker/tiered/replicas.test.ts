@@ -2,11 +2,18 @@ import { describe, expect, it } from 'vitest'
 import { ErrorCode } from '#protocol'
 import { objectKey } from '../../../../src/broker/tiered/object-keys.ts'
 import { readWhole } from '../../../../src/broker/tiered/reading/whole-log.ts'
+import {
+  BLOCK_BYTES,
+  decodeSegmentIndex,
+  encodeSegmentIndex,
+} from '../../../../src/broker/tiered/segment-index.ts'
 import { buildBatch } from '../../../../src/records/build.ts'
+import { crc32c } from '../../../../src/records/crc32c.ts'
 import { buildMarker } from '../../../../src/records/transaction-marker.ts'
 import { DIRECTORIES } from '../replica/replica-cluster.ts'
 import { BATCH_BYTES, INTERVAL_MS, TieredCluster } from './tiered-cluster.ts'
 
+const NO_SCRUB = { 'ottla.log.scrub.bytes.per.second': '0' }
 const PRODUCER = { producerId: 7, producerEpoch: 0 }
 
 /** Appends as a coordinator would, which needs no verification of the transaction. */
@@ -85,6 +92,47 @@ describe('followers of a tiered partition', () => {
     await cluster.elect(2, [1, 2])
     await cluster.untilLocalStart(6)
     expect(await cluster.letters(1)).toBe('aaaaaaa')
+  })
+
+  it.each(['the bucket', 'the disk of an earlier leader'])(
+    'keep their copy of a batch that %s has damaged in the first block of an object',
+    async (culprit) => {
+      const configs = { 'local.retention.bytes': '-2', 'segment.bytes': `${3 * BLOCK_BYTES}` }
+      const cluster = await TieredCluster.with([1, 2], configs)
+      const records = [{ key: null, value: Buffer.alloc(BLOCK_BYTES, 'a') }]
+      await cluster.write(3, 'a', { records })
+      await cluster.until(() => cluster.manifest?.endOffset === 2, 'the upload')
+      const [segment] = cluster.manifest!.entries
+      const key = objectKey(cluster.place, segment!, '.log')
+      cluster.bucket.damage(key, 1_000)
+      if (culprit !== 'the bucket') {
+        const indexKey = objectKey(cluster.place, segment!, '.index')
+        const stored = cluster.bucket.get(indexKey)!.body
+        const { blocks, aborted } = decodeSegmentIndex(indexKey, stored, segment!)
+        const checksum = crc32c(cluster.bucket.get(key)!.body, 0, blocks[0]!.sizeBytes)
+        const changed = [{ ...blocks[0]!, checksum }, ...blocks.slice(1)]
+        const index = encodeSegmentIndex(segment!, { blocks: changed, aborted })
+        cluster.bucket.set(indexKey, Buffer.concat([index, stored.subarray(index.length)]))
+      }
+      cluster.bucket.faultOf = ({ operation }) => (operation === 'upload' ? 'fail' : undefined)
+      cluster.alter({ 'local.retention.bytes': '1' })
+      await cluster.settle()
+      expect([cluster.offsets(1)[1], cluster.offsets(2)[1]]).toEqual([0, 0])
+      cluster.bucket.faultOf = () => undefined
+      await cluster.untilLocalStart(2, 1, 2)
+      expect(cluster.manifest!.entries[0]!.id).not.toBe(segment!.id)
+      expect(await cluster.letters()).toBe('aaa')
+    },
+  )
+
+  it('upload a batch in place of a leader whose copy is damaged', async () => {
+    const cluster = await TieredCluster.with([1, 2], {}, { settings: NO_SCRUB })
+    cluster.bucket.outage = 'fail'
+    await cluster.write(4)
+    cluster.node(1).disk.flipBit(`/data/t-0/${'0'.repeat(20)}.log`, 2 * BATCH_BYTES - 2, 1)
+    cluster.bucket.outage = undefined
+    await cluster.untilLocalStart(3, 1, 2)
+    expect([cluster.leaderId, await cluster.letters()]).toEqual([2, 'aaaa'])
   })
 
   it('keep their log while it has the last copy of a segment, although they are far behind', async () => {
