@@ -149,7 +149,7 @@ export class SimulatedDisk implements Disk {
     this.#inode(file, 'flipBit').flipBit(at, bit)
   }
 
-  /** Must be called while no process runs. See `FILE_FAULTS`. */
+  /** See `FILE_FAULTS`. A process that has a missing file open goes on using it. */
   damage(file: string, fault: FileFault, where: number, older?: Buffer): void {
     const content = FILE_FAULTS[fault](this.readWhole(file)!, where, older)
     if (content === undefined) this.#parentOf(file, 'damage').lose(path.basename(file))

@@ -9,7 +9,7 @@ const DERIVED = /\.(index|timeindex|snapshot|keyindex)$|leader-epoch-checkpoint$
 /** No start reads these. */
 const UNUSED = /\.(tmp|deleted)$|-(stray|delete)\//
 
-/** Damages the files of one machine while no process runs on it. */
+/** Damages the files of one machine, whether or not a process runs on it. */
 export class FileDamage {
   readonly #disk: SimulatedDisk
   readonly #random: SeededRandom
@@ -45,6 +45,18 @@ export class FileDamage {
     const file = random.pick(random.pick(kinds))
     // With another id in it, a node rightly refuses to start.
     const fault = file.endsWith('meta.properties') ? 'missing' : random.pick(FAULTS)
+    this.#strike(file, fault)
+    return `${file} ${fault}`
+  }
+
+  /** Damages a segment with batches, and returns which and how. Most faults are flipped bits. */
+  strikeSegment(): string {
+    const random = this.#random
+    const isSegment = (file: string) => file.endsWith('.log') && !UNUSED.test(file)
+    const file = random.pick(
+      this.#disk.files().filter((it) => isSegment(it) && this.#disk.sizeOf(it) > 0),
+    )
+    const fault = random.oneIn(2) ? 'flipped' : random.pick(FAULTS)
     this.#strike(file, fault)
     return `${file} ${fault}`
   }

@@ -25,7 +25,8 @@ const SETTLE_MS = 5_000
 /** Brokers that a fault affects. With `nobody`, connections are reset instead. */
 const VICTIMS = ['coordinator', 'leader', 'controller', 'two', 'all', 'nobody'] as const
 /**
- * A crash of the process or the machine, also one that damages derived files, or any one file; a network partition
+ * A crash of the process or the machine, also one that damages derived files, or any one file;
+ * damage to a segment of a node that keeps running; a network partition
  * (incoming traffic, outgoing traffic, or both); a full, slow or failing disk, or an empty one in
  * its place; a step of the wall clock, or a process that is suspended (SIGSTOP). Partitions only
  * block traffic between brokers.
@@ -35,6 +36,7 @@ const BLOWS = [
   'power',
   'damage',
   'any file',
+  'running',
   'sync fails',
   'write fails',
   'replaced',
@@ -71,6 +73,11 @@ const WAL_LIMITS: readonly Settings[] = [
   { 'ottla.log.wal.max.bytes': '131072' },
 ]
 const HOUR_MS = 3_600_000
+/** The scrub runs beside all other faults, none of which it must take for damage. */
+const SCRUB: Settings = {
+  'ottla.log.scrub.interval.ms': '2000',
+  'ottla.log.scrub.bytes.per.second': '100000000',
+}
 
 /**
  * Compacts the internal topics all the time. Tombstones outlast the start of a coordinator, but not
@@ -151,6 +158,7 @@ class ClusterSimulation {
   readonly #damage = new Map<SimBroker, FileDamage>()
   readonly #tiering: Tiering | undefined
   #isHealing = false
+  #hasDamaged = false
 
   constructor(
     seed: number,
@@ -164,7 +172,7 @@ class ClusterSimulation {
   ) {
     this.#cast = cast
     this.#hasUpkeep = upkeep
-    this.#blows = damage ? ['any file'] : crashes ? CRASHES : BLOWS
+    this.#blows = damage ? ['any file', 'running'] : crashes ? CRASHES : BLOWS
     this.#isQuick = crashes || damage
     const world = new World(seed)
     this.world = world
@@ -172,6 +180,7 @@ class ClusterSimulation {
     this.#tiering = tiering
     const walLimit = WAL_LIMITS[seed % WAL_LIMITS.length]
     this.#settings = {
+      ...SCRUB,
       ...tiering?.settings,
       ...cast.settings,
       ...walLimit,
@@ -255,6 +264,9 @@ class ClusterSimulation {
     await this.#whole('the end')
     const { partitions, unclean = [] } = this.#cast
     for (const partition of [...partitions, ...unclean]) this.#requireEqualReplicas(partition)
+    const lines = this.#hasDamaged ? [] : brokers.flatMap(({ logger }) => logger.lines)
+    const alarm = lines.find((line) => line.includes('stored batches are damaged'))
+    if (alarm !== undefined) throw new Error(`no-false-damage: ${alarm}`)
   }
 
   /** Once nothing is written anymore, all replicas of a partition end with the same bytes. */
@@ -331,6 +343,8 @@ class ClusterSimulation {
         if (this.#tiering !== undefined && random.oneIn(2)) {
           this.#faults.push(`${world.nowMs.toFixed(1)} ms: ${this.#tiering.damage.strikeAny()}`)
         } else if (this.#cluster.isWhole) await this.#damageAnyFile(random.pick(victims))
+      } else if (blow === 'running') {
+        if (this.#cluster.isWhole) await this.#damageRunning(random.pick(victims))
       } else if (blow === 'sync fails' || blow === 'write fails') {
         await this.#failDisks(victims, blow === 'sync fails' ? 'sync' : 'write')
       } else if (blow === 'replaced') {
@@ -380,8 +394,27 @@ class ClusterSimulation {
     this.#faults.push(`${world.nowMs.toFixed(1)} ms: ${victim.name}, ${end}, ${what}`)
     await world.sleep(world.random.between(10, 500))
     victim.start()
-    do await world.sleep(500)
-    while (!this.#cluster.isWhole)
+    await this.#healed(victim)
+  }
+
+  async #damageRunning(victim: SimBroker): Promise<void> {
+    const what = this.#damage.get(victim)!.strikeSegment()
+    this.#faults.push(`${this.world.nowMs.toFixed(1)} ms: ${victim.name}, running, ${what}`)
+    await this.#healed(victim)
+  }
+
+  /** Waits until a pass of the scrub that began after the damage has left nothing to heal. */
+  async #healed(victim: SimBroker): Promise<void> {
+    this.#hasDamaged = true
+    const scrubbers = () => victim.context?.replicas.directories().map(({ scrubber }) => scrubber!)
+    for (let passes = 0; passes < 2; passes++) {
+      const before = scrubbers()?.map(({ endedMs }) => endedMs)
+      do await this.world.sleep(100)
+      while (!scrubbers()?.every(({ endedMs }, at) => endedMs !== before?.[at]))
+    }
+    const isWhole = () => scrubbers()?.every(({ damagedCount }) => damagedCount === 0)
+    do await this.world.sleep(500)
+    while (!isWhole() || !this.#cluster.isWhole)
   }
 
   /**

@@ -6,9 +6,11 @@ import { until } from '../../../compat-tests/servers/until.ts'
 import { groupBy } from '../../../src/base/group-by.ts'
 import type { EmbeddedNode } from '../../../src/embed/contract.ts'
 import { startCluster } from '../../../src/embed/start-cluster.ts'
+import type { DiskImage } from '../../../src/env/memory/disk-image.ts'
 import { MemoryDisk } from '../../../src/env/memory/memory-disk.ts'
 import { BrokerClient } from '../../broker-client.ts'
 import { IS_WHOLE_MATRIX } from '../../file-faults.ts'
+import { type LogLine, recordingLogger } from '../../unit/recording-logger.ts'
 import { type Damage, damagesOf, FOLDER, imageOf } from './disk-faults.ts'
 import { linesOf, logs, offsetAt, readAll } from './disk-reading.ts'
 import {
@@ -27,7 +29,9 @@ import {
 
 const folder = mkdtempSync(join(tmpdir(), 'ottla-damage-'))
 const directory = join(folder, 'node-0')
+const lines: LogLine[] = []
 const cluster = await startCluster({
+  logger: recordingLogger(lines, ['debug']),
   storage: { dir: folder },
   replicationFactor: 3,
   topics: Object.entries(TOPICS).map(([name, configs]) => ({ name, partitions: 1, configs })),
@@ -35,6 +39,8 @@ const cluster = await startCluster({
     ...settingsFor(folder),
     'replica.fetch.backoff.ms': 50,
     'replica.lag.time.max.ms': 1000,
+    'ottla.log.scrub.bytes.per.second': 0,
+    'ottla.log.scrub.interval.ms': 100,
   },
 })
 afterAll(async () => {
@@ -109,7 +115,7 @@ function topicOf({ path }: Damage): Topic | undefined {
 }
 
 /** Takes the next untried faults. The files change from round to round, as the node heals. */
-function nextRound(tried: Set<string>, round: number): Damage[] {
+function nextRound(image: DiskImage, tried: Set<string>, round: number): Damage[] {
   const nameOf = (damage: Damage) => {
     const { kind, fault } = damage
     const place = topicOf(damage) ?? ''
@@ -117,7 +123,7 @@ function nextRound(tried: Set<string>, round: number): Damage[] {
     // The single node has shown that the other files cost no records.
     return kind === '*.log' || kind === FOLDER ? `${kind} ${fault}` : undefined
   }
-  const all = damagesOf(imageOf(directory), earlier)
+  const all = damagesOf(image, earlier)
   const isNew = (damage: Damage) => !tried.has(nameOf(damage) ?? '') && nameOf(damage) !== undefined
   const chosen: Damage[] = []
   for (const own of groupBy(all.filter(topicOf), topicOf).values()) {
@@ -129,6 +135,27 @@ function nextRound(tried: Set<string>, round: number): Damage[] {
   const next = chosen.length === 0 ? all.find(isNew) : undefined
   if (next !== undefined) tried.add(nameOf(next)!)
   return next === undefined ? chosen : [next]
+}
+
+function apply(damages: readonly Damage[]): void {
+  for (const { path, content } of damages) {
+    const file = join(directory, path.slice('/data'.length))
+    if (content === undefined) rmSync(file, { recursive: true, force: true })
+    else writeFileSync(file, content)
+  }
+}
+
+function failureAfter(damages: readonly Damage[], cause: unknown): Error {
+  const names = damages.map(({ path, fault }) => `${path} ${fault}`)
+  return new Error(`${cause} after\n${names.join('\n')}`, { cause })
+}
+
+function verify() {
+  return logs(new MemoryDisk(imageOf(directory)), {
+    name: 'logs verify',
+    paths: ['/data'],
+    deep: true,
+  })
 }
 
 async function startVictim(damages: readonly Damage[]): Promise<void> {
@@ -153,18 +180,10 @@ it.each(['led', 'followed'])(
       // If all go at once, the leader stays in office.
       const down = role === 'led' ? cluster.nodes : [victim]
       await Promise.all(down.map((node) => (role === 'led' ? node.kill() : node.stop())))
-      const report = await logs(new MemoryDisk(imageOf(directory)), {
-        name: 'logs verify',
-        paths: ['/data'],
-        deep: true,
-      })
+      const report = await verify()
       expect(report.text, `after ${[...tried].slice(-7)}`).toContain('no records lost')
-      const damages = nextRound(tried, round)
-      for (const { path, content } of damages) {
-        const file = join(directory, path.slice('/data'.length))
-        if (content === undefined) rmSync(file, { recursive: true })
-        else writeFileSync(file, content)
-      }
+      const damages = nextRound(imageOf(directory), tried, round)
+      apply(damages)
       try {
         await Promise.all(
           down.map((node) => (node === victim ? startVictim(damages) : node.start())),
@@ -173,10 +192,62 @@ it.each(['led', 'followed'])(
           await Promise.all(TOPIC_NAMES.map((topic) => expectWhole(node, topic)))
         }
       } catch (cause) {
-        const names = damages.map(({ path, fault }) => `${path} ${fault}`)
-        throw new Error(`${cause} after\n${names.join('\n')}`, { cause })
+        throw failureAfter(damages, cause)
       }
       if (damages.length === 0) return
+    }
+  },
+)
+
+/** Waits for two passes, since the first may have begun earlier. */
+async function untilScrubbed(): Promise<void> {
+  lines.length = 0
+  const isOfPass = ({ fields, message }: LogLine) =>
+    message === 'log directory scrubbed' && fields['directory'] === directory
+  await until('the scrub', async () => lines.filter(isOfPass).length >= 2)
+}
+
+/** Leaves out the folders: without its folder, a log takes its whole directory offline. */
+function nextRoundWhileRunning(image: DiskImage, tried: Set<string>, round: number): Damage[] {
+  for (;;) {
+    const damages = nextRound(image, tried, round)
+    const ofFiles = damages.filter(({ kind }) => kind !== FOLDER)
+    if (damages.length === 0 || ofFiles.length > 0) return ofFiles
+  }
+}
+
+it.each([
+  ['leads', 'a consumer'],
+  ['follows', 'the scrub'],
+])(
+  'a running replica that %s heals what %s finds',
+  { timeout: IS_WHOLE_MATRIX ? 3_600_000 : 300_000 },
+  async (role) => {
+    const tried = new Set<string>()
+    // A listing of a running node would have files that are gone a moment later.
+    let image = await stoppedImage()
+    const setPace = (pace: number) =>
+      ask(cluster, `config set ottla.log.scrub.bytes.per.second=${pace}`)
+    for (let round = role.length; ; round++) {
+      await Promise.all(TOPIC_NAMES.map((topic) => lead(role === 'leads' ? victim : other, topic)))
+      const damages = nextRoundWhileRunning(image, tried, round)
+      if (damages.length === 0) return
+      apply(damages)
+      try {
+        if (role === 'leads')
+          await Promise.all(TOPIC_NAMES.map((topic) => expectWhole(victim, topic)))
+        // A file that is gone stays open, so only the scrub misses it.
+        await setPace(1e9)
+        await untilScrubbed()
+        await setPace(0)
+        await Promise.all(TOPIC_NAMES.map((topic) => expectWhole(victim, topic)))
+        await victim.stop()
+        image = imageOf(directory)
+        expect((await verify()).text).toContain('no records lost')
+        await startVictim(damages)
+      } catch (cause) {
+        throw failureAfter(damages, cause)
+      }
     }
   },
 )

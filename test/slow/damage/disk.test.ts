@@ -353,3 +353,26 @@ describe.each([...new Set(cases.map(({ state }) => state))])('a node that was $n
     })
   }
 })
+
+describe('a node that is running', () => {
+  // A running node does not read its other files. For the metadata log, see metadata-damage.test.ts.
+  const isOfTopic = ({ path, kind }: Damage) =>
+    kind !== FOLDER && TOPIC_NAMES.some((topic) => path.startsWith(`/data/${topic}-0`))
+  for (const [index, { path, fault, content }] of sampleOf(casesOf(stopped, isOfTopic)).entries()) {
+    it(`${path} ${fault}`, { tags: index % 4 === 0 ? [] : ['long'] }, async () => {
+      const disk = new MemoryDisk(stopped.image)
+      await withNode(stopped, disk, async (running) => {
+        // The node has read each batch, and has each file open.
+        for (const topic of TOPIC_NAMES) await readAll(running.client, topic, true)
+        if (content === undefined) await disk.remove(path)
+        else {
+          const file = disk.open(path, 'create')
+          file.truncate(0)
+          file.writeSync(content, 0)
+          file.close()
+        }
+        await expectRest(running, stopped, await expectServed(stopped, path, running))
+      })
+    })
+  }
+})
