@@ -123,6 +123,19 @@ tests:
             exp_annotations:
               summary: A log directory of b has failed, and its replicas are offline.
 
+  - name: damage raises an alert unless it heals
+    interval: 1m
+    input_series:
+      - { series: 'ottla_log_directory_damaged_logs{job="ottla",instance="a",directory="/d"}', values: 0 1 1 0x10 }
+      - { series: 'ottla_log_directory_damaged_logs{job="ottla",instance="b",directory="/d"}', values: 0 2x12 }
+    alert_rule_test:
+      - { alertname: OttlaLogDamaged, eval_time: 2m, exp_alerts: [] }
+      - alertname: OttlaLogDamaged
+        eval_time: 7m
+        exp_alerts:
+          - exp_labels: { job: ottla, instance: b, directory: /d, severity: critical }
+            exp_annotations: { summary: '2 logs in /d on b are damaged, and do not heal. The log names them.' }
+
   - name: disks that are low or falling raise an alert, those that are steady or roomy none
     interval: 1m
     input_series:

@@ -94,6 +94,17 @@ groups:
         annotations:
           summary: '{{ $labels.directory }} on {{ $labels.instance }} has stored nothing for seconds.'
 
+      # Damage that another replica or the bucket can heal is gone well within this time.
+      - alert: OttlaLogDamaged
+        expr: ottla_log_directory_damaged_logs{job="ottla"} > 0
+        for: 5m
+        labels:
+          severity: critical
+        annotations:
+          summary: >-
+            {{ $value }} logs in {{ $labels.directory }} on {{ $labels.instance }} are damaged, and
+            do not heal. The log names them.
+
       # Two hours are twice the default of ottla.remote.roll.ms.
       - alert: OttlaUploadsBehind
         expr: |
