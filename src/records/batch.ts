@@ -219,6 +219,11 @@ export function stampDeleteHorizon(bytes: Buffer, horizonMs: number): void {
   putInt64(bytes, BASE_TIMESTAMP, horizonMs)
 }
 
+/** The base timestamp stays, since the records' deltas refer to it. `stampCrc` must follow. */
+export function stampNoDeleteHorizon(bytes: Buffer): void {
+  bytes.writeInt16BE(attributesOf(bytes, 0) & ~DELETE_HORIZON_BIT, ATTRIBUTES)
+}
+
 /**
  * Sets the record count after records were removed; the offsets do not change. `stampCrc` must
  * follow.
@@ -229,8 +234,7 @@ export function stampRecordCount(bytes: Buffer, count: number): void {
 
 /** Turns the batch into a header without records. `stampCrc` must follow. */
 export function stampEmpty(bytes: Buffer): void {
-  const attributes = attributesOf(bytes, 0) & ~DELETE_HORIZON_BIT
-  bytes.writeInt16BE(attributes, ATTRIBUTES)
+  stampNoDeleteHorizon(bytes)
   putInt64(bytes, BASE_TIMESTAMP, NO_TIMESTAMP)
   stampPacking(bytes, HEADER_BYTES, 0)
   stampRecordCount(bytes, 0)

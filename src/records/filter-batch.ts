@@ -3,10 +3,12 @@ import {
   codecOf,
   HEADER_BYTES,
   isLogAppendTime,
+  sizeOf,
   stampCrc,
   stampDeleteHorizon,
   stampEmpty,
   stampMaxTimestamp,
+  stampNoDeleteHorizon,
   stampPacking,
   stampRecordCount,
 } from './batch.ts'
@@ -112,6 +114,14 @@ export function filteredBatch(
     stampMaxTimestamp(batch, baseTimestampMs + kept.maxTimestampDelta)
   }
   if (horizonMs !== undefined) stampDeleteHorizon(batch, horizonMs)
+  stampCrc(batch)
+  return batch
+}
+
+/** Returns a copy of the batch that has no delete horizon. */
+export function withoutHorizon(bytes: Buffer, position: number): Buffer {
+  const batch = Buffer.from(bytes.subarray(position, position + sizeOf(bytes, position)))
+  stampNoDeleteHorizon(batch)
   stampCrc(batch)
   return batch
 }

@@ -12,7 +12,7 @@ import {
 } from '../../../records/batch.ts'
 import type { DecompressionLimits } from '../../../records/codecs/codec.ts'
 import { codecById } from '../../../records/codecs/codecs.ts'
-import { emptied, filteredBatch, KeptRecords } from '../../../records/filter-batch.ts'
+import { emptied, filteredBatch, KeptRecords, withoutHorizon } from '../../../records/filter-batch.ts'
 import type { RecordCursor } from '../../../records/record-cursor.ts'
 import { levelOf } from '../append-check.ts'
 import type { LastBatch } from '../producer-state.ts'
@@ -32,6 +32,7 @@ export interface FilterRules {
   readonly lastBatches: ReadonlyMap<number, LastBatch>
   readonly config: TopicConfig
   readonly nowMs: number
+  readonly firstDirtyOffset: number
   readonly areAllInSync: boolean
   readonly limits: DecompressionLimits
   readonly unreadable: UnreadableBatches
@@ -45,6 +46,8 @@ export interface FilterRules {
  *   record of its key. That compaction writes the delete horizon into the batch (KIP-534). Slower
  *   consumers miss the deletion. Markers expire in the same way once no record of their transaction
  *   is left. Neither expires while a replica is not in sync.
+ * - A horizon that came with a copied batch is dropped. Another replica or cluster wrote it when it
+ *   removed its own values, which says nothing of the values here.
  * - Records of aborted transactions are removed.
  * - The last batch of each producer is kept, if only as a header, because its sequence is still
  *   needed.
@@ -66,6 +69,14 @@ export class BatchFilter {
    * batch.
    */
   filtered(bytes: Buffer, at: number, keepHeader: boolean): Buffer | 'all' | undefined {
+    const isDirty = lastOffsetOf(bytes, at) >= this.#rules.firstDirtyOffset
+    if (!isDirty || deleteHorizonOf(bytes, at) < 0) return this.#filtered(bytes, at, keepHeader)
+    const batch = withoutHorizon(bytes, at)
+    const result = this.#filtered(batch, 0, keepHeader)
+    return result === 'all' ? batch : result
+  }
+
+  #filtered(bytes: Buffer, at: number, keepHeader: boolean): Buffer | 'all' | undefined {
     const { transactions } = this.#rules
     const keepsHeader = keepHeader || this.#isLastOfProducer(bytes, at)
     const control = isControl(bytes, at)

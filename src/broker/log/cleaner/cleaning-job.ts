@@ -234,12 +234,12 @@ export class JobRun {
     cleaned: CleanedSegment,
     transactions: TransactionTraces,
   ): Promise<boolean> {
-    const { config, nowMs, areAllInSync, limits, lastBatches, aborted } = this.#job
     const windows = this.#windows
     const filter = new BatchFilter({
+      ...this.#job,
       map: this.#map,
       unreadable: this.#unreadable,
-      ...{ transactions, lastBatches, config, nowMs, areAllInSync, limits },
+      transactions,
     })
     const last = group.findLast(({ sizeBytes }) => sizeBytes > 0)
     const markers = new Set<number>()
@@ -264,7 +264,7 @@ export class JobRun {
     }
     // Without the marker, a consumer would also take the producer's later transactions for aborted.
     const isMarked = ({ lastOffset }: EndedTransaction) => markers.has(lastOffset)
-    cleaned.addAborted(aborted.filter(isMarked))
+    cleaned.addAborted(this.#job.aborted.filter(isMarked))
     this.#bytesAfter += cleaned.segment.sizeBytes
     return isSame
   }

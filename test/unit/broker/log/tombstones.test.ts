@@ -1,0 +1,95 @@
+import { describe, expect, it } from 'vitest'
+import { ErrorCode } from '#protocol'
+import { isControl, recordCountOf } from '../../../../src/records/batch.ts'
+import { buildMarker } from '../../../../src/records/transaction-marker.ts'
+import { SimulatedDisk } from '../../../sim/disk.ts'
+import { CompactedLog, keyed, recordsIn } from './compacted-log.ts'
+import { readAll, testEnv } from './harness.ts'
+
+const HOUR_MS = 3_600_000
+const EAGER = { 'min.cleanable.dirty.ratio': '0' }
+
+/** A compacted log whose cleaner runs only when the test says so. */
+async function started(overrides: Record<string, string>, disk = new SimulatedDisk({})) {
+  const env = testEnv(disk)
+  const configs = { 'delete.retention.ms': String(HOUR_MS), ...overrides }
+  const compacted = new CompactedLog(env, configs, { 'log.cleaner.enable': 'false' })
+  await compacted.start()
+  const put = (key: string, value: string | null, timestampMs = env.clock.now()) => {
+    compacted.append({ records: keyed([[key, value]]), timestampMs })
+    return compacted.log.flush()
+  }
+  /** Lets time pass, runs the cleaner, and returns the records that are left. */
+  const after = async (ms: number) => {
+    env.clock.wallClockShiftMs += ms
+    await compacted.cleanAll()
+    const records = await recordsIn(compacted.log)
+    return records.flatMap(({ key, value }) => (key === 'filler' ? [] : `${key}=${value ?? null}`))
+  }
+  /** Like `after`, with a new sealed segment, which gives the cleaner a reason to run. */
+  const compactedAfter = async (ms: number) => {
+    await put('filler', '')
+    await compacted.log.tiering.seal()
+    return after(ms)
+  }
+  return { env, compacted, put, after, compactedAfter }
+}
+
+type Started = Awaited<ReturnType<typeof started>>
+
+async function copy({ compacted: from }: Started, { compacted: to }: Started): Promise<void> {
+  for (const { bytes, baseOffset } of await readAll(from.log)) {
+    if (baseOffset < to.log.logEndOffset) continue
+    expect(to.log.append(bytes, 'replication', 0).errorCode).toBe(ErrorCode.NONE)
+  }
+  await to.log.flush()
+}
+
+describe('a delete horizon that came with a copied batch', () => {
+  it.each(['was away', 'has truncated its log'])(
+    'does not count for a replica that %s',
+    async (how) => {
+      const [leader, follower] = [await started(EAGER), await started(EAGER)]
+      await leader.put('a', '1')
+      await copy(leader, follower)
+      if (how === 'has truncated its log') {
+        for (let round = 0; round < 2; round++) await follower.compactedAfter(0)
+        await follower.compacted.log.truncateTo(1)
+      }
+      await leader.put('a', null)
+      expect(await leader.compactedAfter(0)).toEqual(['a=null'])
+      await copy(leader, follower)
+      expect(await follower.after(0)).toEqual(['a=1', 'a=null'])
+      expect(await follower.compactedAfter(2 * HOUR_MS)).toEqual(['a=null'])
+      expect(await follower.compactedAfter(HOUR_MS - 1)).toEqual(['a=null'])
+      expect(await follower.compactedAfter(1)).toEqual([])
+    },
+  )
+
+  it('does not count for a marker whose records the replica still has', async () => {
+    const [leader, follower] = [await started(EAGER), await started(EAGER)]
+    const producer = { producerId: 1, producerEpoch: 0 }
+    const timestampMs = leader.env.clock.now()
+    const write = (baseSequence: number, committed: boolean) => {
+      const batch = { records: keyed([['a', '1']]), timestampMs, baseSequence, ...producer }
+      leader.compacted.append({ transactional: true, ...batch })
+      const marker = buildMarker({ committed, coordinatorEpoch: 0, ...producer }, timestampMs)
+      leader.compacted.log.append(marker, 'coordinator', 0)
+      return leader.compacted.log.flush()
+    }
+    await write(0, false)
+    await write(1, true)
+    await copy(leader, follower)
+    await follower.compacted.log.truncateTo(1)
+    for (let round = 0; round < 2; round++) await leader.compactedAfter(0)
+    await copy(leader, follower)
+    const hasAbortAfter = async (ms: number) => {
+      await follower.compactedAfter(ms)
+      const batch = (await readAll(follower.compacted.log)).find((each) => each.baseOffset === 1)
+      return batch !== undefined && isControl(batch.bytes, 0) && recordCountOf(batch.bytes, 0) > 0
+    }
+    // The first compaction removes the aborted record, and the second finds the marker without it.
+    for (const ms of [2 * HOUR_MS, 0, HOUR_MS - 1]) expect(await hasAbortAfter(ms)).toBe(true)
+    expect(await hasAbortAfter(1)).toBe(false)
+  })
+})
