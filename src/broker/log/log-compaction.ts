@@ -21,10 +21,26 @@ export interface Replacement {
 export class LogCompaction {
   readonly #log: LogState
   readonly #parts: LogParts
+  #cleanedOffset = -1
+  /** `Log.cutCount` when `#cleanedOffset` was noted. */
+  #cleanedCutCount = 0
 
   constructor(log: LogState, parts: LogParts) {
     this.#log = log
     this.#parts = parts
+  }
+
+  /**
+   * The offset below which this replica has compacted its log. After a start or a truncation, it is
+   * -1 until the cleaner has looked at the log.
+   */
+  get cleanedOffset(): number {
+    return this.#cleanedCutCount === this.#parts.changes.cutCount ? this.#cleanedOffset : -1
+  }
+
+  noteCleaned(offset: number): void {
+    this.#cleanedOffset = offset
+    this.#cleanedCutCount = this.#parts.changes.cutCount
   }
 
   /** Returns all segments, oldest first; the last one is active. */

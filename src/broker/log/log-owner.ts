@@ -26,6 +26,12 @@ export interface OwnerOf<Log> {
    */
   readonly areAllInSync?: () => boolean
   /**
+   * The offset below which all replicas have compacted their logs, or -1. Tombstones and markers
+   * above it get no delete horizon: a consumer may still read the records that they end on another
+   * replica. Default: infinity, as for a partition with one replica.
+   */
+  readonly cleanedByAll?: () => number
+  /**
    * The log is about to move to another directory. Until `done` resolves, it refuses appends and
    * must not be truncated.
    */

@@ -12,10 +12,16 @@ import {
 } from '../../../records/batch.ts'
 import type { DecompressionLimits } from '../../../records/codecs/codec.ts'
 import { codecById } from '../../../records/codecs/codecs.ts'
-import { emptied, filteredBatch, KeptRecords, withoutHorizon } from '../../../records/filter-batch.ts'
+import {
+  emptied,
+  filteredBatch,
+  KeptRecords,
+  withoutHorizon,
+} from '../../../records/filter-batch.ts'
 import type { RecordCursor } from '../../../records/record-cursor.ts'
 import { levelOf } from '../append-check.ts'
 import type { LastBatch } from '../producer-state.ts'
+import type { Expiry, KeptTombstones } from './kept-tombstones.ts'
 import type { OffsetMap } from './offset-map.ts'
 import type { TransactionTraces } from './transaction-traces.ts'
 import {
@@ -25,17 +31,17 @@ import {
   type UnreadableBatches,
 } from './unreadable-batches.ts'
 
-export interface FilterRules {
+export interface FilterRules extends Expiry {
   readonly map: OffsetMap
   readonly transactions: TransactionTraces
   /** The last batch of each active producer. */
   readonly lastBatches: ReadonlyMap<number, LastBatch>
   readonly config: TopicConfig
-  readonly nowMs: number
   readonly firstDirtyOffset: number
-  readonly areAllInSync: boolean
+  readonly lastStableOffset: number
   readonly limits: DecompressionLimits
   readonly unreadable: UnreadableBatches
+  readonly tombstones: KeptTombstones
 }
 
 /**
@@ -43,11 +49,14 @@ export interface FilterRules {
  *
  * - The last record of each key is kept, unless it is an expired tombstone.
  * - A tombstone expires `delete.retention.ms` after the first compaction that finds it as the last
- *   record of its key. That compaction writes the delete horizon into the batch (KIP-534). Slower
- *   consumers miss the deletion. Markers expire in the same way once no record of their transaction
- *   is left. Neither expires while a replica is not in sync.
+ *   record of its key, once all replicas have compacted that far. That compaction writes the delete
+ *   horizon into the batch (KIP-534). Slower consumers miss the deletion. Markers expire in the
+ *   same way once no record of their transaction is left. Neither expires while a replica is not in
+ *   sync.
  * - A horizon that came with a copied batch is dropped. Another replica or cluster wrote it when it
  *   removed its own values, which says nothing of the values here.
+ * - The last record of the log is kept, as in Kafka, where the active segment has it. Without it,
+ *   kafkajs (2.2) never reaches the end, and fetches without a pause.
  * - Records of aborted transactions are removed.
  * - The last batch of each producer is kept, if only as a header, because its sequence is still
  *   needed.
@@ -77,11 +86,12 @@ export class BatchFilter {
   }
 
   #filtered(bytes: Buffer, at: number, keepHeader: boolean): Buffer | 'all' | undefined {
-    const { transactions } = this.#rules
+    const { transactions, lastStableOffset } = this.#rules
     const keepsHeader = keepHeader || this.#isLastOfProducer(bytes, at)
     const control = isControl(bytes, at)
     if (!control && transactions.isAborted(bytes, at)) return this.#without(bytes, at, keepsHeader)
-    const isSpent = control && transactions.isSpent(bytes, at)
+    const isSpent =
+      control && transactions.isSpent(bytes, at) && lastOffsetOf(bytes, at) < lastStableOffset - 1
     if (isSpent && this.#hasExpired(bytes, at)) return this.#without(bytes, at, keepsHeader)
     if (recordCountOf(bytes, at) === 0) return keepsHeader ? 'all' : undefined
     if (control && !isSpent) return 'all'
@@ -89,9 +99,9 @@ export class BatchFilter {
   }
 
   #hasExpired(bytes: Buffer, at: number): boolean {
-    const { nowMs, areAllInSync } = this.#rules
+    const { expiredUpToMs, cleanedByAll } = this.#rules
     const horizonMs = deleteHorizonOf(bytes, at)
-    return areAllInSync && horizonMs >= 0 && horizonMs <= nowMs
+    return horizonMs >= 0 && horizonMs <= expiredUpToMs && lastOffsetOf(bytes, at) < cleanedByAll
   }
 
   #isLastOfProducer(bytes: Buffer, at: number): boolean {
@@ -115,24 +125,38 @@ export class BatchFilter {
     keepsHeader: boolean,
     isSpentMarker: boolean,
   ): Buffer | 'all' | undefined {
-    const { nowMs, config, limits, unreadable } = this.#rules
+    const { config, limits, unreadable } = this.#rules
     const records = recordsToCompact(bytes, at, limits)
     if (isUnreadable(records)) {
       addUnreadable(unreadable, records)
       return 'all'
     }
     this.#keep(bytes, at, records, unreadable.holdsTombstones || !this.#hasExpired(bytes, at))
-    const needsHorizon = deleteHorizonOf(bytes, at) < 0 && (isSpentMarker || this.#keepsTombstone)
     if (this.#kept.count === 0) return this.#without(bytes, at, keepsHeader)
-    if (this.#kept.count === recordCountOf(bytes, at) && !needsHorizon) return 'all'
-    const horizonMs = needsHorizon ? nowMs + config['delete.retention.ms'] : undefined
+    const horizonMs = isSpentMarker || this.#keepsTombstone ? this.#noteKept(bytes, at) : undefined
+    if (this.#kept.count === recordCountOf(bytes, at) && horizonMs === undefined) return 'all'
     const codec = codecById(codecOf(bytes, at))?.name ?? 'uncompressed'
     return filteredBatch(bytes, at, records.bytes, this.#kept, horizonMs, levelOf(codec, config))
   }
 
+  /** Notes what the batch's tombstones or marker wait for. Returns its horizon, if that is new. */
+  #noteKept(bytes: Buffer, at: number): number | undefined {
+    const { nowMs, config, cleanedByAll, unreadable, tombstones } = this.#rules
+    if (lastOffsetOf(bytes, at) >= cleanedByAll) {
+      tombstones.lastWaitingOffset = lastOffsetOf(bytes, at)
+      return undefined
+    }
+    const storedMs = deleteHorizonOf(bytes, at)
+    const horizonMs = storedMs < 0 ? nowMs + config['delete.retention.ms'] : storedMs
+    if (!unreadable.holdsTombstones) {
+      tombstones.firstHorizonMs = Math.min(tombstones.firstHorizonMs, horizonMs)
+    }
+    return storedMs < 0 ? horizonMs : undefined
+  }
+
   /** Fills `#kept`. */
   #keep(bytes: Buffer, at: number, cursor: RecordCursor, tombstonesStay: boolean): void {
-    const { map } = this.#rules
+    const { map, lastStableOffset } = this.#rules
     const kept = this.#kept
     const control = isControl(bytes, at)
     const baseOffset = baseOffsetOf(bytes, at)
@@ -140,7 +164,7 @@ export class BatchFilter {
     this.#keepsTombstone = false
     while (cursor.next()) {
       const offset = baseOffset + cursor.offsetDelta
-      if (!control && offset <= map.latestOffset) {
+      if (!control && offset <= map.latestOffset && offset < lastStableOffset - 1) {
         if (cursor.keyStart < 0) continue
         if (map.get(cursor.bytes, cursor.keyStart, cursor.keyEnd) > offset) continue
         if (cursor.valueStart < 0) {

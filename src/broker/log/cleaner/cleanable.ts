@@ -65,6 +65,21 @@ export function cleanableOf(input: CleanableInput): Cleanable | undefined {
   return { segments: chosen, endOffset, firstDirtyOffset, dirtyRatio, isOverdue }
 }
 
+/** Returns the segments that have been compacted already, if there are any. */
+export function cleanPartOf(input: CleanableInput): Cleanable | undefined {
+  const firstDirtyOffset = firstDirtyOf(input)
+  const end = input.segments.findLastIndex(({ baseOffset }) => baseOffset <= firstDirtyOffset)
+  const endOffset = input.segments[end]?.baseOffset ?? 0
+  if (endOffset <= input.logStartOffset) return undefined
+  const segments = input.segments.slice(0, end)
+  return { segments, endOffset, firstDirtyOffset, dirtyRatio: 0, isOverdue: false }
+}
+
+/** Reports whether `max.compaction.lag.ms` is set. */
+export function hasMaxLag(config: TopicConfig): boolean {
+  return config['max.compaction.lag.ms'] < Number.MAX_SAFE_INTEGER
+}
+
 /** Returns the log start offset if the checkpoint does not fit the log, as after a truncation. */
 function firstDirtyOf({ segments, cleanedOffset, logStartOffset }: CleanableInput): number {
   const activeOffset = segments.at(-1)?.baseOffset ?? 0

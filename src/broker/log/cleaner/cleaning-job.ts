@@ -15,6 +15,7 @@ import { BatchFilter } from './batch-filter.ts'
 import { BatchWindows } from './batch-windows.ts'
 import { groupsOf } from './cleanable.ts'
 import { CleanedSegment } from './cleaned-segment.ts'
+import { type Expiry, type KeptTombstones, noKeptTombstones } from './kept-tombstones.ts'
 import { OffsetMap, SLOT_BYTES } from './offset-map.ts'
 import { TransactionTraces } from './transaction-traces.ts'
 import {
@@ -37,7 +38,7 @@ export interface CleaningResources {
  * The input of the long part of a compaction. It is plain data, so that it can be sent to another
  * thread.
  */
-export interface CleaningJob extends CleaningResources {
+export interface CleaningJob extends CleaningResources, Expiry {
   readonly directory: string
   /** Sealed and durable segments, oldest first. */
   readonly segments: readonly SourceFile[]
@@ -53,9 +54,7 @@ export interface CleaningJob extends CleaningResources {
   readonly lastBatches: ReadonlyMap<number, LastBatch>
   readonly config: TopicConfig
   readonly limits: DecompressionLimits
-  readonly nowMs: number
-  /** Whether tombstones and markers may be removed. */
-  readonly areAllInSync: boolean
+  readonly lastStableOffset: number
 }
 
 export interface SourceFile {
@@ -80,6 +79,7 @@ export interface Cleaned {
   readonly bytesBefore: number
   readonly bytesAfter: number
   readonly unreadable: UnreadableBatches
+  readonly tombstones: KeptTombstones
 }
 
 /**
@@ -118,6 +118,7 @@ export class JobRun {
   readonly #map: OffsetMap
   readonly #windows: BatchWindows
   readonly #unreadable = noUnreadableBatches()
+  readonly #tombstones = noKeptTombstones()
   #bytesBefore = 0
   #bytesAfter = 0
 
@@ -134,6 +135,7 @@ export class JobRun {
     const wanted = Math.ceil((endOffset - firstDirtyOffset) / loadFactor) + 1
     const slots = Math.min(Math.floor(mapBytes / SLOT_BYTES), wanted)
     this.#map = new OffsetMap(Math.max(MIN_SLOTS, slots), loadFactor, host.random)
+    this.#map.latestOffset = firstDirtyOffset - 1
   }
 
   async run(): Promise<Cleaned> {
@@ -150,6 +152,7 @@ export class JobRun {
       bytesBefore: this.#bytesBefore,
       bytesAfter: this.#bytesAfter,
       unreadable: this.#unreadable,
+      tombstones: this.#tombstones,
     }
   }
 
@@ -239,6 +242,7 @@ export class JobRun {
       ...this.#job,
       map: this.#map,
       unreadable: this.#unreadable,
+      tombstones: this.#tombstones,
       transactions,
     })
     const last = group.findLast(({ sizeBytes }) => sizeBytes > 0)

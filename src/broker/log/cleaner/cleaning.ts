@@ -9,6 +9,7 @@ import {
   type CleaningResources,
   segmentOf,
 } from './cleaning-job.ts'
+import type { Expiry } from './kept-tombstones.ts'
 import type { RunJob } from './run-job.ts'
 
 export interface CleaningOptions {
@@ -17,6 +18,7 @@ export interface CleaningOptions {
   readonly cleanable: Cleanable
   /** `log.cutCount` when `cleanable` was determined. */
   readonly cutCount: number
+  readonly expiry: Expiry
   readonly resources: CleaningResources
   /** Runs the long part, on another thread if there is one. */
   readonly runJob: RunJob
@@ -40,7 +42,7 @@ export class Cleaning {
   }
 
   #jobOf(aborted: readonly EndedTransaction[]): CleaningJob {
-    const { context, log, cleanable, resources } = this.#options
+    const { context, log, cleanable, expiry, resources } = this.#options
     return {
       directory: log.directory,
       segments: cleanable.segments.map(({ baseOffset, sizeBytes, createdMs }) => ({
@@ -54,8 +56,8 @@ export class Cleaning {
       lastBatches: log.compaction.lastBatches(),
       config: log.config,
       limits: context.decompressionLimits,
-      nowMs: context.env.clock.now(),
-      areAllInSync: log.owner.areAllInSync?.() ?? true,
+      lastStableOffset: log.stableOffset,
+      ...expiry,
       ...resources,
     }
   }

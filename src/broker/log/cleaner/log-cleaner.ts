@@ -10,9 +10,10 @@ import type { LogContext } from '../log-context.ts'
 import type { LogDirectory } from '../log-directory.ts'
 import type { Segment } from '../segment.ts'
 import { DamagedBatch } from './batch-windows.ts'
-import { type Cleanable, cleanableOf } from './cleanable.ts'
+import { type Cleanable, type CleanableInput, cleanableOf, cleanPartOf } from './cleanable.ts'
 import { Cleaning } from './cleaning.ts'
 import { type Cleaned, CleaningEnded } from './cleaning-job.ts'
+import { areDue, type Expiry, type KeptTombstones, UNKNOWN_TOMBSTONES } from './kept-tombstones.ts'
 import { CleanerThread, NoThread, runBesides, ThreadFailed } from './run-job.ts'
 
 export interface LogCleanerOptions {
@@ -57,6 +58,8 @@ export class LogCleaner {
    * others come first.
    */
   readonly #postponedUntilMs = new WeakMap<Log, number>()
+  /** What the last compaction of each log has kept, and how long the longest one took. */
+  readonly #history = new WeakMap<Log, { tombstones: KeptTombstones; longestMs: number }>()
   #timer: Timer | undefined
   #running: Promise<void> | undefined
   #stopped = false
@@ -118,8 +121,6 @@ export class LogCleaner {
         if (budget.isOver()) await budget.pause()
         const cleanable = await this.#cleanableOf(log, directory)
         if (cleanable === undefined) continue
-        const { dirtyRatio, isOverdue } = cleanable
-        if (!isOverdue && dirtyRatio <= log.config['min.cleanable.dirty.ratio']) continue
         const urgency = this.#urgencyOf(log, cleanable)
         if (urgency <= highest) continue
         highest = urgency
@@ -143,14 +144,16 @@ export class LogCleaner {
     return this.#options.context.env.clock.monotonicMs()
   }
 
+  /** Returns the part of the log that is due for compaction, if any. */
   async #cleanableOf(log: Log, directory: LogDirectory): Promise<Cleanable | undefined> {
     const { isOwned, context } = this.#options
     if (!isOwned(log) || !log.isOpen || log.isBeingCopied) return undefined
-    if (this.#uncleanable.has(log) || log.keyIndex?.isReady === false) return undefined
     if (!log.config['cleanup.policy'].includes('compact')) return undefined
+    log.compaction.noteCleaned(directory.cleanedOffset(log) ?? -1)
+    if (this.#uncleanable.has(log) || log.keyIndex?.isReady === false) return undefined
     try {
       await log.compaction.learnTimes()
-      const cleanable = cleanableOf({
+      const cleanable = this.#duePartOf(log, {
         segments: log.compaction.segmentsToClean(),
         config: log.config,
         nowMs: context.env.clock.now(),
@@ -169,6 +172,28 @@ export class LogCleaner {
     }
   }
 
+  #duePartOf(log: Log, input: CleanableInput): Cleanable | undefined {
+    const dirty = cleanableOf(input)
+    const minRatio = input.config['min.cleanable.dirty.ratio']
+    if (dirty !== undefined && (dirty.isOverdue || dirty.dirtyRatio > minRatio)) return dirty
+    const tombstones = this.#history.get(log)?.tombstones ?? UNKNOWN_TOMBSTONES
+    // With dirty segments, each such compaction would find new tombstones and cause another one.
+    return areDue(tombstones, this.#expiryOf(log), input.config) ? cleanPartOf(input) : undefined
+  }
+
+  #expiryOf(log: Log): Expiry {
+    const { areAllInSync, cleanedByAll } = log.owner
+    const nowMs = this.#options.context.env.clock.now()
+    // A horizon counts from the start of a compaction, which may remove the values only at its end.
+    const longestMs = this.#history.get(log)?.longestMs ?? 0
+    return {
+      cleanedByAll:
+        areAllInSync?.() === false ? -1 : (cleanedByAll?.() ?? Number.POSITIVE_INFINITY),
+      nowMs,
+      expiredUpToMs: nowMs - longestMs,
+    }
+  }
+
   #firstTimestampOf(segment: Segment): number {
     if (segment.firstTimestampMs === undefined && segment.sizeBytes >= HEADER_BYTES) {
       const header = Buffer.alloc(HEADER_BYTES)
@@ -183,6 +208,9 @@ export class LogCleaner {
     const { clock, logger } = this.#options.context.env
     const startMs = clock.monotonicMs()
     const cleaned = await this.#cleaning(choice).run()
+    const tookMs = Math.floor(clock.monotonicMs() - startMs)
+    const longestMs = Math.max(tookMs, this.#history.get(log)?.longestMs ?? 0)
+    this.#history.set(log, { tombstones: cleaned.tombstones, longestMs })
     log.keyIndex?.compacted(cleaned.endOffset)
     const fields = {
       topic: log.topic,
@@ -191,7 +219,7 @@ export class LogCleaner {
       toOffset: cleaned.endOffset,
       bytesBefore: cleaned.bytesBefore,
       bytesAfter: cleaned.bytesAfter,
-      tookMs: Math.round(clock.monotonicMs() - startMs),
+      tookMs,
     }
     logger.info(fields, 'log cleaned')
     const { count: unreadableBatches, first, holdsTombstones } = cleaned.unreadable
@@ -214,6 +242,7 @@ export class LogCleaner {
       log,
       cleanable,
       cutCount,
+      expiry: this.#expiryOf(log),
       resources: {
         mapBytes: config.get('log.cleaner.dedupe.buffer.size'),
         loadFactor: config.get('log.cleaner.io.buffer.load.factor'),

@@ -4,7 +4,7 @@ import { isControl, recordCountOf } from '../../../../src/records/batch.ts'
 import { buildMarker } from '../../../../src/records/transaction-marker.ts'
 import { SimulatedDisk } from '../../../sim/disk.ts'
 import { CompactedLog, keyed, recordsIn } from './compacted-log.ts'
-import { readAll, testEnv } from './harness.ts'
+import { readAll, testEnv, until } from './harness.ts'
 
 const HOUR_MS = 3_600_000
 const EAGER = { 'min.cleanable.dirty.ratio': '0' }
@@ -22,7 +22,16 @@ async function started(overrides: Record<string, string>, disk = new SimulatedDi
   /** Lets time pass, runs the cleaner, and returns the records that are left. */
   const after = async (ms: number) => {
     env.clock.wallClockShiftMs += ms
-    await compacted.cleanAll()
+    let isOver = false
+    const cleaning = compacted.cleanAll().finally(() => {
+      isOver = true
+    })
+    await until(() => {
+      // The cleaner pauses between its steps.
+      env.clock.advance(0)
+      return isOver
+    })
+    await cleaning
     const records = await recordsIn(compacted.log)
     return records.flatMap(({ key, value }) => (key === 'filler' ? [] : `${key}=${value ?? null}`))
   }
@@ -91,5 +100,33 @@ describe('a delete horizon that came with a copied batch', () => {
     // The first compaction removes the aborted record, and the second finds the marker without it.
     for (const ms of [2 * HOUR_MS, 0, HOUR_MS - 1]) expect(await hasAbortAfter(ms)).toBe(true)
     expect(await hasAbortAfter(1)).toBe(false)
+  })
+})
+
+describe('a tombstone', () => {
+  it('gets its horizon when all replicas have compacted it, without further records', async () => {
+    const { compacted, put, after, compactedAfter } = await started(EAGER)
+    let cleanedByAll = 1
+    compacted.log.attach({ ...compacted.log.owner, cleanedByAll: () => cleanedByAll })
+    await put('a', '1')
+    await put('a', null)
+    for (const ms of [0, 2 * HOUR_MS]) expect(await compactedAfter(ms)).toEqual(['a=null'])
+    cleanedByAll = 2
+    expect(await after(2 * HOUR_MS)).toEqual(['a=null'])
+    expect(await compactedAfter(HOUR_MS - 1)).toEqual(['a=null'])
+    expect(await compactedAfter(1)).toEqual([])
+  })
+
+  it('outlives its values by delete.retention.ms also if their removal takes long', async () => {
+    const { env, put, compactedAfter } = await started(EAGER)
+    await put('a', '1')
+    await put('a', null)
+    env.disk.onOperation = () => {
+      if (!env.disk.files().some((path) => path.endsWith('.cleaned'))) return
+      env.disk.onOperation = () => undefined
+      env.clock.advance(1_000)
+    }
+    for (const ms of [0, HOUR_MS - 1]) expect(await compactedAfter(ms)).toEqual(['a=null'])
+    expect(await compactedAfter(1)).toEqual([])
   })
 })

@@ -1,0 +1,40 @@
+import type { TopicConfig } from '../../../config/topic-config.ts'
+import { hasMaxLag } from './cleanable.ts'
+
+/**
+ * What the tombstones and markers that a compaction has kept are waiting for. Plain data, so that
+ * it can be sent to another thread.
+ */
+export interface KeptTombstones {
+  /** The earliest of their delete horizons, or infinity. */
+  firstHorizonMs: number
+  /** The last one that waits for the other replicas to compact, or infinity. */
+  lastWaitingOffset: number
+}
+
+export function noKeptTombstones(): KeptTombstones {
+  return { firstHorizonMs: Number.POSITIVE_INFINITY, lastWaitingOffset: Number.POSITIVE_INFINITY }
+}
+
+/** Until the first compaction since the start, any horizon may have passed. */
+export const UNKNOWN_TOMBSTONES: KeptTombstones = { ...noKeptTombstones(), firstHorizonMs: 0 }
+
+/** The limits within which tombstones and markers expire. */
+export interface Expiry {
+  /** All replicas have compacted their logs below it; -1 if one is not in sync. */
+  readonly cleanedByAll: number
+  /** New delete horizons count from this time. */
+  readonly nowMs: number
+  /** Delete horizons up to this time have passed. */
+  readonly expiredUpToMs: number
+}
+
+/**
+ * Reports whether the clean segments need a compaction for these tombstones and markers. Any log
+ * gets one to write their horizons, or it would grow if it has many deletions. Only a log with
+ * `max.compaction.lag.ms` gets one to remove those that have expired.
+ */
+export function areDue(kept: KeptTombstones, expiry: Expiry, config: TopicConfig): boolean {
+  if (kept.lastWaitingOffset < expiry.cleanedByAll) return true
+  return hasMaxLag(config) && expiry.cleanedByAll > 0 && kept.firstHorizonMs <= expiry.expiredUpToMs
+}
