@@ -48,6 +48,19 @@ export class LogCompaction {
     return this.#parts.segments.toArray()
   }
 
+  /**
+   * Seals the active segment if its first batch arrived before `ms`. By their timestamps, old
+   * records would cause a new segment at every call.
+   */
+  async sealIfOlder(ms: number): Promise<void> {
+    const { segments, files, writer, reader, changes } = this.#parts
+    const { active } = segments
+    if (active === undefined || active.sizeBytes === 0 || active.oldestMs >= ms) return
+    files.areOutdated = true
+    // A follower may be about to truncate its log.
+    await reader.translated(changes.run(() => writer.seal()))
+  }
+
   /** Loads the largest timestamp of every segment. */
   learnTimes(): Promise<void> {
     return this.#parts.reader.learnTimes()

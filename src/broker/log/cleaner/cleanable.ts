@@ -39,7 +39,7 @@ export interface Cleanable {
 
 /** Returns undefined if there is nothing to compact. */
 export function cleanableOf(input: CleanableInput): Cleanable | undefined {
-  const { segments, config, nowMs } = input
+  const { segments } = input
   const firstDirtyOffset = firstDirtyOf(input)
   const end = endIndexOf(input, firstDirtyOffset)
   const endOffset = segments[end]?.baseOffset ?? 0
@@ -55,10 +55,7 @@ export function cleanableOf(input: CleanableInput): Cleanable | undefined {
       continue
     }
     dirtyBytes += segment.sizeBytes
-    // No record can be that old, so the segments need not be opened.
-    if (nowMs <= config['max.compaction.lag.ms']) continue
-    const firstMs = input.firstTimestampOf(segment)
-    if (firstMs >= 0 && nowMs - firstMs > config['max.compaction.lag.ms']) isOverdue = true
+    isOverdue ||= exceedsMaxLag(segment, input)
   }
   if (dirtyBytes === 0) return undefined
   const dirtyRatio = dirtyBytes / (cleanBytes + dirtyBytes)
@@ -80,6 +77,15 @@ export function hasMaxLag(config: TopicConfig): boolean {
   return config['max.compaction.lag.ms'] < Number.MAX_SAFE_INTEGER
 }
 
+/** Records without a timestamp, or with one in the future, age from their arrival. */
+function exceedsMaxLag(segment: Segment, input: CleanableInput): boolean {
+  const { config, nowMs } = input
+  if (!hasMaxLag(config)) return false
+  const firstMs = input.firstTimestampOf(segment)
+  const oldestMs = firstMs >= 0 ? Math.min(firstMs, segment.oldestMs) : segment.oldestMs
+  return nowMs - oldestMs > config['max.compaction.lag.ms']
+}
+
 /** Returns the log start offset if the checkpoint does not fit the log, as after a truncation. */
 function firstDirtyOf({ segments, cleanedOffset, logStartOffset }: CleanableInput): number {
   const activeOffset = segments.at(-1)?.baseOffset ?? 0
@@ -96,7 +102,10 @@ function endIndexOf(input: CleanableInput, firstDirtyOffset: number): number {
     const next = segments[index + 1]
     if (next === undefined || next.baseOffset > stableOffset) break
     const isDirty = next.baseOffset > firstDirtyOffset
-    const isTooYoung = config['min.compaction.lag.ms'] > 0 && segment.newestMs > youngestMs
+    // A timestamp in the future must not keep a segment beyond the maximum lag.
+    const limitMs = isDirty && exceedsMaxLag(segment, input) ? segment.appendedMs : Infinity
+    const newestMs = Math.min(segment.newestMs, limitMs)
+    const isTooYoung = config['min.compaction.lag.ms'] > 0 && newestMs > youngestMs
     if (isDirty && isTooYoung) break
     end = index + 1
   }

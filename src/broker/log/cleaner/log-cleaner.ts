@@ -10,7 +10,13 @@ import type { LogContext } from '../log-context.ts'
 import type { LogDirectory } from '../log-directory.ts'
 import type { Segment } from '../segment.ts'
 import { DamagedBatch } from './batch-windows.ts'
-import { type Cleanable, type CleanableInput, cleanableOf, cleanPartOf } from './cleanable.ts'
+import {
+  type Cleanable,
+  type CleanableInput,
+  cleanableOf,
+  cleanPartOf,
+  hasMaxLag,
+} from './cleanable.ts'
 import { Cleaning } from './cleaning.ts'
 import { type Cleaned, CleaningEnded } from './cleaning-job.ts'
 import { areDue, type Expiry, type KeptTombstones, UNKNOWN_TOMBSTONES } from './kept-tombstones.ts'
@@ -153,6 +159,12 @@ export class LogCleaner {
     if (this.#uncleanable.has(log) || log.keyIndex?.isReady === false) return undefined
     try {
       await log.compaction.learnTimes()
+      if (hasMaxLag(log.config)) {
+        // Otherwise only an append would start a new segment.
+        await log.compaction.sealIfOlder(
+          context.env.clock.now() - log.config['max.compaction.lag.ms'],
+        )
+      }
       const cleanable = this.#duePartOf(log, {
         segments: log.compaction.segmentsToClean(),
         config: log.config,

@@ -20,7 +20,7 @@ async function started(overrides: Record<string, string>, disk = new SimulatedDi
     return compacted.log.flush()
   }
   /** Lets time pass, runs the cleaner, and returns the records that are left. */
-  const after = async (ms: number) => {
+  const leftAfter = async (ms: number) => {
     env.clock.wallClockShiftMs += ms
     let isOver = false
     const cleaning = compacted.cleanAll().finally(() => {
@@ -35,13 +35,13 @@ async function started(overrides: Record<string, string>, disk = new SimulatedDi
     const records = await recordsIn(compacted.log)
     return records.flatMap(({ key, value }) => (key === 'filler' ? [] : `${key}=${value ?? null}`))
   }
-  /** Like `after`, with a new sealed segment, which gives the cleaner a reason to run. */
+  /** Like `leftAfter`, with a new sealed segment, which gives the cleaner a reason to run. */
   const compactedAfter = async (ms: number) => {
     await put('filler', '')
     await compacted.log.tiering.seal()
-    return after(ms)
+    return leftAfter(ms)
   }
-  return { env, compacted, put, after, compactedAfter }
+  return { env, compacted, put, leftAfter, compactedAfter }
 }
 
 type Started = Awaited<ReturnType<typeof started>>
@@ -68,7 +68,7 @@ describe('a delete horizon that came with a copied batch', () => {
       await leader.put('a', null)
       expect(await leader.compactedAfter(0)).toEqual(['a=null'])
       await copy(leader, follower)
-      expect(await follower.after(0)).toEqual(['a=1', 'a=null'])
+      expect(await follower.leftAfter(0)).toEqual(['a=1', 'a=null'])
       expect(await follower.compactedAfter(2 * HOUR_MS)).toEqual(['a=null'])
       expect(await follower.compactedAfter(HOUR_MS - 1)).toEqual(['a=null'])
       expect(await follower.compactedAfter(1)).toEqual([])
@@ -105,14 +105,14 @@ describe('a delete horizon that came with a copied batch', () => {
 
 describe('a tombstone', () => {
   it('gets its horizon when all replicas have compacted it, without further records', async () => {
-    const { compacted, put, after, compactedAfter } = await started(EAGER)
+    const { compacted, put, leftAfter, compactedAfter } = await started(EAGER)
     let cleanedByAll = 1
     compacted.log.attach({ ...compacted.log.owner, cleanedByAll: () => cleanedByAll })
     await put('a', '1')
     await put('a', null)
     for (const ms of [0, 2 * HOUR_MS]) expect(await compactedAfter(ms)).toEqual(['a=null'])
     cleanedByAll = 2
-    expect(await after(2 * HOUR_MS)).toEqual(['a=null'])
+    expect(await leftAfter(2 * HOUR_MS)).toEqual(['a=null'])
     expect(await compactedAfter(HOUR_MS - 1)).toEqual(['a=null'])
     expect(await compactedAfter(1)).toEqual([])
   })
@@ -129,4 +129,50 @@ describe('a tombstone', () => {
     for (const ms of [0, HOUR_MS - 1]) expect(await compactedAfter(ms)).toEqual(['a=null'])
     expect(await compactedAfter(1)).toEqual([])
   })
+})
+
+describe('an idle partition', () => {
+  const LAG = { 'max.compaction.lag.ms': String(HOUR_MS), 'min.cleanable.dirty.ratio': '1' }
+
+  it.each([
+    ['of now', (nowMs: number) => nowMs, {}],
+    ['that are missing', () => -1, { 'cleanup.policy': 'compact,delete' }],
+    ['in the future', (nowMs: number) => 2 * nowMs, { 'min.compaction.lag.ms': '1000' }],
+  ])('is compacted after max.compaction.lag.ms, with timestamps %s', async (_, timeOf, more) => {
+    const ahead = { 'message.timestamp.after.max.ms': String(Number.MAX_SAFE_INTEGER) }
+    const { env, compacted, put, leftAfter } = await started({ ...LAG, ...ahead, ...more })
+    for (const value of ['1', '2']) await put('a', value, timeOf(env.clock.now()))
+    expect(await leftAfter(HOUR_MS)).toEqual(['a=1', 'a=2'])
+    expect(await leftAfter(1)).toEqual(['a=2'])
+    env.clock.wallClockShiftMs += 2 * HOUR_MS
+    expect(await compacted.logs.cleanOne()).toBe(false)
+    expect(compacted.log.segmentCount).toBe(2)
+  })
+
+  it('is left alone without that config, and compacted once it is set', async () => {
+    const { compacted, put, leftAfter } = await started(EAGER)
+    for (const value of ['1', '2']) await put('a', value)
+    expect(await leftAfter(1_000 * HOUR_MS)).toEqual(['a=1', 'a=2'])
+    const config = { ...compacted.log.config, 'max.compaction.lag.ms': HOUR_MS }
+    compacted.log.attach({ ...compacted.log.owner, config: () => config })
+    expect(await leftAfter(0)).toEqual(['a=2'])
+  })
+
+  it.each(['runs on', 'restarts'])(
+    'loses values, and then their tombstones, if the broker %s',
+    async (how) => {
+      const { compacted, put, leftAfter } = await started(LAG)
+      for (const key of ['a', 'b']) for (const value of ['1', null]) await put(key, value)
+      const left: string[][] = []
+      for (const ms of [HOUR_MS + 1, HOUR_MS - 1, 1, 9 * HOUR_MS]) {
+        if (how === 'restarts') await compacted.logs.close().then(() => compacted.start())
+        left.push(await leftAfter(ms))
+      }
+      // The last record of a log stays.
+      expect(left).toEqual([['a=null', 'b=null'], ['a=null', 'b=null'], ['b=null'], ['b=null']])
+      await put('c', '1')
+      await leftAfter(HOUR_MS + 1)
+      expect(await leftAfter(HOUR_MS)).toEqual(['c=1'])
+    },
+  )
 })
