@@ -109,6 +109,8 @@ export class LogCleaner {
     const { log, directory, cutCount } = choice
     try {
       const cleaned = await this.#clean(choice)
+      // People set the lag to erase data, of which the write-ahead log may have a copy.
+      if (hasMaxLag(log.config)) directory.wal?.wipeWithin(log.config['file.delete.delay.ms'])
       // New records may have taken the place of cleaned ones.
       if (cutCount !== log.cutCount) return false
       await directory.noteCleaned(log, cleaned.endOffset)

@@ -30,6 +30,10 @@ export class WalFile {
   position = PAGE_BYTES
   sizeBytes = 0
   exists = false
+  /** Frames have reached this far since the file was last wiped. */
+  usedBytes = 0
+  /** True if its next checkpoint must overwrite the frames, too. */
+  needsWipe = false
   readonly #context: LogContext
   #file: DiskFile | undefined
   #isNameDurable = false
@@ -46,6 +50,7 @@ export class WalFile {
   found(sizeBytes: number): void {
     this.exists = true
     this.sizeBytes = sizeBytes - (sizeBytes % PAGE_BYTES)
+    this.usedBytes = sizeBytes
     this.state = 'sealed'
   }
 
@@ -74,6 +79,7 @@ export class WalFile {
     this.#isNameDurable = true
     const pages = frame.seal(this.#salt)
     const end = this.position + pages.length
+    this.usedBytes = Math.max(this.usedBytes, end)
     const isWithin = this.#header === undefined && end <= this.sizeBytes
     if (isWithin && file.overwrite !== undefined && (await file.overwrite(pages, this.position))) {
       this.position = end
@@ -117,10 +123,21 @@ export class WalFile {
   }
 
   /** Zeroes the header, which voids all frames. `sync` must follow. */
-  async erase(): Promise<void> {
+  erase(): Promise<void> {
+    return this.#zero(PAGE_BYTES)
+  }
+
+  /** Zeroes the frames of a file that is durably erased. `sync` must follow. */
+  async wipe(): Promise<void> {
+    await this.#zero(this.usedBytes)
+    this.usedBytes = 0
+    this.needsWipe = false
+  }
+
+  async #zero(sizeBytes: number): Promise<void> {
     const file = this.#opened()
     try {
-      await file.write(zerosOf(PAGE_BYTES), 0)
+      await file.write(zerosOf(sizeBytes), 0)
     } catch (error) {
       // A file system that copies on write needs space even to overwrite.
       if (!isRetriable(error)) throw error

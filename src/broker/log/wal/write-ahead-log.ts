@@ -65,6 +65,7 @@ export class WriteAheadLog {
   /** When space or descriptors were last lacking; undefined once that is over. */
   #shortAtMs: number | undefined
   #idleTimer: Timer | undefined
+  #nextWipe: { readonly atMs: number; readonly timer: Timer } | undefined
   #isStopped = false
 
   constructor(context: LogContext, host: WalHost) {
@@ -209,6 +210,28 @@ export class WriteAheadLog {
     }
   }
 
+  /**
+   * Overwrites all entries so far with zeros, after `delayMs` at the latest. A checkpoint alone
+   * leaves their records in the files until later frames take their place.
+   */
+  wipeWithin(delayMs: number): void {
+    const { clock } = this.#context.env
+    const atMs = clock.monotonicMs() + delayMs
+    if (this.#isStopped || atMs >= (this.#nextWipe?.atMs ?? Number.POSITIVE_INFINITY)) return
+    this.#nextWipe?.timer.cancel()
+    this.#nextWipe = { atMs, timer: clock.after(delayMs, () => this.#wipe()) }
+  }
+
+  #wipe(): void {
+    this.#nextWipe = undefined
+    for (const file of this.#files) {
+      if (file.usedBytes === 0) continue
+      file.needsWipe = true
+      if (file.state === 'free') file.state = 'sealed'
+    }
+    void this.tryCheckpoint()
+  }
+
   #checkpointWhenIdle(): void {
     const open = this.#open
     if (open === undefined || this.#isStopped) return
@@ -250,6 +273,11 @@ export class WriteAheadLog {
     if (this.#isStopped) throw storageError()
     if (file.exists) {
       await file.erase()
+      await this.#sync(file)
+    }
+    // Zeroed frames behind a valid header would look like damage.
+    if (file.needsWipe) {
+      await file.wipe()
       await this.#sync(file)
     }
     file.logs.clear()
@@ -297,6 +325,7 @@ export class WriteAheadLog {
     this.#isStopped = true
     this.#retryTimer?.cancel()
     this.#idleTimer?.cancel()
+    this.#nextWipe?.timer.cancel()
   }
 
   /** Resolves when nothing is in flight after `stop`, and closes the files. */

@@ -158,6 +158,26 @@ describe('an idle partition', () => {
     expect(await leftAfter(0)).toEqual(['a=2'])
   })
 
+  it.each(['in use', 'checkpointed', 'found after a crash'])(
+    'leaves a replaced value in no file, with a write-ahead log that is %s',
+    async (how) => {
+      const { env, compacted, put, leftAfter } = await started(LAG)
+      compacted.log.attach({ ...compacted.log.owner, flushPolicy: () => 'sync' })
+      for (const value of ['first', 'secret', 'last']) await put('a', value)
+      const holders = () =>
+        env.disk.files().filter((path) => env.disk.readWhole(path)?.includes('secret'))
+      await until(() => holders().includes('/data/ottla-0.wal'))
+      if (how === 'checkpointed') await compacted.logs.checkpoint()
+      if (how === 'found after a crash') {
+        env.disk.killProcess()
+        await compacted.start()
+      }
+      expect(await leftAfter(HOUR_MS + 1)).toEqual(['a=last'])
+      env.clock.advance(compacted.log.config['file.delete.delay.ms'])
+      await until(() => holders().length === 0)
+    },
+  )
+
   it.each(['runs on', 'restarts'])(
     'loses values, and then their tombstones, if the broker %s',
     async (how) => {
