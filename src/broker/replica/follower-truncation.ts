@@ -39,6 +39,9 @@ export async function truncateToLeader(
 /**
  * Truncates the log at a damaged batch, to fetch it again. Before that the leader must have
  * removed this replica from the ISR: if it were elected, the others would truncate too.
+ *
+ * A compacted log is fetched again from its start. The leader may have removed tombstones and
+ * markers behind the damage, which the records before it would then lack for good.
  */
 export async function refetchDamaged(
   options: TruncationOptions,
@@ -56,7 +59,9 @@ export async function refetchDamaged(
   }
   const fields = { topic, partition: index, offset, logEndOffset: log.logEndOffset }
   options.logger.error(fields, 'damaged batches are fetched again from the leader')
-  if (offset > log.localLogStartOffset) await partition.truncation.truncateTo(offset)
+  const isCompacted = log.config['cleanup.policy'].includes('compact')
+  if (offset > log.localLogStartOffset && !isCompacted)
+    await partition.truncation.truncateTo(offset)
   else await partition.truncation.restartAt(log.logStartOffset)
 }
 

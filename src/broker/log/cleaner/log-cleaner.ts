@@ -57,8 +57,11 @@ interface Choice {
  */
 export class LogCleaner {
   readonly #options: LogCleanerOptions
-  /** Logs with damaged batches. They are not compacted until the next start. */
-  readonly #uncleanable = new WeakSet<Log>()
+  /**
+   * Logs with damaged batches, and their `cutCount`. They are not compacted until the next start,
+   * or until a truncation, by which a replica heals.
+   */
+  readonly #uncleanable = new WeakMap<Log, number>()
   /**
    * Logs that failed when it was their turn, for lack of space for instance. Until this time, all
    * others come first.
@@ -158,7 +161,8 @@ export class LogCleaner {
     if (!isOwned(log) || !log.isOpen || log.isBeingCopied) return undefined
     if (!log.config['cleanup.policy'].includes('compact')) return undefined
     log.compaction.noteCleaned(directory.cleanedOffset(log) ?? -1)
-    if (this.#uncleanable.has(log) || log.keyIndex?.isReady === false) return undefined
+    if (this.#uncleanable.get(log) === log.cutCount) return undefined
+    if (log.keyIndex?.isReady === false) return undefined
     try {
       await log.compaction.learnTimes()
       if (hasMaxLag(log.config)) {
@@ -277,11 +281,14 @@ export class LogCleaner {
     const fields = { err: error, topic: log.topic, partition: log.partition }
     const { logger } = this.#options.context.env
     if (error instanceof ThreadFailed) {
-      this.#uncleanable.add(log)
+      this.#uncleanable.set(log, cutCount)
       logger.error(fields, 'the compaction thread failed; the log is unchanged')
     } else if (isDamage) {
-      this.#uncleanable.add(log)
-      logger.error(fields, 'the log cannot be compacted; the next attempt is after a restart')
+      this.#uncleanable.set(log, cutCount)
+      logger.error(
+        fields,
+        'the log cannot be compacted; the next attempt is after a restart or truncation',
+      )
     } else this.#tolerate(log, error)
     return false
   }
