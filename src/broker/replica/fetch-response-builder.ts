@@ -26,6 +26,8 @@ export interface PartitionFetched {
   readonly highWatermark: number
   readonly lastStableOffset: number
   readonly logStartOffset: number
+  /** The offset below which all replicas have compacted their logs; -1 for consumers. */
+  readonly cleanedOffset: number
   readonly divergingEpoch: EpochEndOffset | undefined
   currentLeader: { readonly leaderId: number; readonly leaderEpoch: number } | undefined
   /** Broker nearer to the consumer, from which it should read instead, or `HERE`. */
@@ -222,15 +224,21 @@ export class FetchResponseBuilder {
   }
 
   /**
-   * Reports whether the high watermark or the log start offset has changed, which followers learn
-   * at once, not with the next record.
+   * Reports whether the high watermark, the log start offset or the cleaned offset has changed,
+   * which followers learn at once, not with the next record.
    */
   protected hasNewBound(target: PartitionFetch, partition: Partition): boolean {
     return (
       this.options.onlyNews &&
       (partition.highWatermark !== target.sentHighWatermark ||
-        partition.log.logStartOffset !== target.sentLogStartOffset)
+        partition.log.logStartOffset !== target.sentLogStartOffset ||
+        this.#cleanedOffsetOf(partition) !== target.sentCleanedOffset)
     )
+  }
+
+  #cleanedOffsetOf(partition: Partition | undefined): number {
+    if (this.options.follower === undefined) return -1
+    return partition?.leaderState.remote?.cleanedOffset ?? -1
   }
 
   addError(target: PartitionFetch, errorCode: ErrorCode, logStartOffset = -1): void {
@@ -305,6 +313,7 @@ export class FetchResponseBuilder {
       highWatermark: partition?.highWatermark ?? -1,
       lastStableOffset: partition?.lastStableOffset ?? -1,
       logStartOffset: partition?.log.logStartOffset ?? -1,
+      cleanedOffset: this.#cleanedOffsetOf(partition),
       divergingEpoch,
       currentLeader: undefined,
       preferredReadReplica: HERE,

@@ -110,11 +110,19 @@ export class FetchSession {
 
   /** Records what the response tells the client. */
   responded(fetched: readonly PartitionFetched[]): void {
-    for (const { target, errorCode, highWatermark, logStartOffset, records } of fetched) {
+    for (const {
+      target,
+      errorCode,
+      highWatermark,
+      logStartOffset,
+      cleanedOffset,
+      records,
+    } of fetched) {
       // After an error, the next successful response must name the partition, even if its bounds
       // have not changed.
       target.sentHighWatermark = errorCode === ErrorCode.NONE ? highWatermark : -1
       target.sentLogStartOffset = logStartOffset
+      target.sentCleanedOffset = cleanedOffset
       if (records.length === 0) continue
       const key = keyOf(target.topic, target.index)
       // A later request of the session has forgotten or replaced the partition while this one was

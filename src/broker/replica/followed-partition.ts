@@ -14,6 +14,7 @@ interface Position {
   readonly fetchOffset: number
   readonly lastFetchedEpoch: number
   readonly logStartOffset: number
+  readonly cleanedOffset: number
 }
 
 /** A partition that this broker follows, in one leader epoch. */
@@ -73,7 +74,8 @@ export class FollowedPartition {
     return (
       told.fetchOffset !== now.fetchOffset ||
       told.lastFetchedEpoch !== now.lastFetchedEpoch ||
-      told.logStartOffset !== now.logStartOffset
+      told.logStartOffset !== now.logStartOffset ||
+      told.cleanedOffset !== now.cleanedOffset
     )
   }
 
@@ -83,12 +85,15 @@ export class FollowedPartition {
     if (this.damagedBatch !== undefined && !this.isLost) {
       // To the leader, this looks like a log that ends before the damage.
       const { offset } = this.damagedBatch
-      return { fetchOffset: offset, lastFetchedEpoch: log.epochAt(offset - 1), logStartOffset }
+      const lastFetchedEpoch = log.epochAt(offset - 1)
+      return { fetchOffset: offset, lastFetchedEpoch, logStartOffset, cleanedOffset: -1 }
     }
     if (this.isLost || log.damage.length > 0) {
-      return { fetchOffset: LOST, lastFetchedEpoch: -1, logStartOffset }
+      return { fetchOffset: LOST, lastFetchedEpoch: -1, logStartOffset, cleanedOffset: -1 }
     }
-    return { fetchOffset: log.logEndOffset, lastFetchedEpoch: log.latestEpoch, logStartOffset }
+    const { logEndOffset: fetchOffset, latestEpoch: lastFetchedEpoch } = log
+    const { cleanedOffset } = log.compaction
+    return { fetchOffset, lastFetchedEpoch, logStartOffset, cleanedOffset }
   }
 
   /**

@@ -292,6 +292,7 @@ export class FollowerFetcher {
     fetched: FetchResponsePartitionData,
   ): Promise<void> | undefined {
     const { errorCode, divergingEpoch } = fetched
+    followed.partition.leaderState.toldCleanedOffset = fetched.cleanedOffset
     if (isAboutDamage(followed, fetched)) return this.#heal(followed, fetched)
     if (errorCode === ErrorCode.OFFSET_OUT_OF_RANGE && fetched.logStartOffset >= 0) {
       return this.#change(followed, () =>

@@ -7,6 +7,8 @@ export class FollowerState {
    */
   logEndOffset = -1
   logStartOffset = -1
+  /** It has compacted its log below this offset. Earlier releases do not tell. */
+  cleanedOffset = -1
   /** Broker epoch of the last fetch; -1 until then. */
   brokerEpoch = -1
   /** True if the last fetch has the offset of the one before, although the log went further. */

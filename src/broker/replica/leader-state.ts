@@ -10,6 +10,7 @@ import type { FollowerIdentity, Replication } from './replication.ts'
 
 interface LedPartition extends LeaderPartition {
   readonly config: TopicConfig
+  readonly isLeader: boolean
   requireLeader(): void
 }
 
@@ -22,6 +23,8 @@ export class LeaderState {
    * nothing for replication.
    */
   remote: RemoteReplicas | undefined
+  /** On a follower: `RemoteReplicas.cleanedOffset`, as its leader has last sent it. */
+  toldCleanedOffset = -1
   readonly awaitingDeletion = new PendingAppends()
   readonly #replication: Replication
   readonly #partition: LedPartition
@@ -120,6 +123,17 @@ export class LeaderState {
     if (!this.awaitingDeletion.isEmpty) this.#settleDeletions()
     remote.fetched(follower, identity, fetchOffset)
     return true
+  }
+
+  cleanedBy({ brokerId }: FollowerIdentity, offset: number): void {
+    const follower = this.remote?.find(brokerId)
+    if (follower !== undefined) follower.cleanedOffset = offset
+  }
+
+  /** See `LogOwner.cleanedByAll`. */
+  get cleanedByAll(): number {
+    if (!this.#partition.isLeader) return this.toldCleanedOffset
+    return this.remote?.cleanedOffset ?? Number.POSITIVE_INFINITY
   }
 
   /**

@@ -18,6 +18,8 @@ export interface FetchPosition {
    * not contain it.
    */
   readonly highWatermark: number
+  /** The follower has compacted its log below it; -1 for consumers. */
+  readonly cleanedOffset: number
   readonly partitionMaxBytes: number
 }
 
@@ -36,6 +38,7 @@ export class PartitionFetch implements WaitingFetch {
   currentLeaderEpoch = -1
   lastFetchedEpoch = -1
   logStartOffset = -1
+  cleanedOffset = -1
 
   /**
    * Values last sent to the client of the session. Incremental responses omit what has not changed
@@ -43,6 +46,7 @@ export class PartitionFetch implements WaitingFetch {
    */
   sentHighWatermark = -1
   sentLogStartOffset = -1
+  sentCleanedOffset = -1
 
   /** Looked up with the first read, and again once it is closed. */
   partition: Partition | undefined = undefined
@@ -78,9 +82,11 @@ export class PartitionFetch implements WaitingFetch {
   update(position: FetchPosition): void {
     this.fetchOffset = position.fetchOffset
     this.maxBytes = Math.max(position.partitionMaxBytes, 0)
+    if (position.currentLeaderEpoch !== this.currentLeaderEpoch) this.sentCleanedOffset = -1
     this.currentLeaderEpoch = position.currentLeaderEpoch
     this.lastFetchedEpoch = position.lastFetchedEpoch
     this.logStartOffset = position.logStartOffset
+    this.cleanedOffset = position.cleanedOffset
     // The follower could not use the values it was sent: its log was not in line yet, or it had
     // another leader epoch.
     if (position.highWatermark < this.sentHighWatermark) this.sentHighWatermark = -1

@@ -174,6 +174,7 @@ export class Partition {
       config: this.#config,
       flushPolicy: this.#flushPolicy,
       areAllInSync: this.#areAllInSync,
+      cleanedByAll: () => this.leaderState.cleanedByAll,
       keySource: this.#keySource,
       onProgress: () => this.#progressed(),
       highWatermark: () => this.highWatermark,

@@ -59,6 +59,7 @@ export function readPartition(
   // Before the range check, since an in-sync replica that asks for too low an offset has lost
   // records.
   if (follower !== undefined && fetch.isFirstRound && fetchOffset <= log.logEndOffset) {
+    partition.leaderState.cleanedBy(follower, target.cleanedOffset)
     partition.fetchedBy(follower, fetchOffset, target.logStartOffset)
   }
   if (fetchOffset < log.logStartOffset || fetchOffset > log.logEndOffset) {

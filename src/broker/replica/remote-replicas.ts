@@ -168,6 +168,13 @@ export class RemoteReplicas {
     return offset
   }
 
+  /** The offset below which all replicas have compacted their logs, or -1. */
+  get cleanedOffset(): number {
+    let offset = this.#partition.log.compaction.cleanedOffset
+    for (const { cleanedOffset } of this.#followers) offset = Math.min(offset, cleanedOffset)
+    return offset
+  }
+
   #counts(follower: FollowerState): boolean {
     const { brokerId } = follower
     if (this.#committed.includes(brokerId)) return true

@@ -146,6 +146,7 @@ describe('fields that are not set', () => {
       divergingEpoch: { epoch: -1, endOffset: -1 },
       currentLeader: { leaderId: -1, leaderEpoch: -1 },
       snapshotId: { endOffset: -1, epoch: -1 },
+      cleanedOffset: -1,
       abortedTransactions: null,
       preferredReadReplica: -1,
     })

@@ -43,7 +43,9 @@ it('secrets are encrypted later, outlast wrong keys, get a new key, and are rest
   const stored = async () => {
     const names = ['subscriptions', 'connectors', 'queries', 'pubsub', 'devices']
     const all = await Promise.all(names.map((name) => broker.records(`_ottla_${name}`)))
-    return new Map(all.flat().map(({ topic, key, value }) => [`${topic} ${key}`, value]))
+    // Compaction may remove the aborted records that have ended segments at any time.
+    const records = all.flat().filter(({ key }) => `${key}` !== 'roll')
+    return new Map(records.map(({ topic, key, value }) => [`${topic} ${key}`, value]))
   }
 
   await restartWith()

@@ -111,6 +111,7 @@ function refusal(target: PartitionFetch): PartitionFetched {
     highWatermark: -1,
     lastStableOffset: -1,
     logStartOffset: -1,
+    cleanedOffset: -1,
     divergingEpoch: undefined,
     currentLeader: undefined,
     preferredReadReplica: HERE,

@@ -34,6 +34,32 @@ async function created(configs: Record<string, string>) {
 }
 
 describe('a compacted partition', () => {
+  it.each([1, 3])(
+    'keeps a tombstone until well after node %i has removed the value',
+    async (slow) => {
+      const { cluster, put, compact, values } = await created({ 'max.compaction.lag.ms': '1000' })
+      const run = async (ids: number[], seconds: number) => {
+        for (let second = 0; second < seconds; second++) {
+          await compact(...ids)
+          await cluster.pass(1_000)
+        }
+      }
+      await put('a', '1')
+      await put('a', null)
+      await put('b', '1')
+      const all = [1, 2, 3]
+      const quick = all.filter((id) => id !== slow)
+      await run(quick, 10)
+      cluster.controller.change('t', 0, { leaderId: 2 })
+      await run(quick, 10)
+      expect(await values()).toEqual(all.map((id) => (id === slow ? ['1', null] : [null])))
+      await run(all, 5)
+      expect(await values()).toEqual([[null], [null], [null]])
+      await run(all, 5)
+      expect(await values()).toEqual([[], [], []])
+    },
+  )
+
   it('heals without the values whose tombstones are gone, and is compacted again', async () => {
     const { cluster, logOf, put, compact, values } = await created({
       'segment.bytes': '100',

@@ -760,9 +760,12 @@ describe('replication', () => {
     for (const { key, value } of records) newest.set(key, value)
     expect(newest.get('deleted')).toBeUndefined()
 
-    await put('other', 'last')
-    await put('another', 'last')
-    for (let round = 0; round < 2; round++) await compact()
+    // One compaction removes the value, the next writes the horizon, and the last finds it passed.
+    for (let round = 0; round < 3; round++) {
+      await put('other', 'last')
+      await compact()
+      await cluster.pass(2_000)
+    }
     for (const node of cluster.nodes) {
       const left = await cluster.finish(recordsIn(node.find('t')!.log), 'read')
       expect(left.map(({ key }) => key)).not.toContain('deleted')
