@@ -49,20 +49,24 @@ export class LogScrub {
   }
 
   /**
-   * Reads a segment, and adds its damage to `Log.damage` or takes it from there. Rejects with a
-   * `DiskError` that passes by itself.
+   * Reads a segment, and adds its damage to `Log.damage` or takes it from there. Resolves to true if it
+   * has found damage. Rejects with a `DiskError` that passes by itself.
    */
-  async check(segment: Segment, pace: ScrubPace = async () => true): Promise<void> {
+  async check(segment: Segment, pace: ScrubPace = async () => true): Promise<boolean> {
     const { changes, reader, damaged } = this.#parts
     const { cutCount } = changes
     await changes.idle()
     const isCurrent = () => (this.#log.isOpen || this.#log.isPaused) && !segment.removed
     // Recovery has reported this segment already.
-    if (!isCurrent() || damaged.overlaps(segment.baseOffset, this.#endOf(segment).offset)) return
+    if (!isCurrent() || damaged.overlaps(segment.baseOffset, this.#endOf(segment).offset))
+      return false
     try {
       const mayGoOn = async (sizeBytes: number) => (await pace(sizeBytes)) && isCurrent()
       const suspect = await this.#find(segment, undefined, mayGoOn)
-      if (suspect === undefined) return this.#healed(segment)
+      if (suspect === undefined) {
+        this.#healed(segment)
+        return false
+      }
       // A file that compaction was renaming may have looked damaged. No such change runs now.
       await changes.run(async () => {
         if (cutCount !== changes.cutCount) return
@@ -70,12 +74,14 @@ export class LogScrub {
         if (found !== undefined) reader.damage.add(segment, found.offset, found.reason)
       })
     } catch (error) {
-      if (error instanceof ScrubEnded) return
+      if (error instanceof ScrubEnded) return false
       throw error
     }
     // After a truncation, what looked like damage may have been other batches.
     if (cutCount !== changes.cutCount) return this.check(segment, pace)
-    if (reader.damage.has(segment)) this.#log.progressed()
+    if (!reader.damage.has(segment)) return false
+    this.#log.progressed()
+    return true
   }
 
   #healed(segment: Segment): void {
@@ -166,17 +172,26 @@ export class LogScrub {
   async #readOrZeros(segment: Segment, position: number, length: number) {
     const bytes = Buffer.alloc(length)
     try {
-      return { bytes, isWhole: (await this.#read(segment, bytes, position)) === length }
+      return { bytes, isWhole: (await this.#read(segment, bytes, position, true)) === length }
     } catch (error) {
       if (!(error instanceof DiskError) || isRetriable(error)) throw error
       return { bytes, isWhole: false }
     }
   }
 
+  /** Damage that a reader has met may be on the device, or only in the page cache. */
   async #find(segment: Segment, from?: BatchPlace, pace?: ScrubPace) {
+    const isKnown = this.#parts.reader.damage.has(segment)
+    const idleMs = this.#parts.context.env.clock.now() - segment.appendedMs
+    const isDirect = isKnown || segment.sealed || idleMs > IDLE_MS
+    const found = await this.#findOnce(segment, isDirect, from, pace)
+    return found ?? (isKnown ? this.#findOnce(segment, false, from, pace) : undefined)
+  }
+
+  async #findOnce(segment: Segment, isDirect: boolean, from?: BatchPlace, pace?: ScrubPace) {
     const read = async (target: Buffer, position: number) => {
       if (pace !== undefined && !(await pace(target.length))) throw new ScrubEnded()
-      return this.#read(segment, target, position)
+      return this.#read(segment, target, position, isDirect)
     }
     const file = { path: segment.path('.log'), read }
     const end = this.#endOf(segment)
@@ -201,11 +216,9 @@ export class LogScrub {
   }
 
   /** Opens the file by its name for each read, so that one that was removed or replaced is noticed. */
-  async #read(segment: Segment, target: Buffer, position: number): Promise<number> {
-    const { disk, clock } = this.#parts.context.env
+  async #read(segment: Segment, target: Buffer, position: number, isDirect: boolean) {
+    const { disk } = this.#parts.context.env
     const path = segment.path('.log')
-    const isIdle = segment.sealed || clock.now() - segment.appendedMs > IDLE_MS
-    const isDirect = isIdle || this.#parts.reader.damage.has(segment)
     if (disk.readPart !== undefined) return disk.readPart(path, target, position, isDirect)
     const file = disk.open(path, 'read')
     try {

@@ -72,8 +72,6 @@ export class Segment {
   /** Largest timestamp of the first batch, from which the age of the segment counts. */
   firstTimestampMs: number | undefined
   bytesSinceIndexEntry = 0
-  /** Bytes below this position have been read back and had valid checksums. */
-  verifiedBytes = 0
   /** True once producer state was rebuilt from the headers in the file, which are not verified. */
   isReplayed = false
   /** Bytes from this position on were written by this process, and may be in the page cache. */

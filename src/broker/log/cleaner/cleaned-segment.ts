@@ -73,7 +73,6 @@ export class CleanedSegment {
     this.#file.close()
     segment.forgetIndexes()
     segment.writtenBytes = segment.sizeBytes
-    segment.verifiedBytes = segment.sizeBytes
     return segment
   }
 

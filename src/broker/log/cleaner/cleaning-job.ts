@@ -311,7 +311,6 @@ export function segmentOf(file: CleanedFile, directory: string): Segment {
   segment.stage = CLEANED_SUFFIX
   segment.sealed = true
   segment.expectedAborts = file.abortsChecksum
-  segment.verifiedBytes = file.sizeBytes
   segment.maxTimestampMs = file.maxTimestampMs
   segment.maxTimestampOffset = file.maxTimestampOffset
   segment.firstTimestampMs = file.firstTimestampMs

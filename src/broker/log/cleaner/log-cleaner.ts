@@ -58,8 +58,8 @@ interface Choice {
 export class LogCleaner {
   readonly #options: LogCleanerOptions
   /**
-   * Logs with damaged batches, and their `cutCount`. They are not compacted until the next start,
-   * or until a truncation, by which a replica heals.
+   * Logs whose thread has failed, or with damage below their start, and their `cutCount`. They are
+   * not compacted until the next start or truncation.
    */
   readonly #uncleanable = new WeakMap<Log, number>()
   /**
@@ -119,6 +119,7 @@ export class LogCleaner {
       await directory.noteCleaned(log, cleaned.endOffset)
       return true
     } catch (error) {
+      if (error instanceof DamagedBatch && (await this.#findsDamage(choice))) return false
       return this.#failed(choice, error)
     }
   }
@@ -270,6 +271,18 @@ export class LogCleaner {
       runJob: this.#thread?.run ?? runBesides(context.env, mayGoOn),
       isStopping: () => this.#stopped,
     })
+  }
+
+  /** Adds the damage to `Log.damage`, so that the log heals. Compaction waits until it has. */
+  async #findsDamage({ log, cleanable }: Choice): Promise<boolean> {
+    try {
+      for (const segment of cleanable.segments) {
+        if (await log.scrub.check(segment, async () => !this.#stopped)) return true
+      }
+    } catch (error) {
+      this.#tolerate(log, error)
+    }
+    return false
   }
 
   /** Handles an error. Returns false, as `cleanOne` does after one. */

@@ -483,7 +483,7 @@ describe('compaction', () => {
     const file = env.disk.open('/data/t-0/00000000000000000000.log', 'existing')
     file.writeSync(Buffer.of(0xff), 70)
     expect(await compacted.logs.cleanOne()).toBe(false)
-    expect(env.lines.at(-1)?.message).toContain('cannot be compacted')
+    expect(env.lines.at(-1)?.message).toContain('stored batches are damaged')
     expect(await compacted.logs.cleanOne()).toBe(false)
     expect(env.disk.list('/data/t-0').filter(({ name }) => name.includes('.cleaned'))).toEqual([])
   })

@@ -60,6 +60,17 @@ describe('a compacted partition', () => {
     },
   )
 
+  it('heals a batch that only the cleaner has read, and is compacted then', async () => {
+    const { cluster, logOf, put, compact, values } = await created({ 'segment.bytes': '100' })
+    for (const value of ['1', '2', '3']) await put('a', value)
+    cluster.node(3).disk.flipBit('/data/t-0/00000000000000000001.log', 65, 3)
+    await compact(3)
+    expect(logOf(3).firstDamagedOffset).toBe(1)
+    await cluster.until(() => logOf(3).damage.length === 0, 'it is whole again', 5_000)
+    await compact(3)
+    expect((await values())[2]).toEqual(['2', '3'])
+  })
+
   it('heals without the values whose tombstones are gone, and is compacted again', async () => {
     const { cluster, logOf, put, compact, values } = await created({
       'segment.bytes': '100',
@@ -77,13 +88,10 @@ describe('a compacted partition', () => {
     }
     expect(await values()).toEqual([[], ['1', null], ['1', null]])
     const node = cluster.node(3)
-    await cluster.finish(node.stop(), 'stop')
-    node.disk.flipBit('/data/t-0/00000000000000000001.log', 65, 3)
-    await cluster.finish(node.start(false), 'start')
-    await cluster.until(() => cluster.isInSync('t'), 'it is back')
+    // A single batch cannot replace a part of a file that is missing.
+    node.disk.damage('/data/t-0/00000000000000000001.log', 'cut', 0.9)
     await compact(3)
-    expect(node.logger.lines.at(-1)).toContain('cannot be compacted')
-    await expect(cluster.finish(recordsIn(logOf(3)), 'read')).rejects.toThrow('damaged')
+    expect(node.logger.lines.join()).toContain('stored batches are damaged')
     await cluster.until(() => logOf(3).cutCount > 0 && cluster.isInSync('t'), 'it is whole again')
     expect(await values()).toEqual([[], ['1', null], []])
     expect(await cluster.finish(node.process.logs.cleanOne(), 'compact')).toBe(true)
