@@ -368,7 +368,7 @@ export const logKeys = {
     dynamic: 'cluster',
     topicKey: 'delete.retention.ms',
     odd: [0],
-    doc: 'How long compaction keeps tombstones, so that consumers see the deletion. It keeps them for longer while a replica is not in sync.',
+    doc: 'How long compaction keeps tombstones, so that consumers see the deletion. The time counts from when all replicas have compacted them, and none expires while a replica is not in sync.',
   },
   'log.cleaner.min.compaction.lag.ms': {
     type: 'long',
@@ -386,7 +386,7 @@ export const logKeys = {
     dynamic: 'cluster',
     topicKey: 'max.compaction.lag.ms',
     odd: [2_000],
-    doc: 'Maximum age of a record before it must be compacted.',
+    doc: 'Maximum age of a record before it must be compacted, also if no further record comes.',
   },
   'log.preallocate': {
     type: 'boolean',
