@@ -22,6 +22,8 @@ export class S3Server {
   readonly uploads = new Map<string, Buffer[]>()
   /** Returns true if it has taken the request. */
   intercept: (request: IncomingMessage, response: ServerResponse) => boolean = () => false
+  /** Compares the header `If-Match` with the ETag, which is undefined for a missing object. */
+  matches = (given: string, etag: string | undefined) => given === etag
   endpoint = ''
 
   static async start(): Promise<S3Server> {
@@ -55,7 +57,8 @@ export class S3Server {
     }
     if (method === 'PUT') {
       const isTaken = headers['if-none-match'] === '*' && stored !== undefined
-      const isOther = headers['if-match'] && headers['if-match'] !== (stored && etagOf(stored))
+      const given = headers['if-match']
+      const isOther = given !== undefined && !this.matches(given, stored && etagOf(stored))
       if (isTaken || isOther) return refuse(response, 412, 'PreconditionFailed')
       this.objects.set(key, body)
       return response.setHeader('etag', etagOf(body)).end()

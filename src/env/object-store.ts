@@ -97,6 +97,10 @@ export class ObjectStoreError extends Error {
   }
 }
 
+export function isConflict(error: unknown): boolean {
+  return error instanceof ObjectStoreError && error.failure === 'condition'
+}
+
 export const CANNED_ACLS = [
   'private',
   'public-read',
@@ -130,6 +134,31 @@ export interface ObjectStoreSettings {
 
 /** Sends no request. Rejects with `ObjectStoreError` if the settings are invalid. */
 export type OpenObjectStore = (settings: ObjectStoreSettings) => Promise<ObjectStore>
+
+/**
+ * Replaces the version with the tag `etag`, or without one creates the object. Resolves to the new
+ * tag. After a failure it reads the object, since only the response may have been lost, or the store
+ * may have refused a condition that holds.
+ */
+export async function compareAndSwap(
+  store: ObjectStore,
+  key: string,
+  body: Buffer,
+  etag: string | undefined,
+): Promise<string> {
+  try {
+    return await store.write(key, body, etag === undefined ? { ifAbsent: true } : { ifMatch: etag })
+  } catch (error) {
+    const [read] = await Promise.allSettled([store.read(key)])
+    if (read.status === 'rejected') throw error
+    if (read.value?.body.equals(body)) return read.value.etag
+    if (!isConflict(error) || read.value?.etag !== etag) throw error
+    throw new ObjectStoreError(
+      'settings',
+      `${store.url} refuses to write ${key} although its condition (${etag === undefined ? 'If-None-Match' : 'If-Match'}) holds. Use a store that has conditional writes`,
+    )
+  }
+}
 
 /** Goes through all pages of a listing. */
 export async function* pagesOf(

@@ -1,6 +1,6 @@
 import { HOUR_MS, MINUTE_MS } from '../../config/keys/row.ts'
 import type { Clock } from '../../env/env.ts'
-import { type ObjectStore, ObjectStoreError } from '../../env/object-store.ts'
+import { compareAndSwap, type ObjectStore, ObjectStoreError } from '../../env/object-store.ts'
 import { TimeBudget } from '../../env/time-budget.ts'
 import { UnreadableObject } from '../tiered/owner.ts'
 import { type Content, decodeContent, encodeContent, type StoredContent, sealed } from './format.ts'
@@ -82,10 +82,9 @@ export class Upload<Of extends Part = Part> {
     const bytes = isSame ? undefined : await encodeContent(content, budget)
     if (bytes === undefined) this.#stored = stored
     else {
-      const condition =
-        stored.etag === undefined ? { ifAbsent: true as const } : { ifMatch: stored.etag }
+      const etag = await compareAndSwap(store, this.part.key, bytes, stored.etag)
       const { batches: _, ...header } = content
-      this.#stored = { etag: await store.write(this.part.key, bytes, condition), content: header }
+      this.#stored = { etag, content: header }
     }
     this.#uploadedVersion = version
     this.#yieldsSinceMs = undefined

@@ -1,6 +1,12 @@
 import type { Clock, Logger } from '../../env/env.ts'
 import { dateAt } from '../../env/node/date-at.ts'
-import { type ObjectStore, ObjectStoreError, pagesOf } from '../../env/object-store.ts'
+import {
+  compareAndSwap,
+  isConflict,
+  type ObjectStore,
+  ObjectStoreError,
+  pagesOf,
+} from '../../env/object-store.ts'
 import { MISSING_REMOTE_PART } from '../log/remote-part.ts'
 import type { MetadataView } from '../metadata/image.ts'
 import { decodeLease, leaseKey } from './lease-format.ts'
@@ -107,12 +113,9 @@ export class Fence {
     await this.#requireNoOther()
     const own = encodeOwner({ generation, origin: origin() ?? null, sinceMs: clock.now() })
     try {
-      const condition = stored ? { ifMatch: stored.etag } : { ifAbsent: true as const }
-      this.#confirmed = await store.write(key, own, condition)
+      this.#confirmed = await compareAndSwap(store, key, own, stored?.etag)
     } catch (error) {
-      if (isAgain || !(error instanceof ObjectStoreError) || error.failure !== 'condition') {
-        throw error
-      }
+      if (isAgain || !isConflict(error)) throw error
       // Another node was faster.
       return this.#objection(key, true)
     }

@@ -1,6 +1,6 @@
 import type { BrokerConfig } from '../../config/broker-config.ts'
 import { type Clock, type Disk, DiskError, type Logger, type Timer } from '../../env/env.ts'
-import { type ObjectStore, ObjectStoreError } from '../../env/object-store.ts'
+import { compareAndSwap, type ObjectStore, ObjectStoreError } from '../../env/object-store.ts'
 import type { MetadataView } from '../metadata/image.ts'
 import { decodeLease, encodeLease, type LeaseContent, leaseKey } from './lease-format.ts'
 import { generationOf } from './owner.ts'
@@ -200,8 +200,7 @@ export class Lease {
       logger.warn({ key }, 'the lease of the bucket is missing, damaged or outdated: replacing it')
     }
     const next = this.#next(this.#isRegistered(own))
-    const condition = stored ? { ifMatch: stored.etag } : { ifAbsent: true as const }
-    this.#seen.etag = await store.write(key, encodeLease(next), condition)
+    this.#seen.etag = await compareAndSwap(store, key, encodeLease(next), stored?.etag)
     this.#latest = next
     await this.#hold(askedAt)
   }

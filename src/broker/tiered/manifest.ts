@@ -1,5 +1,5 @@
 /** The manifest of a partition and its pages: docs/formats/manifest-format.md. */
-import type { ObjectStore } from '../../env/object-store.ts'
+import { compareAndSwap, type ObjectStore } from '../../env/object-store.ts'
 import { crc32c } from '../../records/crc32c.ts'
 import type { EpochStart } from '../log/leader-epochs.ts'
 import type { RemotePart } from '../log/remote-part.ts'
@@ -141,16 +141,7 @@ export async function writeManifest(
 ): Promise<StoredManifest> {
   const manifest = { ...next, sequence: (previous?.manifest?.sequence ?? 0) + 1 }
   const body = encodeManifest(manifest)
-  const condition = previous ? { ifMatch: previous.etag } : ({ ifAbsent: true } as const)
-  try {
-    return { manifest, etag: await store.write(manifestKey(next), body, condition) }
-  } catch (error) {
-    // Only the answer may have been lost.
-    const [read] = await Promise.allSettled([store.read(manifestKey(next))])
-    const stored = read.status === 'fulfilled' ? read.value : undefined
-    if (stored?.body.equals(body)) return { manifest, etag: stored.etag }
-    throw error
-  }
+  return { manifest, etag: await compareAndSwap(store, manifestKey(next), body, previous?.etag) }
 }
 
 function requireCover(key: string, entries: readonly Entry[], from: number, to: number): void {

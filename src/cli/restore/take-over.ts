@@ -16,7 +16,7 @@ import {
   ownerKey,
 } from '../../broker/tiered/owner.ts'
 import { requireConditions } from '../../broker/tiered/probe.ts'
-import { type ObjectStore, ObjectStoreError } from '../../env/object-store.ts'
+import { compareAndSwap, isConflict, type ObjectStore } from '../../env/object-store.ts'
 import { TimeBudget } from '../../env/time-budget.ts'
 import { newOrigin } from '../new-directory.ts'
 import type { Damage } from './damage.ts'
@@ -58,12 +58,10 @@ export async function claimBucket(
   owner: NewOwner,
 ): Promise<void> {
   await requireConditions(store, `${clusterId}/probe-restore`, randomUuid(env.random))
-  const condition = etag === undefined ? { ifAbsent: true as const } : { ifMatch: etag }
   try {
-    await store.write(ownerKey(clusterId), encodeOwner(owner), condition)
+    await compareAndSwap(store, ownerKey(clusterId), encodeOwner(owner), etag)
   } catch (error) {
     if (!isConflict(error)) throw error
-    // Only the answer may have been lost.
     await requireOwner(store, clusterId, owner)
   }
 }
@@ -155,8 +153,4 @@ export async function writeBackup(
 function described(topic: TopicDescription): TopicDescription {
   const { name, partitionCount, replicationFactor, configs } = topic
   return { name, partitionCount, replicationFactor, configs }
-}
-
-function isConflict(error: unknown): boolean {
-  return error instanceof ObjectStoreError && error.failure === 'condition'
 }

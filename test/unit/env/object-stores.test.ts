@@ -193,7 +193,7 @@ describe('a store in S3', () => {
     [404, 'NoSuchBucket', 'settings', 'the bucket does not exist'],
     [403, 'SignatureDoesNotMatch', 'settings', 'the secret key is wrong'],
     [501, 'NotImplemented', 'settings', 'no conditional writes'],
-    [409, 'ConditionalRequestConflict', 'unavailable', 'status 409'],
+    [409, 'OperationAborted', 'unavailable', 'status 409'],
     [500, 'InternalError', 'unavailable', 'status 500'],
   ])('explains %i %s without the words of the server', async (status, code, failure, reason) => {
     const server = await S3Server.start()
@@ -218,7 +218,7 @@ describe('a store in S3', () => {
   it('gives up on a response that does not come, or does not end', async () => {
     const server = await S3Server.start()
     const settings = { url: 's3://b', endpoint: server.endpoint, credentials }
-    const timeouts = { silenceMs: 50, perMibMs: 0 }
+    const timeouts = { silenceMs: 50, perMibMs: 0, busyMs: 0 }
     const store = closing(new S3Store(settings, { bucket: 'b', prefix: '' }, timeouts))
     server.intercept = () => true
     await expect(store.write('m', text(''))).rejects.toThrow('no response')

@@ -1,16 +1,20 @@
+import { setTimeout as sleep } from 'node:timers/promises'
 import { S3Client } from '@aws-sdk/client-s3'
 import { ObjectStoreError, type ObjectStoreSettings } from '../../object-store.ts'
 import { checkedLookup, checkIfAddress } from './checked-addresses.ts'
-import { type S3Call, storeErrorOf } from './s3-errors.ts'
+import { answerOf, type S3Call, storeErrorOf } from './s3-errors.ts'
 
 export interface S3Timeouts {
   /** For a response, and between the chunks of its body. */
   readonly silenceMs: number
   /** More time for each MiB that is sent, whose progress the SDK does not show. */
   readonly perMibMs: number
+  /** Before a call is repeated for which the key was busy. */
+  readonly busyMs: number
 }
 
-const TIMEOUTS: S3Timeouts = { silenceMs: 15_000, perMibMs: 10_000 }
+const TIMEOUTS: S3Timeouts = { silenceMs: 15_000, perMibMs: 10_000, busyMs: 1_000 }
+const MAX_BUSY_ATTEMPTS = 4
 const CONNECT_MS = 5_000
 const MAX_SOCKETS = 128
 
@@ -55,7 +59,8 @@ export class S3Calls {
       }
       const timer = setTimeout(abort, limitMs, `no response for ${Math.ceil(limitMs / 1000)} s`)
       this.#running.add(abort)
-      work(this.#client, { abortSignal: controller.signal }, () => timer.refresh())
+      const abortSignal = controller.signal
+      this.#whileBusy(() => work(this.#client, { abortSignal }, () => timer.refresh()), abortSignal)
         .then(resolve, (error: unknown) => reject(storeErrorOf(error, call, this.#settings)))
         .finally(end)
     })
@@ -65,6 +70,23 @@ export class S3Calls {
     this.#isClosed = true
     for (const abort of this.#running) abort('the store is closed')
     this.#client.destroy()
+  }
+
+  /**
+   * R2 and Google take one write to a key in a second, and the retries of the SDK often end sooner.
+   * Amazon answers 409 while another conditional write is under way, which the SDK does not retry.
+   */
+  async #whileBusy<T>(send: () => Promise<T>, signal: AbortSignal): Promise<T> {
+    for (let attempt = 1; ; attempt++) {
+      try {
+        return await send()
+      } catch (error) {
+        const { code, status } = answerOf(error)
+        const isBusy = status === 429 || code === 'ConditionalRequestConflict'
+        if (!isBusy || attempt === MAX_BUSY_ATTEMPTS) throw error
+      }
+      await sleep(this.#timeouts.busyMs, undefined, { signal })
+    }
   }
 }
 

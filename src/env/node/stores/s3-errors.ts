@@ -55,7 +55,9 @@ function diagnose(error: unknown, { isConditional }: S3Call): [ObjectStoreFailur
   const { code, status } = answerOf(error)
   if (isConditional === true) {
     if (status === 412 || code === 'NoSuchKey') return ['condition', 'it has another writer']
-    if (status === 501) return ['settings', 'the store has no conditional writes']
+    if (status === 501 || code === 'NotImplemented') {
+      return ['settings', 'the store has no conditional writes (If-Match, If-None-Match)']
+    }
   }
   if (Object.hasOwn(MISTAKES, code)) return ['settings', `${MISTAKES[code]} (${code})`]
   if (status === undefined) {

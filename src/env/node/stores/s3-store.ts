@@ -14,6 +14,7 @@ import {
 } from '@aws-sdk/client-s3'
 import { inChunks } from '../../../base/in-chunks.ts'
 import {
+  isConflict,
   type ListOptions,
   type ObjectPage,
   type ObjectSource,
@@ -44,6 +45,11 @@ export class S3Store implements ObjectStore {
   readonly #customerKey: Pick<PutObjectRequest, 'SSECustomerAlgorithm' | 'SSECustomerKey'>
   readonly #ofNewObjects: Pick<PutObjectRequest, 'ACL' | 'ServerSideEncryption' | 'SSEKMSKeyId'>
   #deletesMany = true
+  /**
+   * Ceph and DigitalOcean Spaces send ETags in quotes, but `If-Match` holds only without them.
+   * Undefined until such a write has succeeded.
+   */
+  #wantsBareTags: boolean | undefined
 
   constructor(
     settings: ObjectStoreSettings,
@@ -76,29 +82,29 @@ export class S3Store implements ObjectStore {
     return found?.body.subarray(0, length)
   }
 
-  async write(
-    key: string,
-    body: Buffer,
-    condition?: WriteCondition,
-    tags?: ObjectSource['tags'],
-  ): Promise<string> {
-    const command = new PutObjectCommand({
-      ...this.#newObject(key, tags),
-      Body: body,
-      ContentMD5: await md5Of(body),
-      ...(condition &&
-        ('ifAbsent' in condition ? { IfNoneMatch: '*' } : { IfMatch: condition.ifMatch })),
-    })
-    const { ETag } = await this.#calls.run(
-      { action: `write ${key}`, sizeBytes: body.length, isConditional: condition !== undefined },
-      (client, options) => client.send(command, options),
-    )
-    return ETag ?? ''
+  async write(key: string, body: Buffer, condition?: WriteCondition): Promise<string> {
+    if (condition === undefined) return this.#put(key, body)
+    if ('ifAbsent' in condition) return this.#put(key, body, { IfNoneMatch: '*' })
+    const { ifMatch } = condition
+    const put = async (isBare: boolean) => {
+      const IfMatch = isBare ? ifMatch.replaceAll('"', '') : ifMatch
+      const etag = await this.#put(key, body, { IfMatch })
+      this.#wantsBareTags = isBare
+      return etag
+    }
+    if (this.#wantsBareTags !== undefined) return put(this.#wantsBareTags)
+    try {
+      return await put(false)
+    } catch (error) {
+      // Another store may ignore a malformed condition, so the refusal must first be proven wrong.
+      if (!isConflict(error) || (await this.read(key))?.etag !== ifMatch) throw error
+      return put(true)
+    }
   }
 
   async upload(key: string, source: ObjectSource): Promise<void> {
     if (source.sizeBytes <= PART_BYTES) {
-      await this.write(key, await source.read(0, source.sizeBytes), undefined, source.tags)
+      await this.#put(key, await source.read(0, source.sizeBytes), undefined, source.tags)
       return
     }
     const call = { action: `write ${key}` }
@@ -180,6 +186,25 @@ export class S3Store implements ObjectStore {
     return { Tagging, ...this.#placeOf(key), ...this.#ofNewObjects }
   }
 
+  async #put(
+    key: string,
+    body: Buffer,
+    condition?: Pick<PutObjectRequest, 'IfMatch' | 'IfNoneMatch'>,
+    tags?: ObjectSource['tags'],
+  ): Promise<string> {
+    const command = new PutObjectCommand({
+      ...this.#newObject(key, tags),
+      Body: body,
+      ContentMD5: await md5Of(body),
+      ...condition,
+    })
+    const { ETag } = await this.#calls.run(
+      { action: `write ${key}`, sizeBytes: body.length, isConditional: condition !== undefined },
+      (client, options) => client.send(command, options),
+    )
+    return strongTag(ETag)
+  }
+
   #get(
     key: string,
     range: { readonly position: number; readonly last: number } | undefined,
@@ -190,7 +215,7 @@ export class S3Store implements ObjectStore {
     const command = new GetObjectCommand({ ...this.#placeOf(key), Range })
     return this.#calls.run({ action: `read ${key}` }, async (client, options, progressed) => {
       try {
-        const { Body, ETag = '', ContentLength, ContentRange } = await client.send(command, options)
+        const { Body, ETag, ContentLength, ContentRange } = await client.send(command, options)
         if (!(Body instanceof Readable)) throw new Error('the response has no body')
         const first = Number(/^bytes (\d+)-/.exec(ContentRange ?? '')?.[1] ?? 0)
         if (first !== (range?.position ?? 0) || (ContentLength ?? 0) > maxBytes) {
@@ -201,7 +226,7 @@ export class S3Store implements ObjectStore {
         const memory = target ?? Buffer.allocUnsafe(ContentLength ?? 0)
         const body = await collect(Body, memory, maxBytes, progressed)
         if (body.length < (ContentLength ?? 0)) throw new Error('the response is incomplete')
-        return { body, etag: ETag }
+        return { body, etag: strongTag(ETag) }
       } catch (error) {
         const { code, status } = answerOf(error)
         if (code === 'NoSuchKey') return undefined
@@ -256,6 +281,11 @@ export class S3Store implements ObjectStore {
       }
     })
   }
+}
+
+/** A proxy that may compress a response marks its ETag as weak, and no `If-Match` holds for that. */
+function strongTag(etag = ''): string {
+  return etag.replace(/^W\//, '')
 }
 
 async function md5Of(body: Buffer): Promise<string> {
