@@ -1,10 +1,11 @@
-import { randomBytes } from 'node:crypto'
+import { randomBytes, randomUUID } from 'node:crypto'
 import {
   mkdirSync,
   mkdtempSync,
   readdirSync,
   renameSync,
   rmSync,
+  symlinkSync,
   utimesSync,
   writeFileSync,
 } from 'node:fs'
@@ -123,12 +124,13 @@ describe.each([
 describe('a store in a folder', () => {
   it('breaks the lock of a suspended writer, which then cannot write', async () => {
     const folder = newFolder()
-    const draft = join(folder, `${UNFINISHED}1`)
+    const name = randomUUID()
+    const draft = join(folder, UNFINISHED + name)
     mkdirSync(draft)
-    writeFileSync(join(draft, '1'), 'late')
+    writeFileSync(join(draft, name), 'late')
     const store = await inFolder(folder)
     const holds = async () => Boolean(await store.write('m', text('first'), { ifAbsent: true }))
-    const late = replaceIf(new FileCalls('f'), { path: join(folder, 'm'), draft, name: '1', holds })
+    const late = replaceIf(new FileCalls('f'), { path: join(folder, 'm'), draft, name, holds })
     await expect(late).rejects.toHaveProperty('failure', 'unavailable')
     expect((await store.read('m'))?.body).toEqual(text('first'))
     expect(readdirSync(folder)).toEqual(['m'])
@@ -136,10 +138,31 @@ describe('a store in a folder', () => {
 
   it('hides what killed writers have left, and removes it after a day', async () => {
     const folder = newFolder()
-    for (const name of ['new', 'old']) mkdirSync(join(folder, UNFINISHED + name))
-    utimesSync(join(folder, `${UNFINISHED}old`), 1, 1)
+    const [young, old] = [randomUUID(), randomUUID()]
+    for (const [name, file] of [
+      [young, young],
+      [old, old],
+      ['lock-m', old],
+    ]) {
+      mkdirSync(join(folder, UNFINISHED + name))
+      writeFileSync(join(folder, UNFINISHED + name, file), '')
+      if (file === old) utimesSync(join(folder, UNFINISHED + name), 1, 1)
+    }
     expect(await listed(await inFolder(folder), '', true)).toEqual([])
-    expect(readdirSync(folder)).toEqual([`${UNFINISHED}new`])
+    expect(readdirSync(folder)).toEqual([UNFINISHED + young])
+  })
+
+  it('keeps links: one to a folder that it empties, and one to a missing file', async () => {
+    const [folder, elsewhere] = [newFolder(), newFolder()]
+    const store = await inFolder(folder)
+    mkdirSync(join(folder, 'c'))
+    symlinkSync(elsewhere, join(folder, 'c', 't'))
+    symlinkSync(join(elsewhere, 'missing'), join(folder, 'c', 'owner'))
+    await store.write('c/t/0', text(''))
+    await store.delete(['c/t/0'])
+    const write = store.write('c/owner', text(''), { ifAbsent: true })
+    await expect(write).rejects.toThrow('is a link to a missing file')
+    expect(readdirSync(join(folder, 'c')).sort()).toEqual(['owner', 't'])
   })
 
   it.each(['moved', 'unmounted'])('is away while its folder is %s', async (how) => {

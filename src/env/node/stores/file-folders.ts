@@ -48,7 +48,7 @@ export class FileFolders {
     }
   }
 
-  /** Removes the folder of `key` and those above it, as far as they are empty. */
+  /** Removes the folder of `key` and those above it, as far as they are empty and no links. */
   async removeEmpty(key: string): Promise<void> {
     const top = this.#topOf(key)
     const lowest = dirname(join(this.#root, key))
@@ -56,7 +56,7 @@ export class FileFolders {
       try {
         await rmdir(folder)
       } catch (error) {
-        if (/^(ENOTEMPTY|EEXIST|ENOENT|EBUSY)$/.test(codeOf(error))) return
+        if (/^(ENOTEMPTY|EEXIST|ENOENT|EBUSY|ENOTDIR)$/.test(codeOf(error))) return
         throw error
       }
     }

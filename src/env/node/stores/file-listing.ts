@@ -1,10 +1,13 @@
-import { readdir, rm, stat } from 'node:fs/promises'
+import { readdir, rm, rmdir, stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { ListedObject, ListOptions, ObjectPage } from '../../object-store.ts'
 import { unlessMissing } from './file-calls.ts'
 
 /** Starts the names of the folders in which objects are written. They are never listed. */
 export const UNFINISHED = '.ottla-unfinished-'
+export const LOCK = `${UNFINISHED}lock-`
+/** The UUID that names a draft's folder, and the file in it. */
+export const DRAFT_ID = /^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/
 /** Each page reads the folder again, so they are larger than those of S3. */
 const PAGE_ENTRIES = 10_000
 const ABANDONED_MS = 24 * 3_600_000
@@ -47,15 +50,21 @@ async function keysIn(root: string, folder: string): Promise<string[]> {
   const entries = await unlessMissing(readdir(join(root, folder), { withFileTypes: true }))
   const keys: string[] = []
   for (const entry of entries ?? []) {
-    if (entry.name.startsWith(UNFINISHED)) await removeAbandoned(join(root, folder, entry.name))
-    else keys.push(`${folder}${entry.name}${entry.isDirectory() ? '/' : ''}`)
+    const { name } = entry
+    if (!name.startsWith(UNFINISHED)) keys.push(`${folder}${name}${entry.isDirectory() ? '/' : ''}`)
+    // It may be gone by now or have other files, and whoever only reads the store may lack the right.
+    else if (entry.isDirectory())
+      await Promise.allSettled([removeAbandoned(join(root, folder, name), name)])
   }
   return keys.sort()
 }
 
-async function removeAbandoned(path: string): Promise<void> {
-  const found = await unlessMissing(stat(path))
-  if (found === undefined || found.mtimeMs > Date.now() - ABANDONED_MS) return
-  // Whoever only reads the store may lack the right.
-  await Promise.allSettled([rm(path, { recursive: true, force: true })])
+/** A draft has at most the file of its own id, and a lock that of any draft. */
+async function removeAbandoned(path: string, name: string): Promise<void> {
+  const { mtimeMs } = await stat(path)
+  if (mtimeMs > Date.now() - ABANDONED_MS) return
+  const [id = ''] = name.startsWith(LOCK) ? await readdir(path) : [name.slice(UNFINISHED.length)]
+  if (!DRAFT_ID.test(id)) return
+  await rm(join(path, id), { force: true })
+  await rmdir(path)
 }

@@ -1,8 +1,9 @@
 import { readdir, rename, rm, rmdir } from 'node:fs/promises'
 import { basename, dirname, join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { ObjectStoreError } from '../../object-store.ts'
 import { codeOf, type FileCalls, unlessMissing } from './file-calls.ts'
-import { UNFINISHED } from './file-listing.ts'
+import { DRAFT_ID, LOCK } from './file-listing.ts'
 
 const POLL_MS = 5
 /** After that many looks at the same holder of a lock, it counts as killed or suspended. */
@@ -24,7 +25,7 @@ export interface Replacement {
  */
 export async function replaceIf(calls: FileCalls, replacement: Replacement): Promise<boolean> {
   const { path, draft, name, holds } = replacement
-  const lock = join(dirname(path), `${UNFINISHED}lock-${basename(path)}`)
+  const lock = join(dirname(path), `${LOCK}${basename(path)}`)
   await acquire(calls, draft, lock)
   try {
     return await calls.run(async () => {
@@ -59,7 +60,12 @@ async function takeOrLook(draft: string, lock: string): Promise<string | undefin
     const isTaken = process.platform === 'win32' ? /^EPERM$/ : /^(ENOTEMPTY|EEXIST)$/
     if (!isTaken.test(codeOf(error))) throw error
   }
-  return (await unlessMissing(readdir(lock)))?.[0] ?? ''
+  const [holder = ''] = (await unlessMissing(readdir(lock))) ?? []
+  if (holder === '' || DRAFT_ID.test(holder)) return holder
+  throw new ObjectStoreError(
+    'settings',
+    `${join(lock, holder)} was not written by Ottla. Move it away`,
+  )
 }
 
 async function release(lock: string, name: string): Promise<void> {

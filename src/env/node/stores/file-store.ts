@@ -1,5 +1,5 @@
 import { randomUUID } from 'node:crypto'
-import { open, readFile, rename, rm } from 'node:fs/promises'
+import { lstat, open, readFile, rename, rm } from 'node:fs/promises'
 import { dirname, join, resolve } from 'node:path'
 import {
   type ListOptions,
@@ -111,9 +111,14 @@ export class FileStore implements ObjectStore {
 
   async #ifExists<T>(key: string, call: Promise<T>): Promise<T | undefined> {
     const found = await unlessMissing(call)
-    if (found === undefined) await this.#folders.requireVolume(key)
-    else this.#folders.saw(key)
-    return found
+    if (found !== undefined) {
+      this.#folders.saw(key)
+      return found
+    }
+    await this.#folders.requireVolume(key)
+    // If it counted as missing, a write would replace it.
+    if (!(await unlessMissing(lstat(this.#pathOf(key))))?.isSymbolicLink()) return undefined
+    throw new ObjectStoreError('settings', `${key} in ${this.url} is a link to a missing file`)
   }
 
   async #store(key: string, source: ObjectSource, condition?: WriteCondition): Promise<void> {
