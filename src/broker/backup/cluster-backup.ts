@@ -6,6 +6,7 @@ import { type ObjectStore, ObjectStoreError, pagesOf } from '../../env/object-st
 import { within } from '../../env/pause.ts'
 import { CodecError } from '../../records/codecs/codec.ts'
 import type { BucketWriter } from '../tiered/bucket-writer.ts'
+import { beginsAs, ForeignObject, ownAmong } from '../tiered/foreign-objects.ts'
 import { BackupUploads, type BackupUploadsOptions } from './backup-uploads.ts'
 import { TooLarge } from './format.ts'
 import type { Upload } from './upload.ts'
@@ -149,7 +150,7 @@ export class ClusterBackup {
     } catch (error) {
       if (error instanceof KafkaError && MOVED.includes(error.code)) return
       if (error instanceof ObjectStoreError) {
-        if (error.failure !== 'condition') throw error
+        if (error.failure !== 'condition' && !(error instanceof ForeignObject)) throw error
         this.#nextCompleteMs = Math.min(this.#nextCompleteMs, clock.monotonicMs() + RETRY_MS)
       }
       this.#failed(error, upload.part.key)
@@ -159,12 +160,14 @@ export class ClusterBackup {
   /** Deletes the copies of topics whose deletion is on record, since they may have secrets. */
   async #deleteStrays({ keys }: BackupUploads): Promise<void> {
     const { metadata, writer } = this.#options
+    const { store } = writer.bucket
     this.#mayHaveStrays = false
     try {
-      for await (const { objects } of pagesOf(writer.bucket.store, keys.logs)) {
+      for await (const { objects } of pagesOf(store, keys.logs)) {
         const isDeleted = (key: string) =>
           metadata.sawDeletion(keys.partitionOf(key)?.topicId ?? '')
-        await writer.delete(objects.map(({ key }) => key).filter(isDeleted))
+        const strays = objects.map(({ key }) => key).filter(isDeleted)
+        await writer.delete(await ownAmong(store, strays, (first) => beginsAs('backup', first)))
       }
     } catch (error) {
       if (error instanceof ObjectStoreError) this.#mayHaveStrays = true

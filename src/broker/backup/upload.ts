@@ -2,6 +2,7 @@ import { HOUR_MS, MINUTE_MS } from '../../config/keys/row.ts'
 import type { Clock } from '../../env/env.ts'
 import { compareAndSwap, type ObjectStore, ObjectStoreError } from '../../env/object-store.ts'
 import { TimeBudget } from '../../env/time-budget.ts'
+import { requireOwn, setAside } from '../tiered/foreign-objects.ts'
 import { UnreadableObject } from '../tiered/owner.ts'
 import { type Content, decodeContent, encodeContent, type StoredContent, sealed } from './format.ts'
 import type { Part } from './part.ts'
@@ -102,8 +103,9 @@ export class Upload<Of extends Part = Part> {
       const { batches: _, ...content } = await decodeContent(key, body, new TimeBudget(this.#clock))
       return { etag, content }
     } catch (error) {
-      if (error instanceof UnreadableObject) return { etag, content: undefined }
-      throw error
+      if (!(error instanceof UnreadableObject)) throw error
+      requireOwn(store, key, 'backup', body)
+      return { etag, content: undefined }
     }
   }
 
@@ -123,7 +125,7 @@ export class Upload<Of extends Part = Part> {
   /** An older disk is no decision to give up the backup, even once it has grown past it. */
   async #setAside(store: ObjectStore, { content }: Stored): Promise<void> {
     const object = content && (await store.read(this.part.key))
-    if (content && object) await store.write(this.#strayKeyOf(content), object.body)
+    if (content && object) await setAside(store, this.#strayKeyOf(content), object.body)
   }
 
   #strayKeyOf({ epoch, offset }: Pick<Content, 'epoch' | 'offset'>): string {

@@ -1,5 +1,6 @@
 import { pagesOf } from '../../env/object-store.ts'
 import type { BucketWriter } from './bucket-writer.ts'
+import { ownOfPartition } from './foreign-objects.ts'
 import { readManifest, type StoredManifest, writeManifest } from './manifest.ts'
 import {
   listPartitions,
@@ -9,6 +10,7 @@ import {
   partitionPrefix,
   topicPrefix,
 } from './object-keys.ts'
+import { deleteEntries } from './orphans.ts'
 import { generationOf, UnreadableObject } from './owner.ts'
 
 /** Lists the topics in the bucket that the metadata does not have. They may also be too new. */
@@ -58,10 +60,12 @@ async function deletePartition(
     const emptied = { isDeleted: true, logStartOffset: manifest.endOffset, entries: [] }
     await writer.requireWritable()
     await writeManifest(store, { ...manifest, ...emptied }, stored)
+    await deleteEntries(writer, place, manifest.entries)
   }
   const last = manifestKey(place)
   for await (const { objects } of pagesOf(store, partitionPrefix(place))) {
-    await writer.delete(objects.map(({ key }) => key).filter((key) => key !== last))
+    const keys = objects.map(({ key }) => key).filter((key) => key !== last)
+    await writer.delete(await ownOfPartition(store, place, keys))
   }
-  await writer.delete([last])
+  await writer.delete(await ownOfPartition(store, place, [last]))
 }

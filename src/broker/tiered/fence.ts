@@ -9,6 +9,7 @@ import {
 } from '../../env/object-store.ts'
 import { MISSING_REMOTE_PART } from '../log/remote-part.ts'
 import type { MetadataView } from '../metadata/image.ts'
+import { requireOwn } from './foreign-objects.ts'
 import { decodeLease, leaseKey } from './lease-format.ts'
 import { listTopicIds } from './object-keys.ts'
 import {
@@ -16,6 +17,7 @@ import {
   decodeOwner,
   encodeOwner,
   generationOf,
+  isBackupKey,
   type Owner,
   ownerKey,
   UnreadableObject,
@@ -110,6 +112,7 @@ export class Fence {
     if (!this.#isOwn((lease && decodeLease(lease.body))?.origin ?? null)) {
       return `the lease of the bucket belongs to another cluster with the id ${clusterId}. ${ADVICE}`
     }
+    if (stored !== undefined && owner === undefined) requireOwn(store, key, 'owner', stored.body)
     await this.#requireNoOther()
     const own = encodeOwner({ generation, origin: origin() ?? null, sinceMs: clock.now() })
     try {
@@ -170,7 +173,9 @@ async function lastGenerationIn(store: ObjectStore, clusterId: string) {
   for await (const { folders } of pagesOf(store, prefix, true)) {
     for (const folder of folders) {
       const name = folder.slice(prefix.length, -1)
-      if (/^\d{1,5}$/.test(name)) last = Math.max(last ?? 0, Number(name))
+      if (!/^\d{1,5}$/.test(name)) continue
+      const { objects } = await store.list(folder)
+      if (objects.some(({ key }) => isBackupKey(key))) last = Math.max(last ?? 0, Number(name))
     }
   }
   return last

@@ -2,6 +2,7 @@ import type { BrokerConfig } from '../../config/broker-config.ts'
 import { type Clock, type Disk, DiskError, type Logger, type Timer } from '../../env/env.ts'
 import { compareAndSwap, type ObjectStore, ObjectStoreError } from '../../env/object-store.ts'
 import type { MetadataView } from '../metadata/image.ts'
+import { requireOwn } from './foreign-objects.ts'
 import { decodeLease, encodeLease, type LeaseContent, leaseKey } from './lease-format.ts'
 import { generationOf } from './owner.ts'
 
@@ -169,6 +170,7 @@ export class Lease {
     const key = leaseKey(metadata.current.clusterId, generationOf(metadata.current.offset))
     const stored = await store.read(key)
     const found = stored && decodeLease(stored.body)
+    if (stored !== undefined && found === undefined) requireOwn(store, key, 'lease', stored.body)
     const isSound = found !== undefined && found.sequence >= (this.#latest?.sequence ?? 0)
     if (isSound) this.#latest = found
     const before = this.#seen

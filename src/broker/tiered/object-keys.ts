@@ -44,6 +44,16 @@ export function strayManifestPrefix(place: PartitionPlace): string {
   return `${partitionPrefix(place)}stray-manifest-`
 }
 
+/**
+ * The objects up to the epoch of a manifest that was set aside stay until that is deleted. Returns
+ * undefined for any other key.
+ */
+export function strayEpochOf(place: PartitionPlace, key: string): number | undefined {
+  const prefix = strayManifestPrefix(place)
+  const rest = key.slice(prefix.length)
+  return key.startsWith(prefix) && /^\d[\d-]*$/.test(rest) ? Number.parseInt(rest, 10) : undefined
+}
+
 export function objectKey(place: PartitionPlace, name: ObjectName, suffix: ObjectSuffix): string {
   const offset = String(name.baseOffset).padStart(OFFSET_DIGITS, '0')
   return `${partitionPrefix(place)}${offset}-${name.id}${suffix}`

@@ -1,5 +1,6 @@
 import { pagesOf } from '../../env/object-store.ts'
 import type { BucketWriter } from './bucket-writer.ts'
+import { ownOfPartition } from './foreign-objects.ts'
 import type { Entry, Manifest } from './manifest.ts'
 import {
   type ObjectName,
@@ -7,6 +8,7 @@ import {
   type PartitionPlace,
   parseObjectKey,
   partitionPrefix,
+  strayEpochOf,
   strayManifestPrefix,
 } from './object-keys.ts'
 import { UnreadableObject } from './owner.ts'
@@ -55,7 +57,7 @@ export async function sweepOrphans(
         orphans.push(key)
       }
     }
-    await writer.delete(orphans)
+    await writer.delete(await ownOfPartition(writer.bucket.store, manifest, orphans))
   }
 }
 
@@ -85,14 +87,9 @@ async function isNeedless(
 async function lastStrayEpoch({ bucket }: BucketWriter, place: PartitionPlace): Promise<number> {
   let last = -1
   for await (const { objects } of pagesOf(bucket.store, strayManifestPrefix(place))) {
-    for (const { key } of objects) last = Math.max(last, strayEpochOf(place, key))
+    for (const { key } of objects) last = Math.max(last, strayEpochOf(place, key) ?? -1)
   }
   return last
-}
-
-/** The objects up to the epoch of a manifest that was set aside stay until that is deleted. */
-export function strayEpochOf(place: PartitionPlace, key: string): number {
-  return Number.parseInt(key.slice(strayManifestPrefix(place).length), 10) || 0
 }
 
 async function isListed(

@@ -52,6 +52,10 @@ export function backupsFolder(clusterId: string): string {
   return `${clusterId}/backup/`
 }
 
+export function isBackupKey(key: string): boolean {
+  return /\/backup\/\d{1,5}\/(metadata|brokers\/\d+|logs\/[\w-]{22}\/\d+)$/.test(key)
+}
+
 export function encodeOwner(owner: Owner): Buffer {
   const { generation, origin, sinceMs } = owner
   const fields = { version: VERSION, generation, origin, sinceMs, checksum: checksumOf(owner) }

@@ -4,6 +4,7 @@ import { ObjectStoreError } from '../../env/object-store.ts'
 import { MISSING_REMOTE_PART } from '../log/remote-part.ts'
 import type { BucketWriter } from './bucket-writer.ts'
 import { expiredUpTo, fold, isExpired, splitAt } from './entry-tree.ts'
+import { requireOwn } from './foreign-objects.ts'
 import {
   decodeManifest,
   type Entry,
@@ -165,7 +166,7 @@ export class RemoteLeader {
 
   /** `defect` says why there is no manifest, if that is so. */
   async #read(): Promise<{ found: ReplacedManifest | undefined; defect: string }> {
-    const { store, place } = this.#remote
+    const { store, place, partition } = this.#remote
     const object = await store.read(manifestKey(place))
     try {
       const found = object && { manifest: decodeManifest(place, object.body), etag: object.etag }
@@ -173,6 +174,10 @@ export class RemoteLeader {
       return { found, defect: `${manifestKey(place)} is missing` }
     } catch (error) {
       if (!(error instanceof UnreadableObject) || error.isLater) throw error
+      // Records that only the bucket has show that this key had the manifest.
+      if (object !== undefined && partition.log.tiering.remotePart === undefined) {
+        requireOwn(store, manifestKey(place), 'manifest', object.body)
+      }
       return { found: object && { manifest: undefined, etag: object.etag }, defect: error.message }
     }
   }

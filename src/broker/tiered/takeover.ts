@@ -1,6 +1,7 @@
 import type { BucketWriter } from './bucket-writer.ts'
 import { divergenceOf, epochAt } from './divergence.ts'
 import { splitAt } from './entry-tree.ts'
+import { setAside } from './foreign-objects.ts'
 import { type Entry, encodeManifest, type Manifest, remotePartOf } from './manifest.ts'
 import { strayManifestPrefix } from './object-keys.ts'
 import { LackingOffsets, type RemoteLog } from './remote-log.ts'
@@ -60,8 +61,8 @@ export async function takeOver(
       : undefined
   // Neither an election nor a disk decides that records are deleted.
   if ((!isRelated || goodEnd < manifest.endOffset) && manifest.entries.length > 0) {
-    const key = `${strayManifestPrefix(manifest)}${manifest.leaderEpoch}-${manifest.sequence}`
-    await store.write(key, encodeManifest(manifest))
+    const name = `${strayManifestPrefix(manifest)}${manifest.leaderEpoch}-${manifest.sequence}`
+    const key = await setAside(store, name, encodeManifest(manifest))
     repair.reportSetAside({ tieredEnd: manifest.endOffset, offset: goodEnd, key })
   }
   if (unlisted !== undefined) return [...kept, ...unlisted]

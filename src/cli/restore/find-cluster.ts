@@ -1,6 +1,6 @@
 import { sideBySide } from '../../base/side-by-side.ts'
 import { backupsFolder } from '../../broker/backup/keys.ts'
-import { ownerKey } from '../../broker/tiered/owner.ts'
+import { isBackupKey, ownerKey } from '../../broker/tiered/owner.ts'
 import { dateAt } from '../../env/node/date-at.ts'
 import type { ObjectStore } from '../../env/object-store.ts'
 import { RestoreError } from './restore-error.ts'
@@ -47,9 +47,8 @@ async function clusterIn(store: ObjectStore, clusterId: string): Promise<Found |
     store.list(backupsFolder(clusterId)),
     store.list(key, { isShallow: true }),
   ])
-  const isOfBackup = /\/backup\/\d+\/(metadata$|brokers\/|logs\/)/
   const objects = [
-    ...backups.objects.filter((object) => isOfBackup.test(object.key)),
+    ...backups.objects.filter((object) => isBackupKey(object.key)),
     ...owners.objects.filter((object) => object.key === key),
   ]
   if (objects.length === 0) return undefined

@@ -14,9 +14,8 @@ import {
   type PartitionPlace,
   parseObjectKey,
   partitionPrefix,
-  strayManifestPrefix,
+  strayEpochOf,
 } from '../../broker/tiered/object-keys.ts'
-import { strayEpochOf } from '../../broker/tiered/orphans.ts'
 import { UnreadableObject } from '../../broker/tiered/owner.ts'
 import { Pages } from '../../broker/tiered/pages.ts'
 import { readProducerSnapshot } from '../../broker/tiered/segment-index.ts'
@@ -86,7 +85,7 @@ async function examine(store: ObjectStore, place: PartitionPlace): Promise<Found
   for await (const page of pagesOf(store, partitionPrefix(place))) pushAll(objects, page.objects)
   const sizes = new Map(objects.map((each) => [each.key, each.sizeBytes]))
   const names = [...sizes.keys()].flatMap((each) => parseObjectKey(place, each) ?? [])
-  const strays = [...sizes.keys()].filter((each) => each.startsWith(strayManifestPrefix(place)))
+  const strays = [...sizes.keys()].filter((each) => strayEpochOf(place, each) !== undefined)
   const decoded = await unlessDamaged(async () => stored && decodeManifest(place, stored.body))
   const read = decoded instanceof UnreadableObject ? undefined : decoded
   const listing = new SegmentListing(store, place, objects)
@@ -94,7 +93,7 @@ async function examine(store: ObjectStore, place: PartitionPlace): Promise<Found
   // The segments of other writers are those of another history, or of a leader that was replaced.
   const firstEpoch = Math.max(
     listed.leaderEpoch,
-    ...strays.map((it) => strayEpochOf(place, it) + 1),
+    ...strays.map((it) => (strayEpochOf(place, it) ?? -1) + 1),
   )
   const continued = () => withUnlisted(listed, listing, firstEpoch)
   const whole = (listed.isDeleted ? undefined : await damage.unless('', continued)) ?? listed

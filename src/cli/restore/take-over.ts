@@ -6,6 +6,7 @@ import { brokerContent, type Ends } from '../../broker/backup/broker-part.ts'
 import { type Content, encodeContent, sealed } from '../../broker/backup/format.ts'
 import { BackupKeys } from '../../broker/backup/keys.ts'
 import { metadataContent } from '../../broker/backup/metadata-part.ts'
+import { requireOwn, setAside } from '../../broker/tiered/foreign-objects.ts'
 import { type TopicDescription, writeManifest } from '../../broker/tiered/manifest.ts'
 import { strayManifestPrefix } from '../../broker/tiered/object-keys.ts'
 import {
@@ -57,9 +58,12 @@ export async function claimBucket(
   { etag }: FormerOwner,
   owner: NewOwner,
 ): Promise<void> {
+  const key = ownerKey(clusterId)
+  const stored = await store.read(key)
+  if (stored !== undefined) requireOwn(store, key, 'owner', stored.body)
   await requireConditions(store, `${clusterId}/probe-restore`, randomUuid(env.random))
   try {
-    await compareAndSwap(store, ownerKey(clusterId), encodeOwner(owner), etag)
+    await compareAndSwap(store, key, encodeOwner(owner), etag)
   } catch (error) {
     if (!isConflict(error)) throw error
     await requireOwner(store, clusterId, owner)
@@ -95,7 +99,7 @@ export async function replaceManifests(
     const previous = found?.etag === undefined ? undefined : { manifest, etag: found.etag }
     // Keeps the new cluster from deleting as orphans what the new manifest does not list.
     if (found?.setAside !== undefined) {
-      await store.write(`${strayManifestPrefix(found)}${found.lastEpoch}`, found.setAside)
+      await setAside(store, `${strayManifestPrefix(found)}${found.lastEpoch}`, found.setAside)
     }
     try {
       await writeManifest(store, { ...manifest, metadataOffset, topic: described(topic) }, previous)

@@ -286,8 +286,15 @@ describe('deletion across both tiers', () => {
     const own = cluster.objects()
     const keyOf = (epoch: number, offset = 6) =>
       `cluster/${cluster.place.topicId}/0/${'0'.repeat(19)}${offset}-${epoch}-${'f'.repeat(16)}.log`
-    const kept = [keyOf(99), keyOf(0, 9), `cluster/${cluster.place.topicId}/0/notes.txt`]
-    for (const key of [keyOf(0), ...kept]) cluster.bucket.set(key, Buffer.from('x'))
+    const kept = [
+      keyOf(99),
+      keyOf(0, 9),
+      keyOf(0, 3),
+      `cluster/${cluster.place.topicId}/0/notes.txt`,
+    ]
+    const { body } = cluster.bucket.get(cluster.objects('.log')[2])!
+    for (const key of [keyOf(0), ...kept]) cluster.bucket.set(key, body)
+    cluster.bucket.set(keyOf(0, 3), Buffer.alloc(100, 'foreign'))
     await cluster.restart(1)
     await cluster.pass(12 * INTERVAL_MS)
     expect(cluster.objects()).toEqual([...own, ...kept].sort())
