@@ -67,11 +67,6 @@ export async function isUploaded(store: ObjectStore, { objects }: Plan): Promise
   return !found.includes(undefined)
 }
 
-export async function wouldOverwrite(store: ObjectStore, key: string, body: Buffer) {
-  const old = await store.readRange(key, 0, body.length + 1)
-  return old !== undefined && !old.equals(body)
-}
-
 function fromVersion1(json: Json): Json {
   if (!isObject(json)) return null
   const { key = null, ...range } = json

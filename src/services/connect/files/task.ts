@@ -26,7 +26,7 @@ import {
 } from './partition-files.ts'
 import { partitionerOf } from './partitioner.ts'
 import { joined, objectsOf } from './paths.ts'
-import { isUploaded, type Plan, plansIn, stateOf, wouldOverwrite } from './plan.ts'
+import { isUploaded, type Plan, plansIn, stateOf } from './plan.ts'
 import type { RecordFile } from './record-file.ts'
 import { Recovery } from './recovery.ts'
 import { MAX_OPEN_FILES, storeSettingsOf, TAGS_KEY } from './settings.ts'
@@ -195,15 +195,19 @@ class FileSink implements SinkTask {
     }
     await this.#shared.store()
     if (!areRecovered) {
-      for (const some of inChunks(objects, READS_AT_ONCE)) await this.#refuseClashes(some)
+      for (const some of inChunks(objects, READS_AT_ONCE)) await this.#missingAmong(some)
       const byPlace = [...groupBy(files, ({ place }) => place)]
       await this.#context.state.write(
         byPlace.map(([place, own]) => [place, stateOf(own.map(({ file }) => file.plan))]),
       )
     }
     for (const some of inChunks(objects, UPLOADS_AT_ONCE)) {
-      await Promise.all(some.map((object) => this.#upload(object)))
+      // A name may have been taken since it was planned.
+      const missing = await this.#missingAmong(some, areRecovered)
+      await Promise.all(missing.map((object) => this.#upload(object)))
     }
+    this.#written.files += objects.length
+    for (const { body } of objects) this.#written.bytes += body.length
     for (const { file } of files) this.#written.records += file.count
   }
 
@@ -221,23 +225,29 @@ class FileSink implements SinkTask {
       await this.#store.upload(key, source)
       this.#untagged = [`the store takes files only without s3.object.tagging: ${error.message}`]
     }
-    this.#written.files++
-    this.#written.bytes += body.length
   }
 
-  async #refuseClashes(objects: readonly EncodedObject[]): Promise<void> {
-    const { state } = this.#context
-    const clashes = await Promise.all(
-      objects.map(({ key, body }) => wouldOverwrite(this.#store, key, body)),
+  /** Returns the objects that the store lacks. Rejects if it has one with other content. */
+  async #missingAmong(objects: readonly EncodedObject[], areRecovered = false) {
+    const { state, logger } = this.#context
+    const found = await Promise.all(
+      objects.map(({ key, body }) => this.#store.readRange(key, 0, body.length + 1)),
     )
-    const clash = objects[clashes.indexOf(true)]
-    if (clash !== undefined) {
+    for (const { place, key } of objects.filter(
+      ({ body }, at) => found[at]?.equals(body) === false,
+    )) {
+      if (areRecovered) {
+        // The earlier run may have uploaded it, with records that compaction has removed since.
+        logger.warn({ key }, 'a planned file exists with other content, and stays as it is')
+        continue
+      }
       // The file may be that of a worker that has replaced this one. Then this write is refused.
-      await state.write([[clash.place, state.read(clash.place) ?? null]])
+      await state.write([[place, state.read(place) ?? null]])
       throw new ConnectError(
-        `${this.#store.url} has another ${clash.key} already: from before the offsets were reset, from an earlier topic of this name, or from another connector. Nothing was overwritten. Move or delete the old files and restart the task, or choose another topics.dir.`,
+        `${this.#store.url} has another ${key} already: from before the offsets were reset, from an earlier topic of this name, or from another connector or program. Nothing was overwritten. Move or delete the old files and restart the task, or choose another topics.dir.`,
       )
     }
+    return objects.filter((_, at) => found[at] === undefined)
   }
 
   #all(): PartitionFiles[] {
