@@ -95,6 +95,8 @@ export interface Disk {
 export interface DirectoryEntry {
   readonly name: string
   readonly isDirectory: boolean
+  /** True for a symbolic link. The other fields describe its target. */
+  readonly isLink?: boolean
   /** Current size; 0 for directories and removed files. */
   readonly sizeBytes: number
   /** Time of the last modification, if the disk records it. */

@@ -96,6 +96,12 @@ export class Checkpoints {
     return offsets && { offsets, generation: file.generation }
   }
 
+  /** Reports whether the folder had a log when a checkpoint was written. */
+  lists(folder: string): boolean {
+    const { recoveryPoints, logStarts, highWatermarks, summaries } = this
+    return [recoveryPoints, logStarts, highWatermarks, summaries].some((each) => each.has(folder))
+  }
+
   /** Returns where the records of a folder ended at least, or 0 if that is unknown. */
   knownEndOf(folder: string): number {
     if (!this.areSummariesCurrent || this.summaries.get(folder)?.topicId === undefined) return 0

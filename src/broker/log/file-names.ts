@@ -59,7 +59,7 @@ export function folderName(topic: string, partition: number): string {
 
 /** Undefined for other folders, including those of deleted or stray partitions. */
 export function partitionOfFolder(name: string): PartitionName | undefined {
-  const match = /^([a-zA-Z0-9._-]+)-(\d{1,10})$/.exec(name)
+  const match = /^([a-zA-Z0-9._-]+)-(0|[1-9]\d{0,9})$/.exec(name)
   if (match === null) return undefined
   const [, topic, digits] = match
   if (topic === undefined || digits === undefined) return undefined
@@ -88,7 +88,7 @@ export function deletedFolderName(folder: string, unique: string): string {
 }
 
 export function isDeletedFolder(name: string): boolean {
-  return /\.[0-9a-f]+-delete$/.test(name)
+  return /-\d+\.[0-9a-f]{32}-delete$/.test(name)
 }
 
 /** Folder of a partition that is unknown to the cluster. It is kept for the operator. */
@@ -106,5 +106,5 @@ export function futureFolderName(folder: string, unique: string): string {
  * that of a copy.
  */
 export function folderOfFuture(name: string): string | undefined {
-  return /^(.+)\.[0-9a-f]+-future$/.exec(name)?.[1]
+  return /^(.+-\d+)\.[0-9a-f]{32}-future$/.exec(name)?.[1]
 }

@@ -5,6 +5,7 @@ import { isRunName } from './keys/run-names.ts'
 import { LeaderEpochs } from './leader-epochs.ts'
 import { logStartOf, startMarkersIn } from './log-start.ts'
 import { epochsChecksum } from './log-summary.ts'
+import { isLogFile } from './own-files.ts'
 import type { RecoveryOptions } from './recovery-options.ts'
 import { parseRemotePart, REMOTE_PART, type RemotePart } from './remote-part.ts'
 import { Segment } from './segment.ts'
@@ -70,9 +71,8 @@ export async function readFolder(options: RecoveryOptions): Promise<FolderConten
     if (aborted !== undefined && !bases.has(aborted)) orphans.push(entry)
     const indexed = offsetOfName(name, '.index') ?? offsetOfName(name, '.timeindex')
     const isLeftOver = name.endsWith(DELETED_SUFFIX) || name.endsWith('.tmp')
-    if (isLeftOver || (indexed !== undefined && !bases.has(indexed))) {
-      await disk.remove(`${directory}/${name}`)
-    }
+    const isUnused = isLeftOver || (indexed !== undefined && !bases.has(indexed))
+    if (isUnused && isLogFile(entry)) await disk.remove(`${directory}/${name}`)
   }
   return {
     logStartOffset,

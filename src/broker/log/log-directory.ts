@@ -9,10 +9,11 @@ import { deletedFolderName, folderName, isDeletedFolder, strayFolderName } from 
 import { FolderRemover } from './folder-remover.ts'
 import type { FlushPolicy, Log } from './log.ts'
 import type { LogContext, LogEnv } from './log-context.ts'
+import { LogFolders } from './log-folders.ts'
 import type { CheckpointedLog, LogHome } from './log-home.ts'
 import { lostFolders, topicIdOf } from './lost-folders.ts'
 import { makeLogDirectory } from './make-directory.ts'
-import { claimDirectory } from './meta-properties.ts'
+import { claimDirectory, ignoresCase } from './meta-properties.ts'
 import { OWN_CHECKPOINT, OwnCheckpoints } from './own-checkpoints.ts'
 import { PARTITION_METADATA, parsePartitionMetadata } from './partition-metadata.ts'
 import type { LogHints } from './recovery-options.ts'
@@ -55,7 +56,9 @@ export class LogDirectory implements LogHome {
   readonly path: string
   /** Empty if the directory could not be read at the start. */
   directoryId = ''
+  ignoresCase = false
   readonly logs = new Map<string, Log>()
+  readonly folders: LogFolders
   /** Undefined until `startWal`. */
   wal: WriteAheadLog | undefined
   offline: DiskError | undefined = undefined
@@ -99,6 +102,7 @@ export class LogDirectory implements LogHome {
   constructor(env: LogEnv, path: string, onFailure: (directory: LogDirectory) => void) {
     this.#env = env
     this.path = path
+    this.folders = new LogFolders(env, path)
     this.#onFailure = onFailure
     const isOffline = () => this.offline !== undefined
     this.#writer = new CheckpointWriter(env.clock, this.logs, () => this.#checkpoints, isOffline)
@@ -127,6 +131,7 @@ export class LogDirectory implements LogHome {
   /** Rejects with `ForeignDirectory` if the directory belongs to another cluster or node. */
   async claim(clusterId: string, nodeId: number): Promise<void> {
     this.directoryId = await claimDirectory(this.#env, this.path, clusterId, nodeId)
+    this.ignoresCase = ignoresCase(this.#disk, this.path)
   }
 
   /**
@@ -163,6 +168,11 @@ export class LogDirectory implements LogHome {
     return folders
   }
 
+  /** Returns those of the folders with a partition's name that are partitions. */
+  partitionsAmong(folders: readonly string[]): string[] {
+    return this.folders.partitionsAmong(folders, this.#checkpoints)
+  }
+
   /** Creates a lost folder anew. Recovery then finds that it lacks the checkpointed offsets. */
   recreate(folder: string): void {
     this.#disk.makeDirectory(`${this.path}/${folder}`)
@@ -179,9 +189,10 @@ export class LogDirectory implements LogHome {
     const target = strayFolderName(folder, this.#env.random.bytes(16).toString('hex'))
     const fields = { path: `${this.path}/${target}`, topicId: stored, expectedTopicId: topicId }
     this.#env.logger.error(fields, 'a folder with the id of another topic was set aside')
-    this.#disk.rename(path, fields.path)
+    this.folders.renameAway(folder, target)
     this.recreate(folder)
     await this.#disk.syncDirectory(this.path)
+    await this.folders.returnOtherFiles([target])
     return topicId
   }
 
@@ -478,10 +489,11 @@ export class LogDirectory implements LogHome {
     if (this.#disk.isSlow?.()) await this.#disk.whenWritable?.(this.path)
     if (this.offline !== undefined) return
     try {
-      this.#disk.rename(log.directory, `${this.path}/${target}`)
+      this.folders.renameAway(folder, target)
       onRenamed?.()
       this.#notingRemovals ??= this.#noteRemovals()
       await this.#notingRemovals
+      if (!this.#isClosed) await this.folders.returnOtherFiles([target])
     } catch (error) {
       this.#tolerate(error, 'checkpoints not written')
     }
@@ -533,7 +545,7 @@ export class LogDirectory implements LogHome {
 
   async #removeFolder(name: string, onRemoved?: () => Promise<void>): Promise<void> {
     try {
-      await this.#disk.remove(`${this.path}/${name}`)
+      await this.folders.remove(name)
       await onRemoved?.()
     } catch (error) {
       this.#tolerate(error, 'a deleted partition could not be removed')
@@ -566,6 +578,7 @@ export class LogDirectory implements LogHome {
     }
     try {
       await this.#writer.write()
+      await this.folders.returnOtherFiles()
       if (!logs.every(([, log]) => log.isClean)) return
       await this.wal?.remove()
       if (brokerEpoch === undefined) return

@@ -58,13 +58,15 @@ export class LogLoader {
       const flushPolicy = config.get('ottla.flush.policy')
       const walBytes = config.get('ottla.log.wal.max.bytes')
       directory.startWal(context, walBytes)
+      const named: string[] = []
       for (const folder of await directory.readState(flushPolicy)) {
         if (this.#options.foreignFolders?.includes(folder)) continue
-        if (partitionOfFolder(folder) !== undefined) found.push({ directory, folder })
+        if (partitionOfFolder(folder) !== undefined) named.push(folder)
         else if (folderOfFuture(folder) !== undefined) {
           begunCopies.push({ directory, futureFolder: folder })
         }
       }
+      for (const folder of directory.partitionsAmong(named)) found.push({ directory, folder })
     })
     await forEachUsable(this.#directories, async (directory) => {
       for (const folder of directory.lostFolders) {

@@ -1,4 +1,3 @@
-import { ErrorCode, KafkaError } from '#protocol'
 import { assert } from '../../base/assert.ts'
 import { inChunks } from '../../base/in-chunks.ts'
 import { DiskError } from '../../env/env.ts'
@@ -26,7 +25,6 @@ import { NO_HINTS } from './recovery.ts'
 const MAX_RETENTION_MS = 10_000
 /** So many logs are trimmed at a time, and share the writing of their directory's checkpoint. */
 const RETENTION_LOGS = 64
-const DIFFERS_IN_CASE = 'the name differs only in case from a topic with the same folder'
 
 /** All partitions in the log directories of this broker. */
 export class LogManager {
@@ -226,12 +224,8 @@ export class LogManager {
     try {
       await directory.forgetEarlier(topic, partition, topicId)
       await this.#context.pace.whenWritable(directory.path)
-      const { env } = this.#options
       const path = `${directory.path}/${folder}`
-      const isNew = env.disk.makeDirectory(path)
-      // The file systems of Windows and macOS take `Orders-0` and `orders-0` for the same name.
-      const isOther = !isNew && !env.disk.list(directory.path).some(({ name }) => name === folder)
-      if (isOther) throw new KafkaError(ErrorCode.KAFKA_STORAGE_ERROR, DIFFERS_IN_CASE)
+      const isNew = directory.folders.make(folder)
       const place = { context: this.#context, home: directory, hints: NO_HINTS, directory: path }
       const log = await Log.open({ ...place, topic, partition, topicId, ...owner }, isNew)
       directory.add(log)

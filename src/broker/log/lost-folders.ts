@@ -6,7 +6,7 @@ import { shortened } from './file-names.ts'
  * nor were renamed to be deleted or set aside.
  */
 export function lostFolders(checkpoints: Checkpoints, names: readonly string[]): string[] {
-  const found = new Set(names.map((name) => name.replace(/\.[0-9a-f]+-(delete|stray)$/, '')))
+  const found = new Set(names.map((name) => name.replace(/\.[0-9a-f]{32}-(delete|stray)$/, '')))
   return [...checkpoints.summaries.keys()].filter(
     (folder) =>
       !found.has(folder) && !found.has(shortened(folder)) && checkpoints.knownEndOf(folder) > 0,

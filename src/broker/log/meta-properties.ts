@@ -1,9 +1,12 @@
 import { randomUuid } from '#protocol'
 import { CLUSTER_METADATA_FOLDER } from '../../config/internal-topics.ts'
 import type { Disk } from '../../env/env.ts'
-import { formatProperties, parseProperties } from './checkpoint-files.ts'
+import { formatProperties, parseOffsets, parseProperties } from './checkpoint-files.ts'
+import { CHECKPOINTS } from './checkpoints.ts'
+import { folderOfFuture, isDeletedFolder, partitionOfFolder } from './file-names.ts'
 import type { LogEnv } from './log-context.ts'
 import { OWN_CHECKPOINT } from './own-checkpoints.ts'
+import { holdsLog, isDirectoryFile, isLogFile, mayBeTorn } from './own-files.ts'
 
 const META_PROPERTIES = 'meta.properties'
 const VERSION = '1'
@@ -17,8 +20,8 @@ export interface MetaProperties {
 }
 
 /**
- * Thrown when a directory belongs to another cluster or node, or its `meta.properties` cannot be
- * read.
+ * Thrown when a directory belongs to another cluster or node, its `meta.properties` cannot be read,
+ * or it has files of others that a broker would change.
  */
 export class ForeignDirectory extends Error {
   override readonly name = 'ForeignDirectory'
@@ -45,7 +48,7 @@ export function readMetaProperties(disk: Disk, directory: string): MetaPropertie
     const ofOttla = `${directory}/${CLUSTER_METADATA_FOLDER}/${OWN_CHECKPOINT}`
     if (disk.readWhole(ofOttla) !== undefined) return undefined
     const reason =
-      'has a meta.properties that Ottla cannot read. If it is damaged, delete it. If it is from an Apache Kafka before 3.7, use ottla import'
+      'has a meta.properties that Ottla cannot read. If another program wrote it, choose another --data-dir. If it is damaged, delete it. If it is from an Apache Kafka before 3.7, use ottla import'
     throw new ForeignDirectory(directory, reason)
   }
   return { clusterId, nodeId: Number(nodeId), directoryId }
@@ -54,6 +57,41 @@ export function readMetaProperties(disk: Disk, directory: string): MetaPropertie
 export function clusterIdOf(properties: ReadonlyMap<string, string>): string | undefined {
   // Java escapes the = of an id in base64.
   return properties.get('cluster.id')?.replaceAll('\\', '')
+}
+
+/**
+ * Returns what a broker would take for its own in a directory that none has used: a file with the
+ * name of one of its files, and with `logsToo` a log from elsewhere. A broker writes
+ * `meta.properties` first, and its checkpoints or its metadata log show that it has lost that file.
+ */
+export function foreignEntryIn(disk: Disk, path: string, logsToo = true): string | undefined {
+  const read = (name: string) => disk.readWhole(`${path}/${name}`)
+  const entries = disk.list(path)
+  const wasUsed =
+    entries.some(({ name }) => name === META_PROPERTIES) ||
+    CHECKPOINTS.some((name) => parseOffsets(read(name)) !== undefined) ||
+    disk.list(`${path}/${CLUSTER_METADATA_FOLDER}`).some(isLogFile)
+  if (wasUsed) return undefined
+  return entries.find(({ name, isDirectory }) => {
+    if (name === `${META_PROPERTIES}.tmp`) return !mayBeTorn(read(name), `version=${VERSION}\n`)
+    if (isDirectoryFile(name)) return true
+    const isNamed = partitionOfFolder(name) ?? folderOfFuture(name) ?? isDeletedFolder(name)
+    return logsToo && isDirectory && isNamed && holdsLog(disk, `${path}/${name}`)
+  })?.name
+}
+
+/** Throws `ForeignDirectory` if a broker that claims the directory would change files of others. */
+export function requireClaimable(disk: Disk, path: string): void {
+  const name = foreignEntryIn(disk, path)
+  if (name === undefined) return
+  const reason = `is no data directory, and a broker would change its ${name}. Choose another --data-dir or log.dirs`
+  throw new ForeignDirectory(path, reason)
+}
+
+/** Reports whether the file system of a claimed directory ignores case, as on macOS and Windows. */
+export function ignoresCase(disk: Disk, directory: string): boolean {
+  const upper = disk.readWhole(`${directory}/${META_PROPERTIES.toUpperCase()}`)
+  return (upper && disk.readWhole(`${directory}/${META_PROPERTIES}`)?.equals(upper)) ?? false
 }
 
 export async function writeMetaProperties(
@@ -82,6 +120,7 @@ export async function claimDirectory(
 ): Promise<string> {
   const meta = readMetaProperties(disk, path)
   if (meta === undefined) {
+    requireClaimable(disk, path)
     const directoryId = randomUuid(random)
     await writeMetaProperties(disk, path, { clusterId, nodeId, directoryId })
     return directoryId

@@ -1,5 +1,6 @@
 import type { LogEnv } from './log-context.ts'
 import { formatOwnCheckpoint, OWN_CHECKPOINT } from './own-checkpoints.ts'
+import { isLogFile } from './own-files.ts'
 
 /**
  * Replaces a standalone log that is not open with an empty one that starts at `offset`. After a
@@ -13,10 +14,9 @@ export async function resetLog(
 ): Promise<void> {
   const checkpoint = formatOwnCheckpoint({ logStartOffset: offset, recoveryPoint: offset })
   await disk.replaceWhole(`${directory}/${OWN_CHECKPOINT}`, checkpoint)
-  const ofLog =
-    /^\d{20}\.(log|index|timeindex|txnindex|snapshot|start)|^leader-epoch-checkpoint$|damaged/
-  for (const { name } of disk.list(directory)) {
-    if (ofLog.test(name) && !name.endsWith('.checkpoint')) await disk.remove(`${directory}/${name}`)
+  const ofRecords = /^(\d{20}\.|(leader-epoch|damaged-offsets)-checkpoint)/
+  for (const { name } of disk.list(directory).filter(isLogFile)) {
+    if (ofRecords.test(name)) await disk.remove(`${directory}/${name}`)
   }
   await disk.syncDirectory(directory)
 }

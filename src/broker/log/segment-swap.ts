@@ -10,6 +10,7 @@ import {
   SWAP_SUFFIX,
 } from './file-names.ts'
 import type { LogFiles } from './log-files.ts'
+import { isLogFile } from './own-files.ts'
 import type { Segment } from './segment.ts'
 import type { SegmentList } from './segment-list.ts'
 
@@ -81,8 +82,9 @@ export async function finishSwaps(
   return disk.list(directory)
 }
 
-function isOfSwap({ name }: DirectoryEntry): boolean {
-  return name.endsWith(CLEANED_SUFFIX) || name.endsWith(SWAP_SUFFIX)
+function isOfSwap(entry: DirectoryEntry): boolean {
+  const { name } = entry
+  return (name.endsWith(CLEANED_SUFFIX) || name.endsWith(SWAP_SUFFIX)) && isLogFile(entry)
 }
 
 /** Returns the offsets of the cleaned segments that are about to replace others. */

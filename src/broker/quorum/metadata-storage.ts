@@ -9,6 +9,7 @@ import { strayFolderName } from '../log/file-names.ts'
 import { type AppendOrigin, Log, type LogSlice } from '../log/log.ts'
 import { type LogEnv, makeContext } from '../log/log-context.ts'
 import { OwnCheckpoints } from '../log/own-checkpoints.ts'
+import { isLogFile } from '../log/own-files.ts'
 import { resetLog } from '../log/reset-log.ts'
 import { LOG_ORIGIN, LogOrigin } from './log-origin.ts'
 import { LogShape, type SnapshotId } from './log-shape.ts'
@@ -126,7 +127,7 @@ export class MetadataStorage {
     const unique = Buffer.from(ownDirectoryId, 'base64url').toString('hex')
     const folder = join(directory, strayFolderName(CLUSTER_METADATA_FOLDER, unique))
     env.disk.makeDirectory(folder)
-    for (const { name } of env.disk.list(this.#path)) {
+    for (const { name } of env.disk.list(this.#path).filter(isLogFile)) {
       if (name === QUORUM_STATE || name === LOG_ORIGIN) continue
       env.disk.rename(join(this.#path, name), join(folder, name))
     }

@@ -10,6 +10,8 @@ import {
 import { type Repair, repairPartition } from '../../broker/log/inspection/repair.ts'
 import { hasWalName, WalReport } from '../../broker/log/inspection/wal-report.ts'
 import { restoreFromWal } from '../../broker/log/inspection/wal-restore.ts'
+import { foreignEntryIn } from '../../broker/log/meta-properties.ts'
+import { isPartition } from '../../broker/log/own-files.ts'
 import { REMOTE_PART } from '../../broker/log/remote-part.ts'
 import type { Disk } from '../../env/env.ts'
 import type { Style } from '../style.ts'
@@ -177,6 +179,20 @@ async function verify(
 
 const KIND_TEXTS = { lost: 'LOST   ', rebuildable: 'damaged', note: 'note   ' } as const
 
+/** Throws `UsageError` if a repair would change files that only have the names of a broker's. */
+function requireOwn(disk: Disk, directory: string, targets: readonly Target[]): void {
+  const checkpoints = new Checkpoints(disk, directory)
+  const folders = targets.flatMap((target) => target.folders)
+  const other = folders.find((folder) => !isPartition(disk, folder, checkpoints))
+  if (other !== undefined) {
+    throw new UsageError(`${other} has no topic id and no batch; name the folder of a partition`)
+  }
+  const name = foreignEntryIn(disk, directory, false)
+  if (name !== undefined) {
+    throw new UsageError(`a repair would change ${directory}/${name}; move the partition elsewhere`)
+  }
+}
+
 /** Locks the directories first, since a running broker would write to the same files. */
 async function repair(
   paths: readonly string[],
@@ -189,6 +205,7 @@ async function repair(
   if (copy !== undefined)
     throw new UsageError(`${copy.path} is not replayed by a start, so there is nothing to repair`)
   const directories = byDirectory(targets)
+  for (const [directory, inside] of directories) requireOwn(disk, directory, inside)
   const options = { disk, giveUpDamaged, indexIntervalBytes: INDEX_INTERVAL_BYTES }
   const locks = []
   const repairs: Repair[] = []

@@ -21,7 +21,7 @@ import { diskError, isSystemError } from './disk-file.ts'
  * file, and the socket a named pipe. Where sockets cannot be created, the entry is an empty file,
  * and pid, process start and boot must match a running process.
  */
-const PREFIX = '.lock.'
+const ENTRY = /^\.lock\.[0-9a-z]{9}(\.[0-9a-z]+){4}\.[0-9a-f]{8}$/
 
 /**
  * Number of checks after which a later entry counts as the holder, and not as another process that
@@ -115,7 +115,7 @@ class LockEntry implements DirectoryLock {
   async livingOthers(): Promise<string[]> {
     const living: string[] = []
     for (const name of fs.readdirSync(this.#directory).sort()) {
-      if (!name.startsWith(PREFIX) || name === this.name) continue
+      if (!ENTRY.test(name) || name === this.name) continue
       if (await this.#isAlive(name)) living.push(name)
       else fs.rmSync(path.join(this.#directory, name), { force: true })
     }

@@ -184,11 +184,12 @@ function bootId(): string {
 function entryOf(directory: string, found: fs.Dirent): DirectoryEntry {
   const { name } = found
   const file = `${directory}/${name}`
-  const isFolder = found.isSymbolicLink() ? isDirectory(file) : found.isDirectory()
+  const isFolder = found.isSymbolicLink() ? linksToDirectory(file) : found.isDirectory()
   const stats = () => (isFolder ? undefined : fs.statSync(file, { throwIfNoEntry: false }))
   return {
     name,
     isDirectory: isFolder,
+    isLink: found.isSymbolicLink(),
     get sizeBytes() {
       return stats()?.size ?? 0
     },
@@ -246,6 +247,11 @@ function mkdirFailure(directory: string): unknown {
   } catch (error) {
     return error
   }
+}
+
+/** A link of the user's may lead in a circle, or to a place that this process may not enter. */
+function linksToDirectory(link: string): boolean {
+  return fs.existsSync(link) && isDirectory(link)
 }
 
 function isDirectory(name: string): boolean {

@@ -92,7 +92,6 @@ describe('the lock of a directory', () => {
       `.lock.000000001.${own}.1.deadbeef.${namespace}.00000000`,
       `.lock.000000002.${own}.1.${boot}.${namespace}.00000000`,
       `.lock.000000003.1.1.${boot}.zzzz.00000000`,
-      '.lock.garbage',
     ]) {
       fs.writeFileSync(path.join(directory, name), '')
     }

@@ -3,6 +3,7 @@ import type { Disk } from '../../../env/env.ts'
 import { Checkpoints } from '../checkpoints.ts'
 import { offsetOfName, partitionOfFolder } from '../file-names.ts'
 import { lostFolders } from '../lost-folders.ts'
+import { isPartition } from '../own-files.ts'
 
 /**
  * Returns the partition folders at a path: the path itself, the folders in it, or the folder of the
@@ -21,12 +22,18 @@ export function partitionFoldersAt(disk: Disk, path: string): string[] {
 /** Includes those that the checkpoints show to be lost. */
 function partitionFoldersIn(disk: Disk, path: string): string[] {
   const names = disk.list(path).flatMap(({ name, isDirectory }) => (isDirectory ? name : []))
-  const lost = lostFolders(new Checkpoints(disk, path), names)
-  return [...names, ...lost].filter((name) => partitionOfFolder(name) !== undefined).sort()
+  const checkpoints = new Checkpoints(disk, path)
+  return [...names, ...lostFolders(checkpoints, names)]
+    .filter((name) => partitionOfFolder(name) !== undefined)
+    .filter((name) => isPartition(disk, `${path}/${name}`, checkpoints))
+    .sort()
 }
 
 function holdsPartition(disk: Disk, path: string): boolean {
-  return disk
-    .list(path)
-    .some(({ name }) => name === 'partition.metadata' || offsetOfName(name, '.log') !== undefined)
+  const names = disk.list(path).map(({ name }) => name)
+  // A log directory may have a file of the user's with such a name.
+  if (names.includes('meta.properties')) return false
+  return names.some(
+    (name) => name === 'partition.metadata' || offsetOfName(name, '.log') !== undefined,
+  )
 }

@@ -164,7 +164,10 @@ class PartitionRepair {
    * them.
    */
   async #setAside(file: string, { position, sizeBytes, ...offsets }: DamagedBytes): Promise<void> {
-    const name = `${file}.damaged-${position}`
+    // An earlier repair may have saved other bytes from this position.
+    const names = new Set(this.#options.disk.list(this.#report.path).map(({ name }) => name))
+    let name = `${file}.damaged-${position}`
+    for (let number = 2; names.has(name); number++) name = `${file}.damaged-${position}.${number}`
     const part = { path: this.#path(file), position, sizeBytes }
     await copyParts(this.#options.disk, [part], this.#path(name))
     const { fromOffset, toOffset } = offsets

@@ -6,6 +6,7 @@ import { parseOffsets } from '../checkpoint-files.ts'
 import { RECOVERY_POINTS } from '../checkpoints.ts'
 import { partitionOfFolder } from '../file-names.ts'
 import { CLEAN_SHUTDOWN } from '../log-directory.ts'
+import { holdsLog } from '../own-files.ts'
 import { PARTITION_METADATA, parsePartitionMetadata } from '../partition-metadata.ts'
 import { hasSyncFailure } from '../sync-failure-marker.ts'
 import { batchesOf, WAL_FILES, walKey } from '../wal/format.ts'
@@ -123,7 +124,7 @@ export function foldersByKey(disk: Disk, directory: string): Map<string, string>
   const folders = new Map<string, string>()
   for (const { name, isDirectory } of disk.list(directory)) {
     const partition = isDirectory ? partitionOfFolder(name)?.partition : undefined
-    if (partition === undefined) continue
+    if (partition === undefined || !holdsLog(disk, `${directory}/${name}`)) continue
     const metadata = disk.readWhole(`${directory}/${name}/${PARTITION_METADATA}`)
     const topicId = parsePartitionMetadata(metadata)
     if (topicId !== undefined) folders.set(walKey(topicId, partition), name)

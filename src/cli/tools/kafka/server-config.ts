@@ -3,6 +3,7 @@ import {
   ForeignDirectory,
   type MetaProperties,
   readMetaProperties,
+  requireClaimable,
 } from '../../../broker/log/meta-properties.ts'
 import { BrokerConfig } from '../../../config/broker-config.ts'
 import { ConfigError } from '../../../config/config-error.ts'
@@ -39,6 +40,7 @@ export function directoriesOf(config: BrokerConfig): string[] {
 /** Returns undefined for an unused directory. */
 export function metaOf(disk: Disk, directory: string): MetaProperties | undefined {
   try {
+    requireClaimable(disk, directory)
     return readMetaProperties(disk, directory)
   } catch (error) {
     if (!(error instanceof ForeignDirectory)) throw error

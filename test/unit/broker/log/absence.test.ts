@@ -186,7 +186,7 @@ describe('a folder', () => {
 
   it('that was being deleted in a crash is not lost', async () => {
     const { env, disk, open } = await filled()
-    disk.rename('/data/t-0', '/data/t-0.0a-delete')
+    disk.rename('/data/t-0', `/data/t-0.${'0a'.repeat(16)}-delete`)
     expect((await open()).log.logEndOffset).toBe(0)
     await until(() => disk.files().every((name) => !name.includes('-delete')))
     expect(env.lines).toEqual([])
