@@ -162,6 +162,7 @@ export function makeNode(
     partitions: replicas,
     remote: channel,
     presence,
+    ignoresCase: logs.directories.some(({ ignoresCase }) => ignoresCase),
     firstRecords: () => readFirstRecords(env.disk, directory),
   })
   const sessionMs = () => {

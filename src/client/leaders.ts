@@ -43,6 +43,9 @@ export class Leaders {
         const code = options.creating === true ? ErrorCode.LEADER_NOT_AVAILABLE : errorCode
         throw new BrokerError(code, `there is no topic ${topic}`)
       }
+      if (errorCode === ErrorCode.INVALID_TOPIC_EXCEPTION && options.creating === true) {
+        throw await refusalOfName(client, topic)
+      }
       if (errorCode !== ErrorCode.NONE) throw new BrokerError(errorCode)
       topicIds.set(topic, topicId)
       const indexes = partitions.map(({ partitionIndex }) => partitionIndex)
@@ -96,4 +99,14 @@ export async function connectToLeader(
     const isGone = error instanceof BrokerError && error.code === ErrorCode.BROKER_NOT_AVAILABLE
     throw isGone ? new BrokerError(ErrorCode.LEADER_NOT_AVAILABLE, error.message) : error
   }
+}
+
+/** Metadata gives no cause for INVALID_TOPIC_EXCEPTION, but a trial of CreateTopics does. */
+async function refusalOfName(client: KafkaClient, name: string): Promise<BrokerError> {
+  const code = ErrorCode.INVALID_TOPIC_EXCEPTION
+  const topics = [{ name, numPartitions: 1, replicationFactor: 1, assignments: [], configs: [] }]
+  const response = await client.send('CreateTopics', { topics, validateOnly: true })
+  const cause = response.topics.find(({ errorCode }) => errorCode === code)?.errorMessage
+  const error = new BrokerError(code)
+  return cause ? new BrokerError(code, `${error.message}: ${cause}`) : error
 }

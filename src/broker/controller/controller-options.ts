@@ -23,6 +23,8 @@ export interface ControllerOptions {
   readonly remote?: RemoteController | undefined
   /** Undefined in a cluster of one broker. */
   readonly presence?: BrokerPresence | undefined
+  /** See `TopicRules`. */
+  readonly ignoresCase?: boolean
   /** Additional records of a new cluster, as written by `kafka-storage format`. */
   readonly firstRecords?: () => readonly MetadataRecord[]
 }

@@ -19,6 +19,7 @@ import {
 } from '../metadata/metadata-image.ts'
 import { refuseTopicName } from '../metadata/topic-name.ts'
 import { invalidTopicConfig } from './alter-configs.ts'
+import { caseClashWith, topicInAnyCase } from './case-clash.ts'
 import {
   type ChargePartitions,
   type Decision,
@@ -47,6 +48,8 @@ export interface TopicRules {
   readonly config: BrokerConfig
   readonly random: Random
   readonly formerEpochs: Pick<FormerEpochs, 'firstEpoch'>
+  /** True if a disk of this node takes `Orders-0` and `orders-0` for the same folder. */
+  readonly ignoresCase?: boolean
 }
 
 export interface CreateTopicsOptions {
@@ -76,6 +79,7 @@ export function decideCreateTopics(
     const outcome = outcomeOf(() => {
       request.check(topic, options)
       checkName(image, request, topic.name)
+      if (rules.ignoresCase) request.checkCase(image, topic.name)
       const creation = create(image, rules, request, topic)
       options.charge?.(creation.created.partitionCount)
       return creation
@@ -178,6 +182,7 @@ class RequestedTopics {
   readonly placed = new Map<number, number>()
   readonly #repeated: ReadonlySet<string>
   readonly #collisionKeys = new Map<string, string>()
+  readonly #byLowerCase = new Map<string, string>()
   #changes = 0
 
   constructor(topics: readonly NewTopic[]) {
@@ -213,11 +218,17 @@ class RequestedTopics {
     this.#changes += partitionCount
   }
 
+  checkCase(image: MetadataImage, name: string): void {
+    const other = topicInAnyCase(image, name) ?? this.#byLowerCase.get(name.toLowerCase())
+    if (other !== undefined) throw caseClashWith(other)
+  }
+
   nameCollidingWith(name: string): string | undefined {
     return this.#collisionKeys.get(collisionKey(name))
   }
 
   taken(name: string): void {
+    this.#byLowerCase.set(name.toLowerCase(), name)
     if (mayCollide(name)) this.#collisionKeys.set(collisionKey(name), name)
   }
 }

@@ -1,5 +1,6 @@
 import { ErrorCode, KafkaError } from '#protocol'
 import { assert } from '../../base/assert.ts'
+import { keepNewest } from '../../base/keep-newest.ts'
 import type { BrokerConfig } from '../../config/broker-config.ts'
 import { isInternalTopic } from '../../config/internal-topics.ts'
 import { ownTopic, QUERY_STATE_PREFIX, SCHEMAS_LOST } from '../../config/own-topics.ts'
@@ -7,6 +8,7 @@ import { type Clock, type Logger, NetworkError } from '../../env/env.ts'
 import { within } from '../../env/pause.ts'
 import type { OwnTopic } from '../coordinator/internal-topics.ts'
 import type { MetadataStore } from '../metadata/metadata-store.ts'
+import { caseClashWith, topicInAnyCase } from './case-clash.ts'
 import type { ControllerOptions, RemoteController } from './controller-options.ts'
 import { decideCreatePartitions, type MorePartitions } from './create-partitions.ts'
 import {
@@ -45,6 +47,7 @@ interface OnDemandOptions {
 
 /** Maximum time to wait for the partitions of internal and automatically created topics. */
 const OWN_TOPIC_TIMEOUT_MS = 30_000
+const MAX_LOGGED_CLASHES = 1_000
 
 /** The topics of the cluster: creates, extends and deletes them, on request and on demand. */
 export class TopicRegistry {
@@ -60,9 +63,11 @@ export class TopicRegistry {
   readonly #remote: RemoteController | undefined
   /** Running attempts by topic name. They never reject with a `KafkaError`. */
   readonly #creatingOnDemand = new Map<string, Promise<void>>()
+  /** Topics that a warning of `clashesInCase` has named. Clients ask again and again. */
+  readonly #loggedClashes = new Set<string>()
 
   constructor(options: ControllerOptions, writer: MetadataWriter) {
-    const { config, random, store } = options
+    const { config, random, store, ignoresCase = false } = options
     this.#clock = options.clock
     this.#logger = options.logger
     this.#config = config
@@ -70,7 +75,7 @@ export class TopicRegistry {
     this.#writer = writer
     this.#partitions = options.partitions
     this.#remote = options.remote
-    this.rules = { config, random, formerEpochs: new FormerEpochs(store) }
+    this.rules = { config, random, ignoresCase, formerEpochs: new FormerEpochs(store) }
   }
 
   /**
@@ -161,6 +166,21 @@ export class TopicRegistry {
     const others = names.filter((name) => !isInternalTopic(name))
     attempts.push(this.#createOnDemand(others, options))
     await Promise.all(attempts)
+  }
+
+  /**
+   * Reports whether a missing topic cannot be created on demand, because its name differs only in
+   * case from another. A Metadata response has no room for the cause, so that is logged.
+   */
+  clashesInCase(name: string): boolean {
+    const other = this.rules.ignoresCase ? topicInAnyCase(this.#store.current, name) : undefined
+    if (other === undefined || other === name) return false
+    if (!this.#loggedClashes.has(other)) {
+      keepNewest(this.#loggedClashes.add(other), MAX_LOGGED_CLASHES)
+      const reason = caseClashWith(other).message
+      this.#logger.warn({ topic: name, reason }, 'topic not created on demand')
+    }
+    return true
   }
 
   /** The active controller, if it is not on this node. */

@@ -90,7 +90,11 @@ async function createThenRespond(
   await within(clock, CREATION_WAIT_MS, settled, () => undefined)
   const topics = describe(context, request, request.topics ?? []).map((topic) => {
     const { name = null } = topic
-    return name !== null && deleted.has(name) ? unknownTopic(name, ZERO_UUID) : topic
+    if (name === null) return topic
+    if (topic.errorCode === UNKNOWN && controller.topics.clashesInCase(name)) {
+      return { ...topic, errorCode: ErrorCode.INVALID_TOPIC_EXCEPTION }
+    }
+    return deleted.has(name) ? unknownTopic(name, ZERO_UUID) : topic
   })
   return reply(context, request, topics)
 }

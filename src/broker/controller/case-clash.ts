@@ -1,0 +1,19 @@
+import { ErrorCode, KafkaError } from '#protocol'
+import { getOrMake } from '../../base/get-or-make.ts'
+import type { MetadataImage } from '../metadata/metadata-image.ts'
+
+/** Built on demand, since only brokers whose file system ignores case need it. */
+const namesByLowerCase = new WeakMap<object, ReadonlyMap<string, string>>()
+
+/** Returns the topic whose name equals `name` if case is ignored. */
+export function topicInAnyCase({ topicsByName }: MetadataImage, name: string): string | undefined {
+  const index = () => new Map([...topicsByName.keys()].map((each) => [each.toLowerCase(), each]))
+  return getOrMake(namesByLowerCase, topicsByName, index).get(name.toLowerCase())
+}
+
+export function caseClashWith(other: string): KafkaError {
+  return new KafkaError(
+    ErrorCode.INVALID_TOPIC_EXCEPTION,
+    `the name differs only in case from that of the topic ${other}, and the broker's file system ignores case`,
+  )
+}
