@@ -1,9 +1,11 @@
 /** What `ottla import` and `ottla restore` share: a data directory that no broker has written. */
-import { dirname } from 'node:path'
+import { basename, dirname } from 'node:path'
 import type { MetadataRecord } from '#protocol'
 import { initialFeatureLevels, supportedFeatures } from '../broker/controller/features.ts'
+import { partitionOfFolder } from '../broker/log/file-names.ts'
 import type { LogEnv } from '../broker/log/log-context.ts'
 import { writeMetaProperties } from '../broker/log/meta-properties.ts'
+import { holdsLog, isDirectoryFile, isLogFile, removeLogFolder } from '../broker/log/own-files.ts'
 import { resetLog } from '../broker/log/reset-log.ts'
 import { LogOrigin } from '../broker/quorum/log-origin.ts'
 import type { SnapshotId } from '../broker/quorum/log-shape.ts'
@@ -14,7 +16,8 @@ import {
 } from '../broker/quorum/quorum-state.ts'
 import { SnapshotFiles } from '../broker/quorum/snapshot-files.ts'
 import { CLUSTER_METADATA_FOLDER } from '../config/internal-topics.ts'
-import type { Disk, Random } from '../env/env.ts'
+import { RESTORED_SETTINGS } from '../config/restored-settings.ts'
+import type { DirectoryEntry, Disk, Random } from '../env/env.ts'
 
 export interface NewNode {
   readonly nodeId: number
@@ -33,22 +36,48 @@ export interface NewMetadata extends SnapshotId {
 /** The root of an ext4 volume has the first one, and the second one is the lock. */
 const NO_CONTENT = /^(lost\+found|\.lock\..*)$/
 
-function contentOf(disk: Disk, to: string): readonly string[] {
-  return disk.list(to).flatMap(({ name }) => (NO_CONTENT.test(name) ? [] : [name]))
+function contentOf(disk: Disk, to: string): readonly DirectoryEntry[] {
+  return disk.list(to).filter(({ name }) => !NO_CONTENT.test(name))
 }
 
-/** Whether the directory is missing, empty, or was being filled by a process that was killed. */
+/** Reports whether an import or a restore writes this entry, and all that is below it. */
+function isWritten(disk: Disk, parent: string, entry: DirectoryEntry): boolean {
+  const { name, isDirectory, isLink } = entry
+  if (isLink) return false
+  if (!isDirectory) {
+    const isOfPartition = partitionOfFolder(basename(parent)) !== undefined && isLogFile(entry)
+    return (
+      isOfPartition || isDirectoryFile(name) || name.replace(/\.tmp$/, '') === RESTORED_SETTINGS
+    )
+  }
+  const path = `${parent}/${name}`
+  // `node-1` has the form of a partition's name.
+  const isOfNode = name === 'data' && /^node-\d+$/.test(basename(parent))
+  const isNamed = isOfNode || partitionOfFolder(name) !== undefined
+  if (!isNamed) return false
+  const entries = disk.list(path)
+  const hasRecords = entries.some(({ name, sizeBytes }) => name.endsWith('.log') && sizeBytes > 0)
+  if (hasRecords && !holdsLog(disk, path)) return false
+  return entries.every((each) => isWritten(disk, path, each))
+}
+
+/**
+ * Whether the directory is missing, empty, or has only what a process has written that was killed
+ * while it filled it.
+ */
 export function isFree(disk: Disk, to: string): boolean {
-  if (isNotedUnfinished(disk, `${to}/${CLUSTER_METADATA_FOLDER}`)) return true
+  if (isNotedUnfinished(disk, `${to}/${CLUSTER_METADATA_FOLDER}`)) {
+    return contentOf(disk, to).every((entry) => isWritten(disk, to, entry))
+  }
   // Killed before the note was complete.
   const inFolder = disk.list(`${to}/${CLUSTER_METADATA_FOLDER}`)
   const isBegun = inFolder.every(({ name }) => name === 'quorum-state.tmp')
-  return contentOf(disk, to).every((name) => name === CLUSTER_METADATA_FOLDER && isBegun)
+  return contentOf(disk, to).every(({ name }) => name === CLUSTER_METADATA_FOLDER && isBegun)
 }
 
 /**
  * Locks the directory and runs `fill`. It is filled in place, since it may be the root of a volume.
- * Resolves to undefined unless it is free. If `fill` fails, the directory is empty again.
+ * Resolves to undefined unless it is free. If `fill` fails, what it has written is removed.
  */
 export async function fillDirectory<Result extends object>(
   disk: Disk,
@@ -73,14 +102,16 @@ export async function fillDirectory<Result extends object>(
 }
 
 async function emptyDirectory(disk: Disk, to: string): Promise<void> {
-  const names = contentOf(disk, to).filter((name) => name !== CLUSTER_METADATA_FOLDER)
+  const entries = contentOf(disk, to).filter(({ name }) => name !== CLUSTER_METADATA_FOLDER)
   // If this is interrupted too, the rest must still be known as unfinished.
-  for (const name of names) await disk.remove(`${to}/${name}`)
+  for (const entry of entries) {
+    if (isWritten(disk, to, entry)) await disk.remove(`${to}/${entry.name}`)
+  }
   const folder = `${to}/${CLUSTER_METADATA_FOLDER}`
-  for (const { name } of disk.list(folder)) {
+  for (const { name } of disk.list(folder).filter(isLogFile)) {
     if (name !== 'quorum-state') await disk.remove(`${folder}/${name}`)
   }
-  await disk.remove(folder)
+  await removeLogFolder(disk, folder)
 }
 
 /** From now until `finishDirectory`, no broker starts on it. */

@@ -60,7 +60,7 @@ export async function importCluster(options: ImportOptions): Promise<Imported> {
       leftOut: leftOut(metadata, nodeId),
     }
   })
-  if (imported === undefined) throw new ImportError(`${to} is not empty`)
+  if (imported === undefined) throw new ImportError(`${to} is not empty. Choose another --data-dir`)
   return imported
 }
 

@@ -5,6 +5,7 @@ import { CHECKPOINTS } from '../../broker/log/checkpoints.ts'
 import { offsetOfName, partitionOfFolder } from '../../broker/log/file-names.ts'
 import { CLEAN_SHUTDOWN } from '../../broker/log/log-directory.ts'
 import type { MetaProperties } from '../../broker/log/meta-properties.ts'
+import { isLogFile } from '../../broker/log/own-files.ts'
 import type { Disk } from '../../env/env.ts'
 import { finishDirectory, newOrigin } from '../new-directory.ts'
 import type { ChosenReplica } from './chosen-replicas.ts'
@@ -56,8 +57,12 @@ function* filesToCopy(
   for (const { folder, directory } of replicas) {
     const source = `${directory.path}/${folder}`
     disk.makeDirectory(`${to}/${folder}`)
-    const names = disk.list(source).map(({ name }) => name)
-    for (const name of filesOf(names, directory.wasClean)) {
+    const names = disk
+      .list(source)
+      .filter(isLogFile)
+      .map(({ name }) => name)
+    // The topic id comes before the segments: by it, a repeated import knows the folder as its own.
+    for (const name of filesOf(names, directory.wasClean).reverse()) {
       yield [`${source}/${name}`, `${to}/${folder}/${name}`]
     }
   }

@@ -1,6 +1,7 @@
 import { type MetadataRecord, randomUuid } from '#protocol'
 import { sideBySide } from '../../base/side-by-side.ts'
 import { fileName, folderName } from '../../broker/log/file-names.ts'
+import { removeLogFolder } from '../../broker/log/own-files.ts'
 import { formatPartitionMetadata, PARTITION_METADATA } from '../../broker/log/partition-metadata.ts'
 import { firstOffsetOf } from '../../broker/tiered/owner.ts'
 import { writeRestoredPartition } from '../../broker/tiered/restored-partition.ts'
@@ -50,7 +51,7 @@ export async function writeNodes(
   for (const node of nodes) await finishDirectory(env, node.path, node, metadata)
   if (!layout.isCluster) return
   // First this: once `ottla cluster` can run here, no restore may take it for its own remains.
-  await disk.remove(`${to}/${CLUSTER_METADATA_FOLDER}`)
+  await removeLogFolder(disk, `${to}/${CLUSTER_METADATA_FOLDER}`)
   const file: ClusterFile = { clusterId }
   await disk.replaceWhole(`${to}/${CLUSTER_FILE}`, Buffer.from(`${JSON.stringify(file)}\n`))
 }

@@ -118,5 +118,9 @@ it('Kafka gets no foreign folder, with which it would not start', async () => {
 it('an error is one line', async () => {
   mkdirSync(`${directory}/ottla/used`, { recursive: true })
   const { code, stdout, stderr } = await importData()
-  expect([code, stdout, stderr]).toEqual([1, '', `ottla: ${directory}/ottla is not empty\n`])
+  expect([code, stdout, stderr]).toEqual([
+    1,
+    '',
+    `ottla: ${directory}/ottla is not empty. Choose another --data-dir\n`,
+  ])
 })
