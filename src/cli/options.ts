@@ -78,7 +78,7 @@ export const serveOptions = {
   },
   'ready-file': {
     argument: 'FILE',
-    doc: 'write the listener addresses to FILE once clients can connect',
+    doc: 'write the listener addresses to FILE once clients can connect; other content is refused',
   },
   'ready-lines': {
     argument: 'NAME',

@@ -39,6 +39,18 @@ export function selfSigned(
   return { privateKey, certificate: forge.pki.certificateToPem(certificate) }
 }
 
+/** Reports whether the text is a certificate as `selfSigned` makes them, and nothing else. */
+export function isOfSelfSigned(text: string): boolean {
+  try {
+    const certificate = forge.pki.certificateFromPem(text)
+    const isAll = forge.pki.certificateToPem(certificate) === text
+    return isAll && /^01[0-9a-f]{30}$/.test(certificate.serialNumber)
+  } catch {
+    // node-forge throws plain errors for whatever it cannot parse.
+    return false
+  }
+}
+
 /** Returns a host name or an address as node-forge takes it. */
 export function alternativeName(name: string): { type: number; value?: string; ip?: string } {
   const isAddress = name.includes(':') || /^[\d.]+$/.test(name)

@@ -1,4 +1,4 @@
-import { existsSync, readFileSync, writeFileSync } from 'node:fs'
+import { existsSync, readFileSync, statSync, writeFileSync } from 'node:fs'
 import { hostname } from 'node:os'
 import { errorText } from '../../base/error-text.ts'
 import type { BrokerConfig } from '../../config/broker-config.ts'
@@ -83,7 +83,7 @@ export async function openEarly({
 }
 
 async function certificateFor(options: ServeOptions): Promise<OwnCertificate> {
-  const { selfSigned } = await import('../../security/self-signed.ts')
+  const { isOfSelfSigned, selfSigned } = await import('../../security/self-signed.ts')
   const reachable = options.host === undefined || /^(0\.0\.0\.0|::)?$/.test(options.host)
   const own = reachable ? [] : [options.host]
   const names = new Set(['localhost', hostname(), '127.0.0.1', '::1', ...own])
@@ -91,6 +91,10 @@ async function certificateFor(options: ServeOptions): Promise<OwnCertificate> {
   const { tlsCertificateFile } = options
   if (tlsCertificateFile === undefined) return made
   try {
+    const stats = statSync(tlsCertificateFile, { throwIfNoEntry: false })
+    if (stats?.isFile() && stats.size > 0 && !isOfSelfSigned(readText(tlsCertificateFile))) {
+      throw new Error('it has other content; choose another --tls-certificate')
+    }
     writeFileSync(tlsCertificateFile, made.certificate)
   } catch (error) {
     throw new UsageError(`cannot write ${tlsCertificateFile}: ${errorText(error)}`)

@@ -1,8 +1,13 @@
-import { renameSync, rmSync, writeFileSync } from 'node:fs'
+import { lstatSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { errorText } from '../../base/error-text.ts'
 import { UsageError } from '../usage-error.ts'
 
-/** Tells scripts that clients can connect, and where. Does nothing without a path. */
+const MAX_BYTES = 64 * 1024
+
+/**
+ * Tells scripts that clients can connect, and where. Does nothing without a path. A file that has
+ * anything but addresses is neither replaced nor removed.
+ */
 export class ReadyFile {
   readonly #path: string | undefined
 
@@ -10,17 +15,26 @@ export class ReadyFile {
     this.#path = path
   }
 
+  /** Removes the file of an earlier start. Throws `UsageError` if it is another file. */
+  clear(): void {
+    this.#act(requireReplaceable)
+    this.remove()
+  }
+
   /** Writes the file atomically, since a waiting script may read it as soon as it exists. */
   write(addresses: readonly string[]): void {
     this.#act((path) => {
       const temporary = `${path}.${process.pid}.tmp`
+      for (const each of [path, temporary]) requireReplaceable(each)
       writeFileSync(temporary, `${addresses.join('\n')}\n`)
       renameSync(temporary, path)
     })
   }
 
   remove(): void {
-    this.#act((path) => rmSync(path, { force: true }))
+    this.#act((path) => {
+      if (isReplaceable(path)) rmSync(path, { force: true })
+    })
   }
 
   #act(run: (path: string) => void): void {
@@ -31,4 +45,17 @@ export class ReadyFile {
       throw new UsageError(`cannot write ${this.#path}: ${errorText(error)}`)
     }
   }
+}
+
+/** An empty file counts too, since scripts get the path from `mktemp`. */
+function isReplaceable(path: string): boolean {
+  const stats = lstatSync(path, { throwIfNoEntry: false })
+  if (stats === undefined) return true
+  if (!stats.isFile() || stats.size > MAX_BYTES) return false
+  const parts = readFileSync(path, 'utf8').split(/[\n,]/)
+  return parts.every((part) => /^((\[[^\]\s]+\]|[\w.-]+):\d{1,5})?$/.test(part))
+}
+
+function requireReplaceable(path: string): void {
+  if (!isReplaceable(path)) throw new Error(`${path} is no ready file; choose another --ready-file`)
 }

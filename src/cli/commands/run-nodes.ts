@@ -19,7 +19,7 @@ export interface Nodes {
 /** Starts the nodes of `ottla run` in this process. Several get the settings of `ottla cluster`. */
 export async function startNodes(configuration: Configuration, count: number): Promise<Nodes> {
   const readyFile = new ReadyFile(configuration.options.readyFile)
-  readyFile.remove()
+  readyFile.clear()
   const configurations = count === 1 ? [configuration] : await ofCluster(configuration, count)
   const starts = configurations.map((each) => start(each))
   const all = (await Promise.allSettled(starts)).flatMap((each) =>

@@ -96,7 +96,7 @@ export async function start(
   await checkPorts(given, earlyPorts)
   // A node that joins a cluster may wait for it, and a crash leaves the file of the last start.
   const readyFile = new ReadyFile(options.readyFile)
-  readyFile.remove()
+  readyFile.clear()
   const admin = await adminPortFor(options, given)
   const ports = await ProbePorts.of(given, admin)
   const instruments = admin?.instruments

@@ -270,7 +270,7 @@ describe('serve', () => {
 
   it('writes its addresses to the ready file, and removes the file when it stops', async () => {
     const path = join(directory, 'ready')
-    writeFileSync(path, 'stale')
+    writeFileSync(path, '127.0.0.1:1\n')
     const broker = serve('--memory', '--ready-file', path)
     const { addresses } = await broker.ready()
     expect(readFileSync(path, 'utf8')).toBe(`${addresses.join('\n')}\n`)
@@ -309,7 +309,7 @@ describe('serve', () => {
 
   it('removes the ready file of a start that crashed before it waits for its cluster', async () => {
     const path = join(directory, 'ready')
-    writeFileSync(path, 'stale')
+    writeFileSync(path, '127.0.0.1:1\n')
     const broker = serve('--join', '127.0.0.1:1', '--ready-file', path)
     await expect.poll(() => existsSync(path)).toBe(false)
     broker.process.kill('SIGKILL')
