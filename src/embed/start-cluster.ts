@@ -6,6 +6,7 @@ import { BrokerConfig } from '../config/broker-config.ts'
 import { type ClusterPlan, clusterNodes, clusterSettings } from '../config/cluster-nodes.ts'
 import type { Setting } from '../config/config-error.ts'
 import { commandLineSetting } from '../config/settings.ts'
+import type { Logger } from '../env/env.ts'
 import { reservedPorts } from '../env/free-ports.ts'
 import { MemoryDisk } from '../env/memory/memory-disk.ts'
 import { NodeClock } from '../env/node/clock.ts'
@@ -13,6 +14,7 @@ import { NodeDisk } from '../env/node/disk.ts'
 import { NodeNetwork } from '../env/node/network.ts'
 import { NodeRandom } from '../env/node/random.ts'
 import { PauseAwareClock } from '../env/pause-aware-clock.ts'
+import { otherSizeIn } from '../launch/cluster-size.ts'
 import { serviceSettings, settingOfNode } from '../launch/service-settings.ts'
 import { COUNT, listOf, objectOf, TEXT } from './checked-options.ts'
 import { type ClientListener, clientListener } from './client-listener.ts'
@@ -54,6 +56,7 @@ export const startCluster: StartCluster = async (...given) => {
   if (count < 1) throw new RangeError('a cluster needs at least 1 node')
   const defaults = defaultsOf(options, count)
   const logger = loggerOf(options)
+  checkSize(options, count, logger)
   const services = servicesIn(options)
   const listener = await clientListener(options, host, SOURCE)
   const network = new NodeNetwork({ logger })
@@ -128,6 +131,21 @@ function defaultsOf(options: StartClusterOptions, count: number): Setting[] {
 function keptClusterId({ storage = 'memory' }: StartClusterOptions): string | undefined {
   if (storage === 'memory') return undefined
   return readMetaProperties(new NodeDisk(), directoryOf(storage.dir, 0))?.clusterId
+}
+
+/** Throws if too few nodes of the cluster in an existing directory would start. */
+function checkSize({ storage = 'memory' }: StartClusterOptions, count: number, logger: Logger) {
+  if (storage === 'memory') return
+  const other = otherSizeIn(
+    new NodeDisk(),
+    storage.dir,
+    (id) => directoryOf(storage.dir, id),
+    count,
+  )
+  if (other === undefined) return
+  const text = `${other.text}; use brokers: ${other.nodeCount}, or another storage.dir`
+  if (other.lacksQuorum) throw new RangeError(`${SOURCE}: ${text}`)
+  logger.warn({}, text)
 }
 
 function directoryOf(directory: string, nodeId: number): string {

@@ -78,6 +78,7 @@ async function show(
   cluster = await runCluster(options, world, clock, (nodeId, what) =>
     tell(`node ${nodeId} ${what}`),
   )
+  cluster.notices.forEach(tell)
   const { supervisor, bootstrapServers } = cluster
   const end = cluster.stop
   let requests = 0

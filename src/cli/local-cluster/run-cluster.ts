@@ -1,6 +1,7 @@
 import { join } from 'node:path'
 import { randomUuid } from '#protocol'
 import { hostPort } from '../../base/host-port.ts'
+import { mayBeTorn } from '../../broker/log/own-files.ts'
 import { BrokerConfig } from '../../config/broker-config.ts'
 import {
   type ClusterPlan,
@@ -23,6 +24,7 @@ import { freePorts, requireFreePorts } from '../../env/free-ports.ts'
 import type { Child, ChildOptions } from '../../env/node/child-process.ts'
 import { openHttpPort } from '../../http/http-port.ts'
 import { checkAccessRule } from '../../launch/access-rule.ts'
+import { otherSizeIn } from '../../launch/cluster-size.ts'
 import {
   serviceSettings,
   servicesNamed,
@@ -57,6 +59,8 @@ export interface RunningCluster {
   readonly bootstrapServers: string
   /** Lines that say who may use its ports, and warn of open ones. */
   readonly access: readonly string[]
+  /** Lines that warn of the data in its folder. */
+  readonly notices: readonly string[]
   /** Stops all nodes, then releases the directory. */
   stop(): Promise<void>
 }
@@ -77,7 +81,10 @@ export async function runCluster(
   const lock = await disk.lockDirectory(directory)
   try {
     const file = join(directory, CLUSTER_FILE)
-    const clusterId = readClusterFile(disk, directory)?.clusterId ?? randomUuid(world.random)
+    const known = readClusterFile(disk, directory)
+    if (known === undefined) requireUnused(options, disk)
+    const clusterId = known?.clusterId ?? randomUuid(world.random)
+    const notices = sizeNotices(options, disk)
     const plan = await planOf(options, clusterId, world.network)
     if (options.basePort !== 0) await requirePorts(plan, options.host, world.network)
     await requireSettings(plan, options, world.network)
@@ -108,6 +115,7 @@ export async function runCluster(
       supervisor,
       bootstrapServers: plan.nodes.map(({ host, port }) => hostPort(host, port)).join(','),
       access,
+      notices,
       // A second call kills the nodes that still run. The directory is released only once.
       stop: () => {
         if (stopped !== undefined) return supervisor.stop().then(() => stopped)
@@ -119,6 +127,31 @@ export async function runCluster(
     lock.release()
     throw error
   }
+}
+
+/** Throws `UsageError` if a new cluster would write to a file of the user's. */
+function requireUnused({ dataDir, nodeCount }: ClusterOptions, disk: Disk): void {
+  const refuseUnless = (path: string, start: string) => {
+    if (mayBeTorn(disk.readWhole(path), start)) return
+    throw new UsageError(`${path} does not belong to a cluster; choose another --data-dir`)
+  }
+  refuseUnless(join(dataDir, `${CLUSTER_FILE}.tmp`), '{"clusterId":')
+  for (let id = 0; id < nodeCount; id++) refuseUnless(placesOf(dataDir, id).logFile, '{"level":')
+}
+
+/** Throws `UsageError` if too few nodes of the cluster in the folder would start. */
+function sizeNotices({ dataDir, nodeCount, memory }: ClusterOptions, disk: Disk): string[] {
+  const dataDirOf = (id: number) => placesOf(dataDir, id).data
+  const other = memory ? undefined : otherSizeIn(disk, dataDir, dataDirOf, nodeCount)
+  if (other === undefined) return []
+  const text = `${other.text}; use --nodes ${other.nodeCount}, or another --data-dir`
+  if (other.lacksQuorum) throw new UsageError(text)
+  return [text]
+}
+
+function placesOf(dataDir: string, nodeId: number) {
+  const directory = join(dataDir, `node-${nodeId}`)
+  return { directory, data: join(directory, 'data'), logFile: join(directory, 'ottla.log') }
 }
 
 function configOf(plan: ClusterPlan, options: ClusterOptions, node: ClusterPlan['nodes'][number]) {
@@ -160,14 +193,17 @@ export function readClusterFile(disk: Disk, directory: string): ClusterFile | un
   } catch (error) {
     if (!(error instanceof SyntaxError)) throw error
   }
-  throw new UsageError(`${path} is damaged; expected {"clusterId": "…"}`)
+  throw new UsageError(
+    `${path} is damaged; expected {"clusterId": "…"}. If another program wrote it, choose another --data-dir`,
+  )
 }
 
 function isClusterFile(value: unknown): value is ClusterFile {
   return (
     typeof value === 'object' &&
     value !== null &&
-    typeof Reflect.get(value, 'clusterId') === 'string'
+    typeof Reflect.get(value, 'clusterId') === 'string' &&
+    Object.keys(value).every((key) => key === 'clusterId' || key === 'control')
   )
 }
 
@@ -207,7 +243,7 @@ function startNode(
 ): Child {
   const node = plan.nodes[nodeId]
   if (node === undefined) throw new UsageError(`there is no node ${nodeId}`)
-  const directory = join(options.dataDir, `node-${nodeId}`)
+  const { directory, data, logFile } = placesOf(options.dataDir, nodeId)
   world.disk.makeDirectory(directory)
   const settings = [...clusterSettings(plan, node), ...givenSettings(options, nodeId)]
   const start = options.inProcess ? world.startHere : world.startChild
@@ -217,12 +253,12 @@ function startNode(
       'serve',
       '--log-format',
       'json',
-      ...(options.memory ? ['--memory'] : ['--data-dir', join(directory, 'data')]),
+      ...(options.memory ? ['--memory'] : ['--data-dir', data]),
       ...settings.flatMap(({ key, value }) => ['--set', `${key}=${value}`]),
     ],
     // Configuration in the environment is meant for a single broker.
     env: { ...withoutKafka(world.variables), OTTLA_SUPERVISED: '1' },
-    logFile: join(directory, 'ottla.log'),
+    logFile,
     heard: (message) => {
       if (isFromNode(message)) heard(message)
     },

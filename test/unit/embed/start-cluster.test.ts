@@ -47,7 +47,7 @@ describe('startCluster', () => {
     expect(await readAll(kafka, sent.length)).toEqual(sent)
   }, 120_000)
 
-  it('starts again on its previous directory', async () => {
+  it('starts again on its previous directory, but not without a majority of its nodes', async () => {
     const dir = mkdtempSync(join(tmpdir(), 'ottla-cluster-'))
     onTestFinished(() => rmSync(dir, { recursive: true }))
     for (const offset of ['0', '1']) {
@@ -59,6 +59,9 @@ describe('startCluster', () => {
       await cluster.close()
       expect(sent?.baseOffset).toBe(offset)
     }
+    await expect(startCluster({ host: HOST, storage: { dir }, brokers: 1 })).rejects.toThrow(
+      'a cluster of 3 nodes, not of 1; use brokers: 3',
+    )
   }, 120_000)
 
   it('reconnects an isolated node', async () => {

@@ -220,3 +220,21 @@ it('a single-node cluster without a controller listener cannot be joined', async
   expect(stderr).toMatch(/^ottla: the broker at \S+ is a single-node cluster without [^\n]+\n$/)
   expect(code).toBe(1)
 }, 60_000)
+
+it('says so if the folder has a cluster of another size, and refuses to start no majority', async () => {
+  const directory = temporaryDirectory()
+  const cluster = (nodes: string, ...more: string[]) =>
+    ottla(directory, 'cluster', '--nodes', nodes, '--in-process', ...ANY_PORTS, ...more)
+  const outputOf = async (running: OttlaProcess) => {
+    await running.prints(/ready after/)
+    running.process.kill('SIGTERM')
+    return (await running.end()).stdout
+  }
+  expect(await outputOf(cluster('1'))).not.toContain('--nodes')
+  expect(await outputOf(cluster('2'))).toContain('a cluster of 1 node, not of 2; use --nodes 1')
+  expect(await cluster('1').end()).toMatchObject({
+    code: 1,
+    stderr: expect.stringContaining('2 nodes, not of 1; use --nodes 2, or another --data-dir'),
+  })
+  expect(await outputOf(cluster('1', '--memory'))).not.toContain('--nodes')
+})
