@@ -7,6 +7,7 @@ import {
   offsetsIn,
   parseChecked,
 } from './checkpoint-files.ts'
+import { partitionOfFolder } from './file-names.ts'
 import type { LogSummary } from './log-summary.ts'
 
 export const RECOVERY_POINTS = 'recovery-point-offset-checkpoint'
@@ -48,6 +49,8 @@ export class Checkpoints {
   readonly #disk: Disk
   readonly #directory: string
   #generation = 0
+  /** A folder for each topic id. */
+  #folders: ReadonlyMap<string | undefined, string> | undefined
   /** The entries of the files, as far as they are known to survive a power failure. */
   readonly #stored = new Map<string, string>()
 
@@ -100,6 +103,12 @@ export class Checkpoints {
   lists(folder: string): boolean {
     const { recoveryPoints, logStarts, highWatermarks, summaries } = this
     return [recoveryPoints, logStarts, highWatermarks, summaries].some((each) => each.has(folder))
+  }
+
+  /** Returns the topic that had this id when the summaries were written. */
+  topicWithId(topicId: string): string | undefined {
+    this.#folders ??= new Map([...this.summaries].map(([folder, each]) => [each.topicId, folder]))
+    return partitionOfFolder(this.#folders.get(topicId) ?? '')?.topic
   }
 
   /** Returns where the records of a folder ended at least, or 0 if that is unknown. */

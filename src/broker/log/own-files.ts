@@ -6,7 +6,7 @@ import { basename, dirname } from 'node:path'
 import { type DirectoryEntry, type Disk, DiskError } from '../../env/env.ts'
 import { baseOffsetOf, HEADER_BYTES, MAGIC, magicOf } from '../../records/batch.ts'
 import type { Checkpoints } from './checkpoints.ts'
-import { LEADER_EPOCH_CHECKPOINT, offsetOfName } from './file-names.ts'
+import { LEADER_EPOCH_CHECKPOINT, offsetOfName, partitionOfFolder } from './file-names.ts'
 import { LeaderEpochs } from './leader-epochs.ts'
 import {
   formatPartitionMetadata,
@@ -42,7 +42,13 @@ export function mayBeTorn(content: Buffer | undefined, start: string): boolean {
 
 /** Reports whether the checkpoints of its directory or its content show a folder to be a log. */
 export function isPartition(disk: Disk, path: string, checkpoints: Checkpoints): boolean {
-  return checkpoints.lists(basename(path)) || holdsLog(disk, path)
+  const folder = basename(path)
+  if (checkpoints.lists(folder)) return true
+  if (!holdsLog(disk, path)) return false
+  // `backup-1` with the id of `orders` is a copy that the user has made.
+  const topicId = parsePartitionMetadata(disk.readWhole(`${path}/${PARTITION_METADATA}`))
+  const topic = topicId && checkpoints.topicWithId(topicId)
+  return topic === undefined || topic === (partitionOfFolder(folder)?.topic ?? topic)
 }
 
 /** Reports whether the folder has a topic id, leader epochs or a batch, in Kafka's formats. */

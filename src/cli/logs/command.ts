@@ -185,7 +185,9 @@ function requireOwn(disk: Disk, directory: string, targets: readonly Target[]): 
   const folders = targets.flatMap((target) => target.folders)
   const other = folders.find((folder) => !isPartition(disk, folder, checkpoints))
   if (other !== undefined) {
-    throw new UsageError(`${other} has no topic id and no batch; name the folder of a partition`)
+    throw new UsageError(
+      `${other} is no partition of its directory; name the folder of a partition`,
+    )
   }
   const name = foreignEntryIn(disk, directory, false)
   if (name !== undefined) {

@@ -21,6 +21,7 @@ export interface Place {
 
 const SEGMENT = '00000000000000000000.log'
 const UNIQUE = '0a'.repeat(16)
+const OF_ANOTHER_TOPIC = 'version: 0\ntopic_id: AAAAAAAAQACAAAAAAAAAAA'
 const SERVE = ['serve', '--host', HOST, '--port', '0']
 const CLUSTER = ['cluster', '--nodes', '1', '--in-process', '--host', HOST, '--base-port', '0']
 
@@ -174,15 +175,19 @@ export const DISK_PLACES: readonly Place[] = [
     },
   },
   {
-    name: 'the folder of a stray partition',
+    name: 'the folder of a stray partition, and a copy of a partition',
     foreign: filesIn('data/stray-0', ...BESIDE_A_LOG),
     async run(folder, plant) {
       await withBroker(folder, (broker) => fill(broker, 't'))
-      fs.cpSync(`${folder}/data/t-0`, `${folder}/data/stray-0`, { recursive: true })
+      for (const copy of ['stray-0', 'backup-1']) {
+        fs.cpSync(`${folder}/data/t-0`, `${folder}/data/${copy}`, { recursive: true })
+      }
+      fs.writeFileSync(`${folder}/data/stray-0/partition.metadata`, OF_ANOTHER_TOPIC)
       plant()
       await withBroker(folder, async () => undefined)
       const [stray] = fs.readdirSync(`${folder}/data`).filter((name) => name.endsWith('-stray'))
       expect(fs.readdirSync(`${folder}/data/${stray}`)).toContain(SEGMENT)
+      expect(fs.readdirSync(`${folder}/data/backup-1`)).toContain(SEGMENT)
     },
   },
   {
@@ -215,7 +220,7 @@ export const DISK_PLACES: readonly Place[] = [
     filesIn('data', 'meta.properties.tmp'),
     filesIn('data', 'recovery-point-offset-checkpoint'),
     filesIn('data', 'ottla-0.wal'),
-    { 'data/copy-0/partition.metadata': 'version: 0\ntopic_id: AAAAAAAAQACAAAAAAAAAAA' },
+    { 'data/copy-0/partition.metadata': OF_ANOTHER_TOPIC },
   ].map(
     (foreign): Place => ({
       name: `a new data directory with ${Object.keys(foreign)}`,
