@@ -11,20 +11,13 @@ import { type LogLine, recordingLogger } from '../../unit/recording-logger.ts'
 import {
   connectorInMemory,
   JSON_LINES,
-  placeOf,
   recordAt,
   WITH_TOMBSTONES,
   writeAll,
 } from '../../unit/services/connect/files/sink-in-test.ts'
+import type { Place, Plant } from './disk-places.ts'
 
 type Files = Record<string, string>
-type Plant = (more?: Files) => void
-
-interface Place {
-  readonly name: string
-  readonly foreign: Files
-  readonly run: (folder: string, plant: Plant) => Promise<void>
-}
 
 interface Bucket {
   readonly keys: () => string[]
@@ -127,7 +120,9 @@ export const BUCKET_PLACES: readonly Place[] = [
   {
     name: 'a bucket in S3',
     foreign: {},
-    async run() {
+    async run(_folder, plantOnDisk) {
+      // The objects of this store are in memory, so they are planted and compared here.
+      plantOnDisk()
       const { objects, endpoint } = await S3Server.start()
       const planted: string[] = []
       const plant: Plant = (more = {}) => {
@@ -208,9 +203,8 @@ export const BUCKET_PLACES: readonly Place[] = [
     async run(folder, plant) {
       const { state } = connectorInMemory()
       await expect(writeLake(folder, state, () => plant())).rejects.toThrow('topics.dir')
-      const { sink } = await writeLake(folder, state)
-      await sink.put({ records: [], positions: [{ offset: 1, ...placeOf(0) }] })
-      expect(readFileSync(join(folder, `${LAKE_FILE}.json`), 'utf8')).toBe('1\n')
+      // A restart must not take the foreign file for the planned one, and skip its records.
+      await expect(writeLake(folder, state)).rejects.toThrow('topics.dir')
     },
   },
 ]

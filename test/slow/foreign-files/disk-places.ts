@@ -11,12 +11,15 @@ import { HOST } from '../../host.ts'
 import { OttlaProcess } from '../../unit/cli/process.ts'
 import { tool } from '../../unit/cli/tools/tool-run.ts'
 
+/** Creates the user's files, and further ones whose paths are known only now. */
+export type Plant = (more?: Record<string, string>) => void
+
 export interface Place {
   readonly name: string
   /** The content of the user's files, by their paths in a new folder. */
   readonly foreign: Record<string, string>
   /** Calls `plant` when these files shall appear, and asserts what Ottla does or says. */
-  readonly run: (folder: string, plant: () => void) => Promise<void>
+  readonly run: (folder: string, plant: Plant) => Promise<void>
 }
 
 const SEGMENT = '00000000000000000000.log'

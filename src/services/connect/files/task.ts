@@ -3,9 +3,11 @@
  * are stored as a plan, in a transaction that a fenced worker cannot commit. A worker that finds a
  * plan without its file writes the same offsets under the same name.
  */
+
 import { getOrMake } from '../../../base/get-or-make.ts'
 import { groupBy } from '../../../base/group-by.ts'
 import { inChunks } from '../../../base/in-chunks.ts'
+import type { JsonObject } from '../../../base/json/json.ts'
 import {
   type Position,
   partitionKey,
@@ -194,16 +196,20 @@ class FileSink implements SinkTask {
       }
     }
     await this.#shared.store()
+    const { state } = this.#context
+    // The states before the new plans, as long as none of the place's files is uploaded.
+    const earlier = new Map(ended.map(({ place }) => [place, state.read(place) ?? null]))
     if (!areRecovered) {
-      for (const some of inChunks(objects, READS_AT_ONCE)) await this.#missingAmong(some)
+      for (const some of inChunks(objects, READS_AT_ONCE)) await this.#missingAmong(some, earlier)
       const byPlace = [...groupBy(files, ({ place }) => place)]
-      await this.#context.state.write(
+      await state.write(
         byPlace.map(([place, own]) => [place, stateOf(own.map(({ file }) => file.plan))]),
       )
     }
     for (const some of inChunks(objects, UPLOADS_AT_ONCE)) {
       // A name may have been taken since it was planned.
-      const missing = await this.#missingAmong(some, areRecovered)
+      const missing = await this.#missingAmong(some, earlier, areRecovered)
+      for (const { place } of some) earlier.delete(place)
       await Promise.all(missing.map((object) => this.#upload(object)))
     }
     this.#written.files += objects.length
@@ -228,7 +234,11 @@ class FileSink implements SinkTask {
   }
 
   /** Returns the objects that the store lacks. Rejects if it has one with other content. */
-  async #missingAmong(objects: readonly EncodedObject[], areRecovered = false) {
+  async #missingAmong(
+    objects: readonly EncodedObject[],
+    earlier: ReadonlyMap<TopicPartition, JsonObject | null>,
+    areRecovered = false,
+  ) {
     const { state, logger } = this.#context
     const found = await Promise.all(
       objects.map(({ key, body }) => this.#store.readRange(key, 0, body.length + 1)),
@@ -242,7 +252,10 @@ class FileSink implements SinkTask {
         continue
       }
       // The file may be that of a worker that has replaced this one. Then this write is refused.
-      await state.write([[place, state.read(place) ?? null]])
+      // Taking the plan back keeps a restart from counting the other file as the planned one.
+      await state.write([
+        [place, earlier.has(place) ? (earlier.get(place) ?? null) : (state.read(place) ?? null)],
+      ])
       throw new ConnectError(
         `${this.#store.url} has another ${key} already: from before the offsets were reset, from an earlier topic of this name, or from another connector or program. Nothing was overwritten. Move or delete the old files and restart the task, or choose another topics.dir.`,
       )
