@@ -12,7 +12,7 @@ import {
   strayManifestPrefix,
 } from './object-keys.ts'
 import { UnreadableObject } from './owner.ts'
-import { checkSegment, orDamage } from './segment-check.ts'
+import { checkWholeSegment, orDamage } from './segment-check.ts'
 import { readWholeIndex } from './segment-index.ts'
 
 /** Deletes the objects of entries that the manifest no longer lists, page by page. */
@@ -78,7 +78,7 @@ async function isNeedless(
   const overlaps = (entry: Entry) =>
     entry.endOffset > name.baseOffset && entry.baseOffset < endOffset
   for await (const segment of pages.segments(manifest, manifest.entries, overlaps)) {
-    const checked = await orDamage(checkSegment(store, manifest, segment))
+    const checked = await orDamage(checkWholeSegment(store, manifest, segment))
     if (checked instanceof UnreadableObject) return false
   }
   return true

@@ -5,6 +5,7 @@ import { ObjectStoreError } from '../../env/object-store.ts'
 import { crcOf } from '../../records/batch.ts'
 import type { Log } from '../log/log.ts'
 import type { BucketWriter } from './bucket-writer.ts'
+import { setAside } from './foreign-objects.ts'
 import type { Entry, RestoreAbort } from './manifest.ts'
 import { manifestKey, strayManifestPrefix } from './object-keys.ts'
 import { generationOf, UnreadableObject } from './owner.ts'
@@ -69,8 +70,8 @@ export class Repair {
       throw new ObjectStoreError('condition', `${why}, and a later leader has uploaded segments`)
     }
     if (lastEpoch >= 0) {
-      const key = `${strayManifestPrefix(place)}${lastEpoch}`
-      await store.write(key, Buffer.from('missing\n'))
+      const name = `${strayManifestPrefix(place)}${lastEpoch}`
+      const key = await setAside(store, name, Buffer.from('missing\n'))
       this.reportSetAside({ offset, key })
     }
     return entries
