@@ -1,4 +1,4 @@
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, expect, it } from 'vitest'
@@ -137,9 +137,11 @@ function nextRound(image: DiskImage, tried: Set<string>, round: number): Damage[
   return next === undefined ? chosen : [next]
 }
 
+const fileOf = (path: string) => join(directory, path.slice('/data'.length))
+
 function apply(damages: readonly Damage[]): void {
   for (const { path, content } of damages) {
-    const file = join(directory, path.slice('/data'.length))
+    const file = fileOf(path)
     if (content === undefined) rmSync(file, { recursive: true, force: true })
     else writeFileSync(file, content)
   }
@@ -232,7 +234,8 @@ it.each([
       await Promise.all(TOPIC_NAMES.map((topic) => lead(role === 'leads' ? victim : other, topic)))
       const damages = nextRoundWhileRunning(image, tried, round)
       if (damages.length === 0) return
-      apply(damages)
+      // Compaction may have removed a file since the start.
+      apply(damages.filter(({ path }) => existsSync(fileOf(path))))
       try {
         if (role === 'leads')
           await Promise.all(TOPIC_NAMES.map((topic) => expectWhole(victim, topic)))
