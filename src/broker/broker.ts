@@ -104,7 +104,7 @@ export class Broker {
     const reasons: string[] = []
     if (metadataLog.leaderId === -1) reasons.push('no contact with a quorum of controllers')
     if (lifecycle?.isFenced) reasons.push('the controller has fenced this broker')
-    else if (lifecycle?.isInTouch === false) {
+    else if (lifecycle?.lease.isValid === false) {
       reasons.push('the controller has not confirmed its heartbeats, so it may be fenced')
     }
     return reasons
@@ -320,6 +320,7 @@ async function joinCluster(options: BrokerOptions, parts: Parts): Promise<void> 
     // The registration contains the ports, which the system chooses if the configuration says 0.
     if (server !== undefined) open.ofClients.push(...(await server.listen()))
     options.onStep?.('waiting for a quorum of controllers')
+    parts.timeouts?.start()
     await controller.start()
     parts.autoJoin?.start()
     options.onStep?.('registering with the controller')
@@ -372,6 +373,7 @@ async function stopParts(
   context.checkPool?.stop()
   const isMetadataClean = await controller.stop()
   peers.close()
+  parts.timeouts?.stop()
   await controllerServer?.stop(STOP_DEADLINE_MS)
   const brokerEpoch = metadata.current.brokers.get(context.brokerId)?.brokerEpoch
   await logs.close(brokerEpoch, how !== 'before service', isMetadataClean)

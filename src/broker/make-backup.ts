@@ -17,7 +17,7 @@ export function makeBackup(
     brokerId,
     metadata,
     replicas,
-    isInTouch: () => lifecycle?.isInTouch ?? true,
+    isInTouch: () => lifecycle?.lease.isValid ?? true,
     writer: remoteLogs.writer,
   })
 }

@@ -20,6 +20,7 @@ import { MetadataStore } from './metadata/metadata-store.ts'
 import { type BrokerOptions, noFile } from './options.ts'
 import { MovingPeer } from './peer/moving-peer.ts'
 import { Peers } from './peer/peers.ts'
+import { AdaptiveTimeouts } from './quorum/adaptive-timeouts.ts'
 import { readFirstRecords } from './quorum/first-records.ts'
 import { LastLeader } from './quorum/last-leader.ts'
 import { quorumPlace } from './quorum/quorum-config.ts'
@@ -53,9 +54,21 @@ export function makeNode(
   const metadata = new MetadataStore(logs.clusterId)
   followBrokerConfigs(metadata, config, { brokerId, logger })
   const { clusterId } = logs
+  const timeouts = isAlone(config)
+    ? undefined
+    : new AdaptiveTimeouts({
+        clock,
+        logger: logger.child({ room: 'controller' }),
+        config,
+        isController: () => metadataLog.isCaughtUp,
+        mayFail: options.mayFail,
+      })
+  const sessionMsOf = (id: number) =>
+    timeouts?.sessionMsOf(id) ?? config.get('broker.session.timeout.ms')
   const peersOf = (login: NodeLogin | undefined) =>
     new Peers({
       clock,
+      awakeClock: timeouts?.awakeClock,
       network: env.network,
       logger: logger.child({ room: 'client' }),
       config,
@@ -67,7 +80,7 @@ export function makeNode(
   const [brokers, controllers] = [peersOf(toBrokers), peersOf(toControllers)]
   const { path: directory, directoryId, wasClean } = first
   const lastLeader = new LastLeader(clock, () => controller.brokers.longestSessionMs)
-  const metadataLog = new RaftDriver({
+  const metadataLog: RaftDriver = new RaftDriver({
     env: { ...env, clock },
     config,
     directory,
@@ -78,6 +91,7 @@ export function makeNode(
     place: () => quorumPlace(config, open.ofController, directoryId, options.hostname),
     peers: controllers,
     lastLeader,
+    timeouts,
     failed,
     onWaiting: options.onWaiting,
   })
@@ -107,10 +121,13 @@ export function makeNode(
           // The controller treats a disk that hangs like one that is full.
           lacksRoom: () => logs.lacksRoom || logs.directories.some(({ isHung }) => isHung),
           isCordoned: () => logs.areAllCordoned,
+          silentLeaders: () => replicas.silentLeaders,
           mayHaveController: () => metadataLog.mayHaveLeader(),
           followedAtMs: () =>
             metadataLog.raft.leaderState?.majorityFollowedAtMs(clock.monotonicMs()),
           maySleepAlone: options.clusterClock === undefined,
+          awakeClock: timeouts?.awakeClock,
+          grownSessionMs: () => sessionMsOf(metadata.current.controllerId),
           heartbeatMs: () => config.get('broker.heartbeat.interval.ms'),
           pollMs: options.lifecyclePollMs,
           registrationTimeoutMs: config.get('initial.broker.registration.timeout.ms'),
@@ -122,7 +139,7 @@ export function makeNode(
       metadata.current.brokers.get(id)?.endpoints.get(betweenBrokers?.name ?? ''),
     )
   leaveFencedBrokers(metadata, brokers, betweenBrokers?.name ?? '')
-  const replicas = new ReplicaManager({
+  const replicas: ReplicaManager = new ReplicaManager({
     clock,
     disk: env.disk,
     logger: logger.child({ room: 'replica' }),
@@ -131,9 +148,10 @@ export function makeNode(
     metadata,
     brokerId,
     alterations: channel ?? noFollowers,
-    isInTouch: () => lifecycle?.isInTouch ?? true,
-    hasYielded: () => lifecycle?.hasYielded ?? false,
-    session: lifecycle,
+    isInTouch: () => lifecycle?.lease.isValid ?? true,
+    hasYielded: () => lifecycle?.lease.hasYielded ?? false,
+    lease: lifecycle?.lease,
+    followerReports: lifecycle && { sessionMsOf, unanswered: () => lifecycle.unansweredFollowers },
     connect: (leaderId) => new PeerLeader(brokerAt(leaderId)),
   })
   // Must subscribe to the metadata before the coordinators, so that the log of a partition is
@@ -158,6 +176,7 @@ export function makeNode(
     brokerId,
     metadataLog,
     lastLeader,
+    timeouts,
     store: metadata,
     partitions: replicas,
     remote: channel,
@@ -166,8 +185,8 @@ export function makeNode(
     firstRecords: () => readFirstRecords(env.disk, directory),
   })
   const sessionMs = () => {
-    const givenMs = lifecycle?.sessionMs ?? 0
-    return Math.max(config.get('broker.session.timeout.ms'), Number.isFinite(givenMs) ? givenMs : 0)
+    const givenMs = lifecycle?.lease.sessionMs ?? 0
+    return Math.max(sessionMsOf(brokerId), Number.isFinite(givenMs) ? givenMs : 0)
   }
   const diskWatch = new DiskWatch({ clock, logger, logs, replicas, metadataLog, sessionMs })
   const peers = {
@@ -186,6 +205,7 @@ export function makeNode(
     controller,
     brokerAt,
     diskWatch,
+    timeouts,
     peers,
   }
 }

@@ -23,6 +23,11 @@ export interface BrokerOptions {
    */
   readonly clusterClock?: Clock | undefined
   /**
+   * For nodes in one process, which fail only when a test tells them to: reports whether a node is
+   * stopped or isolated. Any other is not taken for dead when it is slow.
+   */
+  readonly mayFail?: ((nodeId: number) => boolean) | undefined
+  /**
    * How often to ask the controller while entering or leaving service. For nodes in one process,
    * where a request costs little and a test waits.
    */

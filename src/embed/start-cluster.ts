@@ -74,7 +74,7 @@ export const startCluster: StartCluster = async (...given) => {
   }
   const machineClock = new PauseAwareClock(new NodeClock())
   const instruments = new Instruments(machineClock, { ...options, sparesNodes: true })
-  const nodes = plan.nodes.map((node) => {
+  const nodes: RunningNode[] = plan.nodes.map((node) => {
     const address = hostPort(host, securedPorts[node.id] ?? node.port)
     const ofCluster = clusterSettings(plan, node)
     const settings = isSecured ? withListener(ofCluster, listener, address) : ofCluster
@@ -90,6 +90,7 @@ export const startCluster: StartCluster = async (...given) => {
       dataDir: storage === 'memory' ? MEMORY_DIRECTORY : directoryOf(storage.dir, node.id),
       logger: logger.child({ node: node.id }),
       instruments,
+      mayFail: (id) => nodes[id]?.state !== 'running',
     })
   })
   const cluster = new RunningCluster(plan.clusterId, nodes, instruments, listener.access, options)

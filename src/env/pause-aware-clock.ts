@@ -9,18 +9,21 @@ const EARLY_MS = 1
 
 /**
  * A clock whose monotonic time stops while the process is suspended by a busy machine or a
- * debugger. It is meant for several nodes in one process: they are suspended together, and must not
- * take each other for dead. Time is tracked while a timer is pending.
+ * debugger. It is meant for timeouts that blame another node, which may have answered long ago.
+ * Time is tracked while a timer is pending.
  */
 export class PauseAwareClock implements Clock {
   readonly #inner: Clock
+  readonly #onPause: (ms: number) => void
   readonly #pending = new Set<object>()
   #look: Timer | undefined
   #seenMs: number
   #lostMs = 0
 
-  constructor(inner: Clock) {
+  /** `onPause` is called with the time that was lost. */
+  constructor(inner: Clock, onPause: (ms: number) => void = () => undefined) {
     this.#inner = inner
+    this.#onPause = onPause
     this.#seenMs = inner.monotonicMs()
   }
 
@@ -30,8 +33,12 @@ export class PauseAwareClock implements Clock {
 
   monotonicMs(): number {
     const nowMs = this.#inner.monotonicMs()
-    this.#lostMs += Math.max(0, nowMs - this.#seenMs - MAX_STEP_MS)
+    const lostMs = nowMs - this.#seenMs - MAX_STEP_MS
     this.#seenMs = nowMs
+    if (lostMs > 0) {
+      this.#lostMs += lostMs
+      this.#onPause(lostMs)
+    }
     return nowMs - this.#lostMs
   }
 

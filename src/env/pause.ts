@@ -1,4 +1,4 @@
-import type { Clock, Timer } from './env.ts'
+import type { Clock } from './env.ts'
 
 /** Resolves after `delayMs`. */
 export function pause(clock: Pick<Clock, 'after'>, delayMs: number): Promise<void> {
@@ -34,18 +34,4 @@ export async function othersTurn(clock: Pick<Clock, 'endOfTick'>): Promise<void>
   // The first may be the middle of a turn (env/node/clock.ts), and no request is read before the
   // next one.
   await endOfTurn(clock)
-}
-
-/**
- * Like `clock.after`, for a timeout that blames another process. After a pause of this one, timers
- * fire before its input is read. So a late timer waits as long again, up to `graceMs`.
- */
-export function afterAwake(clock: Clock, delayMs: number, graceMs: number, run: () => void): Timer {
-  const dueMs = clock.monotonicMs() + delayMs
-  let timer = clock.after(delayMs, () => {
-    const extraMs = Math.min(clock.monotonicMs() - dueMs, graceMs)
-    if (extraMs < 1) run()
-    else timer = clock.after(extraMs, run)
-  })
-  return { cancel: () => timer.cancel() }
 }

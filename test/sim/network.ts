@@ -44,6 +44,7 @@ export class SimInternet implements Ways {
   readonly #sockets = new Set<SimSocket>()
   /** Deliveries held back per blocked direction, oldest first. */
   readonly #blocked = new Map<string, (() => void)[]>()
+  readonly #blockedPorts = new Set<string>()
   traits: NetworkTraits = { maxDelayMs: 2, resetOneIn: 0 }
   /** Called when all of a write has reached the other machine. */
   onArrival: Ways['onArrival'] = () => undefined
@@ -79,10 +80,19 @@ export class SimInternet implements Ways {
     this.block(ANYBODY, to)
   }
 
+  /** Breaks the connections of a process to one port, and lets its new ones time out. */
+  blockPort(from: string, port: number): void {
+    this.#blockedPorts.add(`${from}:${port}`)
+    for (const socket of [...this.#sockets]) {
+      if (socket.owner === from && socket.addresses.remotePort === port) socket.reset()
+    }
+  }
+
   /** Unblocks all directions and delivers what was held back, as TCP retransmission would. */
   unblock(): void {
     const late = [...this.#blocked.values()].flat()
     this.#blocked.clear()
+    this.#blockedPorts.clear()
     // Immediately, so that data sent later cannot overtake it.
     for (const arrive of late) arrive()
   }
@@ -143,6 +153,11 @@ export class SimInternet implements Ways {
   #connect(owner: string, host: string, port: number): Promise<Socket> {
     return new Promise((resolve, reject) => {
       const place = `${host}:${port}`
+      if (this.#blockedPorts.has(`${owner}:${port}`)) {
+        const timedOut = () => reject(new NetworkError('ETIMEDOUT', `${place} is silent`))
+        this.#world.schedule(1_000, `${owner} gives up connecting`, timedOut)
+        return
+      }
       const there = () => this.#endpoints.get(place)
       const answered = () => {
         const endpoint = there()

@@ -20,14 +20,14 @@ export function endpointOf(
   return broker.metadata.current.brokers.get(brokerId)?.endpoints.get(caller.listenerName)
 }
 
-/** Returns all brokers that the caller can reach; fenced ones only if `includeFenced` is set. */
+/** Returns all brokers that the caller can reach; fenced ones only if `includesFenced` says so. */
 export function reachableBrokers(
   context: RequestContext,
-  includeFenced = false,
+  includesFenced: (brokerId: number) => boolean,
 ): ReachableBroker[] {
   const brokers: ReachableBroker[] = []
   for (const broker of context.broker.metadata.current.brokers.values()) {
-    if (broker.fenced && !includeFenced) continue
+    if (broker.fenced && !includesFenced(broker.brokerId)) continue
     const endpoint = endpointOf(context, broker.brokerId)
     if (endpoint === undefined) continue
     brokers.push({ ...broker, host: endpoint.host, port: endpoint.port })

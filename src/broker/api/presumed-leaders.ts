@@ -6,9 +6,9 @@ const guesses = new WeakMap<ClusterImage, ClusterImage>()
 
 /**
  * Returns the call with the metadata that a broker cut off from the cluster should answer with: the
- * probable current state, in which this broker is fenced and another in-sync replica leads its
- * partitions. Some clients (kafkajs 2.2) request metadata only from brokers they are connected to,
- * and would otherwise keep returning to this one.
+ * probable current state, in which another in-sync replica leads its partitions. Some clients
+ * (kafkajs 2.2) request metadata only from brokers they are connected to, and would otherwise keep
+ * returning to this one.
  */
 export function withPresumedLeaders(context: RequestContext): RequestContext {
   const { broker } = context
@@ -19,12 +19,10 @@ export function withPresumedLeaders(context: RequestContext): RequestContext {
 }
 
 function without(brokerId: number, image: ClusterImage): ClusterImage {
-  const brokers = new Map(image.brokers)
-  const own = brokers.get(brokerId)
-  if (own !== undefined) brokers.set(brokerId, { ...own, fenced: true })
+  const isSuccessor = (id: number) => id !== brokerId && image.brokers.get(id)?.fenced === false
   const succeed = (partition: PartitionImage): PartitionImage => {
     if (partition.leaderId !== brokerId) return partition
-    const successor = partition.inSyncReplicas.find((id) => brokers.get(id)?.fenced === false)
+    const successor = partition.inSyncReplicas.find(isSuccessor)
     return successor === undefined ? partition : { ...partition, leaderId: successor }
   }
   const topics = [...image.topicsByName.values()].map(
@@ -32,7 +30,6 @@ function without(brokerId: number, image: ClusterImage): ClusterImage {
   )
   return {
     ...image,
-    brokers,
     topicsByName: new Map(topics.map((topic) => [topic.name, topic])),
     topicsById: new Map(topics.map((topic) => [topic.topicId, topic])),
   }

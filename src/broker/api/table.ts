@@ -86,6 +86,7 @@ import {
   followingEndTxn,
   followingTxnOffsetCommit,
 } from './kafkajs/moved-coordinators.ts'
+import { waitingForLease } from './lease-wait.ts'
 import { unusableConfigs } from './unusable-configs.ts'
 
 const withTimeout = { timeoutMs: ({ timeoutMs }: { readonly timeoutMs: number }) => timeoutMs }
@@ -248,7 +249,7 @@ const rows: ApiTable = {
 }
 
 /** The APIs with authorization. */
-export const apis: ApiTable = authorizedApis(rows, authorizations)
+export const apis: ApiTable = authorizedApis(waitingForLease(rows), authorizations)
 
 /**
  * The APIs on controller listeners, for nodes and for admin tools that connect to a controller

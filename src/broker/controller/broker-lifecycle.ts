@@ -1,16 +1,13 @@
 import { ErrorCode, KafkaError } from '#protocol'
-import { type Clock, type Logger, NetworkError, type Timer } from '../../env/env.ts'
+import { NetworkError, type Timer } from '../../env/env.ts'
 import { pause, within } from '../../env/pause.ts'
-import type { MetadataView } from '../metadata/image.ts'
+import { BrokerLease, type BrokerLeaseOptions } from './broker-lease.ts'
 import { isLeaderless } from './controller-channel.ts'
 import type { BrokerHeartbeat, BrokerHeartbeatReply } from './heartbeat.ts'
 import type { Registration } from './registration.ts'
 
-export interface BrokerLifecycleOptions {
-  readonly clock: Clock
-  readonly logger: Logger
+export interface BrokerLifecycleOptions extends BrokerLeaseOptions {
   readonly brokerId: number
-  readonly metadata: MetadataView
   readonly channel: {
     registerBroker(registration: Registration): Promise<number>
     heartbeat(heartbeat: BrokerHeartbeat): Promise<BrokerHeartbeatReply>
@@ -20,6 +17,8 @@ export interface BrokerLifecycleOptions {
   /** Reports whether no log directory can accept records from producers. */
   readonly lacksRoom: () => boolean
   readonly isCordoned: () => boolean
+  /** See `BrokerHeartbeat`. */
+  readonly silentLeaders?: () => number[]
   /** Reports whether enough voters run for one of them to be the controller. */
   readonly mayHaveController: () => Promise<boolean>
   /**
@@ -27,8 +26,6 @@ export interface BrokerLifecycleOptions {
    * counts this broker's session from then.
    */
   readonly followedAtMs?: () => number | undefined
-  /** True if this machine may sleep while the other nodes run. */
-  readonly maySleepAlone?: boolean
   /** `broker.heartbeat.interval.ms`. */
   readonly heartbeatMs: () => number
   /** `initial.broker.registration.timeout.ms`, after which the start fails. */
@@ -50,14 +47,6 @@ const POLLING_MS = 5_000
  * interval is configured. A broker that is cut off thus has three quarters of its session left.
  */
 const HEARTBEATS_PER_SESSION = 4
-/**
- * Fraction of the session timeout for which this broker considers itself a leader after a
- * heartbeat. The rest allows for clock drift, and for a controller that answers shortly after it
- * has been replaced.
- */
-const SURE_SHARE = 0.8
-/** Fraction of the session timeout by which the wall clock must jump to count as a sleep. */
-const SLEEP_SHARE = 0.1
 /** Heartbeat interval while the broker is about to enter service or to stop, or is unheard. */
 const EAGER_HEARTBEAT_MS = 50
 /** Interval at which the broker checks whether its metadata contain its registration. */
@@ -77,29 +66,20 @@ export class RegistrationRefused extends Error {
  * controlled shutdown.
  */
 export class BrokerLifecycle {
+  readonly lease: BrokerLease
+  /** From the last answer of the controller. */
+  unansweredFollowers: readonly number[] = []
   readonly #options: BrokerLifecycleOptions
   #brokerEpoch = -1
   #isFenced = true
-  #sureUntilMs = Number.NEGATIVE_INFINITY
-  /**
-   * Answered heartbeats, oldest first. Each one takes effect when this
-   * broker has applied the metadata up to the controller's offset.
-   */
-  #leases: { readonly offset: number; readonly untilMs: number }[] = []
-  /** Session timeout, as reported by the controller. */
-  #sessionMs = Number.POSITIVE_INFINITY
   /** True until this broker can serve clients. */
   #wantFence = true
   #wantShutDown = false
   /** True if no controller has answered the last heartbeat, or the answer may predate a sleep. */
   #isUnheard = false
-  /** The wall clock minus the monotonic clock, at the last check. */
-  #clockOffsetMs = Number.POSITIVE_INFINITY
-  #wokeAtMs = Number.NEGATIVE_INFINITY
   #lackedRoom = false
   /** What the last heartbeat said about the log directories. */
   #saidCordoned = false
-  #hasYielded = false
   /** Registration data of a broker that was unregistered, until the controller has accepted it. */
   #registeringAgain: Registration | undefined
   #stopped = false
@@ -112,6 +92,7 @@ export class BrokerLifecycle {
 
   constructor(options: BrokerLifecycleOptions) {
     this.#options = options
+    this.lease = new BrokerLease(options, () => this.#beatSoon(0))
   }
 
   /** The broker epoch; -1 before the registration. */
@@ -119,56 +100,9 @@ export class BrokerLifecycle {
     return this.#brokerEpoch
   }
 
-  /**
-   * Reports whether this broker can be sure that no other broker has been elected leader of its
-   * partitions. Becomes false some time before the controller fences this broker for its silence.
-   */
-  get isInTouch(): boolean {
-    const { clock, metadata } = this.#options
-    const nowMs = clock.monotonicMs()
-    this.#noticeSleep(nowMs)
-    for (let [lease] = this.#leases; lease !== undefined; [lease] = this.#leases) {
-      if (metadata.current.offset < lease.offset) break
-      this.#sureUntilMs = lease.untilMs
-      this.#hasYielded = false
-      this.#leases.shift()
-    }
-    return nowMs < this.#sureUntilMs
-  }
-
-  /** The session timeout of the controller; infinite until it has answered. */
-  get sessionMs(): number {
-    return this.#sessionMs
-  }
-
-  /** When this broker last noticed that its machine had slept. Earlier times prove nothing. */
-  get wokeAtMs(): number {
-    return this.#wokeAtMs
-  }
-
-  /** The monotonic clock stands still while a machine sleeps, so only the wall clock shows it. */
-  #noticeSleep(nowMs: number): void {
-    if (!this.#options.maySleepAlone) return
-    const beforeMs = this.#clockOffsetMs
-    this.#clockOffsetMs = this.#options.clock.now() - nowMs
-    if (this.#clockOffsetMs - beforeMs <= SLEEP_SHARE * this.#sessionMs) return
-    this.#wokeAtMs = nowMs
-    this.#leases = []
-    this.#sureUntilMs = Number.NEGATIVE_INFINITY
-    this.#beatSoon(0)
-  }
-
   /** What the controller said last: whether clients are kept away from this broker. */
   get isFenced(): boolean {
     return this.#isFenced
-  }
-
-  /**
-   * Reports whether this broker has asked to hand over its leaderships, and does not know the
-   * result yet.
-   */
-  get hasYielded(): boolean {
-    return !this.isInTouch && this.#hasYielded
   }
 
   /**
@@ -265,6 +199,7 @@ export class BrokerLifecycle {
   /** Stops sending heartbeats. Idempotent. */
   stop(): void {
     this.#stopped = true
+    this.lease.stop()
     this.#timer?.cancel()
     for (const { resolve } of this.#waiting.splice(0)) resolve()
   }
@@ -280,7 +215,7 @@ export class BrokerLifecycle {
       const changes = this.#isFenced || this.#wantShutDown || isOutdated
       const longestMs = this.#isUnheard
         ? EAGER_HEARTBEAT_MS
-        : Math.floor(this.#sessionMs / HEARTBEATS_PER_SESSION)
+        : Math.floor(this.lease.sessionMs / HEARTBEATS_PER_SESSION)
       const pauseMs = Math.min(this.#options.heartbeatMs(), longestMs)
       this.#beatSoon(changes ? (this.#options.pollMs ?? EAGER_HEARTBEAT_MS) : pauseMs)
     })
@@ -294,12 +229,12 @@ export class BrokerLifecycle {
   async #heartbeat(): Promise<void> {
     const { channel, clock, metadata, logger, failed } = this.#options
     const sentMs = clock.monotonicMs()
-    this.#noticeSleep(sentMs)
+    this.lease.noticeSleep(sentMs)
     const fromMs = this.#options.followedAtMs?.() ?? sentMs
     const lacksRoom = this.#options.lacksRoom()
     // Others are asked to take over the leaderships, so this broker gives them up at once, before
     // the metadata confirm it.
-    if (lacksRoom && !this.#lackedRoom) this.#yield()
+    if (lacksRoom && !this.#lackedRoom) this.lease.yield()
     this.#lackedRoom = lacksRoom
     this.#saidCordoned = this.#options.isCordoned()
     try {
@@ -311,15 +246,14 @@ export class BrokerLifecycle {
         wantShutDown: this.#wantShutDown,
         lacksRoom,
         isCordoned: this.#saidCordoned,
+        silentLeaders: this.#options.silentLeaders?.() ?? [],
       })
-      const { isFenced, shouldShutDown, sessionMs } = response
-      const untilMs = fromMs + SURE_SHARE * sessionMs
-      this.#leases = this.#leases.filter((lease) => lease.untilMs > sentMs)
-      this.#isUnheard = fromMs < this.#wokeAtMs
-      if (!this.#isUnheard) this.#leases.push({ offset: response.metadataOffset, untilMs })
+      const { isFenced, shouldShutDown } = response
+      this.lease.renew(response, fromMs, sentMs)
+      this.#isUnheard = fromMs < this.lease.wokeAtMs
       if (isFenced !== this.#isFenced) logger.info({ isFenced }, newStateOf(response))
       this.#isFenced = isFenced
-      this.#sessionMs = sessionMs
+      this.unansweredFollowers = response.unansweredFollowers
       this.#mayStop = shouldShutDown && this.#wantShutDown
       this.#settle()
     } catch (error) {
@@ -339,16 +273,6 @@ export class BrokerLifecycle {
       else logger.error(fields, 'heartbeat refused')
       if (this.#wantShutDown) this.#isStranded = !(await this.#options.mayHaveController())
     }
-  }
-
-  /**
-   * Gives up all leaderships until the next heartbeat is answered and the metadata up to that point
-   * have been applied.
-   */
-  #yield(): void {
-    this.#hasYielded = true
-    this.#leases = []
-    this.#sureUntilMs = Number.NEGATIVE_INFINITY
   }
 
   /**

@@ -4,6 +4,7 @@ import type { Clock, Logger } from '../../env/env.ts'
 import type { BrokerImage } from '../metadata/image.ts'
 import type { MetadataImage } from '../metadata/metadata-image.ts'
 import type { MetadataStore } from '../metadata/metadata-store.ts'
+import type { AdaptiveTimeouts } from '../quorum/adaptive-timeouts.ts'
 import type { LastLeader } from '../quorum/last-leader.ts'
 import { cordonRecords, fenceRecords } from './broker-changes.ts'
 import type { BrokerPresence } from './broker-presence.ts'
@@ -44,6 +45,7 @@ export class BrokerRegistry {
   readonly #writer: MetadataWriter
   readonly #presence: BrokerPresence | undefined
   readonly #lastLeader: LastLeader | undefined
+  readonly #timeouts: AdaptiveTimeouts | undefined
   readonly #firstRecords: () => readonly MetadataRecord[]
   readonly #sessions = new BrokerSessions()
   readonly #periodicTasks: PeriodicTasks
@@ -64,6 +66,7 @@ export class BrokerRegistry {
     this.#writer = writer
     this.#presence = options.presence
     this.#lastLeader = options.lastLeader
+    this.#timeouts = options.timeouts
     this.#firstRecords = options.firstRecords ?? (() => [])
     this.#periodicTasks = new PeriodicTasks(this.#clock, this.#logger, {
       sessionMs: () => this.#sessionMs,
@@ -142,7 +145,11 @@ export class BrokerRegistry {
 
   /** Records a heartbeat, and moves the broker to its next state if necessary. */
   async heartbeat(heartbeat: BrokerHeartbeat): Promise<BrokerHeartbeatReply> {
-    const release = this.#sessions.hold(heartbeat.brokerId, heartbeat.brokerEpoch)
+    const { brokerId, brokerEpoch, wantFence } = heartbeat
+    const silentMs = this.#sessions.silentMs(brokerId, brokerEpoch, this.#clock.monotonicMs())
+    // A broker that is still starting has reason to be slow.
+    if (!wantFence) this.#timeouts?.wasSilent(brokerId, silentMs)
+    const release = this.#sessions.hold(brokerId, brokerEpoch)
     try {
       return await this.#answer(heartbeat)
     } finally {
@@ -164,13 +171,15 @@ export class BrokerRegistry {
       const broker = livingBroker(image, heartbeat)
       const nowMs = this.#clock.monotonicMs()
       this.#sessions.heard(brokerId, brokerEpoch, metadataOffset, nowMs)
+      this.#sessions.noteSilentLeaders(brokerId, heartbeat.silentLeaders ?? [])
       if (heartbeat.needsLongSession) this.#sessions.keep(brokerId, nowMs + this.#longSessionMs)
       const decided = decideHeartbeat(image, this.#config, this.#sessions, heartbeat)
       change = changeOf(broker, heartbeat, decided.response)
       return decided
     })
     if (change !== undefined) this.#logger.info({ brokerId }, change)
-    return { ...decision, metadataOffset: this.#store.current.offset }
+    const unansweredFollowers = this.#sessions.unansweredBy(brokerId)
+    return { ...decision, metadataOffset: this.#store.current.offset, unansweredFollowers }
   }
 
   /**
@@ -271,22 +280,21 @@ export class BrokerRegistry {
    */
   async #fenceSilentBrokers(): Promise<void> {
     const nowMs = this.#clock.monotonicMs()
+    const sessionMsOf = (id: number) => this.#timeouts?.sessionMsOf(id) ?? this.#sessionMs
     const expired = this.#sessions
-      .expired(this.#store.current, nowMs, this.#sessionMs)
+      .expired(this.#store.current, nowMs, sessionMsOf)
       .filter((brokerId) => brokerId !== this.#brokerId)
     for (const brokerId of expired) {
+      const sessionMs = sessionMsOf(brokerId)
       const isFenced = await this.#writer.write((image) => {
         const broker = image.brokers.get(brokerId)
-        if (broker === undefined || this.#sessions.isAlive(brokerId, nowMs, this.#sessionMs)) {
+        if (broker === undefined || this.#sessions.isAlive(brokerId, nowMs, sessionMs)) {
           return { records: [], response: false }
         }
         return { records: fenceRecords(image, this.#config, broker), response: true }
       })
       if (!isFenced) continue
-      this.#logger.warn(
-        { brokerId, sessionMs: this.#sessionMs },
-        'broker fenced: its heartbeats have stopped',
-      )
+      this.#logger.warn({ brokerId, sessionMs }, 'broker fenced: its heartbeats have stopped')
     }
   }
 

@@ -5,11 +5,15 @@ interface Session {
   lastContactMs: number
   /** The start of the timeout: the last contact, plus delays that this controller has caused. */
   countsFromMs: number
+  /** When the last heartbeat was answered or refused. */
+  answeredMs: number
   /** The session lasts at least until then, whatever the timeout of this controller. */
   keptUntilMs: number
   /** Number of heartbeats that wait for this controller. */
   unanswered: number
   metadataOffset: number
+  /** From the last heartbeat. */
+  silentLeaders: readonly number[]
   /** Metadata offset that all other brokers must have applied before this one may stop. */
   shutdownOffset: number | undefined
 }
@@ -53,7 +57,15 @@ export class BrokerSessions {
     return (nowMs) => {
       session.unanswered--
       session.countsFromMs = nowMs
+      session.answeredMs = nowMs
     }
+  }
+
+  /** Returns how long it has taken the broker to send its next heartbeat; 0 if that is unknown. */
+  silentMs(brokerId: number, brokerEpoch: number, nowMs: number): number {
+    const session = this.#sessions.get(brokerId)
+    const isKnown = session?.brokerEpoch === brokerEpoch && session.unanswered === 0
+    return isKnown ? nowMs - session.answeredMs : 0
   }
 
   heard(brokerId: number, brokerEpoch: number, metadataOffset: number, nowMs: number): void {
@@ -63,6 +75,17 @@ export class BrokerSessions {
     session.lastContactMs = nowMs
     session.countsFromMs = nowMs
     session.metadataOffset = metadataOffset
+  }
+
+  noteSilentLeaders(brokerId: number, silentLeaders: readonly number[]): void {
+    const session = this.#sessions.get(brokerId)
+    if (session !== undefined) session.silentLeaders = silentLeaders
+  }
+
+  /** Returns the brokers that have reported this one as a silent leader. */
+  unansweredBy(leaderId: number): number[] {
+    const reports = [...this.#sessions].filter(([, one]) => one.silentLeaders.includes(leaderId))
+    return reports.map(([brokerId]) => brokerId)
   }
 
   isAlive(brokerId: number, nowMs: number, timeoutMs: number): boolean {
@@ -79,13 +102,13 @@ export class BrokerSessions {
    * Returns the brokers in service whose session has expired. Brokers without a session get a new
    * one.
    */
-  expired(image: MetadataImage, nowMs: number, timeoutMs: number): number[] {
+  expired(image: MetadataImage, nowMs: number, timeoutMsOf: (id: number) => number): number[] {
     const expired: number[] = []
     for (const { brokerId, brokerEpoch, fenced } of image.brokers.values()) {
       if (fenced) continue
       const session = this.#sessions.get(brokerId) ?? this.#open(brokerId, brokerEpoch, nowMs)
       if (nowMs < session.keptUntilMs) continue
-      if (!this.isAlive(brokerId, nowMs, timeoutMs)) expired.push(brokerId)
+      if (!this.isAlive(brokerId, nowMs, timeoutMsOf(brokerId))) expired.push(brokerId)
     }
     return expired
   }
@@ -117,9 +140,9 @@ export class BrokerSessions {
   }
 
   #open(brokerId: number, brokerEpoch: number, nowMs: number): Session {
-    const unseen = { metadataOffset: -1, shutdownOffset: undefined }
+    const unseen = { metadataOffset: -1, silentLeaders: [], shutdownOffset: undefined }
     const times = { lastContactMs: nowMs, countsFromMs: nowMs, keptUntilMs: nowMs }
-    const session = { brokerEpoch, unanswered: 0, ...times, ...unseen }
+    const session = { brokerEpoch, unanswered: 0, answeredMs: nowMs, ...times, ...unseen }
     this.#sessions.set(brokerId, session)
     return session
   }

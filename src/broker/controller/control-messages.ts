@@ -88,6 +88,7 @@ export function heartbeatFromWire(wire: Heartbeat): BrokerHeartbeat {
     lacksRoom: wire.lacksRoom ?? false,
     isCordoned: wire.isCordoned ?? false,
     needsLongSession: !wire.acceptsShortSession,
+    silentLeaders: wire.silentLeaders ?? [],
   }
 }
 
@@ -97,6 +98,7 @@ export function heartbeatResponseFromWire(wire: HeartbeatResponse): BrokerHeartb
     shouldShutDown: wire.shouldShutDown ?? false,
     sessionMs: wire.sessionTimeoutMs || Number.POSITIVE_INFINITY,
     metadataOffset: toNumber(wire.metadataOffset ?? 0),
+    unansweredFollowers: wire.unansweredFollowers ?? [],
   }
 }
 

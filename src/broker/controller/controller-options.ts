@@ -3,6 +3,7 @@ import type { BrokerConfig } from '../../config/broker-config.ts'
 import type { Clock, Logger, Random } from '../../env/env.ts'
 import type { OwnTopic } from '../coordinator/internal-topics.ts'
 import type { MetadataStore } from '../metadata/metadata-store.ts'
+import type { AdaptiveTimeouts } from '../quorum/adaptive-timeouts.ts'
 import type { LastLeader } from '../quorum/last-leader.ts'
 import type { MetadataLog } from '../quorum/metadata-log.ts'
 import type { BrokerPresence } from './broker-presence.ts'
@@ -17,6 +18,7 @@ export interface ControllerOptions {
   readonly brokerId: number
   readonly metadataLog: MetadataLog
   readonly lastLeader?: LastLeader
+  readonly timeouts?: AdaptiveTimeouts | undefined
   readonly store: MetadataStore
   readonly partitions: PartitionsReady
   /** The interface to the active controller when it runs on another node. */

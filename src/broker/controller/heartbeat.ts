@@ -25,6 +25,8 @@ export interface BrokerHeartbeat {
   readonly isCordoned?: boolean
   /** True if the broker is of a release that takes seconds to find a new controller. */
   readonly needsLongSession?: boolean
+  /** The brokers that do not answer the fetches of this one. */
+  readonly silentLeaders?: number[]
 }
 
 export interface HeartbeatDecision {
@@ -42,6 +44,8 @@ export interface BrokerHeartbeatReply extends HeartbeatDecision {
    * covers everything that the controller has decided about the broker.
    */
   readonly metadataOffset: number
+  /** The brokers that count this one among their `silentLeaders`. */
+  readonly unansweredFollowers: number[]
 }
 
 /**

@@ -74,6 +74,8 @@ export interface PeerTraffic {
 
 export interface PeerOptions {
   readonly clock: Clock
+  /** For the timeouts of requests. It stands still while this process is held up. */
+  readonly awakeClock?: Clock | undefined
   readonly network: Network
   readonly logger: Logger
   readonly clusterId: string
@@ -169,11 +171,12 @@ export class ReconnectingPeer implements Peer {
       return Promise.reject(this.#error('EBUSY', 'too many requests in flight'))
     }
     return new Promise((resolve, reject) => {
-      const deadline = this.#options.clock.after(timeoutMs, () => {
+      const { clock, awakeClock = clock } = this.#options
+      const deadline = awakeClock.after(timeoutMs, () => {
         this.#drop(this.#error('ETIMEDOUT', `no answer within ${timeoutMs} ms`))
       })
       this.#waiting.push({ correlationId, chunks, deadline, resolve, reject })
-      const isStale = this.#options.clock.monotonicMs() > this.#freshUntilMs
+      const isStale = clock.monotonicMs() > this.#freshUntilMs
       if (isStale && this.#waiting.length === 1) this.#forgetConnection()
       if (this.#connecting) return
       if (this.#connection === undefined) this.#connect()

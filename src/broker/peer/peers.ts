@@ -5,6 +5,7 @@ import { type Peer, type PeerLogin, type PeerTraffic, ReconnectingPeer } from '.
 
 export interface PeersOptions {
   readonly clock: Clock
+  readonly awakeClock?: Clock | undefined
   readonly network: Network
   readonly logger: Logger
   readonly config: BrokerConfig
@@ -31,9 +32,10 @@ export class Peers {
    * must close the peer.
    */
   to(endpoint: Endpoint, traffic?: PeerTraffic): Peer {
-    const { clock, network, logger, config, clusterId, nodeId, login } = this.#options
+    const { clock, awakeClock, network, logger, config, clusterId, nodeId, login } = this.#options
     const peer: ReconnectingPeer = new ReconnectingPeer({
       clock,
+      awakeClock,
       network,
       logger,
       clusterId,

@@ -1,12 +1,19 @@
 import { type ControlResponseBody, ErrorCode, KafkaError } from '#protocol'
 import type { BrokerConfig } from '../../config/broker-config.ts'
 import type { Clock } from '../../env/env.ts'
+import type { AdaptiveTimeouts } from './adaptive-timeouts.ts'
 import type { LastLeader } from './last-leader.ts'
 import type { MetadataStorage } from './metadata-storage.ts'
 import { ParkedFetches } from './parked-fetches.ts'
 import type { Raft } from './raft.ts'
 import type { RaftAction } from './raft-actions.ts'
 import { type FetchLimits, responseToWire } from './raft-wire.ts'
+
+/** Those that add their own fields to the responses. */
+interface Senders {
+  readonly lastLeader?: LastLeader
+  readonly timeouts?: AdaptiveTimeouts | undefined
+}
 
 interface InboundRequest {
   readonly respond: (response: ControlResponseBody) => void
@@ -28,18 +35,20 @@ export function fetchWaitMs(config: BrokerConfig): number {
 /** The requests of other nodes that are not answered yet. Fetches wait here for news. */
 export class InboundRequests {
   readonly parked: ParkedFetches
+  readonly #clock: Clock
   readonly #storage: MetadataStorage
   readonly #raft: () => Raft
-  readonly #lastLeader: LastLeader | undefined
+  readonly #senders: Senders
   /** By token. */
   readonly #inbound = new Map<number, InboundRequest>()
   #lastToken = 0
 
-  constructor(clock: Clock, storage: MetadataStorage, raft: () => Raft, lastLeader?: LastLeader) {
+  constructor(clock: Clock, storage: MetadataStorage, raft: () => Raft, senders: Senders) {
     this.parked = new ParkedFetches(clock)
+    this.#clock = clock
     this.#storage = storage
     this.#raft = raft
-    this.#lastLeader = lastLeader
+    this.#senders = senders
   }
 
   /** Returns the token under which `Raft` answers the request. */
@@ -54,10 +63,15 @@ export class InboundRequests {
   }
 
   respond(token: number, response: ControlResponseBody): void {
-    // Followers tell it, too: their epoch may be one that the controllers of the true log have not
-    // reached.
-    if (response.quorumFetch) response.quorumFetch.logOrigin = this.#storage.origin.id ?? null
-    this.#lastLeader?.sending(response)
+    const { quorumFetch } = response
+    if (quorumFetch) {
+      // Followers tell it, too: their epoch may be one that the controllers of the true log have
+      // not reached.
+      quorumFetch.logOrigin = this.#storage.origin.id ?? null
+      quorumFetch.sentAtMs = this.#clock.monotonicMs()
+    }
+    this.#senders.lastLeader?.sending(response)
+    this.#senders.timeouts?.responding(response)
     this.#inbound.get(token)?.respond(response)
     this.#inbound.delete(token)
   }

@@ -1,4 +1,7 @@
+import type { FetchRequest } from './raft-messages.ts'
 import type { ReplicaKey, VoterSet } from './voter-set.ts'
+
+type ValidFetch = Pick<FetchRequest, 'replica' | 'offset' | 'highWatermark' | 'followedAtMs'>
 
 /** What a leader knows about a replica that has fetched from it. */
 export interface ReplicaProgress {
@@ -9,9 +12,12 @@ export interface ReplicaProgress {
   appliedOffset: number
   /** When the replica was last heard from; before that, when the epoch began. */
   heardAtMs: number
-  /** When its last valid fetch arrived, and the one before; at first, when the epoch began. */
+  /** When its last valid fetch arrived; at first, when the epoch began. */
   fetchedAtMs: number
-  fetchedBeforeMs: number
+  /** The replica has heard from this leader since then; at first, when the epoch began. */
+  followedAtMs: number
+  /** True if its fetches do not say which response they follow. */
+  isOfEarlierRelease: boolean
   /** When the replica last had the leader's whole log; -1 if never. */
   caughtUpAtMs: number
 }
@@ -22,12 +28,18 @@ export interface ReplicaProgress {
  */
 const MAX_REPLICAS = 1_000
 
+/** Fetches that waited during a hold-up of this process have been read this long after it. */
+const BACKLOG_MS = 500
+
 /** Tracks the progress of all replicas for a leader. */
 export class LeaderState {
   readonly epochStartOffset: number
   readonly #self: ReplicaKey
   readonly #voters: () => VoterSet
   readonly #startedAtMs: number
+  /** For a voter that has not fetched yet. */
+  #unheardSinceMs: number
+  #forgivenAtMs = Number.NEGATIVE_INFINITY
   readonly #replicas = new Map<string, ReplicaProgress>()
 
   constructor(self: ReplicaKey, voters: () => VoterSet, epochStartOffset: number, nowMs: number) {
@@ -35,6 +47,7 @@ export class LeaderState {
     this.#voters = voters
     this.epochStartOffset = epochStartOffset
     this.#startedAtMs = nowMs
+    this.#unheardSinceMs = nowMs
   }
 
   progressOf(key: ReplicaKey): ReplicaProgress | undefined {
@@ -45,22 +58,22 @@ export class LeaderState {
     return this.#replicas.values()
   }
 
-  /**
-   * Records a valid fetch. On the replica, everything below `offset` is durable, and everything
-   * below `appliedOffset` is applied.
-   */
-  fetched(
-    key: ReplicaKey,
-    offset: number,
-    appliedOffset: number,
-    leaderEndOffset: number,
-    nowMs: number,
-  ): void {
-    const progress = this.#replica(key)
+  /** Records a valid fetch. On the replica, everything below its offset is durable. */
+  fetched(request: ValidFetch, leaderEndOffset: number, nowMs: number): void {
+    const { offset, followedAtMs } = request
+    const progress = this.#replica(request.replica)
     progress.endOffset = offset
-    progress.appliedOffset = appliedOffset
+    progress.appliedOffset = request.highWatermark
     progress.heardAtMs = nowMs
-    progress.fetchedBeforeMs = progress.fetchedAtMs
+    progress.isOfEarlierRelease = followedAtMs === undefined
+    if (followedAtMs !== undefined) {
+      if (followedAtMs <= nowMs) {
+        progress.followedAtMs = Math.max(progress.followedAtMs, followedAtMs)
+      }
+    } else if (progress.fetchedAtMs > this.#forgivenAtMs + BACKLOG_MS) {
+      // A fetch may have been delayed, but it was sent after the response to the one before.
+      progress.followedAtMs = progress.fetchedAtMs
+    }
     progress.fetchedAtMs = nowMs
     if (offset >= leaderEndOffset) progress.caughtUpAtMs = nowMs
   }
@@ -94,27 +107,43 @@ export class LeaderState {
   }
 
   /**
-   * Returns the latest time since which a majority has been heard from. The leader counts if it
-   * votes.
+   * True if a fetch cannot seem newer than it is, however long it has waited. Only then may this
+   * leader wait for longer than the fetch timeout.
    */
-  majorityHeardAtMs(nowMs: number): number {
-    return this.#ofMajority('heardAtMs', nowMs)
+  get areFetchesDated(): boolean {
+    return this.#voters().voters.every((voter) => !this.progressOfVoter(voter)?.isOfEarlierRelease)
   }
 
-  /**
-   * Returns the latest time since which a majority has heard from this leader. A fetch may have
-   * been delayed, but it was sent after the response to the one before.
-   */
+  /** Does not count against the replicas that this process was held up. */
+  forgive(heldUpMs: number, nowMs: number): void {
+    this.#forgivenAtMs = nowMs
+    this.#unheardSinceMs = Math.min(this.#unheardSinceMs + heldUpMs, nowMs)
+    for (const progress of this.#replicas.values()) {
+      progress.heardAtMs = Math.min(progress.heardAtMs + heldUpMs, nowMs)
+    }
+  }
+
+  /** Returns when a majority will have been silent for too long. The leader counts if it votes. */
+  majorityMissedAtMs(timeoutMsOf: (voterId: number) => number): number {
+    return this.#ofMajority(
+      Number.POSITIVE_INFINITY,
+      (progress, id) => (progress?.heardAtMs ?? this.#unheardSinceMs) + timeoutMsOf(id),
+    )
+  }
+
+  /** Returns the latest time since which a majority has heard from this leader. */
   majorityFollowedAtMs(nowMs: number): number {
-    return this.#ofMajority('fetchedBeforeMs', nowMs)
+    return this.#ofMajority(nowMs, (progress) => progress?.followedAtMs ?? this.#startedAtMs)
   }
 
-  #ofMajority(time: 'heardAtMs' | 'fetchedBeforeMs', nowMs: number): number {
+  #ofMajority(
+    ownMs: number,
+    timeOf: (progress: ReplicaProgress | undefined, voterId: number) => number,
+  ): number {
     const voters = this.#voters()
-    const times = voters.voters.map((voter) => {
-      if (voter.id === this.#self.id) return nowMs
-      return this.progressOfVoter(voter)?.[time] ?? this.#startedAtMs
-    })
+    const times = voters.voters.map((voter) =>
+      voter.id === this.#self.id ? ownMs : timeOf(this.progressOfVoter(voter), voter.id),
+    )
     return times.sort((left, right) => right - left)[voters.majority - 1] ?? this.#startedAtMs
   }
 
@@ -144,7 +173,8 @@ export class LeaderState {
         appliedOffset: -1,
         heardAtMs: this.#startedAtMs,
         fetchedAtMs: this.#startedAtMs,
-        fetchedBeforeMs: this.#startedAtMs,
+        followedAtMs: this.#startedAtMs,
+        isOfEarlierRelease: false,
         caughtUpAtMs: -1,
       }
       this.#replicas.set(name, progress)

@@ -4,6 +4,7 @@ import type { BrokerConfig } from '../../config/broker-config.ts'
 import { type Env, NetworkError } from '../../env/env.ts'
 import { within } from '../../env/pause.ts'
 import { isRetriable } from '../log/disk-errors.ts'
+import type { AdaptiveTimeouts } from './adaptive-timeouts.ts'
 import { fetchWaitMs, MAX_FETCH_BYTES } from './inbound-requests.ts'
 import type { LastLeader } from './last-leader.ts'
 import type { MetadataStorage } from './metadata-storage.ts'
@@ -24,6 +25,7 @@ export interface OutboundRequestsOptions {
   readonly transport: RaftTransport
   readonly storage: MetadataStorage
   readonly lastLeader: LastLeader | undefined
+  readonly timeouts: AdaptiveTimeouts | undefined
   readonly raft: () => Raft
   /** Carries out what `Raft` makes of a response. */
   readonly run: (actions: readonly RaftAction[]) => void
@@ -43,17 +45,20 @@ export class OutboundRequests {
   }
 
   send(to: Destination, request: RaftRequest): void {
-    const { env, config, transport, raft, run } = this.#options
+    const { env, config, transport, timeouts, raft, run } = this.#options
     const isFetch = request.type === 'fetch'
     const limits = { maxBytes: MAX_FETCH_BYTES, maxWaitMs: fetchWaitMs(config) }
     const waitMs = isFetch ? limits.maxWaitMs : this.#options.storage.persistMs
     const timeoutMs = config.get('controller.quorum.request.timeout.ms') + waitMs
     const lane = isFetch ? 'fetch' : 'urgent'
+    const body = requestToWire(request, limits)
+    timeouts?.requesting(body)
     const exchange = transport
-      .send(to.endpoint, lane, requestToWire(request, limits), timeoutMs)
+      .send(to.endpoint, lane, body, timeoutMs)
       .then((message) => {
         this.#checkOrigin(message, to)
         if (request.epoch === raft().epoch) this.#options.lastLeader?.received(to.id, message)
+        timeouts?.responded(body, message)
         return responseFromWire(request, message)
       })
       .then(

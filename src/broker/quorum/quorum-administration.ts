@@ -190,8 +190,8 @@ export class QuorumAdministration {
 }
 
 function unheard(key: ReplicaKey): ReplicaProgress {
-  const times = { heardAtMs: -1, fetchedAtMs: -1, fetchedBeforeMs: -1, caughtUpAtMs: -1 }
-  return { key, endOffset: -1, appliedOffset: -1, ...times }
+  const times = { heardAtMs: -1, fetchedAtMs: -1, followedAtMs: -1, caughtUpAtMs: -1 }
+  return { key, endOffset: -1, appliedOffset: -1, isOfEarlierRelease: false, ...times }
 }
 
 function notLeader(): KafkaError {

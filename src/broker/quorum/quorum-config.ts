@@ -5,6 +5,8 @@ import type { BrokerConfig, BrokerKey } from '../../config/broker-config.ts'
 import { ConfigError } from '../../config/config-error.ts'
 import { listenersOf } from '../../config/listeners.ts'
 import { hasRole } from '../../config/node-roles.ts'
+import type { AdaptiveTimeouts } from './adaptive-timeouts.ts'
+import type { RaftTimes } from './raft.ts'
 import { type NodeEndpoint, type Voter, VoterSet } from './voter-set.ts'
 
 /** This node's place in the quorum, according to the configuration. */
@@ -164,4 +166,19 @@ function refuse(config: BrokerConfig, key: BrokerKey, text: string, form: string
 /** Replaces a wildcard address, to which no other node can connect. */
 function reachable({ name, host, port }: NodeEndpoint, hostname: string): NodeEndpoint {
   return { name, host: isAllInterfaces(host) ? hostname : host, port }
+}
+
+export function raftTimes(
+  config: BrokerConfig,
+  persistMs: number,
+  timeouts: AdaptiveTimeouts | undefined,
+): RaftTimes {
+  return {
+    electionTimeoutMs: config.get('controller.quorum.election.timeout.ms'),
+    fetchTimeoutMs: config.get('controller.quorum.fetch.timeout.ms'),
+    fetchTimeoutMsOf: timeouts && ((nodeId) => timeouts.fetchTimeoutMsOf(nodeId)),
+    electionBackoffMaxMs: config.get('controller.quorum.election.backoff.max.ms'),
+    retryBackoffMs: config.get('controller.quorum.retry.backoff.ms'),
+    persistMs,
+  }
 }

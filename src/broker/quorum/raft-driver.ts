@@ -8,11 +8,12 @@ import {
 import { assert } from '../../base/assert.ts'
 import type { BrokerConfig } from '../../config/broker-config.ts'
 import type { Env, Timer } from '../../env/env.ts'
-import { afterAwake, pause } from '../../env/pause.ts'
+import { pause } from '../../env/pause.ts'
 import { refused } from '../log/append-result.ts'
 import { isRetriable } from '../log/disk-errors.ts'
 import type { Log } from '../log/log.ts'
 import type { Peers } from '../peer/peers.ts'
+import type { AdaptiveTimeouts } from './adaptive-timeouts.ts'
 import { AppliedWaits } from './applied-waits.ts'
 import { controlBatch, votersOf } from './control-records.ts'
 import { fetchWaitMs, InboundRequests } from './inbound-requests.ts'
@@ -29,7 +30,7 @@ import { MetadataStorage } from './metadata-storage.ts'
 import { OutboundRequests } from './outbound-requests.ts'
 import { PendingBatches } from './pending-batches.ts'
 import { QuorumActivity } from './quorum-activity.ts'
-import type { QuorumPlace } from './quorum-config.ts'
+import { type QuorumPlace, raftTimes } from './quorum-config.ts'
 import { type JoinOutcome, QuorumDiscovery, quorumStateResponse } from './quorum-discovery.ts'
 import { Raft } from './raft.ts'
 import { RaftActionQueue } from './raft-action-queue.ts'
@@ -59,6 +60,7 @@ export interface RaftDriverOptions {
   readonly place: () => QuorumPlace
   readonly peers: Peers
   readonly lastLeader?: LastLeader
+  readonly timeouts?: AdaptiveTimeouts | undefined
   /** Called once if the metadata log can no longer be written. The broker must then stop. */
   readonly failed: (error: Error) => void
   /** Called every few seconds while the start waits for other controllers. */
@@ -99,7 +101,7 @@ export class RaftDriver implements MetadataLog {
   #stopping: Promise<boolean> | undefined
 
   constructor(options: RaftDriverOptions) {
-    const { env, config, directory, clusterId, wasClean, lastLeader } = options
+    const { env, config, directory, clusterId, wasClean, lastLeader, timeouts } = options
     this.#options = options
     this.#storage = new MetadataStorage({
       env,
@@ -113,15 +115,16 @@ export class RaftDriver implements MetadataLog {
     this.activity = new QuorumActivity(env.clock)
     this.#transport = new RaftTransport(options.peers, this.activity.traffic)
     this.#discovery = new QuorumDiscovery(this.#transport, () => this.#requestTimeoutMs)
-    this.#inbound = new InboundRequests(env.clock, this.#storage, () => this.raft, lastLeader)
+    this.#inbound = new InboundRequests(env.clock, this.#storage, () => this.raft, options)
     this.#outbound = new OutboundRequests({
-      ...{ env, config, lastLeader, transport: this.#transport, storage: this.#storage },
+      ...{ env, config, lastLeader, timeouts, transport: this.#transport, storage: this.#storage },
       raft: () => this.raft,
       run: (actions) => this.#run(actions),
       isStopped: () => this.#stopped,
       failed: (error) => this.#fail(error),
     })
     this.#appliedWaits = new AppliedWaits(env.clock, () => this.#raft?.leaderState)
+    if (timeouts) timeouts.onHeldUp = (ms) => this.#raft?.heldUp(ms, env.clock.monotonicMs())
   }
 
   get leaderId(): number {
@@ -205,13 +208,7 @@ export class RaftDriver implements MetadataLog {
     this.#raft = new Raft({
       self,
       endpoint,
-      times: () => ({
-        electionTimeoutMs: config.get('controller.quorum.election.timeout.ms'),
-        fetchTimeoutMs: config.get('controller.quorum.fetch.timeout.ms'),
-        electionBackoffMaxMs: config.get('controller.quorum.election.backoff.max.ms'),
-        retryBackoffMs: config.get('controller.quorum.retry.backoff.ms'),
-        persistMs: this.#storage.persistMs,
-      }),
+      times: () => raftTimes(config, this.#storage.persistMs, this.#options.timeouts),
       random: env.random,
       log: shape,
       voters,
@@ -307,6 +304,7 @@ export class RaftDriver implements MetadataLog {
     const known = requestFromWire(request)
     if (known === undefined) return undefined
     const raft = this.#started()
+    this.#options.timeouts?.requested(request)
     return new Promise((respond) => {
       const token = this.#inbound.add({ respond, limits: known.limits })
       this.#run(raft.request(known.request, token, this.#nowMs))
@@ -364,6 +362,8 @@ export class RaftDriver implements MetadataLog {
   }
 
   get #nowMs(): number {
+    // This reports a hold-up to `Raft` before it sees the time.
+    this.#options.timeouts?.awakeClock.monotonicMs()
     return this.#options.env.clock.monotonicMs()
   }
 
@@ -551,8 +551,7 @@ export class RaftDriver implements MetadataLog {
       this.#run(this.raft.tick(this.#nowMs))
     }
     const delayMs = Math.max(1, Math.ceil(atMs - this.#nowMs))
-    const graceMs = this.raft.role === 'leader' ? 0 : this.raft.timeoutMs / 2
-    this.#timer = { atMs, timer: afterAwake(this.#options.env.clock, delayMs, graceMs, run) }
+    this.#timer = { atMs, timer: this.#options.env.clock.after(delayMs, run) }
   }
 
   #stoppedLeading(): void {

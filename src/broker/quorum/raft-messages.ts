@@ -51,6 +51,11 @@ export interface FetchRequest {
   readonly highWatermark: number
   /** Address of the replica, if it is a voter. */
   readonly endpoint?: NodeEndpoint | undefined
+  /**
+   * `sentAtMs` of the last response that the replica has accepted; 0 for none. Undefined if the
+   * replica is of a release that does not tell.
+   */
+  readonly followedAtMs?: number | undefined
 }
 
 export type RaftRequest = VoteRequest | BeginEpochRequest | EndEpochRequest | FetchRequest
@@ -90,6 +95,8 @@ export interface FetchResponse {
   readonly diverging?: OffsetAndEpoch | undefined
   readonly snapshot?: SnapshotId | undefined
   readonly batches: readonly BatchShape[]
+  /** By the clock of the leader. */
+  readonly sentAtMs?: number | undefined
 }
 
 export type RaftResponse = VoteResponse | EpochResponse | FetchResponse

@@ -71,6 +71,7 @@ export function requestToWire(request: RaftRequest, limits: FetchLimits): Contro
           lastFetchedEpoch: request.lastEpoch,
           highWatermark: request.highWatermark,
           endpoint: request.endpoint ?? null,
+          followedAtMs: request.followedAtMs ?? null,
           ...limits,
         },
       }
@@ -129,6 +130,7 @@ export function requestFromWire(
         lastEpoch: natural(fetch.lastFetchedEpoch),
         highWatermark: toNumber(fetch.highWatermark ?? 0),
         endpoint: endpointFromWire(fetch.endpoint),
+        followedAtMs: fetch.followedAtMs ?? undefined,
       }
       const maxBytes = natural(fetch.maxBytes)
       return { request, limits: { maxBytes, maxWaitMs: natural(fetch.maxWaitMs) } }
@@ -183,7 +185,7 @@ export function responseFromWire(request: RaftRequest, message: ControlResponse)
     return { type, ...headOf(message.endQuorumEpoch) }
   }
   if (type === 'fetch' && message.quorumFetch) {
-    const { highWatermark, divergingEpoch, snapshotId, records } = message.quorumFetch
+    const { highWatermark, divergingEpoch, snapshotId, records, sentAtMs } = message.quorumFetch
     return {
       type,
       ...headOf(message.quorumFetch),
@@ -191,6 +193,7 @@ export function responseFromWire(request: RaftRequest, message: ControlResponse)
       diverging: offsetFromWire(divergingEpoch),
       snapshot: offsetFromWire(snapshotId),
       batches: batchShapes(records),
+      sentAtMs: sentAtMs || undefined,
     }
   }
   throw new ProtocolError(`no answer to a request of type ${type}`)

@@ -31,6 +31,8 @@ export interface RaftTimes {
   readonly electionTimeoutMs: number
   /** After this long without a response from the leader, a voter asks for pre-votes. */
   readonly fetchTimeoutMs: number
+  /** A longer fetch timeout for a node that may be slow. It does not extend the leader's lease. */
+  readonly fetchTimeoutMsOf?: ((nodeId: number) => number) | undefined
   readonly electionBackoffMaxMs: number
   /** Delay after a failed fetch. */
   readonly retryBackoffMs: number
@@ -130,6 +132,8 @@ export class Raft {
   #replacingLog = false
   /** When the leader of this epoch last answered; undefined before that. */
   #leaderHeardAtMs: number | undefined
+  /** When the leader has sent that response, by its own clock; 0 if unknown. */
+  #leaderSentAtMs = 0
   /** High watermark last reported by the leader of this epoch; -1 before that. */
   #leaderHighWatermark = -1
   /**
@@ -278,17 +282,29 @@ export class Raft {
 
   tick(nowMs: number): RaftAction[] {
     if (this.#stopped) return []
-    if (this.#role === 'leader') this.#deadlineMs = this.#resignAtMs(nowMs)
+    if (this.#role === 'leader') this.#deadlineMs = this.#resignAtMs
     if (nowMs >= this.#deadlineMs) this.#timedOut(nowMs)
     if (this.#leader !== undefined) this.#sendBeginEpoch(this.#leader, nowMs)
     else if (nowMs >= this.#nextSendMs) this.#fetchOrProbe(nowMs)
     return this.#take()
   }
 
+  /** Called when this process has not run for some time, which is no fault of the other nodes. */
+  heldUp(heldUpMs: number, nowMs: number): void {
+    if (this.#leader !== undefined) {
+      if (this.#leader.areFetchesDated) this.#leader.forgive(heldUpMs, nowMs)
+      return
+    }
+    const laterMs = Math.min(this.#deadlineMs + heldUpMs, nowMs + this.timeoutMs)
+    this.#deadlineMs = Math.max(this.#deadlineMs, laterMs)
+    if (this.#leaderHeardAtMs === undefined) return
+    this.#leaderHeardAtMs = Math.min(this.#leaderHeardAtMs + heldUpMs, nowMs)
+  }
+
   /** Called when everything below `offset` is durable. */
   flushed(offset: number, nowMs: number): RaftAction[] {
     this.log.durableOffset = Math.max(this.log.durableOffset, Math.min(offset, this.log.endOffset))
-    if (this.isInTouch && this.#maySend) this.#deadlineMs = nowMs + this.timeoutMs
+    if (this.isInTouch && this.#maySend) this.#deadlineMs = nowMs + this.#firstAnswerMs
     if (this.#role === 'leader') this.#advanceHighWatermark(nowMs)
     else if (nowMs >= this.#nextSendMs) this.#fetchOrProbe(nowMs)
     return this.#take()
@@ -310,7 +326,7 @@ export class Raft {
   #respond(request: RaftRequest, token: number, nowMs: number): RaftResponse | undefined {
     // If this process was suspended, the request may have waited for it since the sender still
     // followed this leader.
-    if (this.#role === 'leader' && nowMs >= this.#resignAtMs(nowMs)) this.#resign(nowMs)
+    if (this.#role === 'leader' && nowMs >= this.#resignAtMs) this.#resign(nowMs)
     switch (request.type) {
       case 'vote':
         return this.#handleVote(request, nowMs)
@@ -407,7 +423,7 @@ export class Raft {
   /** Called when a replica loads a snapshot from this node. */
   snapshotFetched(replica: ReplicaKey, epoch: number, nowMs: number): void {
     // Like any request, it may have waited while this process was suspended.
-    const isInTime = nowMs < this.#resignAtMs(nowMs)
+    const isInTime = nowMs < this.#resignAtMs
     if (epoch === this.#epoch && isInTime) this.#leader?.heard(replica, nowMs)
   }
 
@@ -448,6 +464,11 @@ export class Raft {
   #timedOut(nowMs: number): void {
     if (this.#replacingLog) {
       this.#deadlineMs = nowMs + this.#electionTimeoutMs()
+      return
+    }
+    if (this.#role === 'follower' && this.#hasLeader(nowMs)) {
+      // The timeout has grown, and may shrink again at any time.
+      this.#deadlineMs = nowMs + this.timeoutMs / 10
       return
     }
     switch (this.#role) {
@@ -627,7 +648,17 @@ export class Raft {
   #hasLeader(nowMs: number): boolean {
     if (this.#role === 'leader') return true
     const heardAtMs = this.#leaderHeardAtMs
-    return heardAtMs !== undefined && nowMs < heardAtMs + this.#times().fetchTimeoutMs
+    return heardAtMs !== undefined && nowMs < heardAtMs + this.#timeoutMsOf(this.#leaderId)
+  }
+
+  #timeoutMsOf(nodeId: number): number {
+    const { fetchTimeoutMs, fetchTimeoutMsOf } = this.#times()
+    return fetchTimeoutMsOf?.(nodeId) ?? fetchTimeoutMs
+  }
+
+  /** How long a follower waits for a leader that had no chance to answer yet. */
+  get #firstAnswerMs(): number {
+    return Math.min(this.#timeoutMsOf(this.#leaderId), 2 * this.timeoutMs)
   }
 
   // Leading.
@@ -647,7 +678,7 @@ export class Raft {
       : this.voterHistory.afterMove(this.self, this.endpoint)
     const leaderChange = { leaderId: this.self.id, granting }
     this.#appendControl(voters === undefined ? { leaderChange } : { leaderChange, voters })
-    this.#deadlineMs = this.#resignAtMs(nowMs)
+    this.#deadlineMs = this.#resignAtMs
     this.#nextSendMs = nowMs
     this.#sendBeginEpoch(this.#leader, nowMs)
   }
@@ -683,13 +714,17 @@ export class Raft {
     return this.voters.isOnly(this.self)
   }
 
-  #resignAtMs(nowMs: number): number {
-    if (this.#isAlone) return Number.POSITIVE_INFINITY
-    const heardAtMs = this.#leader?.majorityHeardAtMs(nowMs) ?? nowMs
+  get #resignAtMs(): number {
+    const leader = this.#leader
+    if (leader === undefined || this.#isAlone) return Number.POSITIVE_INFINITY
     const { fetchTimeoutMs, persistMs = 0 } = this.#times()
     // Followers do not fetch while they sync.
     const timeouts = this.#highWatermark < this.log.endOffset ? SYNC_TIMEOUTS : 1.5
-    return heardAtMs + timeouts * fetchTimeoutMs + (this.isActive ? 0 : 2 * persistMs)
+    const { areFetchesDated } = leader
+    const missedAtMs = leader.majorityMissedAtMs(
+      (id) => timeouts * (areFetchesDated ? this.#timeoutMsOf(id) : fetchTimeoutMs),
+    )
+    return missedAtMs + (this.isActive ? 0 : 2 * persistMs)
   }
 
   /** Steps down. A leader that has been removed from the voters does this, too. */
@@ -717,7 +752,7 @@ export class Raft {
    * replica.
    */
   #handleFetch(request: FetchRequest, token: number, nowMs: number): FetchResponse | undefined {
-    const { replica, epoch, offset, highWatermark } = request
+    const { replica, epoch, offset } = request
     const leader = this.#leader
     // No reason to step down, since the sender may have made up the epoch. A real leader would
     // announce itself.
@@ -731,7 +766,7 @@ export class Raft {
         standing.kind === 'diverging' ? { diverging: standing.end } : { snapshot: standing.id }
       return { ...this.emptyFetch(ErrorCode.NONE), ...hint }
     }
-    leader.fetched(replica, offset, highWatermark, this.log.endOffset, nowMs)
+    leader.fetched(request, this.log.endOffset, nowMs)
     this.#pinWhenMet(replica)
     this.#noteAddress(request)
     this.#advanceHighWatermark(nowMs)
@@ -795,8 +830,8 @@ export class Raft {
     this.#leaderHeardAtMs = undefined
     if (isNews) this.#persist()
     this.#enter('follower')
-    const { fetchTimeoutMs, persistMs = 0 } = this.#times()
-    this.#deadlineMs = nowMs + fetchTimeoutMs + (isNews ? persistMs : 0)
+    const { persistMs = 0 } = this.#times()
+    this.#deadlineMs = nowMs + this.#firstAnswerMs + (isNews ? persistMs : 0)
     this.#nextSendMs = nowMs
     this.#fetchOrProbe(nowMs)
   }
@@ -875,6 +910,7 @@ export class Raft {
       lastEpoch: this.log.lastEpoch,
       highWatermark: this.#highWatermark,
       endpoint: this.isVoter ? this.endpoint : undefined,
+      followedAtMs: this.#leaderSentAtMs,
     }
     this.#fetching = request
     // No leader announces itself to an observer, so it must not wait long for a node that hangs.
@@ -918,6 +954,7 @@ export class Raft {
       return
     }
     this.#heardLeader(nowMs)
+    this.#leaderSentAtMs = response.sentAtMs ?? 0
     this.#leaderHighWatermark = response.highWatermark
     this.#nextSendMs = nowMs
     if (response.diverging !== undefined) {
@@ -983,6 +1020,7 @@ export class Raft {
     this.#role = role
     this.#leader = undefined
     this.#tally = undefined
+    this.#leaderSentAtMs = 0
     this.#leaderHighWatermark = -1
     if (role !== 'follower') this.#loadingSnapshot = undefined
     this.#fetching = undefined

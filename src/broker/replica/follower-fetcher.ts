@@ -64,6 +64,8 @@ export class FollowerFetcher {
   #retryMs = FIRST_RETRY_MS
   /** Fetches that have failed since the last one that was answered. */
   #failures = 0
+  /** When the first fetch was sent that has no answer yet. */
+  #askedAtMs: number | undefined
   #isFetching = false
   #interrupted = false
   #waitsBriefly = false
@@ -78,6 +80,18 @@ export class FollowerFetcher {
 
   get size(): number {
     return this.#followed.size
+  }
+
+  get leaderId(): number {
+    return this.#options.leaderId
+  }
+
+  /** True if the leader has not answered for much longer than a fetch may wait. */
+  get isUnanswered(): boolean {
+    const { clock, fetchWaitMs } = this.#options
+    return (
+      this.#askedAtMs !== undefined && clock.monotonicMs() > this.#askedAtMs + 2 * fetchWaitMs()
+    )
   }
 
   follow(partition: Partition): void {
@@ -195,8 +209,9 @@ export class FollowerFetcher {
   }
 
   async #fetch(due: readonly FollowedPartition[]): Promise<void> {
-    const { leader, config } = this.#options
+    const { clock, leader, config } = this.#options
     const request = this.#request(due)
+    this.#askedAtMs ??= clock.monotonicMs()
     this.#isFetching = true
     this.#interrupted = false
     let response: FetchResponse
@@ -212,6 +227,7 @@ export class FollowerFetcher {
       return
     }
     this.#isFetching = false
+    this.#askedAtMs = undefined
     if (this.#stopped) return
     if (response.errorCode === ErrorCode.NONE) {
       this.#succeeded()

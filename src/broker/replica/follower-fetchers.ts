@@ -39,6 +39,11 @@ export class FollowerFetchers {
     this.#throttle = new ReplicationThrottle('follower', options)
   }
 
+  get silentLeaders(): number[] {
+    const unanswered = [...this.#fetchers.values()].filter((fetcher) => fetcher.isUnanswered)
+    return [...new Set(unanswered.map(({ leaderId }) => leaderId))]
+  }
+
   /** Fetches the partition from its current leader from now on. */
   follow(partition: Partition): void {
     const key = this.#keyFor(partition)

@@ -13,9 +13,9 @@ export class FollowerState {
   brokerEpoch = -1
   /** True if the last fetch has the offset of the one before, although the log went further. */
   isStuck = false
+  fetchedMs = Number.NEGATIVE_INFINITY
   /** When the follower last had the whole log. */
   #caughtUpMs: number
-  #fetchedMs = Number.NEGATIVE_INFINITY
   /** Time of the fetch before the last one. */
   #fetchedBeforeMs = Number.NEGATIVE_INFINITY
   /** End of the leader's log at the last fetch. */
@@ -35,13 +35,13 @@ export class FollowerState {
   fetched(fetchOffset: number, leaderEndOffset: number, nowMs: number): void {
     if (fetchOffset >= leaderEndOffset) this.#caughtUpMs = nowMs
     else if (fetchOffset >= this.#leaderEndThen) {
-      this.#caughtUpMs = Math.max(this.#caughtUpMs, this.#fetchedMs)
+      this.#caughtUpMs = Math.max(this.#caughtUpMs, this.fetchedMs)
     }
     this.isStuck = fetchOffset === this.logEndOffset && fetchOffset < leaderEndOffset
     this.logEndOffset = fetchOffset
     this.#leaderEndThen = leaderEndOffset
-    this.#fetchedBeforeMs = this.#fetchedMs
-    this.#fetchedMs = nowMs
+    this.#fetchedBeforeMs = this.fetchedMs
+    this.fetchedMs = nowMs
   }
 
   /**

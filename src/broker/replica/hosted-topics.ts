@@ -16,6 +16,7 @@ import { Partition } from './partition.ts'
 import { PartitionEvents } from './partition-events.ts'
 import type { Replication } from './replication.ts'
 import { RoleChanges } from './role-changes.ts'
+import { type FollowerReports, SilentFollowers } from './silent-followers.ts'
 
 /**
  * Delay before a log that could not be opened is retried: the volume was full, or the process had
@@ -49,8 +50,15 @@ export interface ReplicaManagerOptions {
   /** See `Replication`. */
   readonly isInTouch: () => boolean
   readonly hasYielded: () => boolean
-  /** See `BrokerLifecycle`. Undefined for the only node of a cluster. */
-  readonly session?: { readonly sessionMs: number; readonly wokeAtMs: number } | undefined
+  /** See `BrokerLease`. Undefined for the only node of a cluster. */
+  readonly lease?:
+    | {
+        readonly sessionMs: number
+        readonly wokeAtMs: number
+        whenRenewed(): Promise<void> | undefined
+      }
+    | undefined
+  readonly followerReports?: FollowerReports | undefined
 }
 
 /** The partitions of one topic on this broker. */
@@ -79,13 +87,14 @@ class HostedTopic {
 export class HostedTopics {
   readonly byName = new Map<string, HostedTopic>()
   readonly byId = new Map<string, HostedTopic>()
+  readonly fetchers: FollowerFetchers
   readonly #options: ReplicaManagerOptions
   readonly #remoteLogOf: (partition: Partition) => Partition['remoteLog']
   readonly #wakeups: FetchWakeups
   readonly #folders: FolderQueue
   readonly #replication: Replication
-  readonly #fetchers: FollowerFetchers
   readonly #roleChanges: RoleChanges
+  readonly #silentFollowers: SilentFollowers | undefined
   /** Undefined while no partition led by this broker has followers. */
   #lagCheck: Timer | undefined
   /** Undefined unless a log could not be opened. */
@@ -96,7 +105,7 @@ export class HostedTopics {
     options: ReplicaManagerOptions,
     remoteLogOf: (partition: Partition) => Partition['remoteLog'],
   ) {
-    const { clock, logger, config, brokerId, alterations, connect, session } = options
+    const { clock, logger, config, brokerId, alterations, connect, lease } = options
     this.#options = options
     this.#remoteLogOf = remoteLogOf
     this.#wakeups = new FetchWakeups(clock)
@@ -105,7 +114,7 @@ export class HostedTopics {
     const fetchWaitMs = () =>
       Math.min(
         config.get('replica.fetch.wait.max.ms'),
-        (session?.sessionMs ?? Number.POSITIVE_INFINITY) / FETCHES_PER_SESSION,
+        (lease?.sessionMs ?? Number.POSITIVE_INFINITY) / FETCHES_PER_SESSION,
       )
     const events = new PartitionEvents(clock, logger)
     this.#roleChanges = new RoleChanges(events, brokerId)
@@ -123,10 +132,13 @@ export class HostedTopics {
       isrChanges: new IsrChanges({ clock, logger, alterations, brokerEpoch }),
       isInTouch: options.isInTouch,
       hasYielded: options.hasYielded,
+      whenLeaseRenewed: () => lease?.whenRenewed(),
       longestFetchPauseMs: () => FETCH_PAUSES * fetchWaitMs(),
-      wokeAtMs: () => session?.wokeAtMs ?? Number.NEGATIVE_INFINITY,
+      wokeAtMs: () => lease?.wokeAtMs ?? Number.NEGATIVE_INFINITY,
     }
-    this.#fetchers = new FollowerFetchers({
+    const { followerReports: reports } = options
+    this.#silentFollowers = reports && new SilentFollowers(this.#replication, reports)
+    this.fetchers = new FollowerFetchers({
       clock,
       logger,
       events,
@@ -179,7 +191,7 @@ export class HostedTopics {
     this.isStopped = true
     this.#lagCheck?.cancel()
     this.#openAgain?.cancel()
-    this.#fetchers.stop()
+    this.fetchers.stop()
     this.#replication.isrChanges.stop()
     this.#replication.events.stop()
     for (const partition of this.partitions()) partition.close(ErrorCode.NOT_LEADER_OR_FOLLOWER)
@@ -238,36 +250,36 @@ export class HostedTopics {
     const hasSameRole = partition.leaderId === leaderId && partition.leaderEpoch === leaderEpoch
     if (partition.changing !== undefined && !hasSameRole) {
       partition.resign(leaderEpoch)
-      this.#fetchers.unfollow(partition)
+      this.fetchers.unfollow(partition)
       void partition.changing.then(() => this.#giveRole(topic, partition))
     } else if (leads) {
-      this.#fetchers.unfollow(partition)
+      this.fetchers.unfollow(partition)
       partition.lead(image)
       if (partition.hasFollowers) this.#checkLag()
     } else if (leaderId === -1) {
-      this.#fetchers.unfollow(partition)
+      this.fetchers.unfollow(partition)
       partition.resign(leaderEpoch)
     } else {
       partition.follow(image)
-      this.#fetchers.follow(partition)
+      this.fetchers.follow(partition)
     }
   }
 
   /** Starts the periodic check for lagging followers. */
-  #checkLag(): void {
+  #checkLag(maySkip = true): void {
     if (this.#lagCheck !== undefined || this.isStopped) return
     const { clock } = this.#options
     const halfMs = this.#replication.lagTimeMaxMs() / 2
     const delayMs = Math.max(MIN_LAG_CHECK_MS, Math.min(halfMs, LAG_CHECK_MS))
+    const lateMs = clock.monotonicMs() + delayMs + halfMs
     this.#lagCheck = clock.after(delayMs, () => {
       this.#lagCheck = undefined
-      let hasFollowers = false
-      for (const partition of this.partitions()) {
-        if (!partition.hasFollowers) continue
-        hasFollowers = true
-        partition.lookAfterFollowers()
-      }
-      if (hasFollowers) this.#checkLag()
+      // After a long pause of this process, the fetches of that time are still unread.
+      if (maySkip && clock.monotonicMs() > lateMs) return this.#checkLag(false)
+      const led = [...this.partitions()].filter(({ hasFollowers }) => hasFollowers)
+      this.#silentFollowers?.check(led, delayMs)
+      for (const partition of led) partition.lookAfterFollowers()
+      if (led.length > 0) this.#checkLag()
     })
   }
 
@@ -282,7 +294,7 @@ export class HostedTopics {
 
   /** The files are deleted in the background, like those of a deleted topic. */
   #close(partition: Partition, errorCode: ErrorCode): void {
-    this.#fetchers.unfollow(partition)
+    this.fetchers.unfollow(partition)
     partition.close(errorCode)
     const { topic, index } = partition
     void this.#folders.run(folderName(topic, index), async (leave) => {

@@ -86,6 +86,19 @@ export class LeaderState {
   }
 
   /**
+   * If this leader only waits for the renewal of its lease to be sure, returns a promise after which
+   * to ask again.
+   */
+  whenSure(): Promise<void> | undefined {
+    return this.isSureToLead ? undefined : this.#replication.whenLeaseRenewed()
+  }
+
+  /** True if this leader can be sure, or soon will be. */
+  get mayStillLead(): boolean {
+    return this.isSureToLead || this.#replication.whenLeaseRenewed() !== undefined
+  }
+
+  /**
    * Returns UNKNOWN_LEADER_EPOCH for a broker that is not a replica, since newer metadata may make
    * it one.
    */

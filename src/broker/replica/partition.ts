@@ -16,11 +16,12 @@ import { type AppendResult, refused } from '../log/append-result.ts'
 import type { KeySource } from '../log/keys/indexed-log.ts'
 import type { KeyPage, KeyQuery } from '../log/keys/key-query.ts'
 import type { FlushPolicy, Log, ProducerSnapshot } from '../log/log.ts'
-import type { MirroredTopicImage, PartitionImage } from '../metadata/image.ts'
+import type { PartitionImage } from '../metadata/image.ts'
 import { readWhole } from '../tiered/reading/whole-log.ts'
 import type { RemoteLog } from '../tiered/remote-log.ts'
 import { LeaderState } from './leader-state.ts'
 import { refusalOfMirror } from './mirror-refusal.ts'
+import type { PartitionOptions } from './partition-options.ts'
 import { PartitionTruncation } from './partition-truncation.ts'
 import { type PendingAppend, PendingAppends } from './pending-appends.ts'
 import type { FollowerIdentity, Replication } from './replication.ts'
@@ -39,28 +40,6 @@ export const ACKS_ALL = -1
  */
 export type Requester = 'client' | 'near consumer' | 'follower'
 
-export interface PartitionOptions {
-  readonly topic: string
-  readonly index: number
-  readonly topicId: string
-  readonly internal: boolean
-  readonly log: Log
-  readonly config: () => TopicConfig
-  readonly flushPolicy: () => FlushPolicy
-  /** Reports whether all replicas are in the ISR. */
-  readonly areAllInSync: () => boolean
-  /** Returns undefined unless the topic is the copy of one in another cluster. */
-  readonly mirrored?: () => MirroredTopicImage | undefined
-  /** Of the topic. Default: 1. */
-  readonly partitionCount?: () => number
-  readonly replication: Replication
-  /**
-   * Called when the high watermark has advanced, or when parked fetches must check the partition
-   * again for another reason.
-   */
-  readonly onProgress: (partition: Partition) => void
-}
-
 /**
  * This broker's replica of one partition.
  *
@@ -77,7 +56,7 @@ export class Partition {
   readonly index: number
   readonly topicId: string
   readonly internal: boolean
-  readonly mirrored: PartitionOptions['mirrored']
+  readonly mirrored: PartitionOptions<Partition>['mirrored']
   /** Replaced when the replica moves to another log directory. */
   log: Log
   reads: SharedReads
@@ -142,7 +121,7 @@ export class Partition {
   readonly #awaitingLeader = new PendingAppends()
   readonly #awaitingCommit = new PendingAppends()
 
-  constructor(options: PartitionOptions) {
+  constructor(options: PartitionOptions<Partition>) {
     this.topic = options.topic
     this.index = options.index
     this.topicId = options.topicId
@@ -362,7 +341,8 @@ export class Partition {
   /** Appends one batch from a coordinator; `pending` is settled once it is committed. */
   appendInternal(batch: Buffer, leaderEpoch: number, pending: PendingAppend): ErrorCode {
     if (leaderEpoch !== this.leaderEpoch) return ErrorCode.NOT_LEADER_OR_FOLLOWER
-    const refusal = this.refusal(-1)
+    // This need not wait for the lease, since a replaced leader cannot commit the batch.
+    const refusal = this.refusal(-1, this.leaderState.mayStillLead ? 'follower' : 'client')
     if (refusal !== ErrorCode.NONE) return refusal
     if (!this.hasEnoughInSync) return ErrorCode.NOT_ENOUGH_REPLICAS
     const unverified = isControl(batch, 0) ? ErrorCode.NONE : this.#refusalOfUnverified(batch)
@@ -431,7 +411,7 @@ export class Partition {
     this.leaderState.remote?.expireLagging()
     this.#advanceHighWatermark()
     // Clients that wait for this leader should look for another one.
-    if (!this.leaderState.isSureToLead) this.#giveUp(ErrorCode.NOT_LEADER_OR_FOLLOWER)
+    if (!this.leaderState.mayStillLead) this.#giveUp(ErrorCode.NOT_LEADER_OR_FOLLOWER)
   }
 
   get hasFollowers(): boolean {
@@ -537,7 +517,9 @@ export class Partition {
     // After the high watermark has moved: with one in-sync replica, the end offset must at once
     // include what acks=1 acknowledges. This leader may have been replaced since the append.
     const errorCode = this.isLeader ? this.refusal(-1) : ErrorCode.NONE
-    this.#awaitingLeader.settleUpTo(this.durableOffset, errorCode)
+    const sure = errorCode === ErrorCode.NONE ? undefined : this.leaderState.whenSure()
+    if (sure === undefined) this.#awaitingLeader.settleUpTo(this.durableOffset, errorCode)
+    else if (!this.#awaitingLeader.isEmpty) void sure.then(() => this.#progressed())
   }
 
   /**

@@ -29,7 +29,7 @@ const MAX_BYTES_WHEN_MEMORY_FULL = 64 * 1024
 
 /**
  * Reads one partition of a fetch, and adds its records, or the reason why there are none, to the
- * response. Returns a promise only if it has to wait for the disk or for a later turn.
+ * response. Returns a promise only if it has to wait for the disk, the lease or a later turn.
  */
 export function readPartition(
   fetch: FetchResponseBuilder,
@@ -42,6 +42,9 @@ export function readPartition(
   }
   const refusal = refusalOfFetch(fetch.options, target, partition)
   if (refusal !== ErrorCode.NONE) {
+    const isOfClient = fetch.options.follower === undefined
+    const sure = isOfClient ? partition.leaderState.whenSure() : undefined
+    if (sure !== undefined) return sure.then(() => readPartition(fetch, target))
     fetch.addError(target, refusal)
     return undefined
   }

@@ -301,17 +301,25 @@ export class RemoteReplicas {
     this.#propose(staying)
   }
 
+  /** The other replicas that have all committed records, and that the controller would elect. */
+  get successors(): number[] {
+    const { brokerId, eligibleEpoch } = this.#replication
+    return [...this.#committed, ...this.#elr].filter(
+      (id) => id !== brokerId && eligibleEpoch(id) !== undefined,
+    )
+  }
+
   /**
-   * Proposes that another replica with all committed records leads, because the log of this leader
-   * has failed or is damaged.
+   * Proposes that one of the successors leads, because the log of this leader has failed or is
+   * damaged, or they cannot reach it. Returns false if that is not possible at the moment.
    */
-  leave(): void {
-    if (this.#proposed !== undefined) return
-    const { brokerId, clock, eligibleEpoch } = this.#replication
-    if (clock.monotonicMs() < this.#silentUntilMs) return
+  leave(): boolean {
+    const { brokerId, clock } = this.#replication
+    if (this.#proposed !== undefined || clock.monotonicMs() < this.#silentUntilMs) return false
+    if (this.successors.length === 0) return false
     const others = this.#committed.filter((member) => member !== brokerId)
-    const canOtherLead = [...others, ...this.#elr].some((id) => eligibleEpoch(id) !== undefined)
-    if (canOtherLead) this.#propose(others, brokerId)
+    this.#propose(others, brokerId)
+    return true
   }
 
   /** `lacking` is a replica that must no longer be elected. */

@@ -65,6 +65,8 @@ export class ReplicaManager {
   remoteLogs: RemoteLogManager | undefined
   /** Set once there are coordinators, before any producer is served. */
   checks: ProducerChecks | undefined
+  /** So that not every request has to check all partitions. */
+  #lastCheck: { readonly renewed: Promise<void>; readonly isUnsure: boolean } | undefined
 
   constructor(options: ReplicaManagerOptions) {
     const { clock, config, brokerId } = options
@@ -194,9 +196,31 @@ export class ReplicaManager {
     return pause(clock, DISK_LAG_CHECK_MS)
   }
 
+  /**
+   * While requests would be refused only because the lease has just run out, returns a promise after
+   * which to check again.
+   */
+  whenSureToLead(): Promise<void> | undefined {
+    const renewed = this.#options.lease?.whenRenewed()
+    if (renewed === undefined) return undefined
+    if (this.#lastCheck?.renewed !== renewed) {
+      this.#lastCheck = { renewed, isUnsure: this.#isUnsureToLead }
+    }
+    return this.#lastCheck.isUnsure ? renewed : undefined
+  }
+
+  /** The brokers that do not answer the fetches of this one. */
+  get silentLeaders(): number[] {
+    return this.#topics.fetchers.silentLeaders
+  }
+
   /** True if other brokers may lead partitions of this one without its knowledge. */
   get isCutOff(): boolean {
-    if (this.#options.isInTouch()) return false
+    const { isInTouch, lease } = this.#options
+    return !isInTouch() && lease?.whenRenewed() === undefined && this.#isUnsureToLead
+  }
+
+  get #isUnsureToLead(): boolean {
     for (const partition of this.partitions()) {
       if (partition.isLeader && partition.refusal(-1) === ErrorCode.NOT_LEADER_OR_FOLLOWER) {
         return true

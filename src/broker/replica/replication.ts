@@ -32,6 +32,8 @@ export interface Replication {
    * result yet.
    */
   readonly hasYielded: () => boolean
+  /** While requests should wait for the lease, returns a promise after which to ask again. */
+  readonly whenLeaseRenewed: () => Promise<void> | undefined
   /** A working follower fetches at least once in this time. */
   readonly longestFetchPauseMs: () => number
   /** When this machine last woke from sleep. What came before may be of any age. */

@@ -1,7 +1,6 @@
 import { closeSync, openSync } from 'node:fs'
 import { isatty } from 'node:tty'
 import { ControllableNetwork } from '../../env/controllable/network.ts'
-import type { Network } from '../../env/env.ts'
 import { type ChildOptions, startChild } from '../../env/node/child-process.ts'
 import { NodeClock } from '../../env/node/clock.ts'
 import { NodeDisk } from '../../env/node/disk.ts'
@@ -21,6 +20,9 @@ import { start } from './start.ts'
 
 const STDOUT = 1
 
+/** The networks of the nodes that run in this process, by their ids. */
+type NodesHere = Map<number, ControllableNetwork>
+
 export async function cluster(command: ClusterCommand): Promise<void> {
   const isTerminal = isatty(STDOUT)
   const log = new ProcessLog({
@@ -29,6 +31,7 @@ export async function cluster(command: ClusterCommand): Promise<void> {
     hasColour: wantsColour(isTerminal, process.env),
     fileDescriptor: STDOUT,
   })
+  const nodesHere: NodesHere = new Map()
   const world = {
     disk: new NodeDisk(),
     network: new NodeNetwork({ logger: log.logger }),
@@ -42,7 +45,7 @@ export async function cluster(command: ClusterCommand): Promise<void> {
         pid: process.pid,
         clock: new NodeClock(),
         network,
-        start: () => startNode(options, network),
+        start: () => startNode(options, network, nodesHere),
         heard: options.heard,
         failed: (error) => reportFailure(log.logger, error),
       })
@@ -67,7 +70,8 @@ export async function cluster(command: ClusterCommand): Promise<void> {
  */
 async function startNode(
   { args, env, logFile, heard }: ChildOptions,
-  network: Network,
+  network: ControllableNetwork,
+  nodesHere: NodesHere,
 ): Promise<StartedNode> {
   const options = parseServe(args.slice(1))
   // Stays open if the start fails, for the lines that explain why.
@@ -76,9 +80,13 @@ async function startNode(
     logTo,
     wrapNetwork: () => network,
     onWaiting: (obstacles) => heard({ type: 'waiting', obstacles }),
+    mayFail: (id) => nodesHere.get(id)?.isCut ?? true,
   })
+  const { brokerId } = broker.context
+  nodesHere.set(brokerId, network)
   announce()
   const close: StartedNode['close'] = async (how) => {
+    nodesHere.delete(brokerId)
     await stop(how)
     await log.drain()
     openLogs.delete(log)

@@ -21,7 +21,7 @@ export async function startNodes(configuration: Configuration, count: number): P
   const readyFile = new ReadyFile(configuration.options.readyFile)
   readyFile.clear()
   const configurations = count === 1 ? [configuration] : await ofCluster(configuration, count)
-  const starts = configurations.map((each) => start(each))
+  const starts = configurations.map((each) => start(each, { mayFail: () => false }))
   const all = (await Promise.allSettled(starts)).flatMap((each) =>
     each.status === 'fulfilled' ? [each.value] : [],
   )

@@ -75,6 +75,7 @@ export interface StartOptions {
   /** Wraps the network of the broker. */
   readonly wrapNetwork?: ((network: Network) => Network) | undefined
   readonly onWaiting?: OnWaiting | undefined
+  readonly mayFail?: BrokerOptions['mayFail']
 }
 
 /**
@@ -83,7 +84,13 @@ export interface StartOptions {
  */
 export async function start(
   configuration: Configuration,
-  { logTo = STDOUT, earlyPorts, wrapNetwork = (network) => network, onWaiting }: StartOptions = {},
+  {
+    logTo = STDOUT,
+    earlyPorts,
+    wrapNetwork = (network) => network,
+    onWaiting,
+    mayFail,
+  }: StartOptions = {},
 ): Promise<Started> {
   const { options, config: given, logLevel, topics, unused, withMembership } = configuration
   const isTerminal = isatty(logTo)
@@ -136,6 +143,7 @@ export async function start(
         onWaiting?.(obstacles)
       },
       logLevels: log.levels,
+      mayFail,
       connectionClock: instruments?.machineClock,
       apis: ports.timed(instruments?.apis),
       ...machineFor(config),

@@ -221,7 +221,7 @@ export const brokerOnlyKeys = {
     default: 2_000,
     kafkaDefault: 9_000,
     min: 1,
-    doc: 'How long the controller waits for a heartbeat before it fences a broker. If this key, broker.heartbeat.interval.ms or controller.quorum.fetch.timeout.ms is set above its default, the three have the defaults of Kafka: 9000, 2000 and 2000.',
+    doc: 'How long the controller waits for a heartbeat before it fences a broker. Unless it is set, it grows up to 9000 while nodes are slow. If this key, broker.heartbeat.interval.ms or controller.quorum.fetch.timeout.ms is set above its default, the three have the defaults of Kafka: 9000, 2000 and 2000.',
   },
   'initial.broker.registration.timeout.ms': {
     type: 'int',

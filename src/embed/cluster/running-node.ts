@@ -29,6 +29,8 @@ export interface NodeParts {
   readonly logger: Logger
   /** Shared by all nodes. */
   readonly instruments: Instruments
+  /** See `BrokerOptions`. */
+  readonly mayFail: (nodeId: number) => boolean
 }
 
 /** The implementation of `EmbeddedNode`. */
@@ -88,7 +90,7 @@ export class RunningNode implements EmbeddedNode {
   }
 
   async #startBroker(): Promise<{ broker: Broker; withServices: () => Promise<void> }> {
-    const { disk, dataDir, logger, instruments } = this.#parts
+    const { disk, dataDir, logger, instruments, mayFail } = this.#parts
     const { clock, clusterClock, machineClock: connectionClock, apis } = instruments
     const network = this.#network
     network.heal()
@@ -106,6 +108,7 @@ export class RunningNode implements EmbeddedNode {
         apis,
         connectionClock,
         clusterClock,
+        mayFail,
         lifecyclePollMs: LIFECYCLE_POLL_MS,
       }),
     )

@@ -31,7 +31,7 @@ export const describeCluster: Handler<'DescribeCluster'> = (context, request) =>
     ...response,
     errorCode: ErrorCode.NONE,
     controllerId: controllerForClients(image),
-    brokers: reachableBrokers(context, request.includeFencedBrokers).map(
+    brokers: reachableBrokers(context, () => request.includeFencedBrokers).map(
       ({ brokerId, host, port, rack, fenced }) => ({
         brokerId,
         host,

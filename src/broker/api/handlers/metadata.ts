@@ -221,12 +221,15 @@ function reply(
 ): MetadataResponseDraft {
   const image = context.broker.metadata.current
   return {
-    brokers: reachableBrokers(context).map(({ brokerId, host, port, rack }) => ({
-      nodeId: brokerId,
-      host,
-      port,
-      rack,
-    })),
+    // librdkafka discards the brokers that an answer lacks, and may be left without any.
+    brokers: reachableBrokers(context, (id) => id === context.broker.brokerId).map(
+      ({ brokerId, host, port, rack }) => ({
+        nodeId: brokerId,
+        host,
+        port,
+        rack,
+      }),
+    ),
     clusterId: image.clusterId,
     controllerId: controllerForClients(image),
     topics,

@@ -70,7 +70,7 @@ const second = { nodeId: 2, host: 'broker2', rack: 'rack 2' }
 describe('a broker that is cut off', () => {
   const cutOff = { isCutOff: true }
 
-  it('directs clients to the presumed leaders instead of itself', async () => {
+  it('directs clients to the presumed leaders, and still lists itself', async () => {
     const node = await fourBrokers()
     const moved = { type: 'PartitionChangeRecord', topicId: TOPIC_ID, partitionIndex: 0 } as const
     node.store.committed([{ ...moved, leaderId: 1 }], node.store.current.offset)
@@ -98,7 +98,7 @@ describe('a broker that is cut off', () => {
     })
     expect(seen).toEqual([
       [[1, 2, 4], 1],
-      [[2, 4], 2],
+      [[1, 2, 4], 2],
     ])
   })
 })

@@ -325,35 +325,35 @@ describe('BrokerLifecycle', () => {
     world.isForbidden = true
     const before = world.requested.length
     await passing(world.clock, () => world.requested.length > before + 2)
-    await passing(world.clock, () => !lifecycle.isInTouch)
+    await passing(world.clock, () => !lifecycle.lease.isValid)
     world.isForbidden = false
-    await passing(world.clock, () => lifecycle.isInTouch)
+    await passing(world.clock, () => lifecycle.lease.isValid)
     expect(failures).toEqual([])
   })
 
   it('considers itself leader until shortly before the controller would fence it', async () => {
     const { lifecycle, world } = await inService()
-    await passing(world.clock, () => lifecycle.isInTouch)
+    await passing(world.clock, () => lifecycle.lease.isValid)
     world.unreachable = true
     world.clock.advance(900)
-    expect(lifecycle.isInTouch).toBe(true)
+    expect(lifecycle.lease.isValid).toBe(true)
     // The session timeout is 2 s.
     world.clock.advance(900)
-    expect(lifecycle.isInTouch).toBe(false)
+    expect(lifecycle.lease.isValid).toBe(false)
     world.unreachable = false
-    await passing(world.clock, () => lifecycle.isInTouch)
+    await passing(world.clock, () => lifecycle.lease.isValid)
   })
 
   it('gives up its leaderships when it reports a lack of disk space, until it knows the result', async () => {
     const { node, lifecycle, world, room } = await inService()
-    await passing(world.clock, () => lifecycle.isInTouch)
+    await passing(world.clock, () => lifecycle.lease.isValid)
     room.isLacking = true
     world.unreachable = true
-    await passing(world.clock, () => !lifecycle.isInTouch)
-    expect(lifecycle.hasYielded).toBe(true)
+    await passing(world.clock, () => !lifecycle.lease.isValid)
+    expect(lifecycle.lease.hasYielded).toBe(true)
     world.unreachable = false
-    await passing(world.clock, () => lifecycle.isInTouch)
-    expect(lifecycle.hasYielded).toBe(false)
+    await passing(world.clock, () => lifecycle.lease.isValid)
+    expect(lifecycle.lease.hasYielded).toBe(false)
     expect(stateOf(node)?.lacksRoom).toBe(true)
   })
 

@@ -3,14 +3,40 @@ import { LeaderState } from '../../../../src/broker/quorum/leader-state.ts'
 import { VoterSet } from '../../../../src/broker/quorum/voter-set.ts'
 import { voterOf } from './raft-world.ts'
 
+const voters = new VoterSet([1, 2, 3].map((id) => voterOf(id, `disk-${id}`)))
+const newLeader = () => new LeaderState(voterOf(1, 'disk-1'), () => voters, 0, 1_000)
+
+function fetchOf(id: number, offset: number, followedAtMs?: number) {
+  return { replica: { id, directoryId: `disk-${id}` }, offset, highWatermark: offset, followedAtMs }
+}
+
+it('fetches that waited during a hold-up do not prove that the voters still follow', () => {
+  const leader = newLeader()
+  leader.fetched(fetchOf(2, 10, 1_900), 10, 2_000)
+  leader.forgive(8_000, 10_000)
+  for (const nowMs of [10_001, 10_002]) {
+    leader.fetched(fetchOf(2, 10, 2_000), 10, nowMs)
+    leader.fetched(fetchOf(3, 10), 10, nowMs)
+  }
+  expect(leader.majorityFollowedAtMs(10_003)).toBe(2_000)
+  expect(leader.areFetchesDated).toBe(false)
+  leader.fetched(fetchOf(2, 10, 10_002), 10, 10_004)
+  expect(leader.majorityFollowedAtMs(10_005)).toBe(10_002)
+})
+
+it('a voter of an earlier release has followed since the fetch before its last', () => {
+  const leader = newLeader()
+  for (const nowMs of [2_000, 2_250]) leader.fetched(fetchOf(2, 10), 10, nowMs)
+  expect(leader.majorityFollowedAtMs(2_300)).toBe(2_000)
+})
+
 it('a leader remembers its voters, however many observers fetch from it', () => {
-  const voters = new VoterSet([1, 2, 3].map((id) => voterOf(id, `disk-${id}`)))
-  const leader = new LeaderState(voterOf(1, 'disk-1'), () => voters, 0, 1_000)
-  leader.fetched({ id: 2, directoryId: 'disk-2' }, 10, 10, 10, 2_000)
+  const leader = newLeader()
+  leader.fetched(fetchOf(2, 10), 10, 2_000)
   for (let id = 100; id < 1_200; id++) {
-    leader.fetched({ id, directoryId: `disk-${id}` }, 5, 5, 10, 2_001)
+    leader.fetched(fetchOf(id, 5), 10, 2_001)
   }
   expect(leader.majorityOffset(10)).toBe(10)
-  expect(leader.majorityHeardAtMs(2_002)).toBe(2_000)
+  expect(leader.majorityMissedAtMs(() => 1_500)).toBe(3_500)
   expect([...leader.replicas].length).toBeLessThanOrEqual(1_000)
 })

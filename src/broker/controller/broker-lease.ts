@@ -1,0 +1,171 @@
+import type { Clock, Logger, Timer } from '../../env/env.ts'
+import { pause } from '../../env/pause.ts'
+import type { MetadataView } from '../metadata/image.ts'
+import type { BrokerHeartbeatReply } from './heartbeat.ts'
+
+/**
+ * Fraction of the session timeout for which this broker considers itself a leader after a
+ * heartbeat. The rest allows for clock drift, and for a controller that answers shortly after it
+ * has been replaced.
+ */
+const SURE_SHARE = 0.8
+/** Fraction of the session timeout by which the wall clock must jump to count as a sleep. */
+const SLEEP_SHARE = 0.1
+/** Interval at which waiting requests check the lease. */
+const WAIT_CHECK_MS = 20
+/** Interval of the check whether the log has to report a change. */
+const REPORT_CHECK_MS = 250
+
+interface Renewal {
+  /** It takes effect when this broker has applied the metadata up to here. */
+  readonly offset: number
+  readonly untilMs: number
+  /** The start of the session, by the clock that stops with this process. */
+  readonly awakeMs: number
+}
+
+export interface BrokerLeaseOptions {
+  readonly clock: Clock
+  readonly logger: Logger
+  readonly metadata: MetadataView
+  /** True if this machine may sleep while the other nodes run. */
+  readonly maySleepAlone?: boolean
+  /** Stands still while this process is held up. Default: `clock`. */
+  readonly awakeClock?: Clock | undefined
+  /** How long the controller probably waits for this broker, if that is more than its session. */
+  readonly grownSessionMs?: () => number
+}
+
+/**
+ * The time for which this broker can be sure that no other one leads its partitions. Answered
+ * heartbeats renew it. When it has run out, requests wait for the renewal, until this broker has
+ * run for a whole session without one. It then takes itself for cut off.
+ */
+export class BrokerLease {
+  /** The session timeout of the controller; infinite until it has answered. */
+  sessionMs = Number.POSITIVE_INFINITY
+  /** When this broker last noticed that its machine had slept. Earlier times prove nothing. */
+  wokeAtMs = Number.NEGATIVE_INFINITY
+  readonly #options: BrokerLeaseOptions
+  readonly #awakeClock: Clock
+  readonly #woke: () => void
+  #sureUntilMs = Number.NEGATIVE_INFINITY
+  /** Answered heartbeats that have not taken effect yet, oldest first. */
+  #renewals: Renewal[] = []
+  /** `awakeMs` of the last renewal that has taken effect. */
+  #renewedAtMs: number | undefined
+  /** The wall clock minus the monotonic clock, at the last check. */
+  #clockOffsetMs = Number.POSITIVE_INFINITY
+  #hasYielded = false
+  #isReportedCutOff = false
+  #isStopped = false
+  #reportTimer: Timer | undefined
+  #wait: Promise<void> | undefined
+
+  /** `woke` is called when a sleep of the machine has ended the lease. */
+  constructor(options: BrokerLeaseOptions, woke: () => void) {
+    this.#options = options
+    this.#awakeClock = options.awakeClock ?? options.clock
+    this.#woke = woke
+  }
+
+  /** Becomes false some time before the controller fences this broker for its silence. */
+  get isValid(): boolean {
+    const { clock, metadata } = this.#options
+    const nowMs = clock.monotonicMs()
+    this.noticeSleep(nowMs)
+    for (let [next] = this.#renewals; next !== undefined; [next] = this.#renewals) {
+      if (metadata.current.offset < next.offset) break
+      this.#sureUntilMs = next.untilMs
+      this.#renewedAtMs = next.awakeMs
+      this.#hasYielded = false
+      this.#renewals.shift()
+    }
+    return nowMs < this.#sureUntilMs
+  }
+
+  /**
+   * Reports whether this broker has asked to hand over its leaderships, and does not know the
+   * result yet.
+   */
+  get hasYielded(): boolean {
+    return !this.isValid && this.#hasYielded
+  }
+
+  /**
+   * While the lease has run out and may soon be renewed, returns a promise after which to ask
+   * again. All callers share it.
+   */
+  whenRenewed(): Promise<void> | undefined {
+    if (this.isValid || this.#hasYielded || this.#isStopped || this.#isOverdue) return undefined
+    this.#wait ??= pause(this.#options.clock, WAIT_CHECK_MS).then(() => {
+      this.#wait = undefined
+    })
+    return this.#wait
+  }
+
+  get #isOverdue(): boolean {
+    if (this.#renewedAtMs === undefined) return true
+    const limitMs = Math.max(this.sessionMs, this.#options.grownSessionMs?.() ?? 0)
+    return this.#awakeClock.monotonicMs() >= this.#renewedAtMs + limitMs
+  }
+
+  /** Records the answer to a heartbeat. The controller counts the session from `fromMs` or later. */
+  renew(reply: BrokerHeartbeatReply, fromMs: number, sentMs: number): void {
+    const { metadataOffset: offset, sessionMs } = reply
+    this.sessionMs = sessionMs
+    this.#renewals = this.#renewals.filter(({ untilMs }) => untilMs > sentMs)
+    if (fromMs >= this.wokeAtMs) {
+      const awakeMs = this.#awakeClock.monotonicMs() - (sentMs - fromMs)
+      this.#renewals.push({ offset, untilMs: fromMs + SURE_SHARE * sessionMs, awakeMs })
+    }
+    this.#report()
+  }
+
+  /** The monotonic clock stands still while a machine sleeps, so only the wall clock shows it. */
+  noticeSleep(nowMs: number): void {
+    if (!this.#options.maySleepAlone) return
+    const beforeMs = this.#clockOffsetMs
+    this.#clockOffsetMs = this.#options.clock.now() - nowMs
+    if (this.#clockOffsetMs - beforeMs <= SLEEP_SHARE * this.sessionMs) return
+    this.wokeAtMs = nowMs
+    this.#end()
+    this.#woke()
+  }
+
+  /**
+   * Gives up all leaderships until the next heartbeat is answered and the metadata up to that point
+   * have been applied.
+   */
+  yield(): void {
+    this.#hasYielded = true
+    this.#end()
+  }
+
+  stop(): void {
+    this.#isStopped = true
+    this.#reportTimer?.cancel()
+  }
+
+  #end(): void {
+    this.#renewals = []
+    this.#sureUntilMs = Number.NEGATIVE_INFINITY
+  }
+
+  #report(): void {
+    const { clock, logger } = this.#options
+    this.#reportTimer?.cancel()
+    if (this.#isStopped) return
+    this.#reportTimer = clock.after(REPORT_CHECK_MS, () => this.#report())
+    if (this.isValid) {
+      if (this.#isReportedCutOff) logger.info({}, 'this broker reaches the controller again')
+      this.#isReportedCutOff = false
+    } else if (this.#renewedAtMs !== undefined && this.#isOverdue && !this.#isReportedCutOff) {
+      this.#isReportedCutOff = true
+      logger.warn(
+        { silentMs: Math.round(this.#awakeClock.monotonicMs() - this.#renewedAtMs) },
+        'this broker takes itself for cut off: no controller answers, so it refuses the partitions that others may lead by now',
+      )
+    }
+  }
+}
