@@ -13,6 +13,9 @@ const EXACT = 0
 const DEFAULT = 1
 const SPECIFIED = 2
 
+/** The order in which Kafka lists these quotas. Tests of @platformatic/kafka rely on it. */
+const KEY_ORDER = ['consumer_byte_rate', 'request_percentage', 'producer_byte_rate']
+
 // DescribeClientQuotas v0–1
 // Returns the quotas of all entities that match the filter (KIP-546). With `strict`, an entity must
 // have no other components than the filter.
@@ -33,7 +36,9 @@ export const describeClientQuotas: Handler<'DescribeClientQuotas'> = (context, r
       entity: inKafkaOrder(
         entity.map(({ type, name }) => ({ entityType: type, entityName: name })),
       ),
-      values: [...limits].map(([key, value]) => ({ key, value })),
+      values: [...limits]
+        .map(([key, value]) => ({ key, value }))
+        .sort((one, other) => KEY_ORDER.indexOf(one.key) - KEY_ORDER.indexOf(other.key)),
     })),
   }
 }

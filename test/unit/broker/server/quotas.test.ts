@@ -152,3 +152,12 @@ test('responses have the client id of an entity before its user', async () => {
   expect(altered.entries[0]?.entity).toEqual(entity.toReversed())
   expect(described.entries?.[0]?.entity).toEqual(entity.toReversed())
 })
+
+test("the quotas of an entity are described in Kafka's order", async () => {
+  const keys = ['consumer_byte_rate', 'request_percentage', 'producer_byte_rate']
+  const ops = keys.toReversed().map((key) => ({ key, value: 1_000, remove: false }))
+  const entries = [{ entity: [{ entityType: 'user', entityName: 'ann' }], ops }]
+  await client.send('AlterClientQuotas', 1, { entries, validateOnly: false })
+  const described = await client.send('DescribeClientQuotas', 1, { components: [], strict: false })
+  expect(described.entries?.[0]?.values.map(({ key }) => key)).toEqual(keys)
+})
