@@ -127,7 +127,7 @@ export class ShareProtocol {
     const members = new Map([...factsOf(group), [memberId, facts]])
     const draft = { members, stateful, isChanged: isNew }
     const { epoch, target } = this.#nextTargets(group, draft, memberId, records)
-    const next = nextCurrent(member?.current, epoch, target)
+    const next = nextCurrent(member?.current, memberEpoch, epoch, target)
     if (next !== member?.current)
       records.push({ type: 'share current', groupId, memberId, value: next })
     requireStorable(this.#options.host, records, 'the subscription')
@@ -333,14 +333,16 @@ export function withPrepared(
   return all
 }
 
+/** `knownEpoch`, that of the heartbeat, stays valid however many responses are lost in a row. */
 function nextCurrent(
   current: ShareCurrent | undefined,
+  knownEpoch: number,
   epoch: number,
   assigned: Assignment,
 ): ShareCurrent {
   const isThere = current?.memberEpoch === epoch && isSame(current.assigned, assigned)
   if (current !== undefined && isThere) return current
-  return { memberEpoch: epoch, previousMemberEpoch: current?.memberEpoch ?? 0, assigned }
+  return { memberEpoch: epoch, previousMemberEpoch: knownEpoch, assigned }
 }
 
 /**

@@ -79,6 +79,18 @@ describe('a share group', () => {
     expect(await beat(world, 'a', 3)).toMatchObject({ memberEpoch: 3, assignment: undefined })
   })
 
+  it('repeats the assignment to a member that has missed its first response, or several epochs', async () => {
+    const world = await worldWith(6)
+    await beat(world, 'a', 0)
+    const { memberEpoch, assignment } = await beat(world, 'a', 0)
+    expect(partitionsIn(assignment)).toHaveLength(6)
+    for (const other of ['b', 'c']) {
+      await beat(world, other, 0)
+      await beat(world, 'a', memberEpoch)
+    }
+    expect(partitionsIn((await beat(world, 'a', memberEpoch)).assignment)).toHaveLength(2)
+  })
+
   it('creates the state of thousands of partitions in pieces', async () => {
     const world = await worldWith(1_000)
     let writing = 0
