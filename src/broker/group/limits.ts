@@ -83,3 +83,9 @@ export const TOPIC_CREATION_WAIT_MS = 2_000
  * member, so that a group sends at most 1,000 heartbeats per second.
  */
 export const EAGER_HEARTBEAT_MS = 500
+
+/**
+ * How long a member may take to acknowledge partitions of a topic that it no longer subscribes to.
+ * The Java client never does if it has not yet learned the name of the topic.
+ */
+export const UNSUBSCRIBED_ACKNOWLEDGEMENT_MS = 10_000

@@ -16,8 +16,9 @@ export function epochAfter(epoch: number): number {
 }
 
 /**
- * Checks the epoch of a heartbeat. The previous epoch is accepted from a member that owns
- * nothing beyond its assignment, since the response with the new epoch may have been lost.
+ * Checks the epoch of a heartbeat. The previous epoch is accepted from a member that reports
+ * nothing beyond its assignment, since the response with the new epoch may have been lost. Kafka
+ * demands a report, but librdkafka sends none after a timeout.
  */
 export function requireEpoch(
   { memberId, current }: { readonly memberId: string; readonly current: CurrentAssignment },
@@ -26,7 +27,7 @@ export function requireEpoch(
   if (memberEpoch === current.memberEpoch) return
   const knewPrevious =
     memberEpoch === current.previousMemberEpoch && memberEpoch < current.memberEpoch
-  if (knewPrevious && owned !== undefined && isEmpty(difference(owned, current.assigned))) return
+  if (knewPrevious && (owned === undefined || isEmpty(difference(owned, current.assigned)))) return
   throw new KafkaError(
     ErrorCode.FENCED_MEMBER_EPOCH,
     `Member ${memberId} has epoch ${current.memberEpoch}, not ${memberEpoch}; it must give up its partitions and rejoin.`,

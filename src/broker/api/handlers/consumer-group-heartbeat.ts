@@ -8,10 +8,13 @@ import type { Handler } from '../request-context.ts'
 import { requireFeature } from '../required-feature.ts'
 import { errorFields } from '../responses.ts'
 
+/** The names under which librdkafka and its bindings announce themselves (KIP-511). */
+const LIBRDKAFKA = /rdkafka|^confluent-kafka-(?:python|go|dotnet|javascript)/
+
 // ConsumerGroupHeartbeat v0–1
 // Joins or leaves a consumer group, keeps the member's session alive, and reports its subscription
-// and the partitions it owns. The response has the member epoch and, if it has changed, the
-// assignment (KIP-848).
+// and the partitions it owns. The response has the member epoch and, until the member reports it,
+// the assignment (KIP-848).
 // v1: subscription by regular expression; the client generates the member id (KIP-1082).
 export const consumerGroupHeartbeat: Handler<'ConsumerGroupHeartbeat'> = async (
   context,
@@ -35,6 +38,7 @@ export const consumerGroupHeartbeat: Handler<'ConsumerGroupHeartbeat'> = async (
       subscribedTopicRegex: request.subscribedTopicRegex,
       serverAssignor: request.serverAssignor,
       owned: topicPartitions === null ? undefined : assignmentOf(topicPartitions),
+      timesOutAtInterval: LIBRDKAFKA.test(caller.software?.name ?? ''),
       maySee: topicFilter(context),
     })
     const { memberId, memberEpoch, heartbeatIntervalMs, assignment } = response

@@ -4,6 +4,7 @@ import type { Assignment } from '../assignment.ts'
 import { heldBy, intersection, NOTHING_ASSIGNED } from '../assignment.ts'
 import { EpochGroup, EpochMember } from '../epoch-group.ts'
 import type { GroupCount } from '../group-count.ts'
+import { OwnedPartitions } from '../owned-partitions.ts'
 import type { TopicSet } from '../subscribed-topics.ts'
 import type { ConsumerRecord, MemberFacts, ResolvedPattern } from './consumer-records.ts'
 import type { ConsumerGroupState, TopicFilter } from './consumer-requests.ts'
@@ -11,6 +12,7 @@ import { type CurrentAssignment, NEW_MEMBER } from './reconciliation.ts'
 
 export class ConsumerMember extends EpochMember<MemberFacts, CurrentAssignment> {
   current = NEW_MEMBER
+  readonly owned = new OwnedPartitions()
   /** One object for all members with equal subscriptions. */
   subscription = subscriptionOf(this.facts)
   /** Partitions that the member has had without interruption since before its current epoch. */

@@ -1,11 +1,12 @@
 import { ErrorCode } from '#protocol'
 import type { Decision } from '../../coordinator/coordinator-shard.ts'
-import { type Assignment, heldBy, isSame, NOTHING_ASSIGNED } from '../assignment.ts'
+import { type Assignment, heldBy, NOTHING_ASSIGNED } from '../assignment.ts'
 import type { Targets } from '../assignor.ts'
 import type { LeavingMember } from '../classic/classic-requests.ts'
 import { currentHash, type GroupChange, GroupDraft, preferredAssignor } from '../group-draft.ts'
 import type { GroupRecord } from '../group-records.ts'
 import { HeartbeatPace } from '../heartbeat-pace.ts'
+import { UNSUBSCRIBED_ACKNOWLEDGEMENT_MS } from '../limits.ts'
 import { isSameProtocols } from '../member.ts'
 import { MemberDeadlines } from '../member-deadlines.ts'
 import {
@@ -17,6 +18,7 @@ import {
   unknownMember,
   unreleasedInstance,
 } from '../member-epoch.ts'
+import { OwnedPartitions } from '../owned-partitions.ts'
 import { configOf, type ProtocolOptions } from '../protocol-options.ts'
 import { ConsumerGroup, ConsumerMember } from './consumer-group.ts'
 import type {
@@ -34,7 +36,7 @@ import {
 } from './consumer-requests.ts'
 import { memberTombstones } from './consumer-tombstones.ts'
 import type { GroupMigration } from './migration.ts'
-import { type CurrentAssignment, NEW_MEMBER, reconcile } from './reconciliation.ts'
+import { type CurrentAssignment, NEW_MEMBER } from './reconciliation.ts'
 
 export interface ConsumerProtocolOptions extends ProtocolOptions {
   readonly migration: GroupMigration
@@ -57,6 +59,8 @@ interface HeartbeatContent {
   /** The topics that match the member's regular expression. */
   readonly pattern: ResolvedPattern | undefined
   readonly owned: Assignment | undefined
+  /** Omitted for a JoinGroup, whose member takes up nothing until it has the response. */
+  readonly memberEpoch?: number
 }
 
 /**
@@ -97,6 +101,7 @@ export class ConsumerProtocol {
   startSessions(group: ConsumerGroup): void {
     group.loaded()
     for (const member of group.members.values()) {
+      member.owned.forget()
       this.touch(group, member)
       this.#limitRevocation(member)
     }
@@ -143,19 +148,21 @@ export class ConsumerProtocol {
       facts: updatedFacts((member ?? predecessor)?.facts, request),
       pattern,
       owned: request.owned,
+      memberEpoch: request.memberEpoch,
     })
+    const usualMs = configOf(this.#options, group)['consumer.heartbeat.interval.ms']
+    const isSent = isFull(request) || member?.owned.mustBeSent(request, sender.current, next)
     return {
       records,
       mayBeSplit: true,
       response: {
         memberId: request.memberId,
         memberEpoch: next.memberEpoch,
-        heartbeatIntervalMs: this.#pace.of(
-          group,
-          next,
-          configOf(this.#options, group)['consumer.heartbeat.interval.ms'],
-        ),
-        assignment: mustBeTold(request, sender, next) ? next.assigned : undefined,
+        // A client whose responses all take longer than a short timeout never learns a longer one.
+        heartbeatIntervalMs: request.timesOutAtInterval
+          ? usualMs
+          : this.#pace.of(group, next, usualMs),
+        assignment: isSent ? next.assigned : undefined,
       },
     }
   }
@@ -167,7 +174,7 @@ export class ConsumerProtocol {
   advance(
     group: ConsumerGroup,
     sender: Sender,
-    { facts, pattern, owned }: HeartbeatContent,
+    { facts, pattern, owned, memberEpoch = 0 }: HeartbeatContent,
   ): { readonly records: readonly ConsumerRecord[]; readonly next: CurrentAssignment } {
     const { memberId, member, predecessor, current } = sender
     const { groupId } = group
@@ -188,18 +195,33 @@ export class ConsumerProtocol {
       this.#forgetPattern(group, regexBefore, itself, records)
     }
     const { epoch, targets } = this.#nextTargets(group, sender, change, records)
-    const next = reconcile({
-      current,
-      target: targets?.get(memberId) ?? group.target((predecessor ?? member)?.memberId ?? ''),
-      targetEpoch: epoch,
-      owned,
-      isFree: (topicId, partition) => group.isFree(topicId, partition),
-    })
+    const next = (member?.owned ?? new OwnedPartitions()).reconcile(
+      { memberEpoch, owned },
+      {
+        current,
+        target: targets?.get(memberId) ?? group.target((predecessor ?? member)?.memberId ?? ''),
+        targetEpoch: epoch,
+        isFree: (topicId, partition) => group.isFree(topicId, partition),
+      },
+      {
+        nowMs: this.#options.clock.monotonicMs(),
+        limitMs: (topicId) => this.#acknowledgementMs(group, facts, topicId),
+      },
+    )
     if (next !== member?.current) records.push({ type: 'current', groupId, memberId, value: next })
     requireStorable(this.#options.host, records, 'the subscription or the assignment of the member')
     group.kept.requireRoom(facts.clientHost, records)
     if (member !== undefined) this.touch(group, member)
     return { records, next }
+  }
+
+  /** Returns how long a member may take to acknowledge partitions of a topic. */
+  #acknowledgementMs(group: ConsumerGroup, facts: MemberFacts, topicId: string): number {
+    const topic = this.#options.metadata.current.topicsById.get(topicId)
+    // Clients cannot look up a deleted topic, and nobody else waits for its partitions.
+    if (topic === undefined) return 0
+    const isSubscribed = group.topicsOf(group.subscriptionLike(facts)).includes(topic.name)
+    return isSubscribed ? facts.rebalanceTimeoutMs : UNSUBSCRIBED_ACKNOWLEDGEMENT_MS
   }
 
   /** Returns the sender of the request. Throws if it is refused. */
@@ -467,23 +489,12 @@ export function returned(current: CurrentAssignment): CurrentAssignment {
   return { ...NEW_MEMBER, assigned: current.assigned }
 }
 
-/**
- * Reports whether the response must contain the assignment. Besides changes, that
- * is when the client joins, or sends all fields because it has missed a response.
- */
-function mustBeTold(
-  request: ConsumerHeartbeatRequest,
-  { member }: Sender,
-  next: CurrentAssignment,
-): boolean {
-  const saysAll =
+/** Reports whether a heartbeat has all fields, as it does to join and after an error. */
+function isFull(request: ConsumerHeartbeatRequest): boolean {
+  return (
     request.rebalanceTimeoutMs !== -1 &&
     (request.subscribedTopicNames !== null || request.subscribedTopicRegex !== null) &&
     request.owned !== undefined
-  if (member === undefined || request.memberEpoch === 0 || saysAll) return true
-  return (
-    request.memberEpoch !== member.current.memberEpoch ||
-    !isSame(member.current.assigned, next.assigned)
   )
 }
 

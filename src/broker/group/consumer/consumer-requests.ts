@@ -22,6 +22,8 @@ export interface ConsumerHeartbeatRequest {
   readonly subscribedTopicRegex: string | null
   readonly serverAssignor: string | null
   readonly owned: Assignment | undefined
+  /** True if the client waits for a response only as long as its heartbeat interval. */
+  readonly timesOutAtInterval?: boolean
   /**
    * Reports whether the client may describe a topic. Also used later, for new topics that match the
    * member's pattern.
@@ -39,7 +41,7 @@ export interface ConsumerHeartbeatResponse {
   readonly memberId: string
   readonly memberEpoch: number
   readonly heartbeatIntervalMs: number
-  /** Undefined if unchanged. */
+  /** Undefined if the member has reported it already. */
   readonly assignment: Assignment | undefined
 }
 

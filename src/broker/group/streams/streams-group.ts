@@ -5,6 +5,7 @@ import { NEW_MEMBER } from '../consumer/reconciliation.ts'
 import { EpochGroup, EpochMember } from '../epoch-group.ts'
 import type { GroupCount } from '../group-count.ts'
 import type { GroupRecord } from '../group-records.ts'
+import { OwnedPartitions } from '../owned-partitions.ts'
 import { NO_TOPICS, type TopicSet } from '../subscribed-topics.ts'
 import type {
   StreamsCurrent,
@@ -31,6 +32,7 @@ const NO_BASIS: StreamsEpoch = {
 
 export class StreamsMember extends EpochMember<StreamsMemberFacts, StreamsCurrent> {
   current = NEW_STREAMS_MEMBER
+  readonly owned = new OwnedPartitions()
 
   /** Reports whether the member runs the task, or has yet to release it. */
   holds(key: string, partition: number): boolean {

@@ -3,10 +3,9 @@ import { ErrorCode, KafkaError } from '#protocol'
 import type { Decision } from '../../coordinator/coordinator-shard.ts'
 import { Deadline } from '../../coordinator/deadlines.ts'
 import type { OwnTopic } from '../../coordinator/internal-topics.ts'
-import { type Assignment, isSame, NOTHING_ASSIGNED } from '../assignment.ts'
+import { type Assignment, NOTHING_ASSIGNED } from '../assignment.ts'
 import type { Targets } from '../assignor.ts'
 import { STATIC_MEMBER_AWAY } from '../consumer/consumer-requests.ts'
-import { reconcile } from '../consumer/reconciliation.ts'
 import type { GroupRecord } from '../group-records.ts'
 import { HeartbeatPace } from '../heartbeat-pace.ts'
 import { MemberDeadlines } from '../member-deadlines.ts'
@@ -20,6 +19,7 @@ import {
   unknownMember,
   unreleasedInstance,
 } from '../member-epoch.ts'
+import { OwnedPartitions } from '../owned-partitions.ts'
 import { configOf, type ProtocolOptions } from '../protocol-options.ts'
 import { assignTasks } from './streams-assignor.ts'
 import { endpointsOf, type Host } from './streams-endpoints.ts'
@@ -94,6 +94,7 @@ export class StreamsProtocol {
   startSessions(group: StreamsGroup): void {
     group.loaded()
     for (const member of group.members.values()) {
+      member.owned.forget()
       this.#touch(group, member)
       member.deadlines.limitRevocation(member)
     }
@@ -161,13 +162,17 @@ export class StreamsProtocol {
     const change = { memberId, facts, before, isNew, topology, isDelayed: delayMs > 0 }
     const { epoch, target } = this.#nextTargets(group, change, records)
     const current = currentOf(before, memberId)
-    const step = reconcile({
-      current,
-      target,
-      targetEpoch: epoch,
-      owned: request.owned,
-      isFree: (key, partition) => group.isFree(memberId, facts.processId, key, partition),
-    })
+    const owned = member?.owned ?? new OwnedPartitions()
+    const step = owned.reconcile(
+      request,
+      {
+        current,
+        target,
+        targetEpoch: epoch,
+        isFree: (key, partition) => group.isFree(memberId, facts.processId, key, partition),
+      },
+      { nowMs: this.#options.clock.monotonicMs(), limitMs: () => facts.rebalanceTimeoutMs },
+    )
     const next = withSince(current, step)
     const isMoved = next !== member?.current
     if (isMoved) records.push({ type: 'streams current', groupId, memberId, value: next })
@@ -187,7 +192,7 @@ export class StreamsProtocol {
         heartbeatIntervalMs:
           delayMs > 0 ? Math.min(delayMs, usualMs) : this.#pace.of(group, next, usualMs),
         status: statusOf(group, facts, topology, this.#planOf(topology)),
-        tasks: mustBeTold(request, current, next) ? next.assigned : undefined,
+        tasks: owned.mustBeSent(request, current, next) ? next.assigned : undefined,
         ...this.#endpoints(group, request, { facts, before, current: next, isMoved }, topology),
       },
     }
@@ -472,19 +477,6 @@ function updatedFacts(
     userEndpoint: request.userEndpoint ?? before?.userEndpoint ?? null,
     clientTags: clientTags ?? before?.clientTags ?? [],
   }
-}
-
-/**
- * Reports whether the response must contain the tasks: the client
- * joins, has missed a response, or has other tasks than it should.
- */
-function mustBeTold(
-  { memberEpoch, owned }: StreamsHeartbeatRequest,
-  current: StreamsCurrent,
-  next: StreamsCurrent,
-): boolean {
-  if (memberEpoch === 0 || memberEpoch !== current.memberEpoch) return true
-  return !isSame(owned ?? current.assigned, next.assigned)
 }
 
 /** Adds the epochs since which the member has had its active tasks. */

@@ -38,7 +38,7 @@ export interface StreamsHeartbeatResponse {
   readonly memberEpoch: number
   readonly heartbeatIntervalMs: number
   readonly status: readonly StreamsStatus[]
-  /** Undefined if unchanged. */
+  /** Undefined if the member has reported them already. */
   readonly tasks: Assignment | undefined
   readonly endpointEpoch: number
   /** Undefined if unchanged. */

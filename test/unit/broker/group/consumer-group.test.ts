@@ -105,10 +105,10 @@ describe('a consumer group', () => {
     expect(await stateOf(world)).toBe('Stable')
   })
 
-  it('omits the assignment from the response when nothing has changed', async () => {
+  it('omits the assignment from the response once the member has reported it', async () => {
     const world = await worldWith()
     const a = new ConsumerClient(world, 'a', ['orders'])
-    await a.heartbeat()
+    await settle(a)
     const before = world.store.records(0).length
     const response = await a.request({
       rebalanceTimeoutMs: -1,
