@@ -1,9 +1,10 @@
 import { groupBy } from '../../../src/base/group-by.ts'
+import type { History } from '../history.ts'
 import type { Check } from './check.ts'
 
 export const oneOwner: Check = {
   name: 'one-owner',
-  promise: 'within a generation of a group, each partition has one owner',
+  promise: 'a partition has one owner in each generation, and in a consumer group at any time',
   find(history) {
     const found: string[] = []
     const generations = groupBy(
@@ -23,6 +24,31 @@ export const oneOwner: Check = {
         }
       }
     }
-    return found
+    return [...found, ...ownedAtOnce(history)]
   },
+}
+
+/**
+ * A member that was removed may go on reading. So an assignment counts only until the last accepted
+ * heartbeat before the next one.
+ */
+function ownedAtOnce(history: History): string[] {
+  const owns = history.ok('own').filter(({ protocol }) => protocol === 'consumer')
+  const spans = [...groupBy(owns, ({ process }) => process).values()].flatMap((own) =>
+    own.flatMap(({ group, keys, member, endedAtMs: fromMs }, index) => {
+      const untilMs = own[index + 1]?.invokedAtMs ?? fromMs
+      return keys.map((key) => ({ key: `${key} of ${group}`, member, fromMs, untilMs }))
+    }),
+  )
+  return [...groupBy(spans, ({ key }) => key)].flatMap(([key, all]) =>
+    all.flatMap(({ member, fromMs, untilMs }) => {
+      const other = all.find(
+        (span) =>
+          span.member !== member && Math.max(fromMs, span.fromMs) < Math.min(untilMs, span.untilMs),
+      )
+      return other === undefined
+        ? []
+        : `${key} belongs to ${member} and ${other.member} at ${fromMs} ms`
+    }),
+  )
 }

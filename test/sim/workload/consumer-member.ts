@@ -11,6 +11,9 @@ export const REMOVED: ReadonlySet<number> = new Set([
   ErrorCode.UNKNOWN_MEMBER_ID,
 ])
 
+/** One in so many heartbeat responses is dropped, as librdkafka does when they come late. */
+export const LATE_ONE_IN = 8
+
 export interface GroupMemberOptions {
   readonly name: string
   readonly group: string
@@ -20,10 +23,16 @@ export interface GroupMemberOptions {
   readonly maxHangMs: number
 }
 
+interface Received {
+  readonly epoch: number
+  readonly assigned: readonly Partition[]
+}
+
 /**
  * A member of a consumer group with the new protocol (KIP-848): reads the partitions that the
  * broker assigns, and commits. Sometimes it leaves, crashes, or hangs and then continues as if
- * nothing had happened.
+ * nothing had happened. It drops some responses, and reports its old assignment until it has taken
+ * up a new one.
  */
 export class ConsumerMember {
   readonly #scene: Scene
@@ -35,6 +44,11 @@ export class ConsumerMember {
   #lives = 0
   #epoch = 0
   #owned: readonly Partition[] = []
+  /** The latest assignment that it has received, and the one that it is taking up. */
+  #received: Received | undefined
+  #takingUp: Received | undefined
+  /** When it sent the latest heartbeat that was accepted. */
+  #acceptedAtMs = 0
   /** True if the next heartbeat has to contain everything. */
   #hasNews = true
   readonly #positions = new Map<string, number>()
@@ -66,6 +80,7 @@ export class ConsumerMember {
 
   async #step(): Promise<void> {
     await this.#beat()
+    if (this.#random.oneIn(2)) this.#takeUp()
     for (const partition of this.#owned) {
       const { group, memberId } = this.#membership
       const committer = { group, memberId, generation: this.#epoch }
@@ -80,13 +95,14 @@ export class ConsumerMember {
   }
 
   async #beat(): Promise<void> {
-    const { world, recorder } = this.#scene
-    const invokedAtMs = world.nowMs
-    const owned = this.#hasNews ? this.#owned : undefined
+    const invokedAtMs = this.#scene.world.nowMs
+    // Clients also send everything after they have reconnected.
+    const owned = this.#hasNews || this.#random.oneIn(4) ? this.#owned : undefined
     const membership = this.#membership
     const response = await this.#scene.attempt(() =>
       this.#client.consumerHeartbeat(membership, owned),
     )
+    if (this.#random.oneIn(LATE_ONE_IN)) return
     this.#hasNews = response?.errorCode !== ErrorCode.NONE
     if (response === undefined) return
     const { errorCode, epoch, assigned } = response
@@ -96,13 +112,24 @@ export class ConsumerMember {
     }
     if (errorCode !== ErrorCode.NONE) return
     this.#epoch = epoch
-    if (assigned === undefined) return
+    this.#acceptedAtMs = invokedAtMs
+    if (assigned !== undefined) this.#received = { epoch, assigned }
+    this.#takingUp ??= this.#received
+  }
+
+  #takeUp(): void {
+    if (this.#takingUp !== undefined) this.#own(this.#takingUp)
+    if (this.#received === this.#takingUp) this.#received = undefined
+    this.#takingUp = undefined
+  }
+
+  #own({ epoch, assigned }: Received): void {
     const keys = assigned.map(keyOf)
-    this.#hasNews = keys.join() !== this.#owned.map(keyOf).join()
+    this.#hasNews ||= keys.join() !== this.#owned.map(keyOf).join()
     this.#owned = assigned
     for (const key of this.#positions.keys()) if (!keys.includes(key)) this.#positions.delete(key)
-    const { group, memberId: member } = membership
-    recorder.add(this.#options.name, invokedAtMs, 'ok', {
+    const { group, memberId: member } = this.#membership
+    this.#scene.recorder.add(this.#options.name, this.#acceptedAtMs, 'ok', {
       action: 'own',
       protocol: 'consumer',
       group,
@@ -136,9 +163,10 @@ export class ConsumerMember {
   }
 
   #forget(): void {
+    if (this.#owned.length > 0) this.#own({ epoch: this.#epoch, assigned: [] })
     this.#epoch = 0
-    this.#owned = []
-    this.#positions.clear()
+    this.#received = undefined
+    this.#takingUp = undefined
     this.#hasNews = true
   }
 }

@@ -4,7 +4,7 @@ import { keyOf, type Partition } from '../client.ts'
 import { type GroupClient, LEAVES, type Membership } from '../group-client.ts'
 import type { Outcome } from '../history.ts'
 import type { SeededRandom } from '../seeded-random.ts'
-import { type GroupMemberOptions, REMOVED } from './consumer-member.ts'
+import { type GroupMemberOptions, LATE_ONE_IN, REMOVED } from './consumer-member.ts'
 import { readBatches } from './read-batches.ts'
 import type { Scene } from './scene.ts'
 
@@ -83,7 +83,7 @@ export class ShareMember {
 
   async #beat(): Promise<void> {
     const response = await this.#scene.attempt(() => this.#client.shareHeartbeat(this.#membership))
-    if (response === undefined) return
+    if (response === undefined || this.#random.oneIn(LATE_ONE_IN)) return
     const { errorCode, epoch, assigned } = response
     if (REMOVED.has(errorCode)) this.#forget()
     if (errorCode === ErrorCode.NOT_COORDINATOR) {
