@@ -2,6 +2,7 @@ import { expect, it } from 'vitest'
 import { ErrorCode } from '#protocol'
 import { followingMoves } from '../../../../src/broker/api/kafkajs/moved-batches.ts'
 import type { BrokerContext, Caller } from '../../../../src/broker/api/request-context.ts'
+import { NetworkError } from '../../../../src/env/env.ts'
 import { buildBatch } from '../../../../src/records/build.ts'
 import { turns } from '../../manual-clock.ts'
 import { startNode } from '../controller/fixtures.ts'
@@ -32,6 +33,7 @@ async function formerLeader(refusal: ErrorCode = ErrorCode.NOT_LEADER_OR_FOLLOWE
   const deliver: BrokerContext['partitionLeaders']['deliver'] = async ({ topic, index }) => {
     passedOn.push(topic)
     await stored.promise
+    if (topic === 'lost') throw new NetworkError('ETIMEDOUT', 'no response')
     return {
       index,
       errorCode: ErrorCode.NONE,
@@ -85,6 +87,13 @@ it('passes on batches of kafkajs, but not of the Java client 2.3', async () => {
   const java = connect({ apiVersionsVersion: 2, metadataVersion: 8 })
   expect(await java('java', 0)).toBe(refused)
   expect(passedOn).toEqual(['later broker', 'first broker'])
+})
+
+it('leaves the retry to kafkajs if the response of the new leader is lost', async () => {
+  const { connect, passedOn, stored } = await formerLeader()
+  stored.release()
+  expect(await connect({})('lost', 0)).toBe(ErrorCode.NOT_LEADER_OR_FOLLOWER)
+  expect(passedOn).toEqual(['lost'])
 })
 
 it('keeps the order of batches that are passed on, whatever is sent between them', async () => {

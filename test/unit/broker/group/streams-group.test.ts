@@ -256,6 +256,18 @@ describe('the status of a streams group reports', () => {
     expect(status[0]?.statusDetail).toContain('Creation failed: counts-changelog (no room).')
   })
 
+  it('that internal topics are missing, if their creation takes more than two seconds', async () => {
+    const world = await worldWith()
+    const a = new StreamsClient(world, 'a')
+    a.create = () => new Promise(() => undefined)
+    const response = world.watch(a.beat())
+    await world.clock.advance(2_000)
+    expect(response.value?.status).toMatchObject([{ statusCode: 3 }])
+    for (const name of [REPARTITION, CHANGELOG]) world.createTopic(name, 2)
+    await a.beat()
+    expect(a.active).toHaveLength(4)
+  })
+
   it('a shutdown requested by one member, until all have left', async () => {
     const world = await worldWith()
     const [a, b] = [new StreamsClient(world, 'a'), new StreamsClient(world, 'b')]

@@ -163,6 +163,22 @@ describe.each([
     expect(world.destination.written).toHaveLength(1)
   })
 
+  it('is decided once if the client repeats it before the decision is committed', async () => {
+    const world = await TransactionWorld.open()
+    const producer = await world.producer()
+    await world.add(producer)
+    world.store.holding = true
+    const request = { transactionalId: ID, ...producer, committed: true, bumpsEpoch: isBumping }
+    const [late, repeated] = [1, 2].map(() => watch(world.transactions.end(request)))
+    await world.clock.settle()
+    world.store.holding = false
+    world.store.commit()
+    await world.clock.settle()
+    expect(late).toMatchObject({ settled: true, code: undefined })
+    expect(repeated).toEqual(late)
+    expect(world.destination.written).toHaveLength(1)
+  })
+
   it('is refused if the producer is fenced or unknown', async () => {
     const world = await TransactionWorld.open()
     const old = await world.producer()
