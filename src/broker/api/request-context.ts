@@ -112,9 +112,7 @@ export interface Caller {
   readonly principal: Principal
   /** State of the SASL authentication; undefined on listeners without SASL. */
   readonly sasl: SaslSession | undefined
-  /**
-   * Name and version of the client software (KIP-511). Kept only while client telemetry is enabled.
-   */
+  /** Name and version of the client software (KIP-511). */
   software?: { readonly name: string; readonly version: string }
   /** Of the node whose service it claims to be. Not checked. */
   claimedIncarnationId?: string

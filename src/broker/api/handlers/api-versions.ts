@@ -42,7 +42,7 @@ export function apiVersionsHandler(table: () => ApiTable): Handler<'ApiVersions'
     const { clientSoftwareName: name, clientSoftwareVersion: version } = request
     if (name.startsWith(SOFTWARE_OF_SERVICES)) {
       context.caller.claimedIncarnationId = name.slice(SOFTWARE_OF_SERVICES.length)
-    } else if (config.get('ottla.client.telemetry.enable')) {
+    } else {
       context.caller.software = { name, version }
     }
     const apiKeys = getOrMake(kept, config, () =>
