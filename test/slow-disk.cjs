@@ -38,11 +38,15 @@ function inPool(name) {
   return new Promise((resolve) => real.read(pipe, Buffer.alloc(1), 0, 1, null, resolve))
 }
 
+/** The first start after a build stores compiled code. That is on another disk. */
+const isData = (path) => !String(path).includes('.compile-cache')
+
 /** The flags of each descriptor that `openSync` has returned. */
 const flagsOf = new Map()
 fs.openSync = (path, flags, mode) => {
   const descriptor = real.openSync(path, flags, mode)
-  flagsOf.set(descriptor, flags)
+  if (isData(path)) flagsOf.set(descriptor, flags)
+  else flagsOf.delete(descriptor)
   return descriptor
 }
 
@@ -53,8 +57,9 @@ const KINDS = {
   write: ofWrite,
   writev: ofWrite,
   open: (path, flags) => flags & O_CREAT && !fs.existsSync(path) && 'write',
-  mkdir: () => 'write',
-  rename: () => 'write',
+  mkdir: (path) => isData(path) && 'write',
+  rmdir: () => 'write',
+  rename: (path) => isData(path) && 'write',
   ftruncate: () => 'write',
   utimes: () => 'write',
 }

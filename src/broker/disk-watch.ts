@@ -22,15 +22,19 @@ export interface DiskWatchOptions {
 interface Observation {
   /** The sum of the synced offsets of all logs, which changes with every sync. */
   synced: number
-  /** The logs that have records which are not stored yet, with the offset of the first. */
+  /**
+   * The logs that have records which are not stored yet, with the offset of the first. The check of
+   * the free space is among them while it waits.
+   */
   readonly waiting: Map<object, number>
   /** Counted in checks, so that a pause of this process is not blamed on the disk. */
   stuckMs: number
 }
 
 /**
- * Sets `isHung` of the log directories. A directory hangs while a record waits to be stored there
- * and none of its logs completes a sync. A long sync that nobody waits for does not count.
+ * Sets `isHung` of the log directories. A directory hangs while a record or the periodic check of
+ * the free space waits for it, and none of its logs completes a sync. A long sync that nobody waits
+ * for does not count.
  */
 export class DiskWatch {
   readonly #options: DiskWatchOptions
@@ -85,6 +89,7 @@ export class DiskWatch {
     const observations = new Map<LogDirectory, Observation>()
     for (const directory of logs.directories) {
       const observation: Observation = { synced: 0, waiting: new Map(), stuckMs: 0 }
+      if (directory.spaceCheck !== undefined) observation.waiting.set(directory.spaceCheck, 0)
       for (const log of directory.logs.values()) {
         observation.synced += log.durableOffset
         if (log.durableOffset >= log.logEndOffset) continue

@@ -78,8 +78,11 @@ export interface Disk {
    * one is unlikely to wait. Never rejects. Missing where synchronous calls cannot wait.
    */
   whenWritable?(directory: string): Promise<void>
-  /** Returns the free and total space of the file system that contains `path`. */
-  space(path: string): { freeBytes: number; totalBytes: number }
+  /**
+   * Measures the file system that contains the directory. A disk with a device does that on another
+   * thread, which waits while the file system is frozen or its server is away.
+   */
+  space(directory: string): DiskSpace | Promise<DiskSpace>
   /**
    * Locks the directory for this process until `release`. Rejects with `DirectoryInUse` if another
    * running process has locked it; locks of killed processes do not count.
@@ -90,6 +93,11 @@ export interface Disk {
    * machine restarts. Missing where that cannot be known.
    */
   identityOf?(path: string): string
+}
+
+export interface DiskSpace {
+  readonly freeBytes: number
+  readonly totalBytes: number
 }
 
 export interface DirectoryEntry {

@@ -1,5 +1,5 @@
 import { assert } from '../../base/assert.ts'
-import { type DirectoryLock, type Disk, DiskError } from '../../env/env.ts'
+import { type DirectoryLock, type Disk, DiskError, type DiskSpace } from '../../env/env.ts'
 import { endOfTurn } from '../../env/pause.ts'
 import { TimeBudget } from '../../env/time-budget.ts'
 import { CheckpointWriter } from './checkpoint-writer.ts'
@@ -17,6 +17,7 @@ import { claimDirectory, ignoresCase } from './meta-properties.ts'
 import { OWN_CHECKPOINT, OwnCheckpoints } from './own-checkpoints.ts'
 import { PARTITION_METADATA, parsePartitionMetadata } from './partition-metadata.ts'
 import type { LogHints } from './recovery-options.ts'
+import { reserveBytesOf, type SpaceReserve } from './space-reserve.ts'
 import {
   clearSyncFailure,
   hasSyncFailure,
@@ -40,13 +41,6 @@ const TURNS_PER_REMOVAL = 4
 /** The write-ahead log takes at most this share of a volume. */
 const WAL_MAX_SHARE = 1 / 16
 
-export interface SpaceReserve {
-  readonly bytes: number
-  readonly percent: number
-  /** Maximum share of the volume to keep free. */
-  readonly maxShare: number
-}
-
 /**
  * One log directory: its logs, their checkpoints, and the state of its device. After a failure the
  * directory stays offline until the next start, because what the kernel reports about it can no
@@ -67,6 +61,10 @@ export class LogDirectory implements LogHome {
   refusesProducers = false
   /** Free space below which it does. */
   reserveBytes = 0
+  /** The result of the last `checkSpace`. Undefined if that has failed. */
+  space: DiskSpace | undefined
+  /** The `checkSpace` that is waiting for the disk. */
+  spaceCheck: Promise<void> | undefined
   /** Number of logs being created here. */
   expectedLogs = 0
   /**
@@ -75,7 +73,6 @@ export class LogDirectory implements LogHome {
    */
   #allowanceBytes = Number.POSITIVE_INFINITY
   #reserve: SpaceReserve | undefined
-  #volumeBytes = Number.POSITIVE_INFINITY
   readonly #env: LogEnv
   #lock: DirectoryLock | undefined
   readonly #onFailure: (directory: LogDirectory) => void
@@ -209,7 +206,7 @@ export class LogDirectory implements LogHome {
   startWal(context: LogContext, maxBytes: number): void {
     this.wal = new WriteAheadLog(context, {
       path: this.path,
-      maxBytes: () => Math.min(maxBytes, this.#volumeBytes * WAL_MAX_SHARE),
+      maxBytes: () => Math.min(maxBytes, (this.space?.totalBytes ?? Infinity) * WAL_MAX_SHARE),
       mayGrow: () => !this.refusesProducers,
       failed: (error) => this.fail(error),
     })
@@ -427,23 +424,31 @@ export class LogDirectory implements LogHome {
   admits(sizeBytes: number): boolean {
     this.#allowanceBytes -= sizeBytes
     if (this.#allowanceBytes < 0 && !this.refusesProducers && this.#reserve !== undefined) {
-      this.checkSpace(this.#reserve)
+      void this.checkSpace(this.#reserve)
     }
     return !this.refusesProducers
   }
 
   /**
    * Refuses records from producers while free space is below the reserve, which the broker itself
-   * needs to keep working.
+   * needs to keep working. Calls during a check share it, so a disk that hangs takes one thread.
    */
-  checkSpace(reserve: SpaceReserve): void {
+  checkSpace(reserve: SpaceReserve): Promise<void> {
     this.#reserve = reserve
+    this.spaceCheck ??= this.#checkSpace(reserve).finally(() => {
+      this.spaceCheck = undefined
+    })
+    return this.spaceCheck
+  }
+
+  async #checkSpace(reserve: SpaceReserve): Promise<void> {
     if (this.offline !== undefined) return
     try {
-      const { freeBytes, totalBytes } = this.#disk.space(this.path)
-      this.#volumeBytes = totalBytes
-      const wantedBytes = Math.max(reserve.bytes, (totalBytes * reserve.percent) / 100)
-      const reserveBytes = Math.min(wantedBytes, totalBytes * reserve.maxShare)
+      const space = this.#disk.space(this.path)
+      // A disk in memory answers at once, so no batch gets past its limit.
+      this.space = space instanceof Promise ? await space : space
+      const { freeBytes, totalBytes } = this.space
+      const reserveBytes = reserveBytesOf(reserve, totalBytes)
       this.reserveBytes = reserveBytes
       const isShort = freeBytes < reserveBytes
       // Only half, since accepted records may not have been written yet.
@@ -455,7 +460,8 @@ export class LogDirectory implements LogHome {
         this.#env.logger.error(fields, 'too little free space for logs: producers are refused')
       else this.#env.logger.info(fields, 'enough free space for logs again: producers are accepted')
     } catch (error) {
-      this.#tolerate(error, 'the free disk space cannot be determined')
+      this.space = undefined
+      if (!this.#isClosed) this.#tolerate(error, 'the free disk space cannot be determined')
     }
   }
 

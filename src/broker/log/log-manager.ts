@@ -96,7 +96,7 @@ export class LogManager {
       const clusterId = await claimDirectories(options, directories)
       const logs = new LogManager(options, clusterId, directories)
       await logs.#openAll()
-      logs.tasks.start()
+      await logs.tasks.start()
       logs.#cleaner.start()
       return logs
     } catch (error) {

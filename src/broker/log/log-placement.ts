@@ -50,12 +50,12 @@ export class LogPlacement {
 
   /**
    * Returns the online directory with the fewest partitions, as Kafka does, preferring those that
-   * are not cordoned, and then those with free space.
+   * are not cordoned, and then those that have free space and do not hang.
    */
   #emptiest(): LogDirectory {
     const online = this.#directories.filter(({ offline }) => offline === undefined)
     const open = preferably(online, (directory) => !this.isCordoned(directory))
-    const [first, ...others] = preferably(open, ({ refusesProducers }) => !refusesProducers)
+    const [first, ...others] = preferably(open, (each) => !each.refusesProducers && !each.isHung)
     if (first === undefined) throw storageError()
     return others.reduce((best, each) => (countOf(each) < countOf(best) ? each : best), first)
   }

@@ -46,16 +46,14 @@ export class LogTasks {
     return [...directory.logs.values(), ...(metadataLog === undefined ? [] : [metadataLog])]
   }
 
-  start(): void {
+  async start(): Promise<void> {
     const { config } = this.#options
-    this.#checkSpace()
-    this.#every(
-      () => SPACE_CHECK_MS,
-      () => this.#checkSpace(),
-    )
+    await Promise.all(this.#directories.map((directory) => this.#checkSpace(directory)))
     // Each directory has its own timers, so that a disk that hangs does not keep the others
     // waiting.
     for (const directory of this.#directories) {
+      const spaceMs = () => SPACE_CHECK_MS
+      this.#every(spaceMs, () => this.#checkSpace(directory))
       const checkpointMs = () => config.get('log.flush.offset.checkpoint.interval.ms')
       this.#every(checkpointMs, () => directory.checkpoint())
       const highWatermarkMs = () => config.get('replica.high.watermark.checkpoint.interval.ms')
@@ -83,16 +81,13 @@ export class LogTasks {
     this.#timers.add(timer)
   }
 
-  #checkSpace(): void {
+  async #checkSpace(directory: LogDirectory): Promise<void> {
     const { config } = this.#options
-    const isOwn = config.isSet('ottla.log.reserve.bytes')
-    for (const directory of this.#directories) {
-      directory.checkSpace({
-        bytes: config.get('ottla.log.reserve.bytes'),
-        percent: config.get('ottla.log.reserve.percent'),
-        maxShare: isOwn ? 1 : DEFAULT_RESERVE_MAX_SHARE,
-      })
-    }
+    await directory.checkSpace({
+      bytes: config.get('ottla.log.reserve.bytes'),
+      percent: config.get('ottla.log.reserve.percent'),
+      maxShare: config.isSet('ottla.log.reserve.bytes') ? 1 : DEFAULT_RESERVE_MAX_SHARE,
+    })
     const lackedSpace = this.#lacksSpace
     this.#lacksSpace = this.#directories.some((directory) => directory.refusesProducers)
     // Producers wait for it, and the next regular time may be minutes away.

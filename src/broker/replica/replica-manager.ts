@@ -1,5 +1,5 @@
 import { ErrorCode, KafkaError } from '#protocol'
-import { type Disk, DiskError } from '../../env/env.ts'
+import { DiskError } from '../../env/env.ts'
 import { pause } from '../../env/pause.ts'
 import type { Scrubber } from '../log/scrubber.ts'
 import type { RemoteLogManager } from '../tiered/remote-log-manager.ts'
@@ -29,7 +29,7 @@ export interface HostingDirectory {
   readonly isOffline: boolean
   /** True if it gets no new partitions (KIP-1066). */
   readonly isCordoned: boolean
-  /** -1 if unknown. */
+  /** As of the last periodic check; -1 if unknown. */
   readonly totalBytes: number
   readonly usableBytes: number
   /** Free space below which it is full, and refuses producers. */
@@ -235,7 +235,7 @@ export class ReplicaManager {
   }
 
   directories(): HostingDirectory[] {
-    const { logs, disk } = this.#options
+    const { logs } = this.#options
     const partitions = [...this.partitions()]
     return logs.directories.map((directory) => ({
       path: directory.path,
@@ -245,7 +245,8 @@ export class ReplicaManager {
       isFull: directory.refusesProducers,
       isHung: directory.isHung,
       scrubber: logs.tasks.scrubbers.get(directory),
-      ...spaceOf(disk, directory.path),
+      totalBytes: directory.space?.totalBytes ?? -1,
+      usableBytes: directory.space?.freeBytes ?? -1,
       partitions: partitions.filter(({ log }) => logs.directoryOf(log) === directory),
       future: partitions.flatMap((partition) => {
         const move = logs.moves.of(partition.log)
@@ -294,15 +295,5 @@ export class ReplicaManager {
   async whenOpen(topic: string, index: number): Promise<Partition> {
     await this.#topics.byName.get(topic)?.opening.get(index)
     return this.leaderOf(topic, index)
-  }
-}
-
-function spaceOf(disk: Disk, path: string): { totalBytes: number; usableBytes: number } {
-  try {
-    const { freeBytes, totalBytes } = disk.space(path)
-    return { totalBytes, usableBytes: freeBytes }
-  } catch (error) {
-    if (error instanceof DiskError) return { totalBytes: -1, usableBytes: -1 }
-    throw error
   }
 }

@@ -18,15 +18,16 @@ export interface SentPart {
 export class NodeDiskFile implements DiskFile {
   readonly path: string
   readonly #descriptor: number
+  readonly #device: number
   #open = true
-  #device: number | undefined
   #direct: DirectWriter | false | undefined
   /** The descriptor stays open until they have been sent. */
   readonly #sentParts = new Set<SentPart>()
 
-  constructor(path: string, descriptor: number) {
+  constructor(path: string, descriptor: number, device: number) {
     this.path = path
     this.#descriptor = descriptor
+    this.#device = device
   }
 
   /** Valid until the file is closed and all retained parts are released. */
@@ -48,25 +49,20 @@ export class NodeDiskFile implements DiskFile {
   }
 
   sizeBytes(): number {
-    return this.#stats().size
+    try {
+      return fs.fstatSync(this.#descriptor).size
+    } catch (error) {
+      throw diskError(error, this.path, 'stat')
+    }
   }
 
   /** Runs a call when it may have a thread. By then the descriptor may be another file's. */
   async #call<Result>(kind: CallKind, call: () => Promise<Result>): Promise<Result> {
-    this.#device ??= this.#stats().dev
     return diskCalls.run(this.#device, kind, () =>
       this.#open || this.#sentParts.size > 0
         ? call()
         : Promise.reject(new DiskError('EBADF', this.path, kind)),
     )
-  }
-
-  #stats(): fs.Stats {
-    try {
-      return fs.fstatSync(this.#descriptor)
-    } catch (error) {
-      throw diskError(error, this.path, 'stat')
-    }
   }
 
   readSync(target: Buffer, position: number): number {

@@ -1,7 +1,13 @@
 import fs from 'node:fs'
 import os from 'node:os'
 import path from 'node:path'
-import { type DirectoryEntry, type DirectoryLock, type Disk, DiskError } from '../env.ts'
+import {
+  type DirectoryEntry,
+  type DirectoryLock,
+  type Disk,
+  DiskError,
+  type DiskSpace,
+} from '../env.ts'
 import { lockDirectory } from './directory-lock.ts'
 import { type CallKind, diskCalls } from './disk-calls.ts'
 import { diskError, isSystemError, NodeDiskFile } from './disk-file.ts'
@@ -9,9 +15,15 @@ import { readPart } from './read-part.ts'
 
 const MAX_RENAMES = 100
 const RENAME_AGAIN_MS = 20
+const NO_SUCH_FOLDER = '.ottla-probe'
+/** Stands for the device of any path outside the locked directories. */
+const OTHER_DEVICE = 0
 
 /** The file systems of the machine, accessed with node:fs. */
 export class NodeDisk implements Disk {
+  /** The device of each directory that was locked. */
+  readonly #devices = new Map<string, number>()
+
   makeDirectory(directory: string): boolean {
     if (isDirectory(directory)) return false
     const error = mkdirFailure(directory)
@@ -43,7 +55,7 @@ export class NodeDisk implements Disk {
 
   open(file: string, mode: 'create' | 'existing' | 'read'): NodeDiskFile {
     try {
-      return new NodeDiskFile(file, fs.openSync(file, OPEN_FLAGS[mode]))
+      return new NodeDiskFile(file, fs.openSync(file, OPEN_FLAGS[mode]), this.#deviceOf(file))
     } catch (error) {
       throw diskError(error, file, 'open')
     }
@@ -67,7 +79,7 @@ export class NodeDisk implements Disk {
     isDirect: boolean,
   ): Promise<number> {
     try {
-      return await callFor(file, 'read', () => readPart(file, target, position, isDirect))
+      return await this.#callFor(file, 'read', () => readPart(file, target, position, isDirect))
     } catch (error) {
       throw diskError(error, file, 'read')
     }
@@ -76,9 +88,9 @@ export class NodeDisk implements Disk {
   async replaceWhole(file: string, content: Buffer): Promise<void> {
     const temporary = `${file}.tmp`
     try {
-      await callFor(file, 'sync', () => writeDurably(temporary, content))
+      await this.#callFor(file, 'sync', () => writeDurably(temporary, content))
       if (process.platform === 'win32') renameWithRetries(temporary, file)
-      else await callFor(file, 'write', () => fs.promises.rename(temporary, file))
+      else await this.#callFor(file, 'write', () => fs.promises.rename(temporary, file))
     } catch (error) {
       throw diskError(error, file, 'replace')
     }
@@ -96,7 +108,9 @@ export class NodeDisk implements Disk {
   async remove(target: string): Promise<void> {
     try {
       // Freeing the blocks of a large file takes as long as a sync.
-      await callFor(target, 'sync', () => fs.promises.rm(target, { recursive: true, force: true }))
+      await this.#callFor(target, 'sync', () =>
+        fs.promises.rm(target, { recursive: true, force: true }),
+      )
     } catch (error) {
       throw diskError(error, target, 'remove')
     }
@@ -106,7 +120,7 @@ export class NodeDisk implements Disk {
     // Windows cannot open directories for syncing, and NTFS journals file names itself.
     if (process.platform === 'win32') return
     try {
-      await diskCalls.run(deviceOf(directory), 'sync', async () => {
+      await diskCalls.run(this.#deviceOf(directory), 'sync', async () => {
         const handle = await fs.promises.open(directory, 'r')
         try {
           await handle.sync()
@@ -127,19 +141,28 @@ export class NodeDisk implements Disk {
   async whenWritable(directory: string): Promise<void> {
     // Setting a time needs the journal of the file system, as creating and renaming do.
     const touch = () => new Promise((done) => fs.utimes(directory, new Date(), new Date(), done))
-    await diskCalls.run(deviceOf(directory), 'write', touch)
+    await diskCalls.run(this.#deviceOf(directory), 'write', touch)
   }
 
-  space(directory: string): { freeBytes: number; totalBytes: number } {
+  space(directory: string): Promise<DiskSpace> {
+    return diskCalls.run(this.#deviceOf(directory), 'write', async () => {
+      // A frozen file system answers statfs. It holds this call, which changes nothing.
+      await new Promise((done) => fs.rmdir(path.join(directory, NO_SUCH_FOLDER), done))
+      try {
+        const stats = await fs.promises.statfs(directory)
+        return { freeBytes: stats.bavail * stats.bsize, totalBytes: stats.blocks * stats.bsize }
+      } catch (error) {
+        throw diskError(error, directory, 'statfs')
+      }
+    })
+  }
+
+  async lockDirectory(directory: string): Promise<DirectoryLock> {
     try {
-      const stats = fs.statfsSync(directory)
-      return { freeBytes: stats.bavail * stats.bsize, totalBytes: stats.blocks * stats.bsize }
+      this.#devices.set(path.resolve(directory), fs.statSync(directory).dev)
     } catch (error) {
-      throw diskError(error, directory, 'statfs')
+      throw diskError(error, directory, 'stat')
     }
-  }
-
-  lockDirectory(directory: string): Promise<DirectoryLock> {
     return lockDirectory(directory)
   }
 
@@ -151,22 +174,17 @@ export class NodeDisk implements Disk {
       throw diskError(error, directory, 'stat')
     }
   }
-}
 
-function callFor<Result>(
-  file: string,
-  kind: CallKind,
-  call: () => Promise<Result>,
-): Promise<Result> {
-  return diskCalls.run(deviceOf(path.dirname(file)), kind, call)
-}
+  #callFor<Result>(file: string, kind: CallKind, call: () => Promise<Result>): Promise<Result> {
+    return diskCalls.run(this.#deviceOf(file), kind, call)
+  }
 
-function deviceOf(directory: string): number {
-  try {
-    return fs.statSync(directory).dev
-  } catch {
-    // The call that follows meets the same error.
-    return 0
+  /** Makes no system call, since even a stat waits on a mount that hangs. */
+  #deviceOf(target: string): number {
+    for (let at = path.resolve(target); ; at = path.dirname(at)) {
+      const device = this.#devices.get(at)
+      if (device !== undefined || at === path.dirname(at)) return device ?? OTHER_DEVICE
+    }
   }
 }
 

@@ -42,6 +42,7 @@ async function startNode(...settings: string[]) {
   for (let count = 0; count < 45; count++) await append(client, 'read', 'k', 'cached')
   return {
     client,
+    prints: (pattern: RegExp) => node.prints(pattern),
     hang: (what: 'syncs' | 'writes') => writeFileSync(marker, what),
     recover: () => rmSync(marker),
     hungCalls: () => readFileSync(`${marker}.calls`, 'utf8').split('\n').slice(0, -1),
@@ -107,6 +108,24 @@ describe.skipIf(process.platform === 'win32')('a process whose disk hangs', () =
     for (const name of ['written', 'small', 'rolling']) {
       expect((await readAll(node.client, name, false)).records).toHaveLength(2)
     }
+  })
+
+  it('says so although no record waits, and goes on answering', async () => {
+    const node = await startNode()
+    const described = async () =>
+      (await node.client.send('DescribeLogDirs', 4, { topics: null })).results[0]!
+    // The group's topic gets its folders in the background, with synchronous calls.
+    const offsets = async () => (await described()).topics.find(({ name }) => name.startsWith('__'))
+    await expect.poll(async () => (await offsets())?.partitions.length).toBe(50)
+
+    node.hang('writes')
+    await node.prints(/the disk hangs/)
+    await node.expectAnswers()
+    expect((await described()).usableBytes).toBeGreaterThan(0)
+    expect(node.hungCalls().filter((call) => call === 'rmdir')).toHaveLength(1)
+
+    node.recover()
+    await node.prints(/the disk no longer hangs/)
   })
 
   it('hands its partitions to the other nodes, and returns', { timeout: 120_000 }, async () => {

@@ -309,9 +309,9 @@ describe.each(kinds)('%s', (_, make) => {
     expect(back.toString()).toBe('still here')
   })
 
-  it('reports free and total space', () => {
+  it('reports free and total space', async () => {
     const { disk, home } = make()
-    const { freeBytes, totalBytes } = disk.space(home)
+    const { freeBytes, totalBytes } = await disk.space(home)
     expect(freeBytes).toBeGreaterThan(0)
     expect(totalBytes).toBeGreaterThanOrEqual(freeBytes)
   })

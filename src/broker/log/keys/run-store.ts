@@ -61,7 +61,7 @@ export async function rewriteRuns(build: Build, runs: readonly Run[], compactedT
   const from = Math.min(Math.max(first.from, log.logStartOffset), to - 1)
   // A merge can take gigabytes, and must not be what fills the disk.
   const sizeBytes = runs.reduce((sum, run) => sum + run.sizeBytes, 0)
-  if (disk.space(log.directory).freeBytes < 2 * sizeBytes) {
+  if ((await disk.space(log.directory)).freeBytes < 2 * sizeBytes) {
     throw new DiskError('ENOSPC', first.path, 'merge')
   }
   if (from > first.from) tables.from = Math.max(tables.from, from)
@@ -142,7 +142,7 @@ async function writeRun(
   const { disk } = context.env
   const { files } = context.keyIndexes
   const path = `${log.directory}/${runName(plan.from, plan.to)}`
-  await context.pace.whenWritable(log.directory)
+  await disk.whenWritable?.(log.directory)
   mustGoOn()
   const file = disk.open(`${path}.tmp`, 'create')
   try {

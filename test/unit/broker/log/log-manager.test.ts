@@ -837,6 +837,7 @@ describe('free space', () => {
     const own = log.append(batchOf(['c']), 'coordinator', 0)
     expect(own.errorCode).toBe(ErrorCode.NONE)
     expect(await readAll(log)).toHaveLength(1)
+    await turn()
     env.disk.capacityBytes = 1_000_000
     env.clock.advance(2_000)
     await turn()
