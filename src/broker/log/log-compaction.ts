@@ -94,6 +94,7 @@ export class LogCompaction {
   async #swap({ old, cleaned, cutCount, isStopping }: Replacement): Promise<boolean> {
     const { context, segments, files, writer, changes } = this.#parts
     let isReplaced = false
+    await context.env.disk.whenWritable?.(this.#log.directory)
     await changes.run(async () => {
       if (!this.#log.isOpen || this.#log.isBeingCopied || !segments.has(old)) return
       if (cutCount !== changes.cutCount) return

@@ -135,8 +135,7 @@ export class LogFiles {
    */
   #serially(work: () => Promise<void>): Promise<void> {
     if (this.#isClosed) return Promise.resolve()
-    const { pace } = this.#context
-    return this.#turns.run(() => pace.whenWritable(this.#directory)?.then(work) ?? work())
+    return this.#turns.run(work)
   }
 
   flushIndexes(segment: Segment, durably: boolean): Promise<void> {
@@ -246,6 +245,8 @@ export class LogFiles {
    */
   retire(segments: readonly Segment[], delayMs: number, keptSnapshot = -1): Promise<void> {
     return this.#serially(async () => {
+      const { disk } = this.#context.env
+      if (disk.whenWritable !== undefined) await disk.whenWritable(this.#directory)
       const paths: string[] = []
       for (const segment of segments) segment.removed = true
       for (const [index, segment] of segments.entries()) {
@@ -290,6 +291,7 @@ export class LogFiles {
 
   async #remove(segments: readonly Segment[], paths: readonly string[]): Promise<void> {
     const { openFiles, env } = this.#context
+    await env.disk.whenWritable?.(this.#directory)
     try {
       for (const segment of segments) openFiles.close(segment)
       for (const path of paths) await env.disk.remove(path)

@@ -121,6 +121,7 @@ export class LogFolders {
   /** Removes a deleted partition or an unfinished copy. */
   async remove(folder: string): Promise<void> {
     const path = `${this.#path}/${folder}`
+    await this.#env.disk.whenWritable?.(this.#path)
     if (await removeLogFolder(this.#env.disk, path)) return
     this.#env.logger.warn({ path }, 'a folder is kept, since it has files of others')
   }

@@ -387,6 +387,7 @@ export class LogReader {
       ({ believesTimeIndex, removed }) => believesTimeIndex && !removed,
     )
     for (const segment of believing) {
+      await this.#context.env.disk.whenWritable?.(segment.directory)
       // While others were read, this one may have been deleted or compacted, and its file removed.
       if (segment.removed) continue
       await this.#hold(segment, (file) => segment.countMaxTimestamp(file))
@@ -399,6 +400,8 @@ export class LogReader {
     const first = this.#segments.floorIndex(visible.from)
     const segments = this.#segments.toArray().slice(first)
     const chosen = segments.filter(({ baseOffset }) => baseOffset < visible.to)
+    const unknown = chosen.find(({ knowsMaxTimestamp }) => !knowsMaxTimestamp)
+    if (unknown !== undefined) await this.#context.env.disk.whenWritable?.(unknown.directory)
     let requested = 0
     for (const segment of chosen) {
       if (segment.removed || segment.knowsMaxTimestamp) continue

@@ -31,6 +31,7 @@ export async function sealedRange(
   if (segment === undefined || endOffset === undefined) return undefined
   // A power failure must not take from the log what the bucket has.
   if (writer.recoveryPoint < endOffset) await writer.flush()
+  await parts.context.env.disk.whenWritable?.(segment.directory)
   const position = await reader.positionOf(segment, baseOffset)
   const producers = await producersAt(parts, endOffset)
   const isAnyOpen = producers.firstOpenTransactionOffset !== undefined

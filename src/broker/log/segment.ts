@@ -1,3 +1,4 @@
+import { dirname } from 'node:path'
 import { type Disk, DiskError, type DiskFile } from '../../env/env.ts'
 import {
   HEADER_BYTES,
@@ -397,6 +398,7 @@ async function flushTable(
   durably: boolean,
 ): Promise<void> {
   if (table === undefined) return
+  if (disk.whenWritable !== undefined) await disk.whenWritable(dirname(path))
   const file = disk.open(path, 'create')
   try {
     const { flushedBytes } = table

@@ -160,6 +160,8 @@ export class LogCleaner {
   async #cleanableOf(log: Log, directory: LogDirectory): Promise<Cleanable | undefined> {
     const { isOwned, context } = this.#options
     if (!isOwned(log) || !log.isOpen || log.isBeingCopied) return undefined
+    // One log is compacted at a time, so the other disks would wait too.
+    if (directory.isHung) return undefined
     if (!log.config['cleanup.policy'].includes('compact')) return undefined
     log.compaction.noteCleaned(directory.cleanedOffset(log) ?? -1)
     if (this.#uncleanable.get(log) === log.cutCount) return undefined
@@ -167,6 +169,7 @@ export class LogCleaner {
     try {
       await log.compaction.learnTimes()
       if (hasMaxLag(log.config)) {
+        await context.env.disk.whenWritable?.(log.directory)
         // Otherwise only an append would start a new segment.
         await log.compaction.sealIfOlder(
           context.env.clock.now() - log.config['max.compaction.lag.ms'],
