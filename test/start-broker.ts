@@ -5,7 +5,7 @@ import { BrokerConfig } from '../src/config/broker-config.ts'
 import type { Clock, Disk, Logger } from '../src/env/env.ts'
 import { MemoryDisk } from '../src/env/memory/memory-disk.ts'
 import { NodeClock } from '../src/env/node/clock.ts'
-import { readConfigFile } from '../src/env/node/config-file.ts'
+import { readConfigFile, readConfigFileAsync } from '../src/env/node/config-file.ts'
 import { httpGet } from '../src/env/node/http-get.ts'
 import { NodeNetwork } from '../src/env/node/network.ts'
 import { NodeRandom } from '../src/env/node/random.ts'
@@ -53,6 +53,7 @@ export async function startTestBroker(
     config,
     dataDirs: overrides['log.dirs']?.split(',') ?? ['/data'],
     readFile: readConfigFile,
+    readFileAsync: readConfigFileAsync,
     httpGet,
     ...machine,
   })

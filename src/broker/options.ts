@@ -56,6 +56,8 @@ export interface BrokerOptions {
   readonly peerLocationOf?: (address: string) => PeerLocation | undefined
   /** Reads files that the configuration names, such as key and trust stores. */
   readonly readFile?: (path: string) => Buffer
+  /** Does that on another thread, for the stores that listeners reload periodically. */
+  readonly readFileAsync?: (path: string) => Promise<Buffer>
   /** Fetches the keys that verify tokens, if the configuration names a URL. */
   readonly httpGet?: HttpGet
   /** Opens the bucket, if the configuration names one. */

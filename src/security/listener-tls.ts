@@ -12,6 +12,8 @@ import { StoreError } from './store-error.ts'
  * Returns the content of a file named in the configuration. Throws the error of the file system.
  */
 export type ReadFile = (path: string) => Buffer
+/** The same for key and trust stores, which may be read on another thread. */
+export type ReadStore = (path: string) => Buffer | Promise<Buffer>
 
 const PROTOCOLS: readonly TlsProtocol[] = ['TLSv1.2', 'TLSv1.3']
 
@@ -21,12 +23,12 @@ const PROTOCOLS: readonly TlsProtocol[] = ['TLSv1.2', 'TLSv1.3']
  */
 export class ListenerTls {
   readonly #config: BrokerConfig
-  readonly #readFile: ReadFile
+  readonly #readFile: ReadStore
   readonly #listener: string
   readonly #keyStore = new LastOpened(identityOf)
   readonly #trustStore = new LastOpened(trustedOf)
 
-  constructor(config: BrokerConfig, readFile: ReadFile, listener: string) {
+  constructor(config: BrokerConfig, readFile: ReadStore, listener: string) {
     this.#config = config
     this.#readFile = readFile
     this.#listener = lenderOf(config, listener)?.name ?? listener
@@ -81,8 +83,12 @@ export class ListenerTls {
     if (location === null) {
       throw this.#refusal('ssl.keystore.location', '', 'is required for TLS')
     }
-    return this.#using('ssl.keystore.location', location, () =>
-      this.#keyStore.of(readStore, this.#read(location), this.#passwords('ssl.keystore.password')),
+    return this.#using('ssl.keystore.location', location, async () =>
+      this.#keyStore.of(
+        readStore,
+        await this.#read(location),
+        this.#passwords('ssl.keystore.password'),
+      ),
     )
   }
 
@@ -95,18 +101,18 @@ export class ListenerTls {
     }
     const location = this.#get('ssl.truststore.location')
     if (location === null) return undefined
-    return this.#using('ssl.truststore.location', location, () =>
+    return this.#using('ssl.truststore.location', location, async () =>
       this.#trustStore.of(
         readStore,
-        this.#read(location),
+        await this.#read(location),
         this.#passwords('ssl.truststore.password'),
       ),
     )
   }
 
-  #read(location: string): Buffer {
+  async #read(location: string): Promise<Buffer> {
     try {
-      return this.#readFile(location)
+      return await this.#readFile(location)
     } catch (error) {
       throw new StoreError(`cannot be read: ${errorText(error)}`)
     }

@@ -1,7 +1,7 @@
 import type { BrokerConfig } from '../../config/broker-config.ts'
 import type { SecurityProtocol } from '../../config/listeners.ts'
 import type { Clock, Logger, Network, PeerLocation } from '../../env/env.ts'
-import type { ReadFile } from '../../security/listener-tls.ts'
+import type { ReadStore } from '../../security/listener-tls.ts'
 import type { SaslMechanisms } from '../../security/sasl/session.ts'
 import type { ApiTable } from '../api/api-row.ts'
 import type { BrokerContext } from '../api/request-context.ts'
@@ -60,7 +60,7 @@ export interface ServerOptions {
    */
   readonly saslOf?: (listenerName: string, config: BrokerConfig) => SaslMechanisms
   /** Reads key and trust stores. Without it, only stores written into the configuration work. */
-  readonly readFile?: ReadFile | undefined
+  readonly readFile?: ReadStore | undefined
   /** Called when the memory of all responses that clients have not received yet has changed. */
   readonly onUnsentChanged?: (bytes: number) => void
   /**

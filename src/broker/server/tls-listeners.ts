@@ -9,13 +9,13 @@ import {
   type TlsServerSettings,
 } from '../../env/env.ts'
 import { hasOnlyName, isExpired } from '../../security/key-store.ts'
-import { ListenerTls, type ReadFile } from '../../security/listener-tls.ts'
+import { ListenerTls, type ReadStore } from '../../security/listener-tls.ts'
 
 export interface TlsListenersOptions {
   readonly clock: Clock
   readonly config: BrokerConfig
   readonly logger: Logger
-  readonly readFile: ReadFile
+  readonly readFile: ReadStore
 }
 
 interface TlsListener {

@@ -4,7 +4,7 @@ import { type Charge, ClientQuotas } from '../../broker/quota/client-quotas.ts'
 import { TlsListeners } from '../../broker/server/tls-listeners.ts'
 import type { BrokerConfig } from '../../config/broker-config.ts'
 import type { Clock, Logger } from '../../env/env.ts'
-import { readConfigFile } from '../../env/node/config-file.ts'
+import { readConfigFileAsync } from '../../env/node/config-file.ts'
 import { connectPrivately } from '../../env/node/private-port.ts'
 import { othersTurn } from '../../env/pause.ts'
 import { quietLogger } from '../../env/quiet-logger.ts'
@@ -49,7 +49,7 @@ export class RemoteBroker implements LocalBroker {
     this.#options = options
     this.#quotas = new ClientQuotas(config, clock)
     this.#quotas.onCharge = sendingSums(clock, (charges) => calls.tell('charge', charges))
-    this.#tls = new TlsListeners({ clock, config, logger, readFile: readConfigFile })
+    this.#tls = new TlsListeners({ clock, config, logger, readFile: readConfigFileAsync })
   }
 
   /** The broker calls it several times a second, also without a change. */
