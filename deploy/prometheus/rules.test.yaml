@@ -123,6 +123,24 @@ tests:
             exp_annotations:
               summary: A log directory of b has failed, and its replicas are offline.
 
+  - name: one node is blocked, one was blocked between two scrapes, and one is stopped
+    interval: 1m
+    input_series:
+      - { series: 'up{job="ottla",instance="a"}', values: 1 0 0 1x10 }
+      - { series: 'scrape_duration_seconds{job="ottla",instance="a"}', values: 0.02 10 10 0.02x10 }
+      - { series: 'ottla_event_loop_blocked_total{job="ottla",instance="b"}', values: 0 1x12 }
+      - { series: 'up{job="ottla",instance="c"}', values: 1 0x12 }
+      - { series: 'scrape_duration_seconds{job="ottla",instance="c"}', values: 0.001x13 }
+    alert_rule_test:
+      - alertname: OttlaNodeHung
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels: { job: ottla, instance: a, severity: warning }
+            exp_annotations: { summary: 'a does not answer, or did not for seconds. Check its disks.' }
+          - exp_labels: { job: ottla, instance: b, severity: warning }
+            exp_annotations: { summary: 'b does not answer, or did not for seconds. Check its disks.' }
+      - { alertname: OttlaNodeHung, eval_time: 10m, exp_alerts: [] }
+
   - name: damage raises an alert unless it heals
     interval: 1m
     input_series:

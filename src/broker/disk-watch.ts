@@ -34,9 +34,12 @@ interface Observation {
 /**
  * Sets `isHung` of the log directories. A directory hangs while a record or the periodic check of
  * the free space waits for it, and none of its logs completes a sync. A long sync that nobody waits
- * for does not count.
+ * for does not count. It also notices afterwards that the event loop was blocked, as it is when a
+ * synchronous call meets a disk that hangs.
  */
 export class DiskWatch {
+  /** How often a check came so late that a disk would have counted as hung. */
+  blockedCount = 0
   readonly #options: DiskWatchOptions
   #last = new Map<LogDirectory, Observation>()
   #timer: Timer | undefined
@@ -47,7 +50,14 @@ export class DiskWatch {
 
   /** The metadata log must have started. */
   start(): void {
-    this.#timer = this.#options.clock.after(CHECK_MS, () => {
+    const { clock, logger } = this.#options
+    const dueMs = clock.monotonicMs() + CHECK_MS
+    this.#timer = clock.after(CHECK_MS, () => {
+      const blockedMs = Math.round(clock.monotonicMs() - dueMs)
+      if (blockedMs >= MIN_HUNG_MS) {
+        this.blockedCount++
+        logger.warn({ blockedMs }, 'the node was blocked: a disk hung, or the process did not run')
+      }
       this.start()
       this.#check()
     })

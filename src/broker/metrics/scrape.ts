@@ -19,12 +19,13 @@ import { tieredFamilies } from './tiered-families.ts'
 export interface MeasuredBroker {
   readonly context: BrokerContext
   readonly connectionCount: number
+  readonly blockedCount?: number
   readonly backup?: ClusterBackup | undefined
 }
 
 /** Resolves to all metrics of a node, as Prometheus reads them, in chunks. */
 export async function scrape(
-  { context, connectionCount, backup }: MeasuredBroker,
+  { context, connectionCount, blockedCount = 0, backup }: MeasuredBroker,
   times: RequestTimes,
   figures: () => ProcessFigures,
 ): Promise<AsyncIterable<string>> {
@@ -48,6 +49,9 @@ export async function scrape(
     ),
     gauge('kafka_server_socket_server_metrics_connection_count', 'Connections of clients.', [
       { value: connectionCount },
+    ]),
+    counter('ottla_event_loop_blocked_total', 'Times that this node stood still for seconds.', [
+      { value: blockedCount },
     ]),
     ...times.families(),
     ...processFamilies(figures()),

@@ -94,6 +94,18 @@ groups:
         annotations:
           summary: '{{ $labels.directory }} on {{ $labels.instance }} has stored nothing for seconds.'
 
+      # A disk can block the whole node. Its scrapes then time out, whereas those of a stopped node
+      # fail at once. The counter rises when the node runs again.
+      - alert: OttlaNodeHung
+        expr: |
+          (up{job="ottla"} == 0 and scrape_duration_seconds > 0.9)
+            or increase(ottla_event_loop_blocked_total{job="ottla"}[5m]) > 0
+        for: 30s
+        labels:
+          severity: warning
+        annotations:
+          summary: '{{ $labels.instance }} does not answer, or did not for seconds. Check its disks.'
+
       # Damage that another replica or the bucket can heal is gone well within this time.
       - alert: OttlaLogDamaged
         expr: ottla_log_directory_damaged_logs{job="ottla"} > 0
