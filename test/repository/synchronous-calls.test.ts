@@ -1,0 +1,103 @@
+import { expect, it } from 'vitest'
+import { sourcesBelow, withoutComments } from './sources.ts'
+
+/** Calls of the synchronous methods of `Disk` and `DiskFile`. */
+const CALL =
+  /[dD]isk\s*\.(makeDirectory|list|open|readWhole|rename|identityOf)(?:\?\.)?\(|\.(readSync|writeSync|sizeBytes)\(|(?:[fF]ile|\))\??\.(truncate)\(|[fF]ile\??\.(close)\(/g
+
+/**
+ * The synchronous disk calls of a broker, by reason and by file below src/broker. On a disk that
+ * hangs, any of them can block the node. A new one needs one of these reasons.
+ */
+const REMAINING: Record<string, Record<string, string>> = {
+  'They run while the node starts, or opens a log.': {
+    'log/checkpoints.ts': 'readWhole',
+    'log/folder-content.ts': 'readWhole',
+    'log/keys/load-runs.ts': 'close list open sizeBytes',
+    'log/known-directories.ts': 'readWhole',
+    'log/log-loader.ts': 'list',
+    'log/log.ts': 'makeDirectory',
+    'log/make-directory.ts': 'list makeDirectory',
+    'log/meta-properties.ts': 'list readWhole',
+    'log/own-checkpoints.ts': 'readWhole',
+    'log/recovery.ts': 'open readSync truncate',
+    'log/segment-gaps.ts': 'close open',
+    'log/wal/reader.ts': 'close open readSync sizeBytes',
+    'quorum/first-records.ts': 'makeDirectory readWhole',
+    'quorum/log-origin.ts': 'readWhole',
+    'quorum/quorum-state.ts': 'readWhole',
+    'tiered/lease.ts': 'identityOf readWhole',
+  },
+  'A write waits for them, and the page cache is faster than a thread. See `DiskPace`.': {
+    'log/appender.ts': 'writeSync',
+    'log/log-writer.ts': 'open',
+    'log/wal/file.ts': 'close open truncate writeSync',
+  },
+  'A read waits for them: a fetch, a lookup, or an upload.': {
+    'log/batch-reader.ts': 'readSync',
+    'log/batch-scan.ts': 'readSync',
+    'log/batch-walk.ts': 'readSync',
+    'log/keys/run-files.ts': 'open readSync',
+    'log/keys/run-format.ts': 'readSync sizeBytes',
+    'log/log-reader.ts': 'list readSync',
+    'log/open-files.ts': 'close open',
+    'quorum/snapshot-files.ts': 'close list open readSync readWhole sizeBytes',
+  },
+  'A request creates, truncates, moves or deletes a log. The rest of them run at the start.': {
+    'log/keys/copy-runs.ts': 'list open rename sizeBytes',
+    'log/log-directory.ts': 'list makeDirectory readWhole rename',
+    'log/log-folders.ts': 'list makeDirectory rename',
+    'log/log-moves.ts': 'makeDirectory',
+    'log/own-files.ts': 'close list makeDirectory open readSync readWhole rename',
+    'log/reset-log.ts': 'list',
+    'log/truncation.ts': 'truncate',
+    'quorum/metadata-storage.ts': 'list makeDirectory rename',
+  },
+  'Background work makes them only when a thread has just had an answer from the disk.': {
+    'log/cleaner/log-cleaner.ts': 'readSync',
+    'log/keys/run-store.ts': 'close open rename truncate',
+    'log/log-files.ts': 'close open readWhole rename truncate writeSync',
+    'log/log-scrub.ts': 'close open',
+    'log/segment-swap.ts': 'close list open rename sizeBytes',
+    'log/segment.ts': 'close open readSync readWhole sizeBytes truncate',
+    'log/snapshot-files.ts': 'readWhole',
+  },
+  'They run on the thread of the cleaner, where there is one.': {
+    'log/cleaner/cleaned-segment.ts': 'close open truncate',
+    'log/cleaner/cleaning-job.ts': 'close open',
+  },
+  'They follow an error of the disk, or run when the node stops.': {
+    'log/keys/key-index.ts': 'list',
+    'log/sync-failure-marker.ts': 'open readWhole',
+    'log/wal/write-ahead-log.ts': 'close',
+  },
+}
+/** Only commands run this code, on the files of a stopped node. */
+const OFFLINE = /\/log\/inspection\/|\/restored-partition\.ts$/
+
+it('each synchronous disk call of a broker has a reason', () => {
+  const found: Record<string, string> = {}
+  for (const { path, text } of sourcesBelow('src/broker')) {
+    const calls = [...withoutComments(text).matchAll(CALL)].map((match) => match.slice(1).join(''))
+    if (calls.length === 0 || OFFLINE.test(path)) continue
+    found[path.slice('src/broker/'.length)] = [...new Set(calls)].sort().join(' ')
+  }
+  expect(found).toEqual(Object.assign({}, ...Object.values(REMAINING)))
+})
+
+it('each file of the environment with synchronous calls of node:fs has a reason', () => {
+  const reasons = {
+    'They implement the calls above.': ['direct-writer', 'disk', 'disk-file', 'send-queue'],
+    'A start, a login or a connection to another node waits for the file.': ['config-file'],
+    'They run when the node starts or stops.': ['directory-lock'],
+    'They read /proc.': ['guarded-process', 'network-host', 'process-figures'],
+    'They use a standard stream, as the log lines do.': ['broken-pipe', 'line-writer', 'terminal'],
+    'Commands and services use them, and a broker does not.': [
+      ...['artefact', 'child-process', 'job-process', 'line-editor', 'private-folder', 'real-path'],
+    ],
+  }
+  const found = sourcesBelow('src/env/node')
+    .filter(({ text }) => /\b(?!randomFill)[a-z][A-Za-z]*Sync\(/.test(withoutComments(text)))
+    .map(({ path }) => path.slice('src/env/node/'.length, -'.ts'.length))
+  expect(found.sort()).toEqual(Object.values(reasons).flat().sort())
+})
