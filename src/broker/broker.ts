@@ -87,6 +87,11 @@ export class Broker {
     return this.#parts.server?.connectionCount ?? 0
   }
 
+  /** How often the event loop was blocked for seconds. */
+  get blockedCount(): number {
+    return this.#parts.diskWatch.blockedCount
+  }
+
   /** Undefined without a bucket. */
   get backup(): ClusterBackup | undefined {
     return this.#parts.backup
@@ -281,7 +286,7 @@ function makeServer(
     openFiles: options.openFiles,
     peerLocationOf: options.peerLocationOf,
     saslOf: (listener, inForce) => saslOf(listener, inForce, options, metadata),
-    readFile: options.readFile,
+    readFile: options.readFileAsync ?? options.readFile,
     forwarder,
     onUnsentChanged: (bytes) => {
       context.replicas.fetchMemory.unsentBytes = bytes

@@ -141,7 +141,6 @@ export function makeNode(
   leaveFencedBrokers(metadata, brokers, betweenBrokers?.name ?? '')
   const replicas: ReplicaManager = new ReplicaManager({
     clock,
-    disk: env.disk,
     logger: logger.child({ room: 'replica' }),
     config,
     logs,

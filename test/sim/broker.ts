@@ -88,6 +88,10 @@ export class SimBroker {
     return this.#broker?.context
   }
 
+  get blockedCount(): number {
+    return this.#broker?.blockedCount ?? 0
+  }
+
   get isController(): boolean {
     return this.#broker?.context.controller.isActive ?? false
   }

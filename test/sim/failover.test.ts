@@ -60,6 +60,16 @@ describe.each(['broker', 'controller'] as const)('a %s that leads and coordinate
     expect(isHung()).toBe(false)
   })
 
+  it('is the only node to report that it was blocked, once it runs again', async () => {
+    const run = await new Run(1).start()
+    const victim = run[role]
+    await run.finish(run.cluster.suspend([victim], 6_000, true))
+    await run.whole()
+    expect(run.nodes.map((node) => node.blockedCount)).toEqual(
+      run.nodes.map((node) => (node === victim ? 1 : 0)),
+    )
+  })
+
   it('keeps its partitions while each of its syncs takes 3 s', async () => {
     const run = await new Run(1).start()
     const victim = run[role]

@@ -1,7 +1,7 @@
 import { ErrorCode, KafkaError } from '#protocol'
 import type { BrokerConfig } from '../../config/broker-config.ts'
 import type { TopicConfig } from '../../config/topic-config.ts'
-import type { Clock, Disk, Logger, Timer } from '../../env/env.ts'
+import type { Clock, Logger, Timer } from '../../env/env.ts'
 import { folderName } from '../log/file-names.ts'
 import type { FlushPolicy, Log } from '../log/log.ts'
 import type { LogManager } from '../log/log-manager.ts'
@@ -38,7 +38,6 @@ const FETCHES_PER_SESSION = FETCH_PAUSES + 1
 
 export interface ReplicaManagerOptions {
   readonly clock: Clock
-  readonly disk: Disk
   readonly logger: Logger
   readonly config: BrokerConfig
   readonly logs: LogManager

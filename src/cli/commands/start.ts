@@ -16,7 +16,7 @@ import { limitMemory } from '../../embed/memory-limit.ts'
 import type { Clock, Env, Logger, Network, StartThread } from '../../env/env.ts'
 import { MemoryDisk } from '../../env/memory/memory-disk.ts'
 import { NodeClock } from '../../env/node/clock.ts'
-import { readConfigFile } from '../../env/node/config-file.ts'
+import { readConfigFile, readConfigFileAsync } from '../../env/node/config-file.ts'
 import { NodeDisk } from '../../env/node/disk.ts'
 import type { EarlyPorts } from '../../env/node/early-ports.ts'
 import { nodeHttp } from '../../env/node/http.ts'
@@ -240,6 +240,7 @@ function machineFor(config: BrokerConfig) {
     hostname: hostname(),
     peerLocationOf,
     readFile: readConfigFile,
+    readFileAsync: readConfigFileAsync,
     startCleaner: hasThreads ? bundledThreads('cleaner-thread.js') : undefined,
     startChecker: hasThreads ? bundledThreads('checker-thread.js') : undefined,
     cores: availableParallelism(),

@@ -190,7 +190,6 @@ export class ReplicaNode {
     }
     const replicas = new ReplicaManager({
       clock,
-      disk,
       logger,
       config,
       logs,

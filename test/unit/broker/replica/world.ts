@@ -65,7 +65,7 @@ export class World {
     this.config = config
     this.logs = logs
     this.replicas = new ReplicaManager({
-      ...{ clock, disk, logger, config, logs, metadata, brokerId: BROKER_ID },
+      ...{ clock, logger, config, logs, metadata, brokerId: BROKER_ID },
       alterations: { alterPartition: nobody },
       isInTouch: () => true,
       hasYielded: () => false,
