@@ -108,7 +108,7 @@ export class BrokerProcess implements Server {
     return this.options.host ?? '127.0.0.1'
   }
 
-  private get logFile(): string {
+  get logFile(): string {
     return join(this.options.folder, 'broker.log')
   }
 

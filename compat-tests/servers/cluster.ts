@@ -30,6 +30,11 @@ export interface ClusterOptions {
   readonly settingsOf?: (id: number) => Settings
   /** Called with each node's new data directory before the node starts. */
   readonly prepare?: (dataDirectory: string) => void
+  /**
+   * Starts a proxy for a port of a node, and returns the port of the proxy. Nodes then reach each
+   * other only through proxies, and clients reach them directly.
+   */
+  readonly proxy?: (id: number, port: number) => Promise<number>
 }
 
 /** Several nodes of the broker named by `KAFKA`, with the same `server.properties`. */
@@ -60,20 +65,17 @@ export async function startCluster(
     hasDefaultSessions = false,
     settingsOf,
     prepare,
+    proxy,
   }: ClusterOptions = {},
 ): Promise<ServerCluster> {
   const ids = Array.from({ length: count }, (_, index) => index + 1)
   const folder = mkdtempSync(join(tmpdir(), 'cluster-compat-'))
-  const ports = await Promise.all(ids.flatMap(() => [freePort(), freePort(), freePort()]))
-  const places = ids.map((id, index) => {
-    const [port = 0, controllerPort = 0, tlsPort = 0] = ports.slice(3 * index)
-    return { id, port, controllerPort, tlsPort }
-  })
+  const places = await Promise.all(ids.map((id) => placeOf(id, proxy)))
   const copies = String(Math.min(count, 3))
   const isMapped = /\bSSL:SASL_/.test(settings['listener.security.protocol.map'] ?? '')
   const tls = 'ssl.keystore.location' in settings || isMapped
-  const voters = places.map(({ id, controllerPort }) => `${id}@${HOST}:${controllerPort}`)
-  const nodes = places.map(({ id, port, controllerPort, tlsPort }): ClusterNode => {
+  const voters = places.map(({ id, voterPort }) => `${id}@${HOST}:${voterPort}`)
+  const nodes = places.map(({ id, port, tlsPort, forNodes }): ClusterNode => {
     const home = join(folder, `node-${id}`)
     const dataDirectory = join(home, 'data')
     mkdirSync(dataDirectory, { recursive: true })
@@ -85,10 +87,11 @@ export async function startCluster(
       'node.id': String(id),
       'controller.quorum.voters': voters.join(','),
       'controller.listener.names': 'CONTROLLER',
-      'inter.broker.listener.name': 'PLAINTEXT',
-      listeners: `${forClients},CONTROLLER://${HOST}:${controllerPort}`,
-      'advertised.listeners': forClients,
-      'listener.security.protocol.map': 'PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,SSL:SSL',
+      'inter.broker.listener.name': proxy === undefined ? 'PLAINTEXT' : 'INTERNAL',
+      listeners: [forClients, ...forNodes.bound].join(','),
+      'advertised.listeners': [forClients, ...forNodes.advertised].join(','),
+      'listener.security.protocol.map':
+        'PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,INTERNAL:PLAINTEXT,SSL:SSL',
       'log.dirs': dataDirectory,
       'default.replication.factor': copies,
       'min.insync.replicas': count > 1 ? '2' : '1',
@@ -116,6 +119,21 @@ export async function startCluster(
     await cluster.dispose()
     throw error
   }
+}
+
+/** Chooses the ports of a node, and its listeners for other nodes. */
+async function placeOf(id: number, proxy: ClusterOptions['proxy']) {
+  const [port, controllerPort, tlsPort] = [await freePort(), await freePort(), await freePort()]
+  const bound = [`CONTROLLER://${HOST}:${controllerPort}`]
+  const advertised: string[] = []
+  const voterPort = (await proxy?.(id, controllerPort)) ?? controllerPort
+  if (proxy !== undefined) {
+    const internalPort = await freePort()
+    bound.push(`INTERNAL://${HOST}:${internalPort}`)
+    advertised.push(`CONTROLLER://${HOST}:${voterPort}`)
+    advertised.push(`INTERNAL://${HOST}:${await proxy(id, internalPort)}`)
+  }
+  return { id, port, tlsPort, voterPort, forNodes: { bound, advertised } }
 }
 
 function processOf(
