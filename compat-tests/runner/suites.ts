@@ -815,6 +815,19 @@ export const suites: readonly Suite[] = [
     },
   },
   {
+    name: 'busy',
+    slowPart: 'more and longer faults, and the same faults on Apache Kafka',
+    what: 'librdkafka on three nodes, through pauses, starved processors and network cuts',
+    limitMs: minutes(15),
+    ownBroker: true,
+    prepare() {
+      requireProgram('java')
+      kafkaJars()
+      python()
+      return typescript('busy/busy.ts')
+    },
+  },
+  {
     name: 'streams',
     what: 'Kafka Streams, exactly once, on three nodes that are killed',
     limitMs: minutes(12),
