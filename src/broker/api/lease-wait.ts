@@ -1,5 +1,7 @@
 import type { ApiName } from '#protocol'
+import { longestSessionMs } from '../quorum/adaptive-timeouts.ts'
 import { type ApiTable, withRows } from './api-row.ts'
+import type { BrokerContext } from './request-context.ts'
 
 /**
  * APIs whose answers do not depend on what this broker leads. Fetch waits for each partition by
@@ -19,12 +21,22 @@ const WITHOUT_WAIT: ReadonlySet<ApiName> = new Set([
 ])
 
 /**
+ * These wait for as long as Kafka would keep a silent broker. librdkafka reports their
+ * NOT_COORDINATOR to the application, and after that of OffsetFetch it never reads the partitions.
+ */
+const WITH_LONG_WAIT: ReadonlySet<ApiName> = new Set(['OffsetFetch', 'OffsetCommit'])
+
+/**
  * Lets requests wait while the lease of this broker has just run out. Kafka would answer them, and
  * some clients pass a refusal on to the application.
  */
 export function waitingForLease(apis: ApiTable): ApiTable {
   return withRows(apis, (name, row) => {
     if (WITHOUT_WAIT.has(name) || row.forwarding !== undefined) return row
-    return { ...row, admit: (broker) => broker.replicas.whenSureToLead() ?? row.admit?.(broker) }
+    const isLong = WITH_LONG_WAIT.has(name)
+    const admit = (broker: BrokerContext) =>
+      broker.replicas.whenSureToLead(isLong ? longestSessionMs(broker.config) : 0) ??
+      row.admit?.(broker)
+    return { ...row, admit }
   })
 }

@@ -94,19 +94,20 @@ export class BrokerLease {
 
   /**
    * While the lease has run out and may soon be renewed, returns a promise after which to ask
-   * again. All callers share it.
+   * again. All callers share it. With `leastMs`, a caller waits at least that long for a heartbeat.
    */
-  whenRenewed(): Promise<void> | undefined {
-    if (this.isValid || this.#hasYielded || this.#isStopped || this.#isOverdue) return undefined
+  whenRenewed(leastMs = 0): Promise<void> | undefined {
+    if (this.isValid || this.#hasYielded || this.#isStopped) return undefined
+    if (this.#isOverdue(leastMs)) return undefined
     this.#wait ??= pause(this.#options.clock, WAIT_CHECK_MS).then(() => {
       this.#wait = undefined
     })
     return this.#wait
   }
 
-  get #isOverdue(): boolean {
+  #isOverdue(leastMs = 0): boolean {
     if (this.#renewedAtMs === undefined) return true
-    const limitMs = Math.max(this.sessionMs, this.#options.grownSessionMs?.() ?? 0)
+    const limitMs = Math.max(leastMs, this.sessionMs, this.#options.grownSessionMs?.() ?? 0)
     return this.#awakeClock.monotonicMs() >= this.#renewedAtMs + limitMs
   }
 
@@ -160,7 +161,7 @@ export class BrokerLease {
     if (this.isValid) {
       if (this.#isReportedCutOff) logger.info({}, 'this broker reaches the controller again')
       this.#isReportedCutOff = false
-    } else if (this.#renewedAtMs !== undefined && this.#isOverdue && !this.#isReportedCutOff) {
+    } else if (this.#renewedAtMs !== undefined && this.#isOverdue() && !this.#isReportedCutOff) {
       this.#isReportedCutOff = true
       logger.warn(
         { silentMs: Math.round(this.#awakeClock.monotonicMs() - this.#renewedAtMs) },

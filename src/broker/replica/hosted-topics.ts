@@ -54,7 +54,7 @@ export interface ReplicaManagerOptions {
     | {
         readonly sessionMs: number
         readonly wokeAtMs: number
-        whenRenewed(): Promise<void> | undefined
+        whenRenewed(leastMs?: number): Promise<void> | undefined
       }
     | undefined
   readonly followerReports?: FollowerReports | undefined

@@ -198,10 +198,10 @@ export class ReplicaManager {
 
   /**
    * While requests would be refused only because the lease has just run out, returns a promise after
-   * which to check again.
+   * which to check again. `leastMs` is for `BrokerLease.whenRenewed`.
    */
-  whenSureToLead(): Promise<void> | undefined {
-    const renewed = this.#options.lease?.whenRenewed()
+  whenSureToLead(leastMs: number): Promise<void> | undefined {
+    const renewed = this.#options.lease?.whenRenewed(leastMs)
     if (renewed === undefined) return undefined
     if (this.#lastCheck?.renewed !== renewed) {
       this.#lastCheck = { renewed, isUnsure: this.#isUnsureToLead }
