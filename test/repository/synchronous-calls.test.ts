@@ -41,6 +41,7 @@ const REMAINING: Record<string, Record<string, string>> = {
     'log/keys/run-format.ts': 'readSync sizeBytes',
     'log/log-reader.ts': 'list readSync',
     'log/open-files.ts': 'close open',
+    'log/send-verifier.ts': 'readSync',
     'quorum/snapshot-files.ts': 'close list open readSync readWhole sizeBytes',
   },
   'A request creates, truncates, moves or deletes a log. The rest of them run at the start.': {

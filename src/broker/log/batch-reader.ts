@@ -20,6 +20,7 @@ import {
 import type { LogContext } from './log-context.ts'
 import { RecentAppends } from './recent-appends.ts'
 import type { Segment } from './segment.ts'
+import { SendVerifier } from './send-verifier.ts'
 
 /**
  * Whole batches as stored in the log. The chunks can be released to their pool after use (see
@@ -59,11 +60,6 @@ const LOCATED_FROM_BYTES = 128 * 1024
  */
 const LOCATED_FROM_BYTES_OF_MANY = 16 * 1024
 
-/** Located batches are verified in one go, so more than this would hold up the event loop. */
-const MAX_VERIFIED_BYTES = 8 * 1024 * 1024
-/** Located batches are verified in windows of this size, which fit into a processor's cache. */
-const VERIFY_WINDOW_BYTES = 1024 * 1024
-
 /** Shared buffer for synchronous reads; its content is copied before the call returns. */
 const scratch = Buffer.allocUnsafeSlow(SCRATCH_BYTES)
 
@@ -91,6 +87,7 @@ interface Source extends Walked {
 export class BatchReader {
   readonly recent = new RecentAppends()
   readonly #context: LogContext
+  readonly #verifier: SendVerifier
   /**
    * Positions where recent reads ended and where the last write started: the next read probably
    * starts there.
@@ -99,6 +96,7 @@ export class BatchReader {
 
   constructor(context: LogContext) {
     this.#context = context
+    this.#verifier = new SendVerifier(context)
   }
 
   /** Notes that the batch with base offset `offset` is at `position`. */
@@ -116,6 +114,7 @@ export class BatchReader {
   forgetHints(): void {
     this.#hints = []
     this.recent.forget()
+    this.#verifier.forget()
   }
 
   /** Returns undefined if all batches of the segment end below the requested offset. */
@@ -178,7 +177,11 @@ export class BatchReader {
     const length = end - position
     if (length === 0) return undefined
     const isRecent = this.recent.has(offset, this.#context.env.clock.monotonicMs())
-    if (!isRecent && !areIntact(source, first, end)) return undefined
+    // A response with many partitions must not double its work in one turn.
+    const aheadLimit = isOneOfMany ? end : limit
+    const isIntact =
+      isRecent || this.#verifier.areIntact(source, first, end, rest.nextOffset, aheadLimit)
+    if (!isIntact) return undefined
     this.hint(segment, rest.nextOffset, end, 1)
     const hints = this.#hints
     const open = () => {
@@ -297,29 +300,6 @@ export class BatchReader {
     this.hint(segment, found.nextOffset, found.end, 1, hints)
     return { chunks: [chunk], sizeBytes: chunk.length, nextOffset: found.nextOffset }
   }
-}
-
-/** Reads the batches from `first.start` to `end`, and reports whether the file has them unchanged. */
-function areIntact(source: Walked, first: Found, end: number): boolean {
-  if (end - first.start > MAX_VERIFIED_BYTES) return false
-  let { start: position, fromOffset, neededBytes } = first
-  while (position < end) {
-    const window = bigBuffers.take(
-      Math.min(end - position, Math.max(neededBytes, VERIFY_WINDOW_BYTES)),
-    )
-    try {
-      const filled = source.file.readSync(window, position)
-      const found = walk(source, window.subarray(0, filled), position, fromOffset)
-      const needsMore = found.neededBytes > window.length && found.neededBytes <= end - position
-      if (found.isCorrected || (found.end === position && !needsMore)) return false
-      if (found.end > position) fromOffset = found.nextOffset
-      position = found.end
-      neededBytes = found.neededBytes
-    } finally {
-      bigBuffers.release(window)
-    }
-  }
-  return true
 }
 
 /** Returns `FilePart.reload` for the batches between two positions. */

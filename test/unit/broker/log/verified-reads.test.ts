@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import { type FilePart, inMemory } from '#protocol'
+import { othersTurn } from '../../../../src/env/pause.ts'
 import { SimulatedDisk } from '../../../sim/disk.ts'
 import { NOW_MS } from '../../manual-clock.ts'
 import { batchesIn, batchOf, openLog, testEnv } from './harness.ts'
@@ -98,6 +99,35 @@ describe('batches that are sent from the file', () => {
     expect(Buffer.concat(locate()!.chunks.map(inMemory)).equals(stored)).toBe(true)
     env.disk.flipBit(SEGMENT, stored.length - 3, 1)
     expect(locate()).toBeUndefined()
+  })
+
+  /** Fetches two batches twice, so that the next two are verified ahead. */
+  async function readQuickly(before: (disk: SimulatedDisk, position: number) => void) {
+    const { env, log, batchBytes } = await written(30_000)
+    const locate = (offset: number) => log.locate(offset, 2 * batchBytes, log.logEndOffset)
+    env.clock.advance(1_001)
+    expect([locate(0)?.nextOffset, locate(8)?.nextOffset]).toEqual([8, 16])
+    const position = 6 * batchBytes - 3
+    before(env.disk, position)
+    await othersTurn(env.clock)
+    return { env, position, next: () => locate(16) }
+  }
+
+  it('are verified ahead for a quick consumer, which holds for 100 ms', async () => {
+    for (const [delayMs, nextOffset] of [
+      [100, 24],
+      [101, undefined],
+    ] as const) {
+      const { env, position, next } = await readQuickly(() => undefined)
+      env.disk.flipBit(SEGMENT, position, 1)
+      env.clock.advance(delayMs)
+      expect(next()?.nextOffset).toBe(nextOffset)
+    }
+  })
+
+  it('are not sent if verifying ahead has met damage', async () => {
+    const { next } = await readQuickly((disk, position) => disk.flipBit(SEGMENT, position, 1))
+    expect(next()).toBeUndefined()
   })
 
   it('do not become recent by a later append', async () => {
