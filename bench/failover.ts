@@ -4,7 +4,8 @@
  * a plain broker, and for the active controller. It first measures what the idle nodes cost.
  *
  * With --busy MINUTES no node is suspended. Each gets up to 50 records a second beside four busy
- * loops, and the program exits with 1 if there is an election, a fencing or a leader change.
+ * loops, or as many as --loops says. The program exits with 1 if there is an election, a fencing or
+ * a leader change.
  */
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -18,12 +19,15 @@ const { values: options } = parseArgs({
   options: {
     rounds: { type: 'string', default: '5' },
     busy: { type: 'string' },
+    loops: { type: 'string', default: '4' },
     set: { type: 'string', multiple: true, default: [] },
   },
 })
 const count = Number(options.busy ?? options.rounds)
 if (!Number.isInteger(count) || count < 1) throw new Error('--rounds and --busy take a count')
 const IDLE_MS = 10_000
+/** A node that returns within 9 s counts as slow, and the timeouts grow. */
+const HANG_MS = 10_000
 const three = await ThreeProcesses.start(
   Object.fromEntries(options.set.map((setting) => setting.split('='))),
 )
@@ -61,6 +65,7 @@ async function failOver(rounds: number): Promise<void> {
       await three.replaced(victim, 'record')
       times.push(Math.round(performance.now() - startMs))
       printLine({ name, round, ms: times.at(-1) })
+      await pause(HANG_MS - (performance.now() - startMs))
       victim.process.resume()
       await three.whole()
     }
@@ -71,7 +76,8 @@ async function failOver(rounds: number): Promise<void> {
 
 async function besideBusyLoops(minutes: number): Promise<void> {
   const start = await changesSince()
-  for (let loop = 0; loop < 4; loop++) new Worker('for (;;);', { eval: true }).unref()
+  for (let loop = 0; loop < Number(options.loops); loop++)
+    new Worker('for (;;);', { eval: true }).unref()
   const records = { acknowledged: 0, refused: 0 }
   for (let minute = 1; minute <= minutes; minute++) {
     for (const endMs = performance.now() + 60_000; performance.now() < endMs; await pause(20)) {
