@@ -166,11 +166,11 @@ describe.each(['broker', 'controller'] as const)('a %s', (role) => {
   })
 })
 
-it('committed offsets are served after a cut of 5 s between all nodes', async () => {
+it('committed offsets are served after a cut of 12 s between all nodes', async () => {
   const run = await new Run(1).start()
   const { broker } = run
   const group = GROUPS[run.ledBy(broker, OF_COORDINATORS).index]!
-  void run.cluster.separate(run.nodes, 'cut off', 5_000)
+  void run.cluster.separate(run.nodes, 'cut off', 12_000)
   await run.pass(2_500)
   const committed = await run.finish(run.clientOf(broker).committed(group, PARTITIONS[0]!))
   expect(committed.errorCode).toBe(ErrorCode.NONE)

@@ -1,5 +1,4 @@
 import type { ApiName } from '#protocol'
-import { longestSessionMs } from '../quorum/adaptive-timeouts.ts'
 import { type ApiTable, withRows } from './api-row.ts'
 import type { BrokerContext } from './request-context.ts'
 
@@ -21,10 +20,14 @@ const WITHOUT_WAIT: ReadonlySet<ApiName> = new Set([
 ])
 
 /**
- * These wait for as long as Kafka would keep a silent broker. librdkafka reports their
- * NOT_COORDINATOR to the application, and after that of OffsetFetch it never reads the partitions.
+ * How long these wait at least, unless the user has set the session. librdkafka reports their
+ * NOT_COORDINATOR to the application. A commit waits for Kafka's session. After a refused
+ * OffsetFetch, librdkafka never reads the partitions, so that waits almost as long as clients do.
  */
-const WITH_LONG_WAIT: ReadonlySet<ApiName> = new Set(['OffsetFetch', 'OffsetCommit'])
+const LONG_WAITS_MS: { readonly [Name in ApiName]?: number } = {
+  OffsetCommit: 9_000,
+  OffsetFetch: 25_000,
+}
 
 /**
  * Lets requests wait while the lease of this broker has just run out. Kafka would answer them, and
@@ -33,10 +36,11 @@ const WITH_LONG_WAIT: ReadonlySet<ApiName> = new Set(['OffsetFetch', 'OffsetComm
 export function waitingForLease(apis: ApiTable): ApiTable {
   return withRows(apis, (name, row) => {
     if (WITHOUT_WAIT.has(name) || row.forwarding !== undefined) return row
-    const isLong = WITH_LONG_WAIT.has(name)
-    const admit = (broker: BrokerContext) =>
-      broker.replicas.whenSureToLead(isLong ? longestSessionMs(broker.config) : 0) ??
-      row.admit?.(broker)
+    const longMs = LONG_WAITS_MS[name] ?? 0
+    const admit = (broker: BrokerContext) => {
+      const isLong = longMs > 0 && !broker.config.isSet('broker.session.timeout.ms')
+      return broker.replicas.whenSureToLead(isLong ? longMs : 0) ?? row.admit?.(broker)
+    }
     return { ...row, admit }
   })
 }

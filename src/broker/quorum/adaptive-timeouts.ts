@@ -19,11 +19,6 @@ const CALM_CHECK_MS = 1_000
 /** The timeout for a node that cannot fail by itself. It only ends the wait for a broken one. */
 const LAST_RESORT_MS = 30_000
 
-/** Returns the length to which the session can grow. */
-export function longestSessionMs(config: BrokerConfig): number {
-  return config.isSet(SESSION) ? config.get(SESSION) : MAX_SESSION_MS
-}
-
 export interface AdaptiveTimeoutsOptions {
   readonly clock: Clock
   readonly logger: Logger
