@@ -227,6 +227,20 @@ describe('creating a topic', () => {
     expect([...node.store.current.topicsByName.keys()]).toEqual(['good'])
   })
 
+  it('creates a topic once if a request with a timeout of 0 is repeated', async () => {
+    const node = await startNode()
+    const create = async () =>
+      (
+        await node.controller.topics.createTopics([topic('a')], {
+          validateOnly: false,
+          timeoutMs: 0,
+        })
+      ).get('a')
+    const created = await create()
+    expect((await create())?.error?.code).toBe(ErrorCode.TOPIC_ALREADY_EXISTS)
+    expect(created?.value?.topicId).toBe(node.store.current.topicsByName.get('a')!.topicId)
+  })
+
   it('validates but creates nothing with validateOnly', async () => {
     const node = await startNode()
     const before = node.store.current

@@ -72,6 +72,17 @@ describe('a share group', () => {
     expect((await hoping).acquired).toEqual([[0, 0, 2]])
   })
 
+  it('does not wait for minBytes, and delivers again what a lost response had', async () => {
+    const name = await fresh()
+    const [a, b] = [await join('a', name), await join('b', name)]
+    const patient = { maxWaitMs: 600_000, minBytes: 1_000_000 }
+    await b.produce('one')
+    expect((await a.fetch([], patient)).acquired).toEqual([[0, 0, 1]])
+    // Clients close the connection when a response is late.
+    a.connection.destroy()
+    expect((await b.fetch([], patient)).acquired).toEqual([[0, 0, 2]])
+  })
+
   it('releases the records of a member at once when its connection closes', async () => {
     const name = await fresh()
     const [a, b] = [await join('a', name), await join('b', name)]

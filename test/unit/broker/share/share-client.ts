@@ -62,6 +62,7 @@ export class ShareClient {
     acknowledgementBatches: readonly Batch[] = [],
     {
       maxWaitMs = 0,
+      minBytes = 1,
       maxBytes = 1_000_000,
       maxRecords = 500,
       epoch = this.epoch,
@@ -75,7 +76,7 @@ export class ShareClient {
       memberId: this.memberId,
       shareSessionEpoch: epoch,
       maxWaitMs,
-      minBytes: 1,
+      minBytes,
       maxBytes,
       maxRecords,
       batchSize: maxRecords,
