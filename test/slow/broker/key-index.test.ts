@@ -21,8 +21,9 @@ it('a topic with a key index has the metrics of the manual, and gets no more par
   await side.ottla('produce accounts -k ann -v again --expected-offset -1')
   const families = await keyIndexFamilies(side.broker().context)
   const values = Object.fromEntries(families.map((it) => [it.name, [...it.samples][0]?.value]))
-  const page = new URL('../../../docs/internals/key-index.md', import.meta.url)
-  expect(Object.keys(values)).toEqual(readFileSync(page, 'utf8').match(/(?<=^\| `)ottla_\w+/gm))
+  const page = new URL('../../../docs/reference/metrics.md', import.meta.url)
+  const documented = readFileSync(page, 'utf8').match(/(?<=^\| `)ottla_key_index_\w+/gm)
+  expect(Object.keys(values)).toEqual(documented)
   expect(values).toMatchObject({
     ottla_key_index_ready: 1,
     ottla_key_index_keys: 1,

@@ -29,7 +29,7 @@ export interface MqttHistory extends Messages {
 }
 
 /**
- * Here the promises end (docs/internals/mqtt.md): a produce request that is held up for seconds may
+ * Here the promises end (docs/reference/mqtt.md): a produce request that is held up for seconds may
  * store a message again, after its client has repeated it on another node.
  */
 function isDoubledLate({ records }: MqttHistory, id: string): boolean {

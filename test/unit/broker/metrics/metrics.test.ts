@@ -141,7 +141,8 @@ describe('metrics', () => {
     await admin.setOffsets({ groupId: 'billing', topic: 'orders', partitions })
 
     const page = new URL('../../../../docs/reference/metrics.md', import.meta.url)
-    const documented = readFileSync(page, 'utf8').match(/(?<=^\| `)\w+/gm) ?? []
+    // The test of key indexes checks their metrics.
+    const documented = readFileSync(page, 'utf8').match(/(?<=^\| `)(?!ottla_key_index)\w+/gm) ?? []
     const exposed = (await (await fetch(url)).text()).match(/(?<=^# TYPE )\w+/gm) ?? []
     expect(exposed).not.toEqual([])
     expect(documented.toSorted()).toEqual(exposed.toSorted())
