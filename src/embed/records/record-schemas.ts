@@ -10,6 +10,7 @@ import { sourceOf } from '../../services/schemas/schema-source.ts'
 import { StoredSchemas } from '../../services/schemas/stored-schemas.ts'
 import { qualified } from '../../services/schemas/subjects.ts'
 import { DATA_START, withSchemaId } from '../../services/schemas/wire-format.ts'
+import { inOrderOfTime } from '../../services/state/record-order.ts'
 import type { RecordFields } from './record-reader.ts'
 
 /** The schemas in the topic of a registry, at one moment. */
@@ -18,8 +19,12 @@ export class RecordSchemas {
   readonly #parsed = new Map<StoredSchema, ParsedSchema>()
 
   constructor(records: readonly RecordFields[]) {
-    for (const { key, value } of records) {
-      this.#stored.apply({ key: key?.toString() ?? '', value: value?.toString() ?? null })
+    const timed = records.map((record) => ({ timestampMs: record.timestamp, ...record }))
+    for (const { key, value, offset } of inOrderOfTime(timed, this.#stored.rankOf)) {
+      this.#stored.apply(
+        { key: key?.toString() ?? '', value: value?.toString() ?? null },
+        { offset },
+      )
     }
   }
 

@@ -11,7 +11,7 @@ import type { RecordSchemas } from './record-schemas.ts'
 export class TopicSchemas {
   readonly #view: ClusterView
   readonly #reader: RecordReader
-  /** By the log that they were read from. */
+  /** The schemas that were read last, and the sum of the end offsets then, by the first log. */
   readonly #read = new WeakMap<object, { endOffset: number; schemas: RecordSchemas }>()
 
   constructor(view: ClusterView, reader: RecordReader) {
@@ -23,11 +23,16 @@ export class TopicSchemas {
   async current(): Promise<RecordSchemas | NotYet | undefined> {
     const { image, newest } = this.#view
     const topic = image.topicsByName.get(newest.config.get('ottla.schema.registry.topic'))
-    const source = topic && this.#view.source(topic, 0)
-    if (source instanceof NotYet) return source
-    if (topic === undefined || source === undefined) return undefined
-    const { log } = source.replica
-    const endOffset = log.lastStableOffset(source.endOffset)
+    if (topic === undefined) return undefined
+    let log: object | undefined
+    let endOffset = 0
+    for (const partition of topic.partitions.keys()) {
+      const source = this.#view.source(topic, partition)
+      if (source instanceof NotYet) return source
+      log ??= source?.replica.log
+      endOffset += source?.replica.log.lastStableOffset(source.endOffset) ?? 0
+    }
+    if (log === undefined) return undefined
     const known = this.#read.get(log)
     if (known?.endOffset === endOffset) return known.schemas
     const read = await this.#reader.read(topic.name, { isolationLevel: 'read_committed' })

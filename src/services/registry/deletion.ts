@@ -7,6 +7,7 @@ import {
 import type { StoredSchema, VersionName } from '../schemas/schema.ts'
 import {
   contextRecord,
+  deletedIdRecord,
   deleteSubjectRecord,
   modeRecord,
   schemaRecord,
@@ -50,7 +51,7 @@ export class Deletion {
       for (const each of deleted) this.#mustBeUnused(each, permanent, subject)
       // The latest come first, since readers remove versions fastest from the end of a list.
       const records = permanent
-        ? deleted.toReversed().map(schemaTombstone)
+        ? deleted.toReversed().flatMap(permanentDeletion)
         : [deleteSubjectRecord(subject, last.version)]
       return {
         records: records.concat(this.#withoutSettings(subject)),
@@ -77,9 +78,11 @@ export class Deletion {
         throw new RegistryError(RegistryErrorCode.VERSION_SOFT_DELETED, reason)
       }
       this.#mustBeUnused(found, permanent)
-      const record = permanent ? schemaTombstone(found) : schemaRecord({ ...found, deleted: true })
+      const deletion = permanent
+        ? permanentDeletion(found)
+        : [schemaRecord({ ...found, deleted: true })]
       const isLast = this.#stored.versionsOf(subject, false).every((each) => each === found)
-      const records = [record, ...(isLast ? this.#withoutSettings(subject) : [])]
+      const records = [...deletion, ...(isLast ? this.#withoutSettings(subject) : [])]
       return { records, result: version }
     })
   }
@@ -118,4 +121,9 @@ export class Deletion {
       ...(this.#stored.modes.has(subject) ? [modeRecord(subject, undefined)] : []),
     ]
   }
+}
+
+/** Compaction removes a tombstone, so another record keeps the id from being given out again. */
+function permanentDeletion(stored: StoredSchema): KeyAndValue[] {
+  return [deletedIdRecord(stored), schemaTombstone(stored)]
 }

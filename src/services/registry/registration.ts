@@ -42,7 +42,7 @@ export interface NewSchema extends Schema {
 }
 
 export interface RegisterOptions extends WorkOptions {
-  /** Whether to skip the check of compatibility. */
+  /** Whether to skip the check of compatibility, and to import under a permanently deleted id. */
   readonly force: boolean
 }
 
@@ -160,7 +160,7 @@ export class Registration {
       if ('guid' in checked) return checked
       const added = await log.change<StoredSchema | undefined>(() => {
         const isCurrent = this.#basis(subject, wanted).every((each, at) => each === basis[at])
-        return isCurrent ? this.#added(checked) : { records: [], result: undefined }
+        return isCurrent ? this.#added(checked, how.force) : { records: [], result: undefined }
       })
       if (added === undefined) continue
       const applied = stored.version(subject, added.version)
@@ -196,13 +196,22 @@ export class Registration {
     if (stored.versionsOf(subject).length === 0) mustBeValidSubject(subject)
     const options = isImport ? { ...how, normalize: false } : this.#optionsFor(subject, how)
     const known = await this.#known(subject, schema, false, options)
-    if (known !== undefined && (id ?? known.id) === known.id) return known
+    // An import may repeat a schema as another version, to which other schemas then refer.
+    const isNamed =
+      id === undefined || (id === known?.id && (givenVersion ?? known.version) === known.version)
+    if (known !== undefined && isNamed) return known
     const description = await work.describe(subject, schema, options)
     const next = (stored.versionsOf(subject).at(-1)?.version ?? 0) + 1
     const version = givenVersion ?? next
     if (version > MAX_NUMBER) throw notPermitted(`Subject ${subject} has used up its versions`)
     const accepted = { subject, version, id, description, normalize: options.normalize }
     if (id !== undefined) {
+      const taken = stored.version(subject, version)
+      if (taken !== undefined && taken.id !== id) {
+        throw notPermitted(
+          `Version ${version} of subject ${subject} has the id ${taken.id}, which an import would remove. Import into another version or context.`,
+        )
+      }
       const holder = stored.firstWithId(id, contextOf(subject))
       if (holder !== undefined) await equal.parse(holder, how.client)
       return { ...accepted, given: schema }
@@ -221,7 +230,7 @@ export class Registration {
     return { ...accepted, given }
   }
 
-  #added(accepted: Accepted): Decision<StoredSchema> {
+  #added(accepted: Accepted, force: boolean): Decision<StoredSchema> {
     const { stored, equal } = this.#parts
     const { subject, version, given, description, id: givenId } = accepted
     const context = contextOf(subject)
@@ -239,6 +248,12 @@ export class Registration {
     // An id stands for one text, also if others write it differently.
     const content = { ...given, schema: same?.schema ?? description.text }
     const added = { ...content, subject, version, id, guid: guidOf(content), deleted: false }
+    const formerGuid = same === undefined && !force ? stored.deletedGuid(id, context) : undefined
+    if (formerGuid !== undefined && formerGuid !== added.guid && formerGuid !== guidOf(given)) {
+      throw notPermitted(
+        `The id ${id} had another schema, which was deleted permanently. If no record has that id any more, import with force=true.`,
+      )
+    }
     const ofContext = stored.hasContext(context) ? [] : [contextRecord(context, true)]
     return { records: [...ofContext, schemaRecord(added)], result: added }
   }

@@ -8,7 +8,7 @@ import { type Reference, SCHEMA_TYPES } from './formats/format.ts'
 import { understood } from './registry-error.ts'
 import { guidOf, type StoredSchema } from './schema.ts'
 import type { Mode, Settings } from './settings.ts'
-import { contextName, DEFAULT_CONTEXT } from './subjects.ts'
+import { contextName, contextOf, DEFAULT_CONTEXT } from './subjects.ts'
 
 export function schemaRecord(stored: StoredSchema): KeyAndValue {
   const { subject, version, id, schemaType, references, metadata, ruleSet, schema, deleted } =
@@ -50,6 +50,24 @@ export function contextRecord(context: string, exists: boolean): KeyAndValue {
   const fields = { tenant: 'default', context: contextName(context) }
   const key = JSON.stringify({ keytype: 'CONTEXT', ...fields, magic: 0 })
   return { key, value: exists ? JSON.stringify(fields) : null }
+}
+
+/** Reserves the id of a permanently deleted version. Other registries skip records of this type. */
+export function deletedIdRecord({ subject, id, guid }: StoredSchema): KeyAndValue {
+  const context = contextName(contextOf(subject))
+  const key = JSON.stringify({ keytype: 'NOOP', magic: 0, context, deletedId: id })
+  return { key, value: JSON.stringify({ guid }) }
+}
+
+export function highestIdRecord(id: number): KeyAndValue {
+  const key = JSON.stringify({ keytype: 'NOOP', magic: 0, highestId: true })
+  return { key, value: JSON.stringify({ id }) }
+}
+
+/** Orders records of the same time: a context comes before its schemas, and a deletion after them. */
+export function rankOfKey(key: string): number {
+  if (key.includes('"keytype":"CONTEXT"')) return -1
+  return key.includes('"keytype":"DELETE_SUBJECT"') ? 1 : 0
 }
 
 /** Undefined if these are not the fields of a version. */

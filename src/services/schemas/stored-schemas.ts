@@ -1,14 +1,14 @@
 import { getOrMake } from '../../base/get-or-make.ts'
-import { isObject, parsedJson } from '../../base/json/json.ts'
+import { isObject, type JsonObject, parsedJson } from '../../base/json/json.ts'
 import type { KeyAndValue, LogState } from '../state/state-topic.ts'
 import { ContentIndex } from './content-index.ts'
 import type { Reference } from './formats/format.ts'
 import type { StoredSchema } from './schema.ts'
-import { oneOf, versionIn } from './schema-records.ts'
+import { highestIdRecord, oneOf, rankOfKey, versionIn } from './schema-records.ts'
 import { SetIndex } from './set-index.ts'
 import { MODES, type Mode, type Settings, storedSettings } from './settings.ts'
 import { SubjectVersions } from './subject-versions.ts'
-import { contextOf, DEFAULT_CONTEXT, nameOf, qualified } from './subjects.ts'
+import { contextName, contextOf, DEFAULT_CONTEXT, nameOf, qualified } from './subjects.ts'
 
 /**
  * The content of the topic `_schemas`, with an index for each question that a request asks.
@@ -19,6 +19,7 @@ import { contextOf, DEFAULT_CONTEXT, nameOf, qualified } from './subjects.ts'
  */
 export class StoredSchemas implements LogState {
   readonly content = new ContentIndex()
+  readonly rankOf = rankOfKey
   /** Counts the changes. */
   revision = 0
   readonly #subjects = new Map<string, SubjectVersions>()
@@ -32,6 +33,13 @@ export class StoredSchemas implements LogState {
   readonly #highestIds = new Map<string, number>()
   readonly #settings = new Map<string, Settings>()
   readonly #modes = new Map<string, Mode>()
+  /** The GUID that each permanently deleted id had, by the id and its context. */
+  readonly #deletedIds = new Map<string, string>()
+  /** The highest id of any context. */
+  #highestOfAll = 0
+  /** The id in the last record that `trailerOf` has stored. */
+  #idInTrailer = 0
+  #hasIdAboveOffset = false
   #logStartOffset = 0
 
   /** The subjects of all contexts, including those whose versions are all deleted. */
@@ -66,12 +74,17 @@ export class StoredSchemas implements LogState {
   }
 
   /**
-   * Counts the ids that deleted records may have had, since data may still carry them. Each new id
-   * takes a record, so none of those is above the log start, unless it was imported.
+   * Returns the highest id that the context has given out. If the topic has lost its first records,
+   * that may be any id up to the log start, or up to the one that `trailerOf` has stored.
    */
   highestId(context: string): number {
-    const stored = this.#highestIds.get(this.isSharing(context) ? DEFAULT_CONTEXT : context)
-    return Math.max(stored ?? 0, this.#logStartOffset)
+    const lost = this.#logStartOffset > 0 ? Math.max(this.#logStartOffset, this.#idInTrailer) : 0
+    return Math.max(this.#highestIds.get(this.#numberingOf(context)) ?? 0, lost)
+  }
+
+  /** Returns the GUID that an id had when a version with it was deleted permanently. */
+  deletedGuid(id: number, context: string): string | undefined {
+    return this.#deletedIds.get(`${id}${context}`)
   }
 
   /** In ascending order. The list changes with the subject. */
@@ -142,20 +155,33 @@ export class StoredSchemas implements LogState {
   clear(): void {
     this.revision++
     const contexts = [this.#subjectsByContext, this.#ownContexts, this.#sharingContexts]
-    const indexes = [this.content, this.#byId, this.#byGuid, this.#byReference, this.#highestIds]
-    for (const each of [this.#subjects, ...contexts, ...indexes, this.#settings, this.#modes]) {
-      each.clear()
-    }
+    const indexes = [this.content, this.#byId, this.#byGuid, this.#byReference]
+    const others = [this.#subjects, this.#highestIds, this.#deletedIds, this.#settings, this.#modes]
+    for (const each of [...contexts, ...indexes, ...others]) each.clear()
+    this.#highestOfAll = 0
+    this.#idInTrailer = 0
+    this.#hasIdAboveOffset = false
     this.#sortedSubjects = undefined
     this.#logStartOffset = 0
   }
 
   beginAt(logStartOffset: number): void {
-    this.#logStartOffset = logStartOffset
+    this.#logStartOffset = Math.max(this.#logStartOffset, logStartOffset)
+  }
+
+  /**
+   * Each new id takes a record, so ids are usually no higher than offsets, and the log start tells
+   * which ids were lost with the records before it. Imported ids can be higher. From then on, each change
+   * ends with a record of the highest id.
+   */
+  trailerOf(change: readonly KeyAndValue[], offset: number): readonly KeyAndValue[] {
+    const highest = change.reduce((id, record) => Math.max(id, idIn(record)), this.#highestOfAll)
+    const isNeeded = this.#hasIdAboveOffset || this.#idInTrailer > 0 || highest > offset + 1
+    return isNeeded ? [highestIdRecord(Math.max(highest, this.#idInTrailer))] : []
   }
 
   /** Ignores what is not understood: later versions of Confluent's registry store more. */
-  apply({ key, value }: KeyAndValue): void {
+  apply({ key, value }: KeyAndValue, { offset }: { readonly offset: number }): void {
     this.revision++
     const about = parsedJson(key)
     if (!isObject(about)) return
@@ -187,7 +213,31 @@ export class StoredSchemas implements LogState {
         if (fields === undefined) this.#ownContexts.delete(`:${about['context']}:`)
         else this.#ownContexts.add(`:${about['context']}:`)
         break
+      case 'NOOP':
+        if (fields !== undefined) this.#applyReservation(about, fields)
+        break
     }
+    this.#hasIdAboveOffset ||= this.#highestOfAll > offset + 1
+  }
+
+  #applyReservation({ context: name, deletedId }: JsonObject, { id, guid }: JsonObject): void {
+    if (typeof id === 'number') this.#idInTrailer = id
+    if (typeof name !== 'string' || typeof deletedId !== 'number') return
+    const context = name === contextName(DEFAULT_CONTEXT) ? DEFAULT_CONTEXT : `:${name}:`
+    this.#deletedIds.set(`${deletedId}${context}`, String(guid))
+    this.#reserve(deletedId, context)
+    // A context without a record of its own has taken its ids from the default context.
+    if (!this.#ownContexts.has(context)) this.#reserve(deletedId, DEFAULT_CONTEXT)
+  }
+
+  #reserve(id: number, context: string): void {
+    this.#highestIds.set(context, Math.max(this.#highestIds.get(context) ?? 0, id))
+    this.#highestOfAll = Math.max(this.#highestOfAll, id)
+  }
+
+  /** Returns the context from which this one takes its ids. */
+  #numberingOf(context: string): string {
+    return this.isSharing(context) ? DEFAULT_CONTEXT : context
   }
 
   #idKey(id: number, context: string): string {
@@ -209,8 +259,7 @@ export class StoredSchemas implements LogState {
     this.#byGuid.add(guid, stored)
     for (const each of references) this.#byReference.add(referenceKey(each), stored)
     this.content.add(stored)
-    const numbering = this.isSharing(context) ? DEFAULT_CONTEXT : context
-    this.#highestIds.set(numbering, Math.max(this.highestId(context), id))
+    this.#reserve(id, this.#numberingOf(context))
   }
 
   #remove(subject: string, version: number): void {
@@ -231,6 +280,13 @@ export class StoredSchemas implements LogState {
     for (const each of stored.references) this.#byReference.delete(referenceKey(each), stored)
     this.content.remove(stored)
   }
+}
+
+/** Returns 0 unless the record is a version of a subject. */
+function idIn({ key, value }: KeyAndValue): number {
+  const isVersion = value !== null && key.startsWith('{"keytype":"SCHEMA"')
+  const fields = isVersion ? parsedJson(value, Number.POSITIVE_INFINITY) : undefined
+  return isObject(fields) ? Number(fields['id']) : 0
 }
 
 function sharedIdKey(id: number): string {

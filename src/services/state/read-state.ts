@@ -13,6 +13,7 @@ import { pause } from '../../env/pause.ts'
 import { isControl, isTransactional, lastOffsetOf, producerIdOf } from '../../records/batch.ts'
 import { DEFAULT_DECOMPRESSION_LIMITS } from '../../records/codecs/codec.ts'
 import { recordsOf } from '../../records/decompress.ts'
+import { findTopic } from './topics.ts'
 
 /** From `start` up to, but without, `end`. */
 export interface OffsetRange {
@@ -30,13 +31,28 @@ const COMMIT = 1
  * Resolves to the log start and the high watermark. Compaction does not move the start, so one
  * above 0 means that records were deleted, and with them perhaps state.
  */
-export async function rangeOf(
+export async function partitionRange(
   client: KafkaClient,
-  topic: string,
-  partition = 0,
+  place: TopicPartition,
 ): Promise<OffsetRange> {
-  const start = await offsetAt(client, { topic, partition }, OffsetTime.earliest)
-  return { start, end: await offsetAt(client, { topic, partition }, OffsetTime.latest) }
+  const start = await offsetAt(client, place, OffsetTime.earliest)
+  return { start, end: await offsetAt(client, place, OffsetTime.latest) }
+}
+
+/**
+ * Resolves to the range of partition 0, for a service that reads no other. Rejects if another
+ * partition has records, as after a copy that has spread them by their keys.
+ */
+export async function rangeOf(client: KafkaClient, topic: string): Promise<OffsetRange> {
+  const range = await partitionRange(client, { topic, partition: 0 })
+  const found = await client.withRetries(() => findTopic(client, topic))
+  for (let partition = 1; partition < (found?.leaders.length ?? 1); partition++) {
+    const { start, end } = await partitionRange(client, { topic, partition })
+    if (start === end) continue
+    const reason = `${topic} has records in partition ${partition}, but all its state must be in partition 0. Copy the topic again, into one partition`
+    throw new BrokerError(ErrorCode.INVALID_PARTITIONS, reason)
+  }
+  return range
 }
 
 /**

@@ -6,7 +6,7 @@ import { ConflictError } from '../../client/refused-records.ts'
 import { expectedOffsetHeader } from '../../records/expected-offset.ts'
 import { keyringOf } from '../../security/keyring.ts'
 import { type EncryptedTopic, REWRITTEN, TopicCipher } from './encrypted-topics.ts'
-import { rangeOf, readState } from './read-state.ts'
+import { partitionRange, readState } from './read-state.ts'
 import { type KeyAndValue, StateTopic } from './state-topic.ts'
 import { correctSettings, findTopic } from './topics.ts'
 
@@ -94,6 +94,9 @@ async function byConditionalAppends(client: KafkaClient, topic: string, isDue: I
 async function* recordsIn(client: KafkaClient, topic: string) {
   const found = await findTopic(client, topic)
   for (const partition of found?.leaders.keys() ?? []) {
-    yield* readState(client, topic, { partition, ...(await rangeOf(client, topic, partition)) })
+    yield* readState(client, topic, {
+      partition,
+      ...(await partitionRange(client, { topic, partition })),
+    })
   }
 }

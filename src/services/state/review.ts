@@ -4,7 +4,7 @@ import { reassignPartitions } from '../../client/reassignments.ts'
 import type { BrokerConfig } from '../../config/broker-config.ts'
 import { hasStateConfigs, stateConfigs } from '../../config/own-topics.ts'
 import type { Logger, Timer } from '../../env/env.ts'
-import { rangeOf } from './read-state.ts'
+import { partitionRange } from './read-state.ts'
 import { SecretReview } from './secret-review.ts'
 import { correctSettings, usualReplicas } from './topics.ts'
 
@@ -88,7 +88,7 @@ export class StateReview {
 
   async #tellOfLoss(topic: string): Promise<void> {
     if (stateConfigs(topic).get('cleanup.policy') !== 'compact' || this.#told.has(topic)) return
-    const { start } = await rangeOf(this.#client, topic)
+    const { start } = await partitionRange(this.#client, { topic, partition: 0 })
     if (start === 0) return
     this.#told.add(topic)
     const message = 'records of the topic of a service were deleted, and the state in them is lost'

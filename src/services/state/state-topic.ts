@@ -12,7 +12,8 @@ import {
 import { pause } from '../../env/pause.ts'
 import { TimeBudget } from '../../env/time-budget.ts'
 import { TopicCipher } from './encrypted-topics.ts'
-import { readState } from './read-state.ts'
+import { type OffsetRange, readState } from './read-state.ts'
+import { inOrderOfTime } from './record-order.ts'
 import { ensureStateTopic, findTopic } from './topics.ts'
 
 export interface StateTopicOptions {
@@ -35,8 +36,12 @@ export interface LogState {
   apply(record: KeyAndValue, stored: ReceivedRecord): void
   /** Called when the topic was deleted. */
   clear(): void
-  /** Called before the first record. The records before the log start were deleted. */
+  /** Called before the first record of a partition. The records before its start were deleted. */
   beginAt?(logStartOffset: number): void
+  /** Orders records of the same millisecond in a topic with several partitions, lowest first. */
+  rankOf?(key: string): number
+  /** Returns further records to store at the end of a change, which begins at `offset`. */
+  trailerOf?(change: readonly KeyAndValue[], offset: number): readonly KeyAndValue[]
 }
 
 export interface KeyAndValue {
@@ -54,6 +59,10 @@ export interface Decision<Result> {
 /** All other changes wait meanwhile, so it must be quick. */
 type Decide<Result> = () => Decision<Result> | Promise<Decision<Result>>
 
+interface PartitionRange extends OffsetRange {
+  readonly partition: number
+}
+
 const TRANSACTION_TIMEOUT_MS = 10_000
 /**
  * How often and at which intervals to look whether another node is in the middle of a change.
@@ -67,13 +76,19 @@ const MARKER_PAUSES_MS = [0, 2, 4, 8]
  * A compacted topic with the state of a service. Any number of nodes may use it at the same
  * time: each change is a transaction with the same transactional id, so whoever writes next shuts
  * out the others (KIP-98). They then read what was written, and decide again.
+ *
+ * New keys go to partition 0. A topic that somebody else has created and filled may have more
+ * partitions, so all are read, and a key stays in the partition that has it.
  */
 export class StateTopic {
   readonly #options: StateTopicOptions
   readonly #cipher: TopicCipher
   /** `cleared`: the first read has met secrets that it cannot decrypt. */
   #state: 'loading' | 'loaded' | 'cleared' = 'loading'
-  #nextOffset = 0
+  /** The next offset to read, by partition. */
+  #nextOffsets: number[] = []
+  /** The partition of each key that is not in partition 0. */
+  readonly #partitions = new Map<string, number>()
   #topicId: string | undefined
   /** How often the state was cleared. */
   #starts = 0
@@ -161,13 +176,14 @@ export class StateTopic {
   /**
    * EndTxn is answered before readers can see the records, and the next decision depends on them.
    */
-  #readUntil(offset: number): Promise<void> {
+  #readUntil(positions: readonly Position[]): Promise<void> {
     const { client } = this.#options
+    const isRead = ({ partition, offset }: Position) => (this.#nextOffsets[partition] ?? 0) > offset
     return client.withRetries(async () => {
       for (const pauseMs of MARKER_PAUSES_MS) {
         if (pauseMs > 0) await pause(client.world.clock, pauseMs)
         await this.catchUp()
-        if (this.#nextOffset > offset) return
+        if (positions.every(isRead)) return
       }
       throw new BrokerError(ErrorCode.CONCURRENT_TRANSACTIONS)
     })
@@ -196,26 +212,29 @@ export class StateTopic {
     return writer
   }
 
-  /** Returns the offset of the last record. */
-  async #commit(writer: TransactionalProducer, records: readonly KeyAndValue[]): Promise<number> {
-    const { client, topic } = this.#options
+  async #commit(
+    writer: TransactionalProducer,
+    change: readonly KeyAndValue[],
+  ): Promise<Position[]> {
+    const { client, topic, state } = this.#options
+    const trailer = state.trailerOf?.(change, this.#nextOffsets[0] ?? 0) ?? []
     const budget = new TimeBudget(client.world.clock)
     await writer.begin()
     const deliveries: Promise<Position>[] = []
-    for (const record of records) {
-      const bytes = this.encode(record)
-      deliveries.push((await writer.send({ topic, partition: 0, ...bytes })).delivery)
+    for (const record of change.concat(trailer)) {
+      const partition = this.#partitions.get(record.key) ?? 0
+      deliveries.push((await writer.send({ topic, partition, ...this.encode(record) })).delivery)
       if (budget.isOver()) await budget.pause()
     }
     const positions = await Promise.all(deliveries)
-    await this.#leader()
+    await this.#leaders()
     if (this.#writer !== writer) {
       // The topic was created again, and the decision rests on the records of the old one.
       await writer.abort()
       throw new BrokerError(ErrorCode.CONCURRENT_TRANSACTIONS)
     }
     await writer.commit()
-    return positions.at(-1)?.offset ?? -1
+    return positions
   }
 
   /**
@@ -241,25 +260,24 @@ export class StateTopic {
 
   /** Resolves to false if it has to start again, as after `forget`. */
   async #tryToRead(): Promise<boolean> {
-    const { client, topic, state } = this.#options
-    const leader = await this.#leader()
-    if (leader === undefined) return true
+    const { state } = this.#options
+    const leaders = await this.#leaders()
+    if (leaders === undefined) return true
     const starts = this.#starts
-    // Until its followers have fetched, a new leader answers Fetch with an end that may lie before
-    // committed records. Only ListOffsets refuses meanwhile (KIP-207).
-    const end = await this.#offsetAt(leader, OffsetTime.latest)
-    const isFirst = this.#nextOffset === 0 && end > 0
-    const start = isFirst ? await this.#offsetAt(leader, OffsetTime.earliest) : this.#nextOffset
-    if (isFirst && starts === this.#starts) state.beginAt?.(start)
-    for await (const records of readState(client, topic, { start, end })) {
+    const ranges = await Promise.all(leaders.map((id, partition) => this.#unread(id, partition)))
+    if (starts !== this.#starts) return false
+    for (const { partition, start } of ranges) {
+      if (start > 0 && !this.#nextOffsets[partition]) state.beginAt?.(start)
+    }
+    for await (const records of this.#recordsIn(ranges)) {
       if (starts !== this.#starts) break
       for (const stored of records) {
         this.#apply(stored)
-        this.#nextOffset = stored.offset + 1
+        this.#nextOffsets[stored.partition] = stored.offset + 1
       }
     }
     if (starts !== this.#starts) return false
-    this.#nextOffset = Math.max(start, end)
+    this.#nextOffsets = ranges.map(({ start, end }) => Math.max(start, end))
     if (!this.#cipher.isReadable && this.#state === 'loading') {
       // It may have old values of the keys whose last ones are missing, and nobody may act on those.
       this.#state = 'cleared'
@@ -274,41 +292,66 @@ export class StateTopic {
     return true
   }
 
+  async #unread(leaderId: number, partition: number): Promise<PartitionRange> {
+    // Until its followers have fetched, a new leader answers Fetch with an end that may lie before
+    // committed records. Only ListOffsets refuses meanwhile (KIP-207).
+    const end = await this.#offsetAt(leaderId, partition, OffsetTime.latest)
+    const next = this.#nextOffsets[partition] ?? 0
+    const isFirst = next === 0 && end > 0
+    const start = isFirst ? await this.#offsetAt(leaderId, partition, OffsetTime.earliest) : next
+    return { partition, start, end }
+  }
+
+  async *#recordsIn(ranges: readonly PartitionRange[]): AsyncGenerator<readonly ReceivedRecord[]> {
+    const { client, topic, state } = this.#options
+    const unread = ranges.filter(({ start, end }) => start !== end)
+    const parts: (readonly ReceivedRecord[])[] = []
+    for (const range of unread) {
+      for await (const records of readState(client, topic, range)) {
+        if (unread.length === 1) yield records
+        else parts.push(records)
+      }
+    }
+    if (parts.length > 0) yield inOrderOfTime(parts.flat(), (key) => state.rankOf?.(key) ?? 0)
+  }
+
   #apply(stored: ReceivedRecord): void {
     const record = this.#cipher.next(stored)
     if (record === undefined || this.#state === 'cleared') return
     const [key, value] = [record.key?.toString() ?? '', record.value?.toString() ?? null]
+    if (stored.partition === 0) this.#partitions.delete(key)
+    else this.#partitions.set(key, stored.partition)
     this.#options.state.apply({ key, value }, stored)
   }
 
-  /** Undefined if there is no topic yet. Forgets what a deleted topic contained. */
-  async #leader(): Promise<number | undefined> {
+  /** Resolves to undefined if there is no topic yet. Forgets what a deleted topic contained. */
+  async #leaders(): Promise<readonly number[] | undefined> {
     const { client, topic } = this.#options
     const found = await findTopic(client, topic)
     if (found?.topicId !== this.#topicId) {
-      if (this.#nextOffset > 0) this.#options.onLoss?.()
+      if (this.#nextOffsets.some((offset) => offset > 0)) this.#options.onLoss?.()
       this.#topicId = found?.topicId
       this.#startAgain()
       if (found !== undefined) this.#options.onOpen?.()
     }
     if (found === undefined) return undefined
-    const [leaderId = -1] = found.leaders
-    if (leaderId < 0)
+    if (found.leaders.length === 0 || found.leaders.some((id) => id < 0))
       throw new BrokerError(ErrorCode.LEADER_NOT_AVAILABLE, `${topic} has no leader`)
-    return leaderId
+    return found.leaders
   }
 
-  async #offsetAt(leaderId: number, time: number): Promise<number> {
+  async #offsetAt(leaderId: number, partition: number, time: number): Promise<number> {
     const { client, topic } = this.#options
     const leader = await connectToLeader(client, leaderId)
-    const asked = [{ topic, partition: 0, time }]
+    const asked = [{ topic, partition, time }]
     const [found] = (await offsetsOfLeader(leader, asked, 'read_committed')).values()
     if (found === undefined) throw errorOfLeader(ErrorCode.NOT_LEADER_OR_FOLLOWER)
     return found.offset
   }
 
   #startAgain(): void {
-    this.#nextOffset = 0
+    this.#nextOffsets = []
+    this.#partitions.clear()
     this.#starts++
     this.#state = 'loading'
     this.#cipher.clear()

@@ -68,9 +68,8 @@ export function ensureTopic(client: KafkaClient, wanted: WantedTopic): Promise<F
 }
 
 async function create(client: KafkaClient, name: string, chosen?: number): Promise<void> {
-  const { length: brokerCount } = await client.nodes()
-  const possible = Math.min(chosen ?? REPLICAS, brokerCount)
-  const wanted = chosen === undefined ? Math.max(possible, await usualReplicas(client)) : possible
+  const possible = Math.min(chosen ?? REPLICAS, await registeredBrokers(client))
+  const wanted = Math.max(possible, Math.min(chosen ?? Infinity, await usualReplicas(client)))
   const topic = { name, partitionCount: 1, configs: stateConfigs(name) }
   try {
     await createAndAwait(client, { replicationFactor: wanted, ...topic })
@@ -85,6 +84,19 @@ async function create(client: KafkaClient, name: string, chosen?: number): Promi
     }
     await createAndAwait(client, { replicationFactor: possible, ...topic })
   }
+}
+
+/** Counts the brokers, also those that are down: a new topic may get a replica on them. */
+async function registeredBrokers(client: KafkaClient): Promise<number> {
+  const { length: live } = await client.nodes()
+  const broker = await client.anyBroker()
+  // Before version 2, DescribeCluster lists only live brokers (KIP-1073).
+  if ((broker.versionOf('DescribeCluster') ?? 0) < 2) return live
+  const { brokers } = await broker.request('DescribeCluster', {
+    includeClusterAuthorizedOperations: false,
+    includeFencedBrokers: true,
+  })
+  return Math.max(live, brokers.length)
 }
 
 /** Returns the replication factor that other topics get; 1 if this login may not know it. */

@@ -15,6 +15,8 @@ import { NO_RECORD } from '../../../src/records/expected-offset.ts'
 import { readEntriesIfAny } from '../../../src/services/connect/runtime/read-entries.ts'
 import { Writer as ConnectWriter } from '../../../src/services/connect/runtime/writer.ts'
 import { JobStore } from '../../../src/services/jobs/store.ts'
+import { SchemaCache } from '../../../src/services/schemas/schema-cache.ts'
+import { schemaRecord } from '../../../src/services/schemas/schema-records.ts'
 import type { Dataflow } from '../../../src/services/sql/continuous/dataflow.ts'
 import { Writer as QueryWriter } from '../../../src/services/sql/continuous/output/writer.ts'
 import { QueryState } from '../../../src/services/sql/continuous/state/query-state.ts'
@@ -203,18 +205,24 @@ function ofQuery(client: KafkaClient): Store {
   }
 }
 
+function ofSchemas(client: KafkaClient): Store {
+  const { log, stored } = new SchemaCache(client, SCHEMAS_TOPIC)
+  const fields = { version: 1, id: 1, guid: '', schemaType: 'AVRO', schema: '"int"' } as const
+  const recordsFor = (subject: string) =>
+    stored.subjects.includes(subject)
+      ? []
+      : [schemaRecord({ subject, references: [], deleted: false, ...fields })]
+  return {
+    add: (name) => log.change(() => ({ records: recordsFor(name), result: 0 })),
+    names: () => log.catchUp().then(() => [...stored.subjects]),
+  }
+}
+
 /** By topic. Undefined if the topic has no row. */
 export const STORES = new Map<string, Open | null | undefined>([
   ...Object.entries(OWN_TOPICS).map(
     ([key, { name }]) => [name, OF_SERVICES[key as keyof typeof OWN_TOPICS]] as const,
   ),
   [`${QUERY_STATE_PREFIX}totals`, ofQuery],
-  [
-    SCHEMAS_TOPIC,
-    (client) =>
-      plain(
-        (state) =>
-          new StateTopic({ client, topic: SCHEMAS_TOPIC, transactionalId: SCHEMAS_TOPIC, state }),
-      ),
-  ],
+  [SCHEMAS_TOPIC, ofSchemas],
 ])

@@ -21,6 +21,12 @@ import { STORES } from './state-stores.ts'
 const TOPICS = [...STORES.keys()]
 /** A topic without a row in `state-stores.ts` fails each test of these. */
 const WITH_STATE = TOPICS.filter((topic) => STORES.get(topic) !== null)
+/** These need all their records in one order, and refuse a topic that was spread. */
+const OF_ONE_PARTITION = [
+  OWN_TOPICS.connectOffsets.name,
+  OWN_TOPICS.mqtt.name,
+  `${QUERY_STATE_PREFIX}totals`,
+]
 const open = (topic: string, { client }: Side) => STORES.get(topic)!(client)
 
 async function settingsOf(client: KafkaClient, name: string) {
@@ -92,6 +98,28 @@ describe.each(WITH_STATE)('%s', (topic) => {
     )
     await store.add('1')
     expect([lost!.fired, await store.names(), await count(topic)]).toEqual([1, ['1'], 1])
+  })
+
+  it('loses no record that a copy has spread over three partitions', async () => {
+    const { broker, one } = await twoNodes()
+    const names = ['1', '2', '3', '4']
+    const first = open(topic, one)
+    for (const name of names) await first.add(name)
+    const records = await broker.records(topic)
+    const copy = await twoNodes()
+    await copy.one.create(topic, 3)
+    await copy.broker.produce(
+      topic,
+      records.map(({ key, value }) => ({ key, value })),
+    )
+    expect((await copy.broker.records(topic)).some(({ partition }) => partition > 0)).toBe(true)
+    const store = open(topic, copy.other)
+    if (OF_ONE_PARTITION.includes(topic)) {
+      await expect(store.add('5')).rejects.toThrow('one partition')
+    } else {
+      await store.add('5')
+      expect((await store.names()).toSorted()).toEqual([...names, '5'])
+    }
   })
 
   it('is forgotten when a new topic has its name', async () => {
@@ -230,20 +258,22 @@ it('a start gives each topic of a service its settings and replicas, and keeps i
   expect(await settingsOf(client, 'orders')).toMatchObject({ 'cleanup.policy': 'delete' })
 })
 
-it('a new one gets as many replicas as other topics while a node is away', async () => {
-  const properties = { 'default.replication.factor': 3 }
-  await using cluster = await startCluster({ host: HOST, properties })
-  await cluster.nodes[2]!.stop()
-  const { client } = await Side.at(cluster.nodes[0]!.bootstrapServers)
-  await eventually(async () => (await client.metadata([])).brokers.length).toBe(2)
-  await Promise.all(
-    TOPICS.map((name) => STORES.get(name)?.(client).add('1') ?? ensureStateTopic(client, name)),
-  )
-  const topics = await describeTopics(client, TOPICS)
-  expect(topics.map(({ partitions }) => partitions[0]!.replicas.length)).toEqual(
-    TOPICS.map(() => 3),
-  )
-})
+it.each([1, 3])(
+  'a new one gets three replicas while a node is away, if others get %i',
+  async (usual) => {
+    const properties = { 'default.replication.factor': usual }
+    await using cluster = await startCluster({ host: HOST, properties })
+    await cluster.nodes[2]!.stop()
+    const { client } = await Side.at(cluster.nodes[0]!.bootstrapServers)
+    await eventually(async () => (await client.metadata([])).brokers.length).toBe(2)
+    await Promise.all(
+      TOPICS.map((name) => STORES.get(name)?.(client).add('1') ?? ensureStateTopic(client, name)),
+    )
+    await ensureStateTopic(client, 'chosen', 3)
+    const topics = await describeTopics(client, [...TOPICS, 'chosen'])
+    expect(topics.filter(({ partitions }) => partitions[0]!.replicas.length !== 3)).toEqual([])
+  },
+)
 
 it('a single node with the settings of a cluster gets one with one replica', async () => {
   const { client } = await oneBroker({ 'default.replication.factor': '3' })
