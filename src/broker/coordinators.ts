@@ -69,7 +69,6 @@ export function makeCoordinators(
       clock,
       config,
       topics: controller.topics,
-      logger: logger.child({ room: 'share' }),
       metadata,
       sink: partitionLeaders,
     }),

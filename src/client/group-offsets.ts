@@ -2,13 +2,15 @@ import { type CommittedOffset, committedOffsets } from './committed-offsets.ts'
 import type { GroupDescription, MemberDescription } from './group-descriptions.ts'
 import type { KafkaClient } from './kafka-client.ts'
 import { listOffsets, OffsetTime } from './offsets.ts'
-import { shareOffsets } from './share-offsets.ts'
+import { type ShareProgress, shareOffsets } from './share-offsets.ts'
 import { startingPoints } from './starting-points.ts'
 import { inOrder, type Position, partitionKey, type TopicPartition } from './topic-partition.ts'
 
 /** The progress of a group in one partition. */
 export interface GroupPartition extends TopicPartition {
-  readonly committed: Omit<CommittedOffset, 'metadata'> | undefined
+  readonly committed:
+    | (Omit<CommittedOffset, 'metadata'> & Pick<ShareProgress, 'problem'>)
+    | undefined
   /** Undefined if the partition has no leader, or does not exist any more. */
   readonly endOffset: number | undefined
   /** Undefined without a committed offset or an end offset. */
@@ -21,6 +23,13 @@ export interface GroupProgress {
   readonly group: GroupDescription
   /** Assigned partitions come first. */
   readonly partitions: readonly GroupPartition[]
+}
+
+/** Describes the first partition in which records wait for their dead letters, if there is one. */
+export function firstProblem(partitions: readonly GroupPartition[]): string | undefined {
+  const [first, ...others] = partitions.filter(({ committed }) => committed?.problem !== undefined)
+  const more = others.length === 0 ? '' : ` and ${others.length} more`
+  return first && `in ${first.topic}-${first.partition}${more}, ${first.committed?.problem}`
 }
 
 export function groupProgress(

@@ -13,6 +13,8 @@ export interface ShareProgress extends TopicPartition {
   readonly leaderEpoch: number
   /** Records that wait for delivery. Undefined if the broker does not know. */
   readonly lag: number | undefined
+  /** Says how many records wait for their dead letters, and why. Only Ottla reports that. */
+  readonly problem?: string
 }
 
 /**
@@ -31,12 +33,13 @@ export async function shareProgress(
       return group.topics.flatMap(({ topicName: topic, partitions }) =>
         partitions
           .filter(({ errorCode }) => errorCode === ErrorCode.NONE)
-          .map(({ partitionIndex: partition, startOffset, leaderEpoch, lag }) => ({
+          .map(({ partitionIndex: partition, startOffset, leaderEpoch, lag, errorMessage }) => ({
             topic,
             partition,
             offset: startOffset < 0 ? undefined : startOffset,
             leaderEpoch,
             lag: lag < 0 ? undefined : lag,
+            ...(errorMessage && { problem: errorMessage }),
           })),
       )
     })

@@ -13,6 +13,7 @@ import { producerCheckFamilies } from './producer-check-families.ts'
 import { quorumFamilies } from './quorum-families.ts'
 import { remoteReadFamilies } from './remote-read-families.ts'
 import type { RequestTimes } from './request-times.ts'
+import { shareFamilies } from './share-families.ts'
 import { tieredFamilies } from './tiered-families.ts'
 
 /** The part of a broker that metrics need. */
@@ -42,11 +43,7 @@ export async function scrape(
     ...(await groupFamilies(context)),
     ...(await producerCheckFamilies(context)),
     ...clientFamilies(context),
-    counter(
-      'ottla_share_records_lost_total',
-      'Records that were removed before a webhook, a subscription or a share group was done with them.',
-      [{ value: context.sharePartitionManager.lostCount }],
-    ),
+    ...shareFamilies(context),
     gauge('kafka_server_socket_server_metrics_connection_count', 'Connections of clients.', [
       { value: connectionCount },
     ]),

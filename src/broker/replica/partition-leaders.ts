@@ -1,4 +1,11 @@
-import { ErrorCode, KafkaError, type ProduceResponsePartitionProduceResponse } from '#protocol'
+import {
+  type ControlRequestBody,
+  type ControlResponse,
+  type ControlResponseBody,
+  ErrorCode,
+  KafkaError,
+  type ProduceResponsePartitionProduceResponse,
+} from '#protocol'
 import { type Clock, NetworkError } from '../../env/env.ts'
 import type { MetadataView } from '../metadata/image.ts'
 import { NODE_CLIENT_ID, type Peer } from '../peer/peer.ts'
@@ -10,7 +17,7 @@ import { appendChecked } from './producer-checks.ts'
 import type { ReplicaManager } from './replica-manager.ts'
 
 /** A connection to another broker. */
-export type OtherBroker = Pick<Peer, 'request'>
+export type OtherBroker = Pick<Peer, 'request' | 'control'>
 
 export interface PartitionLeadersOptions {
   readonly clock: Clock
@@ -132,6 +139,27 @@ export class PartitionLeaders {
       return endOffset === -1 ? undefined : endOffset
     } catch (error) {
       if (error instanceof NetworkError) return undefined
+      throw error
+    }
+  }
+
+  /**
+   * Sends a control message to the leader of a partition, or calls `locally` if that is this broker.
+   * Resolves to undefined if the leader gives no answer.
+   */
+  async ask(
+    topicId: string,
+    index: number,
+    request: ControlRequestBody,
+    locally: () => Promise<ControlResponseBody>,
+  ): Promise<ControlResponse | ControlResponseBody | undefined> {
+    const { brokerId, metadata, peer } = this.#options
+    const leaderId = metadata.current.topicsById.get(topicId)?.partitions[index]?.leaderId ?? -1
+    if (leaderId === -1) return undefined
+    try {
+      return await (leaderId === brokerId ? locally() : peer(leaderId).control(request, TIMEOUT_MS))
+    } catch (error) {
+      if (error instanceof NetworkError || error instanceof KafkaError) return undefined
       throw error
     }
   }

@@ -1,9 +1,10 @@
 import { ErrorCode, isRetriable, KafkaError } from '#protocol'
 import { bigBuffers } from '../../base/big-buffers.ts'
+import { errorText } from '../../base/error-text.ts'
 import { pushAll } from '../../base/push-all.ts'
 import type { BrokerConfig } from '../../config/broker-config.ts'
 import type { GroupConfig } from '../../config/group-config.ts'
-import { type Clock, type Logger, NetworkError } from '../../env/env.ts'
+import { type Clock, NetworkError } from '../../env/env.ts'
 import { pause } from '../../env/pause.ts'
 import { baseOffsetOf, isControl, lastOffsetOf, sizeOf } from '../../records/batch.ts'
 import { buildBatch, type RecordToBuild } from '../../records/build.ts'
@@ -29,7 +30,6 @@ export interface DeadLettersOptions {
   readonly clock: Clock
   readonly config: BrokerConfig
   readonly topics: { readonly createOwnTopics: CreateOwnTopics }
-  readonly logger: Logger
   readonly metadata: MetadataView
   readonly sink: RecordSink
 }
@@ -39,7 +39,22 @@ export interface DeadRecords {
   readonly source: SharedLog
   /** In ascending order. */
   readonly ranges: readonly DeadRange[]
+  /** Called after each attempt: with the reason if it has failed, and else with undefined. */
+  readonly onAttempt: (failure: DeadLetterFailure | undefined) => void
 }
+
+/** Why dead letters cannot be written at the moment. */
+export interface DeadLetterFailure {
+  /** The dead-letter topic. */
+  readonly topic: string
+  readonly code: ErrorCode
+  readonly message: string
+  /** False if somebody has to change a setting. */
+  readonly isRetriable: boolean
+}
+
+/** Whether a dead letter has the key, value and headers of its record, or else why not. */
+type Copying = 'copied' | 'unwanted' | 'too large'
 
 const FIRST_RETRY_PAUSE_MS = 50
 const MAX_RETRY_PAUSE_MS = 5_000
@@ -69,9 +84,9 @@ export class DeadLetters {
   }
 
   /**
-   * Resolves when all dead letters are written, or have failed permanently, which is logged. Other
-   * errors are retried, while the records stay in flight. `isAbandoned` returns true when another
-   * leader has taken over.
+   * Resolves when all dead letters are written, or when the group names no topic for them any more.
+   * Every error is retried, while the records stay in flight. Kafka drops the records instead.
+   * `isAbandoned` returns true when another leader has taken over.
    */
   async write(
     dead: DeadRecords,
@@ -91,18 +106,25 @@ export class DeadLetters {
     config: () => GroupConfig,
     isAbandoned: () => boolean,
   ): Promise<readonly DeadRange[]> {
-    const { clock, logger, sink } = this.#options
-    const { groupId, source, ranges } = dead
-    let isCopied = config()['errors.deadletterqueue.copy.record.enable']
-    for (let pauseMs = FIRST_RETRY_PAUSE_MS; !isAbandoned(); pauseMs *= 2) {
+    const { clock, sink } = this.#options
+    const { source, ranges, onAttempt } = dead
+    let isTooLargeToCopy = false
+    for (
+      let pauseMs = FIRST_RETRY_PAUSE_MS;
+      !isAbandoned() && this.isWanted(config());
+      pauseMs *= 2
+    ) {
       const topic = config()['errors.deadletterqueue.topic.name']
+      const wanted = config()['errors.deadletterqueue.copy.record.enable'] ? 'copied' : 'unwanted'
+      const copying: Copying = isTooLargeToCopy ? 'too large' : wanted
       try {
         const partitionCount = await this.#partitionCountOf(topic)
-        const { letters, left } = await lettersOf(dead, isCopied)
+        const { letters, left } = await lettersOf(dead, copying)
         if (letters.length > 0) {
           const batch = buildBatch({ records: letters, timestampMs: clock.now() })
           await sink.append(topic, source.index % partitionCount, batch)
         }
+        onAttempt(undefined)
         return left
       } catch (error) {
         const code = error instanceof KafkaError ? error.code : undefined
@@ -116,30 +138,27 @@ export class DeadLetters {
           await this.write({ ...dead, ranges: half }, config, isAbandoned)
           return others
         }
-        if (isTooLarge && isCopied) {
-          // A dead letter without the record is better than none.
-          isCopied = false
+        if (isTooLarge && copying === 'copied') {
+          // A dead letter without the record is better than none, and says where the record is.
+          isTooLargeToCopy = true
           continue
         }
-        if (!isTransient(error)) {
-          const { topic: from, index: partition } = source
-          const firstOffset = ranges[0]?.firstOffset
-          const lastOffset = ranges.at(-1)?.lastOffset
-          const fields = {
-            groupId,
-            topic: from,
-            partition,
-            firstOffset,
-            lastOffset,
-            count,
-            to: topic,
-          }
-          logger.error({ ...fields, err: error }, 'records were dropped without a dead letter')
-          break
-        }
+        isTooLargeToCopy &&= isTransient(error)
+        const cause =
+          code ??
+          (error instanceof NetworkError
+            ? ErrorCode.NETWORK_EXCEPTION
+            : ErrorCode.UNKNOWN_SERVER_ERROR)
+        onAttempt({
+          topic,
+          code: cause,
+          message: errorText(error),
+          isRetriable: isTransient(error),
+        })
       }
       await pause(clock, Math.min(pauseMs, MAX_RETRY_PAUSE_MS))
     }
+    onAttempt(undefined)
     return []
   }
 
@@ -157,10 +176,8 @@ export class DeadLetters {
     }
     const topic = metadata.current.topicsByName.get(name)
     if (topic?.configs.get(ENABLE)?.toLowerCase() !== 'true') {
-      throw new KafkaError(
-        ErrorCode.POLICY_VIOLATION,
-        `there is no topic ${name} with ${ENABLE}=true`,
-      )
+      const lack = topic === undefined ? 'does not exist, and needs' : 'lacks the setting'
+      throw new KafkaError(ErrorCode.POLICY_VIOLATION, `the topic ${lack} ${ENABLE}=true`)
     }
     return topic.partitions.length
   }
@@ -186,7 +203,7 @@ function isTransient(error: unknown): boolean {
   return error instanceof KafkaError && isRetriable(error.code)
 }
 
-function countOf(ranges: readonly DeadRange[]): number {
+export function countOf(ranges: readonly DeadRange[]): number {
   return ranges.reduce((sum, { firstOffset, lastOffset }) => sum + lastOffset - firstOffset + 1, 0)
 }
 
@@ -225,7 +242,7 @@ function from(ranges: readonly DeadRange[], offset: number): readonly DeadRange[
  */
 async function lettersOf(
   dead: DeadRecords,
-  isCopied: boolean,
+  copying: Copying,
 ): Promise<{ letters: RecordToBuild[]; left: readonly DeadRange[] }> {
   const { source } = dead
   const letters: RecordToBuild[] = []
@@ -239,7 +256,7 @@ async function lettersOf(
     const slice = await readWhole(source, wanted, false)
     for (const chunk of slice.chunks) {
       const ranges = from(left, baseOffsetOf(chunk, 0))
-      pushAll(letters, lettersIn(chunk, { ...dead, ranges }, isCopied))
+      pushAll(letters, lettersIn(chunk, { ...dead, ranges }, copying))
     }
     bigBuffers.releaseAll(slice.chunks)
     left = from(left, slice.sizeBytes === 0 ? upTo : slice.nextOffset)
@@ -247,7 +264,7 @@ async function lettersOf(
   return { letters, left }
 }
 
-function lettersIn(chunk: Buffer, dead: DeadRecords, isCopied: boolean): RecordToBuild[] {
+function lettersIn(chunk: Buffer, dead: DeadRecords, copying: Copying): RecordToBuild[] {
   const letters: RecordToBuild[] = []
   const ranges = [...dead.ranges]
   for (let at = 0; at < chunk.length && ranges[0] !== undefined; at += sizeOf(chunk, at)) {
@@ -262,14 +279,15 @@ function lettersIn(chunk: Buffer, dead: DeadRecords, isCopied: boolean): RecordT
       const range = ranges[0]
       if (range === undefined) break
       if (offset < range.firstOffset) continue
-      letters.push(letterFor(dead, range, offset, isCopied ? cursor : undefined))
+      const headers = headersOf(dead, range, offset, copying)
+      letters.push(letterFor(headers, copying === 'copied' ? cursor : undefined))
     }
     if (cursor !== undefined && cursor.defect === undefined) continue
     // Members could not read the rest either, and may have rejected it for that reason.
     for (const range of from(ranges, nextOffset)) {
       const end = Math.min(range.lastOffset, lastOffset)
       for (let offset = range.firstOffset; offset <= end; offset++) {
-        letters.push(letterFor(dead, range, offset, undefined))
+        letters.push(letterFor(headersOf(dead, range, offset, copying), undefined))
       }
     }
   }
@@ -287,12 +305,9 @@ function decompressed(chunk: Buffer, at: number): RecordCursor | undefined {
 }
 
 function letterFor(
-  dead: DeadRecords,
-  range: DeadRange,
-  offset: number,
+  headers: ReturnType<typeof headersOf>,
   record: RecordCursor | undefined,
 ): RecordToBuild {
-  const headers = headersOf(dead, range, offset)
   if (record === undefined) return { key: null, value: null, headers }
   const own = new Set(headers.map(({ key }) => key))
   const others = record.headers().filter(({ key }) => !own.has(key))
@@ -307,6 +322,7 @@ function headersOf(
   { groupId, source }: DeadRecords,
   { deliveryCount, isRejected }: DeadRange,
   offset: number,
+  copying: Copying,
 ) {
   const reason = isRejected
     ? 'The record was rejected by a member of the share group.'
@@ -317,7 +333,7 @@ function headersOf(
     offset,
     group: groupId,
     'delivery.count': deliveryCount,
-    message: reason,
+    message: copying === 'too large' ? `${reason} It is too large to be copied here.` : reason,
   }).map(([name, value]) => ({ key: HEADER + name, value: Buffer.from(String(value)) }))
 }
 

@@ -80,9 +80,15 @@ export class LeaseManager {
     if (request.request === 'subscription') {
       return this.#subscriptions.respond(request.subscription, caller)
     }
-    if (request.request === 'shareStatus') return this.#subscriptions.status(request.shareStatus)
+    if (request.request === 'shareStatus') return this.status(request.shareStatus)
     if (request.request === 'acquireLeases') return this.#acquire(request.acquireLeases, caller)
     return request.request === 'settleLeases' ? this.#settle(request.settleLeases) : undefined
+  }
+
+  status(
+    request: controlWire.control.ShareStatusRequest.$Properties,
+  ): Promise<ControlResponseBody> {
+    return this.#subscriptions.status(request)
   }
 
   /** Answers all waiting requests. */

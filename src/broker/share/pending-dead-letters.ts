@@ -1,4 +1,5 @@
 import { pushAll } from '../../base/push-all.ts'
+import { countOf } from './dead-letters.ts'
 import type { DeadRange } from './in-flight.ts'
 
 /** A member may reject every other one of thousands of records with a single request. */
@@ -11,6 +12,7 @@ const RANGES_PER_WRITE = 100
 export class PendingDeadLetters {
   readonly #write: (ranges: readonly DeadRange[]) => Promise<void>
   readonly #dead: DeadRange[] = []
+  #writing: readonly DeadRange[] = []
   #current: Promise<void> | undefined
 
   constructor(write: (ranges: readonly DeadRange[]) => Promise<void>) {
@@ -22,10 +24,17 @@ export class PendingDeadLetters {
     if (this.#current !== undefined || this.#dead.length === 0) return
     const ranges = this.#dead.splice(0, RANGES_PER_WRITE)
     ranges.sort((left, right) => left.firstOffset - right.firstOffset)
+    this.#writing = ranges
     this.#current = this.#write(ranges).then(() => {
+      this.#writing = []
       this.#current = undefined
       this.add([])
     })
+  }
+
+  /** The number of records whose dead letters are not written yet, or only in part. */
+  get count(): number {
+    return countOf(this.#dead) + countOf(this.#writing)
   }
 
   async whenIdle(): Promise<void> {

@@ -83,9 +83,8 @@ export class SharePartitionManager {
     for (const fetch of this.#waiting) fetch.expire()
   }
 
-  /** See `SharePartitions.lostCount`. */
-  get lostCount(): number {
-    return this.#options.partitions.lostCount
+  get figures(): Pick<SharePartitions, 'lostCount' | 'waitingDeadLetters'> {
+    return this.#options.partitions
   }
 
   configOf(groupId: string): GroupConfig {

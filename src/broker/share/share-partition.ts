@@ -8,9 +8,9 @@ import type { Taken } from './acquired-records-builder.ts'
 import { Acquirer, type AcquirerOptions } from './acquirer.ts'
 import type { Acquisition, LeaseSettlement } from './acquisition.ts'
 import { Alarm } from './alarm.ts'
-import type { DeadLetters } from './dead-letters.ts'
+import type { DeadLetterFailure, DeadLetters } from './dead-letters.ts'
 import { backoffMs } from './delays.ts'
-import type { AcknowledgedBatch } from './delivery.ts'
+import { type AcknowledgedBatch, Delivery } from './delivery.ts'
 import { type DeadRange, InFlight, type InFlightOptions, isLease } from './in-flight.ts'
 import { PendingDeadLetters } from './pending-dead-letters.ts'
 import type { Holder } from './runs.ts'
@@ -31,6 +31,16 @@ export interface SharePartitionOptions extends AcquirerOptions {
 export interface ShareStatus {
   readonly lostCount: number
   readonly isStalled: boolean
+  readonly problem?: string
+}
+
+/** Records that a share group has given up, and whose dead letters cannot be written. */
+export interface WaitingDeadLetters {
+  readonly groupId: string
+  readonly topic: string
+  readonly partition: number
+  readonly count: number
+  readonly failure: DeadLetterFailure
 }
 
 /** What those who acquire leases ask of a partition. */
@@ -71,6 +81,7 @@ export class SharePartition {
   #subscription: SubscriptionTerms | undefined
   #nextWriteMs = Number.NEGATIVE_INFINITY
   #state: ShareState | undefined
+  #deadLetterFailure: DeadLetterFailure | undefined
   /** The counters of `#records` as far as they are stored. */
   #stored = { lostCount: 0, refillCount: 0 }
   /** When records were last acquired, or the stored state was last checked. */
@@ -308,6 +319,14 @@ export class SharePartition {
     return this.#records && this.#acquirer.outage(this.#records)
   }
 
+  get waitingDeadLetters(): WaitingDeadLetters | undefined {
+    const failure = this.#deadLetterFailure
+    if (failure === undefined || this.isClosed) return undefined
+    const { groupId, partition } = this.key
+    const { topic } = this.#options.source
+    return { groupId, topic, partition, count: this.#pendingDeadLetters.count, failure }
+  }
+
   get #hasMore(): boolean {
     const records = this.#records
     return records !== undefined && !this.isClosed && this.#acquirer.hasMore(records)
@@ -333,18 +352,24 @@ export class SharePartition {
     await this.#confirm()
   }
 
-  /** Loads the state only if it has to note a loss. Rejects with `KafkaError`. */
+  /** Loads the state only to note a loss or to write dead letters. Rejects with `KafkaError`. */
   async status(): Promise<ShareStatus> {
     const { states, source } = this.#options
     if (this.#loading === undefined) {
-      const { startOffset, lostCount = 0 } = await states.read(this.key, -1)
+      const { startOffset, batches, lostCount = 0 } = await states.read(this.key, -1)
       const isWhole = startOffset === NOT_BEGUN || startOffset >= source.log.logStartOffset
-      if (isWhole) return { lostCount, isStalled: false }
+      const hasDead = batches.some(({ deliveryState }) => deliveryState === Delivery.acquired)
+      if (isWhole && !hasDead) return { lostCount, isStalled: false }
     }
     const records = await this.#ready()
     this.#afterChange(records)
     await this.#writer.storedSoFar()
-    return { lostCount: this.#state?.lostCount ?? 0, isStalled: this.#acquirer.isStalled(records) }
+    const waiting = this.waitingDeadLetters
+    return {
+      lostCount: this.#state?.lostCount ?? 0,
+      isStalled: this.#acquirer.isStalled(records),
+      ...(waiting && { problem: problemOf(waiting) }),
+    }
   }
 
   /** Closes this object after an error. The stored state is unknown, and has to be read again. */
@@ -464,12 +489,25 @@ export class SharePartition {
 
   async #writeDeadLetters(ranges: readonly DeadRange[]): Promise<void> {
     const { source, config, deadLetters } = this.#options
-    const letters = { groupId: this.key.groupId, source, ranges }
+    const onAttempt = (failure: DeadLetterFailure | undefined) => this.#noteAttempt(failure)
+    const letters = { groupId: this.key.groupId, source, ranges, onAttempt }
     await deadLetters.write(letters, config, () => this.isClosed)
     if (this.isClosed) return
     this.#records!.deadLettersWritten(ranges)
     this.#writer.changed()
     this.wakeNext()
+  }
+
+  #noteAttempt(failure: DeadLetterFailure | undefined): void {
+    const isNew = failure?.message !== this.#deadLetterFailure?.message
+    this.#deadLetterFailure = failure
+    const waiting = this.waitingDeadLetters
+    if (waiting === undefined || waiting.failure.isRetriable) return
+    const { groupId, topic, partition } = waiting
+    const fields = { groupId, topic, partition, reason: problemOf(waiting) }
+    if (isNew) this.#options.logger.error(fields, 'records wait for their dead letters')
+    // The wait may be long. It ends if the group is deleted or moved meanwhile.
+    this.prepare()
   }
 
   #expiryAlarm(clock: Clock, ofLeases: boolean): Alarm {
@@ -508,3 +546,8 @@ const KNOWN_TO_CLIENTS: ReadonlySet<ErrorCode> = new Set([
   ErrorCode.KAFKA_STORAGE_ERROR,
   ErrorCode.CORRUPT_MESSAGE,
 ])
+
+function problemOf({ count, failure }: WaitingDeadLetters): string {
+  const records = count === 1 ? '1 record waits' : `${count} records wait`
+  return `${records} for the dead-letter topic ${failure.topic}: ${failure.message}`
+}

@@ -4,7 +4,7 @@ import type { Clock, Logger } from '../../env/env.ts'
 import type { MetadataView } from '../metadata/image.ts'
 import type { DeadLetters } from './dead-letters.ts'
 import { keyText } from './share-coordinator-shard.ts'
-import { SharePartition } from './share-partition.ts'
+import { SharePartition, type WaitingDeadLetters } from './share-partition.ts'
 import type { SharedLog, SharedLogs } from './shared-log.ts'
 import type { ShareKey } from './state-records.ts'
 import type { StateStore } from './state-writer.ts'
@@ -46,6 +46,12 @@ export class SharePartitions {
 
   constructor(options: SharePartitionsOptions) {
     this.#options = options
+  }
+
+  get waitingDeadLetters(): WaitingDeadLetters[] {
+    return [...this.#entries.values()].flatMap(
+      ({ partition }) => partition?.waitingDeadLetters ?? [],
+    )
   }
 
   /** Adds a partition to a session. Throws `KafkaError` if there are too many. */

@@ -273,6 +273,8 @@ export interface GroupDetails {
   readonly timeMs: number
   /** The largest of its partitions. */
   readonly lagSeconds: number | undefined
+  /** Why records of a share group wait for their dead letters. */
+  readonly problem?: string | undefined
   readonly members: readonly MemberData[]
   readonly partitions: readonly ProgressData[]
 }

@@ -1,6 +1,7 @@
 import { committedOffsets } from '../../client/committed-offsets.ts'
 import { describeAnyGroups } from '../../client/group-descriptions.ts'
 import {
+  firstProblem,
   type GroupPartition,
   type GroupProgress,
   groupProgress,
@@ -77,6 +78,7 @@ export async function groupDetails(request: ConsoleRequest): Promise<GroupDetail
     assignor: group.assignor,
     coordinator: group.coordinator.id,
     timeMs,
+    problem: firstProblem(partitions),
     lagSeconds: largestOf(ages),
     members: group.members.map(({ memberId, clientId, host, assignment }) => ({
       memberId,

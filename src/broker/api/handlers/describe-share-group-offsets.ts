@@ -7,6 +7,7 @@ import {
 } from '#protocol'
 import { eachInChunks } from '../../../env/time-budget.ts'
 import type { ShareProgress } from '../../group/share/share-requests.ts'
+import type { ShareKey } from '../../share/state-records.ts'
 import { eachElement } from '../each-partition.ts'
 import type { Handler, RequestContext } from '../request-context.ts'
 import { ResponseBudget } from '../response-budget.ts'
@@ -55,7 +56,7 @@ async function describe(
   const described = await eachInChunks(
     context.broker.clock,
     found.flatMap(({ topicId, partitions }) => partitions.map((read) => ({ topicId, ...read }))),
-    (read) => describePartition(context, read),
+    (read) => describePartition(context, groupId, read),
   )
   let next = 0
   return {
@@ -71,6 +72,7 @@ async function describe(
 
 async function describePartition(
   context: RequestContext,
+  groupId: string,
   { topicId, partition: partitionIndex, progress }: PartitionRead,
 ): Promise<DescribedPartition> {
   if (progress instanceof KafkaError) {
@@ -81,7 +83,28 @@ async function describePartition(
   // Kafka returns 0 if no leader has read yet.
   const leaderEpoch = Math.max(0, progress.leaderEpoch)
   const lag = await lagOf(context, topicId, partitionIndex, progress)
-  return { partitionIndex, startOffset, leaderEpoch, lag, ...errorFields(undefined) }
+  const key = { groupId, topicId, partition: partitionIndex }
+  // Kafka's clients ignore a message without an error code.
+  const errorMessage = lag > 0 ? await problemOf(context, key) : null
+  return { partitionIndex, startOffset, leaderEpoch, lag, errorCode: ErrorCode.NONE, errorMessage }
+}
+
+/** Asks the partition's leader whether records wait for their dead letters, and why. */
+async function problemOf(
+  { broker }: RequestContext,
+  { groupId, topicId, partition }: ShareKey,
+): Promise<string | null> {
+  const { sharePartitionManager, partitionLeaders, leaseManager } = broker
+  if (sharePartitionManager.configOf(groupId)['errors.deadletterqueue.topic.name'] === '')
+    return null
+  const shareStatus = {
+    groupId,
+    topicId: Buffer.from(topicId, 'base64url'),
+    partitions: [partition],
+  }
+  const locally = () => leaseManager.status(shareStatus)
+  const response = await partitionLeaders.ask(topicId, partition, { shareStatus }, locally)
+  return response?.shareStatus?.partitions?.[0]?.problem || null
 }
 
 /**

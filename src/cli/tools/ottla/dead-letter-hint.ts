@@ -4,7 +4,7 @@ import type { ToolContext } from '../context.ts'
 
 const ENABLE = 'errors.deadletterqueue.group.enable'
 
-/** A broker accepts any name, and only logs it when the topic then refuses dead letters. */
+/** A broker accepts any name, and records then wait until that topic takes dead letters. */
 export async function hintAtDeadLetters(
   client: KafkaClient,
   { complain }: ToolContext,
@@ -17,5 +17,5 @@ export async function hintAtDeadLetters(
     () => [],
   )
   if (entries.find((each) => each.name === ENABLE)?.value?.toLowerCase() === 'true') return
-  complain(`warning: dead letters are lost unless the topic ${name} exists with ${ENABLE}=true`)
+  complain(`warning: rejected records wait until the topic ${name} exists with ${ENABLE}=true`)
 }

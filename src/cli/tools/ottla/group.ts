@@ -3,6 +3,7 @@ import { describeAnyGroups } from '../../../client/group-descriptions.ts'
 import { groupLags } from '../../../client/group-lags.ts'
 import {
   type Destination,
+  firstProblem,
   type GroupProgress,
   groupProgress,
   plannedOffsets,
@@ -112,12 +113,14 @@ export const command: Noun = {
 
 function description({ group: described, partitions }: GroupProgress): Output {
   const lags = partitions.flatMap(({ lag }) => lag ?? [])
+  const problem = firstProblem(partitions)
   return sections({
     group: facts(described.groupId, [
       ['state', described.state],
       ['assignor', described.assignor],
       ['members', described.members.length],
       ['lag', lags.reduce((sum, lag) => sum + lag, 0)],
+      ...(problem === undefined ? [] : [['problem', problem] as const]),
     ]),
     partitions: table(
       ['topic', 'partition', 'offset', 'end offset', 'lag', 'client', 'host'],

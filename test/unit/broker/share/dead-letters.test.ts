@@ -4,7 +4,6 @@ import { MetadataStore } from '../../../../src/broker/metadata/metadata-store.ts
 import { DeadLetters } from '../../../../src/broker/share/dead-letters.ts'
 import { BrokerConfig } from '../../../../src/config/broker-config.ts'
 import { NodeClock } from '../../../../src/env/node/clock.ts'
-import { quietLogger } from '../../../../src/env/quiet-logger.ts'
 import { buildBatch } from '../../../../src/records/build.ts'
 
 /** Gives up the only record of a topic, and returns the topics of the dead letters. */
@@ -36,7 +35,6 @@ async function bury(readableUpTo: () => number): Promise<readonly string[]> {
         return new Map([[name, 'The partitions did not open in time.']])
       },
     },
-    logger: quietLogger,
     metadata,
     sink: {
       append: async (topic) => {
@@ -68,7 +66,7 @@ async function bury(readableUpTo: () => number): Promise<readonly string[]> {
   const ranges = [{ firstOffset: 0, lastOffset: 0, deliveryCount: 1, isRejected: true }]
   const overrides = new Map([['errors.deadletterqueue.topic.name', 'letters']])
   await letters.write(
-    { groupId: 'group', source, ranges },
+    { groupId: 'group', source, ranges, onAttempt() {} },
     () => config.groupConfig(overrides),
     () => false,
   )

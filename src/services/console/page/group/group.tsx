@@ -3,7 +3,7 @@ import type { GroupDetails, MemberData, ProgressData } from '../../data.ts'
 import { Chart } from '../chart.tsx'
 import { Opener } from '../dialog.tsx'
 import { useView } from '../loading.ts'
-import { Facts, Heading, Table, WhenLoaded } from '../parts.tsx'
+import { Facts, Heading, Table, Trouble, WhenLoaded } from '../parts.tsx'
 import { pathOf, placeOf } from '../place.ts'
 import { amount, count, duration, sumOf } from '../words.ts'
 import { State } from './group-table.tsx'
@@ -25,6 +25,7 @@ export function Group({ id }: { readonly id: string }) {
       <WhenLoaded loaded={loaded}>
         {(group) => (
           <>
+            <Trouble problem={group.problem} />
             <Facts
               of={{
                 State: <State state={group.state} />,
