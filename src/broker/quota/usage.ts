@@ -55,10 +55,19 @@ export class Usage {
   }
 
   produced(bytes: number): void {
-    const { produce } = this.#limits
-    if (produce === undefined || this.#isExempt) return
-    this.#record(produce, bytes)
-    this.#limits.charged('produce', bytes)
+    this.#charge('produce', bytes)
+  }
+
+  /** Counts records that a member of a share group has acquired, and so gets in any case. */
+  acquired(bytes: number): void {
+    this.#charge('fetch', bytes)
+  }
+
+  #charge(kind: 'produce' | 'fetch', bytes: number): void {
+    const limit = this.#limits[kind]
+    if (limit === undefined || this.#isExempt) return
+    this.#record(limit, bytes)
+    this.#limits.charged(kind, bytes)
   }
 
   /**

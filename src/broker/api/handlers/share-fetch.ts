@@ -58,6 +58,8 @@ export const shareFetch: Handler<'ShareFetch'> = async (context, request) => {
       context.caller,
     )
     if (response === undefined) return CLOSE_CONNECTION
+    const chunks = response.taken.flatMap(({ records }) => records)
+    context.usage?.acquired(chunks.reduce((sum, { length }) => sum + length, 0))
     return {
       errorCode: ErrorCode.NONE,
       ...common,

@@ -5,6 +5,7 @@ import { buildBatch } from '../../../../src/records/build.ts'
 import { SOFTWARE_OF_SERVICES } from '../../../../src/security/principal.ts'
 import { BrokerClient } from '../../../broker-client.ts'
 import { startTestBroker, type TestBroker } from '../../../start-broker.ts'
+import { ShareClient } from '../share/share-client.ts'
 
 let broker: TestBroker
 let client: BrokerClient
@@ -93,6 +94,19 @@ test('Fetch above the quota returns no records', async () => {
   const refused = await fetch()
   expect(refused).toMatchObject({ errorCode: 0, responses: [] })
   expect(refused.throttleTimeMs).toBeGreaterThan(1_000)
+})
+
+test('ShareFetch above the quota returns its records, and a pause', async () => {
+  await setQuota('consumer_byte_rate', 100)
+  const member = await ShareClient.join(broker.port, 'a')
+  await member.fetch()
+  await produce(6_000)
+  const names = { groupId: 'group', memberId: 'a', shareSessionEpoch: member.epoch }
+  const limits = { maxWaitMs: 10_000, minBytes: 1, maxBytes: 10_000, maxRecords: 1, batchSize: 1 }
+  const request = { topics: [], forgottenTopicsData: [], ...names, ...limits }
+  const { responses, throttleTimeMs } = await member.connection.send('ShareFetch', 1, request)
+  expect(responses[0]!.partitions[0]!.acquiredRecords).toHaveLength(1)
+  expect(throttleTimeMs).toBeGreaterThan(1_000)
 })
 
 test('changes above the quota fail with THROTTLING_QUOTA_EXCEEDED', async () => {

@@ -1,3 +1,4 @@
+import { vi } from 'vitest'
 import { Acknowledge } from '../../../../src/broker/share/delivery.ts'
 import { sizeOf } from '../../../../src/records/batch.ts'
 import { type BatchFields, batchOf } from '../../../hostile/batches.ts'
@@ -43,10 +44,14 @@ export class ShareClient {
   static async join(port: number, memberId: string, groupId = 'group', topic = 'orders') {
     const connection = await HostileClient.connect(port)
     const member = new ShareClient(connection, memberId, groupId, topic)
-    for (let tries = 0; member.topicId === '' && tries < 50; tries++) {
-      const { assignment } = await member.heartbeat(0)
-      member.topicId = assignment?.topicPartitions[0]?.topicId ?? ''
-    }
+    await vi.waitUntil(
+      async () => {
+        const { assignment } = await member.heartbeat(0)
+        member.topicId = assignment?.topicPartitions[0]?.topicId ?? ''
+        return member.topicId !== ''
+      },
+      { timeout: 10_000, interval: 5 },
+    )
     return member
   }
 
