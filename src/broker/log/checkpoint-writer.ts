@@ -15,6 +15,7 @@ export class CheckpointWriter {
   readonly #turns = new SerialQueue()
   /** The write of all checkpoints that has yet to begin. */
   #nextWrite: Promise<void> | undefined
+  #hasNewHighWatermarks = false
   readonly #clock: Clock
   readonly #logs: ReadonlyMap<string, Log>
   readonly #checkpoints: () => Checkpoints
@@ -35,25 +36,29 @@ export class CheckpointWriter {
   /** Writes the high watermarks if any has changed. */
   writeHighWatermarks(): Promise<void> {
     return this.#turns.run(async () => {
-      if (this.#isOffline() || !(await this.#noteHighWatermarks())) return
+      if (this.#isOffline()) return
+      await this.#noteHighWatermarks()
+      if (!this.#hasNewHighWatermarks) return
       if (this.hasUnlisted) await this.#writeBounds()
-      await this.#checkpoints().storeOffsets(HIGH_WATERMARKS, new TimeBudget(this.#clock))
+      await this.#storeHighWatermarks()
     })
   }
 
-  /** Returns whether any has changed. */
-  async #noteHighWatermarks(): Promise<boolean> {
+  async #storeHighWatermarks(): Promise<void> {
+    await this.#checkpoints().storeOffsets(HIGH_WATERMARKS, new TimeBudget(this.#clock))
+    this.#hasNewHighWatermarks = false
+  }
+
+  async #noteHighWatermarks(): Promise<void> {
     const budget = new TimeBudget(this.#clock)
-    let isAnyNew = false
     for (const [folder, log] of this.#logs) {
       const highWatermark = log.durableHighWatermark
       if (this.#checkpoints().highWatermarks.get(folder) !== highWatermark) {
         this.#checkpoints().highWatermarks.set(folder, highWatermark)
-        isAnyNew = true
+        this.#hasNewHighWatermarks = true
       }
       if (budget.isOver()) await budget.pause()
     }
-    return isAnyNew
   }
 
   /** Writes all checkpoint files. Calls during a write share the next one. */
@@ -68,7 +73,7 @@ export class CheckpointWriter {
     const gone = [...this.gone]
     await this.#writeBounds()
     await this.#noteHighWatermarks()
-    await this.#checkpoints().storeOffsets(HIGH_WATERMARKS, new TimeBudget(this.#clock))
+    await this.#storeHighWatermarks()
     await this.#checkpoints().storeOffsets(CLEANED, new TimeBudget(this.#clock))
     for (const folder of gone) this.gone.delete(folder)
   }
@@ -86,6 +91,11 @@ export class CheckpointWriter {
       })
     this.hasUnlisted = false
     const budget = new TimeBudget(this.#clock)
-    await this.#checkpoints().storeBounds(this.#logs.keys(), summaryOf, budget)
+    try {
+      await this.#checkpoints().storeBounds(this.#logs.keys(), summaryOf, budget)
+    } catch (error) {
+      this.hasUnlisted = true
+      throw error
+    }
   }
 }

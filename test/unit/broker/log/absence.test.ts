@@ -154,6 +154,10 @@ it('committed records that a start has cut off as a torn write are named', async
   log.attach({ ...log.owner, highWatermark: () => log.durableOffset })
   append(log, 'x'.repeat(300_000))
   await log.flush()
+  // The checkpoint succeeds at the second attempt, although nothing has changed since the first.
+  const free = disk.inject({ operation: 'write', path: /checkpoint/, code: 'ENOSPC' })
+  await logs.directories[0]?.checkpointHighWatermarks()
+  free()
   await logs.directories[0]?.checkpointHighWatermarks()
   cutPower()
   disk.flipBit(segment(6), 1000, 1)
