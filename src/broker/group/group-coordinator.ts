@@ -295,7 +295,10 @@ export class GroupCoordinator {
     requireStable = false,
   ): Promise<readonly CommittedTopic[]> {
     requireStorableGroupId(groupId)
-    return this.#topic.read(groupId, (shard) => shard.offsets.allCommitted(groupId, requireStable))
+    const idOf = (name: string) => this.#options.metadata.current.topicsByName.get(name)?.topicId
+    return this.#topic.read(groupId, ({ offsets }) =>
+      offsets.allCommitted(groupId, requireStable, idOf),
+    )
   }
 
   /** Returns one error code per partition. */

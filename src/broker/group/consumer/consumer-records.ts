@@ -254,7 +254,8 @@ export function decodeConsumerRecord({ key, value }: StoredRecord): ConsumerReco
       const current = {
         memberEpoch: stored.memberEpoch,
         previousMemberEpoch: stored.previousMemberEpoch,
-        state: stateOf(stored.state),
+        // Kafka numbers the states from 0 in these records, so its `unrevoked` reads as `stable`.
+        state: stored.partitionsPendingRevocation.length > 0 ? 'unrevoked' : stateOf(stored.state),
         assigned: assignmentOf(stored.assignedPartitions),
         pendingRevocation: assignmentOf(stored.partitionsPendingRevocation),
       }

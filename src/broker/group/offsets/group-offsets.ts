@@ -1,3 +1,4 @@
+import { ZERO_UUID } from '#protocol'
 import type { Decision } from '../../coordinator/coordinator-shard.ts'
 import type { TransactionalProducer, TransactionMarker } from '../../coordinator/partition-store.ts'
 import type { GroupCount } from '../group-count.ts'
@@ -138,14 +139,19 @@ export class GroupOffsets {
   }
 
   /** Returns a copy, since newer offsets may be committed before the response is sent. */
-  allCommitted(groupId: string, requireStable: boolean): CommittedTopic[] {
-    return [...this.#committed.ofGroup(groupId)].map(([topic, partitions]) => ({
-      topic,
-      partitions: [...partitions].map(([partition, committed]) => {
-        const isUnstable = requireStable && this.#pending.has(groupId, topic, partition)
-        return { partition, committed: isUnstable ? UNSTABLE_OFFSET : committed }
-      }),
-    }))
+  allCommitted(
+    groupId: string,
+    requireStable: boolean,
+    idOf: (topic: string) => string | undefined,
+  ): CommittedTopic[] {
+    return [...this.#committed.ofGroup(groupId)].flatMap(([topic, stored]) => {
+      const topicId = idOf(topic) ?? ZERO_UUID
+      const partitions = [...stored.keys()].flatMap((partition) => {
+        const committed = this.committed(groupId, { topic, partition, topicId }, requireStable)
+        return committed === undefined ? [] : { partition, committed }
+      })
+      return partitions.length === 0 ? [] : { topic, partitions }
+    })
   }
 
   /** Returns tombstones for all offsets of a group. */

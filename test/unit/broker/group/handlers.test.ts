@@ -532,6 +532,8 @@ describe('OffsetFetch', () => {
       groups: [{ groupId: GROUP, topics: [{ topicId: newId, partitionIndexes: [0] }] }],
     })
     expect(response.groups[0]!.topics[0]!.partitions).toMatchObject([nothing])
+    const all = await offsetFetch(world, 10, { groups: [{ groupId: GROUP, topics: null }] })
+    expect(all.groups[0]!.topics).toEqual([])
   })
 
   it.each(versions(1, 9))(
