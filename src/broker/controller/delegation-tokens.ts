@@ -67,7 +67,7 @@ export function decideRenewToken(
   rules: TokenRules,
 ): Decision<number> {
   const token = changeableToken(image, change, rules)
-  const periodMs = change.periodMs < 0 ? rules.renewalMs : change.periodMs
+  const periodMs = change.periodMs <= 0 ? rules.renewalMs : change.periodMs
   return movedTo(token, Math.min(token.maxTimestamp, rules.nowMs + periodMs))
 }
 

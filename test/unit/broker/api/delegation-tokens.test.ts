@@ -54,6 +54,8 @@ test('only owners and renewers can see and change a token', async () => {
   expect(await seen(ann)).toEqual([token.tokenId])
   expect(await seen(bob)).toEqual([token.tokenId])
   expect(await seen(zoe)).toEqual([])
+  const byDefault = await bob.send('RenewDelegationToken', 2, { hmac, renewPeriodMs: 0 })
+  expect(byDefault.expiryTimestampMs).toBeGreaterThanOrEqual(token.expiryTimestampMs)
   const renewed = await bob.send('RenewDelegationToken', 2, { hmac, renewPeriodMs: 10 ** 9 })
   expect(renewed).toMatchObject({ errorCode: 0, expiryTimestampMs: token.maxTimestampMs })
   const end = { hmac, expiryTimePeriodMs: -1 }
