@@ -46,8 +46,8 @@ const largerThanSegment: BatchDefect = {
 }
 const LIMIT_HINT = ' (ottla.decompression.max.bytes, ottla.decompression.max.ratio)'
 
-// The sizes of batches, and then of their records, up to which a check takes a millisecond or two.
-// `FAST` is for LZ4 and snappy.
+// A check takes a millisecond or two up to these sizes: `LARGE` of the batch, `QUICKLY` of its
+// decompressed records. `FAST` is for LZ4 and snappy.
 const LARGE_FROM_BYTES = 32 * 1024
 const FAST_LARGE_FROM_BYTES = 512 * 1024
 const QUICKLY_CONVERTED_BYTES = 256 * 1024
@@ -77,10 +77,10 @@ export function admit(batch: Buffer, rules: AppendRules): Admission {
   }
 }
 
-/** Returns an earlier result of `admit` for an append at `nowMs`. */
+/** Returns an earlier result of `admit`, with `nowMs` as its LogAppendTime if it has one. */
 export function admitAgain(admitted: Admission, nowMs: number): Admission {
   if (!Buffer.isBuffer(admitted) || !isLogAppendTime(admitted, 0)) return admitted
-  // Otherwise, the times of a log could go backwards.
+  // The append time is stamped again, so that the times of a log do not go backwards.
   stampLogAppendTime(admitted, nowMs)
   stampCrc(admitted)
   return admitted
@@ -110,8 +110,8 @@ function hasFastCodec(batch: Buffer): boolean {
 }
 
 /**
- * As `admit`, but returns undefined, and leaves the batch as it is, if it is large or turns out to
- * decompress to much. `mayNeedCodec` must be true.
+ * Like `admit`, but returns undefined and leaves the batch unchanged if the batch or its
+ * decompressed records are large. `mayNeedCodec` must be true.
  */
 export function admitIfQuick(batch: Buffer, rules: AppendRules): Admission | undefined {
   if (isLarge(batch, rules)) return undefined
@@ -131,7 +131,7 @@ function headerDefectOf(batch: Buffer, config: TopicConfig): BatchDefect | undef
   return oversizeOf(batch, config) ?? damageOf(batch) ?? clientDefectOf(batch)
 }
 
-/** Throws any error that is not the fault of the batch. */
+/** Turns a codec's error into the defect of a batch. Rethrows any other error. */
 function defectOf(error: unknown): BatchDefect {
   if (!(error instanceof CodecError)) throw error
   const hint = error instanceof DecompressionLimitError ? LIMIT_HINT : ''
@@ -175,7 +175,10 @@ function admitRecords(batch: Buffer, rules: AppendRules): Buffer | BatchDefect {
   return admitted
 }
 
-/** `decompressed` has the records if the batch is compressed. Only the findings refer to it. */
+/**
+ * Checks the uncompressed records of a batch, which are in `decompressed` if it is compressed. Only
+ * the batch's `Findings` may keep a reference to that buffer.
+ */
 function admitPlain(
   batch: Buffer,
   decompressed: Buffer | undefined,
@@ -213,7 +216,7 @@ function withCodec(
   if (codecOf(batch, 0) === codec) return batch
   const plain = decompressed ?? batch.subarray(HEADER_BYTES)
   const stored = compressedAs(codec, plain, batch, levelOf(config['compression.type'], config))
-  // The new codec may compress less well than the producer's.
+  // The size is checked again, since the new codec may compress less well.
   return oversizeOf(stored, config) ?? stored
 }
 
@@ -254,7 +257,6 @@ function walkPlain(
   return walk
 }
 
-/** Returns the compression level that the topic configures for a codec. */
 export function levelOf(codec: string, config: TopicConfig): number {
   if (codec === 'gzip') return config['compression.gzip.level']
   if (codec === 'lz4') return config['compression.lz4.level']
@@ -280,14 +282,14 @@ function admitTimestamps(
   const latestAllowedMs = nowMs + config['message.timestamp.after.max.ms']
   if (earliestMs < earliestAllowedMs || latestMs > latestAllowedMs) {
     const batchIndexes = recordsOutside(batch, earliestAllowedMs, latestAllowedMs, rules)
-    // Otherwise, all that is too early has no timestamp.
+    // Records without a timestamp look too early, but are allowed.
     if (batchIndexes.length > 0 || latestMs > latestAllowedMs) {
       const message = `the timestamp lies outside of [${earliestAllowedMs}, ${latestAllowedMs}]`
       return { errorCode: ErrorCode.INVALID_TIMESTAMP, message, batchIndexes }
     }
   }
-  // The time index and retention rely on the largest timestamp in the header, which some producers
-  // set wrongly.
+  // The header's largest timestamp is corrected: the time index and retention rely on it, and some
+  // producers set it wrongly.
   if (latestMs !== maxTimestampOf(batch, 0) && Number.isSafeInteger(latestMs)) {
     stampMaxTimestamp(batch, latestMs)
     stampCrc(batch)

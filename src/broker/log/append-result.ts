@@ -4,10 +4,10 @@ import type { BatchDefect } from '../../records/validate.ts'
 /** The result of an append. All results have the same properties in the same order. */
 export interface AppendResult {
   readonly errorCode: ErrorCode
-  /** -1 if nothing was appended. */
+  /** The offset of the first appended record, or -1 if nothing was appended. */
   readonly baseOffset: number
   readonly lastOffset: number
-  /** -1 unless the topic uses LogAppendTime. */
+  /** The time of the append, or -1 unless the topic uses LogAppendTime. */
   readonly logAppendTimeMs: number
   /** True for a retry of an earlier batch; the offsets are those of the first attempt. */
   readonly duplicate: boolean

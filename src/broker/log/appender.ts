@@ -14,15 +14,14 @@ export const ADOPTED_FROM_BYTES = MAX_BLOCK_BYTES
 
 export interface WrittenBatches {
   readonly segment: Segment
-  /** Valid only during the call. */
+  /** The written bytes, which are valid only during the call of `AppenderHost.written`. */
   readonly chunks: readonly Buffer[]
   readonly sizeBytes: number
   readonly endOffset: number
 }
 
-/** What the appender needs from its log. */
 export interface AppenderHost {
-  /** Resolves once the folder may get a segment; undefined if it already may. */
+  /** Resolves once the folder has its topic id, and may get a segment; undefined if it has. */
   prepareFolder(): Promise<void> | undefined
   /** Returns the file of a segment, open for writing. Creates it if necessary. */
   fileOf(segment: Segment): DiskFile
@@ -34,7 +33,6 @@ export interface AppenderHost {
   writeFailed(error: DiskError): void
 }
 
-/** Consecutive batches of one segment that are written together. */
 class WriteGroup {
   readonly segment: Segment
   readonly position: number
@@ -160,7 +158,7 @@ export class Appender {
     this.#tellIdle()
   }
 
-  /** The batches take their turn again, since all logs may have their first one at once. */
+  /** Waits for the folder, then queues the write again: all logs may have a first batch at once. */
   async #drainAfter(preparing: Promise<void>): Promise<void> {
     this.#preparing = true
     try {
@@ -175,7 +173,7 @@ export class Appender {
     }
   }
 
-  /** Returns true if the group was written synchronously. */
+  /** Writes a group of batches. Returns true if that was done synchronously. */
   #write(group: WriteGroup): boolean {
     const { pace } = this.#context
     const { segment, chunks } = group
@@ -215,7 +213,7 @@ export class Appender {
         this.#finished(group)
         this.#host.writesDone()
         this.drain()
-        // After `stop`, drain() does not do this.
+        // After `stop`, `drain` does not wake the callers of `settled`.
         this.#tellIdle()
       },
       (error: unknown) => {
@@ -269,7 +267,7 @@ export class Appender {
     return groups.flatMap(({ chunks }) => chunks)
   }
 
-  /** Continues after `writeFailed`. */
+  /** Resumes writing after a write has failed. */
   retry(): void {
     this.#stalled = false
     this.drain()
@@ -286,7 +284,6 @@ export class Appender {
     for (const resolve of this.#idleWaiters.splice(0)) resolve()
   }
 
-  /** Drops pending batches and stops writing. */
   stop(): void {
     this.#stopped = true
     this.drop()

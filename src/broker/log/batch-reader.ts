@@ -29,7 +29,7 @@ import { SendVerifier } from './send-verifier.ts'
 export interface LogSlice {
   readonly chunks: readonly Buffer[]
   readonly sizeBytes: number
-  /** Offset at which to continue. */
+  /** The offset at which the next read continues. */
   readonly nextOffset: number
 }
 
@@ -46,17 +46,17 @@ export interface LocatedSlice extends SendableSlice {
   readonly verifiedBytes: number
 }
 
-/** Enough to find the wanted batch after an index entry: entries are about 4 KiB apart. */
+/** A read of this size finds the wanted batch after an index entry, as those are 4 KiB apart. */
 const PROBE_BYTES = 8 * 1024
 const SCRATCH_BYTES = 64 * 1024
 /** Amount of recently written data that is assumed to be in the page cache. */
 const HOT_BYTES = 64 * 1024 * 1024
 
-/** Fewer bytes cost less if they are read. */
+/** Batches are sent from the file from this size on. Fewer bytes are cheaper to read. */
 const LOCATED_FROM_BYTES = 128 * 1024
 /**
- * The same for responses that already have much in memory, which a slow client would make the
- * broker keep.
+ * The size from which batches are sent from the file if the response already has much in memory,
+ * which a slow client would make the broker keep.
  */
 const LOCATED_FROM_BYTES_OF_MANY = 16 * 1024
 
@@ -74,8 +74,8 @@ interface Hint {
 interface Source extends Walked {
   readonly limit: number
   /**
-   * The hints at the start of the read. A truncation replaces them, so that late results do not
-   * count.
+   * The position hints when the read began. A truncation replaces the reader's array, so a read
+   * that ends later leaves no stale hint.
    */
   readonly hints: (Hint | undefined)[]
 }
@@ -99,7 +99,6 @@ export class BatchReader {
     this.#verifier = new SendVerifier(context)
   }
 
-  /** Notes that the batch with base offset `offset` is at `position`. */
   hint(segment: Segment, offset: number, position: number, slot: 0 | 1, hints = this.#hints): void {
     const hint = hints[slot]
     if (hint === undefined) hints[slot] = { segment, offset, position }
@@ -117,7 +116,7 @@ export class BatchReader {
     this.#verifier.forget()
   }
 
-  /** Returns undefined if all batches of the segment end below the requested offset. */
+  /** Reads the requested batches. Returns undefined if all in the segment end below the offset. */
   read(
     segment: Segment,
     request: ReadRequest,
@@ -127,8 +126,8 @@ export class BatchReader {
     const ceiling = Math.min(end, segment.ceilingPosition(request.upperOffset))
     const slice = this.#readUpTo(segment, request, endOffset, ceiling)
     if (ceiling === end) return slice
-    // The ceiling only limits how much is read. If its index entry is damaged, it may be before the
-    // wanted batch.
+    // A read that finds nothing is repeated without the upper position from the index, since a
+    // damaged entry may put that before the wanted batch.
     const orAgain = (found: LogSlice | undefined) =>
       found === undefined || found.sizeBytes === 0
         ? this.#readUpTo(segment, request, endOffset, end)
@@ -162,7 +161,7 @@ export class BatchReader {
     const first = walk(source, window.subarray(0, filled), from, fromOffset)
     const position = first.start
     const isFound = first.end > position || first.neededBytes > 0
-    // Clients take a response without records for the end of the log (see `LogReader`).
+    // Empty batches are left to a read: clients take a response without records for the log's end.
     if (!isFound || recordCountOf(window, position - from) === 0) return undefined
     const target = Math.min(limit, position + maxBytes)
     const last = Math.max(position, segment.offsetIndex?.floorOf(target - 1) ?? 0)
@@ -172,12 +171,12 @@ export class BatchReader {
     }
     const rest = batchesIn(window.subarray(0, filled), target - last, upperOffset)
     const end = last + rest.sizeBytes
-    // If index entries are far apart, more batches may start after the window.
+    // The window may not show all batches if index entries are far apart. They are read then.
     if (end < target && rest.sizeBytes + HEADER_BYTES > filled) return undefined
     const length = end - position
     if (length === 0) return undefined
     const isRecent = this.recent.has(offset, this.#context.env.clock.monotonicMs())
-    // A response with many partitions must not double its work in one turn.
+    // Nothing is verified ahead for a response with many partitions: it would double the work.
     const aheadLimit = isOneOfMany ? end : limit
     const isIntact =
       isRecent || this.#verifier.areIntact(source, first, end, rest.nextOffset, aheadLimit)
@@ -188,7 +187,7 @@ export class BatchReader {
       if (hints !== this.#hints) {
         throw new DiskError('ESTALE', file.path, 'reading a truncated or closed log')
       }
-      // It may have been closed, because the rest of the response needed other files.
+      // The file may have been closed, because the rest of the response needed other files.
       return this.#context.openFiles.use(segment)
     }
     return {
@@ -227,7 +226,7 @@ export class BatchReader {
     return undefined
   }
 
-  /** `startOffset` is `fromOffset` of `walk`. */
+  /** Reads synchronously from position `start`. `startOffset` is the `fromOffset` of `walk`. */
   #readNow(source: Source, start: number, startOffset: number | undefined): LogSlice | undefined {
     const { file, limit, request } = source
     const windowBytes = request.maxBytes > SCRATCH_BYTES - PROBE_BYTES ? PROBE_BYTES : SCRATCH_BYTES
@@ -302,7 +301,7 @@ export class BatchReader {
   }
 }
 
-/** Returns `FilePart.reload` for the batches between two positions. */
+/** Returns a function that verifies the batches in [start, end) again, for a later send. */
 function reloaderOf(segment: Segment, start: number, end: number): FilePart['reload'] {
   let batchStart = start
   return async (file, position, length) => {
@@ -333,7 +332,7 @@ function wantedBytes(found: Found, { segment, limit, request }: Source): number 
   const available = limit - found.start
   if (found.neededBytes > available) {
     if (limit < segment.writtenBytes) return 0
-    // No batch extends beyond the end of its segment, so its length is damaged.
+    // A batch that extends beyond the end of its segment has a damaged length.
     throw new BatchDamage(segment, found.start)
   }
   if (found.neededBytes > request.maxBytes) return request.oversizeFirst ? found.neededBytes : 0
@@ -341,12 +340,12 @@ function wantedBytes(found: Found, { segment, limit, request }: Source): number 
   return Math.max(found.end - found.start, Math.min(available, request.maxBytes))
 }
 
-/** Reports that nothing was found up to `found.start` and that the search should end. */
+/** Reports whether a search that has found no batch so far should end. */
 function isOver(found: Found, position: number, limit: number): boolean {
   return found.start >= limit || found.start === position || !found.moreToCome
 }
 
-/** Returns undefined if the segment has been read to its end. */
+/** Returns an empty slice for a search that found no batch, or undefined at the segment's end. */
 function nothing(found: Found, { segment, limit, request }: Source): LogSlice | undefined {
   if (limit < segment.writtenBytes || !found.moreToCome) return emptySlice(request)
   // The rest is too short for a batch: the end of the file is missing.

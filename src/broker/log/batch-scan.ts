@@ -17,7 +17,7 @@ import {
  */
 export type VisitBatch = (bytes: Buffer, at: number, position: number) => boolean
 
-/** Most searches end within the first window, and new memory costs more than reading. */
+/** A scan's first read is small: most scans end in it, and allocating costs more than reading. */
 const FIRST_WINDOW_BYTES = 64 * 1024
 const WINDOW_BYTES = 256 * 1024
 
@@ -35,8 +35,8 @@ export function isPlausibleHeader(bytes: Buffer, at: number): boolean {
 }
 
 /**
- * A batch with too high an offset looks like one after a gap, until the next one is seen. It is at
- * index `at` of `bytes`, and at `position` of the file.
+ * Reports whether the offsets of the batch at index `at` of `bytes` and at `position` of the file
+ * overlap those of the next. Only this tells a damaged, too high offset from a gap.
  */
 export function overlapsNext(file: DiskFile, bytes: Buffer, at: number, position: number): boolean {
   const next = nextHeader(file, bytes, at, position)
@@ -98,8 +98,8 @@ export async function scanBatches(
 }
 
 /**
- * Reads few bytes synchronously: that is faster than a thread, which matters with thousands of
- * partitions.
+ * Returns a reader of the file that is synchronous if `sizeBytes` is small. That is faster than a
+ * thread, which matters with thousands of partitions.
  */
 export function quickest(file: DiskFile, sizeBytes: number): Pick<DiskFile, 'read'> {
   if (sizeBytes > FIRST_WINDOW_BYTES) return file

@@ -16,14 +16,14 @@ import type { Segment } from './segment.ts'
 // Verifies the bytes that were read from a segment, and finds the batches that a reader wants.
 
 export interface ReadRequest {
-  /** Batches that end below it are skipped. */
+  /** Batches that end below this offset are skipped. */
   readonly offset: number
-  /** Batches that end at or above it are left out. */
+  /** Batches that end at or above this offset are left out. */
   readonly upperOffset: number
   /** Offset up to which the log is written. */
   readonly endOffset: number
   readonly epochs: Pick<LeaderEpochs, 'epochAt'>
-  /** `Log.cutCount` when the read began. */
+  /** The number of truncations of the log when the read began. */
   readonly cutCount: number
   readonly maxBytes: number
   /** Whether to return the first batch even if it is larger than `maxBytes`. */
@@ -60,9 +60,9 @@ export interface Found {
   fromOffset: number
   end: number
   nextOffset: number
-  /** 0, or the window size needed for the first wanted batch. */
+  /** The bytes to read for the first wanted batch if it was not taken whole, else 0. */
   neededBytes: number
-  /** True if the search ended only because the window did. */
+  /** True if the search ended only because it reached the end of the bytes that were read. */
   moreToCome: boolean
   /** True if a leader epoch was corrected, so that the bytes differ from those in the file. */
   isCorrected: boolean

@@ -9,7 +9,7 @@ import { crc32c } from '../../records/crc32c.ts'
  *     <log dir>/replication-offset-checkpoint        <topic> <partition> <offset>
  *     <log dir>/cleaner-offset-checkpoint            <topic> <partition> <offset>
  *     <partition>/leader-epoch-checkpoint            <epoch> <start offset>
- *     <partition>/damaged-offsets-checkpoint         <from> <to>                       (not in Kafka)
+ *     <partition>/damaged-offsets-checkpoint         <from> <to>  (not in Kafka)
  *
  * A file that cannot be parsed is treated as missing.
  */
@@ -41,11 +41,11 @@ export function checksumOf(content: Buffer | string): number {
   return crc32c(bytes, 0, bytes.length) >>> 0
 }
 
-/** No topic has this name. Kafka takes the entry for that of a partition which it does not have. */
+/** The topic name of the checksum entry. No topic can have it, so Kafka ignores the entry. */
 const CHECKSUM = '#checksum'
 
 function checksumLine(entries: readonly string[], generation: number): string {
-  // In the place of a partition, which has 31 bits.
+  // The checksum stands in the place of a partition number, so it is cut to 31 bits.
   return `${CHECKSUM} ${checksumOf(`${entries.join('\n')}\n${generation}`) >>> 1} ${generation}`
 }
 
@@ -54,7 +54,10 @@ export function formatChecked(entries: readonly string[], generation: number): B
   return formatCheckpoint([...entries, checksumLine(entries, generation)])
 }
 
-/** Returns undefined if the file is missing or damaged. Without a checksum, its generation is 0. */
+/**
+ * Parses a file of `formatChecked`. Returns undefined if it is missing or damaged. A file without a
+ * checksum has generation 0.
+ */
 export function parseChecked(content: Buffer | undefined) {
   const entries = entriesOf(content)
   if (!entries?.at(-1)?.startsWith(CHECKSUM)) return entries && { entries, generation: 0 }
@@ -87,7 +90,6 @@ export function offsetsIn(entries: readonly string[]): OffsetsByFolder | undefin
   return offsets
 }
 
-/** Parses lines of two numbers. */
 export function parsePairs(content: Buffer | undefined): [number, number][] | undefined {
   const entries = parseCheckpoint(content, 2)
   if (entries === undefined) return undefined

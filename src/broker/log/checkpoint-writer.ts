@@ -11,7 +11,6 @@ export class CheckpointWriter {
   hasUnlisted = false
   /** Folders without a log that the checkpoints on disk may still list. */
   readonly gone = new Set<string>()
-  /** Runs writes of checkpoints one at a time. */
   readonly #turns = new SerialQueue()
   /** The write of all checkpoints that has yet to begin. */
   #nextWrite: Promise<void> | undefined

@@ -16,7 +16,7 @@ export const HIGH_WATERMARKS = 'replication-offset-checkpoint'
 export const CLEANED = 'cleaner-offset-checkpoint'
 /** Kafka's files with an offset for each partition. */
 export const CHECKPOINTS = [RECOVERY_POINTS, LOG_STARTS, HIGH_WATERMARKS, CLEANED] as const
-/** Has a `Row` for each partition, in JSON. Kafka ignores it. */
+/** The file with one `Row` in JSON for each partition. Kafka ignores it. */
 export const SUMMARIES = 'log-summary-checkpoint'
 
 interface Row {
@@ -36,22 +36,22 @@ export class Checkpoints {
   readonly logStarts: OffsetsByFolder
   readonly highWatermarks: OffsetsByFolder
   readonly cleaned: OffsetsByFolder
-  /** As they were read, by folder. */
+  /** The summaries that were read at the start, by folder name. */
   readonly summaries = new Map<string, LogSummary>()
   /** False if Kafka or an earlier release has used the directory last. */
   readonly hasSummaries: boolean
   /** False if the summaries are older than the recovery points, and may be of earlier topics. */
   readonly areSummariesCurrent: boolean
-  /** False if Kafka's file is missing or damaged. It is missing after no clean stop. */
+  /** False if Kafka's recovery point file is missing or damaged. A clean stop always leaves one. */
   readonly hasRecoveryPoints: boolean
   /** Names of the files that exist and cannot be used. */
   readonly damagedFiles: string[] = []
   readonly #disk: Disk
   readonly #directory: string
   #generation = 0
-  /** A folder for each topic id. */
+  /** The name of one folder of each topic, by topic id. */
   #folders: ReadonlyMap<string | undefined, string> | undefined
-  /** The entries of the files, as far as they are known to survive a power failure. */
+  /** The entries of each file that are known to survive a power failure, by file name. */
   readonly #stored = new Map<string, string>()
 
   constructor(disk: Disk, directory: string) {
@@ -62,7 +62,7 @@ export class Checkpoints {
     this.highWatermarks = this.#readOffsets(HIGH_WATERMARKS)?.offsets ?? new Map()
     this.cleaned = this.#readOffsets(CLEANED)?.offsets ?? new Map()
     const own = this.#read(SUMMARIES)
-    // Without a checksum, Kafka or an earlier release has written them since.
+    // If Kafka's files lack a checksum, Kafka or an earlier release wrote them after the summaries.
     const isOutdated = [recoveryPoints, logStarts].some((file) => file && !file.generation)
     const generation = isOutdated ? 0 : (own?.generation ?? 0)
     const rows = generation === 0 ? [] : (own?.entries.map((line): Row => JSON.parse(line)) ?? [])
@@ -123,8 +123,8 @@ export class Checkpoints {
   }
 
   /**
-   * Stores starts, recovery points and summaries. Those of a log are read at the same moment: its
-   * start from before a restart must not be stored with the recovery point from after it.
+   * Stores log starts, recovery points and summaries. All three of a log are read at one moment, so
+   * that a start from before `Log.restartAt` is never stored with a recovery point from after it.
    */
   async storeBounds(
     folders: Iterable<string>,
@@ -161,7 +161,7 @@ export class Checkpoints {
     await this.#store(name, lines)
   }
 
-  /** Skips a file that has these entries: most starts change none, and a write takes two syncs. */
+  /** Writes a file unless it has these entries: most starts change none, and syncs are slow. */
   async #store(name: string, entries: readonly string[]): Promise<void> {
     const text = entries.join('\n')
     if (this.#stored.get(name) === text) return

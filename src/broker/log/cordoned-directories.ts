@@ -8,7 +8,7 @@ export function cordonedProblem(
   config: BrokerConfig,
   directories: readonly string[],
 ): string | undefined {
-  // The directories are absolute, which the configured ones need not be.
+  // Both spellings count: `directories` are absolute, which the configured ones need not be.
   const known = ['*', ...directories, ...config.get('log.dirs')]
   const unknown = config.get('cordoned.log.dirs').filter((each) => !known.includes(each))
   if (unknown.length === 0) return undefined

@@ -2,7 +2,7 @@ import { checksumOf, formatCheckpoint, parsePairs } from './checkpoint-files.ts'
 
 export const DAMAGED_OFFSETS = 'damaged-offsets-checkpoint'
 
-/** `to` is exclusive. */
+/** The offsets from `from` up to, but not including, `to`. */
 export interface OffsetRange {
   readonly from: number
   readonly to: number
@@ -22,11 +22,11 @@ export class DamagedOffsets {
     const pairs = parsePairs(content) ?? []
     const hasChecksum = pairs.at(-1)?.[1] === 0
     for (const [from, to] of pairs) if (from < to) damaged.#ranges.push({ from, to })
-    // If it is wrong, the start finds the damage again.
+    // A file with a wrong checksum is ignored, since recovery finds the damage again.
     return !hasChecksum || content?.equals(damaged.format()) ? damaged : new DamagedOffsets()
   }
 
-  /** The last entry has a checksum. Taken for a range, it has no offsets. */
+  /** Returns the file's content. Its last entry is a checksum, which reads as an empty range. */
   format(): Buffer {
     const lines = this.#ranges.map(({ from, to }) => `${from} ${to}`)
     return formatCheckpoint(this.isEmpty ? [] : [...lines, `${checksumOf(lines.join())} 0`])
@@ -46,7 +46,6 @@ export class DamagedOffsets {
     this.changed = true
   }
 
-  /** Reports whether any of the offsets [from, to) is damaged. */
   overlaps(from: number, to: number): boolean {
     return this.nextFrom(from) < to
   }

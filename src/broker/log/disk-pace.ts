@@ -1,17 +1,12 @@
 import type { Clock, Disk } from '../../env/env.ts'
 
-/**
- * The page cache is always faster: either the device was accessed, or the process was preempted.
- */
+/** A call that takes longer than this has reached the device, or the process was preempted. */
 const SLOW_WRITE_MS = 20
 const SLOW_READ_MS = 5
-/**
- * This many slow calls within so short a time mean a slow device. On shared processors, pauses are
- * rarer.
- */
+/** This many slow calls within `SLOW_CALLS_WITHIN_MS` mean a slow device, not preemption. */
 const SLOW_CALLS = 3
 const SLOW_CALLS_WITHIN_MS = 5_000
-/** A single call that takes this long is enough. */
+/** A single call that takes this long shows that the device is slow. */
 const VERY_SLOW_MS = 500
 const FIRST_BACK_OFF_MS = 1_000
 const MAX_BACK_OFF_MS = 32_000

@@ -11,7 +11,7 @@ export const SEGMENT_SUFFIXES: readonly SegmentSuffix[] = [
 
 export const LEADER_EPOCH_CHECKPOINT = 'leader-epoch-checkpoint'
 
-/** Files that are no longer in use and will be removed. */
+/** The suffix of files that are no longer in use and will be removed. */
 export const DELETED_SUFFIX = '.deleted'
 /** Unfinished output of the cleaner, removed after a crash. */
 export const CLEANED_SUFFIX = '.cleaned'
@@ -21,7 +21,7 @@ export const CLEANED_SUFFIX = '.cleaned'
  */
 export const SWAP_SUFFIX = '.swap'
 
-/** `.1.deleted`, `.2.deleted` and so on */
+/** The suffix of a deleted segment's files: `.1.deleted`, `.2.deleted` and so on. */
 export type DeletedStage = `.${number}${typeof DELETED_SUFFIX}`
 export type SegmentStage = '' | DeletedStage | typeof CLEANED_SUFFIX | typeof SWAP_SUFFIX
 
@@ -57,7 +57,7 @@ export function folderName(topic: string, partition: number): string {
   return `${topic}-${partition}`
 }
 
-/** Undefined for other folders, including those of deleted or stray partitions. */
+/** Parses a folder's name. Returns undefined unless it is `<topic>-<partition>`. */
 export function partitionOfFolder(name: string): PartitionName | undefined {
   const match = /^([a-zA-Z0-9._-]+)-(0|[1-9]\d{0,9})$/.exec(name)
   if (match === null) return undefined

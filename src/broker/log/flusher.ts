@@ -4,7 +4,6 @@ import type { LogContext } from './log-context.ts'
 import type { LogFiles } from './log-files.ts'
 import type { Segment } from './segment.ts'
 
-/** What the flusher needs from its log. */
 export interface FlusherHost {
   /** Returns the offset below which everything is written, in sealed segments or in all. */
   writtenUpTo(what: 'sealed' | 'all'): number
@@ -37,8 +36,8 @@ export class Flusher {
   #target = 0
   #stopped = false
   /**
-   * Ends with the latest round. Rejects only because of a bug, which ends the process unless
-   * somebody is waiting.
+   * Settles when the last round of syncs ends. It rejects only because of a bug, which ends the
+   * process unless somebody is waiting.
    */
   #rounds: Promise<void> = Promise.resolve()
 
@@ -110,8 +109,8 @@ export class Flusher {
       const sync = async () => {
         if (!segment.removed) await this.#sync(segment)
       }
-      // Nothing waits for the sync of sealed segments. Logs that fill at the same rate also roll at
-      // the same time, and their syncs would occupy all threads for file I/O and stall every log.
+      // Sealed segments of all logs are synced one at a time, as nothing waits for them. Logs often
+      // roll together, and their syncs would occupy all threads for file I/O and stall every log.
       await (all ? sync() : this.#context.sealedSyncs.run(sync))
     }
     if (this.#directoriesChanged) {
@@ -128,7 +127,7 @@ export class Flusher {
     // Retention does not wait for syncs and may have removed the file.
     if (segment.removed) return
     await this.#context.openFiles.sync(segment)
-    // Sync it again when the rest has been written, or the indexes can be.
+    // A sealed segment is synced again if some of its batches or indexes are not yet written.
     if (segment.sealed && !(isWhole && isPersisted)) this.wrote(segment)
     if (!isPersisted) this.#target = Math.min(this.#target, segment.baseOffset)
   }

@@ -35,8 +35,8 @@ export async function readFolder(options: RecoveryOptions): Promise<FolderConten
   const entries = isNew ? [] : await finishSwaps(disk, directory)
   const names = entries.map(({ name }) => name)
   const present = new Set(names)
-  // A new partition has neither file, and opening a missing file costs more than reading an
-  // existing one.
+  // Only listed files are read: a new partition has none, and opening a missing file costs more
+  // than reading an existing one.
   const read = (name: string) =>
     present.has(name) ? disk.readWhole(`${directory}/${name}`) : undefined
   const damaged = DamagedOffsets.parse(read(DAMAGED_OFFSETS))

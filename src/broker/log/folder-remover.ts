@@ -1,18 +1,14 @@
-/**
- * Folders removed at the same time. If thousands were, all other work on the disk would wait for
- * them.
- */
+/** The most folders removed at a time. Thousands would delay all other work on the disk. */
 const MAX_REMOVERS = 2
 
 /** Removes the folders of deleted logs in the background. */
 export class FolderRemover {
   readonly #removeFolder: (name: string) => Promise<void>
-  /** Folders of deleted logs that can be removed now. */
   readonly #removable = new Set<string>()
   #removers = 0
   #isClosed = false
 
-  /** `removeFolder` deals with its own errors. */
+  /** `removeFolder` must handle its own errors. */
   constructor(removeFolder: (name: string) => Promise<void>) {
     this.#removeFolder = removeFolder
   }

@@ -29,7 +29,7 @@ export class FoundDamage {
     this.#logger.error(fields, 'stored batches are damaged and cannot be served')
   }
 
-  /** Must be called when a segment was found intact or was truncated. Returns true if it was known. */
+  /** Forgets a segment's damage once it is intact or truncated. Returns true if it had any. */
   delete(segment: Segment): boolean {
     return this.#offsets.delete(segment)
   }
@@ -38,7 +38,7 @@ export class FoundDamage {
     return this.#offsets.has(segment)
   }
 
-  /** Returns this damage and that which recovery has found, within the log; see `Log.damage`. */
+  /** Returns the log's damaged offsets, including `damaged`, which recovery has found. */
   with(damaged: DamagedOffsets): readonly OffsetRange[] {
     if (damaged.isEmpty && this.#offsets.size === 0) return NO_DAMAGE
     const { localLogStartOffset, logEndOffset } = this.#log

@@ -5,8 +5,8 @@ export const NO_ENTRIES = Buffer.alloc(0)
 /**
  * A sparse index of a segment, in memory in the same format as on disk:
  *
- *     .index      entries of 8 bytes: int32 last offset of a batch - base offset, int32 position of that batch
- *     .timeindex  entries of 12 bytes: int64 largest timestamp so far, int32 last offset of its batch - base offset
+ *     .index      int32 last offset of a batch - base offset, int32 position of that batch
+ *     .timeindex  int64 largest timestamp so far, int32 last offset of its batch - base offset
  *
  * The values increase from entry to entry. An index that is missing or out of order is rebuilt from
  * the batches.
@@ -18,10 +18,7 @@ export abstract class IndexTable {
   #count: number
   /** Number of entries that are in the file. */
   #flushedCount: number
-  /**
-   * Number of entries that have stayed since `unflushed`. After a truncation, the others may have
-   * been replaced.
-   */
+  /** The number of entries that no truncation has removed since the last call of `unflushed`. */
   #keptCount: number
 
   constructor(baseOffset: number, entryBytes: number, bytes: Buffer) {
@@ -71,7 +68,6 @@ export abstract class IndexTable {
 
   abstract offsetAt(entry: number): number
 
-  /** Returns the number of entries with an offset below `offset`. */
   countBelow(offset: number): number {
     let low = 0
     let high = this.#count
@@ -110,7 +106,7 @@ export class OffsetIndex extends IndexTable {
     super(baseOffset, OFFSET_ENTRY_BYTES, bytes)
   }
 
-  /** Returns undefined if the content is invalid for a segment with this base offset and size. */
+  /** Parses an index file. Returns undefined if it does not fit this base offset and log size. */
   static load(
     content: Buffer | undefined,
     baseOffset: number,
@@ -164,7 +160,6 @@ export class OffsetIndex extends IndexTable {
     return this.bytes.readInt32BE(entry * OFFSET_ENTRY_BYTES + 4)
   }
 
-  /** Returns the positions of all entries. */
   positions(): number[] {
     return Array.from({ length: this.count }, (_, entry) => this.positionAt(entry))
   }
@@ -177,7 +172,7 @@ export class TimeIndex extends IndexTable {
     super(baseOffset, TIME_ENTRY_BYTES, bytes)
   }
 
-  /** Returns undefined if the content is invalid for a segment with this base offset. */
+  /** Parses a time index file. Returns undefined if it is missing or invalid. */
   static load(content: Buffer | undefined, baseOffset: number): TimeIndex | undefined {
     if (content === undefined || content.length % TIME_ENTRY_BYTES !== 0) return undefined
     let timestampMs = -1
@@ -218,7 +213,7 @@ export class TimeIndex extends IndexTable {
     return int64At(this.bytes, entry * TIME_ENTRY_BYTES)
   }
 
-  /** -1 if there are no entries. */
+  /** The timestamp of the last entry, or -1 if there are no entries. */
   get lastTimestampMs(): number {
     return this.count === 0 ? -1 : this.timestampAt(this.count - 1)
   }
@@ -227,7 +222,6 @@ export class TimeIndex extends IndexTable {
     return this.count === 0 ? -1 : this.offsetAt(this.count - 1)
   }
 
-  /** Returns the number of entries with a timestamp below `timestampMs`. */
   countEarlier(timestampMs: number): number {
     let low = 0
     let high = this.count

@@ -4,7 +4,7 @@ import { formatProperties, parseProperties } from './checkpoint-files.ts'
 import type { LogEnv } from './log-context.ts'
 import { storeIfRoom } from './store-later.ts'
 
-/** File in the first log directory. Kafka ignores it. */
+/** The file, in the first log directory, that lists all log directories. Kafka ignores it. */
 const KNOWN_DIRECTORIES = 'known-directories.properties'
 
 export interface KnownDirectory {

@@ -2,7 +2,6 @@ import { formatCheckpoint, parsePairs } from './checkpoint-files.ts'
 
 export interface EpochStart {
   readonly epoch: number
-  /** Offset of the first record of the epoch. */
   readonly startOffset: number
 }
 
@@ -41,7 +40,7 @@ export class LeaderEpochs {
   /** Returns the epoch of the record at `offset`, or -1 if it is before the first known epoch. */
   epochAt(offset: number): number {
     const entries = this.#entries
-    // Each batch that is read asks for its epoch, and a log may have thousands.
+    // The search is binary: it runs for each batch read, and a log may have thousands of epochs.
     let low = 0
     let high = entries.length
     while (low < high) {
@@ -93,7 +92,7 @@ export class LeaderEpochs {
     this.changed = true
   }
 
-  /** Puts those of `earlier` that start below `offset` in front of the epochs from there on. */
+  /** Replaces the epochs below `offset` with the entries of `earlier` that start below it. */
   prepend(earlier: readonly EpochStart[], offset: number): void {
     this.truncateFromStart(offset)
     const all = [...earlier.filter(({ startOffset }) => startOffset < offset), ...this.#entries]
@@ -111,7 +110,7 @@ export class LeaderEpochs {
     )
   }
 
-  /** Returns undefined if the content is missing, damaged or out of order. */
+  /** Parses the checkpoint. Returns undefined if it is missing, damaged or out of order. */
   static parse(content: Buffer | undefined): LeaderEpochs | undefined {
     const pairs = parsePairs(content)
     if (pairs === undefined) return undefined

@@ -92,7 +92,7 @@ export class LogAppends {
       const errorCode = producers.check(admitted, true)
       if (errorCode !== ErrorCode.NONE) return refused(errorCode)
     }
-    // After the check for duplicates, or the retry of a success would conflict with itself.
+    // Conditions are checked after duplicates, or a retry would conflict with its first attempt.
     const refusal = this.#keys.index?.batches.check(admitted)
     if (refusal !== undefined) return refusal
     stampOffset(admitted, writer.endOffset, leaderEpoch)
@@ -100,8 +100,8 @@ export class LogAppends {
   }
 
   /**
-   * After a request of which a part was refused, kafkajs uses the sequences of the stored part
-   * again. On a topic with a key index, where refusals are usual, that must not pass for a retry.
+   * Reports whether a batch that looks like a retry has new records. kafkajs reuses sequences after
+   * a request was partly refused, which is usual on a topic with a key index.
    */
   #reusesSequence(batch: Buffer, baseOffset: number): boolean {
     const { index } = this.#keys
@@ -128,8 +128,8 @@ export class LogAppends {
   }
 
   /**
-   * Keeps offsets and epoch of the leader. The caller has fenced the epoch; the order of the
-   * batches is checked here.
+   * Appends a batch with the leader's offsets and epoch. The caller has fenced the epoch; the order
+   * of the batches is checked here.
    */
   fromLeader(batch: Buffer): AppendResult {
     const { writer, context } = this.#parts
@@ -171,7 +171,7 @@ export class LogAppends {
       const count = this.#gapCount
       try {
         await this.#log.checkpoints.makeRecoveryPointDurable(this.#log.logEndOffset)
-        // After a truncation, the same gap may have come again.
+        // Another gap was opened meanwhile, maybe at the same offset after a truncation.
         if (count !== this.#gapCount) continue
         this.firstOpenGap = Number.POSITIVE_INFINITY
         this.#log.owner.onProgress()

@@ -56,8 +56,8 @@ export class LogCheckpoints {
     try {
       const { active } = segments
       if (active !== undefined) await files.flushIndexes(active, true)
-      // A log without records needs no leader epochs, and thousands of logs may have been created
-      // at once.
+      // A log without records skips these files: it needs no leader epochs, and thousands of logs
+      // may have been created at once.
       if (active !== undefined || !damaged.isEmpty) await files.storeRest()
       if (this.#log.isAbandoned) return undefined
       return Math.min(recoveryPoint, this.#log.recoveryPoint, this.#truncator.cutOffset)
@@ -96,7 +96,7 @@ export class LogCheckpoints {
     await this.#parts.writer.attempt(() => this.#parts.home.persistRecoveryPoint(this.#log, offset))
   }
 
-  /** Stores all that lets the next start skip recovery. */
+  /** Flushes the log and stores its indexes and snapshot, so that the next start skips recovery. */
   async completeFiles(): Promise<void> {
     const { segments, files, producers, home } = this.#parts
     await this.#parts.writer.flush()

@@ -9,20 +9,19 @@ import { swapSegments } from './segment-swap.ts'
 /** The result of a compaction. */
 export interface Replacement {
   readonly old: readonly Segment[]
-  /** Made from the old segments. */
+  /** The segment that compaction has made from the old ones. */
   readonly cleaned: Segment
-  /** `Log.cutCount` when the compaction began. */
+  /** The number of truncations of the log when the compaction began. */
   readonly cutCount: number
-  /** Reports that the log is about to be closed. */
+  /** Reports whether the log is about to be closed. */
   readonly isStopping: () => boolean
 }
 
-/** What the cleaner asks of a log. */
 export class LogCompaction {
   readonly #log: LogState
   readonly #parts: LogParts
   #cleanedOffset = -1
-  /** `Log.cutCount` when `#cleanedOffset` was noted. */
+  /** The number of truncations of the log when `#cleanedOffset` was noted. */
   #cleanedCutCount = 0
 
   constructor(log: LogState, parts: LogParts) {
@@ -57,7 +56,7 @@ export class LogCompaction {
     const { active } = segments
     if (active === undefined || active.sizeBytes === 0 || active.oldestMs >= ms) return
     files.areOutdated = true
-    // A follower may be about to truncate its log.
+    // The seal takes turns with truncations, since a follower may be about to truncate its log.
     await reader.translated(changes.run(() => writer.seal()))
   }
 
@@ -66,7 +65,6 @@ export class LogCompaction {
     return this.#parts.reader.learnTimes()
   }
 
-  /** The last batch of each producer, by producer id. */
   lastBatches(): Map<number, LastBatch> {
     return this.#parts.producers.lastBatches()
   }
@@ -111,7 +109,7 @@ export class LogCompaction {
       try {
         await swapSegments(swap, old, cleaned)
       } catch (error) {
-        // Only recovery can complete half a swap.
+        // The log goes offline, since only recovery can complete half a swap.
         if (error instanceof DiskError && !isRetriable(error)) writer.fail(error)
         throw error
       }

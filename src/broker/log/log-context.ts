@@ -20,7 +20,7 @@ export interface LogContext {
   readonly blocks: BlockPool
   readonly pace: DiskPace
   readonly writes: TickQueue
-  /** Syncs of sealed segments, one after another, whichever log they belong to. */
+  /** The queue that syncs the sealed segments of all logs one at a time. */
   readonly sealedSyncs: SerialQueue
   /** Bytes accepted by all logs and not yet given to the operating system. */
   unwrittenBytes: number

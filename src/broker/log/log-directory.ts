@@ -30,12 +30,12 @@ import { WriteAheadLog } from './wal/write-ahead-log.ts'
 
 export const CLEAN_SHUTDOWN = '.kafka_cleanshutdown'
 /**
- * Present since a start with flush policy `os` or with a damaged write-ahead log, until a start
- * with `sync` that follows a clean shutdown.
+ * A marker file: acknowledged records may be unsynced. A start with flush policy `os` or a damaged
+ * write-ahead log creates it, and a start with `sync` after a clean shutdown removes it.
  */
 const UNSYNCED = '.ottla-unsynced'
 
-/** Turns of the event loop in which removed logs gather for one write of the checkpoints. */
+/** Removed logs are collected for this many event loop turns, to share a checkpoint write. */
 const TURNS_PER_REMOVAL = 4
 
 /** The write-ahead log takes at most this share of a volume. */
@@ -48,24 +48,22 @@ const WAL_MAX_SHARE = 1 / 16
  */
 export class LogDirectory implements LogHome {
   readonly path: string
-  /** Empty if the directory could not be read at the start. */
+  /** The id from `meta.properties`, or empty if the directory could not be read at the start. */
   directoryId = ''
   ignoresCase = false
   readonly logs = new Map<string, Log>()
   readonly folders: LogFolders
-  /** Undefined until `startWal`. */
   wal: WriteAheadLog | undefined
   offline: DiskError | undefined = undefined
-  /** See `DiskWatch`. */
+  /** True while `DiskWatch` finds that the disk does not respond. */
   isHung = false
   refusesProducers = false
-  /** Free space below which it does. */
+  /** The free space below which the directory refuses records from producers. */
   reserveBytes = 0
   /** The result of the last `checkSpace`. Undefined if that has failed. */
   space: DiskSpace | undefined
   /** The `checkSpace` that is waiting for the disk. */
   spaceCheck: Promise<void> | undefined
-  /** Number of logs being created here. */
   expectedLogs = 0
   /**
    * Bytes that producers may write before free space is checked again: a small volume can fill up
@@ -76,7 +74,7 @@ export class LogDirectory implements LogHome {
   readonly #env: LogEnv
   #lock: DirectoryLock | undefined
   readonly #onFailure: (directory: LogDirectory) => void
-  /** Undefined until `readState`. */
+  /** The checkpoints, once `readState` has read them. */
   #read: Checkpoints | undefined
   /** Folders that had records and were missing at the start, with no sign of a deletion. */
   lostFolders: readonly string[] = []
@@ -84,7 +82,7 @@ export class LogDirectory implements LogHome {
   #leftOvers: readonly string[] = []
   /** True if everything was on disk at the last shutdown. */
   wasClean = false
-  /** True if it was, even if the recovery points are lost. */
+  /** True if the clean-shutdown marker was found at the start, even without recovery points. */
   #wasMarked = false
   /** True if records acknowledged before this start may be lost, because they were never synced. */
   mayHaveLost = false
@@ -165,7 +163,7 @@ export class LogDirectory implements LogHome {
     return folders
   }
 
-  /** Returns those of the folders with a partition's name that are partitions. */
+  /** Returns the folders that hold logs, among those that are named like partitions. */
   partitionsAmong(folders: readonly string[]): string[] {
     return this.folders.partitionsAmong(folders, this.#checkpoints)
   }
@@ -193,7 +191,7 @@ export class LogDirectory implements LogHome {
     return topicId
   }
 
-  /** The policy may have changed since the crash, so the one that was in force is noted on disk. */
+  /** Records the flush policy on disk, and sets `mayHaveLost` from that of the previous run. */
   async #noteFlushPolicy(flushPolicy: FlushPolicy): Promise<void> {
     const marker = `${this.path}/${UNSYNCED}`
     const wasUnsynced = this.#disk.readWhole(marker) !== undefined
@@ -202,7 +200,7 @@ export class LogDirectory implements LogHome {
     if (flushPolicy === 'sync' && wasUnsynced && this.wasClean) await this.#disk.remove(marker)
   }
 
-  /** Must be called before any log is opened. */
+  /** Creates the write-ahead log. Must be called before any log is opened. */
   startWal(context: LogContext, maxBytes: number): void {
     this.wal = new WriteAheadLog(context, {
       path: this.path,
@@ -226,9 +224,12 @@ export class LogDirectory implements LogHome {
     await wal.tryCheckpoint()
   }
 
-  /** Damage above the recovery point is cut like a torn write, which is never committed. */
+  /**
+   * Reports logs that end below their checkpointed high watermark. Recovery has cut damage there as
+   * if it were a torn write, but a torn write is never committed.
+   */
   #reportCutLogs(): void {
-    // Earlier releases may have checkpointed more than was durable.
+    // Checkpoints of earlier releases prove no loss: they may exceed what was durable.
     if (!this.#checkpoints.hasSummaries) return
     for (const [folder, { directory, logEndOffset }] of this.logs) {
       const highWatermark = this.#checkpoints.highWatermarks.get(folder) ?? 0
@@ -243,8 +244,7 @@ export class LogDirectory implements LogHome {
     const recoveryPoint = this.#checkpoints.recoveryPoints.get(folder)
     const logStartOffset = this.#checkpoints.logStarts.get(folder) ?? 0
     const noted = {
-      // Never noted: whether any of it is committed will be told by the leader, or by the
-      // followers.
+      // Without a checkpoint it is 0, until the leader or the followers say what is committed.
       highWatermark: this.#checkpoints.highWatermarks.get(folder) ?? 0,
       cleanedOffset: this.#checkpoints.cleaned.get(folder),
       syncFailed: this.#hasSyncFailure,
@@ -253,11 +253,11 @@ export class LogDirectory implements LogHome {
     if (recoveryPoint !== undefined) {
       return { recoveryPoint, logStartOffset, clean: this.wasClean, ...noted }
     }
-    // The folder may have come from another directory just before a crash. For a new log, only the
-    // start offset may be recorded here.
+    // The folder's own checkpoint is read: it may have come from another directory just before a
+    // crash. For a new log, this directory may have recorded only the start offset.
     const own = new OwnCheckpoints(this.#env, `${this.path}/${folder}`).read()
     const startOffset = Math.max(own.logStartOffset, logStartOffset)
-    // The next checkpoint lists the recovery point, so it must list this offset, too.
+    // The next checkpoint lists the recovery point, so it must list the log start, too.
     if (startOffset > 0) this.#checkpoints.logStarts.set(folder, startOffset)
     // A clean shutdown has synced all that is committed, so none of it is a torn write.
     const synced = Math.max(own.recoveryPoint, this.#wasMarked ? noted.highWatermark : 0)
@@ -267,11 +267,11 @@ export class LogDirectory implements LogHome {
   add(log: Log): void {
     const folder = folderName(log.topic, log.partition)
     this.logs.set(folder, log)
-    // Kafka checkpoints no start that is that of the first segment.
+    // Kafka does not checkpoint a log start that equals the base offset of the first segment.
     const { localLogStartOffset } = log
     if (localLogStartOffset > 0) this.#checkpoints.logStarts.set(folder, localLogStartOffset)
     if (!this.#checkpoints.summaries.delete(folder)) this.#writer.hasUnlisted = true
-    // After a crash, it is unknown how far above the recovery point it went.
+    // After a crash, it is unknown how far above the recovery point a damaged log went.
     if (!this.wasClean && log.hasLostEnd) this.mayHaveLost = true
   }
 
@@ -302,8 +302,8 @@ export class LogDirectory implements LogHome {
     try {
       await this.#writer.write()
     } catch (error) {
-      // The log keeps its start. A later checkpoint would hide new records below this offset, which
-      // may follow a truncation.
+      // The log's start has not moved, so the entry is reset. If a later checkpoint stored
+      // `offset`, it would hide records that are appended below it after a truncation.
       if (this.logs.get(folder) === log)
         this.#checkpoints.logStarts.set(folder, log.localLogStartOffset)
       throw error
@@ -313,7 +313,7 @@ export class LogDirectory implements LogHome {
   async persistRecoveryPoint(log: CheckpointedLog, offset: number): Promise<void> {
     const folder = folderName(log.topic, log.partition)
     this.#checkpoints.recoveryPoints.set(folder, offset)
-    // After a truncation, new records may take the place of cleaned ones.
+    // The cleaned offset is lowered too: after a truncation, new records may replace clean ones.
     if ((this.#checkpoints.cleaned.get(folder) ?? 0) > offset)
       this.#checkpoints.cleaned.set(folder, offset)
     await this.#writer.write()
@@ -354,12 +354,13 @@ export class LogDirectory implements LogHome {
 
   /** Called when all logs are open and what recovery found is durable. */
   async opened(): Promise<void> {
-    // After a clean shutdown, and without a log, there is usually nothing to note.
+    // After a clean shutdown, or if there are no logs, a checkpoint is usually not needed.
     const isNew = (log: Log) => !this.wasClean || this.#writer.hasUnlisted || log.damage.length > 0
     const isDue =
       this.#writer.gone.size > 0 || this.#hasSyncFailure || [...this.logs.values()].some(isNew)
     if (isDue) await this.checkpoint()
-    // Not earlier: while the checkpoints list a log, its folder shows that it was deleted.
+    // Folders of deleted logs are removed only now: while the checkpoints list a log, its renamed
+    // folder is the proof that it was deleted, not lost.
     for (const name of this.#leftOvers) this.#remover.remove(name)
     if (!this.#hasSyncFailure || this.offline !== undefined) return
     try {
@@ -388,7 +389,7 @@ export class LogDirectory implements LogHome {
       if (offset !== undefined && this.logs.has(folder))
         this.#checkpoints.recoveryPoints.set(folder, offset)
     }
-    // The directory may belong to another broker by now.
+    // A closed directory may belong to another broker by now.
     if (this.#isClosed) return
     try {
       await this.#writer.write()
@@ -397,7 +398,6 @@ export class LogDirectory implements LogHome {
     }
   }
 
-  /** Checkpoints the high watermarks if any has changed. */
   async checkpointHighWatermarks(): Promise<void> {
     if (this.#isClosed) return
     try {
@@ -445,13 +445,13 @@ export class LogDirectory implements LogHome {
     if (this.offline !== undefined) return
     try {
       const space = this.#disk.space(this.path)
-      // A disk in memory answers at once, so no batch gets past its limit.
+      // A disk in memory is not awaited, so that no batch gets past its limit.
       this.space = space instanceof Promise ? await space : space
       const { freeBytes, totalBytes } = this.space
       const reserveBytes = reserveBytesOf(reserve, totalBytes)
       this.reserveBytes = reserveBytes
       const isShort = freeBytes < reserveBytes
-      // Only half, since accepted records may not have been written yet.
+      // Producers get half of the spare space, since accepted records may not be written yet.
       this.#allowanceBytes = (freeBytes - reserveBytes) / 2
       if (isShort === this.refusesProducers) return
       this.refusesProducers = isShort
@@ -513,14 +513,12 @@ export class LogDirectory implements LogHome {
   async #noteRemovals(): Promise<void> {
     for (let turn = 0; turn < TURNS_PER_REMOVAL; turn++) await endOfTurn(this.#env.clock)
     this.#notingRemovals = undefined
-    // The last checkpoints are written before the directory is closed. It may belong to another
-    // broker by now.
+    // A closed directory has its last checkpoints, and may belong to another broker by now.
     if (this.#isClosed) return
     await this.#disk.syncDirectory(this.path)
     await this.#writer.write()
   }
 
-  /** Renames a folder durably. */
   async renameFolder(from: string, to: string): Promise<void> {
     this.#disk.rename(`${this.path}/${from}`, `${this.path}/${to}`)
     await this.#disk.syncDirectory(this.path)
@@ -535,7 +533,7 @@ export class LogDirectory implements LogHome {
     if (cleanedOffset !== undefined) this.#checkpoints.cleaned.set(folder, cleanedOffset)
     try {
       await this.#writer.write()
-      // Superseded by the checkpoints of the directory.
+      // The checkpoints of the directory supersede the log's own checkpoint file.
       await this.#disk.remove(`${log.directory}/${OWN_CHECKPOINT}`)
     } catch (error) {
       this.logs.delete(folder)
@@ -543,7 +541,6 @@ export class LogDirectory implements LogHome {
     }
   }
 
-  /** Removes a copy that is no longer needed. */
   async discardFolder(name: string): Promise<void> {
     if (this.offline !== undefined) return
     await this.#removeFolder(name, () => this.#disk.syncDirectory(this.path))

@@ -38,7 +38,7 @@ export class LogFiles {
    */
   areOutdated: boolean
   readonly snapshots: SnapshotFiles
-  /** Offsets of the files with `START_SUFFIX`. */
+  /** The log start offsets that are recorded as empty `.start` files in the folder. */
   readonly startMarkers: number[]
   readonly #context: LogContext
   readonly #directory: string
@@ -48,7 +48,7 @@ export class LogFiles {
   readonly #unstored = new Set<Segment>()
   /** Segments no longer in use whose files will be removed when the timer fires. */
   readonly #removals = new Map<Timer, readonly Segment[]>()
-  /** Number of segments that have been retired. */
+  /** The number of segments passed to `retire`, which makes their `.deleted` names unique. */
   #retired = 0
   readonly #turns = new SerialQueue()
   #isClosed = false
@@ -75,7 +75,7 @@ export class LogFiles {
    * first one.
    */
   async assignTopicId(topicId: string): Promise<void> {
-    // After a failed sync, the file has the right content too.
+    // The file is not trusted after its sync has failed, even though its content looks right.
     const mayBeStored = this.#hadSegments && this.#unstoredTopicId === undefined
     const path = `${this.#directory}/${PARTITION_METADATA}`
     const isStored = () =>
@@ -84,19 +84,19 @@ export class LogFiles {
     this.#unstoredTopicId = topicId
     if (!this.#hadSegments) return
     await this.prepareFolder()
-    // Replay finds the folder by this file.
+    // Replay of the write-ahead log finds the folder by this file, so its name must be durable.
     await this.syncDirectories()
   }
 
-  /** Resolves once the folder may get a segment; undefined if it already may. */
+  /** Stores the topic id, which must precede any segment. Returns undefined if it is stored. */
   prepareFolder(): Promise<void> | undefined {
     const topicId = this.#unstoredTopicId
     return topicId === undefined ? undefined : this.#storeTopicId(topicId)
   }
 
   /**
-   * If a power cut left records without their topic id, a later topic of the same name would adopt
-   * them.
+   * Writes and syncs `partition.metadata`. If a power cut left records without their topic id, a
+   * later topic of the same name would adopt them.
    */
   async #storeTopicId(topicId: string): Promise<void> {
     const writable = this.#context.pace.whenWritable(this.#directory)
@@ -122,8 +122,8 @@ export class LogFiles {
   async syncDirectories(): Promise<void> {
     const { disk } = this.#context.env
     const syncs = [disk.syncDirectory(this.#directory)]
-    // The first record of a partition waits for both, and file systems store what is synced
-    // together at once.
+    // Both directories are synced at once: the first record of a partition waits for both, and file
+    // systems commit concurrent syncs together.
     if (!this.#isFolderDurable) syncs.push(disk.syncDirectory(dirname(this.#directory)))
     await Promise.all(syncs)
     this.#isFolderDurable = true
@@ -201,7 +201,7 @@ export class LogFiles {
     })
   }
 
-  /** Stores what the log knows of its part in the bucket. That it has none takes no space. */
+  /** Stores what the log knows of its part in the bucket. Undefined removes the file. */
   storeRemotePart(part: RemotePart | undefined): Promise<void> {
     const { disk } = this.#context.env
     const path = `${this.#directory}/${REMOTE_PART}`
@@ -220,7 +220,7 @@ export class LogFiles {
     await disk.syncDirectory(this.#directory)
   }
 
-  /** Called when the checkpoint has the log start. */
+  /** Removes the `.start` files. Called once the checkpoint has the log start. */
   async unmarkStart(): Promise<void> {
     for (const offset of [...this.startMarkers]) {
       await this.#context.env.disk.remove(`${this.#directory}/${fileName(offset, START_SUFFIX)}`)
@@ -254,8 +254,8 @@ export class LogFiles {
         if ((index + 1) % RETIRED_AT_ONCE === 0) await endOfTurn(this.#context.env.clock)
         const { baseOffset } = segment
         if (baseOffset !== keptSnapshot) this.snapshots.forget(baseOffset)
-        // Each has its own names: an earlier segment with this offset may still be open, and
-        // Windows replaces no open files.
+        // Each deleted segment gets a unique suffix: an earlier one with this offset may still be
+        // open, and Windows does not replace open files.
         segment.deletedStage ??= `.${++this.#retired}${DELETED_SUFFIX}`
         for (const suffix of SEGMENT_SUFFIXES) {
           if (suffix === '.snapshot' && baseOffset === keptSnapshot) continue
@@ -272,7 +272,7 @@ export class LogFiles {
     })
   }
 
-  /** Returns the new path of the file, or undefined if the file does not exist. */
+  /** Changes a file's suffix. Returns its new path, or undefined if the file is missing. */
   renameStage(
     baseOffset: number,
     suffix: SegmentSuffix,
@@ -297,7 +297,7 @@ export class LogFiles {
       for (const path of paths) await env.disk.remove(path)
     } catch (error) {
       if (!(error instanceof DiskError)) throw error
-      // Harmless: the next start removes them.
+      // The failure is harmless, since the next start removes the files.
       env.logger.warn({ err: error, directory: this.#directory }, 'old files could not be removed')
     }
   }

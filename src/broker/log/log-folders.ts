@@ -27,7 +27,7 @@ export class LogFolders {
     this.#path = path
   }
 
-  /** Returns those of the folders with a partition's name that are partitions. */
+  /** Returns the folders that hold logs, among those that are named like partitions. */
   partitionsAmong(folders: readonly string[], checkpoints: Checkpoints): string[] {
     const { disk, logger } = this.#env
     const others: string[] = []
@@ -55,7 +55,7 @@ export class LogFolders {
   }
 
   /**
-   * Creates the folder of a new log, and returns true. A folder that exists is shared with the
+   * Creates the folder of a new log. Returns false if it exists: the log then shares it with the
    * files in it. Throws KAFKA_STORAGE_ERROR if that would harm them.
    */
   make(folder: string): boolean {
@@ -100,8 +100,8 @@ export class LogFolders {
   }
 
   /**
-   * Gives the user's files in a renamed folder, or in all, their paths back. The checkpoints must
-   * no longer list the log, or a start would take that folder for a log that has lost its records.
+   * Moves the user's files from renamed folders back to their former paths. The checkpoints must no
+   * longer list the log, or a start would take that folder for a log that has lost its records.
    */
   async returnOtherFiles(targets: readonly string[] = [...this.#renamed.keys()]): Promise<void> {
     const { disk, logger } = this.#env

@@ -1,7 +1,7 @@
 import type { DiskError } from '../../env/env.ts'
 import type { WriteAheadLog } from './wal/write-ahead-log.ts'
 
-/** A log as its home sees it. */
+/** What the directory that checkpoints a log needs to know of it. */
 export interface CheckpointedLog {
   readonly topic: string
   readonly partition: number
@@ -13,7 +13,7 @@ export interface CheckpointedLog {
 
 /** What a log needs from the directory that contains it. */
 export interface LogHome {
-  /** Missing for a standalone log, which has nobody to share a sync with. */
+  /** The write-ahead log. A standalone log has none, as no other log shares its syncs. */
   readonly wal?: WriteAheadLog | undefined
   /**
    * Returns false if this many bytes from a producer would use space that is reserved for the
@@ -33,7 +33,7 @@ export interface LogHome {
   persistRestart(log: CheckpointedLog, offset: number): Promise<void>
   /** Called when the recovery point has advanced. */
   synced?(log: CheckpointedLog): void
-  /** Records the offsets of a closed log. Missing if the home does so for all logs together. */
+  /** Records the offsets of a closed log. A directory that records all at once lacks it. */
   closed?(log: CheckpointedLog): Promise<void>
   /**
    * Called when the device has failed under a log. Reports it once for all logs, and takes the

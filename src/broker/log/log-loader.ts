@@ -49,7 +49,7 @@ export class LogLoader {
     this.#directories = directories
   }
 
-  /** Resolves to the copies that interrupted moves have left. */
+  /** Opens all logs, and resolves to the unfinished copies that interrupted moves have left. */
   async openAll(context: LogContext): Promise<BegunCopy[]> {
     const begunCopies: BegunCopy[] = []
     const found: { directory: LogDirectory; folder: string }[] = []
@@ -70,7 +70,7 @@ export class LogLoader {
     })
     await forEachUsable(this.#directories, async (directory) => {
       for (const folder of directory.lostFolders) {
-        // It may have been moved to another directory.
+        // The log may have been moved to another directory.
         if (found.some((each) => each.folder === folder)) continue
         directory.recreate(folder)
         found.push({ directory, folder })
@@ -79,8 +79,7 @@ export class LogLoader {
     this.#start.total = found.length
     const next = found.values()
     const budget = new TimeBudget(this.#options.env.clock)
-    // Everyone awaits the same pause: timers and signals have their turn only if none of them
-    // continues.
+    // All workers await the same pause: timers and signals run only if none of them continues.
     let pause: Promise<void> | undefined
     const work = async () => {
       for (const { directory, folder } of next) {
@@ -96,7 +95,6 @@ export class LogLoader {
     return begunCopies
   }
 
-  /** Counts bytes that recovery has read. */
   checked(sizeBytes: number): void {
     this.#start.checkedBytes += sizeBytes
     this.#reportStart()
@@ -151,7 +149,7 @@ export function mainFirst({
     )
     return [...main, ...directories.filter((path) => !main.includes(path))]
   } catch (error) {
-    // The metadata log may be in the directory that cannot be read.
+    // The order stays, since the metadata log may be in the directory that cannot be read.
     if (error instanceof DiskError) return directories
     throw error
   }

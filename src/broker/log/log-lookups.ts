@@ -21,7 +21,8 @@ export class LogLookups {
   ): Promise<TimestampOffset | undefined> {
     const visible = this.#visibleUpTo(upperOffset)
     const found = await this.#parts.reader.offsetForTimestamp(timestampMs, visible)
-    // The wanted record may be among lost ones, of which the consumer must learn.
+    // The wanted record may be a lost one. The start of the lost range is returned, so that the
+    // consumer learns of the loss.
     const lost = this.#parts.damaged.ranges.find(({ to }) => to === (found?.offset ?? visible.to))
     if (lost === undefined) return found
     return { offset: lost.from, timestampMs, leaderEpoch: this.#parts.epochs.epochAt(lost.from) }

@@ -8,10 +8,7 @@ export interface LogManagerOptions {
   readonly config: BrokerConfig
   readonly directories: readonly string[]
   readonly nodeId: number
-  /**
-   * Directories of another cluster are refused. Default: the cluster id found in the directories,
-   * else a new one.
-   */
+  /** The cluster id; directories of another are refused. Default: theirs, else a new one. */
   readonly clusterId?: string | undefined
   /** Cluster id to use when the directories have none. */
   readonly newClusterId?: string | undefined

@@ -19,11 +19,11 @@ import { MissingLogs } from './missing-logs.ts'
 import { NO_HINTS } from './recovery.ts'
 
 /**
- * After this time, retention continues with the next logs. It is halved each time that it has
- * passed, since a disk that hangs may have thousands.
+ * The time that retention waits for a group of logs before it goes on to the next. It is halved
+ * after each timeout, since a disk that hangs may have thousands of logs.
  */
 const MAX_RETENTION_MS = 10_000
-/** So many logs are trimmed at a time, and share the writing of their directory's checkpoint. */
+/** The number of logs that retention trims at a time. They share one write of the checkpoint. */
 const RETENTION_LOGS = 64
 
 /** All partitions in the log directories of this broker. */
@@ -37,7 +37,6 @@ export class LogManager {
   readonly #context: LogContext
   readonly #loader: LogLoader
   readonly #owned = new WeakSet<Log>()
-  /** Logs in which retention is at work. */
   readonly #inRetention = new Set<Log>()
   readonly #cleaner: LogCleaner
   readonly #begunCopies: BegunCopy[] = []
@@ -153,7 +152,6 @@ export class LogManager {
     return this.directories.find(({ logs }) => logs.get(folder) === log)
   }
 
-  /** True if all directories had a clean shutdown before this start. */
   get wasClean(): boolean {
     return this.directories.every(({ wasClean }) => wasClean)
   }
@@ -201,8 +199,8 @@ export class LogManager {
   }
 
   /**
-   * Must be called when a partition leaves this broker whose log is out of reach. If it returns, it
-   * starts empty.
+   * Forgets that a partition's log may be in an offline or missing directory. Must be called when
+   * the partition leaves this broker, so that it starts empty if it returns.
    */
   giveUp(topic: string, partition: number): void {
     this.#missing.giveUp(folderName(topic, partition))
@@ -237,7 +235,6 @@ export class LogManager {
     }
   }
 
-  /** True if all directories refuse records from producers. */
   get lacksRoom(): boolean {
     return this.directories.every((directory) => directory.refusesProducers)
   }
@@ -358,8 +355,8 @@ function refusalOf(error: unknown, directory: LogDirectory | undefined): unknown
 }
 
 /**
- * Decides between two logs of the same partition. If they have the same, the one in which more
- * records are deleted is newer.
+ * Reports whether `log` is to be kept rather than `other`, a log of the same partition. The later
+ * epoch wins, then the higher end offset, then the higher start offset.
  */
 function hasMore(log: Log, other: Log): boolean {
   const longerBy = log.logEndOffset - other.logEndOffset

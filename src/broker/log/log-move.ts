@@ -26,8 +26,8 @@ export interface LogMoveOptions {
 
 const COPY_BYTES = 1024 * 1024
 /**
- * When a round copies less than this, the log is paused for the rest. Waiting for zero might take
- * forever on a busy log.
+ * When a round copies less than this, the log is paused while the rest is copied. Waiting for zero
+ * might take forever on a busy log.
  */
 const NEARLY_BYTES = COPY_BYTES / 4
 /** Polling interval while the source is being truncated. */
@@ -78,7 +78,7 @@ export class LogMove {
     return source.logEndOffset - (this.#future?.logEndOffset ?? source.localLogStartOffset)
   }
 
-  /** Rejects if the move is impossible; the log then stays where it is. */
+  /** Moves the log. Rejects if that is impossible; the log then stays where it is. */
   async run(): Promise<void> {
     const { source, to } = this.#options
     this.hasBegun = true
@@ -133,8 +133,8 @@ export class LogMove {
     const { source } = this.#options
     const future = this.#requireFuture()
     for (;;) {
-      // During a truncation, reads still return records that are about to be removed. A paused log
-      // is not truncated.
+      // The copy waits for a truncation, since reads still return the records that it removes. The
+      // last round need not: a log that this move has paused is not truncated.
       while (enoughBytes > 0 && !source.isOpen) await this.#wait()
       this.#mustGoOn()
       const isElsewhere = future.logEndOffset < source.localLogStartOffset
@@ -176,7 +176,7 @@ export class LogMove {
     )
   }
 
-  /** Returns undefined if the source was truncated during the read. */
+  /** Reads batches from the source. Returns undefined if it was truncated during the read. */
   async #read(offset: number): Promise<LogSlice | undefined> {
     const { source } = this.#options
     try {
@@ -253,7 +253,10 @@ export class LogMove {
     if (!future.isClean) throw storageError()
   }
 
-  /** From the first durable rename on, a restart finds the complete log in both directories. */
+  /**
+   * Puts the copy in the place of the source. From the first durable rename on, a restart finds the
+   * complete log in both directories.
+   */
   async #takePlace(): Promise<void> {
     const { source, from, to, futureFolder, deleteDelayMs, onOpened } = this.#options
     const { topic, partition, owner } = source

@@ -31,7 +31,6 @@ export class LogMoves {
     this.#options = options
   }
 
-  /** Returns the move of a log that is in progress or waits for its turn. */
   of(log: Log): LogMove | undefined {
     return this.#moves.get(log)?.move
   }
@@ -116,7 +115,7 @@ export class LogMoves {
     const { move, ended } = under
     move.end(how)
     if (move.hasBegun) await ended
-    // Not started yet. Its turn may be hours away, so it is not awaited.
+    // A move that has not begun is not awaited, since its turn may be hours away.
     else this.#moves.delete(log)
     return move.moved ?? log
   }
@@ -134,7 +133,7 @@ export class LogMoves {
   }
 }
 
-/** Topics whose long names differ only at the end are left out. */
+/** Maps shortened folder names to logs. A name that several logs share maps to undefined. */
 function byShortenedFolder(all: Iterable<Log>): ReadonlyMap<string, Log | undefined> {
   const logs = new Map<string, Log | undefined>()
   for (const log of all) {

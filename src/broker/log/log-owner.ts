@@ -16,8 +16,9 @@ export interface OwnerOf<Log> {
    */
   readonly onProgress: () => void
   /**
-   * Retention deletes nothing above it. Default: that of the last checkpoint; for a new log, the
-   * written offset with flush policy `os`, else the durable offset.
+   * Returns the high watermark, above which retention deletes nothing. The default is that of the
+   * last checkpoint; for a new log, the written offset with flush policy `os`, else the durable
+   * one.
    */
   readonly highWatermark?: () => number
   /**
@@ -32,25 +33,24 @@ export interface OwnerOf<Log> {
    */
   readonly cleanedByAll?: () => number
   /**
-   * The log is about to move to another directory. Until `done` resolves, it refuses appends and
-   * must not be truncated.
+   * Called when the log is about to move to another directory. Until `done` resolves, it refuses
+   * appends and must not be truncated.
    */
   readonly onPause?: (done: Promise<void>) => void
-  /** The move is complete: `log` has the same content and replaces this one. */
+  /** Called when a move to another directory is complete: `log` replaces this log. */
   readonly onMoved?: (log: Log) => void
-  /** Without it, the log has no key index, whatever its config says. */
+  /** What a key index needs from the partition. A log without it has no key index. */
   readonly keySource?: KeySource | undefined
 }
 
-/** Where a log is, and what is known of it. */
 export interface LogLocation {
   readonly context: LogContext
   readonly home: LogHome
-  /** From the checkpoints of `home`. */
+  /** What the checkpoints of `home` say about the log. */
   readonly hints: LogHints
   readonly directory: string
   readonly topic: string
   readonly partition: number
-  /** Undefined when the folder has no `partition.metadata`; see `LogManager`. */
+  /** The topic id, or undefined if the folder has no `partition.metadata`. */
   readonly topicId: string | undefined
 }

@@ -9,7 +9,6 @@ import type { LogManagerOptions } from './log-manager-options.ts'
  */
 const MAX_PREFERRED_DIRECTORIES = 10_000
 
-/** Chooses the directory of a new log. */
 export class LogPlacement {
   readonly #options: LogManagerOptions
   readonly #directories: readonly LogDirectory[]
@@ -21,7 +20,7 @@ export class LogPlacement {
     this.#directories = directories
   }
 
-  /** Throws KAFKA_STORAGE_ERROR if no directory is online. */
+  /** Chooses the directory of a new log. Throws KAFKA_STORAGE_ERROR if none is online. */
   directoryFor(folder: string): LogDirectory {
     return this.#wished(folder) ?? this.#emptiest()
   }
@@ -32,7 +31,6 @@ export class LogPlacement {
     return directory?.offline === undefined ? directory : undefined
   }
 
-  /** Sets the directory in which the log of this partition is to be created. */
   prefer(topic: string, partition: number, directory: LogDirectory): void {
     this.#wishes.set(folderName(topic, partition), directory)
     keepNewest(this.#wishes, MAX_PREFERRED_DIRECTORIES)
@@ -43,7 +41,7 @@ export class LogPlacement {
     const { config, directories } = this.#options
     const cordoned = config.get('cordoned.log.dirs')
     if (cordoned.length === 0) return false
-    // `path` is absolute, which the configured one need not be.
+    // Both spellings count: `path` is absolute, which the configured one need not be.
     const configured = config.get('log.dirs')[directories.indexOf(path)]
     return cordoned.some((each) => each === '*' || each === path || each === configured)
   }

@@ -31,7 +31,6 @@ import type { AbortedTransaction, TransactionIndex } from './transaction-index.t
 const REQUESTS_AT_ONCE = 128
 const HEADERS_AT_ONCE_BYTES = 64 * 1024
 
-/** What the reader needs from its log. */
 export interface ReaderHost {
   readonly indexIntervalBytes: () => number
   /** Called when a read fails. The device is not used again. */
@@ -89,7 +88,7 @@ export class LogReader {
         return this.#batches.locate(segment, request, this.#endOf(segment, request), isOneOfMany)
       }
     } catch (error) {
-      // Reading meets the same problem, and deals with it.
+      // Known errors are ignored: the caller falls back to a read, which meets and handles them.
       const isKnown = error instanceof IndexDamage || error instanceof KafkaError
       if (!isKnown && !(error instanceof DiskError)) throw error
     }
@@ -104,8 +103,8 @@ export class LogReader {
   #withRecords(headers: LogSlice, request: ReadRequest): LogSlice | Promise<LogSlice> {
     if (hasRecords(headers) || headers.nextOffset >= request.upperOffset) return headers
     const room = request.maxBytes - headers.sizeBytes
-    // There may be tens of thousands of empty batches. Reading them one by one would nest as many
-    // calls.
+    // Many batches are read at once: there may be tens of thousands of empty ones, and reading them
+    // one by one would nest as many calls.
     const maxBytes = Math.max(room, request.oversizeFirst ? HEADERS_AT_ONCE_BYTES : 1)
     const found = this.read({ ...request, offset: headers.nextOffset, maxBytes })
     const join = (read: LogSlice): LogSlice => {
@@ -119,10 +118,7 @@ export class LogReader {
     return found instanceof Promise ? found.then(join) : join(found)
   }
 
-  /**
-   * Continues with the next segment where one ends before the offset, which compaction makes
-   * possible.
-   */
+  /** Reads from `first`, or from a later segment if compaction has left nothing there. */
   #readFrom(first: Segment | undefined, request: ReadRequest): LogSlice | Promise<LogSlice> {
     let segment = first
     while (segment !== undefined && segment.baseOffset < request.upperOffset) {
@@ -178,14 +174,14 @@ export class LogReader {
     { offset, cutCount }: Pick<ReadRequest, 'offset' | 'cutCount'>,
   ): unknown {
     const failure = this.#isMissing(error, segment) ? new BatchDamage(segment, 0) : error
-    // After a truncation, what looks like damage may be other batches.
+    // Damage is not noted after a truncation, since the read may have met other batches.
     if (failure instanceof BatchDamage && cutCount === this.#host.state.cutCount) {
       this.damage.add(segment, Math.max(offset, segment.baseOffset), failure.message)
     }
     return this.translate(failure)
   }
 
-  /** Reports whether the file of the segment is gone. If its folder is gone too, the disk has failed. */
+  /** Reports whether only the segment's file is gone. A missing folder is a failed disk. */
   #isMissing(error: unknown, segment: Segment): boolean {
     if (!(error instanceof DiskError) || error.code !== 'ENOENT') return false
     const { disk } = this.#context.env
@@ -205,8 +201,8 @@ export class LogReader {
   }
 
   /**
-   * `forTimes`: the time index has no valid last entry, which is no damage if the records have no
-   * timestamps.
+   * Rebuilds a segment's indexes and warns of it. `forTimes` means that the time index had no valid
+   * last entry, which is no damage if the records have no timestamps.
    */
   async #mendIndexes(segment: Segment, forTimes = false): Promise<void> {
     await this.rebuildIndexes(segment)
@@ -228,10 +224,7 @@ export class LogReader {
     }
   }
 
-  /**
-   * Returns the error to report to clients. A `DiskError` that does not pass by itself takes the
-   * log offline.
-   */
+  /** Returns the error for clients. A `DiskError` that is not retriable takes the log offline. */
   translate(error: unknown): unknown {
     if (!(error instanceof DiskError)) return error
     if (!isRetriable(error)) this.#host.diskFailed(error)
@@ -316,14 +309,14 @@ export class LogReader {
     const segments = this.#segments.toArray()
     const replayed = segments.slice(0, segments.indexOf(segment) + 1)
     try {
-      // The snapshot taken when the segment was created. Without it, all earlier segments are
-      // replayed.
+      // The replay starts at the snapshot of the segment's base offset, or else at the first
+      // segment.
       const [start] = this.#files.snapshots.upTo(segment.baseOffset)
       const usable = start?.offset === segment.baseOffset ? start : undefined
       await replayProducers(replayed, usable, this.#context)
       await this.#files.storeIndexes(segment)
     } catch (error) {
-      // Retention may have removed files of these segments in the meantime.
+      // An error is ignored if retention has removed files of these segments in the meantime.
       if (!replayed.some(({ removed }) => removed)) throw this.translate(error)
     }
     return this.abortedTransactions(range)
@@ -334,7 +327,7 @@ export class LogReader {
     visible: OffsetRange,
   ): Promise<TimestampOffset | undefined> {
     for (const segment of await this.#segmentsWithTimes(visible)) {
-      // The records may be in a cleaned segment now.
+      // The search restarts, since compaction may have moved the records to a new segment.
       if (segment.removed) return this.offsetForTimestamp(timestampMs, visible)
       if (segment.maxTimestampMs < timestampMs) continue
       const search = (range: LookupRange) => firstRecordAtOrAfter(range, timestampMs)
@@ -379,8 +372,8 @@ export class LogReader {
   }
 
   /**
-   * Reads the largest timestamps from the batches where only an index provided them. Returns true
-   * if there were such segments.
+   * Reads the largest timestamp from the batches of each segment that knows it only from its time
+   * index. Returns true if there were such segments.
    */
   async countTimes(segments: readonly Segment[]): Promise<boolean> {
     const believing = segments.filter(
@@ -388,7 +381,7 @@ export class LogReader {
     )
     for (const segment of believing) {
       await this.#context.env.disk.whenWritable?.(segment.directory)
-      // While others were read, this one may have been deleted or compacted, and its file removed.
+      // This segment may have been deleted or compacted while earlier ones were read.
       if (segment.removed) continue
       await this.#hold(segment, (file) => segment.countMaxTimestamp(file))
     }
@@ -437,9 +430,8 @@ export class LogReader {
   }
 
   /**
-   * The first read is synchronous while the page cache serves it, which is faster than a thread
-   * (see `disk-pace.ts`). Most lookups need no other. Some need thousands, and others must be
-   * served in between.
+   * Returns a reader whose first read is synchronous while the page cache is fast (`disk-pace.ts`).
+   * Most lookups need one read. Some need thousands, and must not block other requests.
    */
   #withQuickStart(file: DiskFile): Pick<DiskFile, 'read'> {
     const { env, pace } = this.#context

@@ -16,8 +16,8 @@ import type { Segment } from './segment.ts'
 import { type BatchPlace, findDamage, type SegmentDamage } from './segment-scrub.ts'
 
 /**
- * A read past the page cache makes writes to the same file wait. So an active segment is read that
- * way only after this time without an append.
+ * An active segment is read past the page cache only after this time without an append, since such
+ * a read makes writes to the same file wait.
  */
 const IDLE_MS = 10_000
 
@@ -27,7 +27,7 @@ export type ScrubPace = (sizeBytes: number) => Promise<boolean>
 /** A damaged batch that the same batch of another replica could replace. */
 export interface DamagedBatch extends BatchPlace {
   readonly segment: Segment
-  /** `Log.cutCount` when the batch was found. */
+  /** The number of truncations of the log when the batch was found. */
   readonly cutCount: number
 }
 
@@ -49,8 +49,8 @@ export class LogScrub {
   }
 
   /**
-   * Reads a segment, and adds its damage to `Log.damage` or takes it from there. Resolves to true if it
-   * has found damage. Rejects with a `DiskError` that passes by itself.
+   * Verifies a segment, updates `Log.damage`, and resolves to true if the segment is damaged.
+   * Rejects with a `DiskError` if space or file descriptors are lacking.
    */
   async check(segment: Segment, pace: ScrubPace = async () => true): Promise<boolean> {
     const { changes, reader, damaged } = this.#parts
@@ -67,7 +67,8 @@ export class LogScrub {
         this.#healed(segment)
         return false
       }
-      // A file that compaction was renaming may have looked damaged. No such change runs now.
+      // The damage is confirmed while no segment changes: a file that compaction was renaming may
+      // have looked damaged.
       await changes.run(async () => {
         if (cutCount !== changes.cutCount) return
         const found = await this.#find(segment, suspect, async () => isCurrent())
@@ -77,7 +78,7 @@ export class LogScrub {
       if (error instanceof ScrubEnded) return false
       throw error
     }
-    // After a truncation, what looked like damage may have been other batches.
+    // The check is repeated after a truncation, which may have looked like damage.
     if (cutCount !== changes.cutCount) return this.check(segment, pace)
     if (!reader.damage.has(segment)) return false
     this.#log.progressed()
@@ -87,7 +88,7 @@ export class LogScrub {
   #healed(segment: Segment): void {
     const { reader, context } = this.#parts
     if (!reader.damage.delete(segment)) return
-    // The file may have been replaced by a good copy.
+    // The open file is closed, since a good copy may have replaced it on disk.
     if (segment.sealed) context.openFiles.close(segment)
     const fields = { directory: this.#log.directory, baseOffset: segment.baseOffset }
     context.env.logger.warn(fields, 'a damaged segment is whole again')
@@ -131,14 +132,17 @@ export class LogScrub {
       } finally {
         file.close()
       }
-      // They may have been rebuilt from the damaged headers.
+      // The indexes may have been built from the damaged headers.
       await reader.rebuildIndexes(segment)
       return true
     }
     return reader.translated(changes.run(work))
   }
 
-  /** Returns the bytes of `batches` up to where the segment goes on intact; 0 if it never does. */
+  /**
+   * Returns how many bytes of `batches` replace the damage, up to the next intact header or the end
+   * of the segment. Returns 0 if they do not fit.
+   */
   async #fittingBytes({ segment, position, offset }: DamagedBatch, batches: Buffer) {
     const end = this.#endOf(segment)
     let next: BatchPlace = { position, offset }
@@ -179,7 +183,10 @@ export class LogScrub {
     }
   }
 
-  /** Damage that a reader has met may be on the device, or only in the page cache. */
+  /**
+   * Finds the first damage in a segment. Known damage is looked for on the device and then in the
+   * page cache, since it may be in either.
+   */
   async #find(segment: Segment, from?: BatchPlace, pace?: ScrubPace) {
     const isKnown = this.#parts.reader.damage.has(segment)
     const idleMs = this.#parts.context.env.clock.now() - segment.appendedMs
@@ -200,7 +207,7 @@ export class LogScrub {
     return this.#findFromLogStart(segment, found, (start) => findDamage(file, start, end))
   }
 
-  /** Looks behind damage that is below the log start, where it does no harm. */
+  /** Searches on from the log start, since the damage found below it does no harm. */
   async #findFromLogStart(
     segment: Segment,
     below: SegmentDamage,
@@ -215,7 +222,10 @@ export class LogScrub {
     return found && { ...found, offset: Math.max(found.offset, localLogStartOffset) }
   }
 
-  /** Opens the file by its name for each read, so that one that was removed or replaced is noticed. */
+  /**
+   * Reads part of a segment. The file is opened by name each time, so that a removed or replaced
+   * file is noticed.
+   */
   async #read(segment: Segment, target: Buffer, position: number, isDirect: boolean) {
     const { disk } = this.#parts.context.env
     const path = segment.path('.log')

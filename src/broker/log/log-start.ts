@@ -4,7 +4,7 @@ import type { LeaderEpochs } from './leader-epochs.ts'
 import type { LogBounds, LogSummary } from './log-summary.ts'
 import { REMOTE_PART } from './remote-part.ts'
 
-/** See `LogHints`. */
+/** The members of `LogHints` that decide where a log starts. */
 interface KnownOffsets extends LogBounds {
   readonly clean: boolean
   readonly cleanedOffset?: number | undefined

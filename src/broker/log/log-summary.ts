@@ -5,20 +5,20 @@ import type { Segment } from './segment.ts'
 
 /** The offsets of a log that its directory has checkpointed. */
 export interface LogBounds {
-  /** The local one. */
+  /** The local log start offset, which ignores records in the bucket. */
   readonly logStartOffset: number
   readonly recoveryPoint: number
 }
 
 /**
- * What a folder had between those offsets. A checksum that differs is no proof of damage, since the
- * log may have been compacted meanwhile: it only makes the broker look at the batches.
+ * What a log's folder held between its checkpointed start and recovery point. A checksum that
+ * differs only makes the broker check the batches, since compaction may be the cause.
  */
 export interface LogSummary {
   readonly topicId?: string | undefined
-  /** See `segmentsChecksum`. Undefined if the ends of the segments must be checked in any case. */
+  /** The result of `segmentsChecksum`; undefined if the segments must always be checked. */
   readonly segments?: number | undefined
-  /** See `epochsChecksum`. */
+  /** The result of `epochsChecksum`. */
   readonly epochs?: number | undefined
   /** Base offsets of the segments with a transaction index, and the checksum of each. */
   readonly aborts: readonly (readonly [baseOffset: number, checksum: number])[]
@@ -29,7 +29,7 @@ export interface LogSummary {
   readonly gaps: readonly OffsetRange[]
 }
 
-/** Covers the base offsets of the segments, and the sizes of those that were sealed and durable. */
+/** Returns a checksum of the segments' base offsets, and of the sizes of sealed, durable ones. */
 export function segmentsChecksum(segments: readonly Segment[], bounds: LogBounds): number {
   let text = ''
   for (const [index, { baseOffset, sizeBytes }] of segments.entries()) {

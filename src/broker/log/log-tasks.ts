@@ -16,7 +16,7 @@ const DEFAULT_RESERVE_MAX_SHARE = 0.1
  */
 export class LogTasks {
   readonly scrubbers = new Map<LogDirectory, Scrubber>()
-  /** Returns the metadata log if it is open. It is scrubbed with the logs of the first directory. */
+  /** Returns the metadata log if it is open. It is scrubbed with the first directory's logs. */
   metadataLog: () => Log | undefined = () => undefined
   readonly #options: LogManagerOptions
   readonly #directories: readonly LogDirectory[]
@@ -90,7 +90,7 @@ export class LogTasks {
     })
     const lackedSpace = this.#lacksSpace
     this.#lacksSpace = this.#directories.some((directory) => directory.refusesProducers)
-    // Producers wait for it, and the next regular time may be minutes away.
+    // Retention runs at once: producers wait for space, and its next run may be minutes away.
     if (this.#lacksSpace && !lackedSpace) void this.#applyRetention()
   }
 

@@ -7,7 +7,6 @@ import type { RemotePart } from './remote-part.ts'
 import { producersAt, type SealedRange, sealedRange } from './sealed-range.ts'
 import type { Segment } from './segment.ts'
 
-/** What tiered storage asks of a log. */
 export class LogTiering {
   readonly #log: LogState
   readonly #parts: LogParts
@@ -19,13 +18,13 @@ export class LogTiering {
     this.#trimmer = trimmer
   }
 
-  /** Undefined while the disk has the whole log. */
+  /** What the log knows of its records in the bucket; undefined while the disk has them all. */
   get remotePart(): RemotePart | undefined {
     const { totalStartOffset, startOffset, remotePart } = this.#trimmer
     return totalStartOffset < startOffset ? remotePart : undefined
   }
 
-  /** If the log is tiered and has no record of its start, it starts at 0 until it learns better. */
+  /** Lets a tiered log with no record of its start begin at 0, until the bucket tells it. */
   doubtStart(): void {
     this.#trimmer.doubtStart()
   }
@@ -59,7 +58,7 @@ export class LogTiering {
   sealedRange(offset: number): Promise<SealedRange | undefined> {
     const { segments } = this.#parts
     const endOffset = segments.at(segments.floorIndex(offset) + 1)?.baseOffset ?? offset
-    // A copy would have a gap that looks like one of compaction.
+    // A damaged segment is refused: its copy would have a gap that looks like one from compaction.
     const lost = this.#log.damage.find(({ from, to }) => from < endOffset && to > offset)
     if (lost !== undefined) {
       const reason = `the batch at offset ${lost.from} is damaged`

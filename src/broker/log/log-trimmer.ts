@@ -17,8 +17,8 @@ import { localRetentionOf, segmentsToDelete } from './retention.ts'
 import type { Segment } from './segment.ts'
 
 /**
- * Kafka Streams deletes the records that it has read every 30 seconds. A new segment takes files
- * and syncs.
+ * A fully deleted active segment is rolled only from this size on. A new segment takes files and
+ * syncs, and Kafka Streams deletes the records that it has read every 30 seconds.
  */
 const WORTH_ROLLING_BYTES = 1024 * 1024
 
@@ -29,7 +29,7 @@ const WORTH_ROLLING_BYTES = 1024 * 1024
 export class LogTrimmer {
   /** The local log start. */
   startOffset: number
-  /** As the folder has it. In a tiered log, it is stored before the local start moves. */
+  /** The content of the folder's `remote-part-checkpoint`, stored before the local start moves. */
   remotePart: RemotePart | undefined
   readonly #log: LogState
   readonly #parts: LogParts
@@ -52,7 +52,8 @@ export class LogTrimmer {
     const { writer, reader } = this.#parts
     if (offset <= this.totalStartOffset) return
     if (offset > writer.endOffset) throw new KafkaError(ErrorCode.OFFSET_OUT_OF_RANGE)
-    // The write-ahead log is not enough: replay would not find a batch that the start is inside of.
+    // The segments are synced: replay of the write-ahead log would miss a batch that spans the
+    // start.
     if (offset > writer.recoveryPoint) await writer.flush()
     try {
       await this.#moveStart(offset)
@@ -63,7 +64,7 @@ export class LogTrimmer {
     }
   }
 
-  /** Takes turns with truncations, which could otherwise end the log below its new start. */
+  /** Moves the log start. It takes turns with truncations, which could end the log below it. */
   #moveStart(offset: number): Promise<void> {
     return this.#parts.changes.run(async () => {
       if (offset <= this.totalStartOffset) return
@@ -75,7 +76,7 @@ export class LogTrimmer {
     })
   }
 
-  /** Returns the record that a tiered log has nothing below `offset`, not even in the bucket. */
+  /** Returns a `RemotePart` which says that not even the bucket has records below `offset`. */
   nothingBelow(offset: number): RemotePart | undefined {
     const isNeeded = offset > 0 && this.#log.config['remote.storage.enable']
     return isNeeded ? { ...UNKNOWN_REMOTE_PART, startOffset: offset } : undefined
@@ -93,7 +94,10 @@ export class LogTrimmer {
     }
   }
 
-  /** The local start of a tiered log does not say that the records below it were deleted. */
+  /**
+   * Marks the start of a tiered log as unknown if its `remote-part-checkpoint` is missing: the
+   * records below the local start may be in the bucket.
+   */
   doubtStart(): void {
     if (this.remotePart !== undefined || this.nothingBelow(this.startOffset) === undefined) return
     this.remotePart = MISSING_REMOTE_PART
@@ -102,7 +106,7 @@ export class LogTrimmer {
     logger.warn(fields, 'a file is missing: the log start is taken from the bucket')
   }
 
-  /** Ends the doubt. Nothing is stored, since nobody has decided to delete anything. */
+  /** Undoes `doubtStart`. Nothing is stored, since nobody has decided to delete anything. */
   trustStart(): void {
     if (this.remotePart !== MISSING_REMOTE_PART) return
     this.remotePart = undefined
@@ -112,8 +116,8 @@ export class LogTrimmer {
   async #moveLocalStart(offset: number): Promise<void> {
     const { files, home } = this.#parts
     if (offset <= this.startOffset) return
-    // Recovery removes segments below the log start; after that, only a snapshot has the state of
-    // their producers.
+    // The snapshot comes first: recovery removes segments below the log start, and then only a
+    // snapshot has the state of their producers.
     await files.writeFirstSnapshot(this.#firstBaseOffset(offset))
     this.#requireFolder()
     await home.persistLogStart(this.#log, offset)
@@ -121,7 +125,7 @@ export class LogTrimmer {
     await files.unmarkStart()
   }
 
-  /** The folder of a closed log, or the whole log directory, may already be in use again. */
+  /** Throws if the log is closed, since its folder or the whole directory may be in use again. */
   #requireFolder(): void {
     if (!this.#log.isAbandoned && !this.#log.isClosed) return
     throw new KafkaError(ErrorCode.NOT_LEADER_OR_FOLLOWER)
@@ -149,10 +153,7 @@ export class LogTrimmer {
     })
   }
 
-  /**
-   * If no records are left, the active segment can go too: deleting all records must free space on
-   * a full disk.
-   */
+  /** Rolls the active segment if all its records are deleted, so that its space can be freed. */
   async #rollEmptied(): Promise<void> {
     const { segments, writer } = this.#parts
     const isEmptied = writer.endOffset === this.startOffset && this.#log.isOpen
@@ -183,7 +184,7 @@ export class LogTrimmer {
     })
   }
 
-  /** A shutdown leaves a snapshot in the middle of a segment, which has to go with it. */
+  /** Retires the oldest segments, and removes snapshots that a shutdown has left inside them. */
   async #retireOldest(deleted: readonly Segment[], endOffset: number): Promise<void> {
     const { files } = this.#parts
     await files.retire(deleted, this.#log.config['file.delete.delay.ms'])
@@ -213,7 +214,11 @@ export class LogTrimmer {
     )
   }
 
-  /** Timestamps need not be in order: an expired segment must not take newer ones with it. */
+  /**
+   * Returns the config for retention, without the time limit while the bucket has unexpired
+   * records. Timestamps need not be in order, and an expired local segment must not take those with
+   * it.
+   */
   #totalRetention(nowMs: number): TopicConfig {
     const { config } = this.#log
     if (this.remotePart === undefined || this.totalStartOffset === this.startOffset) return config
@@ -268,8 +273,8 @@ export class LogTrimmer {
   }
 
   /**
-   * Deletes the segments that `choose` returns, after `moveStart` has recorded their end.
-   * `isRemotePartRight` reports whether the stored one still holds if a full disk prevents that.
+   * Deletes the segments that `choose` returns, after `moveStart` has recorded their end. If a full
+   * disk prevents that, `isRemotePartRight` says whether the stored `RemotePart` would still hold.
    */
   async #deleteOldest(
     choose: () => Segment[],
@@ -277,7 +282,7 @@ export class LogTrimmer {
     isRemotePartRight: (start: number) => boolean,
   ): Promise<number> {
     const { segments, reader, writer } = this.#parts
-    // Retention must not wait as well: it may free the space in other logs.
+    // A log that waits for space is skipped, so that retention can free space in other logs.
     if (!this.#log.isOpen || this.#parts.changes.isDelayed) return 0
     try {
       await reader.learnTimes()
@@ -288,10 +293,11 @@ export class LogTrimmer {
       if (surplus.length === 0) return 0
       const sizeBytes = surplus.reduce((sum, next) => sum + next.sizeBytes, 0)
       const start = this.#endOf(surplus)
-      // Otherwise they are left over from an earlier deletion, which has recorded its start.
+      // Segments below the start are left over from an earlier deletion, which has recorded it.
       const isNew = start > this.startOffset
-      // Replay begins at the log start, so the state of producers below it needs the segments. A
-      // full disk fails this after the sync, and must not keep retention from freeing space.
+      // The segments are synced, since replay skips what is below the log start. A failure is
+      // ignored: a full disk causes one after the sync, and must not keep retention from freeing
+      // space.
       if (writer.recoveryPoint < Math.min(start, writer.durableOffset)) {
         await Promise.allSettled([writer.syncWritten()])
       }
@@ -313,7 +319,7 @@ export class LogTrimmer {
     }
   }
 
-  /** Returns where the first segments of the log end. */
+  /** Returns the offset after `oldest`, which are the first segments of the log. */
   #endOf(oldest: readonly Segment[]): number {
     const { segments, writer } = this.#parts
     return segments.at(oldest.length)?.baseOffset ?? writer.endOffset
@@ -328,7 +334,7 @@ export class LogTrimmer {
       config,
       nowMs,
       logStartOffset: this.startOffset,
-      // On a follower the high watermark may be above the written offset.
+      // The written offset is a limit too, since on a follower the high watermark may be above it.
       upperOffset: Math.min(this.#log.highWatermark, writer.writtenOffset, upperOffset),
       logEndOffset: writer.endOffset,
     })
@@ -346,7 +352,7 @@ export class LogTrimmer {
       const second = segments.at(1)
       if (first === undefined || first !== segments.at(0) || second === undefined) return
       sizeBytes = first.sizeBytes
-      // Retention must free even a disk that takes no empty file.
+      // The marker is optional: retention must free even a disk that has no room for an empty file.
       await this.#parts.writer.attempt(() => files.markStart(second.baseOffset))
       this.#beginAt(second.baseOffset)
       segments.shift(1)

@@ -57,7 +57,7 @@ export class LogTruncator {
     this.#log.pause()
     files.areOutdated = true
     changes.cutCount++
-    // Limits recovery points that are checkpointed in the meantime.
+    // This offset limits the recovery points that are checkpointed during the truncation.
     this.cutOffset = cutOffset
     try {
       await changes.run(async () => {
@@ -66,7 +66,7 @@ export class LogTruncator {
         this.#endCut()
       })
     } catch (error) {
-      // The log is half truncated and cannot be used any more.
+      // A log that is left half truncated cannot be used any more.
       const isHalfCut = this.cutOffset < Number.POSITIVE_INFINITY && this.#log.isPaused
       if (error instanceof DiskError && isHalfCut) writer.fail(error)
       throw reader.translate(error)
@@ -80,8 +80,8 @@ export class LogTruncator {
   }
 
   /**
-   * Leaves the write-ahead log and records the new recovery point before anything is removed. If a
-   * full disk prevents that, the log stays as it is.
+   * Makes the write-ahead log forget this log, and records the new recovery point, before anything
+   * is removed. If a full disk prevents that, the log stays as it is.
    */
   async #prepareCut(recoveryPoint: number): Promise<void> {
     const { files, home, writer } = this.#parts
@@ -100,8 +100,8 @@ export class LogTruncator {
     const { context, home, segments, epochs, damaged, files, writer, reader } = this.#parts
     const indexIntervalBytes = this.#log.config['index.interval.bytes']
     const cut = { segments, context, files, indexIntervalBytes, insist: this.#insist }
-    // Recovery takes missing records below the recovery point for damage, so it must not be inside
-    // the batch that goes.
+    // The new recovery point must not be inside the batch that is removed, since recovery takes
+    // missing records below it for damage.
     this.cutOffset = await endAfterCut(cut, Math.min(offset, writer.writtenOffset))
     await this.#prepareCut(Math.min(this.cutOffset, writer.recoveryPoint))
     // Batches that were never written have been dropped already.
@@ -109,7 +109,7 @@ export class LogTruncator {
     writer.truncated(Math.max(endOffset, this.#start.startOffset))
     epochs.truncateFromEnd(endOffset)
     damaged.clip(this.#start.startOffset, endOffset)
-    // If the damage is still there, the next read finds it.
+    // Known damage of the last segment is forgotten. If it is still there, the next read finds it.
     if (segments.active !== undefined) reader.damage.delete(segments.active)
     reader.forgetHints()
     await this.#insist(() => files.removeSnapshots((snapshot) => snapshot > endOffset))
@@ -137,20 +137,20 @@ export class LogTruncator {
 
   async #removeAll(offset: number, history: RemoteHistory | undefined): Promise<void> {
     const { home, segments, files, writer } = this.#parts
-    // Never above the new start: the checkpoint of the log start is written first.
+    // The recovery point must not exceed the new start, whose checkpoint is written first.
     await this.#prepareCut(this.cutOffset)
     if (files.startMarkers.length > 0) {
       await this.#insist(() => home.persistLogStart(this.#log, this.#start.startOffset))
       await this.#insist(() => files.unmarkStart())
     }
     const removed = segments.popFrom(0)
-    // A crash may leave the log empty at its local start, where transactions may be open.
+    // A tiered log keeps one snapshot: a crash may leave it empty, with transactions still open.
     const part = history?.part ?? this.#start.nothingBelow(offset)
     const isTiered = this.#start.remotePart !== undefined || part !== undefined
     const kept = isTiered ? (removed.at(-1)?.baseOffset ?? this.#start.startOffset) : -1
     await this.#insist(() => files.retire(removed, 0, kept))
     await this.#insist(() => files.removeSnapshots((snapshot) => snapshot !== kept))
-    // Otherwise the new offset would pass to a later topic of the same name.
+    // The topic id is stored, or the new offset would pass to a later topic of the same name.
     await this.#insist(async () => files.prepareFolder())
     await this.#insist(() => files.syncDirectories())
     if (history !== undefined) {
@@ -160,7 +160,8 @@ export class LogTruncator {
     }
     await this.#insist(() => home.persistRestart(this.#log, offset))
     if (isTiered) {
-      // Not earlier: a crash would have moved the log start up to the local one.
+      // The remote part changes only now: earlier, a crash would raise the log start to the local
+      // one.
       if (history === undefined) await this.#insist(() => files.storeRemotePart(part))
       const isOutdated = (snapshot: number) => history === undefined || snapshot !== offset
       await this.#insist(() => files.removeSnapshots(isOutdated))

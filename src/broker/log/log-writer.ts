@@ -14,7 +14,6 @@ import type { SegmentList } from './segment-list.ts'
 import { LogWalClient } from './wal/client.ts'
 import type { WriteAheadLog } from './wal/write-ahead-log.ts'
 
-/** What the writer needs from its log. */
 export interface WriterHost {
   readonly config: () => TopicConfig
   readonly flushPolicy: () => 'sync' | 'os'
@@ -30,10 +29,7 @@ export interface WriterHost {
   readonly failed: (error: DiskError) => void
 }
 
-/**
- * Index entries are written in bulk: they can be rebuilt, and a system call for each would cost
- * more than it saves.
- */
+/** Index entries are written this many at a time: they can be rebuilt, and calls are costly. */
 const INDEX_FLUSH_ENTRIES = 512
 
 interface FlushWaiter {
@@ -52,7 +48,7 @@ export class LogWriter {
   recoveryPoint: number
   writtenOffset: number
   endOffset: number
-  /** True after a write found no space. No batch is accepted until it has succeeded. */
+  /** True after a write found no space. No batch is accepted until a retry has succeeded. */
   isStalled = false
   readonly #context: LogContext
   readonly #directory: string
@@ -113,7 +109,7 @@ export class LogWriter {
     })
   }
 
-  /** Resolves once nothing that was written can be replayed. The log must be paused. */
+  /** Erases this log's batches from the write-ahead log. The log must be paused. */
   async leaveWal(): Promise<void> {
     await this.#wal?.forget()
   }
@@ -124,15 +120,15 @@ export class LogWriter {
   }
 
   /**
-   * True until such batches are erased, which a full disk may delay. Other records must not fill
-   * the gap before them, or the next replay would append them.
+   * True while the write-ahead log has batches beyond the end of this log, as on a full disk. New
+   * records must not fill the gap before them, or the next replay would append them.
    */
   get awaitsErase(): boolean {
     this.#hasStaleEntries &&= this.#wal?.hasEntries === true
     return this.#hasStaleEntries
   }
 
-  /** Everything below it survives a power failure, in the segments or in the write-ahead log. */
+  /** The offset below which all records are durable, in segments or the write-ahead log. */
   get durableOffset(): number {
     return this.#wal === undefined ? this.recoveryPoint : this.#wal.durableOffset
   }
@@ -141,12 +137,10 @@ export class LogWriter {
     return Math.min(this.#segments.active?.baseOffset ?? this.endOffset, this.writtenOffset)
   }
 
-  /** True when everything accepted has been written. */
   get isIdle(): boolean {
     return this.#appender.isIdle
   }
 
-  /** Returns the batches from `writtenOffset` on; see `Appender`. */
   unwritten(): Buffer[] {
     return this.#appender.unwritten()
   }
@@ -155,8 +149,8 @@ export class LogWriter {
   put(batch: Buffer, nowMs: number): Segment {
     const config = this.#host.config()
     const lastOffset = lastOffsetOf(batch, 0)
-    // A gap before the batch is inside the segment: recovery takes one between segments for lost
-    // records, unless it is recorded.
+    // A gap before the batch is kept inside the segment if it fits. One between segments is
+    // recorded, or recovery would take it for lost records.
     const baseOffset = Math.max(this.endOffset, lastOffset + 1 - MAX_OFFSETS)
     if (baseOffset > this.endOffset) {
       this.#segments.gaps.push({ from: this.endOffset, to: baseOffset })
@@ -172,13 +166,12 @@ export class LogWriter {
     return segment
   }
 
-  /** Seals the active segment and starts the next one at `baseOffset`. */
   roll(baseOffset: number): Segment {
     const { active } = this.#segments
     assert(active !== undefined, 'there is a segment to seal')
     active.completeTimeIndex()
     active.sealed = true
-    // A segment without a file yet reaches the flusher with its first write.
+    // Only a segment with a file is queued for a sync. Others are queued by their first write.
     if (active.exists) this.#flusher.wrote(active)
     this.#files.snapshots.add(baseOffset, this.#host.snapshot())
     return this.#begin(baseOffset, this.#host.config())
@@ -187,11 +180,11 @@ export class LogWriter {
   /** Seals the active segment without waiting for a batch. Does nothing if it is empty. */
   async seal(): Promise<void> {
     const { active } = this.#segments
-    // The next segment must not be the only one that a power failure leaves.
+    // The log is synced first, so that a power failure cannot leave only the next segment.
     await this.flush()
     if (active !== this.#segments.active || !active?.sizeBytes || !this.#host.isOpen()) return
     const next = this.roll(this.endOffset)
-    // Recovery does not look at segments before the one with the recovery point.
+    // The indexes are stored now: recovery skips segments before the one with the recovery point.
     await this.#files.flushIndexes(active, true)
     this.#flusher.request('sealed')
     if (this.#host.isOpen() && !next.removed) await this.makeDurable(next)
@@ -250,7 +243,7 @@ export class LogWriter {
   }
 
   /**
-   * Flush policy `os`: sealed segments are synced in the background, the active one as
+   * Requests the syncs of flush policy `os`: of sealed segments at once, and of the active one as
    * `flush.messages` and `flush.ms` demand.
    */
   #syncWhenDue(): void {
@@ -368,7 +361,7 @@ export class LogWriter {
     })
   }
 
-  /** Like `flush`, for what is written. That needs no space. */
+  /** Like `flush`, but only for batches that are already written, so it works on a full disk. */
   async syncWritten(): Promise<void> {
     const offset = this.writtenOffset
     if (this.recoveryPoint >= offset) return
@@ -448,7 +441,6 @@ export class LogWriter {
     this.#host.progress()
   }
 
-  /** Stops all writes and syncs. */
   stop(): void {
     this.#isStopped = true
     this.#appender.stop()

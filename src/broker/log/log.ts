@@ -45,8 +45,8 @@ export type LogOwner = OwnerOf<Log>
 export type LogOptions = LogOwner & LogLocation
 
 /**
- * `client`: fully validated; `coordinator`: written by this broker; `replication`: fetched from the
- * leader.
+ * Where a batch comes from: a `client`, whose batches are fully validated, a `coordinator` of this
+ * broker, or `replication` from the leader.
  */
 export type AppendOrigin = 'client' | 'coordinator' | 'replication'
 
@@ -64,7 +64,7 @@ export class Log {
   readonly directory: string
   readonly topic: string
   readonly partition: number
-  /** Undefined while it is unknown which topic of this name the folder belongs to. */
+  /** The topic id, or undefined while it is unknown which topic of this name owns the folder. */
   topicId: string | undefined
   /** The error that took the log offline; a failed log refuses reads and appends. */
   failed: DiskError | undefined = undefined
@@ -77,7 +77,7 @@ export class Log {
    * that the copy needs.
    */
   isBeingCopied = false
-  /** True if recovery has found that the log went further than its batches do. */
+  /** True if recovery has found that records are missing at the end of the log. */
   readonly hasLostEnd: boolean
   readonly appends: LogAppends
   readonly lookups: LogLookups
@@ -90,10 +90,10 @@ export class Log {
   readonly #truncator: LogTruncator
   readonly #parts: LogParts
   readonly #keys: IndexLifecycle
-  /** From the last checkpoint; used until an owner provides a newer one. */
+  /** The high watermark from the last checkpoint, used until an owner provides a newer one. */
   #hintedHighWatermark: number | undefined
   #owner: LogOwner
-  /** While set, the response to every append. */
+  /** The result of every append while the log is paused, closed or failed. */
   #refusal: AppendResult | undefined
 
   private constructor(options: LogOptions, found: RecoveredLog) {
@@ -221,7 +221,7 @@ export class Log {
     return Math.max(this.#trimmer.startOffset, Math.min(known, this.#writer.endOffset))
   }
 
-  /** On a follower, the high watermark may be above what a restart would find. */
+  /** The high watermark, limited to what a restart would find. On a follower that may be less. */
   get durableHighWatermark(): number {
     const hasOpenGap = this.appends.firstOpenGap < Number.POSITIVE_INFINITY
     const stored = hasOpenGap ? this.#trimmer.startOffset : this.#storedOffset
@@ -240,7 +240,7 @@ export class Log {
     return this.#parts.segments.count
   }
 
-  /** -1 before the first batch. */
+  /** The latest leader epoch of the log, or -1 if it has none. */
   get latestEpoch(): number {
     return this.#parts.epochs.latest?.epoch ?? -1
   }
@@ -252,7 +252,7 @@ export class Log {
   lastStableOffset(highWatermark: number): number {
     const unstable = this.#parts.producers.firstUnstableOffset(highWatermark)
     if (unstable === undefined) return highWatermark
-    // Records of an open transaction may have been deleted.
+    // The log start is the lower limit, since records of an open transaction may be deleted.
     return Math.max(this.logStartOffset, Math.min(unstable, highWatermark))
   }
 
@@ -261,17 +261,14 @@ export class Log {
     return this.lastStableOffset(this.highWatermark)
   }
 
-  /** Reports whether this producer has an open transaction in this epoch. */
   hasOpenTransaction(producerId: number, epoch: number): boolean {
     return this.#parts.producers.hasOpenTransaction(producerId, epoch)
   }
 
-  /** Latest known epoch of the producer, or -1. */
   producerEpochOf(producerId: number): number {
     return this.#parts.producers.epochOf(producerId)
   }
 
-  /** The current config of the topic. */
   get config(): TopicConfig {
     return this.#owner.config()
   }
@@ -335,9 +332,8 @@ export class Log {
   }
 
   /**
-   * Like `read`, for a socket that can send parts of files. Returns undefined if the batches are
-   * not in the page cache, may be damaged, or are few: they must be read then. `isOneOfMany`
-   * lowers that limit.
+   * Like `read`, for a socket that can send parts of files. Returns undefined if the batches must
+   * be read: they are not cached, may be damaged, or are too small. `isOneOfMany` lowers that size.
    */
   locate(
     offset: number,
@@ -395,7 +391,6 @@ export class Log {
 
   // The key index.
 
-  /** Undefined unless the topic has `ottla.key.index=true`. */
   get keyIndex(): KeyIndex | undefined {
     return this.#keys.index
   }
@@ -499,8 +494,8 @@ export class Log {
   }
 
   /**
-   * The offsets in the log that another copy has to replace. If a read or the scrub has found the
-   * damage, they begin with its segment: the batch at fault may be any before the one that was wanted.
+   * The offsets in the log that another copy has to replace. Damage that a read or the scrub has
+   * found begins with its segment: the batch at fault may be any before the one that was wanted.
    */
   get damage(): readonly OffsetRange[] {
     return this.#parts.reader.damage.with(this.#parts.damaged)
@@ -570,7 +565,7 @@ export class Log {
   }
 
   #closeFiles(): void {
-    // Responses in progress must not open them again: another log may be there by then.
+    // Responses in progress must not reopen the files: another log may be there by then.
     this.#parts.reader.forgetHints()
     for (const segment of this.#parts.segments) this.#parts.context.openFiles.close(segment)
     this.#parts.context.producerIds.forget(this.#parts.producers)

@@ -32,8 +32,8 @@ export class ForeignDirectory extends Error {
 }
 
 /**
- * Returns undefined for an unused directory, and if the file is damaged beside a metadata log of
- * Ottla's, which has the cluster id. Throws `ForeignDirectory` for other files that it cannot read.
+ * Reads `meta.properties`. Returns undefined if it is missing, or is damaged beside a metadata log
+ * of Ottla's, which has the cluster id. Throws `ForeignDirectory` if it is otherwise unreadable.
  */
 export function readMetaProperties(disk: Disk, directory: string): MetaProperties | undefined {
   const content = disk.readWhole(`${directory}/${META_PROPERTIES}`)
@@ -60,9 +60,9 @@ export function clusterIdOf(properties: ReadonlyMap<string, string>): string | u
 }
 
 /**
- * Returns what a broker would take for its own in a directory that none has used: a file with the
- * name of one of its files, and with `logsToo` a log from elsewhere. A broker writes
- * `meta.properties` first, and its checkpoints or its metadata log show that it has lost that file.
+ * Returns the name of an entry that a broker would mistake for its own in an unused directory: a
+ * file named like one of its files or, with `logsToo`, a log from elsewhere. A directory counts as
+ * used if it has `meta.properties`, checkpoints or a metadata log.
  */
 export function foreignEntryIn(disk: Disk, path: string, logsToo = true): string | undefined {
   const read = (name: string) => disk.readWhole(`${path}/${name}`)

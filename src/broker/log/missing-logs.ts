@@ -3,8 +3,8 @@ import type { LogEnv } from './log-context.ts'
 import type { LogDirectory } from './log-directory.ts'
 
 /**
- * Logs that were missing at a start without all log directories. Their records may be in a
- * directory that was lacking: they are out of reach, not gone.
+ * Tracks the logs that were not found at a start at which a log directory was offline or missing.
+ * Their records may be in that directory, so they are out of reach, not gone.
  */
 export class MissingLogs {
   readonly #env: LogEnv
@@ -15,7 +15,7 @@ export class MissingLogs {
    */
   #lackedDirectory: 'offline' | 'missing' | undefined
   #isStarting = true
-  /** Topic ids by folder name. */
+  /** The topic id of each log that may be in an offline or missing directory, by folder name. */
   readonly #outOfReach = new Map<string, string>()
 
   constructor(env: LogEnv, directories: readonly LogDirectory[]) {
@@ -23,7 +23,7 @@ export class MissingLogs {
     this.#directories = directories
   }
 
-  /** Must be called before `isOutOfReach`. */
+  /** Finds out whether a log directory is offline or missing. Must precede `isOutOfReach`. */
   async lookForDirectories(): Promise<void> {
     if (this.#directories.some(({ offline }) => offline !== undefined)) {
       this.#lackedDirectory = 'offline'

@@ -3,9 +3,7 @@ import type { Segment } from './segment.ts'
 
 export interface OpenFilesLimits {
   readonly count: number
-  /**
-   * Limit on the memory for the indexes of these segments. A segment of 1 GiB has 5 MiB of indexes.
-   */
+  /** The most memory for the indexes of open sealed segments. One of 1 GiB has 5 MiB of indexes. */
   readonly indexBytes: number
 }
 
@@ -38,14 +36,13 @@ export class OpenFiles {
     return segment.file
   }
 
-  /** Syncs the file, which stays open during the sync. */
   sync(segment: Segment): Promise<void> {
     return segment.hold(() => this.use(segment).sync())
   }
 
   /** Marks a sealed segment with an open file as the most recently used one. */
   #touch(segment: Segment): void {
-    // Its indexes may have been loaded after it was counted.
+    // The previous segment is weighed again, since its indexes may have been loaded meanwhile.
     if (this.#last !== undefined) this.#weigh(this.#last)
     this.#last = segment
     this.#forget(segment)

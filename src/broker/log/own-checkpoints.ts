@@ -10,13 +10,13 @@ import { clearSyncFailure, hasSyncFailure, markSyncFailure } from './sync-failur
 /** File in the log's folder with the recovery point and the log start offset. */
 export const OWN_CHECKPOINT = 'own-offsets-checkpoint'
 
-/** A second entry has a checksum, which earlier releases neither write nor read. */
+/** Formats the two offsets, and an entry with their checksum, which earlier releases ignore. */
 export function formatOwnCheckpoint({ logStartOffset, recoveryPoint }: LogBounds): Buffer {
   const line = `${logStartOffset} ${recoveryPoint}`
   return formatCheckpoint([line, `${checksumOf(line)} 0`])
 }
 
-/** Returns undefined if the file is missing or damaged. */
+/** Parses the two offsets. Returns undefined if the file is missing or damaged. */
 export function parseOwnCheckpoint(content: Buffer | undefined): LogBounds | undefined {
   const [first, checksum] = parsePairs(content) ?? []
   if (first === undefined || (checksum && checksum[0] !== checksumOf(first.join(' ')))) {
@@ -57,7 +57,7 @@ export class OwnCheckpoints implements LogHome {
     this.#path = `${directory}/${OWN_CHECKPOINT}`
   }
 
-  /** `wasClean`: nothing in the folder has changed since the log was closed. */
+  /** Reads the checkpoint. `wasClean` means that the folder is as the closed log left it. */
   read(wasClean = false): LogHints {
     const bounds = parseOwnCheckpoint(this.#env.disk.readWhole(this.#path))
     const { logStartOffset = 0, recoveryPoint = 0 } = bounds ?? {}

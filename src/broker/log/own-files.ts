@@ -21,7 +21,10 @@ const NAMED_FILE =
 const DIRECTORY_FILE =
   /^(meta\.properties|known-directories\.properties|\.kafka_cleanshutdown|ottla-[01]\.wal|((recovery-point|log-start|replication|cleaner)-offset|log-summary)-checkpoint)(\.tmp)?$/
 
-/** A broker can read its own folders, and they have neither subfolders nor broken links. */
+/**
+ * The errors that show a folder not to be a log: a broker can read its own folders, and they have
+ * neither subfolders nor broken links.
+ */
 const NOT_OF_A_LOG = /^(EACCES|EPERM|EISDIR|ENOENT|ELOOP)$/
 
 /** Reports whether an entry of a partition's folder, or of the metadata log's, has a log's name. */
@@ -105,7 +108,7 @@ export async function removeLogFolder(disk: Disk, path: string): Promise<boolean
  */
 export async function returnOtherFiles(disk: Disk, path: string, former: string): Promise<void> {
   const others = disk.list(path).filter((entry) => !isLogFile(entry))
-  // The files behind a link have not moved.
+  // If the folder is a symbolic link, its files have not moved.
   if (others.length === 0 || entryAt(disk, path)?.isLink) return
   disk.makeDirectory(former)
   const taken = new Set(disk.list(former).map(({ name }) => name))
@@ -115,7 +118,7 @@ export async function returnOtherFiles(disk: Disk, path: string, former: string)
   for (const each of [dirname(former), former, path]) await disk.syncDirectory(each)
 }
 
-/** Finds only a name with the same case, whatever the file system. */
+/** Returns the directory entry at `path`. The name must match in case, on any file system. */
 export function entryAt(disk: Disk, path: string): DirectoryEntry | undefined {
   const name = basename(path)
   return disk.list(dirname(path)).find((entry) => entry.name === name)

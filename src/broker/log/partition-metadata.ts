@@ -5,7 +5,7 @@ export function formatPartitionMetadata(topicId: string): Buffer {
   return Buffer.from(`version: 0\ntopic_id: ${topicId}`)
 }
 
-/** Returns undefined if the file is missing or damaged. */
+/** Returns the topic id, or undefined if the file is missing or damaged. */
 export function parsePartitionMetadata(content: Buffer | undefined): string | undefined {
   const match = /^version: 0\ntopic_id: ([A-Za-z0-9_-]{22})\n?$/.exec(content?.toString() ?? '')
   return match?.[1]

@@ -14,7 +14,7 @@ export interface Findings {
   readonly lookedUp?: LookedUp
 }
 
-/** Most batches have none, and so the result of `admit` can stay a plain buffer. */
+/** The findings by batch. Most batches have none, so the result of `admit` stays a plain buffer. */
 const findings = new WeakMap<Buffer, Findings>()
 
 export function noteFindings(admitted: Buffer, found: Findings): void {
@@ -25,7 +25,7 @@ export function findingsOf(admitted: Buffer): Findings | undefined {
   return findings.get(admitted)
 }
 
-/** Ends the validity of all that `admittedRecords` has returned for the batch. */
+/** Releases a batch's findings, after which its cursors from `admittedRecords` are invalid. */
 export function dropFindings(admitted: Buffer): void {
   const records = findings.get(admitted)?.records
   if (findings.delete(admitted) && records !== undefined) bigBuffers.release(records)

@@ -9,7 +9,7 @@ export class ProducerIds {
   readonly #max: number
   readonly #logs = new Set<ProducerState>()
   #count = 0
-  /** Above this number, some are dropped. Higher than `#max` if open transactions needed more. */
+  /** The count above which ids are dropped. It exceeds `#max` if open transactions needed more. */
   #limit: number
 
   constructor(maxPerLog: number, max: number) {
@@ -30,7 +30,7 @@ export class ProducerIds {
     if (this.#count > this.#limit) this.#makeRoom()
   }
 
-  /** Must be called when a log has closed. */
+  /** Stops counting the producers of a log. Must be called when the log has closed. */
   forget(producers: ProducerState): void {
     this.#logs.delete(producers)
     this.#count -= producers.countedSize ?? 0

@@ -6,12 +6,11 @@ import type { LogHints } from './recovery-options.ts'
 import type { Segment } from './segment.ts'
 import type { SnapshotFiles } from './snapshot-files.ts'
 
-/** A log whose batches recovery has checked. */
 export interface CheckedLog {
   readonly context: LogContext
   readonly hints: LogHints
   readonly segments: readonly Segment[]
-  /** May be below the log start, and is not among `segments` then. */
+  /** The oldest segment file. It is not among `segments` if it lies below the log start. */
   readonly firstSegment: Segment | undefined
   readonly snapshots: SnapshotFiles
   readonly damaged: DamagedOffsets
@@ -27,7 +26,7 @@ export interface CheckedLog {
  */
 export async function loadProducers(log: CheckedLog): Promise<ProducerState> {
   const { context, hints, segments, snapshots, damaged, checkedFrom, logEndOffset } = log
-  // A replay would miss the markers among batches that are damaged or given up.
+  // Batches that are damaged or given up are not replayed across, or markers would be missed.
   const holes = [...damaged.ranges, ...(hints.summary?.gaps ?? [])]
   const hasHoles = holes.some(({ to }) => to >= checkedFrom)
   const replayedFrom = Math.max(checkedFrom, hasHoles ? hints.recoveryPoint : 0)
@@ -49,7 +48,7 @@ export async function loadProducers(log: CheckedLog): Promise<ProducerState> {
     if (canReplayFrom(segments, offset, context.env.disk)) return replay(start)
   }
   const producers = await replay()
-  // Producers whose batches were deleted are known from snapshots only.
+  // A log that lacks its start needs the snapshot too, for producers whose batches are gone.
   const isWholeLog = segments[0]?.baseOffset === 0
   if (newest === undefined || isWholeLog) return producers
   const complete = await replay(newest)
@@ -57,7 +56,10 @@ export async function loadProducers(log: CheckedLog): Promise<ProducerState> {
   return complete
 }
 
-/** If so, the first checked segment needs no new entries from batches that were not checked. */
+/**
+ * Reports whether the transaction index of the first checked segment matches the checkpointed
+ * checksum. If so, its entries below the recovery point can be kept.
+ */
 function areAbortsAsSummed({ context, hints, segments, checkedFrom }: CheckedLog): boolean {
   const segment = segments.find(({ baseOffset }) => baseOffset === checkedFrom)
   if (segment === undefined || hints.summary === undefined) return false
@@ -65,7 +67,7 @@ function areAbortsAsSummed({ context, hints, segments, checkedFrom }: CheckedLog
   return checksum === (new Map(hints.summary.aborts).get(segment.baseOffset) ?? 0)
 }
 
-/** True in the usual case, after a clean shutdown, when there is nothing to replay. */
+/** Reports whether the snapshot leaves nothing to replay, as is usual after a clean shutdown. */
 function isComplete({ offset }: ProducersAt, log: CheckedLog): boolean {
   const { context, segments, checkedFrom, logEndOffset } = log
   if (offset !== logEndOffset || checkedFrom < Number.POSITIVE_INFINITY) return false

@@ -39,7 +39,7 @@ export async function replayProducers(
   for (const [index, segment] of segments.entries()) {
     const next = segments[index + 1]
     if (!segment.exists || (next !== undefined && next.baseOffset <= from)) continue
-    // Built separately, since the old index may be in use.
+    // The new transaction index is built as a copy, since the old one may be in use.
     const known = segment.loadTransactionIndex(context.env.disk)
     const keptBelow = known === undefined ? from : Math.max(from, keptUpTo)
     const transactions =

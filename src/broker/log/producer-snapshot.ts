@@ -6,8 +6,8 @@ import { ProducerState } from './producer-state.ts'
  * `<offset>.snapshot`: the producer state after all batches below the offset, in Kafka's format:
  *
  *     int16 version (1), uint32 CRC-32C of what follows, int32 count, then per entry:
- *     int64 producer id, int16 epoch, int32 last sequence, int64 last offset, int32 offset delta, int64 timestamp,
- *     int32 coordinator epoch, int64 first offset of the open transaction (-1: none)
+ *     int64 producer id, int16 epoch, int32 last sequence, int64 last offset, int32 offset delta,
+ *     int64 timestamp, int32 coordinator epoch, int64 first offset of the open transaction or -1
  *
  * Kafka stores the last batch of each producer. This broker stores all remembered batches, as
  * entries of the same producer, oldest first: Kafka uses the last entry, while this broker uses all
@@ -47,7 +47,7 @@ export function encodeProducers(state: ProducerState): Buffer {
   return bytes
 }
 
-/** Returns undefined if the bytes are damaged or have an unknown version. */
+/** Decodes a snapshot. Returns undefined if it is damaged or has an unknown version. */
 export function decodeProducers(bytes: Buffer): ProducerState | undefined {
   if (bytes.length < HEADER_BYTES || bytes.readInt16BE(0) !== VERSION) return undefined
   if (bytes.readUInt32BE(2) !== crc32c(bytes, CHECKSUMMED, bytes.length)) return undefined

@@ -23,7 +23,6 @@ const NO_EPOCH = -1
 const NO_SEQUENCE = -1
 const NO_OFFSET = -1
 
-/** A batch written by a producer. */
 export interface BatchTrace {
   lastSequence: number
   /** Offset of the last record relative to the first. */
@@ -72,7 +71,7 @@ export class ProducerEntry {
     timestampMs: number,
   ): void {
     if (this.batches.length < REMEMBERED_BATCHES) {
-      // `push` would reserve room for 17 batches.
+      // `concat` saves memory: `push` would reserve room for 17 batches.
       this.batches = this.batches.concat({ lastSequence, offsetDelta, lastOffset, timestampMs })
       return
     }
@@ -102,7 +101,7 @@ export interface EndedTransaction {
 /** What compaction must preserve of a producer. */
 export interface LastBatch {
   readonly epoch: number
-  /** Last offset of its last data batch, or undefined. */
+  /** The last offset of the producer's last data batch, or undefined. */
   readonly lastOffset: number | undefined
 }
 
@@ -113,7 +112,7 @@ export interface ProducerSnapshot {
   readonly lastSequence: number
   readonly lastTimestampMs: number
   readonly coordinatorEpoch: number
-  /** -1 if no transaction is open. */
+  /** The first offset of the open transaction, or -1 if none is open. */
   readonly transactionStartOffset: number
 }
 
@@ -149,12 +148,14 @@ export class ProducerState {
     this.#ended = other.#ended
   }
 
-  /** A snapshot lacks the ended transactions, whose markers other replicas may not have yet. */
+  /**
+   * Takes the ended transactions from a replay. A snapshot lacks them, and other replicas may not
+   * have their markers yet.
+   */
   takeEndedOf(replayed: ProducerState): void {
     this.#ended = replayed.#ended
   }
 
-  /** First offset of the earliest open transaction, or undefined. */
   get firstOpenTransactionOffset(): number | undefined {
     for (const offset of this.#openTransactions.keys()) return offset
     return undefined
@@ -184,7 +185,7 @@ export class ProducerState {
     return entry !== undefined && entry.transactionStart !== NO_OFFSET && entry.epoch === epoch
   }
 
-  /** Returns -1 for an unknown producer. */
+  /** Returns the producer's latest epoch, or -1 for an unknown producer. */
   epochOf(producerId: number): number {
     return this.#entries.get(producerId)?.epoch ?? NO_EPOCH
   }
@@ -305,7 +306,7 @@ export class ProducerState {
     return entry
   }
 
-  /** Called when all entries of a snapshot are loaded. */
+  /** Lists the open transactions. Must be called when all entries of a snapshot are loaded. */
   loadOpenTransactions(): void {
     const open = [...this.#entries.values()].filter((entry) => entry.transactionStart !== NO_OFFSET)
     open.sort((a, b) => a.transactionStart - b.transactionStart)
@@ -333,7 +334,6 @@ export class ProducerState {
     for (const entry of idle.slice(0, surplus)) this.#entries.delete(entry.producerId)
   }
 
-  /** Returns the last batch of each producer, by producer id. */
   lastBatches(): Map<number, LastBatch> {
     const last = new Map<number, LastBatch>()
     for (const { producerId, epoch, batches } of this.#entries.values()) {

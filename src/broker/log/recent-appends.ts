@@ -1,6 +1,6 @@
 /**
- * For so long, what a log has written is taken to be in the page cache, unchanged. Later it may have
- * been dropped there, and read again from the device.
+ * The time for which written batches are taken to be in the page cache, unchanged. Later they may
+ * have been evicted, and be read again from the device.
  */
 const RECENT_MS = 1_000
 
@@ -17,7 +17,6 @@ export class RecentAppends {
   #older = NO_MARK
   #newer = NO_MARK
 
-  /** Notes that a batch with this base offset is appended. */
   add(offset: number, nowMs: number): void {
     if (nowMs - this.#newer.atMs < RECENT_MS / 2) return
     this.#older = this.#newer
@@ -30,7 +29,7 @@ export class RecentAppends {
     return offset >= mark.offset && nowMs - mark.atMs <= RECENT_MS
   }
 
-  /** Must be called when the log is truncated, since its offsets are then used again. */
+  /** Forgets all appends. Must be called after a truncation, since offsets are then reused. */
   forget(): void {
     this.#older = NO_MARK
     this.#newer = NO_MARK

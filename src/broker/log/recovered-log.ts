@@ -5,19 +5,18 @@ import type { RemotePart } from './remote-part.ts'
 import type { Segment } from './segment.ts'
 import type { SnapshotFiles } from './snapshot-files.ts'
 
-/** The content of a log as found by recovery. */
 export interface RecoveredLog {
   readonly segments: Segment[]
-  /** The local one. */
+  /** The local log start offset, which ignores records in the bucket. */
   readonly logStartOffset: number
   readonly remotePart: RemotePart | undefined
   readonly logEndOffset: number
   readonly epochs: LeaderEpochs
   readonly producers: ProducerState
   readonly damaged: DamagedOffsets
-  /** See `LogSummary`. */
+  /** The offsets before or between segments that have no batch, and are not damage. */
   readonly gaps: OffsetRange[]
-  /** Offsets of the files with `START_SUFFIX`. */
+  /** The log start offsets that are recorded as empty `.start` files in the folder. */
   readonly startMarkers: number[]
   /** True if the log has lost its end, so that new batches need a new segment. */
   readonly tailIsDamaged: boolean
@@ -27,8 +26,8 @@ export interface RecoveredLog {
    */
   readonly checkedFrom: number
   /**
-   * If a full disk did not take one of them, the segments it was made from are kept, below the log
-   * start.
+   * The producer snapshots. If a full disk did not take one, the segments that it was made from are
+   * kept, below the log start.
    */
   readonly snapshots: SnapshotFiles
   readonly hasKeyIndexFiles: boolean

@@ -3,15 +3,15 @@ import type { LogSummary } from './log-summary.ts'
 
 /** What the checkpoints say about one log. */
 export interface LogHints {
-  /** Everything below it was durable, including index entries and leader epochs. */
+  /** The offset below which everything was durable, including index entries and leader epochs. */
   readonly recoveryPoint: number
-  /** The local one: the folder itself knows what lies before it in the bucket. */
+  /** The local log start offset. A file in the folder says what lies before it in the bucket. */
   readonly logStartOffset: number
-  /** Undefined if there was no checkpoint of it. */
+  /** The high watermark from the checkpoint file, or undefined if the file lacks this partition. */
   readonly highWatermark?: number | undefined
   /**
-   * Below it, compaction may have left gaps even above the recovery point: a Kafka broker that was
-   * killed leaves such checkpoints.
+   * The offset below which compaction may have left gaps, even above the recovery point: a Kafka
+   * broker that was killed leaves such checkpoints.
    */
   readonly cleanedOffset?: number | undefined
   /** True after a clean shutdown: the log ends where its files end. */
@@ -21,7 +21,10 @@ export interface LogHints {
    * (see `sync-failure-marker.ts`).
    */
   readonly syncFailed?: boolean
-  /** Undefined for a new log, and for one that Kafka or an earlier release has left. */
+  /**
+   * What the folder held at the last checkpoint. A new log has no summary, and neither has one that
+   * Kafka or an earlier release has left.
+   */
   readonly summary?: LogSummary | undefined
 }
 

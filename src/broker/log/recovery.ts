@@ -50,7 +50,7 @@ class Recovery {
   readonly #folder: FolderContent
   readonly #segments: Segment[]
   readonly #snapshots: SnapshotFiles
-  /** Below the log start, but still needed for the state of their producers. */
+  /** The segments below the log start that are still needed for the state of their producers. */
   #belowStart: readonly Segment[] = []
   readonly #damaged: DamagedOffsets
   #gaps: OffsetRange[] = []
@@ -84,7 +84,7 @@ class Recovery {
     if (first === undefined) {
       this.#endOffset = logStartOffset
       this.#requireRecoveryPoint()
-      // Without records, they may be those of an earlier topic.
+      // The epochs of a log without records are dropped: they may be those of an earlier topic.
       this.#epochs.truncateFromEnd(this.#damaged.isEmpty ? 0 : this.#endOffset)
       await this.#settleOrphans()
       if (!this.#damaged.isEmpty) this.#report()
@@ -103,7 +103,10 @@ class Recovery {
     return this.#result(logStartOffset, logEndOffset)
   }
 
-  /** Without a summary, nothing tells the gaps between segments from those that Kafka leaves. */
+  /**
+   * Records missing offsets before and between segments, as damage or as accepted gaps. Without a
+   * `LogSummary`, gaps between segments are accepted, since Kafka's cleaner leaves them too.
+   */
   async #checkGaps(): Promise<void> {
     const { context, directory, hints } = this.#options
     const { logStartOffset, recoveryPoint, cleanedOffset = 0 } = hints
@@ -134,8 +137,8 @@ class Recovery {
   }
 
   /**
-   * The transaction index of a lost segment still tells of aborted records in earlier ones, so it
-   * gets an empty segment. The others are left from a deletion.
+   * Handles transaction indexes without a segment. That of a lost segment gets an empty one, since
+   * it lists aborted records in earlier segments. The others are left from a deletion, and go.
    */
   async #settleOrphans(): Promise<void> {
     const { context, directory } = this.#options
@@ -154,7 +157,10 @@ class Recovery {
     }
   }
 
-  /** The transaction indexes of segments that were checked are left to `loadProducers`. */
+  /**
+   * Sets the checksum that each segment's transaction index must have. Segments that were checked
+   * keep their current one, since `loadProducers` rebuilds their indexes.
+   */
   #expectAborts(): void {
     const { context, hints } = this.#options
     const checksums = hints.summary && new Map(hints.summary.aborts)
@@ -271,7 +277,7 @@ class Recovery {
     segment.rewind()
   }
 
-  /** Returns undefined if the batch is not where the index entry says. */
+  /** Returns the base offset of an index entry's batch, or undefined if the batch is not there. */
   #baseOffsetAt(segment: Segment, entry: number): number | undefined {
     const position = segment.offsetIndex?.positionAt(entry) ?? 0
     const header = Buffer.alloc(HEADER_BYTES)
@@ -279,7 +285,7 @@ class Recovery {
     return segment.agreesWithIndex(header, position) ? baseOffsetOf(header, 0) : undefined
   }
 
-  /** Reads the first batch, unless the scan started with it. */
+  /** Reads the timestamp of the segment's first batch, unless the scan started with that batch. */
   #readFirstTimestamp(segment: Segment): void {
     if (segment.firstTimestampMs !== undefined) return
     const header = Buffer.alloc(HEADER_BYTES)
@@ -290,14 +296,14 @@ class Recovery {
   }
 
   /**
-   * Accounts for the batches in [start, end), up to the first that is invalid or out of order.
-   * Returns its position.
+   * Counts and indexes the batches in [start, end). Stops at the first that is invalid or out of
+   * order, and returns its position.
    */
   async #scan(segment: Segment, start: number, end: number, checkCrc: boolean): Promise<number> {
     const { indexIntervalBytes } = this.#options
     const limit = this.#offsetLimitOf(segment)
-    // Somebody may have removed the checkpoints, or restored the folder without them. Then every
-    // gap counts: a lost write would not leave a valid batch right behind the previous one.
+    // Without a recovery point every gap is accepted: somebody may have removed the checkpoints,
+    // and a lost write would not leave a valid batch right behind the previous one.
     const { recoveryPoint, summary } = this.#options.hints
     const gapsUpTo = recoveryPoint === 0 ? Number.POSITIVE_INFINITY : this.#gapsUpTo
     const batchEnd = endsBatch(this.#options.hints, this.#damaged.ranges) ? recoveryPoint : -1
@@ -315,7 +321,7 @@ class Recovery {
       if (isGap && isVouched && overlapsNext(file, bytes, at, position)) return false
       segment.sizeBytes = position
       segment.enter(bytes, at, indexIntervalBytes)
-      // Unlike the epoch in a batch, those below the recovery point have a checksum.
+      // Below the recovery point the stored epochs count: unlike a batch's, they have a checksum.
       if (!isVouched || summary === undefined) {
         this.#epochs.assign(leaderEpochOf(bytes, at), baseOffset)
       }
@@ -364,7 +370,7 @@ class Recovery {
         if (isLost) return this.#dropFrom(index)
       }
       if (await segment.hold(() => this.#checkSegment(segment))) {
-        // Stored here and not after the loop, when more segments might be open than the process may
+        // Indexes are stored inside the loop, or more segments might be open than the process may
         // have files.
         if (segment.sealed) await this.#storeIndexes(segment)
         continue
@@ -375,10 +381,7 @@ class Recovery {
     this.#requireRecoveryPoint()
   }
 
-  /**
-   * Indexes that a full disk does not take are stored later by the log; see
-   * `LogFiles.storeIndexes`.
-   */
+  /** Stores a segment's indexes. If the disk is full, `LogFiles.storeIndexes` does it later. */
   async #storeIndexes(segment: Segment): Promise<void> {
     const { env } = this.#options.context
     await storeIfRoom(env, this.#options.directory, () => segment.flushIndexes(env.disk, true))
@@ -420,7 +423,7 @@ class Recovery {
     return storeIfRoom(context.env, directory, () => this.#snapshots.write())
   }
 
-  /** Returns false if the log ends inside the segment. */
+  /** Checks a segment's batches, and cuts off a torn end. Returns false if the log ends in it. */
   async #checkSegment(segment: Segment): Promise<boolean> {
     const { context, hints } = this.#options
     const fileBytes = segment.sizeBytes
@@ -513,8 +516,7 @@ class Recovery {
       await this.#remove(segment)
       await disk.syncDirectory(this.#options.directory)
     }
-    // Now the active segment. If it counted as sealed, index entries would be lost when its log
-    // closes.
+    // The last segment is active again. If it stayed sealed, index entries would be lost on close.
     this.#active.sealed = false
     this.#requireRecoveryPoint()
   }

@@ -3,31 +3,31 @@ import { formatCheckpoint, parsePairs } from './checkpoint-files.ts'
 import type { EpochStart } from './leader-epochs.ts'
 
 /**
- * In the folder of a tiered log that does not begin at offset 0 on the disk. The first entry has the
- * log start offset and `newestMs`; each further one a leader epoch and its start offset.
+ * The file in the folder of a tiered log that does not begin at offset 0 on the disk. Its first
+ * entry has the log start offset and `newestMs`; each further one a leader epoch and its start.
  */
 export const REMOTE_PART = 'remote-part-checkpoint'
 
 /** What a log knows of its records below the local log start, which only the bucket has. */
 export interface RemotePart {
   readonly startOffset: number
-  /** No record of it is newer, so that retention can do without the bucket. */
+  /** No record in the bucket is newer than this time, so retention need not ask the bucket. */
   readonly newestMs: number
-  /** Those that begin at or above the local log start have no meaning. */
+  /** The leader epochs of the remote records. Any from the local log start on have no meaning. */
   readonly epochs: readonly EpochStart[]
 }
 
-/** Stands in for a damaged file: nothing counts as deleted or expired until the manifest says so. */
+/** Stands in for a damaged file: nothing is deleted or expired until the manifest says so. */
 export const UNKNOWN_REMOTE_PART: RemotePart = {
   startOffset: 0,
   newestMs: Number.MAX_SAFE_INTEGER,
   epochs: [],
 }
 
-/** Stands in for a missing file. Unlike a damaged one, it does not show that the bucket was used. */
+/** Stands in for a missing file which, unlike a damaged one, shows no use of the bucket. */
 export const MISSING_REMOTE_PART: RemotePart = { ...UNKNOWN_REMOTE_PART }
 
-/** An entry with this offset has a checksum. Taken for an epoch, it has no meaning. */
+/** The offset that marks the checksum entry. Read as an epoch, that entry starts beyond any log. */
 const CHECKSUM_OFFSET = Number.MAX_SAFE_INTEGER
 
 export function formatRemotePart({ startOffset, newestMs, epochs }: RemotePart): Buffer {
@@ -38,7 +38,7 @@ export function formatRemotePart({ startOffset, newestMs, epochs }: RemotePart):
   return formatCheckpoint([...entries, `${crc32c(text, 0, text.length)} ${CHECKSUM_OFFSET}`])
 }
 
-/** Returns undefined if there is no file, and `UNKNOWN_REMOTE_PART` if it is damaged. */
+/** Parses the file. Returns undefined if it is missing, `UNKNOWN_REMOTE_PART` if damaged. */
 export function parseRemotePart(content: Buffer | undefined): RemotePart | undefined {
   if (content === undefined) return undefined
   const [first, ...others] = parsePairs(content) ?? []
@@ -53,11 +53,11 @@ export function parseRemotePart(content: Buffer | undefined): RemotePart | undef
 /** All that a log needs to continue where a segment in the bucket ends. */
 export interface RemoteHistory {
   readonly part: RemotePart
-  /** Snapshot of the producers at that offset. */
+  /** The snapshot of the producers at the offset where the log continues. */
   readonly producers: Buffer
 }
 
-/** Reports whether both say the same about the offsets below `offset`, apart from their age. */
+/** Reports whether two remote parts have the same start, and the same epochs below `offset`. */
 export function agreeBelow(one: RemotePart, other: RemotePart, offset: number): boolean {
   const below = ({ startOffset, epochs }: RemotePart) => {
     const known = epochs.filter((start) => start.startOffset < offset)

@@ -9,7 +9,7 @@ export interface RetentionInput {
   readonly config: TopicConfig
   readonly nowMs: number
   readonly logStartOffset: number
-  /** Batches at or above it are not deleted for their age or for size. */
+  /** Batches at or above this offset are not deleted for their age or for size. */
   readonly upperOffset: number
   readonly logEndOffset: number
 }
@@ -56,8 +56,8 @@ function isTooMuch(segment: Segment, sizeBytes: number, config: TopicConfig): bo
 }
 
 /**
- * The active segment is not compacted, so it must roll before the maximum compaction lag has passed
- * (KIP-354).
+ * Returns the age at which a segment rolls. The active segment is not compacted, so it must roll
+ * before the maximum compaction lag has passed (KIP-354).
  */
 function rollMsOf(config: TopicConfig): number {
   const isCompacted = config['cleanup.policy'].includes('compact')
@@ -66,7 +66,6 @@ function rollMsOf(config: TopicConfig): number {
     : config['segment.ms']
 }
 
-/** Reports whether a new segment must start before this batch. */
 export function isDueToRoll(
   segment: Segment,
   batch: Buffer,

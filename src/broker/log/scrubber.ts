@@ -33,7 +33,6 @@ export class Scrubber {
     this.#logs = logs
   }
 
-  /** The number of logs with damage that has not healed yet. */
   get damagedCount(): number {
     return this.#logs().filter(({ damage }) => damage.length > 0).length
   }
@@ -100,7 +99,7 @@ export class Scrubber {
     const all = this.#logs().flatMap((log) =>
       log.scrub.segments().map((segment) => ({ log, segment })),
     )
-    // A node that is restarted more often than a pass takes must not always read the same segments.
+    // The first pass begins at a random segment, in case the node restarts before each pass ends.
     const first = this.#beganMs === undefined && all.length > 0 ? random.below(all.length) : 0
     for (const { log, segment } of [...all.slice(first), ...all.slice(0, first)]) {
       await log.scrub.check(segment, pace)

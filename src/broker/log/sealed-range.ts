@@ -9,11 +9,11 @@ export interface SealedRange {
   readonly baseOffset: number
   readonly endOffset: number
   readonly sizeBytes: number
-  /** Time of the last append to its segment. */
+  /** The time of the last append to the segment with this range. */
   readonly appendedMs: number
-  /** All that have records in the range. */
+  /** The aborted transactions that have records in the range. */
   readonly aborted: readonly EndedTransaction[]
-  /** Snapshot of the producers at its end. */
+  /** The snapshot of the producers at `endOffset`. */
   readonly producers: Buffer
 }
 
@@ -29,7 +29,7 @@ export async function sealedRange(
   const segment = segments.at(segments.floorIndex(baseOffset))
   const endOffset = segment && segments.behind(segment)?.baseOffset
   if (segment === undefined || endOffset === undefined) return undefined
-  // A power failure must not take from the log what the bucket has.
+  // The log is synced first, so that a power failure cannot take from it what the bucket has.
   if (writer.recoveryPoint < endOffset) await writer.flush()
   await parts.context.env.disk.whenWritable?.(segment.directory)
   const position = await reader.positionOf(segment, baseOffset)

@@ -25,7 +25,7 @@ async function endOf(segment: Segment, nextOffset: number, disk: Disk): Promise<
   const file = disk.open(segment.path('.log'), 'read')
   try {
     const fromIndex = await endFrom(file, segment, position)
-    // The index may be wrong, or point beyond the end.
+    // If in doubt, the whole segment is read: the index may be wrong, or point beyond the end.
     const isSure = position === 0 || fromIndex.isAtEnd || fromIndex.endOffset === nextOffset
     return (isSure ? fromIndex : await endFrom(file, segment, 0)).endOffset
   } finally {

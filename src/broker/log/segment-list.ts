@@ -1,9 +1,8 @@
 import type { OffsetRange } from './damaged-offsets.ts'
 import type { Segment } from './segment.ts'
 
-/** The segments of one log, ordered by base offset. */
 export class SegmentList {
-  /** See `LogSummary`. */
+  /** The offsets before or between segments that have no batch, and are not damage. */
   gaps: OffsetRange[]
   readonly #segments: Segment[]
 
@@ -67,7 +66,6 @@ export class SegmentList {
     )
   }
 
-  /** Replaces adjacent segments with one. */
   replace(old: readonly Segment[], replacement: Segment): void {
     this.#segments.splice(this.#indexOf(old), old.length, replacement)
     for (const segment of old) segment.removed = true
@@ -77,7 +75,6 @@ export class SegmentList {
     return first === undefined ? -1 : this.#segments.indexOf(first)
   }
 
-  /** Removes and returns the first `count` segments. */
   shift(count: number): Segment[] {
     return this.#segments.splice(0, count)
   }

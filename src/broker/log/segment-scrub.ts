@@ -6,7 +6,7 @@ import { isRetriable } from './disk-errors.ts'
 /** The start of a batch in a segment. */
 export interface BatchPlace {
   readonly position: number
-  /** The offset after the batch before it. The batch begins there, unless compaction left a gap. */
+  /** The offset after the previous batch. This batch begins there, unless compaction left a gap. */
   readonly offset: number
 }
 
@@ -16,8 +16,8 @@ export interface SegmentDamage extends BatchPlace {
 }
 
 /**
- * Verifies the checksums and offsets of the batches from `start` to `end`. A file that is missing
- * or cannot be read counts as damaged. Rejects with a `DiskError` that passes by itself.
+ * Verifies the checksums and offsets of the batches from `start` to `end`. A missing or unreadable
+ * file counts as damaged. Rejects with a `DiskError` if space or descriptors are lacking.
  */
 export async function findDamage(
   file: Pick<DiskFile, 'path' | 'read'>,
@@ -44,7 +44,7 @@ export async function findDamage(
     if (!(error instanceof DiskError) || isRetriable(error)) throw error
     failure = error.message
   }
-  // No reader looks at bytes behind the last offset.
+  // Bytes behind the last offset are no damage, since no reader looks at them.
   if (next.position >= end.position || next.offset >= end.offset) return undefined
   const reason = failure ?? `damaged batch in ${file.path} at position ${next.position}`
   return { reason, ...next }

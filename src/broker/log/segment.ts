@@ -21,7 +21,7 @@ import { TransactionIndex } from './transaction-index.ts'
 /** Index entries store offsets relative to the base offset in 31 bits. */
 export const MAX_OFFSETS = 2 ** 31
 
-/** The checksum of a transaction index that must be rebuilt. No file has it. */
+/** A checksum that no file has. It marks a transaction index that must be rebuilt. */
 export const NO_CHECKSUM = -1
 
 /**
@@ -33,7 +33,7 @@ export const NO_CHECKSUM = -1
 export class Segment {
   readonly directory: string
   readonly baseOffset: number
-  /** For a segment found on disk, the time of its last modification. */
+  /** When the segment was created or, if it was found on disk, last modified. */
   readonly createdMs: number
   /** Time of the last append; `createdMs` until there is one. */
   appendedMs: number
@@ -41,27 +41,25 @@ export class Segment {
   firstAppendedMs: number | undefined
   /** Random time subtracted from `segment.ms`, so that segments do not all roll at once. */
   rollJitterMs = 0
-  /** Position of the next batch. */
+  /** The size of all accepted batches, which is the position of the next one. */
   sizeBytes: number
   /** Bytes given to the operating system. */
   writtenBytes: number
-  /** Whether the file has been created. */
   exists: boolean
   sealed = false
   /** True once the segment is no longer part of the log. */
   removed = false
-  /** Suffix of its file names while the segment is being added to or removed from the log. */
+  /** The suffix of the file names while the segment is being added or removed. */
   stage: SegmentStage = ''
-  /** `stage` after the removal, once that has begun. */
+  /** The suffix that the files get when the segment is removed; set once the removal has begun. */
   deletedStage: DeletedStage | undefined
   file: DiskFile | undefined
   /** Number of reads and writes in flight; `file` must not be closed before they end. */
   pins = 0
   offsetIndex: OffsetIndex | undefined
   timeIndex: TimeIndex | undefined
-  /** Undefined until it is loaded by `loadTransactionIndex`. */
   transactionIndex: TransactionIndex | undefined
-  /** What the file of the transaction index must have; undefined if any valid one will do. */
+  /** The checksum that the transaction index file must have; undefined if any valid one will do. */
   expectedAborts: number | undefined
   maxTimestampMs = NO_TIMESTAMP
   /** Last offset of the first batch with `maxTimestampMs`. */
@@ -154,9 +152,7 @@ export class Segment {
     if (this.knowsMaxTimestamp) this.timeIndex?.append(this.maxTimestampMs, this.maxTimestampOffset)
   }
 
-  /**
-   * Returns the start of a batch at or before the one with `offset`, as close as the index allows.
-   */
+  /** Returns the position of a batch at or before the one with `offset`, from the index. */
   floorPosition(offset: number): number {
     const index = this.offsetIndex
     if (index === undefined) return 0
@@ -249,7 +245,7 @@ export class Segment {
     this.offsetIndex = rebuilt.offsetIndex
     this.timeIndex = rebuilt.timeIndex
     this.bytesSinceIndexEntry = rebuilt.bytesSinceIndexEntry
-    // Batches appended in the meantime are only counted in this segment.
+    // The rebuilt maximum lacks the batches appended meanwhile, so a larger timestamp stays.
     if (isBehind && this.maxTimestampMs > rebuilt.maxTimestampMs) return
     this.#adoptMaxTimestamp(rebuilt.maxTimestampMs, rebuilt.maxTimestampOffset)
   }
@@ -340,7 +336,7 @@ export class Segment {
   forgetIndexes(): void {
     this.offsetIndex = undefined
     this.timeIndex = undefined
-    // An empty index costs nothing and saves looking for a file that most segments do not have.
+    // An empty transaction index stays in memory: it is free, and saves looking for its file.
     const { transactionIndex } = this
     if (transactionIndex?.needsFile && transactionIndex.unflushedCount === 0) {
       this.expectedAborts = transactionIndex.checksum()
@@ -361,7 +357,6 @@ export class Segment {
     await flushTable(disk, this.path('.txnindex'), transactionIndex, durably)
   }
 
-  /** Memory used by the offset and time indexes. */
   get indexBytes(): number {
     return (this.offsetIndex?.sizeBytes ?? 0) + (this.timeIndex?.sizeBytes ?? 0)
   }
@@ -372,7 +367,7 @@ export class Segment {
   }
 }
 
-/** Returns undefined if the file is missing, empty, or not a whole number of entries long. */
+/** Reads the last entry of an index file. Returns undefined if it is missing, empty or torn. */
 function readLastEntry(disk: Disk, path: string, entryBytes: number): Buffer | undefined {
   let file: DiskFile
   try {
@@ -403,7 +398,7 @@ async function flushTable(
   try {
     const { flushedBytes } = table
     const entries = table.unflushed()
-    // The file has entries of batches that were truncated.
+    // Entries of batches that were truncated are cut from the file.
     if (file.sizeBytes() > flushedBytes) file.truncate(flushedBytes)
     if (entries.length > 0) await writeWhole(file, entries, flushedBytes)
     table.markFlushed()

@@ -5,9 +5,9 @@ import { type Found, type Walked, walk } from './batch-walk.ts'
 import type { LogContext } from './log-context.ts'
 import type { Segment } from './segment.ts'
 
-/** Located batches are verified in one go, so more than this would hold up the event loop. */
+/** The most bytes verified for one send. That is done in one go, and blocks the event loop. */
 const MAX_VERIFIED_BYTES = 8 * 1024 * 1024
-/** Located batches are verified in windows of this size, which fit into a processor's cache. */
+/** Batches are verified in windows of this size, which fit into a processor's cache. */
 const VERIFY_WINDOW_BYTES = 1024 * 1024
 
 /** A consumer that returns this soon gets batches that were verified while it was busy. */
@@ -53,13 +53,13 @@ export class SendVerifier {
     const ahead = { segment, from: end, atMs, to: end, nextOffset }
     this.#ahead = ahead
     if (isQuick && end < limit) {
-      // The response leaves between the two.
+      // The next batches are verified two ticks later, so that the response is sent first.
       clock.endOfTick(() => clock.endOfTick(() => this.#verify(ahead, source, limit)))
     }
     return true
   }
 
-  /** Must be called when batches may have moved, or the log is closed. */
+  /** Forgets what was verified ahead. Must be called when batches move or the log closes. */
   forget(): void {
     this.#ahead = undefined
   }
@@ -78,7 +78,7 @@ export class SendVerifier {
       ahead.to = found.end
       ahead.nextOffset = found.nextOffset
     } catch (error) {
-      // The next fetch meets the same problem, and deals with it.
+      // A failed read is ignored here: the next fetch meets the same problem, and handles it.
       if (!(error instanceof KafkaError || error instanceof DiskError)) throw error
     } finally {
       bigBuffers.release(window)
@@ -86,7 +86,7 @@ export class SendVerifier {
   }
 }
 
-/** Reads the batches from `first.start` to `end`, and reports whether the file has them unchanged. */
+/** Reads the batches from `first.start` to `end`, and reports whether they are unchanged. */
 function areIntact(source: Walked, first: Start, end: number): boolean {
   if (end - first.start > MAX_VERIFIED_BYTES) return false
   let { start: position, fromOffset, neededBytes } = first

@@ -10,11 +10,11 @@ import { decodeProducers } from './producer-snapshot.ts'
 export class SnapshotFiles {
   readonly #disk: Disk
   readonly #directory: string
-  /** Offsets of the files. */
+  /** The offsets of the snapshots that are on disk. */
   readonly #stored: Set<number>
   readonly #unwritten = new Map<number, Buffer>()
 
-  /** `names`: of all files in the folder. */
+  /** `names` are the names of all files in the folder. */
   constructor(disk: Disk, directory: string, names: readonly string[]) {
     this.#disk = disk
     this.#directory = directory
@@ -40,7 +40,7 @@ export class SnapshotFiles {
     return [...new Set([...this.#stored, ...this.#unwritten.keys()])].sort((a, b) => b - a)
   }
 
-  /** Returns undefined if the snapshot is missing or damaged. */
+  /** Reads the snapshot at `offset`. Returns undefined if it is missing or damaged. */
   read(offset: number): ProducersAt | undefined {
     const content = this.#unwritten.get(offset) ?? this.#disk.readWhole(this.#path(offset))
     const producers = content === undefined ? undefined : decodeProducers(content)
@@ -68,7 +68,6 @@ export class SnapshotFiles {
     }
   }
 
-  /** Drops new snapshots below `offset` that are not written yet. */
   dropUnwrittenBelow(offset: number): void {
     for (const known of this.#unwritten.keys()) if (known < offset) this.#unwritten.delete(known)
   }
@@ -79,7 +78,7 @@ export class SnapshotFiles {
     this.#stored.delete(offset)
   }
 
-  /** Called when the file has been removed or renamed together with those of its segment. */
+  /** Forgets a snapshot whose file was removed or renamed together with those of its segment. */
   forget(offset: number): void {
     this.#stored.delete(offset)
   }

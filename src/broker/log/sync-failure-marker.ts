@@ -17,7 +17,7 @@ export function placeMarker(disk: Disk, path: string): void {
   try {
     disk.open(path, 'create').close()
   } catch (error) {
-    // A device on which no file can be created is not usable for the next start either.
+    // A disk error is ignored: a device that takes no file is unusable for the next start too.
     if (!(error instanceof DiskError)) throw error
   }
 }

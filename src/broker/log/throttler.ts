@@ -1,7 +1,7 @@
 import type { Clock } from '../../env/env.ts'
 import { pause } from '../../env/pause.ts'
 
-/** Long enough to be efficient, short enough not to delay requests noticeably. */
+/** The time that work runs between pauses: long enough to be efficient, and too short to notice. */
 const SLICE_MS = 4
 /** The longest time before a changed limit takes effect. */
 const LIMIT_CHECK_MS = 1_000
@@ -26,9 +26,7 @@ export class Throttler {
     this.#sliceStartMs = this.#startMs
   }
 
-  /**
-   * Must be called between steps, with the number of bytes read and written since the last call.
-   */
+  /** Waits as the limit demands. `bytes` were read and written since the last call. */
   async pause(bytes: number): Promise<void> {
     this.#bytes += bytes
     const nowMs = this.#clock.monotonicMs()

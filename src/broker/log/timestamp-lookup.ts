@@ -25,9 +25,9 @@ export interface TimestampOffset {
 /** What the header of a batch says about the time of its records. */
 export interface BatchTime {
   readonly lastOffset: number
-  /** The largest one. */
+  /** The largest timestamp in the batch. */
   readonly timestampMs: number
-  /** Producer id; undefined outside a transaction. */
+  /** The producer id if the batch is transactional, else undefined. */
   readonly transactionOf: number | undefined
 }
 
@@ -35,9 +35,9 @@ export interface BatchTime {
 export interface LookupRange {
   readonly segment: Pick<Segment, 'writtenBytes' | 'timeIndex' | 'floorPosition'>
   readonly file: Pick<DiskFile, 'read'>
-  /** Inclusive. */
+  /** The first offset to search. */
   readonly fromOffset: number
-  /** Exclusive. */
+  /** The offset after the last one to search. */
   readonly upperOffset: number
   readonly limits: DecompressionLimits
   /**
@@ -48,7 +48,7 @@ export interface LookupRange {
 }
 
 const nothing: Buffer = Buffer.alloc(0)
-/** Usually reaches the header of a batch from the index entry before it. */
+/** A read of this size usually reaches the header of a batch from the index entry before it. */
 const NEAR_BYTES = 8 * 1024
 
 /** Visits the batches from `start` on. Rejects at a damaged one, whose times mean nothing. */
@@ -108,7 +108,7 @@ export async function firstRecordAtOrAfter(
     }
     const record = firstMatch(batch, range, timestampMs)
     if (record !== undefined) return record
-    // Its matching records are below the log start, or its header was wrong.
+    // The batch's matching records are below the log start, or its header was wrong.
     position = candidate + size
   }
 }
@@ -159,7 +159,7 @@ export async function recordOfMaxTimestamp(
   let cutBatch: { position: number; size: number } | undefined
   await scanVerified(range, segment.floorPosition(fromOffset), (bytes, at, position) => {
     if (baseOffsetOf(bytes, at) >= upperOffset) return false
-    // After compaction, a batch without records still has its old largest timestamp.
+    // Batches without records are skipped: after compaction they keep their old timestamp.
     if (lastOffsetOf(bytes, at) < fromOffset || recordCountOf(bytes, at) === 0) return true
     if (baseOffsetOf(bytes, at) < fromOffset) cutBatch = { position, size: sizeOf(bytes, at) }
     else maxTimestampMs = Math.max(maxTimestampMs, maxTimestampOf(bytes, at))

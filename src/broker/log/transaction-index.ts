@@ -17,8 +17,8 @@ const VERSION = 0
 /**
  * The aborted transactions whose markers are in one segment, in order of the markers:
  *
- *     .txnindex   int16 version (0), int64 producer id, int64 first offset, int64 last offset (of the marker),
- *                 int64 last stable offset when the marker was written
+ *     .txnindex   int16 version (0), int64 producer id, int64 first offset,
+ *                 int64 offset of the marker, int64 last stable offset when it was written
  *
  * Unlike the other indexes, it cannot be rebuilt from the segment alone, since transactions may
  * start in earlier segments.
@@ -32,7 +32,7 @@ export class TransactionIndex extends IndexTable {
     this.#hadFile = hadFile
   }
 
-  /** Returns undefined if the content is invalid for a segment with this base offset. */
+  /** Parses a `.txnindex` file; a missing one is empty. Returns undefined if it is invalid. */
   static load(content: Buffer | undefined, baseOffset: number): TransactionIndex | undefined {
     if (content === undefined) return new TransactionIndex(baseOffset)
     if (content.length % ENTRY_BYTES !== 0) return undefined
@@ -65,7 +65,7 @@ export class TransactionIndex extends IndexTable {
     return copy
   }
 
-  /** Of the entries with markers below `offset`; 0 if there are none. */
+  /** Returns the checksum of the entries with markers below `offset`, or 0 if there are none. */
   checksum(offset = Number.POSITIVE_INFINITY): number {
     const count = this.countBelow(offset)
     return count === 0 ? 0 : checksumOf(this.bytes.subarray(0, count * ENTRY_BYTES))

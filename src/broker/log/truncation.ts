@@ -32,8 +32,8 @@ export async function cutSegments(cut: Cut, offset: number): Promise<number> {
     if (segment.exists) await insist(() => files.retire([segment], 0))
     else segment.removed = true
   }
-  // If a power failure brought them back, recovery would take their base offset for the end of the
-  // previous segment.
+  // The removal is synced: if a power failure brought the segments back, recovery would take their
+  // base offset for the end of the previous segment.
   if (givenUp.length > 0) await insist(() => files.syncDirectories())
   const last = segments.active ?? first
   last.sealed = false
@@ -43,8 +43,7 @@ export async function cutSegments(cut: Cut, offset: number): Promise<number> {
     last.expectNoTransactions()
     return last.baseOffset
   }
-  // The segment may have been sealed, and files of sealed segments are closed when others are
-  // needed.
+  // The file is held open during the cut, since those of sealed segments may be closed.
   return last.hold(() => cutSegment(cut, last, offset))
 }
 

@@ -7,21 +7,21 @@ import type { FromThread, Verdict } from './messages.ts'
 
 /** Threads that one connection may use. The pool has one more, so that others never wait for it. */
 const MAX_THREADS_PER_CONNECTION = 4
-/** Batches of a connection that are checked before their turn to be appended. */
+/** The most batches of a connection that are checked before their turn to be appended. */
 export const MAX_CHECKED_AHEAD = 8
-/** Beyond these bytes of waiting batches and their results, a connection's next request waits. */
+/** The bytes of waiting batches and their results from which a connection's next request waits. */
 export const MAX_CONNECTION_BYTES = 8 * 1024 * 1024
-/** The same for all connections together. Each may always have one request in progress. */
+/** The limit on the waiting bytes of all connections. Each may always have one request running. */
 export const MAX_POOL_BYTES = 64 * 1024 * 1024
 /**
- * Closed connections whose batches are still checked, as a producer with acks=0 expects. Closing
- * would otherwise be a way around the other limits.
+ * The most closed connections whose batches are still checked, as a producer with acks=0 expects.
+ * Closing would otherwise be a way around the other limits.
  */
 export const MAX_CLOSED_CONNECTIONS = 100
 /** After a thread has failed, batches are checked on the event loop for this time. */
 export const RETRY_MS = 10_000
 
-/** Retriable, so that later batches of the producer do not overtake this one. */
+/** The refusal for a closed connection. It is retriable, so that later batches do not overtake. */
 const abandoned: Verdict = {
   kind: 'refused',
   defect: { errorCode: ErrorCode.NOT_LEADER_OR_FOLLOWER, message: 'the connection is closed' },
@@ -42,12 +42,12 @@ export interface Connection {
 export class Check {
   readonly batch: Buffer
   readonly rules: AppendRules
-  /** Undefined after the check if no thread could do it. */
+  /** The result of the check. It stays undefined if no thread could do the check. */
   verdict: Verdict | undefined
   state: 'queued' | 'running' | 'finished' = 'queued'
-  /** True if it has started before its batch was the next to be appended. */
+  /** True if the check started before its batch was the next to be appended. */
   isAhead = false
-  /** Set while its batch is the next to be appended. */
+  /** Wakes the caller of `finished`. It is set once the batch is the next to be appended. */
   wake: (() => void) | undefined
 
   constructor(batch: Buffer, rules: AppendRules) {
@@ -55,7 +55,7 @@ export class Check {
     this.rules = rules
   }
 
-  /** Returns what `admit` would have, and changes the batch, or a copy of it, likewise. */
+  /** Applies the verdict to the batch or a copy of it, and returns what `admit` would have. */
   apply(batch: Buffer): Admission | undefined {
     const { verdict } = this
     if (verdict === undefined) return undefined
@@ -76,7 +76,6 @@ export class Check {
   }
 }
 
-/** What the pool knows of a connection. */
 interface Account {
   readonly connection: Connection
   /** The checks that have not started, in order. */
@@ -84,7 +83,7 @@ interface Account {
   running: number
   ahead: number
   heldBytes: number
-  /** Work done for it. The connection with the least is served next. */
+  /** The work that threads have done for the connection. The one with the least is served next. */
   work: number
 }
 
@@ -100,7 +99,7 @@ export class CheckPool {
   /** The accounts with queued checks. */
   readonly #waiting = new Set<Account>()
   #heldBytes = 0
-  /** `work` of the account served last. No account starts with less: idling earns no credit. */
+  /** The work of the connection served last. None starts with less: idling earns no credit. */
   #work = 0
   #unavailableUntilMs = Number.NEGATIVE_INFINITY
   #isStopped = false
@@ -123,7 +122,7 @@ export class CheckPool {
     return check
   }
 
-  /** Resolves when the check is finished. For the batch that the connection appends next. */
+  /** Resolves when the check of the connection's next batch to append is finished. */
   async finished(connection: Connection, check: Check): Promise<void> {
     const account = this.#accountOf(connection)
     if (check.state !== 'finished') {
@@ -180,7 +179,7 @@ export class CheckPool {
     if (this.#isStopped || this.#clock.monotonicMs() < this.#unavailableUntilMs) {
       for (const account of this.#waiting) this.#finishAll(account, undefined)
     }
-    // Always the first idle one, so that the others can end.
+    // The first idle thread is always preferred, so that the others can time out and end.
     for (const thread of this.#threads) {
       if (thread.isBusy) continue
       const account = this.#next()
@@ -203,7 +202,7 @@ export class CheckPool {
   #mayStart({ queue, running, ahead }: Account): boolean {
     if (running >= this.#threads.length - 1) return false
     if (queue[0]!.wake !== undefined) return true
-    // A result may be as large as `max.message.bytes`, however small its batch.
+    // Checks ahead are limited: even a small batch may give a result of `max.message.bytes`.
     return ahead < MAX_CHECKED_AHEAD && this.#heldBytes < MAX_POOL_BYTES
   }
 

@@ -4,7 +4,7 @@ import { copyShared, type FromThread, type ToThread } from './messages.ts'
 
 /** An idle thread ends after this time, which frees its memory. */
 export const IDLE_MS = 60_000
-/** Holds a batch of the default `max.message.bytes`. Pages that are never used cost nothing. */
+/** The least shared memory, which fits a batch of the default size limit. Unused pages are free. */
 const MIN_MEMORY_BYTES = 2 * 1024 * 1024
 
 /** One thread that checks one batch at a time. It starts with its first batch. */
@@ -25,13 +25,13 @@ export class CheckThread {
     return this.#done !== undefined
   }
 
-  /** Calls `done` once, and never at once. After an error, the next batch starts a new thread. */
+  /** Checks a batch, and calls `done` once, in a later tick. A failed thread is replaced. */
   check(batch: Buffer, rules: AppendRules, done: (outcome: FromThread | Error) => void): void {
     this.#idleTimer?.cancel()
     this.#done = done
     try {
       this.#thread ??= this.#start(
-        // All messages come from `thread.ts`.
+        // The cast is safe, since all messages come from `thread.ts`.
         (message) => this.#replied(message as FromThread),
         (error) => this.end(error),
       )
@@ -57,7 +57,7 @@ export class CheckThread {
   }
 
   #replied(reply: FromThread): void {
-    // A reply may still arrive after the end.
+    // A reply may still arrive after the thread was ended.
     if (!this.isBusy) return
     this.#idleTimer = this.#clock.after(IDLE_MS, () => this.end(new Error('the thread is idle')))
     this.#finish(reply)

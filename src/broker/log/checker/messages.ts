@@ -4,7 +4,7 @@ import type { Findings } from '../plain-records.ts'
 
 /** A batch to check. It stays at the start of the shared memory until the thread has replied. */
 export interface ToThread {
-  /** Undefined if it is that of the last batch. A copy in each message would need fresh memory. */
+  /** The shared memory, or undefined if it is unchanged. Reusing it avoids allocations. */
   readonly memory: SharedArrayBuffer | undefined
   readonly sizeBytes: number
   readonly rules: AppendRules
@@ -31,6 +31,6 @@ export type Verdict =
 
 export interface FromThread {
   readonly verdict: Verdict
-  /** What the check has added to `codecWork()`. */
+  /** The codec work that the check took, by which connections are scheduled fairly. */
   readonly work: number
 }

@@ -11,11 +11,11 @@ import { copyShared, type FromThread, type ToThread, type Verdict } from './mess
 let shared: Buffer = Buffer.alloc(0)
 
 const main = mainThread((message) => {
-  // All messages come from `check-thread.ts`.
+  // The cast is safe, since all messages come from `check-thread.ts`.
   const { memory, sizeBytes, rules } = message as ToThread
   if (memory !== undefined) shared = Buffer.from(memory)
   const before = codecWork()
-  // The codecs would copy from shared memory the slow way.
+  // The batch is copied out first, since the codecs would read shared memory the slow way.
   const batch = bigBuffers.take(sizeBytes)
   copyShared(shared.subarray(0, sizeBytes), batch)
   const admitted = admit(batch, rules)

@@ -34,7 +34,6 @@ import {
 export interface FilterRules extends Expiry {
   readonly map: OffsetMap
   readonly transactions: TransactionTraces
-  /** The last batch of each active producer. */
   readonly lastBatches: ReadonlyMap<number, LastBatch>
   readonly config: TopicConfig
   readonly firstDirtyOffset: number
@@ -154,7 +153,7 @@ export class BatchFilter {
     return storedMs < 0 ? horizonMs : undefined
   }
 
-  /** Fills `#kept`. */
+  /** Puts the records of the batch that compaction keeps into `#kept`. */
   #keep(bytes: Buffer, at: number, cursor: RecordCursor, tombstonesStay: boolean): void {
     const { map, lastStableOffset } = this.#rules
     const kept = this.#kept

@@ -23,7 +23,6 @@ export interface CleanableInput {
 
 /** The part of a log that can be compacted, and how urgent that is. */
 export interface Cleanable {
-  /** Segments to compact, oldest first. */
   readonly segments: readonly Segment[]
   /** Offset after the last of these segments. */
   readonly endOffset: number
@@ -37,7 +36,7 @@ export interface Cleanable {
   readonly isOverdue: boolean
 }
 
-/** Returns undefined if there is nothing to compact. */
+/** Returns the part of the log that can be compacted, or undefined if nothing there is dirty. */
 export function cleanableOf(input: CleanableInput): Cleanable | undefined {
   const { segments } = input
   const firstDirtyOffset = firstDirtyOf(input)
@@ -72,12 +71,14 @@ export function cleanPartOf(input: CleanableInput): Cleanable | undefined {
   return { segments, endOffset, firstDirtyOffset, dirtyRatio: 0, isOverdue: false }
 }
 
-/** Reports whether `max.compaction.lag.ms` is set. */
 export function hasMaxLag(config: TopicConfig): boolean {
   return config['max.compaction.lag.ms'] < Number.MAX_SAFE_INTEGER
 }
 
-/** Records without a timestamp, or with one in the future, age from their arrival. */
+/**
+ * Reports whether a segment is older than `max.compaction.lag.ms`. Records without a timestamp, or
+ * with one in the future, age from their arrival.
+ */
 function exceedsMaxLag(segment: Segment, input: CleanableInput): boolean {
   const { config, nowMs } = input
   if (!hasMaxLag(config)) return false
@@ -86,7 +87,7 @@ function exceedsMaxLag(segment: Segment, input: CleanableInput): boolean {
   return nowMs - oldestMs > config['max.compaction.lag.ms']
 }
 
-/** Returns the log start offset if the checkpoint does not fit the log, as after a truncation. */
+/** Returns the first uncompacted offset: the log start if the checkpoint does not fit the log. */
 function firstDirtyOf({ segments, cleanedOffset, logStartOffset }: CleanableInput): number {
   const activeOffset = segments.at(-1)?.baseOffset ?? 0
   if (cleanedOffset === undefined || cleanedOffset > activeOffset) return logStartOffset
@@ -112,7 +113,7 @@ function endIndexOf(input: CleanableInput, firstDirtyOffset: number): number {
   return end
 }
 
-/** Bytes of both indexes per entry. */
+/** The size of an offset index entry and a time index entry together. */
 const ENTRY_BYTES = 20
 
 /** Groups adjacent segments that fit into one, judging by their size before compaction. */

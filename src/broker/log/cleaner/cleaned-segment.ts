@@ -35,7 +35,6 @@ export class CleanedSegment {
     segment.exists = true
   }
 
-  /** Appends the batch in bytes[start, end). */
   append(bytes: Buffer, start: number, end: number): void {
     this.segment.enter(bytes, start, this.#indexIntervalBytes)
     const needed = this.#filled + end - start
@@ -76,7 +75,6 @@ export class CleanedSegment {
     return segment
   }
 
-  /** Deletes the segment. */
   async discard(): Promise<void> {
     this.#file.close()
     for (const path of this.segment.paths()) await this.#disk.remove(path)

@@ -25,9 +25,8 @@ import {
   type UnreadableBatches,
 } from './unreadable-batches.ts'
 
-/** What a compaction may use. */
+/** The memory and the bandwidth that a compaction may use. */
 export interface CleaningResources {
-  /** Memory for the offset map. */
   readonly mapBytes: number
   readonly loadFactor: number
   readonly windowBytes: number
@@ -50,7 +49,6 @@ export interface CleaningJob extends CleaningResources, Expiry {
    * be in later ones.
    */
   readonly aborted: readonly EndedTransaction[]
-  /** The last batch of each active producer. */
   readonly lastBatches: ReadonlyMap<number, LastBatch>
   readonly config: TopicConfig
   readonly limits: DecompressionLimits
@@ -65,7 +63,7 @@ export interface SourceFile {
 
 /** A cleaned segment on disk, under names that recovery ignores. */
 export interface CleanedFile extends SourceFile {
-  /** Base offsets of the segments that it replaces. */
+  /** The base offsets of the segments that this file replaces. */
   readonly madeFrom: readonly number[]
   readonly abortsChecksum: number
   readonly maxTimestampMs: number
@@ -167,12 +165,12 @@ export class JobRun {
       if (behind <= firstDirtyOffset) continue
       const isFull = await this.#mapSegment(segment, transactions)
       if (isFull) return
-      // Also if the last batches of the segment are missing.
+      // The map covers the whole segment, even if its last batches were compacted away.
       this.#map.latestOffset = behind - 1
     }
   }
 
-  /** Returns true if the map is full. */
+  /** Adds the dirty keys of a segment to the offset map. Returns true if the map is full. */
   async #mapSegment(segment: Segment, transactions: TransactionTraces): Promise<boolean> {
     const { firstDirtyOffset } = this.#job
     let isFull = false
@@ -185,7 +183,7 @@ export class JobRun {
     return isFull
   }
 
-  /** Returns false if the map is full; keys added before that are kept. */
+  /** Adds a batch's keys to the offset map. Returns false if it is full; keys added so far stay. */
   #mapBatch(bytes: Buffer, at: number): boolean {
     const map = this.#map
     const { firstDirtyOffset, limits } = this.#job
@@ -231,7 +229,7 @@ export class JobRun {
     }
   }
 
-  /** Returns true if all batches were kept unchanged. */
+  /** Writes what remains of the segments to `cleaned`. Returns true if no batch has changed. */
   async #writeGroup(
     group: readonly Segment[],
     cleaned: CleanedSegment,
@@ -251,8 +249,8 @@ export class JobRun {
     for (const segment of group) {
       this.#bytesBefore += segment.sizeBytes
       const visit = (bytes: Buffer, at: number) => {
-        // Recovery needs the last batch to find the segments that are replaced, and the next
-        // segment continues after it.
+        // The last batch keeps at least its header: recovery finds the replaced segments by it, and
+        // the next segment continues after it.
         const isEnd = segment === last && windows.isLast
         const result = filter.filtered(bytes, at, isEnd)
         if (result !== 'all') isSame = false
@@ -266,7 +264,8 @@ export class JobRun {
       }
       await this.#forEachBatch(segment, visit, () => cleaned.write())
     }
-    // Without the marker, a consumer would also take the producer's later transactions for aborted.
+    // Only transactions that keep their marker are indexed: without it, a consumer would take the
+    // producer's later transactions for aborted too.
     const isMarked = ({ lastOffset }: EndedTransaction) => markers.has(lastOffset)
     cleaned.addAborted(this.#job.aborted.filter(isMarked))
     this.#bytesAfter += cleaned.segment.sizeBytes

@@ -16,11 +16,11 @@ export interface CleaningOptions {
   readonly context: LogContext
   readonly log: Log
   readonly cleanable: Cleanable
-  /** `log.cutCount` when `cleanable` was determined. */
+  /** The number of truncations of the log when `cleanable` was determined. */
   readonly cutCount: number
   readonly expiry: Expiry
   readonly resources: CleaningResources
-  /** Runs the long part, on another thread if there is one. */
+  /** Rewrites the segments, on another thread if there is one. */
   readonly runJob: RunJob
   readonly isStopping: () => boolean
 }
@@ -35,7 +35,7 @@ export class Cleaning {
 
   async run(): Promise<Cleaned> {
     const { log, cleanable, runJob } = this.#options
-    // Recovery takes gaps above the recovery point for damage.
+    // The recovery point must pass these segments: recovery takes gaps above it for damage.
     await log.checkpoints.makeRecoveryPointDurable(cleanable.endOffset)
     const job = this.#jobOf(await this.#findAborted())
     return runJob(job, (file) => this.#putInPlace(file))
@@ -64,7 +64,7 @@ export class Cleaning {
 
   async #findAborted(): Promise<EndedTransaction[]> {
     const { log, cleanable, context } = this.#options
-    // Rebuilds damaged indexes.
+    // This call is made only to rebuild damaged transaction indexes.
     await log.abortedTransactions(log.localLogStartOffset, cleanable.endOffset)
     const aborted: EndedTransaction[] = []
     for (const segment of log.compaction.segmentsToClean()) {

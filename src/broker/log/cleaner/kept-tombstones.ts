@@ -6,9 +6,9 @@ import { hasMaxLag } from './cleanable.ts'
  * it can be sent to another thread.
  */
 export interface KeptTombstones {
-  /** The earliest of their delete horizons, or infinity. */
+  /** The earliest delete horizon of the kept tombstones and markers, or infinity. */
   firstHorizonMs: number
-  /** The last one that waits for the other replicas to compact, or infinity. */
+  /** The offset of the last tombstone or marker that waits for other replicas, or infinity. */
   lastWaitingOffset: number
 }
 
@@ -16,12 +16,12 @@ export function noKeptTombstones(): KeptTombstones {
   return { firstHorizonMs: Number.POSITIVE_INFINITY, lastWaitingOffset: Number.POSITIVE_INFINITY }
 }
 
-/** Until the first compaction since the start, any horizon may have passed. */
+/** What is assumed until the first compaction after a start: any horizon may have passed. */
 export const UNKNOWN_TOMBSTONES: KeptTombstones = { ...noKeptTombstones(), firstHorizonMs: 0 }
 
 /** The limits within which tombstones and markers expire. */
 export interface Expiry {
-  /** All replicas have compacted their logs below it; -1 if one is not in sync. */
+  /** The offset below which all replicas have compacted their logs; -1 if one is not in sync. */
   readonly cleanedByAll: number
   /** New delete horizons count from this time. */
   readonly nowMs: number

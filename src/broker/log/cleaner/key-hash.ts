@@ -21,7 +21,6 @@ export class KeyHash {
     this.#keys = [0, 4, 8, 12].map((at) => seed.readInt32LE(at))
   }
 
-  /** Hashes bytes[start, end). */
   update(bytes: Buffer, start: number, end: number): void {
     const [k0, k1, k2, k3] = this.#keys
     this.#halfSip(bytes, start, end, k0!, k1!)
@@ -38,8 +37,8 @@ export class KeyHash {
     let v2 = k0 ^ 0x6c796765
     let v3 = k1 ^ 0x74656462
     let at = start
-    // The words, then the remaining bytes with the length, then 0xee and four rounds, then 0xdd and
-    // four more.
+    // The steps absorb each word, then the remaining bytes with the length. Each half of the output
+    // then takes four rounds, after 0xee and 0xdd.
     const words = (end - start) >> 2
     for (let step = 0; step < words + 9; step++) {
       let word = 0

@@ -37,8 +37,8 @@ export interface LogCleanerOptions {
 
 const MIN_WINDOW_BYTES = 16 * 1024
 /**
- * Long enough for hundreds of others to be tried, with a pause after each failure: they may free
- * the space that one lacks.
+ * The time for which a log that failed comes last. It lets hundreds of other logs be tried, with a
+ * pause after each failure: they may free the space that this one lacks.
  */
 const POSTPONED_MS = 3_600_000
 
@@ -46,7 +46,7 @@ interface Choice {
   readonly log: Log
   readonly directory: LogDirectory
   readonly cleanable: Cleanable
-  /** `log.cutCount` when `cleanable` was determined. */
+  /** The number of truncations of the log when `cleanable` was determined. */
   readonly cutCount: number
 }
 
@@ -62,10 +62,7 @@ export class LogCleaner {
    * not compacted until the next start or truncation.
    */
   readonly #uncleanable = new WeakMap<Log, number>()
-  /**
-   * Logs that failed when it was their turn, for lack of space for instance. Until this time, all
-   * others come first.
-   */
+  /** The time until which a log is compacted last, after it failed, as on a full disk. */
   readonly #postponedUntilMs = new WeakMap<Log, number>()
   /** What the last compaction of each log has kept, and how long the longest one took. */
   readonly #history = new WeakMap<Log, { tombstones: KeptTombstones; longestMs: number }>()
@@ -91,7 +88,7 @@ export class LogCleaner {
 
   async #runAndGoOn(): Promise<void> {
     while (!this.#stopped && (await this.cleanOne()));
-    // The memory of an idle thread costs more than starting a new one.
+    // The idle thread is ended, since its memory costs more than starting a new one.
     this.#thread?.end()
     this.#running = undefined
     this.start()
@@ -112,9 +109,9 @@ export class LogCleaner {
     const { log, directory, cutCount } = choice
     try {
       const cleaned = await this.#clean(choice)
-      // People set the lag to erase data, of which the write-ahead log may have a copy.
+      // People set `max.compaction.lag.ms` to erase data, which the write-ahead log may have too.
       if (hasMaxLag(log.config)) directory.wal?.wipeWithin(log.config['file.delete.delay.ms'])
-      // New records may have taken the place of cleaned ones.
+      // After a truncation, new records may have taken the place of cleaned ones.
       if (cutCount !== log.cutCount) return false
       await directory.noteCleaned(log, cleaned.endOffset)
       return true
@@ -143,8 +140,8 @@ export class LogCleaner {
   }
 
   /**
-   * Overdue logs come first, then those with the highest dirty ratio, and last those that failed,
-   * in turn.
+   * Returns a log's priority. Overdue logs come first, then those with the highest dirty ratio, and
+   * last those that failed, in turn.
    */
   #urgencyOf(log: Log, { dirtyRatio, isOverdue }: Cleanable): number {
     const postponedUntilMs = this.#postponedUntilMs.get(log) ?? 0
@@ -160,7 +157,7 @@ export class LogCleaner {
   async #cleanableOf(log: Log, directory: LogDirectory): Promise<Cleanable | undefined> {
     const { isOwned, context } = this.#options
     if (!isOwned(log) || !log.isOpen || log.isBeingCopied) return undefined
-    // One log is compacted at a time, so the other disks would wait too.
+    // A disk that hangs is skipped: one log is compacted at a time, so the others would wait too.
     if (directory.isHung) return undefined
     if (!log.config['cleanup.policy'].includes('compact')) return undefined
     log.compaction.noteCleaned(directory.cleanedOffset(log) ?? -1)
@@ -170,7 +167,7 @@ export class LogCleaner {
       await log.compaction.learnTimes()
       if (hasMaxLag(log.config)) {
         await context.env.disk.whenWritable?.(log.directory)
-        // Otherwise only an append would start a new segment.
+        // An old active segment is sealed here, since otherwise only an append would roll it.
         await log.compaction.sealIfOlder(
           context.env.clock.now() - log.config['max.compaction.lag.ms'],
         )
@@ -184,7 +181,7 @@ export class LogCleaner {
         stableOffset: log.stableOffset,
         firstTimestampOf: (segment) => this.#firstTimestampOf(segment),
       })
-      // The damaged records may include the latest of some key.
+      // A damaged part is not compacted, since it may have the latest record of some key.
       return cleanable !== undefined && log.compaction.hasDamageBelow(cleanable.endOffset)
         ? undefined
         : cleanable
@@ -199,14 +196,16 @@ export class LogCleaner {
     const minRatio = input.config['min.cleanable.dirty.ratio']
     if (dirty !== undefined && (dirty.isOverdue || dirty.dirtyRatio > minRatio)) return dirty
     const tombstones = this.#history.get(log)?.tombstones ?? UNKNOWN_TOMBSTONES
-    // With dirty segments, each such compaction would find new tombstones and cause another one.
+    // Only clean segments are compacted for their tombstones: dirty ones would bring new
+    // tombstones, and so cause another compaction each time.
     return areDue(tombstones, this.#expiryOf(log), input.config) ? cleanPartOf(input) : undefined
   }
 
   #expiryOf(log: Log): Expiry {
     const { areAllInSync, cleanedByAll } = log.owner
     const nowMs = this.#options.context.env.clock.now()
-    // A horizon counts from the start of a compaction, which may remove the values only at its end.
+    // Delete horizons are extended by the longest compaction: they count from its start, and it may
+    // remove the deleted values only at its end.
     const longestMs = this.#history.get(log)?.longestMs ?? 0
     return {
       cleanedByAll:
@@ -276,7 +275,7 @@ export class LogCleaner {
     })
   }
 
-  /** Adds the damage to `Log.damage`, so that the log heals. Compaction waits until it has. */
+  /** Scrubs the segments, and returns true if one is damaged. Compaction then waits for it. */
   async #findsDamage({ log, cleanable }: Choice): Promise<boolean> {
     try {
       for (const segment of cleanable.segments) {
@@ -292,7 +291,7 @@ export class LogCleaner {
   #failed({ log, cutCount }: Choice, error: unknown): false {
     const isDamage = error instanceof DamagedBatch
     this.#postponedUntilMs.set(log, this.#nowMs + POSTPONED_MS)
-    // What looks like damage may be the end of the truncated log.
+    // Damage is ignored after a truncation, since it may only be the new end of the log.
     if (isDamage && cutCount !== log.cutCount) return false
     const fields = { err: error, topic: log.topic, partition: log.partition }
     const { logger } = this.#options.context.env

@@ -2,7 +2,7 @@ import type { Cleaned, CleanedFile, CleaningJob } from './cleaning-job.ts'
 
 export type ToThread =
   | { readonly kind: 'job'; readonly job: CleaningJob }
-  /** Answers `file`: whether it has replaced the original segments. */
+  /** The answer to a `file` message: whether that file has replaced the original segments. */
   | { readonly kind: 'reply'; readonly isTaken: boolean }
 
 export type FromThread =
@@ -10,10 +10,7 @@ export type FromThread =
   | { readonly kind: 'done'; readonly cleaned: Cleaned }
   | {
       readonly kind: 'failed'
-      /**
-       * CleaningEnded or DiskError; Error for a bug in this broker; any other name for data that
-       * cannot be read.
-       */
+      /** CleaningEnded or DiskError; Error for a bug; any other name for unreadable data. */
       readonly name: string
       readonly message: string
       readonly code: string

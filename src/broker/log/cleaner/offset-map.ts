@@ -41,7 +41,7 @@ export class OffsetMap {
     return this.#size
   }
 
-  /** Returns false if the key is new and the map is full. */
+  /** Sets the last offset of a key. Returns false if the key is new and the map is full. */
   put(bytes: Buffer, keyStart: number, keyEnd: number, offset: number): boolean {
     const slot = this.#slotOf(bytes, keyStart, keyEnd)
     if (this.#offsets[slot] === EMPTY) {

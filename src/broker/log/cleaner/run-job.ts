@@ -11,7 +11,7 @@ import {
 } from './cleaning-job.ts'
 import type { FromThread, ToThread } from './messages.ts'
 
-/** Runs the long part of a compaction. */
+/** Runs the part of a compaction that reads and rewrites the segments. */
 export type RunJob = (job: CleaningJob, putInPlace: PutInPlace) => Promise<Cleaned>
 
 /** Thrown when the thread ended unexpectedly or failed because of a bug. */
@@ -82,7 +82,7 @@ export class CleanerThread {
   #begin(): Thread {
     try {
       this.#thread = this.#start(
-        // All messages come from `thread.ts`.
+        // The cast is safe, since all messages come from `thread.ts`.
         (message) => this.#heard(message as FromThread),
         (error) => {
           this.#thread = undefined

@@ -13,7 +13,7 @@ import type { FromThread, ToThread } from './messages.ts'
 let onReply: (isTaken: boolean) => void = () => undefined
 
 const main = mainThread((message) => {
-  // All messages come from `run-job.ts`.
+  // The cast is safe, since all messages come from `run-job.ts`.
   const heard = message as ToThread
   if (heard.kind === 'reply') onReply(heard.isTaken)
   else void clean(heard.job)

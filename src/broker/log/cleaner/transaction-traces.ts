@@ -12,21 +12,20 @@ import type { EndedTransaction } from '../producer-state.ts'
  * aborted transactions, and which markers are not needed any more.
  */
 export class TransactionTraces {
-  /** Ordered by first offset. */
+  /** The aborted transactions, ordered by first offset. */
   readonly #aborted: readonly EndedTransaction[]
   #next = 0
   /**
    * Producers with an open transaction that will be aborted; true if one of its batches was found.
    */
   readonly #open = new Map<number, boolean>()
-  /** Producers with a batch found of a transaction that will be committed. */
+  /** The producers of which a batch was seen whose transaction will be committed. */
   readonly #committed = new Set<number>()
 
   constructor(aborted: readonly EndedTransaction[]) {
     this.#aborted = aborted
   }
 
-  /** Reports whether a data batch belongs to an aborted transaction. */
   isAborted(bytes: Buffer, at: number): boolean {
     this.#enterUpTo(lastOffsetOf(bytes, at))
     if (!isTransactional(bytes, at)) return false

@@ -14,7 +14,7 @@ import { RecordCursor } from '../../../records/record-cursor.ts'
 export interface UnreadableBatch {
   readonly offset: number
   readonly reason: string
-  /** Whether a consumer may get some of its records all the same. */
+  /** Whether a consumer may still be able to read some of the batch's records. */
   readonly mayHaveRecords: boolean
 }
 
@@ -53,7 +53,7 @@ function defectOf(cursor: RecordCursor, lastOffsetDelta: number): string | undef
   return cursor.defect
 }
 
-/** Each compaction of a log reports them again. */
+/** The most unreadable batches that are logged, since each compaction reports them again. */
 const MAX_LISTED_BATCHES = 10
 
 /**

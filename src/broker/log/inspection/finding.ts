@@ -12,7 +12,7 @@ export interface Finding {
 
 export type { OffsetRange }
 
-/** `to` is exclusive. */
+/** Describes the offsets from `from` up to, but not including, `to`. */
 export function offsetsText(from: number, to: number): string {
   return to - from === 1 ? `offset ${from}` : `offsets ${from} to ${to - 1}`
 }

@@ -3,14 +3,14 @@ import type { SegmentReport } from './segment-report.ts'
 
 /** A place in a segment that lacks the offsets in [from, to): damaged bytes, or its end. */
 export interface Hole extends OffsetRange {
-  /** That of the segment, which does not exist yet if the log has none. */
+  /** The base offset of the hole's segment, which does not exist yet if the log has none. */
   readonly baseOffset: number
   readonly position: number
-  /** Number of invalid bytes there. */
+  /** The number of invalid bytes at `position`. */
   readonly sizeBytes: number
   /** True if no valid batch follows in this segment. */
   readonly isTail: boolean
-  /** The first of its offsets that the write-ahead log may supply. */
+  /** The first offset of the hole that the write-ahead log may supply. */
   readonly wantedFrom: number
 }
 
@@ -47,11 +47,11 @@ export function holesOf(
   return holes
 }
 
-/** What a start does with the entries of one partition. */
+/** What the next start will do with one partition's entries in the write-ahead log. */
 export interface ReplayForecast {
   /** Where the log ends before replay. */
   readonly cutOffset: number
-  /** Where it ends after replay. */
+  /** Where the log ends after replay. */
   readonly endOffset: number
   /** Offsets that only the write-ahead log has, and that are replayed. */
   readonly restored: readonly OffsetRange[]
@@ -59,7 +59,7 @@ export interface ReplayForecast {
   readonly stranded: readonly OffsetRange[]
 }
 
-/** `holes` and `runs` are in ascending order. */
+/** Predicts a replay from the log's `holes` and the write-ahead log's `runs`, both ascending. */
 export function forecastReplay(
   holes: readonly Hole[],
   runs: readonly OffsetRange[],

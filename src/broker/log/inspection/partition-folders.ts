@@ -19,7 +19,7 @@ export function partitionFoldersAt(disk: Disk, path: string): string[] {
   return []
 }
 
-/** Includes those that the checkpoints show to be lost. */
+/** Returns the partition folders in a log directory, also those that checkpoints show as lost. */
 function partitionFoldersIn(disk: Disk, path: string): string[] {
   const names = disk.list(path).flatMap(({ name, isDirectory }) => (isDirectory ? name : []))
   const checkpoints = new Checkpoints(disk, path)
@@ -31,7 +31,7 @@ function partitionFoldersIn(disk: Disk, path: string): string[] {
 
 function holdsPartition(disk: Disk, path: string): boolean {
   const names = disk.list(path).map(({ name }) => name)
-  // A log directory may have a file of the user's with such a name.
+  // A log directory is no partition, even if the user has put a segment's file name into it.
   if (names.includes('meta.properties')) return false
   return names.some(
     (name) => name === 'partition.metadata' || offsetOfName(name, '.log') !== undefined,

@@ -22,7 +22,7 @@ import { checkKeyIndex } from './key-index-report.ts'
 import { reportSegment, type SegmentReport } from './segment-report.ts'
 import { type LoggedOffsets, NOTHING_LOGGED } from './wal-report.ts'
 
-/** Stands for the file in findings about both files of the write-ahead log. */
+/** The file name that findings give when they concern the whole write-ahead log. */
 export const WAL_NAME = 'write-ahead log'
 
 /** The content of a partition's folder, and the problems found in it. */
@@ -62,7 +62,7 @@ export async function reportPartition(
   })
   const known = { ...hints, logStartOffset: logStartOf(hints, names, epochs) }
   if (known.logStartOffset < (bases[0]?.baseOffset ?? 0)) {
-    // A running broker may have deleted segments since the checkpoints were read.
+    // The checkpoints are read again, since a running broker may have deleted segments.
     const { logStartOffset } = hintsOf(disk, path, new Checkpoints(disk, dirname(path)), names)
     known.logStartOffset = Math.max(known.logStartOffset, logStartOffset)
   }
@@ -158,7 +158,7 @@ class PartitionCheck {
     this.replay = forecastReplay(this.holes, logged.runs)
   }
 
-  /** `recorded` are the offsets in which an earlier start has found damage. */
+  /** Returns all findings. `recorded` are the offsets that an earlier start found damaged. */
   findings(recorded: readonly OffsetRange[]): Finding[] {
     const beforeFirst = { from: this.logStartOffset, to: this.#segments[0]?.baseOffset ?? 0 }
     for (const { from, to } of uncovered(beforeFirst, this.#known.explained)) {
@@ -198,7 +198,7 @@ class PartitionCheck {
     }
     this.lost.push({ from, to: toOffset })
     this.lostOffsets += toOffset - from
-    // A repair can still get these.
+    // Offsets that the write-ahead log has do not count as lost, since a repair can restore them.
     for (const kept of this.replay.stranded) {
       this.lostOffsets -= Math.max(0, Math.min(kept.to, toOffset) - Math.max(kept.from, from))
     }
@@ -218,7 +218,7 @@ class PartitionCheck {
       const text = `the batch at offset ${offset} has a valid checksum, but its records cannot be read: ${why}`
       this.#findings.push({ kind: 'note', file, text })
     }
-    // The start indexes what it replays anew.
+    // Wrong indexes do not matter here: the next start rebuilds those of segments it replays into.
     if (this.#isReplayedInto(segment)) return
     for (const { suffix, why } of segment.wrongIndexes) {
       const index = fileName(segment.baseOffset, suffix)
@@ -246,7 +246,7 @@ class PartitionCheck {
     const why = `cannot be replayed, since it lacks offset ${endOffset}`
     const remedy = 'repair --give-up-damaged keeps that copy'
     note(`has the only copy of ${rangesText(stranded)}, which ${why}; ${remedy}`)
-    // Without damage, a write was lost before anything after it was acknowledged.
+    // If the write-ahead log is intact, its gap is a lost write; nothing later was acknowledged.
     if (!this.#logged.isDamaged) return
     let from = Math.max(this.logEndOffset, endOffset, this.#known.recoveryPoint)
     for (const kept of stranded) {
@@ -301,8 +301,8 @@ class PartitionCheck {
 }
 
 /**
- * A damaged file is left to the broker, which takes its content from the bucket. `epochs` are those
- * of a clean stop, which begin where the log did.
+ * Returns notes on `remote-part-checkpoint`. The broker restores a damaged one from the bucket.
+ * `epochs` are those of a clean stop, which begin where the log did.
  */
 function checkRemotePart(
   disk: Disk,
@@ -351,7 +351,7 @@ function checkSmallFiles(disk: Disk, path: string): Finding[] {
   return findings
 }
 
-/** For the metadata log, whose epochs have no checksum, and which needs one for each record. */
+/** Checks that the first record of the metadata log has an epoch: its epochs have no checksum. */
 function checkFirstEpoch(known: LogHints, epochs?: LeaderEpochs): Finding[] {
   const { logStartOffset, recoveryPoint } = known
   if (logStartOffset >= recoveryPoint || epochs?.epochAt(logStartOffset) !== -1) return []
@@ -359,7 +359,10 @@ function checkFirstEpoch(known: LogHints, epochs?: LeaderEpochs): Finding[] {
   return [{ kind: 'rebuildable', file: LEADER_EPOCH_CHECKPOINT, text }]
 }
 
-/** Only after a clean stop: otherwise the files may be newer than their checkpoint. */
+/**
+ * Compares the transaction indexes and epochs with their checkpointed checksums. This needs a clean
+ * stop, since otherwise the files may be newer than the checkpoint.
+ */
 function checkSummary(disk: Disk, path: string, hints: LogHints, epochs?: LeaderEpochs): Finding[] {
   const { summary, clean } = hints
   if (summary === undefined || !clean) return []

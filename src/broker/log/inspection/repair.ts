@@ -36,8 +36,8 @@ export interface Repair {
 
 /**
  * Rebuilds what can be derived from the batches. Valid batches are never changed. Damaged bytes are
- * removed only with `giveUpDamaged`, and saved in separate files. The log directory must be locked,
- * so that no broker has the partition open. `restoreFromWal` comes first, and tells `gapsUpTo`.
+ * removed only with `giveUpDamaged`, and saved in separate files. The log directory must be locked.
+ * `restoreFromWal` must run first, and its result has `gapsUpTo`.
  */
 export async function repairPartition(
   report: PartitionReport,
@@ -73,7 +73,7 @@ class PartitionRepair {
     this.#noteMissing()
     await this.#repairEnd()
     if (giveUpDamaged) await writePlaceholders(this.#report, this.#epochs(), this.#options)
-    // Recovery accepts batches after a gap only below the recovery point.
+    // The recovery point is raised, since recovery accepts gaps only below it.
     await this.#checkpoint(Math.max(recoveryPoint, raised))
     for (const finding of findings) {
       if (finding.kind === 'rebuildable') await this.#rebuild(finding)
@@ -131,8 +131,8 @@ class PartitionRepair {
   }
 
   /**
-   * Includes an invalid end of the segment, if other segments follow or it was below the recovery
-   * point.
+   * Returns a segment's damaged bytes. An invalid end counts if other segments follow or it was
+   * below the recovery point.
    */
   #damagedIn(segment: SegmentReport): DamagedBytes[] {
     const { segments, recoveryPoint } = this.#report
@@ -164,7 +164,7 @@ class PartitionRepair {
    * them.
    */
   async #setAside(file: string, { position, sizeBytes, ...offsets }: DamagedBytes): Promise<void> {
-    // An earlier repair may have saved other bytes from this position.
+    // The name must be new: an earlier repair may have saved other bytes from this position.
     const names = new Set(this.#options.disk.list(this.#report.path).map(({ name }) => name))
     let name = `${file}.damaged-${position}`
     for (let number = 2; names.has(name); number++) name = `${file}.damaged-${position}.${number}`
@@ -205,7 +205,7 @@ class PartitionRepair {
     await disk.replaceWhole(`${path}/${DAMAGED_OFFSETS}`, formatCheckpoint([]))
   }
 
-  /** Tells of the lost offsets that have not even damaged bytes. */
+  /** Reports the lost offsets that are simply missing, with no damaged bytes in their place. */
   #noteMissing(): void {
     const { path, segments, lost } = this.#report
     const damaged = segments
@@ -244,7 +244,7 @@ class PartitionRepair {
     const found = segments.map(({ baseOffset }) => [baseOffset, checksumOf(baseOffset)] as const)
     const isRaised = recoveryPoint > this.#report.recoveryPoint
     const aborts = new Map(before?.aborts ?? found.filter(([, checksum]) => checksum !== 0))
-    // Above the former recovery point, a crash may have cut the transaction indexes short.
+    // Transaction indexes above the old recovery point are rebuilt: a crash may have cut them.
     for (const { baseOffset, endOffset } of isRaised ? segments : []) {
       if (endOffset > this.#report.recoveryPoint) aborts.set(baseOffset, NO_CHECKSUM)
     }
@@ -260,7 +260,10 @@ class PartitionRepair {
     await checkpoints.storeBounds(folders, (each) => summaries.get(each))
   }
 
-  /** A start relies on the batches, indexes and epochs below the recovery point without a check. */
+  /**
+   * Stores the batches, indexes and epochs below `offset`, the new recovery point, since a start
+   * relies on them without a check.
+   */
   async #completeBelow(offset: number): Promise<void> {
     const { disk } = this.#options
     const { path, recoveryPoint, segments } = this.#report
@@ -274,7 +277,7 @@ class PartitionRepair {
         if (startOffset >= recoveryPoint) epochs.assign(epoch, startOffset)
       }
     }
-    // Without them, the start rebuilds the transaction indexes, which a crash may have cut short.
+    // Later snapshots go, so that the start rebuilds transaction indexes that a crash cut short.
     for (const { name } of disk.list(path)) {
       if ((offsetOfName(name, '.snapshot') ?? 0) > recoveryPoint)
         await disk.remove(this.#path(name))

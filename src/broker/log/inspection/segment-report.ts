@@ -24,7 +24,6 @@ export interface DamagedBytes {
   readonly toOffset: number
 }
 
-/** The content of one segment. */
 export interface SegmentReport {
   readonly baseOffset: number
   readonly sizeBytes: number
@@ -42,9 +41,7 @@ export interface SegmentReport {
   tailBytes: number
   /** Offsets of batches with a valid checksum and invalid records. */
   readonly unreadable: { readonly offset: number; readonly why: string }[]
-  /** Leader epochs, by start offset. */
   readonly epochs: { readonly epoch: number; readonly startOffset: number }[]
-  /** Defects of the existing indexes. */
   readonly wrongIndexes: { readonly suffix: '.index' | '.timeindex'; readonly why: string }[]
 }
 
@@ -55,7 +52,7 @@ export interface SegmentInput {
   readonly sizeBytes: number
   /** Base offset of the next segment; infinity for the last one. */
   readonly limitOffset: number
-  /** Where a batch is known to end, so that no gap reaches it. */
+  /** An offset at which a batch is known to end, so that a gap up to it or across it is damage. */
   readonly recoveryPoint?: number | undefined
   /** Whether to decompress and parse the records too. */
   readonly deep: boolean

@@ -34,7 +34,7 @@ export class WalReport {
   readonly findings: Finding[] = []
   readBytes = 0
   readonly #runs = new Map<string, OffsetRange[]>()
-  /** By the path of the folder. */
+  /** The `walKey` of each partition that has entries, by the path of its folder. */
   readonly #keys = new Map<string, string>()
 
   static async of(disk: Disk, directory: string): Promise<WalReport> {
@@ -101,7 +101,7 @@ export class WalReport {
 
 export const OUTDATED = 'older than the last clean stop, and therefore not replayed'
 
-/** A frame whose write failed may be repeated, and so may its batches. */
+/** Adds a batch's offsets to the ranges. Batches may repeat, since a failed write is retried. */
 function extend(runs: OffsetRange[], batch: Buffer): void {
   const from = baseOffsetOf(batch, 0)
   const to = lastOffsetOf(batch, 0) + 1
@@ -132,7 +132,7 @@ export function foldersByKey(disk: Disk, directory: string): Map<string, string>
   return folders
 }
 
-/** Also true for copies, and for files that a repair has set aside. */
+/** Reports whether the path is a write-ahead log file, also a copy or one that was set aside. */
 export function isWalPath(disk: Disk, path: string): boolean {
   const name = basename(path)
   if (!/\.wal(\.outdated-\d+)?$/.test(name)) return false

@@ -15,7 +15,6 @@ import type { WalReport } from './wal-report.ts'
 /** Batches wait in memory until this much of the write-ahead log has been read. */
 const STEP_BYTES = 16 * 1024 * 1024
 
-/** What was done for one partition. */
 export interface Restored {
   readonly repairs: Repair[]
   /** Below this offset the log may have gaps, which a start must accept. */
@@ -103,7 +102,7 @@ class Filling {
     this.path = this.#isInPlace ? segment : `${segment}.${hole.position}.tmp`
   }
 
-  /** Returns false if the batch does not belong here. */
+  /** Queues a batch for this hole. Returns false if the batch does not belong in it. */
   take(batch: Buffer): boolean {
     const { hole, ranges } = this
     const from = baseOffsetOf(batch, 0)
@@ -133,7 +132,10 @@ class Filling {
   }
 }
 
-/** Reads the write-ahead log once for all folders. Their fillings are in the order of offsets. */
+/**
+ * Reads the write-ahead log once, and writes its batches into the holes of all folders. The
+ * fillings of each folder must be ordered by offset.
+ */
 async function fill(
   disk: Disk,
   wal: WalReport,
@@ -164,7 +166,7 @@ async function fill(
   await write()
 }
 
-/** Returns the first one whose hole ends after `offset`. */
+/** Returns the first filling whose hole ends after `offset`. */
 function fillingFor(fillings: readonly Filling[], offset: number): Filling | undefined {
   let low = 0
   for (let high = fillings.length; low < high; ) {

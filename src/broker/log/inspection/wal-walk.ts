@@ -26,7 +26,10 @@ export async function* walkWal(disk: Disk, found: FoundWalFile): AsyncGenerator<
   }
 }
 
-/** The header is read last, since it is erased before any frame is overwritten. */
+/**
+ * Reads a frame again, and reports whether it is still invalid in the same use of the file. The
+ * header is read last, since it is erased before any frame is overwritten.
+ */
 function isStillDamaged(disk: Disk, { path, header }: FoundWalFile, position: number): boolean {
   if (typeof header === 'string') return walFileAt(disk, path)?.header === 'damaged'
   const isValid = withFile(disk, path, (file) => {

@@ -13,13 +13,16 @@ import type { KeyHasher } from './key-hasher.ts'
 
 const KEPT_CAPACITY = 16 * 1024
 
-/** The entries of one batch. It is reused for the next, so that an append allocates nothing. */
+/** The index entries of one batch. The object is reused, so an append allocates nothing. */
 export class BatchEntries {
   entries = new Entries(0)
   count = 0
-  /** Whether it has a producer id, and a record with a condition. */
+  /** True if the batch has a producer id and a conditional record, so `ResentBatches` keeps it. */
   isTraced = false
-  /** Of its keys and its conditional records. Not of timestamps, which kafkajs renews in a retry. */
+  /**
+   * A hash of the batch's keys and conditional records. It omits timestamps, which kafkajs renews
+   * in a retry.
+   */
   digest = 0
   #hasProducer = false
   #baseOffset = 0

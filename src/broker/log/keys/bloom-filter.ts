@@ -4,7 +4,7 @@
  */
 export type BloomFilter = Int32Array
 
-/** A filter has up to twice as many, and lets at most one in a hundred absent keys pass. */
+/** The fewest bits per key. A filter has up to twice that, and at most 1% false positives. */
 const BITS_PER_KEY = 12
 
 function wordsFor(keyCount: number): number {

@@ -17,7 +17,7 @@ const MAX_TAIL_BYTES = 8 * 1024 * 1024
 const WAIT_MS = 10
 const REPORT_MS = 10_000
 
-/** Thrown when the runs cannot be continued from the log. */
+/** Thrown when the index files cannot be brought up to date from the log. */
 export class OutdatedRuns extends Error {
   override readonly name = 'OutdatedRuns'
 }
@@ -26,8 +26,8 @@ export interface CatchUpOptions extends Build {
   readonly add: (bytes: Buffer, at: number) => void
   readonly isBacklogged: () => boolean
   /**
-   * True if the log may have been compacted since the runs were written. A gap may then have held a
-   * tombstone of a key that they still have.
+   * True if the log may have been compacted since the index files were written. A gap may then have
+   * held a tombstone of a key that they still have.
    */
   readonly refusesGaps: boolean
 }
@@ -37,7 +37,10 @@ export class CatchUp {
   readonly #options: CatchUpOptions
   readonly #startMs: number
   #offset: number
-  /** Once the end is near, copies of the batches from `#tailFrom` on: they cannot be read yet. */
+  /**
+   * Copies of the batches appended from `#tailFrom` on, which may not be readable yet. They are
+   * collected once the index is near the log end.
+   */
   #tail: Buffer[] | undefined
   #tailFrom = 0
   #tailBytes = 0
@@ -52,7 +55,7 @@ export class CatchUp {
     this.#reportedMs = this.#startMs
   }
 
-  /** Must be called for each batch that the log accepts until `run` has called `done`. */
+  /** Notes an appended batch. Must be called for each one until `run` has called `done`. */
   accepted(batch: Buffer): void {
     this.#owedBytes = Math.min(this.#owedBytes + 2 * batch.length, MAX_TAIL_BYTES)
     if (this.#tail === undefined) return
@@ -61,9 +64,7 @@ export class CatchUp {
     else this.#tail.push(Buffer.from(batch))
   }
 
-  /**
-   * Calls `done` in the moment when the index has all of the log. It may be run again if it fails.
-   */
+  /** Reads the log, and calls `done` once all is indexed. May be run again after a failure. */
   async run(done: () => void): Promise<void> {
     const { context, log, mustGoOn, isBacklogged, add } = this.#options
     for (let goal = log.writtenOffset; ; ) {
@@ -89,7 +90,7 @@ export class CatchUp {
   async #readSlice(): Promise<void> {
     const { context, log, source, mustGoOn } = this.#options
     const read = () => source.read(this.#offset, Math.max(READ_BYTES, this.#owedBytes))
-    // Other indexes must not wait for the bucket.
+    // The bucket is read outside the shared queue, so that other indexes do not wait for it.
     const remote = this.#offset < log.localLogStartOffset ? await read() : undefined
     await context.keyIndexes.catchUps.run(async () => {
       mustGoOn()
@@ -102,7 +103,7 @@ export class CatchUp {
         pause: () => budget.pause(),
       }
       await eachBatchIn(slice, pace, (bytes, at) => this.#add(bytes, at))
-      // A compacted log that was truncated may end with a gap.
+      // An empty read counts as the end: a compacted log that was truncated may end with a gap.
       const isAtEnd = remote === undefined && slice.sizeBytes === 0
       this.#offset = Math.max(this.#offset, isAtEnd ? writtenOffset : slice.nextOffset)
       await budget.pause()

@@ -31,13 +31,13 @@ export interface ClientBatchesHost {
   readonly context: LogContext
   readonly log: IndexedLog
   readonly source: KeySource
-  /** Undefined unless the index has all of the log. */
+  /** Returns the parts of the index, or undefined until the index covers the whole log. */
   readonly ready: () => IndexParts | undefined
-  /** Takes the error of a look-up. */
+  /** Called with the error of a look-up that has failed. */
   readonly failed: (error: unknown) => void
 }
 
-/** Decides about the batches of clients, which have passed `admit`. */
+/** Checks clients' batches against the key index, after they have passed `admit`. */
 export class ClientBatches {
   /** Records that were refused because they expected another offset. */
   conflictCount = 0
@@ -56,7 +56,7 @@ export class ClientBatches {
     const ready = this.#host.ready()
     const { expected, errors, misplaced } = this.#read(batch)
     const { topic } = this.#host.log
-    // librdkafka does not show the message of a refusal.
+    // The refusal is also logged, since librdkafka does not show its message.
     if (misplaced !== undefined && keyIndexes.isFirstWarning(`partitioner ${topic}`)) {
       env.logger.warn({ topic }, `a producer is refused: ${misplaced}`)
     }
@@ -141,13 +141,13 @@ export class ClientBatches {
     noteFindings(batch, { records: undefined, isConditional: false, ...findings, lookedUp })
     const lookUp = ([batchIndex, hash]: [number, Hash]) => {
       const { offset, writerId } = parts.tables.lastRecordBelow(hash, lookedUp.to)
-      // An open transaction may yet be aborted.
+      // A record of an open transaction is not cached, since it may yet be aborted.
       if (writerId === undefined) lookedUp.offsets[batchIndex] = offset
     }
     return keyIndexes.lookAhead.run(wanted, lookUp, attempt)
   }
 
-  /** If the index is ready, this also fills the shared `BatchEntries`. */
+  /** Parses a batch's conditions. If the index is ready, it also fills `BatchEntries`. */
   #read(batch: Buffer): BatchConditions {
     const { context, log, source, ready } = this.#host
     const entries = context.keyIndexes.batch

@@ -37,7 +37,7 @@ function full(maxKeys: number): string {
   return `the key is new, and the partition has its limit of ${maxKeys} keys (ottla.key.index.max.keys)`
 }
 
-/** What the records of a batch say, before the index is asked. */
+/** The expected offsets and the errors of a batch's records, before the index is asked. */
 export interface BatchConditions {
   /** The expected offsets, by the index of their record. Undefined if no record has one. */
   expected: (number | undefined)[] | undefined
@@ -85,12 +85,12 @@ export function conditionsOf(
 
 export interface Comparison {
   readonly batch: Buffer
-  /** One for each record. */
+  /** The index entries of the batch, one for each record. */
   readonly entries: BatchEntries
   readonly expected: BatchConditions['expected']
   readonly tables: Tables
   readonly lookedUp: LookedUp | undefined
-  /** Undefined unless new keys must be counted. */
+  /** The limit on keys, or undefined unless new keys must be counted. */
   readonly limit: KeyLimit | undefined
   readonly nowMs: number
 }
@@ -98,7 +98,7 @@ export interface Comparison {
 export interface Outcome {
   readonly errors: RecordError[]
   readonly conflictCount: number
-  /** Only counted with a `limit`. */
+  /** The number of new keys in the batch. It is complete only if there is a `limit`. */
   readonly newKeyCount: number
 }
 
@@ -155,7 +155,7 @@ function lastOffsetIn(table: Memtable, hash: Hash): number | undefined {
   return last
 }
 
-/** Returns undefined if there are no errors. */
+/** Returns the refusal of a batch for these errors, or undefined if there are none. */
 export function refusalOf(batch: Buffer, errors: readonly RecordError[]): AppendResult | undefined {
   const [first] = errors
   if (first === undefined) return undefined

@@ -2,7 +2,7 @@ import { type Disk, DiskError, type DiskFile } from '../../../env/env.ts'
 import { runNamesIn } from './run-names.ts'
 
 const COPY_BYTES = 1024 * 1024
-/** Merges replace files while they are copied. What is missing afterwards is read from the log. */
+/** Files are copied in rounds, since merges replace them. The rest is read from the log. */
 const MAX_ROUNDS = 3
 
 /**

@@ -1,6 +1,6 @@
 import { Entries } from './entries.ts'
 
-/** Smaller arrays cost less than the bookkeeping here. */
+/** Arrays are pooled from this size on. Smaller ones cost less than the bookkeeping. */
 const POOLED_FROM_BYTES = 256 * 1024
 const KEPT_BYTES = 16 * 1024 * 1024
 
@@ -21,7 +21,7 @@ export class EntriesPool {
     return kept ?? new Entries(capacity)
   }
 
-  /** Nothing may use the array afterwards. */
+  /** Returns an array to the pool. Nothing may use it afterwards. */
   release(entries: Entries): void {
     const { length } = entries.bytes
     if (length < POOLED_FROM_BYTES || length > KEPT_BYTES / 4) return
@@ -36,5 +36,4 @@ export function bitsFor(count: number): number {
   return 32 - Math.clz32(Math.max(count, 4) - 1)
 }
 
-/** Shared by the whole process. */
 export const entriesPool = new EntriesPool()

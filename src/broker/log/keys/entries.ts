@@ -9,7 +9,7 @@
 export const ENTRY_BYTES = 32
 export const ENTRY_WORDS = 8
 
-/** The lowest bit of the flags. The others are 0 unless the record is part of a transaction. */
+/** The flag of a tombstone. The other bits are 0 unless the record is part of a transaction. */
 export const TOMBSTONE = 1
 /** The flags can name a transaction that began up to this many offsets before the record. */
 export const MAX_TRANSACTION_SPAN = 2 ** 30 - 2
@@ -25,7 +25,6 @@ export function transactionOf(offset: number, flags: number): number {
   return flags < 2 ? -1 : offset - ((flags >> 1) - 1)
 }
 
-/** An array of entries. */
 export class Entries {
   readonly words: Int32Array
   readonly floats: Float64Array
@@ -111,7 +110,7 @@ export class Entries {
   }
 }
 
-/** The entries of one key with offsets in [from, to), in one direction. */
+/** A search for the entries of one key with offsets in [from, to), in one direction. */
 export interface Walk {
   readonly hash: Hash
   readonly from: number
@@ -119,7 +118,7 @@ export interface Walk {
   readonly oldestFirst: boolean
 }
 
-/** Returns false to end the walk. */
+/** Called for each entry that a walk finds. Returning false ends the walk. */
 export type Visit = (offset: number, flags: number, timestampMs: number) => boolean
 
 /** The entries of the records in [from, to), in memory or in a file. */
@@ -128,8 +127,8 @@ export interface Table {
   readonly to: number
   readonly count: number
   readonly minTimestampMs: number
-  /** First offsets of the transactions that it saw abort, as far as entries of them may be left. */
+  /** The first offsets of transactions aborted in this range, as long as they may have entries. */
   readonly aborted: readonly number[]
-  /** Returns false if `visit` has ended the walk. */
+  /** Visits the entries of one key. Returns false if `visit` has ended the walk. */
   walk(walk: Walk, visit: Visit): boolean
 }

@@ -24,7 +24,7 @@ export class IndexLifecycle {
     this.#hasFiles = hasFiles
   }
 
-  /** False if there is nothing to close. */
+  /** True if there is an index, or a removal of its files, that `close` must wait for. */
   get isUsed(): boolean {
     return this.index !== undefined || this.#removal !== undefined
   }
@@ -54,7 +54,7 @@ export class IndexLifecycle {
       await removeRuns(disk, directory)
     } catch (error) {
       if (!(error instanceof DiskError)) throw error
-      // Harmless: the next start removes them.
+      // The failure is harmless, since the next start removes the files.
       logger.warn({ err: error, directory }, 'old files could not be removed')
     }
   }
@@ -77,7 +77,7 @@ export class IndexLifecycle {
     )
   }
 
-  /** Resolves when no more files are touched. The log must refuse appends for good. */
+  /** Closes the index, and waits for its work on files. The log must be closed to appends. */
   async close(storesRest: boolean): Promise<void> {
     await (storesRest ? this.index?.close() : this.index?.stop())
     await this.#removal

@@ -5,18 +5,18 @@ import { type Build, rewriteRuns, storeFrozen } from './run-store.ts'
 
 /** A memtable is written with this many entries, which with its last batch take 4 MiB. */
 const MEMTABLE_ENTRIES = 120 * 1024
-/** Beyond this many entries in all memtables, those with more than their share are written. */
+/** Above this many entries in all memtables, those with more than their share are written. */
 const SHARED_ENTRIES = 1024 * 1024
-/** Limit on the log that a start must read again, unless the segments are smaller. */
+/** The most log bytes that a memtable covers, and that a start must therefore read again. */
 const MEMTABLE_LOG_BYTES = 64 * 1024 * 1024
 const LARGE_MERGE_ENTRIES = 4 * 1024 * 1024
-/** After a merge has failed, it pauses this many times as long as it has run. */
+/** A merge that has failed is retried after this many times the time that it has run. */
 const PAUSE_FACTOR = 10
 
-/** Resolves when the work may be tried again, which is after `pauseMs` at the earliest. */
+/** Handles an error, and resolves when the work may be retried, after `pauseMs` at the earliest. */
 type Failed = (error: unknown, pauseMs?: number) => Promise<void>
 
-/** Writes the memtables of one index, and merges and trims its runs, in the background. */
+/** Writes the memtables of one index to sorted files (runs), and merges and trims those. */
 export class IndexMaintenance {
   readonly #build: Build
   readonly #failed: Failed
@@ -24,7 +24,7 @@ export class IndexMaintenance {
   readonly #running = new Set<Promise<unknown>>()
   #isStoring = false
   #isStopped = false
-  /** Compaction has removed records below this offset, of which the runs in `#unswept` know. */
+  /** Compaction has removed records below this offset. The runs in `#unswept` still list them. */
   #compactedTo = 0
   readonly #unswept = new Set<Run>()
 
@@ -33,7 +33,7 @@ export class IndexMaintenance {
     this.#failed = failed
   }
 
-  /** Above 1, the disk does not keep up with the memtables, and no more entries should come. */
+  /** The unwritten entries as a share of their limit. Above 1, no more entries should be added. */
   get backlog(): number {
     const { tables, context } = this.#build
     if (tables.frozen.length === 0) return 0
@@ -41,7 +41,7 @@ export class IndexMaintenance {
     return Math.max(own, context.keyIndexes.heldEntries / (4 * SHARED_ENTRIES))
   }
 
-  /** Must be called after each batch. */
+  /** Starts to write the active memtable if that is due. Must be called after each batch. */
   added(): void {
     const { tables, context, log } = this.#build
     const { count, logBytes } = tables.active
@@ -87,7 +87,7 @@ export class IndexMaintenance {
     this.review()
   }
 
-  /** Starts the work that is due. */
+  /** Starts the merges, rewrites and deletions of runs that are due. */
   review(): void {
     const { tables, log } = this.#build
     const [first] = tables.runs
@@ -97,7 +97,7 @@ export class IndexMaintenance {
       this.review()
       return
     }
-    // A truncation would otherwise take all that has been merged with the truncated part.
+    // Only runs below the high watermark are merged, since a truncation discards whole runs.
     const { highWatermark, logStartOffset } = log
     const merged = runsToMerge(tables.runs.filter(({ to }) => to <= highWatermark))
     if (merged !== undefined) void this.#rewrite(merged)
@@ -135,7 +135,7 @@ export class IndexMaintenance {
       await this.#failed(error, PAUSE_FACTOR * (clock.monotonicMs() - startMs))
     }
     for (const run of runs) run.isBusy = false
-    // It has failed, or another compaction has ended in the meantime.
+    // Runs are still marked if the rewrite failed or another compaction has ended meanwhile.
     if (runs.filter((run) => this.#unswept.delete(run)).length > 0) {
       const successor = tables.runs.find(({ to }) => to >= runs.at(-1)!.to)
       if (successor !== undefined) this.#unswept.add(successor)
@@ -148,7 +148,7 @@ export class IndexMaintenance {
     await work.finally(() => this.#running.delete(work))
   }
 
-  /** Resolves when it touches no more files. `mustGoOn` must throw from now on. */
+  /** Stops the background work, and waits for it. `mustGoOn` must throw from now on. */
   async stop(): Promise<void> {
     this.#isStopped = true
     await Promise.allSettled(this.#running)

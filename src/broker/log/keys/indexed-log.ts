@@ -5,7 +5,6 @@ import type { TimeBudget } from '../../../env/time-budget.ts'
 import { sizeOf } from '../../../records/batch.ts'
 import type { LogSlice } from '../batch-reader.ts'
 
-/** A log as its key index sees it. */
 export interface IndexedLog {
   readonly directory: string
   readonly topic: string

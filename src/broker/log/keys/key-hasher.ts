@@ -9,7 +9,7 @@ export const SECRET_BYTES = 16
  * produced.
  */
 export class KeyHasher implements Hash {
-  /** The last hash. */
+  /** The three words of the last hash. */
   a = 0
   b = 0
   c = 0
@@ -26,7 +26,6 @@ export class KeyHasher implements Hash {
     return { a: this.a, b: this.b, c: this.c }
   }
 
-  /** Hashes bytes[start, end). */
   update(bytes: Buffer, start: number, end: number): void {
     const state = this.#state
     let v0 = state[0]!

@@ -16,7 +16,7 @@ import { DamagedRun } from './run-format.ts'
 import { readStoredBatch } from './stored-batch.ts'
 import { Tables } from './tables.ts'
 
-/** Less than this is quicker to read at the next start than to store. */
+/** On close, a memtable is stored if it covers this many log bytes. Fewer are quick to reread. */
 const WORTH_STORING_BYTES = 256 * 1024
 const WARN_EVERY_MS = 60_000
 const MISPLACED =
@@ -24,12 +24,12 @@ const MISPLACED =
   "these keys are refused; copy the records to a new topic with Java's default partitioner " +
   '(librdkafka: partitioner=murmur2_random)'
 
-/** Ends the background work of an index that was given up. */
+/** Thrown to end the background work of an index that was discarded. */
 class GivenUp extends Error {
   override readonly name = 'GivenUp'
 }
 
-/** The index between two truncations, repairs or starts. */
+/** The state of the index from one start, truncation or rebuild to the next. */
 interface Generation {
   parts?: IndexParts
   catchUp?: CatchUp | undefined
@@ -46,11 +46,11 @@ export class KeyIndex {
   readonly #context: LogContext
   readonly #log: IndexedLog
   #generation: Generation | undefined
-  /** Set while the index has all of the log. */
+  /** The parts of the index, set while it covers the whole log. */
   #ready: IndexParts | undefined
-  /** Resolves when earlier generations touch no more files. */
+  /** Resolves when the work of discarded states of this index touches no more files. */
   #quiet: Promise<unknown>
-  /** Runs that end above it describe records that are gone. */
+  /** Index files that end above this offset describe records that are gone. */
   #validTo = Number.POSITIVE_INFINITY
   /** Compaction has removed no record from this offset on since the runs were written. */
   #uncompactedFrom = Number.POSITIVE_INFINITY
@@ -59,7 +59,7 @@ export class KeyIndex {
   readonly #retries = new Map<Timer, () => void>()
   readonly #waiters = new Set<() => void>()
 
-  /** `files` is undefined if the folder has none; else it resolves when they may be touched. */
+  /** `files` resolves when the index files may be touched; undefined if the folder has none. */
   constructor(context: LogContext, log: IndexedLog, source: KeySource, files?: Promise<unknown>) {
     this.#context = context
     this.#log = log
@@ -70,7 +70,7 @@ export class KeyIndex {
     this.#quiet = files ?? Promise.resolve()
     context.keyIndexes.indexCount++
     if (files !== undefined || !log.isOpen || log.logStartOffset < log.logEndOffset) return
-    // The first write to a new topic need not be retried.
+    // An empty log's index is ready at once, so the first write to a topic need not be retried.
     this.#generation = {}
     this.#assemble(this.#generation, [])
     this.#becomeReady(this.#generation)
@@ -99,7 +99,7 @@ export class KeyIndex {
     return this.#generation?.parts?.tables.memoryBytes ?? 0
   }
 
-  /** Undefined unless the index is ready. Takes milliseconds if the log has changed. */
+  /** Estimates the number of keys, in some milliseconds. Undefined until the index is ready. */
   countKeys(): number | undefined {
     try {
       return this.#ready?.limit.estimate(this.#context.env.clock.monotonicMs())
@@ -111,7 +111,7 @@ export class KeyIndex {
 
   // Appends.
 
-  /** Must be called for every batch that the log accepts. */
+  /** Adds a batch to the index. Must be called for every batch that the log accepts. */
   accepted(batch: Buffer, isChecked: boolean): void {
     const ready = this.#ready
     if (ready === undefined) {
@@ -119,7 +119,7 @@ export class KeyIndex {
       return
     }
     this.#add(ready, batch, 0, isChecked)
-    // A follower cannot refuse batches. It reads them again when the disk has caught up.
+    // A follower cannot refuse batches, so its index restarts and catches up from the log later.
     if (!isChecked && ready.maintenance.backlog > 2) this.#restart(Number.POSITIVE_INFINITY)
   }
 
@@ -174,12 +174,15 @@ export class KeyIndex {
 
   // Following the log.
 
-  /** Must be called when the log has made progress, has a new start, or takes appends again. */
+  /**
+   * Starts, rebuilds or maintains the index as needed. Must be called when the log has made
+   * progress, has a new start, or takes appends again.
+   */
   review(): void {
     const log = this.#log
     const parts = this.#generation?.parts
     if (this.#isClosed) return
-    // The bucket has turned out to have more of the log.
+    // The log start has moved down if the bucket has turned out to have more of the log.
     const hasMore = parts !== undefined && log.logStartOffset < parts.tables.from
     if (hasMore || this.isOutdated) this.#giveUp()
     if (this.#generation === undefined) {
@@ -189,10 +192,11 @@ export class KeyIndex {
     parts?.maintenance.review()
   }
 
-  /** Must be called before the records from `offset` on are removed. */
+  /** Invalidates the index from `offset` on. Must be called before those records are removed. */
   cut(offset: number): void {
     const { config, highWatermark } = this.#log
-    // The runs may have entries of records that were compacted because of those that go now.
+    // All files are discarded if compaction may have removed records in favour of those that go
+    // now.
     const mayBeCompacted = offset < highWatermark && config['cleanup.policy'].includes('compact')
     this.#validTo = Math.min(this.#validTo, mayBeCompacted ? 0 : offset)
     this.#giveUp()
@@ -243,7 +247,7 @@ export class KeyIndex {
     await this.stop()
   }
 
-  /** Resolves when it touches no more files. */
+  /** Stops the index, and resolves when it touches no more files. */
   async stop(): Promise<void> {
     if (!this.#isClosed) this.#context.keyIndexes.indexCount--
     this.#isClosed = true
@@ -328,7 +332,7 @@ export class KeyIndex {
     generation.catchUp = undefined
     const ready = generation.parts
     this.#ready = ready
-    // The next start must not need the bucket.
+    // Entries of records in the bucket are stored soon, so that the next start need not read them.
     if (ready !== undefined && ready.tables.storedTo < this.#log.localLogStartOffset) {
       ready.maintenance.storeSoon()
     }

@@ -2,9 +2,7 @@ import type { IndexedLog } from './indexed-log.ts'
 import { SAMPLE_KEYS } from './key-sample.ts'
 import type { Tables } from './tables.ts'
 
-/**
- * With less room than this, the key of each record is looked up, instead of counting again soon.
- */
+/** Within this many keys of the limit, each record's key is looked up instead of estimated. */
 const NEAR_KEYS = 64 * 1024
 /** A large index at its limit is counted this often, to notice that keys are gone. */
 const RECOUNT_MS = 1_000
@@ -15,9 +13,7 @@ export class KeyLimit {
   readonly #tables: Tables
   /** The last count, plus the keys that look-ups have shown to be new since. */
   #known = 0
-  /**
-   * `Tables.addedCount`, as far as `#known` accounts for it. Any further entry may be a new key.
-   */
+  /** The value of `Tables.addedCount` that `#known` covers. Any later entry may be a new key. */
   #accounted: number
   #counted = { to: -1, logStartOffset: -1, count: 0, atMs: Number.NEGATIVE_INFINITY }
 
@@ -31,7 +27,7 @@ export class KeyLimit {
     return this.#log.config['ottla.key.index.max.keys']
   }
 
-  /** Like `count`, but spares a large index the work while it has changed by less than its error. */
+  /** Like `count`, but reuses the last count of a large index that has changed by under 1%. */
   estimate(nowMs: number): number {
     const { to, logStartOffset, count } = this.#counted
     const changes = this.#tables.to - to + this.#log.logStartOffset - logStartOffset

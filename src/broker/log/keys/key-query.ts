@@ -3,17 +3,17 @@ import type { RecordHeader } from '../../../records/record-cursor.ts'
 /** Selects committed records of one key. The latest is `{ key, maxRecords: 1, maxBytes: 1 }`. */
 export interface KeyQuery {
   readonly key: Buffer
-  /** At least 1. */
+  /** The most records to return, at least 1. */
   readonly maxRecords: number
   /** Limit on keys, values and headers together. The first record is returned whatever its size. */
   readonly maxBytes: number
-  /** Only records at or above this offset. */
+  /** Selects only records at or above this offset. */
   readonly fromOffset?: number | undefined
-  /** Only records below this offset. */
+  /** Selects only records below this offset. */
   readonly beforeOffset?: number | undefined
-  /** Only records whose timestamp is not later. */
+  /** Selects only records whose timestamp is at most this time. */
   readonly asOfMs?: number | undefined
-  /** Default: the newest first. */
+  /** Whether to return the oldest record first. By default the newest comes first. */
   readonly oldestFirst?: boolean | undefined
 }
 
@@ -21,7 +21,7 @@ export interface KeyRecord {
   readonly offset: number
   readonly timestampMs: number
   readonly isLogAppendTime: boolean
-  /** Null for a tombstone, which is part of the history like any record. */
+  /** The value, or null for a tombstone, which is part of the history like any record. */
   readonly value: Buffer | null
   readonly headers: readonly RecordHeader[]
 }

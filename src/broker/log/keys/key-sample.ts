@@ -1,7 +1,7 @@
 import { type Entries, TOMBSTONE } from './entries.ts'
 
-// Counts keys without looking each new record up. Every table names its keys with the lowest
-// hashes; as hashes are spread evenly, the share of the hash space that they take tells the rest.
+// Estimates the number of keys without looking each record up. Every table lists its lowest hashes.
+// Hashes are spread evenly, so their share of the hash space gives the total.
 
 /** Up to this many keys the count is exact. Above, its standard error is 1%. */
 export const SAMPLE_KEYS = 10_000
@@ -14,7 +14,7 @@ const ID_SPACE = 2 ** 53
 export type KeySample = Float64Array
 
 export class KeySampler {
-  /** True once further entries make no difference. */
+  /** True once the sample is complete, so that further entries make no difference. */
   isFull = false
   readonly #pairs: Float64Array
   #length = 0
@@ -23,7 +23,7 @@ export class KeySampler {
     this.#pairs = new Float64Array(2 * Math.min(maxKeyCount, SAMPLE_KEYS + 1))
   }
 
-  /** Entries must come ordered by hash and offset. */
+  /** Adds an entry to the sample. Entries must come ordered by hash and offset. */
   add(entries: Entries, index: number): void {
     const pairs = this.#pairs
     const id = entries.leadAt(index) * 2 ** 22 + ((entries.words[index * 8 + 1]! >> 10) + 2 ** 21)

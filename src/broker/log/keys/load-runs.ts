@@ -48,7 +48,7 @@ export async function removeRuns(disk: Disk, directory: string, kept: readonly R
   if (unwanted.length > 0) await disk.syncDirectory(directory)
 }
 
-/** Prefers a merged run to those that it was made from. */
+/** Chooses consecutive index files from the log start on, merged ones before their inputs. */
 function chainOf(names: readonly RunName[], logStartOffset: number): RunName[] {
   const widestFirst = names.toSorted((a, b) => b.to - a.to || b.from - a.from)
   const chain: RunName[] = []
@@ -87,7 +87,7 @@ async function endsAsLog({ log, source, mustGoOn }: Place, { to, summary }: Run)
   const { leaderEpoch, batchCrc } = summary.end
   const epoch = log.epochAt(to - 1)
   if (epoch >= 0 && leaderEpoch >= 0 && epoch !== leaderEpoch) return false
-  // Compaction changes batches, and a start does not wait for the bucket.
+  // The batch is not compared if compaction may have changed it, or if it is only in the bucket.
   if (to <= log.localLogStartOffset || log.config['cleanup.policy'].includes('compact')) return true
   try {
     const { chunks } = await source.read(to - 1, 1)

@@ -8,9 +8,9 @@ const SLICE_MS = 5
 export interface LookedUp {
   readonly tablesId: number
   readonly compactionCount: number
-  /** The log end at that time. */
+  /** The log end offset at the time of the look-up. */
   readonly to: number
-  /** `LastRecord.offset`, by the index of the record. */
+  /** For each record of the batch, the offset of its key's last stored record, or -1. */
   readonly offsets: (number | undefined)[]
 }
 

@@ -5,14 +5,14 @@ import { sortEntries } from './sort-entries.ts'
 const NO_ENTRIES = new Entries(0)
 const NO_LINKS = new Int32Array(0)
 
-/** The latest entries, in the order of their offsets. */
+/** The latest entries of a key index, in memory, in the order of their offsets. */
 export class Memtable implements Table {
   readonly from: number
   to: number
   count = 0
   minTimestampMs = Number.POSITIVE_INFINITY
   readonly aborted: number[] = []
-  /** Size of the batches that it describes. */
+  /** The total size of the batches that this memtable indexes. */
   logBytes = 0
   entries = NO_ENTRIES
   /**
@@ -32,7 +32,6 @@ export class Memtable implements Table {
     return this.entries.bytes.length + this.#heads.byteLength + this.#links.byteLength
   }
 
-  /** Adds source[start, end). */
   add(source: Entries, start: number, end: number): void {
     const count = this.count + end - start
     if (count > this.entries.capacity) {

@@ -1,8 +1,8 @@
 /** This many runs of similar size become one, so an entry is written log8(n) times. */
 const MERGED_AT_ONCE = 8
-/** A run is similar to the largest if that is less than this many times as large. */
+/** A run is similar in size to the largest run unless that is this many times as large. */
 const SIMILAR = 5
-/** Below this size all runs count as equal. */
+/** Runs with fewer entries than this all count as equal in size. */
 const MIN_COUNT = 1024
 
 interface Candidate {

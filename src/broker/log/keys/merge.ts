@@ -3,10 +3,10 @@ import type { Memtable } from './memtable.ts'
 import type { RunScanner } from './run-scanner.ts'
 import type { RunWriter } from './run-writer.ts'
 
-/** Where entries go, and which of them. */
+/** The writer of a new run, and the filter for its entries. */
 export interface Output {
   readonly writer: RunWriter
-  /** Undefined if all are kept. */
+  /** Reports whether an entry is written. If it is undefined, all are. */
   readonly keeps: ((entries: Entries, index: number) => boolean) | undefined
   /** Throws if the work is no longer wanted. */
   readonly mustGoOn: () => void
@@ -35,7 +35,7 @@ export async function writeMerged(runs: readonly RunScanner[], output: Output): 
   }
 }
 
-/** Goes on until the writer is full or one of the chunks is used up. */
+/** Merges entries until the writer is full or the chunk of one input is used up. */
 function fillMerged(inputs: readonly RunScanner[], { writer, keeps }: Output): void {
   const leads = Int32Array.from(inputs, ({ chunk, at }) => chunk.leadAt(at))
   while (!writer.isFull) {

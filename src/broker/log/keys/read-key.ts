@@ -15,7 +15,7 @@ import type { KeyIndex } from './key-index.ts'
 import type { KeyPage, KeyQuery, KeyRecord } from './key-query.ts'
 import type { Tables } from './tables.ts'
 
-/** Entries that are looked at without a turn for others. */
+/** The most index entries that a read examines before other requests get a turn. */
 const STEP_ENTRIES = 16 * 1024
 /** How long a read waits for an index that is being loaded or built. */
 const READY_WAIT_MS = 2_000
@@ -27,7 +27,7 @@ export interface KeyReader {
   readonly index: KeyIndex
 }
 
-/** Rejects with `KafkaError`. */
+/** Reads a page of a key's committed records. Rejects with `KafkaError`. */
 export async function readKey(reader: KeyReader, query: KeyQuery): Promise<KeyPage> {
   await reader.index.whenReady(READY_WAIT_MS)
   for (;;) {
@@ -40,7 +40,7 @@ class KeyRead {
   readonly #reader: KeyReader
   readonly #query: KeyQuery
   readonly #budget: TimeBudget
-  /** The offsets that the index has not been asked about yet. */
+  /** The index has not been searched yet for the offsets in [`#from`, `#to`). */
   #from: number
   #to = 0
   /** The key's records in the batch that was read last. */
@@ -53,7 +53,10 @@ class KeyRead {
     this.#from = query.fromOffset ?? 0
   }
 
-  /** Resolves to undefined if a newer record has let compaction remove the latest one meanwhile. */
+  /**
+   * Reads the page. Resolves to undefined if the key's latest record was replaced and compacted
+   * away meanwhile, so that the read must be repeated.
+   */
   async run(): Promise<KeyPage | undefined> {
     const { index, log } = this.#reader
     const {
@@ -80,7 +83,7 @@ class KeyRead {
         if (record === undefined) {
           const isOutdated = offset === latest.offset && this.#isOvertaken(offset)
           if (isOutdated) return undefined
-          // Compaction removes the records of a key oldest first.
+          // No older record is left, since compaction removes the records of a key oldest first.
           if (isCompacted && !oldestFirst) return { records, hasMore: false, expectedOffset }
           continue
         }
@@ -111,7 +114,7 @@ class KeyRead {
     return latest
   }
 
-  /** Returns up to `wanted` further offsets; fewer, even none, if the search takes long. */
+  /** Returns up to `wanted` more offsets of the key; fewer, even none, if the search is long. */
   #nextOffsets(tables: Tables, wanted: number): number[] {
     const { key, oldestFirst = false, asOfMs = Number.POSITIVE_INFINITY } = this.#query
     const { logStartOffset, highWatermark } = this.#reader.log
@@ -131,7 +134,7 @@ class KeyRead {
     return offsets
   }
 
-  /** Resolves to undefined if compaction or retention has removed the record. */
+  /** Reads the record at `offset`, unless compaction or retention has removed it. */
   async #recordAt(offset: number): Promise<KeyRecord | undefined> {
     const { log, source } = this.#reader
     if (offset < this.#batch.baseOffset || offset > this.#batch.lastOffset) {
@@ -179,7 +182,7 @@ class KeyRead {
   }
 }
 
-/** A view would keep its whole batch in memory. */
+/** Copies the bytes, since a view would keep its whole batch in memory. */
 function copyOf(bytes: Buffer | null): Buffer | null {
   return bytes === null ? null : Buffer.from(bytes)
 }

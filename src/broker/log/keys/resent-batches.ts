@@ -23,14 +23,13 @@ interface Trace {
 }
 
 /**
- * Recognizes the last conditional batches of each producer by their content, where its sequences
- * mislead. `digest` is that of `BatchEntries`.
+ * Recognizes a producer's recent conditional batches by their content, where sequence numbers do
+ * not show a retry. `digest` is `BatchEntries.digest`.
  */
 export class ResentBatches {
-  /** By tables and producer id, least recently used first. */
+  /** The recent batches by `Tables.id` and producer id, least recently used first. */
   readonly #traces = new Map<string, Trace[]>()
 
-  /** Remembers a stored batch. */
   add(tablesId: number, bytes: Buffer, at: number, digest: number): void {
     const key = keyOf(tablesId, bytes, at)
     const traces = this.#traces.get(key) ?? []
@@ -54,18 +53,17 @@ export class ResentBatches {
   }
 
   /**
-   * Returns the answer to a batch that conflicts, if it may be the one that it conflicts with.
-   * After a refusal, librdkafka and Java raise the epoch of the producer and resend the batches that
-   * are not acknowledged, with new sequences. Their writer must not repeat a write that has
-   * succeeded. They cannot be acknowledged either: two writers that share a producer may send equal
-   * records in the same millisecond. So they get an error of their own.
+   * Returns DUPLICATE_RESOURCE for a conflicting batch that may be a resend of a stored one. After
+   * a refusal, librdkafka and Java raise the producer's epoch and resend unacknowledged batches
+   * with new sequences. A conflict would make the writer repeat a write that has succeeded. An
+   * acknowledgement is wrong too: two writers on one producer may send equal records at one time.
    */
   answerTo(tablesId: number, batch: Buffer, digest: number): AppendResult | undefined {
     const timestampMs = baseTimestampOf(batch, 0)
     const traces = this.#traces.get(keyOf(tablesId, batch, 0))
     const same = traces?.find((it) => it.digest === digest && it.timestampMs === timestampMs)
     if (same === undefined || isTransactional(batch, 0)) return undefined
-    // A retry in the same epoch would have had the same sequence.
+    // In the same epoch this is a deliberate repeat: a retry would have had the same sequence.
     same.hasTwin ||= same.epoch === producerEpochOf(batch, 0)
     if (same.hasTwin) return undefined
     const message = `this producer has stored the same records before, from offset ${same.baseOffset} on`

@@ -24,7 +24,7 @@ export class RunFiles {
     this.#disk = disk
   }
 
-  /** The file stays open until the next call. */
+  /** Returns the open file of a run. It stays open until the next call. */
   use(run: RunFile): DiskFile {
     const file = this.#open.get(run) ?? this.#disk.open(run.path, 'read')
     if (run === this.#lastUsed) return file
@@ -38,7 +38,7 @@ export class RunFiles {
     return file
   }
 
-  /** The entries are valid until the next call. Throws `DamagedRun` or `DiskError`. */
+  /** Reads a page of entries, valid until the next call. Throws `DamagedRun` or `DiskError`. */
   page(run: RunFile, page: number): Entries {
     const entries = this.#page
     if (run === this.#pageOf && page === this.#pageNumber) return entries

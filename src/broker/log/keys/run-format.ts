@@ -27,7 +27,7 @@ export class DamagedRun extends Error {
 
 /** What keeps the index from finding all records, in the whole log up to some offset. */
 export interface Flaws {
-  /** Of the topic, when the places of the keys were checked. */
+  /** The topic's number of partitions when the keys were checked against the partitioner. */
   readonly partitionCount: number
   /** The last offset of the last batch with a key of another partition, or -1. */
   readonly misplacedOffset: number
@@ -39,12 +39,12 @@ export interface Flaws {
 export interface TableEnd {
   readonly leaderEpoch: number
   readonly batchCrc: number
-  /** Pairs of first offset and producer id of the transactions that are open there. */
+  /** Pairs of first offset and producer id of the transactions that are open at the table's end. */
   readonly open: readonly number[]
   readonly flaws: Flaws
 }
 
-/** All of a run but its entries and its sample. It stays in memory. */
+/** What stays in memory of a run: everything but its entries and its key sample. */
 export interface Summary {
   readonly from: number
   readonly to: number
@@ -83,7 +83,7 @@ export function checkPages(
   }
 }
 
-/** Throws `DamagedRun` or `DiskError`. */
+/** Reads the key sample of a run. Throws `DamagedRun` or `DiskError`. */
 export function readSample(file: DiskFile, { count, sampleBytes, sampleCrc }: Summary): KeySample {
   const sample = new Float64Array(sampleBytes / 8)
   file.readSync(bytesOf(sample), count * ENTRY_BYTES)
@@ -112,7 +112,7 @@ export function encodeSummary(summary: Summary): Buffer {
   return bytes
 }
 
-/** Rejects with `DamagedRun` or `DiskError`. */
+/** Reads the summary at the end of a run's file. Rejects with `DamagedRun` or `DiskError`. */
 export async function readSummary(file: DiskFile): Promise<Summary> {
   const damaged = (reason: string) => new DamagedRun(file.path, reason)
   const trailerAt = file.sizeBytes() - TRAILER_BYTES
@@ -148,7 +148,8 @@ function decodeSummary(memory: ArrayBuffer, version: number): Summary {
   const [from = 0, to = 0, count = 0, keyCount = 0, minTimestampMs = 0] = numbers(5)
   const [sampleBytes = 0, sampleCrc = 0, leaderEpoch = 0, batchCrc = 0] = numbers(4)
   const [openCount = 0, abortedCount = 0, filterWords = 0] = numbers(3)
-  // Version 1 says nothing of the places of keys, so it serves only a topic with one partition.
+  // Version 1 does not say whether keys are in the right partition, so it serves only a topic with
+  // one partition.
   const [partitionCount = 1, misplacedOffset = -1, unreadableOffset = -1] =
     version === 1 ? [] : numbers(3)
   const flaws = { partitionCount, misplacedOffset, unreadableOffset }

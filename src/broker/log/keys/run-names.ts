@@ -14,7 +14,6 @@ export function isRunName(name: string): boolean {
   return NAME.test(name)
 }
 
-/** Returns the files of the index among the entries of a partition's folder. */
 export function runNamesIn(entries: readonly { readonly name: string }[]): RunName[] {
   return entries.flatMap(({ name }) => {
     const match = NAME.exec(name)

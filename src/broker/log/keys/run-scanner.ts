@@ -22,8 +22,8 @@ export class RunScanner {
   }
 
   /**
-   * Resolves to false at the end, and must not be called again then. Rejects with `DamagedRun` or
-   * `DiskError`.
+   * Reads the next chunk. Resolves to false at the end, and must not be called again then. Rejects
+   * with `DamagedRun` or `DiskError`.
    */
   async next(): Promise<boolean> {
     const count = Math.min(this.#summary.count - this.#readCount, CHUNK_ENTRIES)

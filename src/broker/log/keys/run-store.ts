@@ -14,13 +14,13 @@ import type { Frozen, Tables } from './tables.ts'
 
 const READ_BYTES = 1024 * 1024
 
-/** One index from the loading of its files until it is given up. */
+/** What background work needs of one index, from the loading of its files until it is discarded. */
 export interface Build {
   readonly context: LogContext
   readonly log: IndexedLog
   readonly source: KeySource
   readonly tables: Tables
-  /** Throws once it is given up. */
+  /** Throws once the index has been discarded. */
   readonly mustGoOn: () => void
 }
 
@@ -31,7 +31,7 @@ interface NewRun {
   readonly fill: (writer: RunWriter) => Promise<void>
 }
 
-/** Makes the oldest frozen memtable a run. */
+/** Writes the oldest frozen memtable to a sorted file, a run. */
 export async function storeFrozen(build: Build, { table, end }: Frozen): Promise<void> {
   const { context, log, tables, mustGoOn } = build
   const { from, to, count } = table
@@ -40,7 +40,7 @@ export async function storeFrozen(build: Build, { table, end }: Frozen): Promise
   const keeps = filterOf(table.aborted)
   const fill = async (writer: RunWriter) => {
     await writeMemtable(table, { writer, keeps, mustGoOn })
-    // Other records could get the offsets of those that a power failure takes.
+    // The log is synced first: after a power failure, other records could get the indexed offsets.
     if (log.durableOffset < to) await log.flush()
   }
   await writeRun(build, { plan, maxCount: count, maxKeyCount: count, fill }, [], (run) =>
@@ -68,8 +68,8 @@ export async function rewriteRuns(build: Build, runs: readonly Run[], compactedT
   const allAborted = runs.flatMap(({ aborted }) => aborted)
   const { compactionCount } = tables
   const remains = await remainsIn(build, from, Math.min(to, compactedTo))
-  // The entry of a tombstone outlasts those of the records that it has deleted. Older runs may still
-  // have them, and so may these if compaction has gone on while the log was read.
+  // The entry of a tombstone outlasts those of the records that it has deleted. Older runs may
+  // still have them, and so may these if compaction has gone on while the log was read.
   const older = tables.runs.filter((run) => run.to <= first.from)
   const isOutdated = compactionCount !== tables.compactionCount
   const mayHideOthers = (entries: Entries, index: number) =>
@@ -125,14 +125,14 @@ async function remainsIn({ context, log, source, mustGoOn }: Build, from: number
       end = slice.nextOffset
     }
   } catch (error) {
-    // Surplus entries only take space, until the next compaction.
+    // A failed read is ignored: surplus entries only take space until the next compaction.
     if (!(error instanceof KafkaError)) throw error
   }
   survivors.finish()
   return (offset: number) => offset < start || offset >= end || survivors.has(offset)
 }
 
-/** Writes a temporary file. Its new name and `use` take effect in the same moment. */
+/** Writes a run to a temporary file, then renames it and calls `use` in the same tick. */
 async function writeRun(
   { context, log, mustGoOn }: Build,
   { plan, maxCount, maxKeyCount, fill }: NewRun,
@@ -152,7 +152,7 @@ async function writeRun(
     const run = new Run(files, path, await writer.finish(plan), writer.sizeBytes)
     file.close()
     mustGoOn()
-    // One of them may have this name, and Windows replaces no open files.
+    // A replaced run may have the same name, and Windows does not replace open files.
     for (const old of replaced) files.close(old)
     disk.rename(file.path, path)
     use(run)

@@ -5,7 +5,7 @@ import { entriesPool } from './entries-pool.ts'
 import { KeySampler } from './key-sample.ts'
 import { bytesOf, checksumOf, encodeSummary, PAGE_ENTRIES, type Summary } from './run-format.ts'
 
-/** Written at once. Filling them takes a millisecond or two of the event loop. */
+/** The entries per write. Filling them takes a millisecond or two of the event loop. */
 const CHUNK_ENTRIES = 256 * PAGE_ENTRIES
 
 export type RunPlan = Pick<Summary, 'from' | 'to' | 'secret' | 'end' | 'aborted'>
@@ -43,7 +43,7 @@ export class RunWriter {
     this.#chunk.copyFrom(this.#filled++, source, index)
   }
 
-  /** Adds the entries order[start…] until it is full, and returns where to go on. */
+  /** Adds the entries order[start…] until the chunk is full, and returns where to go on. */
   addInOrder(source: Entries, order: Int32Array, start: number): number {
     const chunk = this.#chunk
     const shift = this.#filled - start
@@ -92,7 +92,7 @@ export class RunWriter {
     for (const { length } of chunks) this.sizeBytes += length
   }
 
-  /** Resolves when the whole file is durable. */
+  /** Writes the rest, the sample and the summary. Resolves when the whole file is durable. */
   async finish(plan: RunPlan): Promise<Summary> {
     await this.write()
     entriesPool.release(this.#chunk)

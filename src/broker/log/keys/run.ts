@@ -17,7 +17,7 @@ export class Run implements Table {
   readonly count: number
   readonly minTimestampMs: number
   readonly aborted: readonly number[]
-  /** True while it is being replaced. */
+  /** True while the run is being merged or rewritten. */
   isBusy = false
   readonly #files: RunFiles
 
@@ -55,7 +55,7 @@ export class Run implements Table {
     return true
   }
 
-  /** Returns the number of entries before `offset` of this hash. */
+  /** Returns the number of entries that sort before this hash and offset. */
   #seek(hash: Hash, offset: number): number {
     const isBefore = (index: number) => {
       const page = this.#files.page(this, Math.floor(index / PAGE_ENTRIES))
@@ -64,7 +64,8 @@ export class Run implements Table {
     }
     const { pages } = this.summary
     let pageEnd = firstThatFails(0, pages.length / 2, (page) => pages[2 * page]! <= hash.a)
-    // A long history takes several pages, of which the last is mostly wanted.
+    // The entries of one key may span several pages. The last is tried first, as it is mostly
+    // wanted.
     if (pageEnd > 0 && !isBefore((pageEnd - 1) * PAGE_ENTRIES)) {
       const first = firstThatFails(0, pageEnd, (page) => pages[2 * page]! < hash.a)
       pageEnd = firstThatFails(first, pageEnd - 1, (page) => isBefore(page * PAGE_ENTRIES))
@@ -79,7 +80,7 @@ export class Run implements Table {
   }
 }
 
-/** Searches [start, end), in which `holds` is true up to some point. */
+/** Binary search: returns the first index in [start, end) at which `holds` is false, or `end`. */
 export function firstThatFails(start: number, end: number, holds: (at: number) => boolean): number {
   let low = start
   let high = end

@@ -7,7 +7,7 @@ import { LookAhead } from './look-ahead.ts'
 import { ResentBatches } from './resent-batches.ts'
 import { RunFiles } from './run-files.ts'
 
-/** Thousands of indexes start together, and fill their memtables at the same pace. */
+/** The most indexes that load, or write a memtable, at a time. Thousands may want to at once. */
 const FILES_AT_ONCE = 8
 const MAX_WARNINGS = 10_000
 
@@ -19,14 +19,14 @@ export class KeyIndexResources {
   readonly lookAhead: LookAhead
   readonly loads = new Slots(() => FILES_AT_ONCE)
   readonly stores = new Slots(() => FILES_AT_ONCE)
-  /** Slices of reading logs into their indexes. */
+  /** The queue in which indexes that are behind read their logs, one slice at a time. */
   readonly catchUps = new SerialQueue()
-  /** Apart, so that runs do not pile up behind a merge that takes minutes. */
+  /** Small merges have their own queue, so that they do not wait behind one that takes minutes. */
   readonly smallMerges = new SerialQueue()
   readonly largeMerges = new SerialQueue()
   indexCount = 0
   nextTablesId = 0
-  /** In all memtables. */
+  /** The number of entries that all memtables hold. */
   heldEntries = 0
   readonly #warnings = new Set<string>()
 

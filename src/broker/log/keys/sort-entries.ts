@@ -7,7 +7,7 @@ import { bitsFor, entriesPool } from './entries-pool.ts'
 const PART_BITS = 6
 const MAX_BUCKET_BITS = 12
 const MAX_INSERTION_SORT = 16
-/** An item is the hash of an entry, and its index. It is known by the position of its first word. */
+/** A sort item has an entry's hash and index. It is addressed by the position of its first word. */
 const ITEM_WORDS = 4
 
 const bucketEnds = new Int32Array(2 ** MAX_BUCKET_BITS)
@@ -25,7 +25,7 @@ export function sortEntries(entries: Entries, count: number): Int32Array {
   return order
 }
 
-/** Fills `items`, and returns the ends of the parts. */
+/** Copies the hashes into `items`, grouped by their first bits. Returns where each group ends. */
 function intoParts(words: Int32Array, count: number, items: Int32Array): Int32Array {
   const ends = new Int32Array(2 ** PART_BITS)
   for (let index = 0; index < count; index++) {
@@ -67,7 +67,7 @@ function sortPart(items: Int32Array, order: Int32Array, start: number, end: numb
     for (; at > start && follows(items, order[at - 1]!, item); at--) order[at] = order[at - 1]!
     order[at] = item
     if (next - at <= MAX_INSERTION_SORT) continue
-    // Busy keys share this bucket.
+    // Keys with many records share this bucket, which is too large for an insertion sort.
     const bucket = (items[item]! >> shift) & mask
     next = ends[bucket]! - 1
     sortSlowly(items, order.subarray(ends[bucket - 1] ?? start, next + 1))

@@ -20,13 +20,13 @@ export interface StoredBatchReader extends Placement {
 
 /** Why reading by key will not find all records of a batch. */
 export interface BatchFlaws {
-  /** Why some of them cannot be read. */
+  /** Why some records of the batch cannot be read, or undefined. */
   readonly defect: string | undefined
-  /** Whether one of its keys belongs in another partition. */
+  /** Whether a key of the batch belongs in another partition. */
   readonly isMisplaced: boolean
 }
 
-/** Fills `entries` from a batch that this replica has not checked as a client's. */
+/** Fills `entries` from an unchecked batch: one that was replicated or read from the log. */
 export function readStoredBatch(reader: StoredBatchReader, bytes: Buffer, at: number): BatchFlaws {
   const { entries, hasher, limits, partition, partitionCount } = reader
   entries.begin(bytes, at, baseOffsetOf(bytes, at))
@@ -36,7 +36,7 @@ export function readStoredBatch(reader: StoredBatchReader, bytes: Buffer, at: nu
   }
   const records = recordsOrDefect(bytes, at, limits)
   const lastDelta = lastOffsetDeltaOf(bytes, at)
-  // A compressed batch may have been stored without a check of its offsets.
+  // Records with wrong offsets are skipped: a compressed batch may have been stored unchecked.
   for (let before = -1; records.next(); ) {
     const { keyStart, keyEnd, offsetDelta } = records
     if (keyStart < 0 || offsetDelta <= before || offsetDelta > lastDelta) continue

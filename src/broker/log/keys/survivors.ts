@@ -12,7 +12,7 @@ export class Survivors {
   #block = -1
   #count = 0
 
-  /** Batches must come in the order of the log. */
+  /** Adds the offsets of a batch's records. Batches must come in the order of the log. */
   addBatch(bytes: Buffer, at: number, limits: DecompressionLimits): void {
     const baseOffset = baseOffsetOf(bytes, at)
     const count = recordCountOf(bytes, at)
@@ -31,7 +31,7 @@ export class Survivors {
     this.#open[this.#count++] = offset % BLOCK
   }
 
-  /** Must be called before `has`. */
+  /** Stores the block of offsets that is being filled. Must be called before `has`. */
   finish(): void {
     if (this.#count > 0) this.#blocks.set(this.#block, this.#open.slice(0, this.#count))
     this.#count = 0

@@ -39,9 +39,9 @@ export interface Frozen {
 
 /** The last record of a key that is not aborted, up to the log end. */
 export interface LastRecord {
-  /** -1 if there is none, or it is a tombstone. */
+  /** The record's offset, or -1 if there is none or it is a tombstone. */
   readonly offset: number
-  /** Undefined unless its transaction is open. */
+  /** The record's producer id while its transaction is open, else undefined. */
   readonly writerId: number | undefined
 }
 
@@ -50,7 +50,7 @@ export interface LastRecord {
  * include entries of records that are aborted, deleted or compacted, until their run is rewritten.
  */
 export class Tables {
-  /** Unique in the broker, and so another one after a truncation. */
+  /** An id that is unique in the broker. A rebuilt index, as after a truncation, has a new one. */
   readonly id: number
   readonly hasher: KeyHasher
   readonly transactions: Transactions
@@ -58,16 +58,16 @@ export class Tables {
   readonly frozen: Frozen[] = []
   active: Memtable
   from: number
-  /** In all its memtables. */
+  /** The number of entries in the memtables of this index. */
   heldEntries = 0
-  /** Entries added since it was created. */
+  /** The number of entries added since these tables were created. */
   addedCount = 0
   /** Times that compaction has replaced segments. */
   compactionCount = 0
   flaws: Flaws
   readonly #log: IndexedLog
   readonly #shared: KeyIndexResources
-  /** Oldest first. */
+  /** All runs and memtables, oldest first. */
   #all: Table[] = []
   #aborted = new Set<number>()
   #leaderEpoch = -1
@@ -97,7 +97,7 @@ export class Tables {
     return this.active.to
   }
 
-  /** The end of the runs. */
+  /** The offset up to which the index is stored in files. */
   get storedTo(): number {
     return (this.frozen[0]?.table ?? this.active).from
   }
@@ -107,7 +107,7 @@ export class Tables {
     return this.flaws.misplacedOffset >= this.#log.logStartOffset
   }
 
-  /** Why a key without an entry may have a record all the same. Undefined if it has none. */
+  /** A message on why a key without an entry may still have a record, or undefined if it cannot. */
   get doubt(): string | undefined {
     const { topic, partition, logStartOffset } = this.#log
     const { unreadableOffset } = this.flaws
@@ -180,7 +180,7 @@ export class Tables {
     this.#changed()
   }
 
-  /** Replaces the oldest frozen memtable. */
+  /** Replaces the oldest frozen memtable with the run that was written from it. */
   stored(run: Run): void {
     const { table } = this.frozen.shift()!
     this.#hold(-table.count)
@@ -218,7 +218,10 @@ export class Tables {
     return !this.#aborted.has(start) && !this.transactions.isUndecided(start, highWatermark)
   }
 
-  /** Leaves out tables whose records are all later than `asOfMs`. Throws as `Run` does. */
+  /**
+   * Visits a key's entries in all tables, except those whose records are all later than `asOfMs`.
+   * Throws `DamagedRun` or `DiskError`.
+   */
   walk(walk: Walk, visit: Visit, asOfMs = Number.POSITIVE_INFINITY): boolean {
     const all = this.#all
     for (let step = 0; step < all.length; step++) {
@@ -238,7 +241,7 @@ export class Tables {
     return { tablesId: this.id, compactionCount: this.compactionCount, to: this.to, offsets: [] }
   }
 
-  /** If `lookedUp` knows the record `batchIndex`, only what has come since is searched. */
+  /** Finds a key's last record. If `lookedUp` has it, only newer entries are searched. */
   lastRecordOf(hash: Hash, lookedUp: LookedUp | undefined, batchIndex: number): LastRecord {
     const known = lookedUp?.offsets[batchIndex]
     const holds =

@@ -2,14 +2,14 @@ import { MAX_TRANSACTION_SPAN } from './entries.ts'
 
 /** The transactions that are not decided for readers yet. Each is known by its first offset. */
 export class Transactions {
-  /** The producer of each open transaction. */
+  /** The producer id of each open transaction, by its first offset. */
   readonly #producers = new Map<number, number>()
-  /** By producer. A transaction that spans more offsets than an entry can count has several. */
+  /** The first offsets of each producer's open transaction. A very long one has several. */
   readonly #starts = new Map<number, number[]>()
   /** The offsets of commit markers that may be above the high watermark, in their order. */
   readonly #commits = new Map<number, number>()
 
-  /** `open` is as `openPairs` has returned it. */
+  /** `open` has the first offset and the producer id of each open transaction, in turn. */
   constructor(open: readonly number[]) {
     for (let at = 0; at < open.length; at += 2) this.#begin(open[at]!, open[at + 1]!)
   }
@@ -18,7 +18,7 @@ export class Transactions {
     return [...this.#producers].flat()
   }
 
-  /** Returns the transaction of a transactional batch. */
+  /** Returns the first offset of a batch's transaction, which begins here if none is open. */
   join(producerId: number, baseOffset: number, lastOffset: number): number {
     const start = this.#starts.get(producerId)?.at(-1)
     if (start !== undefined && lastOffset - start <= MAX_TRANSACTION_SPAN) return start
@@ -47,13 +47,13 @@ export class Transactions {
     }
   }
 
-  /** Like consumers, takes transactions that will get no marker for committed. */
+  /** Treats the open transactions as committed, as consumers do: they will get no marker. */
   forgetOpen(): void {
     this.#producers.clear()
     this.#starts.clear()
   }
 
-  /** Undefined unless the transaction is open. */
+  /** Returns the producer id of the transaction that starts at `start`, if it is open. */
   producerOf(start: number): number | undefined {
     return this.#producers.get(start)
   }

@@ -2,7 +2,6 @@ import { entryPrefix, walKey } from './format.ts'
 import type { WalClient } from './frame.ts'
 import type { WriteAheadLog } from './write-ahead-log.ts'
 
-/** What the client needs from its log. */
 export interface WalClientHost {
   readonly recoveryPoint: () => number
   /** Requests a sync of everything written. */
@@ -14,8 +13,8 @@ export interface WalClientHost {
 }
 
 /**
- * One log's share of a write-ahead log. Its writes go there or are synced in their segments, in any
- * mix, so an entry counts only once everything before it is durable too.
+ * Tracks how far the write-ahead log makes one log durable. Each write goes there or is synced in
+ * its segment, in any mix, so an entry counts only once everything before it is durable too.
  */
 export class LogWalClient implements WalClient {
   readonly key: string
@@ -25,7 +24,7 @@ export class LogWalClient implements WalClient {
   /** The latest run of consecutive offsets that the write-ahead log has. */
   #runFrom = 0
   #runEnd = 0
-  /** The end of an earlier run that counted. */
+  /** The durable offset at the time when the latest range of consecutive offsets began. */
   #floor = 0
 
   constructor(wal: WriteAheadLog, topicId: string, partition: number, host: WalClientHost) {
@@ -44,7 +43,7 @@ export class LogWalClient implements WalClient {
     return this.#wal.has(this.key)
   }
 
-  /** Returns false if the batches have to be synced in their segment. */
+  /** Adds batches to the write-ahead log. Returns false if they must be synced in their segment. */
   add(from: number, end: number, chunks: readonly Buffer[], sizeBytes: number): boolean {
     return this.#wal.add(this, from, end, chunks, sizeBytes)
   }
@@ -53,7 +52,8 @@ export class LogWalClient implements WalClient {
     if (fromOffset !== this.#runEnd) {
       this.#floor = this.durableOffset
       this.#runFrom = fromOffset
-      // What lies before may have been written under flush policy `os`, and never be synced.
+      // Earlier batches may have been written under flush policy `os`, and need a sync of their
+      // own.
       if (fromOffset > this.#floor) this.#host.requestSync()
     }
     this.#runEnd = endOffset
@@ -68,9 +68,7 @@ export class LogWalClient implements WalClient {
     return this.#host.sync()
   }
 
-  /**
-   * Resolves once no entry is left, so that the log may be truncated. It must add none meanwhile.
-   */
+  /** Erases this log's entries, so that it may be truncated. The log must add none meanwhile. */
   async forget(): Promise<void> {
     await this.#wal.forget(this.key)
     this.#runFrom = 0

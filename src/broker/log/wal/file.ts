@@ -5,7 +5,7 @@ import type { LogContext } from '../log-context.ts'
 import { encodeHeader, PAGE_BYTES, SALT_BYTES, wholePages } from './format.ts'
 import type { Frame, SyncedLog } from './frame.ts'
 
-/** A file doubles as it grows, by steps between these two. */
+/** A file doubles as it grows, by at least the first and at most the second of these steps. */
 const MIN_STEP_BYTES = 32 * 1024
 const MAX_STEP_BYTES = 1024 * 1024
 /** Larger frames are written by another thread. */
@@ -20,25 +20,25 @@ let zeros: Buffer | undefined
  */
 export class WalFile {
   readonly path: string
-  /** The logs that may have entries here, by key. */
+  /** The logs that may have entries in this file, by topic id and partition (`walKey`). */
   readonly logs = new Map<string, { readonly log: SyncedLog; sizeBytes: number }>()
-  /** The largest of their sizes. */
+  /** The most bytes that one log has in this file. */
   mostBytesOfLog = 0
-  /** `open` takes frames, `sealed` waits for its checkpoint. */
+  /** An `open` file takes frames, a `sealed` one waits for its checkpoint to free it. */
   state: 'free' | 'open' | 'sealed' = 'free'
   /** Position of the next frame. */
   position = PAGE_BYTES
   sizeBytes = 0
   exists = false
-  /** Frames have reached this far since the file was last wiped. */
+  /** The position up to which frames were written since the file was last filled with zeros. */
   usedBytes = 0
-  /** True if its next checkpoint must overwrite the frames, too. */
+  /** True if the next checkpoint of the file must zero its frames, and not only its header. */
   needsWipe = false
   readonly #context: LogContext
   #file: DiskFile | undefined
   #isNameDurable = false
   #salt: Buffer = Buffer.alloc(0)
-  /** Goes to the disk with the first frame. */
+  /** The file's header until it is written, together with the first frame. */
   #header: Buffer | undefined
 
   constructor(context: LogContext, path: string) {
@@ -71,7 +71,7 @@ export class WalFile {
   /** Writes a frame, which may be repeated after a failure. Returns false if `sync` must follow. */
   async write(frame: Frame, maxBytes: number): Promise<boolean> {
     const { env, pace } = this.#context
-    // Even a write that fails may leave a valid frame.
+    // The entries are counted before the write, since even a failed one may leave a valid frame.
     for (const { client, sizeBytes } of frame.entries) this.#count(client, sizeBytes)
     if (!this.exists) await pace.whenWritable(dirname(this.path))
     const file = this.#opened()
@@ -139,7 +139,7 @@ export class WalFile {
     try {
       await file.write(zerosOf(sizeBytes), 0)
     } catch (error) {
-      // A file system that copies on write needs space even to overwrite.
+      // On a full disk the file is emptied: a copy-on-write file system needs space to overwrite.
       if (!isRetriable(error)) throw error
       file.truncate(0)
       this.sizeBytes = 0

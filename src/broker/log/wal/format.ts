@@ -10,10 +10,10 @@ export const WAL_FILES = ['ottla-0.wal', 'ottla-1.wal'] as const
  */
 export const PAGE_BYTES = 4096
 export const SALT_BYTES = 8
-/** Checksum, salt and length. */
+/** The size of a frame's header, which has a checksum, the salt and the length. */
 export const FRAME_HEADER_BYTES = 16
 const TOPIC_ID_BYTES = 22
-/** Topic id, partition and length. */
+/** The size of an entry's header, which has the topic id, the partition and the length. */
 export const ENTRY_HEADER_BYTES = 30
 export const MAX_FRAME_BYTES = 16 * 1024 * 1024
 
@@ -28,13 +28,13 @@ const HEADER_BYTES = 32
 const FRAME_SALT_AT = 4
 const FRAME_LENGTH_AT = 12
 
-/** One use of a file, from its first frame to its checkpoint. */
+/** The header of a file, which identifies one use of it, from its first frame to its checkpoint. */
 export interface WalHeader {
-  /** The file with the lower one has the older entries. */
+  /** A counter of the uses of both files. The file with the lower one has the older entries. */
   readonly sequence: number
   /**
-   * Random, and repeated in every frame. It tells them from those of a former use, and from record
-   * values that were made to look like frames.
+   * Random bytes that every frame repeats. They tell the frames from those of a former use of the
+   * file, and from record values that were made to look like frames.
    */
   readonly salt: Buffer
 }
@@ -65,7 +65,7 @@ export function encodeHeader({ sequence, salt }: WalHeader): Buffer {
   return page
 }
 
-/** `page` is filled up with zeros. `newer` is a header that only a later release can read. */
+/** Decodes a file's first page, padded with zeros. `newer` means that a later release wrote it. */
 export function decodeHeader(page: Buffer): WalHeader | 'empty' | 'damaged' | 'newer' {
   if (page.subarray(0, HEADER_BYTES).every((byte) => byte === 0)) return 'empty'
   if (page.readUInt32BE(CHECKSUM_AT) !== crc32c(page, 0, CHECKSUM_AT)) return 'damaged'
@@ -83,7 +83,7 @@ export function entryPrefix(topicId: string, partition: number): Buffer {
   return prefix
 }
 
-/** Returns the position after the entry. */
+/** Writes an entry into a frame at `at`, and returns the position after it. */
 export function writeEntry(
   frame: Buffer,
   at: number,
@@ -117,7 +117,7 @@ export function frameLengthAt(bytes: Buffer, at: number, salt: Buffer): number |
   return length >= FRAME_HEADER_BYTES && length <= MAX_FRAME_BYTES ? length : undefined
 }
 
-/** Returns undefined if the frame is torn or damaged. The entries share its memory. */
+/** Returns a frame's entries, which share its memory, or undefined if it is torn or damaged. */
 export function decodeFrame(frame: Buffer): WalEntry[] | undefined {
   if (frame.readUInt32BE(0) !== crc32c(frame, FRAME_SALT_AT, frame.length)) return undefined
   const entries: WalEntry[] = []
@@ -136,7 +136,6 @@ export function decodeFrame(frame: Buffer): WalEntry[] | undefined {
   return entries
 }
 
-/** Yields the batches of an entry. */
 export function* batchesOf(batches: Buffer): Generator<Buffer> {
   for (let at = 0; at + BATCH_HEADER_BYTES <= batches.length; ) {
     const batch = batches.subarray(at, at + Math.max(BATCH_HEADER_BYTES, sizeOf(batches, at)))

@@ -26,7 +26,7 @@ interface Entry {
   readonly client: WalClient
   readonly fromOffset: number
   readonly endOffset: number
-  /** Of the batches. */
+  /** The total size of the entry's batches. */
   readonly sizeBytes: number
 }
 
@@ -38,12 +38,11 @@ export class Frame {
   #bytes = Buffer.alloc(0)
   #end = FRAME_HEADER_BYTES
 
-  /** Size on disk. */
   get sizeBytes(): number {
     return wholePages(this.#end)
   }
 
-  /** Size on disk with one more entry. */
+  /** Returns the frame's size on disk with one more entry of this size. */
   sizeWith(batchBytes: number): number {
     return wholePages(this.#end + ENTRY_HEADER_BYTES + batchBytes)
   }
@@ -65,7 +64,6 @@ export class Frame {
     return sealFrame(this.#bytes, this.#end, salt)
   }
 
-  /** Empties the frame, and returns the entries that it had. */
   clear(): Entry[] {
     const { entries } = this
     this.entries = []

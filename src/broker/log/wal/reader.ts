@@ -12,7 +12,6 @@ import {
 
 const WINDOW_BYTES = 1024 * 1024
 
-/** A file of the write-ahead log as it is found on disk. */
 export interface FoundWalFile {
   readonly path: string
   readonly sizeBytes: number
@@ -97,13 +96,13 @@ class Window {
     this.#fileBytes = fileBytes
   }
 
-  /** Returns undefined unless the last read has covered these bytes. */
+  /** Returns these bytes of the file if the last read has covered them, else undefined. */
   held(position: number, length: number): Buffer | undefined {
     const at = position - this.#position
     return at + length <= this.#bytes.length ? this.#bytes.subarray(at, at + length) : undefined
   }
 
-  /** Returns fewer bytes at the end of the file. */
+  /** Reads a new window, and returns its first `length` bytes, or fewer at the end of the file. */
   async read(position: number, length: number): Promise<Buffer> {
     const wanted = Math.min(Math.max(length, WINDOW_BYTES), this.#fileBytes - position)
     const bytes = Buffer.allocUnsafe(wanted)

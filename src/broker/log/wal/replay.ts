@@ -19,8 +19,8 @@ interface Replayed {
 }
 
 /**
- * A clean shutdown leaves no files, so those that are found after one are outdated: a release that
- * ignores them has used the directory. They must be gone before the marker of that shutdown is.
+ * Removes the files that are found after a clean shutdown, which leaves none: a release that
+ * ignores them has used the directory since. They must be gone before the shutdown's marker is.
  */
 export async function removeOutdatedWal(
   { disk, logger }: LogEnv,

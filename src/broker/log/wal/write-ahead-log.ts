@@ -18,20 +18,19 @@ const MAX_ENTRY_BYTES = 256 * 1024
 const CHECKPOINT_BYTES_OF_LOG = 16 * 1024 * 1024
 /** A pause this long is used for a checkpoint, so that the next burst finds an empty file. */
 const IDLE_MS = 100
-/** With less than this in the file, or than that for each log, it is not worth its syncs. */
+/** An idle checkpoint is worth its syncs only from this many bytes in the file, and per log. */
 const IDLE_BYTES = 8 * 1024 * 1024
 const IDLE_BYTES_PER_LOG = 32 * 1024
-/** A checkpoint leaves threads to the syncs that producers wait for. */
+/** The most syncs that a checkpoint runs at a time, which leaves threads for those of producers. */
 const SYNCS_AT_ONCE = 3
-/** Logs with more than this are synced one at a time, which lets frames in between. */
+/** If a log has more than this in the file, logs are synced one by one, with frames in between. */
 const SMALL_SYNC_BYTES = 1024 * 1024
-/** A shortage that returns within this time is the same one, and is not logged again. */
+/** A lack of space or descriptors that returns within this time is not logged again. */
 const SAME_SHORTAGE_MS = 60_000
 
-/** What a write-ahead log needs from its directory. */
 export interface WalHost {
   readonly path: string
-  /** Limit on both files together; 0 if none may be written. */
+  /** Returns the size limit of both files together; 0 if none may be written. */
   readonly maxBytes: () => number
   /** False while the volume is short of space. */
   readonly mayGrow: () => boolean
@@ -57,10 +56,10 @@ export class WriteAheadLog {
   #writing = new Frame()
   /** True while frames are being written, one after another. */
   #isBusy = false
-  /** Called when the collecting frame is synced or bypassed. */
+  /** Called when the frame that is being filled is durable, or could not be written. */
   #frameWaiters: (() => void)[] = []
   readonly #checkpoints = new SerialQueue()
-  /** Set after a lack of space or descriptors. No entries are taken until it fires. */
+  /** Runs after a lack of space or descriptors. No entries are taken until this timer fires. */
   #retryTimer: Timer | undefined
   /** When space or descriptors were last lacking; undefined once that is over. */
   #shortAtMs: number | undefined
@@ -133,7 +132,7 @@ export class WriteAheadLog {
     this.#context.env.clock.endOfTick(this.#next)
   }
 
-  /** Returns false if the frame is not durable. */
+  /** Writes and syncs a frame. Returns false if the frame is not durable. */
   async #store(frame: Frame): Promise<boolean> {
     const file = this.#isStopped ? undefined : this.#fileFor(frame.sizeBytes)
     if (file === undefined) return false
@@ -149,7 +148,7 @@ export class WriteAheadLog {
     }
   }
 
-  /** A failed sync is never repeated, whatever its cause; see `Flusher`. */
+  /** Syncs a file. Any failure is final, since a repeated sync may falsely succeed. */
   async #sync(file: WalFile): Promise<void> {
     try {
       await file.sync()
@@ -178,7 +177,7 @@ export class WriteAheadLog {
     return end <= this.#maxFileBytes && (end <= file.sizeBytes || this.#host.mayGrow())
   }
 
-  /** Resolves when all entries added so far are synced or bypassed. */
+  /** Resolves when all entries so far are durable, or left to the syncs of their segments. */
   #framesDone(): Promise<void> {
     if (!this.#isBusy) return Promise.resolve()
     return new Promise((resolve) => this.#frameWaiters.push(resolve))
@@ -245,7 +244,7 @@ export class WriteAheadLog {
     })
   }
 
-  /** With `key`, the open file is sealed only if it has such entries. */
+  /** Frees the sealed files, and the open one too unless it lacks entries with `key`. */
   #checkpoint(key?: string): Promise<void> {
     const open = this.#open
     if (open !== undefined && (key === undefined || open.logs.has(key))) {
@@ -255,7 +254,7 @@ export class WriteAheadLog {
     const sealed = this.#files.filter(({ state }) => state === 'sealed')
     if (sealed.length === 0) return Promise.resolve()
     return this.#checkpoints.run(async () => {
-      // An earlier checkpoint may have done the work.
+      // The state is checked again, since an earlier checkpoint may have freed the file.
       for (const file of sealed) if (file.state === 'sealed') await this.#free(file)
     })
   }
@@ -275,7 +274,7 @@ export class WriteAheadLog {
       await file.erase()
       await this.#sync(file)
     }
-    // Zeroed frames behind a valid header would look like damage.
+    // The frames are zeroed after the header: behind a valid header they would look like damage.
     if (file.needsWipe) {
       await file.wipe()
       await this.#sync(file)
