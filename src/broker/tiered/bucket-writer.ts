@@ -10,13 +10,13 @@ import type { Lease } from './lease.ts'
 import { requireConditions } from './probe.ts'
 import type { Bucket } from './remote-segments.ts'
 
-/** Partitions that read or write manifests, or delete objects, at the same time. */
+/** The most partitions that read or write manifests, or delete objects, at the same time. */
 const MAX_CHORES = 16
-/** At a stop, uploads have the machine to themselves, and most segments are small. */
+/** A stop runs at least this many uploads at once: the machine is idle, and most are small. */
 const COPIES_AT_STOP = 16
 /**
- * At a stop, an answer of the fence serves this long, which saves two of five requests. A restore
- * that begins meanwhile finds the manifests changed, and reads them again.
+ * At a stop, a check of the bucket's owner is valid this long, which saves two of five requests. A
+ * restore that begins meanwhile finds the manifests changed, and reads them again.
  */
 const OWNED_AT_STOP_MS = 250
 const KEYS_PER_DELETE = 1_000
@@ -35,19 +35,19 @@ export class BucketWriter {
   readonly bucket: Bucket
   readonly logger: Logger
   readonly random: Random
-  /** For uploads of segments. */
+  /** Limits the uploads of segments that run at a time. */
   readonly copies: Slots
-  /** For everything else, so that it does not wait for uploads. */
+  /** Limits all other work on the bucket, which has its own slots so as not to wait for uploads. */
   readonly chores = new Slots(() => MAX_CHORES)
   readonly totals = { copies: 0, copiedBytes: 0, copyErrors: 0, deletes: 0, deleteErrors: 0 }
   readonly fence: Fence
   readonly lease: Lease
-  /** From then on, all that is stable is due. */
+  /** True once the broker stops. All stable records are then due for upload. */
   isStopping = false
   readonly #config: BrokerConfig
   readonly #throttler: Throttler
   #ownedMs = Number.NEGATIVE_INFINITY
-  /** In progress, or passed. */
+  /** The test that the store obeys conditional writes, while it runs and once it has passed. */
   #probe: Promise<void> | undefined
 
   constructor({ bucket, config, logger, random, fence, lease }: BucketWriterOptions) {
@@ -69,8 +69,8 @@ export class BucketWriter {
   }
 
   /**
-   * Must be called before anything in the bucket changes, and before anything is deleted because
-   * the bucket has it. Rejects with `ObjectStoreError`.
+   * Rejects with `ObjectStoreError` unless this cluster may change the bucket. Must be called
+   * before each change, and before anything is deleted because the bucket has it.
    */
   async requireWritable(): Promise<void> {
     const { store, metadata, clock } = this.bucket

@@ -7,7 +7,7 @@ import type { TieringTask } from './tiering-task.ts'
 
 /** Partitions that are worked on at the same time. */
 const AT_ONCE = 64
-/** The store repeats requests by itself, so more would only delay a stop without a bucket. */
+/** The rounds of uploads at a stop. The store retries by itself, so more would only add delay. */
 const ATTEMPTS = 3
 const RETRY_MS = 100
 const PROGRESS_MS = 2_000
@@ -16,7 +16,7 @@ const NAMES_PER_LINE = 100
 export interface CompletionOptions {
   readonly clock: Clock
   readonly logger: Logger
-  /** Returns those of the partitions that no other broker uploads. */
+  /** Returns the tasks of the partitions that no other broker uploads. */
   readonly tasks: () => readonly TieringTask[]
   readonly limitMs: number
 }

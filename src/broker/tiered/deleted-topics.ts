@@ -48,7 +48,10 @@ export async function deleteTopic(writer: BucketWriter, topicId: string): Promis
   )
 }
 
-/** The manifest is emptied first, which fences its leader, and deleted last: it is the proof. */
+/**
+ * Deletes a partition's objects. Its manifest is emptied first, which fences its leader, and
+ * deleted last, since it proves that the topic was deleted.
+ */
 async function deletePartition(
   writer: BucketWriter,
   place: PartitionPlace,

@@ -5,7 +5,7 @@ interface History {
   readonly epochs: readonly EpochStart[]
 }
 
-/** -1 before the first known epoch. */
+/** Returns the leader epoch at `offset`, or -1 before the first known epoch. */
 export function epochAt({ epochs }: Pick<History, 'epochs'>, offset: number): number {
   return epochs.findLast(({ startOffset }) => startOffset <= offset)?.epoch ?? -1
 }

@@ -1,7 +1,7 @@
 /** Changes to the entries of a manifest, which are the roots of trees of pages. */
 import type { Entry } from './manifest.ts'
 
-/** Entries in a page. A manifest has about as many of each level, at most. */
+/** The number of entries in a page. A manifest has at most about as many of each level. */
 export const PAGE_ENTRIES = 64
 
 export type ReadPage = (page: Entry) => Promise<readonly Entry[]>
@@ -9,7 +9,7 @@ export type ReadPage = (page: Entry) => Promise<readonly Entry[]>
 export interface Split {
   readonly before: readonly Entry[]
   readonly after: readonly Entry[]
-  /** Pages whose entries are now in `before` and `after` themselves. */
+  /** The pages that the split has dissolved: their entries are in `before` and `after`. */
   readonly opened: readonly Entry[]
 }
 
@@ -70,9 +70,9 @@ function joined(one: Entry, next: Entry): Entry {
 }
 
 export interface RemoteRetention {
-  /** Segments whose records are all older go. */
+  /** Segments whose records are all older than this time are deleted. */
   readonly beforeMs: number
-  /** As many more go as fit into this. */
+  /** The bytes above the size limit. As many of the oldest segments go as fit into them. */
   readonly surplusBytes: number
 }
 

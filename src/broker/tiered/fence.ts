@@ -30,7 +30,7 @@ export interface FenceOptions {
   readonly logger: Logger
   readonly metadata: MetadataView
   readonly replicas: { partitions(): Iterable<TieredPartition> }
-  /** Of the metadata log. */
+  /** Returns the origin of the metadata log, which tells it from one begun anew (`LogOrigin`). */
   readonly origin: () => string | undefined
 }
 
@@ -44,16 +44,16 @@ const ADVICE =
 export class Fence {
   readonly #options: FenceOptions
   #reason: string | undefined
-  /** The tag of an owner that names this cluster, and that the rest of the bucket agrees with. */
+  /** The ETag of the owner object, once it names this cluster and the rest of the bucket agrees. */
   #confirmed: string | undefined
-  /** So that partitions which begin together share the search for other owners. */
+  /** The search for other owners that is in progress, which concurrent callers share. */
   #confirming: Promise<string | undefined> | undefined
 
   constructor(options: FenceOptions) {
     this.#options = options
   }
 
-  /** As of the last `require`. */
+  /** True if the last call of `require` found that another cluster owns the bucket. */
   get isFenced(): boolean {
     return this.#reason !== undefined
   }
@@ -81,7 +81,10 @@ export class Fence {
     throw new ObjectStoreError('settings', `this cluster is fenced: ${reason}`)
   }
 
-  /** The owner may be missing, damaged or outdated, so the backups and the lease have a say. */
+  /**
+   * Returns why this cluster must not use the bucket, or else claims it. The owner object may be
+   * missing, damaged or outdated, so the backups and the lease are checked too.
+   */
   async #objection(key: string, isAgain = false): Promise<string | undefined> {
     const { store, clock, logger, metadata, origin } = this.#options
     const { clusterId, offset } = metadata.current
@@ -119,7 +122,7 @@ export class Fence {
       this.#confirmed = await compareAndSwap(store, key, own, stored?.etag)
     } catch (error) {
       if (isAgain || !isConflict(error)) throw error
-      // Another node was faster.
+      // Another node has written the owner first, so it is read again.
       return this.#objection(key, true)
     }
     if (stored !== undefined || last !== undefined) {
@@ -130,14 +133,14 @@ export class Fence {
     return undefined
   }
 
-  /** A metadata log without an origin fits any. */
+  /** Reports whether the origin is that of this cluster's metadata log. An unknown one fits any. */
   #isOwn(origin: string | null): boolean {
     return origin === null || (this.#options.origin() ?? origin) === origin
   }
 
   /**
-   * An empty bucket is the wrong one for a node that has left records to a bucket. Other partitions
-   * must not begin to do so here, or no bucket would have all.
+   * Rejects if the bucket is empty although this node has left records to one: it is the wrong
+   * bucket. Other partitions must not begin to upload here, or no bucket would have all records.
    */
   async #requireNoOther(): Promise<void> {
     const { store, metadata, replicas } = this.#options
@@ -155,7 +158,7 @@ export class Fence {
   }
 }
 
-/** Returns undefined if it is damaged. Throws `ObjectStoreError` if it is of a later release. */
+/** Decodes the owner, unless it is damaged. Throws `ObjectStoreError` for a later format. */
 function soundOwner(key: string, bytes: Buffer): Owner | undefined {
   try {
     return decodeOwner(key, bytes)
@@ -166,7 +169,7 @@ function soundOwner(key: string, bytes: Buffer): Owner | undefined {
   }
 }
 
-/** Every restore writes a backup for the generation that it begins. */
+/** Returns the highest generation that has a backup. Every restore writes one for its own. */
 async function lastGenerationIn(store: ObjectStore, clusterId: string) {
   const prefix = backupsFolder(clusterId)
   let last: number | undefined

@@ -32,8 +32,8 @@ export class ForeignObject extends ObjectStoreError {
 }
 
 /**
- * Also true for what damage leaves of such an object: a part of its beginning, only zeros, or one
- * byte that differs.
+ * Reports whether the bytes begin like an object of this kind, or like what damage leaves of one: a
+ * part of its beginning, only zeros, or one byte that differs.
  */
 export function beginsAs(kind: Kind, bytes: Buffer): boolean {
   const beginning = Buffer.from(BEGINNINGS[kind])
@@ -44,7 +44,7 @@ export function beginsAs(kind: Kind, bytes: Buffer): boolean {
   )
 }
 
-/** Must be called before an object that cannot be decoded is replaced. Throws `ForeignObject`. */
+/** Throws `ForeignObject` unless an unreadable object is Ottla's, and so may be replaced. */
 export function requireOwn(store: ObjectStore, key: string, kind: Kind, body: Buffer): void {
   if (!beginsAs(kind, body)) throw new ForeignObject(store, key)
 }

@@ -15,11 +15,11 @@ export function lastLedEpoch(
   const isLeaderless = state.leaderId === -1
   const lastId = isLeaderless ? state.lastKnownElr[0] : state.leaderId
   const epoch = state.leaderEpoch - (isLeaderless ? 1 : 0)
-  // The disk may have been replaced since.
+  // The log must have that epoch too, since the disk may have been replaced since.
   return lastId === brokerId && log.epochs.at(-1)?.epoch === epoch ? epoch : undefined
 }
 
-/** Returns the partition as it was in that epoch, for as long as `isLast` holds. */
+/** Returns a view of the partition that leads in `leaderEpoch`, for as long as `isLast` holds. */
 export function asLeader(
   partition: TieredPartition,
   leaderEpoch: number,

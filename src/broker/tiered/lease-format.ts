@@ -2,13 +2,13 @@ import { crc32c } from '../../records/crc32c.ts'
 
 /** Which running processes are the cluster that uses the bucket. */
 export interface LeaseContent {
-  /** Rises with each write. */
+  /** A counter that rises with each write of the lease. */
   readonly sequence: number
-  /** Of the cluster's metadata log, as in the owner. */
+  /** The origin of the cluster's metadata log (`LogOrigin`), as in the owner object. */
   readonly origin: string | null
   readonly durationMs: number
   readonly writerId: number
-  /** At which the cluster had these members. */
+  /** The offset of the metadata log at which the cluster had these members. */
   readonly metadataOffset: number
   readonly members: readonly LeaseMember[]
 }
@@ -16,13 +16,13 @@ export interface LeaseContent {
 export interface LeaseMember {
   readonly nodeId: number
   readonly incarnationId: string
-  /** Identifies its data directory. Null until it has joined the lease, and after it has left. */
+  /** Identifies the member's data directory; null before it joins and after it leaves. */
   readonly directory: string | null
 }
 
 const VERSION = 1
 
-/** Each generation has its own, so a restored cluster does not wait for the old one. */
+/** Returns the lease's key. Each generation has its own, so a restored cluster need not wait. */
 export function leaseKey(clusterId: string, generation: number): string {
   return `${clusterId}/lease-${generation}`
 }
@@ -31,7 +31,7 @@ export function encodeLease(lease: LeaseContent): Buffer {
   return Buffer.from(`${JSON.stringify({ version: VERSION, lease, checksum: sumOf(lease) })}\n`)
 }
 
-/** Returns undefined if it is damaged, or has another version. */
+/** Decodes a lease. Returns undefined if it is damaged, or has another version. */
 export function decodeLease(bytes: Buffer): LeaseContent | undefined {
   try {
     const { version, lease, checksum } = JSON.parse(bytes.toString())

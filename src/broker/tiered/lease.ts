@@ -11,16 +11,16 @@ export const KEEP_OUT = 'keep-out-of-bucket'
 const KEEP_OUT_TEXT =
   'This node has seen another one with its identity use the bucket, so it changes nothing there.\nDelete this file only if the other one is gone for good.\n'
 
-/** How often in its duration the lease is renewed by a holder, and read by a node that waits. */
+/** How often per duration of the lease a holder renews it, and a node that waits reads it. */
 const RENEWALS = 4
 const LOOKS = 20
-/** The share of the duration that a holder counts on. The rest is for requests on their way. */
+/** The share of the lease's duration that a holder relies on. The rest covers slow requests. */
 const SURE_SHARE = 0.75
 const MAX_CONFLICTS = 5
 
 export interface LeaseOptions {
   readonly store: ObjectStore
-  /** Runs in real time. */
+  /** A clock that runs in real time. */
   readonly clock: Clock
   readonly logger: Logger
   readonly config: BrokerConfig
@@ -53,11 +53,11 @@ export class Lease {
   readonly #directoryId: string
   readonly #keepOutPath: string
   #keepsOut: boolean
-  /** The latest version that was read or written. It replaces one that is missing or older. */
+  /** The latest lease that was read or written. It replaces one that is missing or older. */
   #latest: LeaseContent | undefined
-  /** The last answer, and since when it has been the same without a gap. */
+  /** The last read of the lease: its ETag, its time, and since when the ETag is unchanged. */
   #seen: { etag: string | undefined; askedAt: Moment; sameSinceMs: number } | undefined
-  /** The lease has listed this process in a version that was written after this. */
+  /** A moment before the latest write of the lease that lists this process. */
   #renewedAt: Moment | undefined
   /** The incarnation that had this directory before. Its last write may still arrive. */
   #predecessorId: string | undefined
@@ -75,7 +75,7 @@ export class Lease {
     this.#keepsOut = disk.readWhole(this.#keepOutPath) !== undefined
   }
 
-  /** Must be called once the metadata has the registration of this process. */
+  /** Starts to take and renew the lease. The metadata must have this process registered. */
   start(): void {
     this.#options.metadata.subscribe((_image, { brokersChanged }) => {
       if (brokersChanged && this.#lacksMember()) this.#tick()
@@ -94,7 +94,10 @@ export class Lease {
     throw new ObjectStoreError('unavailable', 'this node waits for the lease of the bucket')
   }
 
-  /** Lets the next cluster in at once if this is the last member. May reject like `require`. */
+  /**
+   * Leaves the lease. Once the last member has, another cluster may take it at once. May reject
+   * like `require`.
+   */
   async leave(): Promise<void> {
     this.stop()
     await this.#looking
@@ -106,7 +109,7 @@ export class Lease {
     this.#timer?.cancel()
   }
 
-  /** True if it is known that another process has it. */
+  /** True if another process is known to have the lease. */
   get isOut(): boolean {
     return this.state === 'waiting' || this.state === 'locked out'
   }
@@ -128,7 +131,7 @@ export class Lease {
 
   #tick(): void {
     if (this.#isStopped) return
-    // Those who need the lease report that the bucket fails.
+    // A failure of the bucket is ignored here, since the callers of `require` report it.
     void this.#look().catch((error: unknown) => {
       if (!(error instanceof ObjectStoreError)) throw error
     })
@@ -156,7 +159,8 @@ export class Lease {
       } catch (error) {
         if (!(error instanceof ObjectStoreError)) throw error
         if (error.failure === 'condition' && conflicts < MAX_CONFLICTS) continue
-        // The holder may not reach the bucket either.
+        // The wait for the lease to run out starts anew: its holder may not reach the bucket
+        // either.
         if (this.#seen !== undefined) this.#seen.sameSinceMs = Number.POSITIVE_INFINITY
         throw error
       }
@@ -195,7 +199,7 @@ export class Lease {
       if (isSound && isChanged && !isSuccessor && this.#isOfAnother(found)) await this.#keepOut()
       if (this.#keepsOut || !isFree) return this.#stayOut(isSound ? found : undefined)
     } else if (isSound && isChanged && isRecent && this.#isUpToDate()) {
-      // Another member has renewed it.
+      // Another member has renewed the lease, so this one need not write it.
       return this.#hold(before.askedAt)
     }
     if (!isSound && (stored !== undefined || this.#latest !== undefined)) {
@@ -214,7 +218,10 @@ export class Lease {
     return broker?.incarnationId === member.incarnationId
   }
 
-  /** A member of this cluster lists a new one soon, but may renew the lease once before. */
+  /**
+   * Reports whether another cluster has renewed the lease. A member of this cluster lists a new
+   * node soon, but may renew the lease once before that.
+   */
   #isOfAnother({ members, writerId, durationMs }: LeaseContent): boolean {
     const nowMs = this.#options.clock.monotonicMs()
     if (nowMs - (this.#waitsSinceMs ?? nowMs) > durationMs) return true
@@ -245,7 +252,7 @@ export class Lease {
     const isBehind = isListed && latest !== undefined && latest.metadataOffset > offset
     const members = (isBehind ? latest.members : registered).map((member) => {
       const isOwn = member.nodeId === this.#nodeId
-      // A member that was killed cannot leave by itself.
+      // A node that stops also removes fenced members: one that was killed cannot leave by itself.
       const leaves = this.#isStopped && (isOwn || brokers.get(member.nodeId)?.fenced === true)
       return { ...member, directory: leaves ? null : isOwn ? this.#directoryId : member.directory }
     })

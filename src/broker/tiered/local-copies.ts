@@ -4,7 +4,7 @@ import { UnreadableObject } from './owner.ts'
 import { withSecondTry } from './reading/blocks.ts'
 import type { RemoteLog } from './remote-log.ts'
 
-/** The uploads of the partition wait meanwhile. The rest is checked in the next round. */
+/** The longest time for one check, during which uploads wait. The next round checks the rest. */
 const MS_PER_CHECK = 10_000
 
 /**

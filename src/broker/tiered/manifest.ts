@@ -8,16 +8,16 @@ import { UnreadableObject } from './owner.ts'
 
 /** The offsets [baseOffset, endOffset): a segment, or a page that lists entries. */
 export interface Entry {
-  /** Part of the keys of its objects. */
+  /** The id that is part of the keys of the entry's objects: `<leader epoch>-<unique>`. */
   readonly id: string
-  /** 0 for a segment. The entries of a page are one level lower. */
+  /** The level in the tree: 0 for a segment. The entries of a page are one level lower. */
   readonly level: number
   readonly baseOffset: number
   readonly endOffset: number
-  /** Of the batches. */
+  /** The total size of the entry's batches. */
   readonly sizeBytes: number
   readonly segmentCount: number
-  /** -1 if no record has a timestamp. */
+  /** The largest timestamp of the entry's records, or -1 if none has one. */
   readonly maxTimestampMs: number
   /** What retention goes by: the largest timestamp, else the time of the last append. */
   readonly newestMs: number
@@ -25,14 +25,14 @@ export interface Entry {
   readonly indexBytes: number
 }
 
-/** An entry of level 0. */
+/** A manifest's entry of level 0, which describes one segment. */
 export type RemoteSegment = Entry
 
 /** A transaction that was open where a restored log ended. No index object knows of its abort. */
 export interface RestoreAbort {
   readonly producerId: number
   readonly firstOffset: number
-  /** Of the marker. */
+  /** The offset of the abort marker. */
   readonly lastOffset: number
 }
 
@@ -41,14 +41,14 @@ export interface TopicDescription {
   readonly name: string
   readonly partitionCount: number
   readonly replicationFactor: number
-  /** Overrides, as pairs of key and value. */
+  /** The configs that are set on the topic itself, as pairs of key and value. */
   readonly configs: readonly (readonly [string, string])[]
 }
 
 export interface Manifest extends PartitionPlace {
   /** Counts the writes, so that no two versions have the same tag. */
   readonly sequence: number
-  /** Of the writer. A lower one must not replace the manifest. */
+  /** The leader epoch of the writer. A leader with a lower one must not replace the manifest. */
   readonly leaderEpoch: number
   /** End of the writer's metadata log. */
   readonly metadataOffset: number
@@ -56,14 +56,14 @@ export interface Manifest extends PartitionPlace {
   readonly isDeleted: boolean
   readonly topic: TopicDescription
   readonly logStartOffset: number
-  /** The bucket has [logStartOffset, endOffset). */
+  /** The bucket has the offsets [logStartOffset, endOffset). */
   readonly endOffset: number
   /** All that was acknowledged before this time is below `endOffset`. -1 if unknown. */
   readonly completeMs: number
-  /** All that the writer knew, also those beyond `endOffset`. */
+  /** All leader epochs that the writer knew, also those beyond `endOffset`. */
   readonly epochs: readonly EpochStart[]
   readonly aborts: readonly RestoreAbort[]
-  /** In order and without gaps. The first may begin below the log start. */
+  /** The segments and pages, in order and without gaps. The first may begin below the log start. */
   readonly entries: readonly Entry[]
 }
 
@@ -72,9 +72,9 @@ export interface StoredManifest {
   readonly etag: string
 }
 
-/** What a write replaces. */
+/** The stored manifest that a write replaces. */
 export interface ReplacedManifest {
-  /** Undefined if it is damaged. */
+  /** The decoded manifest, or undefined if the object is damaged. */
   readonly manifest: Manifest | undefined
   readonly etag: string
 }
@@ -82,7 +82,7 @@ export interface ReplacedManifest {
 const VERSION = 1
 const MAX_HEADER_BYTES = 64
 
-/** Returns what a log must know that continues the manifest. */
+/** Returns what a log that continues the manifest must know of the records in the bucket. */
 export function remotePartOf({ logStartOffset, endOffset, entries, epochs }: Manifest): RemotePart {
   return {
     startOffset: logStartOffset,
@@ -99,7 +99,7 @@ export function encodePage(entries: readonly Entry[]): Buffer {
   return seal('page', { entries })
 }
 
-/** Throws `UnreadableObject`. */
+/** Decodes and validates a manifest. Throws `UnreadableObject`. */
 export function decodeManifest(place: PartitionPlace, bytes: Buffer): Manifest {
   const key = manifestKey(place)
   const fields = unseal('manifest', key, bytes)
@@ -124,7 +124,7 @@ export function decodePage(key: string, bytes: Buffer, page: Entry): readonly En
   return entries
 }
 
-/** Resolves to undefined if there is none. Rejects with `ObjectStoreError`, `UnreadableObject`. */
+/** Reads a partition's manifest, if any. Rejects with `ObjectStoreError` or `UnreadableObject`. */
 export async function readManifest(
   store: ObjectStore,
   place: PartitionPlace,

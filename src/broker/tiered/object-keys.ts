@@ -17,10 +17,9 @@ export interface PartitionPlace {
 
 export type ObjectSuffix = '.log' | '.index' | '.page'
 
-/** What the name of an object says. */
 export interface ObjectName {
   readonly baseOffset: number
-  /** `<leader epoch>-<unique>` */
+  /** The object's id, in the form `<leader epoch>-<unique>`. */
   readonly id: string
 }
 
@@ -39,14 +38,14 @@ export function manifestKey(place: PartitionPlace): string {
   return `${partitionPrefix(place)}manifest`
 }
 
-/** Of manifests that were set aside, followed by `<leader epoch>-<sequence>`. */
+/** Returns the key prefix of manifests that were set aside. `<leader epoch>-<sequence>` follows. */
 export function strayManifestPrefix(place: PartitionPlace): string {
   return `${partitionPrefix(place)}stray-manifest-`
 }
 
 /**
- * The objects up to the epoch of a manifest that was set aside stay until that is deleted. Returns
- * undefined for any other key.
+ * Returns the leader epoch in the key of a manifest that was set aside, else undefined. Objects up
+ * to that epoch stay until that manifest is deleted.
  */
 export function strayEpochOf(place: PartitionPlace, key: string): number | undefined {
   const prefix = strayManifestPrefix(place)
@@ -63,7 +62,7 @@ export function newObjectId(leaderEpoch: number, random: Random): string {
   return `${leaderEpoch}-${random.bytes(8).toString('hex')}`
 }
 
-/** Returns undefined for the manifest, and for keys that `objectKey` has not made. */
+/** Parses a key that `objectKey` has made. Returns undefined for the manifest and any other key. */
 export function parseObjectKey(
   place: PartitionPlace,
   key: string,

@@ -28,7 +28,7 @@ export async function deleteEntries(
       continue
     }
     const listed = await orDamage(writer.bucket.pages.entriesOf(place, entry))
-    // Else the next sweep finds them.
+    // The segments of an unreadable page are left to the next sweep for unlisted objects.
     if (!(listed instanceof UnreadableObject)) await deleteEntries(writer, place, listed)
     keys.push(objectKey(place, entry, '.page'))
   }
@@ -62,8 +62,8 @@ export async function sweepOrphans(
 }
 
 /**
- * That a manifest does not list a segment is no decision to delete it: the manifest may be an older
- * version. Each of its offsets must be below the log start, or in a listed segment that is intact.
+ * Reports whether an unlisted segment may be deleted: each of its offsets is below the log start,
+ * or in a listed, intact segment. Being unlisted is not enough, as the manifest may be outdated.
  */
 async function isNeedless(
   { bucket: { store, pages } }: BucketWriter,
@@ -71,7 +71,7 @@ async function isNeedless(
   name: ObjectName,
 ): Promise<boolean> {
   const read = await orDamage(readWholeIndex(store, manifest, name))
-  // Without an index it is an upload that was cut short, or the half of a deletion.
+  // A segment without an index is an upload that was cut short, or is half deleted.
   const endOffset = read instanceof UnreadableObject ? name.baseOffset + 1 : read.index.endOffset
   if (endOffset <= manifest.logStartOffset) return true
   if (endOffset > manifest.endOffset) return false

@@ -4,15 +4,15 @@ import { crc32c } from '../../records/crc32c.ts'
 export interface Owner {
   /** How often the cluster has been restored. */
   readonly generation: number
-  /** Of its metadata log. Null if that is older than origins. */
+  /** The origin of the cluster's metadata log (`LogOrigin`), or null if that log has none. */
   readonly origin: string | null
   readonly sinceMs: number
 }
 
-/** An object of the backup that cannot be used. The message names it. */
+/** Thrown for an object in the bucket that cannot be used. The message names it. */
 export class UnreadableObject extends Error {
   override readonly name = 'UnreadableObject'
-  /** True if a later release has written it. Otherwise it is damaged. */
+  /** True if a later release has written the object. Otherwise it is damaged. */
   readonly isLater: boolean
 
   constructor(key: string, defect: string | { readonly version: number }) {
@@ -34,7 +34,7 @@ const VERSION = 1
  */
 const OFFSETS_PER_GENERATION = 2 ** 36
 
-/** `metadataOffset` is that of an image. */
+/** Returns how often the cluster has been restored, from an offset of its metadata log. */
 export function generationOf(metadataOffset: number): number {
   return Math.floor(metadataOffset / OFFSETS_PER_GENERATION)
 }
@@ -47,7 +47,10 @@ export function ownerKey(clusterId: string): string {
   return `${clusterId}/owner`
 }
 
-/** Has one folder for each generation, so that a fenced cluster cannot reach that of the next. */
+/**
+ * Returns the prefix of all backups. Each generation has its own folder in it, so that a fenced
+ * cluster cannot change the backup of its successor.
+ */
 export function backupsFolder(clusterId: string): string {
   return `${clusterId}/backup/`
 }
@@ -62,7 +65,7 @@ export function encodeOwner(owner: Owner): Buffer {
   return Buffer.from(`${JSON.stringify(fields)}\n`)
 }
 
-/** Throws `UnreadableObject`. */
+/** Decodes the owner object. Throws `UnreadableObject`. */
 export function decodeOwner(key: string, bytes: Buffer): Owner {
   let fields: Partial<Record<string, unknown>>
   try {

@@ -4,7 +4,7 @@ import { decodePage, type Entry, type RemoteSegment } from './manifest.ts'
 import { objectKey, type PartitionPlace } from './object-keys.ts'
 import { UnreadableObject } from './owner.ts'
 
-/** About 10 KB each. */
+/** The most pages that are cached. Each takes about 10 KB. */
 const MAX_CACHED_PAGES = 128
 
 /**

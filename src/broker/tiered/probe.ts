@@ -6,7 +6,7 @@ import {
   type WriteCondition,
 } from '../../env/object-store.ts'
 
-/** What a probe that was cut short has left: its random id and its step. */
+/** Matches the object that an interrupted probe has left: its random id and its step. */
 const LEFT_OVER = /^([0-9a-f]{16}|[\w-]{22}) \d\n$/
 
 /**
@@ -14,14 +14,14 @@ const LEFT_OVER = /^([0-9a-f]{16}|[\w-]{22}) \d\n$/
  * refuses the others. Without that, a leader that was replaced could overwrite the manifest of its
  * successor. Only this node uses the key `name`.
  *
- * `If-Match` for a missing object is not tried, since MinIO takes such a write. It replaces nothing.
+ * `If-Match` for a missing object is not tried, since MinIO takes it. It replaces nothing.
  */
 export async function requireConditions(
   store: ObjectStore,
   name: string,
   unique: string,
 ): Promise<void> {
-  // Some stores create an unknown bucket with the first write, but none does for a read.
+  // The probe reads first: some stores create an unknown bucket on a write, but none on a read.
   const found = await store.read(name)
   const isForeign = found !== undefined && !LEFT_OVER.test(found.body.toString('latin1', 0, 32))
   const key = isForeign ? `${name}-${unique}` : name

@@ -1,6 +1,6 @@
 import { type ObjectStore, ObjectStoreError } from '../../env/object-store.ts'
 
-/** The store of a rehearsal. No change gets through, whoever asks for it. */
+/** Wraps the store for a rehearsal, so that every write and deletion is refused. */
 export function readOnly(store: ObjectStore): ObjectStore {
   const refuse = () =>
     Promise.reject(new ObjectStoreError('settings', `a rehearsal changes nothing in ${store.url}`))

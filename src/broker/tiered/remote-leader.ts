@@ -30,7 +30,7 @@ import { bytesOf, isCopying, isDueToUpload } from './upload-schedule.ts'
 /** Small segments share a write of the manifest, up to this many and for this long. */
 const SEGMENTS_PER_WRITE = 32
 const MS_PER_WRITE = 1_000
-/** In intervals of the task. A failover has more urgent work than listing. */
+/** The task intervals before the first sweep for unlisted objects. A failover is busy enough. */
 const FIRST_SWEEP_AFTER = 10
 
 interface Uploaded {
@@ -49,8 +49,8 @@ export class RemoteLeader {
   readonly #intervalMs: () => number
   readonly #repair: Repair
   /**
-   * No manifest can describe this log beyond it. Epochs do not always show that: a single node
-   * keeps its epoch through a clean stop, even if its disk is replaced by an older copy.
+   * No manifest can describe this log beyond this offset. Epochs do not always show that: a single
+   * node keeps its epoch through a clean stop, even if its disk is replaced by an older copy.
    */
   #knownEnd: number
   /** The manifest as this leader wrote it last. Undefined while that is in doubt. */
@@ -61,7 +61,7 @@ export class RemoteLeader {
   #sweepAtMs: number
   /** Since when this leader has had nothing to upload. */
   #idleSinceMs: number
-  /** The first segment of the entry with this id, so that retention need not read its pages. */
+  /** The first segment of the oldest entry, cached so that retention need not read its pages. */
   #oldest: { readonly id: string; readonly segment: Entry } | undefined
 
   constructor(writer: BucketWriter, remote: RemoteLog, intervalMs: () => number) {
@@ -96,7 +96,7 @@ export class RemoteLeader {
     return this.#writer.bucket.clock.monotonicMs() + FIRST_SWEEP_AFTER * this.#intervalMs()
   }
 
-  /** Does what is due. Resolves to true if there may be more to upload. */
+  /** Uploads, expires and sweeps as far as due. Resolves to true if there may be more to upload. */
   async round(): Promise<boolean> {
     try {
       return await this.#round()
@@ -154,7 +154,7 @@ export class RemoteLeader {
       throw new ObjectStoreError('condition', reason)
     }
     const upload = (content: SegmentContent) => this.#upload(content)
-    // From the second write on, the manifest is this leader's own.
+    // Only a manifest that this leader has not written yet is compared with the log.
     if (!this.#hasWritten) this.#knownEnd = await sharedEndOf(remote, manifest, this.#knownEnd)
     const entries = await takeOver(this.#writer, remote, manifest, this.#knownEnd, repair, upload)
     if (entries === undefined) return undefined
@@ -164,7 +164,7 @@ export class RemoteLeader {
     return this.#replace(found, mended, isCut ? -1 : manifest.completeMs)
   }
 
-  /** `defect` says why there is no manifest, if that is so. */
+  /** Reads the manifest. If it is missing or damaged, `defect` says which. */
   async #read(): Promise<{ found: ReplacedManifest | undefined; defect: string }> {
     const { store, place, partition } = this.#remote
     const object = await store.read(manifestKey(place))
@@ -174,7 +174,7 @@ export class RemoteLeader {
       return { found, defect: `${manifestKey(place)} is missing` }
     } catch (error) {
       if (!(error instanceof UnreadableObject) || error.isLater) throw error
-      // Records that only the bucket has show that this key had the manifest.
+      // The object may be somebody else's, unless this log has records that only the bucket has.
       if (object !== undefined && partition.log.tiering.remotePart === undefined) {
         requireOwn(store, manifestKey(place), 'manifest', object.body)
       }
@@ -186,7 +186,7 @@ export class RemoteLeader {
     const { partition } = this.#remote
     const { copies, bucket } = this.#writer
     const startOffset = Math.max(endOffset, partition.log.logStartOffset)
-    // They may be listed by now, or deleted.
+    // Earlier uploads are forgotten if the manifest lists them by now, or they were deleted.
     if (this.#uploaded[0]?.segment.baseOffset !== startOffset) this.#uploaded = []
     const untilMs = bucket.clock.monotonicMs() + MS_PER_WRITE
     const firstOffset = this.#uploaded.at(-1)?.segment.endOffset ?? startOffset
@@ -202,7 +202,7 @@ export class RemoteLeader {
     return true
   }
 
-  /** Resolves to false if retention or DeleteRecords was faster. */
+  /** Uploads a segment. Resolves to false if retention or DeleteRecords was faster. */
   async #copy(offset: number, asksFirst: boolean): Promise<boolean> {
     const { partition } = this.#remote
     this.#requireCurrent()
@@ -221,10 +221,13 @@ export class RemoteLeader {
     }
   }
 
-  /** As a follower, this replica may have got records long after they were acknowledged. */
+  /**
+   * Returns a time before which all acknowledged records are in this upload or earlier, or -1. As a
+   * follower, this replica may have got records long after they were acknowledged.
+   */
   #completeMsOf({ endOffset, appendedMs }: StableRange, { newestMs }: Entry): number {
     const { log } = this.#remote.partition
-    // The rest of its segment was left out.
+    // The time is unknown if the upload leaves out later records of its segment.
     const isCut = log.tiering.segmentsFrom(endOffset)[0]?.baseOffset !== endOffset
     if (isCut && endOffset < log.logEndOffset) return -1
     const isOwn = endOffset > this.#remote.partition.leaderEpochStartOffset
@@ -245,7 +248,7 @@ export class RemoteLeader {
     return segment
   }
 
-  /** Lists new segments, applies retention, and writes the manifest if that changes anything. */
+  /** Adds new segments to the manifest and applies retention, and writes it if it changed. */
   async #update(stored: StoredManifest): Promise<void> {
     const { manifest } = stored
     const { partition } = this.#remote
@@ -276,7 +279,10 @@ export class RemoteLeader {
     return isGivenUp && log.tiering.remotePart === undefined
   }
 
-  /** An idle partition says that it is still complete: at intervals that double, up to an hour. */
+  /**
+   * Reports whether an idle partition should rewrite its manifest to confirm that it is complete.
+   * The intervals double, up to an hour.
+   */
   #isDueToConfirm({ completeMs }: Manifest): boolean {
     const rollMs = this.#remote.partition.config['ottla.remote.roll.ms']
     const idleMs = Math.min(completeMs - this.#idleSinceMs, HOUR_MS)
@@ -335,7 +341,7 @@ export class RemoteLeader {
       return id
     })
     const sweepAtMs = this.#sweepAtMs
-    // In case that the deletion does not follow.
+    // A sweep is scheduled soon, in case the deletion below fails.
     if (before.length > 0) this.#sweepAtMs = Math.min(sweepAtMs, this.#soonMs)
     const stored = await this.#write(kept, logStartOffset, previous, completeMs)
     this.#uploaded = this.#uploaded.filter(({ segment }) => !entries.includes(segment))

@@ -28,7 +28,7 @@ export interface RemoteLogManagerOptions extends FenceOptions {
   readonly disk: Disk
   /** The first log directory. */
   readonly directory: string
-  /** For the lease and for how long uploads take, if a test can move `clock`. */
+  /** The clock for the lease and for how long uploads take, if a test can move `clock`. */
   readonly connectionClock?: Clock | undefined
   readonly random: Random
   readonly config: BrokerConfig
@@ -41,15 +41,15 @@ export interface RemoteLogManagerOptions extends FenceOptions {
 export class RemoteLogManager {
   readonly bucket: Bucket
   readonly reads: RemoteReads
-  /** If false, the bucket is only read. */
+  /** True if tiered storage is enabled. If it is not, segments in the bucket are only read. */
   readonly isTiering: boolean
-  /** If true, nothing is done in the background that needs more than reading. */
+  /** True in a rehearsal (`--rehearse`), in which nothing in the bucket may change. */
   readonly isRehearsal: boolean
   readonly writer: BucketWriter
   readonly #config: BrokerConfig
   readonly #host: TaskHost
   readonly #report: UploadReport
-  /** By topic id and partition. */
+  /** The background task of each replica, by topic id and partition. */
   readonly #tasks = new Map<string, Map<number, TieringTask>>()
   /** Ids of deleted topics, and whether their objects have been deleted once already. */
   readonly #deleted = new Map<string, boolean>()
@@ -85,7 +85,7 @@ export class RemoteLogManager {
       intervalMs: () => this.#intervalMs,
       onFailure: ({ remote: { partition } }, error) => {
         if (partition.isLeader) writer.totals.copyErrors++
-        // A stop names all that is left, with the reasons.
+        // At a stop, failures are not logged here: `completeBucket` names what is left, and why.
         if (writer.isStopping) return
         this.#report.failed(error, { topic: partition.topic, partition: partition.index })
       },
@@ -106,7 +106,10 @@ export class RemoteLogManager {
     }
   }
 
-  /** Returns undefined unless the topic is tiered, or may have something left in the bucket. */
+  /**
+   * Starts the task of a replica, and returns its remote log. Returns undefined unless the topic is
+   * tiered, or may have something left in the bucket.
+   */
   attach(partition: TieredPartition): RemoteLog | undefined {
     const { config, log, topicId, index, internal } = partition
     const isConcerned = config['remote.storage.enable'] || config['remote.log.delete.on.disable']
@@ -117,10 +120,10 @@ export class RemoteLogManager {
     return task.remote
   }
 
-  /** Must be called once the metadata has caught up: an old image must not delete anything. */
+  /** Starts the periodic work. The metadata must be current: an old image must not delete. */
   start(): void {
     if (this.#state !== 'new') return
-    // The backup needs it too.
+    // The lease is started even without tiering, since the backup needs it too.
     if (!this.isRehearsal) this.writer.lease.start()
     if (!this.isTiering) return
     // A log may have been opened with metadata from before its topic became tiered.
@@ -161,12 +164,12 @@ export class RemoteLogManager {
     await completeBucket({ clock, logger: writer.logger, tasks, limitMs })
   }
 
-  /** Must follow the last change of the bucket. Never rejects. */
+  /** Gives up the lease. Must follow the last change of the bucket. Never rejects. */
   async leave(): Promise<void> {
     try {
       await this.writer.lease.leave()
     } catch (error) {
-      // The lease runs out by itself.
+      // A failure is ignored, since the lease runs out by itself.
       if (!(error instanceof ObjectStoreError)) throw error
     }
   }
@@ -198,7 +201,7 @@ export class RemoteLogManager {
     void this.#deleteTopics()
   }
 
-  /** Later in this turn, when the partitions have their roles. */
+  /** Runs the tasks later in this turn, when the partitions have their roles. */
   #runSoon(tasks: Iterable<TieringTask>): void {
     if (this.#state !== 'running') return
     const { clock } = this.bucket
@@ -219,7 +222,8 @@ export class RemoteLogManager {
     try {
       if (nowMs >= this.#searchAtMs) {
         for (const id of await unknownTopicIds(writer)) await deleteTopic(writer, id)
-        // An upload may have ended after the first deletion. This was the second.
+        // This search has deleted these topics a second time, in case an upload ended after the
+        // first.
         for (const [id, isDone] of this.#deleted) if (isDone) this.#deleted.delete(id)
         this.#searchAtMs = nowMs + SEARCH_MS
       }

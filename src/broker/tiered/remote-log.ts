@@ -46,10 +46,10 @@ export class RemoteLog implements RemoteSegments {
   readonly bucket: Bucket
   /** An offset whose page or segment could not be read. A leader repairs that in its next round. */
   suspectOffset: number | undefined
-  /** Null if the bucket has none; undefined before the first answer. */
+  /** The manifest: null if the bucket has none, and undefined before the bucket has answered. */
   #stored: StoredManifest | null | undefined
   #reading: Promise<void> | undefined
-  /** Counts `adopt`, so that the answer to an older read does not undo it. */
+  /** Counts the calls of `adopt`, so that the answer to an older read does not undo one. */
   #adoptions = 0
   #reader: RemoteReader | undefined
   /** The segments that were verified whole and still have a local copy, with the time, by id. */
@@ -71,7 +71,7 @@ export class RemoteLog implements RemoteSegments {
     return this.#reader
   }
 
-  /** Undefined if the bucket has none, or has not been asked. */
+  /** The manifest, or undefined if the bucket has none or has not been asked. */
   get stored(): StoredManifest | undefined {
     return this.#stored ?? undefined
   }
@@ -96,7 +96,6 @@ export class RemoteLog implements RemoteSegments {
     return this.#stored?.manifest.aborts ?? []
   }
 
-  /** Reads the manifest unless it is loaded. */
   async load(): Promise<void> {
     if (this.#stored === undefined) await this.refresh()
   }
@@ -128,7 +127,7 @@ export class RemoteLog implements RemoteSegments {
   async checkWhole(segment: RemoteSegment): Promise<void> {
     const nowMs = this.bucket.clock.monotonicMs()
     for (const [id, { endOffset, atMs }] of this.#verified) {
-      // They are in the order of their offsets, and of their times.
+      // The verified segments are in the order of their offsets, and of their times.
       if (endOffset > this.partition.log.localLogStartOffset && nowMs - atMs < VERIFIED_MS) break
       this.#verified.delete(id)
     }
@@ -179,7 +178,7 @@ export class RemoteLog implements RemoteSegments {
         offset = Math.max(offset, endOffset)
         if (offset >= this.partition.log.localLogStartOffset) return
       } catch (error) {
-        // Retention may have replaced the page.
+        // The manifest is read again once, since retention may have replaced the page.
         if (!(error instanceof UnreadableObject)) throw error
         if (hasRefreshed) {
           this.suspectOffset = offset
@@ -191,7 +190,10 @@ export class RemoteLog implements RemoteSegments {
     }
   }
 
-  /** Returns the tiered end, which is above `offset` unless the local log has that. */
+  /**
+   * Returns the tiered end, and reloads the manifest if that is not above `offset`. Rejects if
+   * neither the bucket nor the local log has the offset.
+   */
   async #reach(offset: number): Promise<number> {
     const reaches = () => (this.endOffset ?? -1) > offset
     if (!reaches()) await this.refresh()
@@ -230,7 +232,7 @@ export class RemoteLog implements RemoteSegments {
         const reason = `${this.store.url} lacks what the leader has uploaded. Is it the same bucket?`
         throw new ObjectStoreError('settings', reason)
       }
-      // The follower is about to delete its log, which may be the last good copy.
+      // The bucket's copies are verified first: the follower's log may be the last good copy.
       const { log } = this.partition
       const from = Math.max(log.localLogStartOffset, manifest.logStartOffset)
       const isLocal = ({ baseOffset, endOffset }: Entry) =>

@@ -14,7 +14,7 @@ export interface TieredPartition {
   readonly index: number
   readonly topicId: string
   readonly internal: boolean
-  /** Replaced when the replica moves to another log directory. */
+  /** The local log, which is replaced when the replica moves to another log directory. */
   readonly log: Log
   readonly config: TopicConfig
   readonly isLeader: boolean
@@ -24,7 +24,7 @@ export interface TieredPartition {
   wakeReaders(): void
 }
 
-/** What all partitions of a broker share. */
+/** The store, and what else the tiered partitions of a broker share. */
 export interface Bucket {
   readonly store: ObjectStore
   readonly pages: Pages

@@ -17,9 +17,8 @@ import { abortsIn, localContent, type SegmentContent } from './segment-upload.ts
 
 const MAX_REPORTED = 100
 
-/** The leader for which the repair works. */
 export interface RepairHost {
-  /** No segment in the bucket has records of this log beyond it. */
+  /** Returns the offset beyond which no segment in the bucket has records of this log. */
   readonly knownEnd: () => number
   readonly upload: (content: SegmentContent) => Promise<Entry>
 }
@@ -29,7 +28,7 @@ export interface RepairHost {
  * segments in the bucket, which describe themselves, and from its own log. It deletes nothing.
  */
 export class Repair {
-  /** Those that were found on the way. The next manifest must list them. */
+  /** The transactions found to be aborted by a restore. The next manifest must list them. */
   aborts: RestoreAbort[] = []
   readonly #writer: BucketWriter
   readonly #remote: RemoteLog
@@ -43,7 +42,7 @@ export class Repair {
     this.#host = host
   }
 
-  /** Must be called when a manifest has been written. */
+  /** Forgets what the repair has found. Must be called when a manifest has been written. */
   written(): void {
     this.aborts = []
     this.#checked.clear()
@@ -117,7 +116,7 @@ export class Repair {
    * replacement for each one that is damaged, or logs that there is none.
    */
   mend(entries: readonly Entry[]): Promise<readonly Entry[]> {
-    // The pages in the cache say nothing about those in the bucket.
+    // A new cache is used, since cached pages say nothing about those in the bucket.
     return this.#mend(entries, this.#listing(), new Pages(this.#remote.store))
   }
 
@@ -135,7 +134,7 @@ export class Repair {
     return mended.every((entry, at) => entry === entries[at]) ? entries : mended
   }
 
-  /** Resolves to undefined if the entry stays. */
+  /** Returns the replacement of a damaged entry, or undefined if the entry stays. */
   async #mendEntry(entry: Entry, listing: SegmentListing, pages: Pages) {
     const { store, place, suspectOffset = -1 } = this.#remote
     if (entry.level > 0) {
@@ -165,7 +164,7 @@ export class Repair {
   ): Promise<readonly Entry[] | undefined> {
     const fromOffset = Math.max(entry.baseOffset, this.#remote.partition.log.logStartOffset)
     const toOffset = entry.endOffset
-    // A listing checks only the end of a segment, and would offer the damaged one again.
+    // Candidates are read whole: a check of only their end would accept the damaged one again.
     const found = await this.#find(listing, fromOffset, toOffset, entry.level === 0)
     const isFound = found.at(-1)?.endOffset === toOffset
     const entries = isFound ? found : await this.#uploadAgain(entry, fromOffset)
@@ -183,7 +182,7 @@ export class Repair {
     if (entry.level > 0 || fromOffset < log.localLogStartOffset) return undefined
     try {
       const content = await localContent(log, fromOffset, entry.endOffset, entry.newestMs)
-      // `ottla logs repair` may have given up records that the object still has.
+      // The object stays if it is larger: it may have records that `ottla logs repair` gave up.
       if (fromOffset === entry.baseOffset && content.sizeBytes < entry.sizeBytes) return undefined
       return [await this.#host.upload(content)]
     } catch (error) {
@@ -228,7 +227,10 @@ export class Repair {
   }
 }
 
-/** A single node keeps its epoch on an older disk, so a local batch is compared too. */
+/**
+ * Reports whether the log may have this batch. Its epoch is compared, and so is the checksum of a
+ * local batch, since a single node keeps its epoch even on an older disk.
+ */
 async function mayHave(log: Log, { offset, epoch, crc }: LastBatch): Promise<boolean> {
   if (log.epochAt(offset) !== epoch && log.epochAt(offset) !== -1) return false
   if (offset < log.localLogStartOffset) return true

@@ -14,19 +14,20 @@ import { readProducerSnapshot } from './segment-index.ts'
 /** A partition that continues where its manifest ends. */
 export interface RestoredPartition {
   /**
-   * Must replace the stored manifest, with the `metadataOffset` of the new cluster. It has the new
-   * epoch, and tells readers of the aborted transactions.
+   * The manifest that must replace the stored one, with the `metadataOffset` of the new cluster. It
+   * has the new epoch, and tells readers of the aborted transactions.
    */
   readonly manifest: Manifest
   /** The transactions that were open at the tiered end. The log has an abort marker for each. */
   readonly aborted: readonly RestoreAbort[]
-  /** Content of its folder, by file name. */
+  /** The content of the partition's folder, by file name. */
   readonly files: ReadonlyMap<string, Buffer>
 }
 
 /**
- * Changes nothing. The partition's leader epoch in the metadata must be at least `leaderEpoch`.
- * Rejects with `ObjectStoreError` or `UnreadableObject`.
+ * Computes the files and the manifest of a restored partition, and changes nothing. Its leader
+ * epoch in the metadata must be at least `leaderEpoch`. Rejects with `ObjectStoreError` or
+ * `UnreadableObject`.
  */
 export async function planRestoredPartition(
   store: ObjectStore,
@@ -50,13 +51,13 @@ export async function planRestoredPartition(
   const part = remotePartOf(manifest)
   const files = new Map([
     [PARTITION_METADATA, formatPartitionMetadata(manifest.topicId)],
-    // Even if it is empty, its name gives the log its end.
+    // Even if the segment is empty, its name gives the log its end offset.
     [fileName(endOffset, '.log'), Buffer.concat(markers)],
   ])
   if (snapshot !== undefined) files.set(fileName(endOffset, '.snapshot'), snapshot)
   if (endOffset > 0) files.set(REMOTE_PART, formatRemotePart(part))
   const epochs = [...part.epochs, { epoch: leaderEpoch, startOffset: endOffset }]
-  // An earlier restore may have ended here too, and lost its markers.
+  // Aborts from the end on are dropped: an earlier restore ended here, and lost its markers.
   const kept = manifest.aborts.filter(({ lastOffset }) => lastOffset < endOffset)
   const aborts = [...kept, ...aborted]
   return { manifest: { ...manifest, leaderEpoch, epochs, aborts }, aborted, files }

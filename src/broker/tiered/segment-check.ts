@@ -12,7 +12,7 @@ import { type AbortedRange, readWholeIndex } from './segment-index.ts'
 /** So many blocks are read with one request. They usually take 2 to 4 MiB. */
 const BLOCKS_AT_ONCE = 12
 
-/** Logs that have the same leader epoch at an offset have the same records up to there. */
+/** Identifies a segment's last batch. Logs with the same epoch at an offset agree up to there. */
 export interface LastBatch {
   readonly offset: number
   readonly epoch: number
@@ -71,7 +71,7 @@ export async function checkWholeSegment(
   for (const blocks of inChunks(index.blocks, BLOCKS_AT_ONCE)) {
     const position = blocks[0]?.position ?? 0
     const sizeBytes = blocks.reduce((sum, block) => sum + block.sizeBytes, 0)
-    // With one byte more, an object shows that it is too long.
+    // One byte more is requested, which shows whether the object is too long.
     const bytes = await readBytes({ store, place }, name, { position, sizeBytes: sizeBytes + 1 })
     if (bytes.length !== Math.min(sizeBytes + 1, index.sizeBytes - position)) {
       throw new UnreadableObject(key, `it does not have ${index.sizeBytes} bytes`)
@@ -84,7 +84,7 @@ export async function checkWholeSegment(
   }
 }
 
-/** Resolves to the error if an object is missing or damaged. One of a later release is neither. */
+/** Resolves to the value, or to the error for a missing or damaged object. Other errors reject. */
 export async function orDamage<Value>(read: Promise<Value>): Promise<Value | UnreadableObject> {
   try {
     return await read

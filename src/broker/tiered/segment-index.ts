@@ -11,23 +11,22 @@ import { UnreadableObject } from './owner.ts'
 export interface Block {
   readonly position: number
   readonly sizeBytes: number
-  /** Offset after its last batch. */
+  /** The offset after the block's last batch. */
   readonly endOffset: number
   readonly maxTimestampMs: number
-  /** CRC-32C of all its bytes. That of a batch leaves out its offset, length and epoch. */
+  /** The CRC-32C of the whole block. That of a batch leaves out its offset, length and epoch. */
   readonly checksum: number
 }
 
 export type AbortedRange = RestoreAbort
 
 export interface SegmentIndex {
-  /** In order, covering the whole segment. */
+  /** The blocks, in order, which cover the whole segment. */
   readonly blocks: readonly Block[]
-  /** All that have records in the segment, also if their markers are in a later one. */
+  /** The aborted transactions with records in the segment, even if their markers come later. */
   readonly aborted: readonly AbortedRange[]
 }
 
-/** An index with what it says about its segment. */
 type StoredIndex = SegmentIndex &
   Pick<RemoteSegment, 'baseOffset' | 'endOffset' | 'sizeBytes' | 'indexBytes'>
 
@@ -41,7 +40,7 @@ const HEADER_BYTES = 34
 const BLOCK_ROW_BYTES = 24
 const ABORTED_ROW_BYTES = 24
 
-/** Returns the first part of the object. The producer snapshot follows it. */
+/** Encodes the first part of a segment's index object. The producer snapshot follows it. */
 export function encodeSegmentIndex(
   { baseOffset, endOffset }: Pick<RemoteSegment, 'baseOffset' | 'endOffset'>,
   { blocks, aborted }: SegmentIndex,
@@ -75,7 +74,7 @@ function lengthOf(blockCount: number, abortedCount: number): number {
   return HEADER_BYTES + blockCount * BLOCK_ROW_BYTES + abortedCount * ABORTED_ROW_BYTES
 }
 
-/** `bytes` are the first `segment.indexBytes` of the object. Throws `UnreadableObject`. */
+/** Decodes the first `segment.indexBytes` of an index object. Throws `UnreadableObject`. */
 export function decodeSegmentIndex(
   key: string,
   bytes: Buffer,
@@ -85,7 +84,7 @@ export function decodeSegmentIndex(
   return { blocks, aborted }
 }
 
-/** Compares as much as the caller knows of the segment. */
+/** Returns the index, or throws `UnreadableObject` if it contradicts a field of `known`. */
 function requireOwn(key: string, index: StoredIndex, known: Partial<RemoteSegment>): StoredIndex {
   const fields = ['baseOffset', 'endOffset', 'sizeBytes', 'indexBytes'] as const
   if (fields.every((field) => (known[field] ?? index[field]) === index[field])) return index
@@ -124,7 +123,7 @@ function parseIndex(key: string, bytes: Buffer): StoredIndex {
   return { blocks, aborted, baseOffset, endOffset, sizeBytes: position, indexBytes }
 }
 
-/** Rejects with `ObjectStoreError` or `UnreadableObject`. */
+/** Reads the index of a segment. Rejects with `ObjectStoreError` or `UnreadableObject`. */
 export async function readSegmentIndex(
   store: ObjectStore,
   place: PartitionPlace,

@@ -12,7 +12,7 @@ import { type CheckedSegment, checkSegment, orDamage } from './segment-check.ts'
 
 /** A segment of which the bucket has both objects. */
 export interface ListedSegment extends ObjectName {
-  /** Of its writer. */
+  /** The leader epoch of the broker that uploaded the segment. */
   readonly leaderEpoch: number
   readonly logObjectBytes: number
   readonly indexObjectBytes: number
@@ -27,7 +27,7 @@ export interface FoundSegment extends Pick<CheckedSegment, 'aborted' | 'lastBatc
 export interface Search {
   readonly from: number
   readonly to: number
-  /** The first segment may begin below it. */
+  /** The log start offset. Only the first segment may begin below the offset that is searched. */
   readonly logStartOffset: number
   readonly accepts: (found: FoundSegment, previous?: FoundSegment) => boolean | Promise<boolean>
 }
@@ -49,7 +49,7 @@ export class SegmentListing {
   #current: ListedSegment[] = []
   #next: ListedSegment | undefined
 
-  /** `checked` keeps what was read, by id, for the next attempt. */
+  /** `checked` caches the segments that were verified, by id, for the next attempt. */
   constructor(
     store: ObjectStore,
     place: PartitionPlace,
@@ -129,7 +129,7 @@ export class SegmentListing {
   }
 }
 
-/** In a listing, the index of a segment comes right before its batches. */
+/** Yields the segments that have both objects. A listing has the index right before the batches. */
 async function* segmentsIn(
   place: PartitionPlace,
   objects: Iterable<ListedObject> | AsyncIterable<ListedObject>,

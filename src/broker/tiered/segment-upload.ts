@@ -9,7 +9,7 @@ import type { RemoteSegment } from './manifest.ts'
 import { objectKey, type PartitionPlace } from './object-keys.ts'
 import { type AbortedRange, BLOCK_BYTES, type Block, encodeSegmentIndex } from './segment-index.ts'
 
-/** Read, copied and summed in one turn of the event loop. */
+/** The bytes that an upload reads, copies and checksums in one turn of the event loop. */
 const STEP_BYTES = 512 * 1024
 
 export interface SegmentContent extends Omit<SealedRange, 'aborted'> {
@@ -32,7 +32,7 @@ export async function* batchesOf(
   }
 }
 
-/** Describes any stable offsets of a log: another replica may have cut its segments elsewhere. */
+/** Returns the content to upload for any stable offsets, whatever the local segment bounds. */
 export async function localContent(
   log: Log,
   baseOffset: number,
@@ -124,7 +124,7 @@ class BatchSource implements ObjectSource {
     return chunk
   }
 
-  /** Returns the end of the block. */
+  /** Notes the block of batches that begins at `start`, and returns its end. */
   #addBlock(chunk: Buffer, start: number): number {
     let maxTimestampMs = NO_TIMESTAMP
     let endOffset = 0

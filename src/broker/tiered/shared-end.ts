@@ -9,9 +9,9 @@ import type { RemoteLog } from './remote-log.ts'
 import { readSegmentIndex } from './segment-index.ts'
 
 /**
- * A copy that has run beside its original has other records at the same offsets, in the same leader
- * epoch. So the last batch that the log and the bucket should share is compared. Returns
- * `knownEnd`, or the local log start if that batch differs.
+ * Returns `knownEnd`, or the local log start if the last batch that the log and the bucket should
+ * share differs. A copy of a cluster that has run beside its original has other records at the same
+ * offsets, in the same leader epoch.
  */
 export async function sharedEndOf(
   { partition: { log }, bucket, store }: RemoteLog,
@@ -30,7 +30,7 @@ export async function sharedEndOf(
     if (theirs === undefined || crc32c(theirs, 0, theirs.length) !== block.checksum) return knownEnd
     let at = 0
     while (lastOffsetOf(theirs, at) < offset) at += sizeOf(theirs, at)
-    // A deletion that this replica began as a follower may have ended meanwhile.
+    // The start is checked again: a deletion begun as a follower may have ended meanwhile.
     if (offset < log.localLogStartOffset) return knownEnd
     const ours = Buffer.concat((await log.read(offset, 1, offset + 1, true)).chunks)
     if (ours.length === 0) return knownEnd
@@ -38,7 +38,7 @@ export async function sharedEndOf(
       baseOffsetOf(ours, 0) === baseOffsetOf(theirs, at) && crcOf(ours, 0) === crcOf(theirs, at)
     return isSame ? knownEnd : log.localLogStartOffset
   } catch (error) {
-    // Damage says nothing about whose records they are.
+    // A damaged batch does not show that the log and the bucket differ.
     if (error instanceof UnreadableObject || isDamage(error)) return knownEnd
     throw error
   }

@@ -15,7 +15,7 @@ export async function stableRange(log: Log, baseOffset: number): Promise<StableR
   if (next !== undefined && next.baseOffset <= endOffset) return log.tiering.sealedRange(baseOffset)
   const isWhole = segment.baseOffset === baseOffset && endOffset === log.logEndOffset
   let sizeBytes = isWhole ? segment.sizeBytes : 0
-  // A power failure must not take from the log what the bucket has.
+  // The log is synced first, so that a power failure cannot take from it what the bucket has.
   await log.flush()
   if (!isWhole) {
     for await (const { length } of batchesOf(log, { baseOffset, endOffset })) sizeBytes += length
@@ -27,7 +27,7 @@ export async function stableRange(log: Log, baseOffset: number): Promise<StableR
   return { baseOffset, endOffset, sizeBytes, appendedMs: segment.appendedMs, aborted, producers }
 }
 
-/** Only a sealed segment tells where its aborted transactions end. */
+/** Returns a range's aborted transactions. It may seal the segment to learn where they end. */
 async function abortedIn(log: Log, baseOffset: number, endOffset: number) {
   if ((await log.abortedTransactions(baseOffset, endOffset)).length === 0) return []
   if (log.tiering.segmentsFrom(baseOffset).length === 1) await log.tiering.seal()

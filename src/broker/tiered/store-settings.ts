@@ -5,7 +5,7 @@ import type { ObjectStoreSettings } from '../../env/object-store.ts'
 const KEY_ID = 'ottla.remote.storage.access.key.id'
 const SECRET = 'ottla.remote.storage.secret.access.key'
 
-/** Returns undefined if no bucket is configured. Throws `ConfigError` for half a credential. */
+/** Returns the bucket's settings, if there is one. Throws `ConfigError` for half a credential. */
 export function storeSettingsOf(config: BrokerConfig): ObjectStoreSettings | undefined {
   const url = config.get('ottla.remote.storage.url')
   if (url === null) return undefined

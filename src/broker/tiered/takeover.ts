@@ -28,7 +28,7 @@ export async function takeOver(
   const { store, pages, clock } = writer.bucket
   const divergence = divergenceOf(manifest, log)
   const isRelated = Math.min(divergence, knownEnd) > manifest.logStartOffset
-  // The previous leader may have deleted records without telling this replica.
+  // The log start follows the manifest: the last leader may have deleted records unannounced.
   const startOffset = Math.min(
     manifest.logStartOffset,
     isRelated ? Infinity : log.localLogStartOffset,
@@ -38,7 +38,8 @@ export async function takeOver(
   const { logStartOffset, localLogStartOffset: localStart } = log
   const sharedEnd = isRelated ? Math.min(divergence, knownEnd, manifest.endOffset) : 0
   const goodEnd = Math.max(sharedEnd, logStartOffset)
-  // Only a later leader may have replaced what this one has deleted. Else it is an old bucket.
+  // Records that only the bucket had count as replaced only if the manifest has a later leader's
+  // there. Otherwise the bucket is outdated.
   const isReplaced =
     divergence < localStart && epochAt(manifest, divergence) > log.epochAt(divergence)
   const lacksStart = log.tiering.remotePart !== undefined && log.epochAt(logStartOffset) === -1
@@ -59,7 +60,7 @@ export async function takeOver(
           throw error
         })
       : undefined
-  // Neither an election nor a disk decides that records are deleted.
+  // The old manifest is kept: neither an election nor a lost disk decides to delete records.
   if ((!isRelated || goodEnd < manifest.endOffset) && manifest.entries.length > 0) {
     const name = `${strayManifestPrefix(manifest)}${manifest.leaderEpoch}-${manifest.sequence}`
     const key = await setAside(store, name, encodeManifest(manifest))
@@ -71,7 +72,7 @@ export async function takeOver(
     const lost = { topic, partition, fromOffset: goodEnd, toOffset: localStart }
     writer.logger.error(lost, 'records are lost: an unclean election has replaced their only copy')
   }
-  // The start of that segment is on no disk any more.
+  // The start of the segment that is cut is on no disk any more, so it is read from the bucket.
   const prefix = await prefixOf(store, manifest, cut, Math.min(goodEnd, localStart))
   const producers = await log.tiering.producersAt(localStart)
   const appendedMs = cut?.newestMs ?? clock.now()

@@ -29,7 +29,7 @@ export class TieringTask {
   dueSinceMs: number | undefined
   readonly #host: TaskHost
   #leader: RemoteLeader | undefined
-  /** The role in which the latest run began. A new role does not wait for a run that hangs. */
+  /** The latest run, with its leader. After a change of role, a run that hangs is not awaited. */
   #running: Run | undefined
   #isTending = false
 
@@ -38,7 +38,7 @@ export class TieringTask {
     this.remote = remote
   }
 
-  /** Undefined unless this replica is the one that uploads. */
+  /** How much the bucket lacks, or undefined unless this replica is the one that uploads. */
   get lag(): UploadLag | undefined {
     const { partition, bucket } = this.remote
     if (!partition.isLeader || !isCopying(partition.config)) return undefined
@@ -53,7 +53,10 @@ export class TieringTask {
     return { from, last: log.logEndOffset - 1 }
   }
 
-  /** True if a stop has nothing to do. A manifest that was only read may be that of another log. */
+  /**
+   * True if a stop has nothing to upload. This leader must have written the manifest, since one
+   * that was only read may be that of another log.
+   */
   get isComplete(): boolean {
     const { config, log } = this.remote.partition
     if (!isCopying(config) || log.localLogStartOffset === log.logEndOffset) return true
@@ -61,7 +64,7 @@ export class TieringTask {
   }
 
   get #uploadedUpTo(): number {
-    // What the bucket has at these offsets may be the records of the original.
+    // Without the lease nothing counts as uploaded: the bucket may have another cluster's records.
     const tieredEnd = this.#host.writer.lease.isOut ? 0 : (this.remote.endOffset ?? 0)
     return Math.max(tieredEnd, this.remote.partition.log.localLogStartOffset)
   }
@@ -73,8 +76,8 @@ export class TieringTask {
   }
 
   /**
-   * For a rehearsal, instead of `run`: gives up the records that the original has deleted from the
-   * bucket, as a leader does that takes over. Never rejects.
+   * Replaces `run` in a rehearsal: moves the log start past the records that the real cluster has
+   * deleted from the bucket, as a new leader would. Never rejects.
    */
   async followStart(): Promise<void> {
     const { remote } = this
@@ -92,7 +95,7 @@ export class TieringTask {
     if (this.failure !== undefined) this.#host.onFailure(this, this.failure)
   }
 
-  /** Starts what is due. Never rejects; resolves when that has ended, or at once if it runs. */
+  /** Does the work that is due, and never rejects. Resolves at once if a run is in progress. */
   async run(): Promise<void> {
     if (this.remote.partition.closed) return
     await this.#tendLog()
@@ -121,7 +124,7 @@ export class TieringTask {
       failure = await this.#attempt(async () => {
         if (await leader?.round()) running.isWantedAgain = true
       })
-      // What the bucket has can go even if the next upload fails.
+      // Local segments that the bucket has are deleted even if the last upload has failed.
       const ofDeletion = await this.#attempt(() => this.#deleteLocally())
       failure ??= ofDeletion
       if (this.#running === running) this.failure = failure
@@ -132,7 +135,7 @@ export class TieringTask {
     if (failure !== undefined) this.#host.onFailure(this, failure)
   }
 
-  /** Does what needs no bucket, also while a call to it hangs. */
+  /** Seals and trims the local log. That needs no bucket, so it goes on while the bucket hangs. */
   async #tendLog(): Promise<void> {
     const { log, config } = this.remote.partition
     if (this.#isTending || !log.isOpen) return
@@ -160,7 +163,7 @@ export class TieringTask {
       : undefined
   }
 
-  /** Leaders and followers alike believe only a manifest that they have just read. */
+  /** Deletes local segments that the bucket has, according to a manifest that was just read. */
   async #deleteLocally(): Promise<void> {
     const { remote } = this
     const { partition, bucket } = remote
@@ -174,7 +177,7 @@ export class TieringTask {
       partition.log.damage.length > 0 ||
       partition.log.tiering.exceedsLocalRetention(bucket.clock.now())
     if (!isWanted() || !(await isDue())) return
-    // A leader knows when there is nothing new in the bucket.
+    // A leader need not ask the bucket if it has uploaded nothing that is still on the disk.
     if (partition.isLeader && this.#uploadedUpTo <= partition.log.localLogStartOffset) return
     const checkedEnd = await writer.chores.run(async () => {
       await writer.requireWritable()

@@ -15,7 +15,7 @@ export class UploadReport {
   readonly #logger: Logger
   readonly #tasks: () => Iterable<TieringTask>
   readonly #toldKinds = new Set<string>()
-  /** Undefined while all is well. */
+  /** When trouble was last logged, or undefined while all is well. */
   #toldMs: number | undefined
 
   constructor(clock: Clock, logger: Logger, tasks: () => Iterable<TieringTask>) {
@@ -36,7 +36,10 @@ export class UploadReport {
     )
   }
 
-  /** Must be called periodically. `ofDeletion` is the failure to delete a topic, while it lasts. */
+  /**
+   * Logs whether uploads are behind. Must be called periodically. `ofDeletion` is the failure to
+   * delete a topic, while it lasts.
+   */
   check(ofDeletion: Error | undefined): void {
     const nowMs = this.#clock.monotonicMs()
     const behind = [...this.#tasks()].filter(

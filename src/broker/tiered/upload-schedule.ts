@@ -6,12 +6,12 @@ import type { Segment } from '../log/segment.ts'
 
 /** What the bucket lacks of a partition. */
 export interface UploadLag {
-  /** Of sealed segments, as in Kafka. */
+  /** The bytes of sealed segments that the bucket lacks, as in Kafka. */
   readonly bytes: number
   readonly segments: number
-  /** With the active segment. */
+  /** The bytes that the bucket lacks, including those of the active segment. */
   readonly allBytes: number
-  /** Age of the oldest record, also in the active segment. */
+  /** The age of the oldest record that the bucket lacks, even if it is in the active segment. */
   readonly ms: number
 }
 

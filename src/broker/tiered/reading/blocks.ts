@@ -28,7 +28,7 @@ export async function readBytes(
 ): Promise<Buffer> {
   if (sizeBytes === 0) return Buffer.alloc(0)
   const key = objectKey(place, segment, '.log')
-  // Not released after a failure: the store may still write to it.
+  // The buffer is not released after a failure, since the store may still write to it.
   const bytes = await store.readRange(key, position, sizeBytes, bigBuffers.take(sizeBytes))
   if (bytes === undefined) throw new UnreadableObject(key, 'it is missing')
   return bytes
@@ -40,7 +40,7 @@ export function defectOf(block: Block, bytes: Buffer, at: number): string | unde
   const where = `the ${sizeBytes} bytes at position ${position}, up to offset ${endOffset - 1}`
   if (at + sizeBytes > bytes.length) return `it ends before ${where}`
   if (crc32c(bytes, at, at + sizeBytes) !== checksum) return `the checksum of ${where} is wrong`
-  // Some releases have uploaded batches that were damaged on disk, with right checksums of blocks.
+  // Each batch is verified too: some releases uploaded damaged ones in blocks with right checksums.
   const batches = bytes.subarray(at, at + sizeBytes)
   for (let next = 0; next < sizeBytes; next += sizeOf(batches, next)) {
     const isBatch = next + HEADER_BYTES <= sizeBytes && isPlausibleHeader(batches, next)
@@ -68,7 +68,7 @@ export async function withSecondTry<Result>(
   } catch (error) {
     if (!(error instanceof UnreadableObject)) throw error
   }
-  // The first may share a read that began before the object was deleted.
+  // The manifest is read twice: the first call may share a read from before the deletion.
   await remoteLog.refresh()
   await remoteLog.refresh()
   return work()

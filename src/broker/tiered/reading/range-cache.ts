@@ -1,19 +1,18 @@
 import type { Clock, Timer } from '../../../env/env.ts'
 
-/** What the cache knows of a range. */
 export interface Cached {
   readonly costBytes: number
-  /** Called when the cache drops it. */
+  /** Called when the cache drops the range. */
   readonly evicted: () => void
 }
 
 interface Use {
-  /** Until then it is not evicted, unless it has been read to its end. */
+  /** The range is not evicted before this time, unless it has been read to its end. */
   keptUntilMs: number
   usedMs: number
 }
 
-/** Time that a reader has to take a range that was loaded for it. */
+/** A newly loaded range is safe from eviction for this long, so its reader can take it. */
 const KEPT_MS = 2_000
 const AHEAD_SHARE = 0.75
 const IDLE_MS = 60_000
@@ -28,7 +27,7 @@ const ROOM_CHECK_MS = 250
 export class RangeCache {
   readonly #clock: Clock
   readonly #limitBytes: () => number
-  /** Both are ordered by last use. Ranges that were read to their end are evicted first. */
+  /** Both maps are ordered by last use. Ranges that were read to their end are evicted first. */
   readonly #unfinished = new Map<Cached, Use>()
   readonly #finished = new Map<Cached, Use>()
   readonly #waiting: { readonly range: Cached; readonly admit: () => void }[] = []
@@ -49,7 +48,7 @@ export class RangeCache {
     return this.#unfinished.size
   }
 
-  /** Resolves when the range counts. One that exceeds the limit waits until it is alone. */
+  /** Resolves when the range has its memory. One above the limit waits until it is alone. */
   reserve(range: Cached): Promise<void> {
     return new Promise((admit) => {
       this.#waiting.push({ range, admit })
@@ -57,7 +56,7 @@ export class RangeCache {
     })
   }
 
-  /** For reading ahead. Returns false unless that leaves room for readers that have nothing. */
+  /** Reserves memory for reading ahead. Returns false unless that leaves room for other readers. */
   tryReserve(range: Cached): boolean {
     const nowMs = this.#clock.monotonicMs()
     let keptBytes = range.costBytes

@@ -15,7 +15,7 @@ import type { Cached } from './range-cache.ts'
 /** The offsets [baseOffset, endOffset), and where a segment has them. */
 export interface RangePlan {
   readonly segment: RemoteSegment
-  /** Undefined if the range is the whole segment: its index is then read along with it. */
+  /** The segment's index; undefined if the range is the whole segment, and is read with it. */
   readonly index: SegmentIndex | undefined
   readonly baseOffset: number
   readonly endOffset: number
@@ -23,17 +23,16 @@ export interface RangePlan {
   readonly sizeBytes: number
 }
 
-/** Which batches a reader wants. */
 export interface Wanted {
   readonly offset: number
-  /** Batches that end at or above it are left out. */
+  /** Batches that end at or above this offset are left out. */
   readonly upperOffset: number
   readonly maxBytes: number
   /** The first batch may exceed `maxBytes` up to this size. */
   readonly maxFirstBytes: number
 }
 
-/** Limits the number of ranges, which are searched one by one. */
+/** Each range counts as at least this size, which limits the number to search one by one. */
 const MIN_COST_BYTES = 64 * 1024
 /** A decoded index takes this many times its stored size. */
 const INDEX_GROWTH = 3
@@ -66,17 +65,17 @@ export function planRange(
 export class Range implements Cached {
   readonly segment: RemoteSegment
   readonly baseOffset: number
-  /** Is lowered to the start of a damaged block. */
+  /** The offset after the range. It is lowered to the start of a damaged block. */
   endOffset: number
   readonly sizeBytes: number
   readonly costBytes: number
   readonly evicted: () => void
   index: SegmentIndex | undefined
-  /** The aborted transactions with records in it. */
+  /** The aborted transactions with records in the range. */
   aborted: readonly AbortedRange[] = []
-  /** Settles when it is loaded or has failed; never rejects. */
+  /** Settles when the range is loaded or its load has failed; never rejects. */
   settled: Promise<void> | undefined
-  /** When it was requested before anybody waited for it. */
+  /** When the range was requested as a read-ahead, before anybody waited for it. */
   aheadSinceMs = Number.NEGATIVE_INFINITY
   wasRead = false
   readonly #position: number
@@ -110,8 +109,8 @@ export class Range implements Cached {
   }
 
   /**
-   * Keeps the blocks before the first damaged one, and rejects if there are none. Whoever reads on
-   * meets the damage at the start of the next range.
+   * Reads and verifies the range. It keeps the blocks before the first damaged one, and rejects if
+   * there are none. Whoever reads on meets the damage at the start of the next range.
    */
   async load(remoteLog: RemoteSegments): Promise<void> {
     const { segment, sizeBytes } = this

@@ -18,7 +18,7 @@ interface Failure {
 }
 
 const RETRY_MS = 500
-/** Each try reads the damaged range twice. */
+/** The pause before damage is read again. It is long, since each try reads the range twice. */
 const RETRY_AFTER_DAMAGE_MS = 5_000
 /** A failure that nobody has retried for this long says nothing about the bucket any more. */
 const OUTDATED_MS = 5_000
@@ -35,16 +35,16 @@ const FAST_MS = 5_000
  */
 export class RemoteReader {
   readonly times: TimeLookup
-  /** Changes whenever another `take` may have another result. */
+  /** A counter that rises whenever a repeated `take` may have another result. */
   changeCount = 0
-  /** For the metrics. */
+  /** These three counters are for the metrics. */
   readBytes = 0
   readCount = 0
   failedCount = 0
   readonly #remoteLog: RemoteSegments
   readonly #reads: RemoteReads
   readonly #ranges = new Set<Range>()
-  /** By the offset that was asked for. */
+  /** The loads in progress, by the offset that was asked for. */
   readonly #loads = new Map<number, Promise<void>>()
   readonly #failures = new Map<number, Failure>()
   #retry: Timer | undefined
@@ -94,7 +94,7 @@ export class RemoteReader {
     }
     pushAll(aborted, overlapping(this.#remoteLog.aborts, offset, nextOffset))
     const chunks = sizeBytes === 0 ? [] : [copyOf(views, sizeBytes)]
-    // Only now, since this may evict them.
+    // The ranges are marked as used only after the copy, since that may evict them.
     for (const range of used) this.#used(range, nextOffset >= range.endOffset)
     return { chunks, sizeBytes, nextOffset, aborted: inOrderOnce(aborted) }
   }
@@ -136,7 +136,7 @@ export class RemoteReader {
     return this.#reads.clock.monotonicMs()
   }
 
-  /** After an unclean election, the same offsets may have other records. */
+  /** Drops all ranges if the log was truncated, since their offsets may have other records. */
   #dropOtherHistory(): void {
     const { cutCount } = this.#remoteLog.partition.log
     if (cutCount === this.#cutCount) return
@@ -145,7 +145,7 @@ export class RemoteReader {
     this.#ranges.clear()
   }
 
-  /** Prefers a range that is loaded. */
+  /** Returns a range with this offset, preferably one that is loaded. */
   #rangeAt(offset: number): Range | undefined {
     let found: Range | undefined
     for (const range of this.#ranges) {
@@ -198,7 +198,7 @@ export class RemoteReader {
   async #fetch(offset: number): Promise<void> {
     const { cache, quota } = this.#reads
     const plan = await this.#reads.watch(this.#plan(offset))
-    // Another reader may have asked for a neighbouring offset.
+    // Another reader may be loading a range with this offset already, which is then shared.
     const other = this.#rangeAt(offset)
     if (other !== undefined) await other.settled
     if (other?.isLoaded && other.has(offset)) return
@@ -211,7 +211,8 @@ export class RemoteReader {
 
   async #plan(offset: number): Promise<RangePlan> {
     const remoteLog = this.#remoteLog
-    // From here on, a segment may have the records of another history.
+    // From the local log start on, the bucket may have records of another history, so ranges end
+    // there.
     const { localLogStartOffset } = remoteLog.partition.log
     const segment = await remoteLog.segmentAt(offset)
     const { baseOffset, sizeBytes } = segment
@@ -234,7 +235,7 @@ export class RemoteReader {
             rangeBytes,
           )
     const range = { ...plan, endOffset: Math.min(plan.endOffset, localLogStartOffset) }
-    // A load that does not bring its offset would be repeated at once, and for ever.
+    // A range without the offset is an error, or the load would be repeated at once, for ever.
     if (offset < range.baseOffset || offset >= range.endOffset) {
       throw new ObjectStoreError('unavailable', `the manifest has no segment with offset ${offset}`)
     }
@@ -276,7 +277,7 @@ export class RemoteReader {
     this.#readAhead(range.endOffset, isFast ? MAX_AHEAD_COUNT : 1).catch(goOn)
   }
 
-  /** Uses only what is spare. A failure is reported when a reader gets there. */
+  /** Loads the next ranges if there is room. A failure is reported when a reader gets there. */
   async #readAhead(fromOffset: number, maxCount: number): Promise<void> {
     const reads = this.#reads
     let offset = fromOffset
@@ -308,7 +309,7 @@ export class RemoteReader {
   }
 }
 
-/** A view would keep its whole range in memory for as long as a slow client takes. */
+/** Joins the views in a copy. A view would keep its range in memory while a slow client reads. */
 function copyOf(views: readonly Buffer[], sizeBytes: number): Buffer {
   const copy = bigBuffers.take(sizeBytes)
   let at = 0

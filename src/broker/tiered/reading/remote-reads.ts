@@ -15,7 +15,7 @@ export interface RemoteReadsOptions {
 }
 
 const RANGE_BYTES = 4 * 1024 * 1024
-/** Leaves connections of the store to uploads. */
+/** The most reads at a time, which leaves some connections of the store to uploads. */
 const MAX_READS_AT_ONCE = 32
 const MAX_WAITING_READS = 20_000
 /** Calls without any success for this long count as an outage, long before they time out. */

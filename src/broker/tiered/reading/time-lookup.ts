@@ -50,7 +50,8 @@ export class TimeLookup {
     const { fromOffset, upperOffset } = searched
     let maxMs = minTimestampMs
     const isWanted = ({ maxTimestampMs }: Timed) => maxTimestampMs >= maxMs
-    // What lies wholly inside tells its largest timestamp. Only the two edges have to be opened.
+    // A part that lies wholly inside the offsets has its largest timestamp on record. Only the two
+    // parts at the edges have to be read.
     const hasToBeOpened = (part: Timed & Pick<Entry, 'baseOffset' | 'endOffset'>) => {
       if (part.baseOffset < fromOffset || part.endOffset > upperOffset) return isWanted(part)
       maxMs = Math.max(maxMs, part.maxTimestampMs)
@@ -86,7 +87,7 @@ export class TimeLookup {
     const { store, place, bucket } = remoteLog
     const { fromOffset, upperOffset } = searched
     const isNear = (entry: Entry) => entry.baseOffset < upperOffset && isWanted(entry)
-    // It takes a turn only for objects: most searches end at the manifest, also during an outage.
+    // Only reads of segments queue up: most searches end at the manifest, even during an outage.
     const searchSegment = async (segment: RemoteSegment) => {
       const index = await readSegmentIndex(store, place, segment)
       const { blocks } = index

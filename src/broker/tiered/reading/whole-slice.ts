@@ -6,7 +6,7 @@ export interface WholeSlice extends LogSlice {
   readonly aborted: readonly AbortedTransaction[]
 }
 
-/** The reason is in the broker's log: clients need not know the bucket. */
+/** Returns the error for clients when the bucket fails. The reason is only in the broker's log. */
 export function bucketIsAway(): KafkaError {
   return new KafkaError(ErrorCode.KAFKA_STORAGE_ERROR, 'the bucket cannot be read at the moment')
 }
