@@ -15,9 +15,9 @@ import { metadataPart } from './metadata-part.ts'
 import { Upload } from './upload.ts'
 
 export interface BackupUploadsOptions {
-  /** For intervals and deadlines. */
+  /** The clock for intervals and deadlines. */
   readonly clock: Clock
-  /** For the times that are stored. */
+  /** The clock for the times that are stored. */
   readonly wallClock: Clock
   readonly brokerId: number
   readonly config: BrokerConfig
@@ -27,7 +27,7 @@ export interface BackupUploadsOptions {
   readonly isInTouch: () => boolean
 }
 
-/** Of all logs together, between their uploads. */
+/** The most memory that the records of all logs may take between their uploads. */
 const MAX_KEPT_BYTES = 128 * MIB
 
 /**
@@ -36,7 +36,7 @@ const MAX_KEPT_BYTES = 128 * MIB
  */
 export class BackupUploads {
   readonly keys: BackupKeys
-  /** From then on, it also has the parts that it has given up and no other broker has got. */
+  /** True once the broker stops. It then also uploads former parts that no other broker has got. */
   isStopping = false
   readonly #options: BackupUploadsOptions
   readonly #ofBroker: Upload
@@ -58,7 +58,7 @@ export class BackupUploads {
     this.#ofBroker = new Upload(part, options.clock)
   }
 
-  /** As of the last call of `current`. */
+  /** True if this broker uploads the metadata, as of the last call of `current`. */
   get hasMetadata(): boolean {
     return this.#ofMetadata !== undefined
   }
@@ -82,7 +82,7 @@ export class BackupUploads {
     return isInTouch() && firstId === brokerId
   }
 
-  /** Returns the leader epoch for which this broker answers, if any. */
+  /** Returns the leader epoch under which this broker backs up the partition, or undefined. */
   #epochOf(partition: Partition): number | undefined {
     const { metadata, brokerId } = this.#options
     if (this.isStopping) return lastLedEpoch(partition, metadata.current, brokerId)

@@ -20,12 +20,12 @@ export interface BrokerSources {
   readonly replicas: ReplicaManager
 }
 
-/** Besides the defaults of topics, these decide what a broker keeps, and where it looks for it. */
+/** Matches the settings, besides topic defaults, that decide what data a broker keeps where. */
 const KEEPING = /^(offsets\.retention\.minutes|ottla\.schema\.registry\.topic|remote\.log\..*)$/
 
 /**
- * How far the partitions that this broker leads have come, from which a restore tells what it
- * lacks. Also the settings without which a restored cluster would delete what this one keeps.
+ * Returns a broker's part of the backup: the high watermarks of the partitions that it leads, which
+ * show a restore what it lacks, and the settings that keep a restored cluster from deleting data.
  */
 export function brokerPart(
   key: string,

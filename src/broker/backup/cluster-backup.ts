@@ -16,7 +16,7 @@ export interface ClusterBackupOptions extends BackupUploadsOptions {
   readonly writer: BucketWriter
 }
 
-/** How often urgent parts are looked at. */
+/** How often the urgent parts of the backup are checked for changes. */
 const LOOK_MS = 1_000
 const RETRY_MS = 10_000
 const UPLOADS_AT_ONCE = 8
@@ -37,10 +37,10 @@ export class ClusterBackup {
   #uploads: BackupUploads | undefined
   #timer: Timer | undefined
   #running: Promise<void> = Promise.resolve()
-  /** When the last round began that left nothing out. */
+  /** When the last round of uploads began that brought every part up to date. */
   #completeMs: number
   #nextCompleteMs = 0
-  /** Set while the bucket fails. */
+  /** True while the bucket fails. Only complete rounds of uploads are tried then. */
   #isWaiting = false
   #reported: { readonly reason: string; readonly atMs: number } | undefined
   /** Whether the bucket may have logs of topics that no longer exist. */
@@ -63,7 +63,7 @@ export class ClusterBackup {
     return this.#options.writer.fence.isFenced
   }
 
-  /** Must be called when the broker is in service. */
+  /** Starts the periodic uploads. Must be called when the broker is in service. */
   start(): void {
     this.#uploads = new BackupUploads(this.#options)
     this.#options.metadata.subscribe((_image, { deleted }) => {
@@ -84,7 +84,8 @@ export class ClusterBackup {
         uploads.isStopping = true
         this.#lastFailure = undefined
         await this.#round(uploads, true)
-        // Nodes that stop together may write the same object.
+        // A failed round is tried once more, since nodes that stop together may write the same
+        // object.
         if (this.#lastFailure !== undefined) {
           this.#lastFailure = undefined
           await this.#round(uploads, true)
@@ -107,7 +108,7 @@ export class ClusterBackup {
   #look(uploads: BackupUploads): void {
     const { clock } = this.#options
     const nowMs = clock.monotonicMs()
-    // The interval may have been shortened.
+    // The next complete round moves up if the interval has been shortened.
     this.#nextCompleteMs = Math.min(this.#nextCompleteMs, nowMs + this.#intervalMs)
     this.#running = this.#round(uploads, nowMs >= this.#nextCompleteMs).then(() => {
       if (this.#isStopping) return
@@ -141,7 +142,7 @@ export class ClusterBackup {
     }
   }
 
-  /** Rejects only if the bucket fails: a part that cannot be uploaded must not keep others out. */
+  /** Uploads one part. Rejects only if the bucket fails, so one part cannot block the rest. */
   async #upload(store: ObjectStore, upload: Upload): Promise<void> {
     const { wallClock, clock } = this.#options
     try {
@@ -195,7 +196,7 @@ export class ClusterBackup {
     const atMs = clock.monotonicMs()
     if (this.#reported?.reason === reason && atMs - this.#reported.atMs < REMIND_MS) return
     this.#reported = { reason, atMs }
-    // The fence or the lease has said why.
+    // If another cluster has the bucket, `Fence` or the lease has already logged why.
     if (this.isFenced || this.#options.writer.lease.isOut) return
     const cause = isExpected && error instanceof Error ? { reason: error.message } : { err: error }
     const fields = { key, behindSeconds: Math.round(this.ageMs / 1_000), ...cause }

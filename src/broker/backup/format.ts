@@ -18,33 +18,33 @@ export const MAX_OBJECT_BYTES = 256 * MIB
 
 export type Pairs = readonly (readonly [key: string, value: string])[]
 
-/** Enough to create a topic that is newer than the backup of the metadata. */
+/** What a restore needs to create a topic that is newer than the backup of the metadata. */
 export interface TopicFacts extends TopicDescription {
-  /** Of an image that has the topic like this. */
+  /** The offset of a metadata image that describes the topic in this way. */
   readonly metadataOffset: number
 }
 
 /** What one object of the backup has. */
 export interface Content {
-  /** With `offset`, tells which of two versions of an object is the later one. */
+  /** The epoch which, with `offset`, tells which of two versions of an object is the later one. */
   readonly epoch: number
   readonly offset: number
-  /** Only in the object of a log. */
+  /** The topic of the log. Only the object of a log has it. */
   readonly topic?: TopicFacts | undefined
-  /** Only in the object of a broker. */
+  /** The broker's settings. Only the object of a broker has them. */
   readonly settings?: Pairs | undefined
-  /** Only in the object of the metadata: names of the mirrors that it leaves out, if any. */
+  /** The names of the mirrors that the backup leaves out. Only the metadata's object has them. */
   readonly mirrors?: readonly string[] | undefined
   readonly batches: readonly Buffer[]
 }
 
 export interface StoredContent extends Content {
   readonly writtenMs: number
-  /** Of the batches. */
+  /** The SHA-256 digest of the batches, in hex. */
   readonly sha256: string
 }
 
-/** Why a part of the cluster cannot be in the backup. */
+/** Thrown when a part of the cluster exceeds the size limit of the backup. */
 export class TooLarge extends Error {
   override readonly name = 'TooLarge'
 
@@ -79,7 +79,7 @@ export async function encodeContent(
   return bytes
 }
 
-/** Rejects with `UnreadableObject`. */
+/** Decodes and verifies an object of the backup. Rejects with `UnreadableObject`. */
 export async function decodeContent(
   key: string,
   bytes: Buffer,

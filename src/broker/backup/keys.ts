@@ -24,7 +24,7 @@ export class BackupKeys {
     return `${this.logs}${topicId}/${partition}`
   }
 
-  /** Returns undefined for a key that is not that of a log. */
+  /** Returns the partition that the key of a log's backup names, or undefined for any other key. */
   partitionOf(key: string): { topicId: string; partition: number } | undefined {
     if (!key.startsWith(this.logs)) return undefined
     const [, topicId, index] = /^([\w-]{22})\/(\d{1,9})$/.exec(key.slice(this.logs.length)) ?? []

@@ -4,7 +4,7 @@ import { MAX_OBJECT_BYTES, TooLarge } from './format.ts'
 
 const MAX_KEYS = 2_000_000
 
-/** Bytes are kept as text, which takes far less memory than a buffer for each. */
+/** A record whose value is a latin1 string, which takes far less memory than a buffer. */
 interface LatestRecord {
   readonly value: string
   readonly timestampMs: number
@@ -51,7 +51,7 @@ export class LatestRecords {
   }
 }
 
-/** A view would keep all that was read with it in memory. */
+/** Copies a header, since a view would keep all that was read with it in memory. */
 function copyOf({ key, value }: { readonly key: string; readonly value: Buffer | null }) {
   return { key, value: value && Buffer.from(value) }
 }

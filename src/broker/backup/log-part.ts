@@ -30,13 +30,13 @@ export function isInBackup(
 export interface LogPartOptions {
   readonly metadata: MetadataView
   readonly clock: Clock
-  /** Shared by all, so that the records of only one partition are in memory one by one. */
+  /** A queue that all logs share, so that only one partition's records are unpacked at a time. */
   readonly turns: SerialQueue
-  /** If true, the broker takes no more records, and may have given up its role. */
+  /** Reports whether the broker is stopping: it takes no records, and may no longer lead. */
   readonly isStopping: () => boolean
 }
 
-/** What has been read of a log. */
+/** The latest record of each key, from the last time that a log was read. */
 interface Reading {
   readonly batches: readonly Buffer[]
   readonly sizeBytes: number
@@ -59,7 +59,7 @@ export class LogPart implements Part {
 
   constructor(key: string, partition: Partition, leaderEpoch: number, options: LogPartOptions) {
     this.key = key
-    // Groups commit all the time, and queries store their state as often.
+    // Internal topics and query state are not urgent, since they change all the time.
     this.isUrgent = !partition.internal && !partition.topic.startsWith(QUERY_STATE_PREFIX)
     this.#partition = partition
     this.#leaderEpoch = leaderEpoch
@@ -85,7 +85,7 @@ export class LogPart implements Part {
     return this.#reading?.sizeBytes ?? 0
   }
 
-  /** Frees memory. The next upload reads the whole log again. */
+  /** Drops the cached records to free memory. The next upload reads the whole log again. */
   forget(): void {
     this.#reading = undefined
   }
@@ -122,7 +122,7 @@ export class LogPart implements Part {
     return { epoch: this.#leaderEpoch, offset: endOffset, topic, batches }
   }
 
-  /** Undefined if records have been deleted since, or compaction may have removed tombstones. */
+  /** Returns the cached records, unless the log start has moved or tombstones may have expired. */
   #usableReading(nowMs: number): Reading | undefined {
     const { log, config } = this.#partition
     const reading = this.#reading

@@ -9,7 +9,7 @@ import { packed } from './batches.ts'
 import type { Content } from './format.ts'
 import type { Part } from './part.ts'
 
-/** Topics, configs, users, ACLs, quotas, features and the next producer id. */
+/** Returns the part with topics, configs, users, ACLs, quotas, features and producer ids. */
 export function metadataPart(key: string, metadata: MetadataStore): Part {
   return {
     key,
@@ -35,11 +35,12 @@ export async function metadataContent(
   return { epoch: 0, offset, mirrors: mirrors.length === 0 ? undefined : mirrors, batches }
 }
 
-/** Leaves out what describes the machines, and what changes with each follower that lags. */
+/** Yields the records to back up, without those of machines and without leaders and ISRs. */
 function* lasting(records: Iterable<MetadataRecord>): Generator<RecordToBuild, undefined> {
   for (const record of records) {
     if (record.type === 'RegisterBrokerRecord' || isOfMachine(record)) continue
-    // Mirrors have the credentials of other clusters. Their topics are restored as ordinary ones.
+    // Mirrors are left out, since they have the credentials of other clusters. Their topics are
+    // restored as ordinary ones.
     if (record.type === 'MirrorRecord' || record.type === 'MirroredTopicRecord') continue
     yield { key: null, value: encodeMetadataRecord(withoutState(record)) }
   }
@@ -53,7 +54,7 @@ function withoutState(record: MetadataRecord): MetadataRecord {
   return { type, topicId, partitionIndex, leaderEpoch, replicas: former, ...nobody }
 }
 
-/** Such as the key store of a listener, with its password. */
+/** Reports whether a record is a config of one machine, such as a key store or its password. */
 function isOfMachine(record: MetadataRecord): boolean {
   if (record.type !== 'ConfigRecord' || record.resourceType !== ConfigResourceType.BROKER) {
     return false

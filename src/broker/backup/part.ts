@@ -1,16 +1,16 @@
 import type { TimeBudget } from '../../env/time-budget.ts'
 import type { Content } from './format.ts'
 
-/** What one object of the backup is made from. */
+/** A part of the cluster's state that is backed up as one object. */
 export interface Part {
   readonly key: string
   /** True if a change should not wait for the interval. */
   readonly isUrgent: boolean
   /**
-   * Changes whenever the content may have changed, and is cheap to get. Undefined while there is
-   * nothing to upload.
+   * Returns a cheap number that changes whenever the content may have changed, or undefined while
+   * there is nothing to upload.
    */
   version(): number | undefined
-  /** Rejects with `TooLarge`, `KafkaError` or `CodecError`. */
+  /** Builds the object's content. Rejects with `TooLarge`, `KafkaError` or `CodecError`. */
   content(budget: TimeBudget): Promise<Content>
 }

@@ -17,11 +17,11 @@ const CHECK_MS = HOUR_MS
 /** The pause after a change of an urgent part. It doubles for as long as changes keep coming. */
 const FIRST_PAUSE_MS = 1_000
 
-/** What the bucket has. */
+/** The object of a part as the bucket has it. */
 interface Stored {
-  /** Undefined if it has nothing. */
+  /** The object's ETag, or undefined if it does not exist. */
   readonly etag: string | undefined
-  /** Undefined also if the object cannot be read. */
+  /** The object's header, or undefined if the object is missing or cannot be read. */
   readonly content: Omit<StoredContent, 'batches'> | undefined
 }
 
@@ -61,7 +61,8 @@ export class Upload<Of extends Part = Part> {
   }
 
   /**
-   * Resolves to the number of bytes written. Rejects with `ObjectStoreError`, or as the part does.
+   * Uploads the part if it has changed, and resolves to the number of bytes written. Rejects with
+   * `ObjectStoreError`, or as `Part.content` does.
    */
   async run(store: ObjectStore, nowMs: number, intervalMs: number): Promise<number> {
     const version = this.part.version()
@@ -71,7 +72,7 @@ export class Upload<Of extends Part = Part> {
     const budget = new TimeBudget(this.#clock)
     const content = await sealed(await this.part.content(budget), nowMs, budget)
     const stored = (this.#isDueToCheck ? undefined : this.#stored) ?? (await this.#read(store))
-    // If the write fails, it may still have taken effect.
+    // What the bucket has is unknown from here on: even a write that fails may take effect.
     this.#stored = undefined
     this.#uploadedVersion = undefined
     const isSame =
@@ -122,7 +123,10 @@ export class Upload<Of extends Part = Part> {
     )
   }
 
-  /** An older disk is no decision to give up the backup, even once it has grown past it. */
+  /**
+   * Keeps a copy of a newer backup before it is replaced: a start from an older disk is no decision
+   * to give that backup up.
+   */
   async #setAside(store: ObjectStore, { content }: Stored): Promise<void> {
     const object = content && (await store.read(this.part.key))
     if (content && object) await setAside(store, this.#strayKeyOf(content), object.body)
@@ -133,7 +137,7 @@ export class Upload<Of extends Part = Part> {
   }
 }
 
-/** Leaves out what changes although the content does not. */
+/** Returns a text by which contents are compared. It omits times, epochs and offsets. */
 function identityOf({ sha256, settings, mirrors, topic }: Omit<StoredContent, 'batches'>): string {
   return JSON.stringify([sha256, settings, mirrors, topic && { ...topic, metadataOffset: 0 }])
 }
