@@ -13,10 +13,10 @@ const FETCH_TIMEOUT = 'controller.quorum.fetch.timeout.ms'
 /** The defaults of Kafka, to which the timeouts can grow. */
 const MAX_SESSION_MS = 9_000
 const MAX_FETCH_TIMEOUT_MS = 2_000
-/** The session is halved after this long without a delay of a quarter of it. */
+/** A grown session timeout is halved after this long without a silence of a quarter of it. */
 const CALM_MS = 60_000
 const CALM_CHECK_MS = 1_000
-/** The timeout for a node that cannot fail by itself. It only ends the wait for a broken one. */
+/** The timeout for an in-process node that no test has failed. It only ends a hang. */
 const LAST_RESORT_MS = 30_000
 
 export interface AdaptiveTimeoutsOptions {
@@ -25,7 +25,7 @@ export interface AdaptiveTimeoutsOptions {
   readonly config: BrokerConfig
   /** Reports whether this node is the active controller, which decides for all. */
   readonly isController: () => boolean
-  /** See `BrokerOptions`. */
+  /** Reports whether a test has stopped or isolated a node. Only nodes in one process have it. */
   readonly mayFail?: ((nodeId: number) => boolean) | undefined
 }
 
@@ -35,12 +35,12 @@ export interface AdaptiveTimeoutsOptions {
  * counted. Leases keep the configured length, so nodes need not agree on these timeouts.
  */
 export class AdaptiveTimeouts {
-  /** Stands still while this process is held up. */
+  /** A clock that stands still while this process does not run. */
   readonly awakeClock: Clock
   /** Called when this process turns out to have been held up for this long. */
   onHeldUp: (ms: number) => void = () => undefined
   readonly #options: AdaptiveTimeoutsOptions
-  /** What the controller has decided on; 0 for the configured session. */
+  /** The session timeout that the controller has chosen, or 0 for the configured one. */
   #grownSessionMs = 0
   #calmSinceMs = 0
   /** The longest hold-up of this process that the controller does not know of. */
@@ -78,7 +78,7 @@ export class AdaptiveTimeouts {
   wasSilent(nodeId: number, silentMs: number): void {
     const { isController, mayFail, config, logger } = this.#options
     const sessionMs = this.#sessionMs
-    // No timeout would have been long enough for a longer silence.
+    // A silence above the maximum is ignored, since no timeout would have been long enough.
     if (silentMs <= sessionMs / 4 || silentMs > MAX_SESSION_MS) return
     if (!isController() || mayFail !== undefined || config.isSet(SESSION)) return
     this.#calmSinceMs = this.awakeClock.monotonicMs()
@@ -88,14 +88,14 @@ export class AdaptiveTimeouts {
     logger.warn(fields, 'a node was slow, not dead: the timeouts grow')
   }
 
-  // They travel in the fetches of the quorum.
+  // The timeouts and the pauses of nodes travel in the fetches of the quorum.
 
-  /** Completes a request of this node. */
+  /** Adds this node's longest unreported pause to an outgoing fetch. */
   requesting({ quorumFetch }: ControlRequestBody): void {
     if (quorumFetch) quorumFetch.heldUpMs = this.#unreportedMs
   }
 
-  /** Completes the response to a request of another node. */
+  /** Adds the grown session timeout to the response to another node's fetch. */
   responding({ quorumFetch }: ControlResponseBody): void {
     if (quorumFetch) quorumFetch.grownSessionMs = this.#grownSessionMs
   }
@@ -106,7 +106,7 @@ export class AdaptiveTimeouts {
 
   responded(request: ControlRequestBody, { quorumFetch }: ControlResponse): void {
     if (!quorumFetch || quorumFetch.errorCode) return
-    // A leader has heard of it. A hold-up during this fetch is reported with the next one.
+    // The leader now knows of the pause. One during this fetch is reported with the next fetch.
     if (request.quorumFetch?.heldUpMs === this.#unreportedMs) this.#unreportedMs = 0
     this.#calmSinceMs = this.awakeClock.monotonicMs()
     const beforeMs = this.#sessionMs

@@ -6,7 +6,6 @@ import type { LeaderState } from './leader-state.ts'
  * without news.
  */
 const SILENT_MS = 1_000
-/** Limit on each wait. */
 const MAX_WAIT_MS = 500
 
 interface Wait {
@@ -15,10 +14,9 @@ interface Wait {
   readonly timer: Timer
 }
 
-/** Waits until all nodes have applied what is committed. */
 export class AppliedWaits {
   readonly #clock: Clock
-  /** Returns undefined while another node leads; nothing is waited for then. */
+  /** Returns the leader's state, or undefined while another node leads; nothing is awaited then. */
   readonly #leader: () => LeaderState | undefined
   readonly #waits = new Set<Wait>()
 

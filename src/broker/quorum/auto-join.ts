@@ -3,14 +3,14 @@ import { type Clock, type Logger, NetworkError, type Timer } from '../../env/env
 import type { RaftDriver } from './raft-driver.ts'
 
 /**
- * Short, because a failure of another node may leave the quorum without a leader until this node
- * votes.
+ * The pause between attempts to join. It is short, because a failure of another node may leave the
+ * quorum without a leader until this node votes.
  */
 const PAUSE_MS = 200
 
 /**
- * Requests a vote for a controller that has none, until it has one (KIP-1186). After that it never
- * asks again until the next start, since a vote is only removed deliberately.
+ * Asks the leader to make this controller a voter, until it is one (KIP-1186). After that it never
+ * asks again until the next start, since a voter is only removed deliberately.
  */
 export class AutoJoin {
   readonly #clock: Clock

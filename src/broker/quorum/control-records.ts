@@ -18,7 +18,6 @@ export const ControlType = {
   voters: 6,
 } as const
 
-/** A control record that was read from a batch. */
 export interface ControlRecord {
   readonly offset: number
   readonly type: number

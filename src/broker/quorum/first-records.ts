@@ -8,8 +8,8 @@ import { SnapshotFiles } from './snapshot-files.ts'
 import type { VoterSet } from './voter-set.ts'
 
 /**
- * Not Kafka's bootstrap.checkpoint, which has Kafka's own records. So a directory formatted by
- * Kafka can be used, too.
+ * The file with a new cluster's first records. It is not Kafka's bootstrap.checkpoint, which has
+ * Kafka's own records, so a directory formatted by Kafka can be used, too.
  */
 const FILE_NAME = 'bootstrap.ottla'
 
@@ -26,7 +26,7 @@ export async function writeFirstRecords(
   await disk.replaceWhole(join(directory, FILE_NAME), metadataBatch(records, timestampMs))
 }
 
-/** Returns no records if there is no such file. Throws `MetadataLogError` if it is damaged. */
+/** Reads a new cluster's first records, if any. Throws `MetadataLogError` if they are damaged. */
 export function readFirstRecords(disk: Disk, directory: string): readonly MetadataRecord[] {
   const path = join(directory, FILE_NAME)
   const bytes = disk.readWhole(path) ?? Buffer.alloc(0)

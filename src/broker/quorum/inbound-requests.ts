@@ -9,7 +9,7 @@ import type { Raft } from './raft.ts'
 import type { RaftAction } from './raft-actions.ts'
 import { type FetchLimits, responseToWire } from './raft-wire.ts'
 
-/** Those that add their own fields to the responses. */
+/** The parts of this node that add their own fields to the responses. */
 interface Senders {
   readonly lastLeader?: LastLeader
   readonly timeouts?: AdaptiveTimeouts | undefined
@@ -27,7 +27,7 @@ const MAX_FETCH_WAIT_MS = 500
 /** Returns the time after which a leader without news answers a fetch. */
 export function fetchWaitMs(config: BrokerConfig): number {
   const ofQuorum = config.get('controller.quorum.fetch.timeout.ms') / 4
-  // These fetches also renew the session of the leader's own broker.
+  // The wait is also short of the session, since fetches renew that of the leader's broker.
   const ofSession = config.get('broker.session.timeout.ms') / 8
   return Math.floor(Math.min(MAX_FETCH_WAIT_MS, ofQuorum, ofSession))
 }
@@ -39,7 +39,7 @@ export class InboundRequests {
   readonly #storage: MetadataStorage
   readonly #raft: () => Raft
   readonly #senders: Senders
-  /** By token. */
+  /** The unanswered requests, by the token that `add` has returned. */
   readonly #inbound = new Map<number, InboundRequest>()
   #lastToken = 0
 
@@ -65,8 +65,8 @@ export class InboundRequests {
   respond(token: number, response: ControlResponseBody): void {
     const { quorumFetch } = response
     if (quorumFetch) {
-      // Followers tell it, too: their epoch may be one that the controllers of the true log have
-      // not reached.
+      // Followers report their log's origin too: their epoch may be one that the controllers of the
+      // true log have not reached.
       quorumFetch.logOrigin = this.#storage.origin.id ?? null
       quorumFetch.sentAtMs = this.#clock.monotonicMs()
     }
@@ -105,7 +105,7 @@ export class InboundRequests {
       else this.respond(token, responseToWire(head, Buffer.concat(slice?.chunks ?? [])))
     } catch (error) {
       if (!(error instanceof KafkaError)) throw error
-      // A snapshot may have what is damaged in the log.
+      // If the log cannot be read, the replica is sent to a snapshot that covers the offset.
       const { snapshot } = raft.log
       const hasBetter = snapshot !== undefined && snapshot.endOffset > offset
       const response = hasBetter

@@ -6,9 +6,9 @@ import type { Clock } from '../../env/env.ts'
  * this how long brokers may still rely on their sessions. It travels in the responses of Raft.
  */
 export class LastLeader {
-  /** -1 if it was this node, or if none has answered this process. */
+  /** The last leader's id; -1 if it was this node, or if no leader has answered this process. */
   id = -1
-  /** The longest session that it had granted or taken over; undefined if it has not said so. */
+  /** The longest broker session that the last leader granted or took over, if it has said so. */
   sessionMs: number | undefined
   readonly #clock: Clock
   readonly #ownSessionMs: () => number
@@ -20,12 +20,12 @@ export class LastLeader {
     this.#heardAtMs = clock.monotonicMs()
   }
 
-  /** For how long neither this node has heard from it, nor any voter that this node has asked. */
+  /** The time since this node, or any voter that it has asked, has heard from the last leader. */
   get silentMs(): number {
     return Math.floor(this.#clock.monotonicMs() - this.#heardAtMs)
   }
 
-  /** Completes a response of this node. */
+  /** Adds the leader's silence to a vote response, and the session length to a fetch response. */
   sending({ quorumFetch, vote }: ControlResponseBody): void {
     if (vote) vote.leaderSilentMs = this.silentMs
     if (quorumFetch && !quorumFetch.errorCode) quorumFetch.brokerSessionMs = this.#ownSessionMs()

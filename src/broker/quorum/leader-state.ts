@@ -6,17 +6,17 @@ type ValidFetch = Pick<FetchRequest, 'replica' | 'offset' | 'highWatermark' | 'f
 /** What a leader knows about a replica that has fetched from it. */
 export interface ReplicaProgress {
   readonly key: ReplicaKey
-  /** Everything below is durable on the replica. -1 if it has not fetched in this epoch. */
+  /** The replica's durable end offset, or -1 if it has not fetched in this epoch. */
   endOffset: number
-  /** The replica has applied everything below. */
+  /** The offset below which the replica has applied all records. */
   appliedOffset: number
-  /** When the replica was last heard from; before that, when the epoch began. */
+  /** When the replica was last heard from; at first, when the epoch began. */
   heardAtMs: number
-  /** When its last valid fetch arrived; at first, when the epoch began. */
+  /** When the replica's last valid fetch arrived; at first, when the epoch began. */
   fetchedAtMs: number
-  /** The replica has heard from this leader since then; at first, when the epoch began. */
+  /** The replica has heard from this leader since this time, at first the epoch's start. */
   followedAtMs: number
-  /** True if its fetches do not say which response they follow. */
+  /** True if the replica's release does not say in a fetch which response it follows. */
   isOfEarlierRelease: boolean
   /** When the replica last had the leader's whole log; -1 if never. */
   caughtUpAtMs: number
@@ -28,16 +28,15 @@ export interface ReplicaProgress {
  */
 const MAX_REPLICAS = 1_000
 
-/** Fetches that waited during a hold-up of this process have been read this long after it. */
+/** Fetches that arrived while this process was paused are all read within this time after it. */
 const BACKLOG_MS = 500
 
-/** Tracks the progress of all replicas for a leader. */
 export class LeaderState {
   readonly epochStartOffset: number
   readonly #self: ReplicaKey
   readonly #voters: () => VoterSet
   readonly #startedAtMs: number
-  /** For a voter that has not fetched yet. */
+  /** The time from which the silence of a voter counts that has not fetched yet. */
   #unheardSinceMs: number
   #forgivenAtMs = Number.NEGATIVE_INFINITY
   readonly #replicas = new Map<string, ReplicaProgress>()
@@ -114,7 +113,7 @@ export class LeaderState {
     return this.#voters().voters.every((voter) => !this.progressOfVoter(voter)?.isOfEarlierRelease)
   }
 
-  /** Does not count against the replicas that this process was held up. */
+  /** Excludes a pause of this process from the time for which the replicas have been silent. */
   forgive(heldUpMs: number, nowMs: number): void {
     this.#forgivenAtMs = nowMs
     this.#unheardSinceMs = Math.min(this.#unheardSinceMs + heldUpMs, nowMs)

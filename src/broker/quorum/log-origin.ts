@@ -3,7 +3,7 @@ import type { Disk } from '../../env/env.ts'
 import { crcOf } from '../../records/batch.ts'
 
 export const LOG_ORIGIN = 'log-origin'
-/** The origin stands twice, so that damage shows. Formats before 7 have it once. */
+/** The file's content: the origin twice, so that damage shows. Formats before 7 have it once. */
 const FORM = /^([0-9a-f]{8})( \1)?$/
 
 /**
@@ -16,7 +16,7 @@ export class LogOrigin {
   readonly #path: string
   /** The origin of the committed log. It never changes. */
   #committed: string | undefined
-  /** That of the first batch on this disk, which the next leader may still replace. */
+  /** The origin by the first batch on this disk, which the next leader may still replace. */
   #ofFirstBatch: string | undefined
   #storing: Promise<void> | undefined
 
@@ -26,21 +26,21 @@ export class LogOrigin {
   }
 
   /**
-   * Undefined for an empty log, and for one whose first snapshot was written by a release without
-   * origins.
+   * The log's origin. It is undefined for an empty log, and for one whose first snapshot was
+   * written by a release without origins.
    */
   get id(): string | undefined {
     return this.#committed ?? this.#ofFirstBatch
   }
 
-  /** Ignores a damaged file: the leader tells the origin again. */
+  /** Reads the stored origin. A damaged file is ignored, since the leader tells it again. */
   read(): void {
     const [, id, repeated] = FORM.exec(this.#disk.readWhole(this.#path)?.toString() ?? '') ?? []
     this.#committed = id
     if (repeated !== undefined) this.#storing = Promise.resolve()
   }
 
-  /** Called with the batch at offset 0, or without one if a snapshot replaces the log. */
+  /** Derives the origin from the batch at offset 0, or drops it if a snapshot replaces the log. */
   beginsWith(batch: Buffer | undefined): void {
     this.#ofFirstBatch = batch && crcOf(batch, 0).toString(16).padStart(8, '0')
   }
@@ -70,7 +70,6 @@ export class LogOrigin {
     }
   }
 
-  /** Resolves when no file is being written. */
   async idle(): Promise<void> {
     await Promise.allSettled([this.#storing])
   }

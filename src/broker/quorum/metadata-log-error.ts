@@ -6,5 +6,5 @@ export class MetadataLogError extends Error {
   override readonly name = 'MetadataLogError'
 }
 
-/** The files are at fault, so the copy of another node would help. */
+/** Thrown when the metadata log's files are damaged, so that another node's copy would help. */
 export class DamagedMetadataLog extends MetadataLogError {}

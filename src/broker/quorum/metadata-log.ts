@@ -6,8 +6,8 @@ import { ErrorCode, KafkaError, type MetadataRecord } from '#protocol'
  */
 export interface MetadataLog {
   /**
-   * -1 while there is no leader. This node counts as leader once a record of its own epoch is
-   * committed.
+   * The leader's id, or -1 while there is none. This node counts as leader once a record of its own
+   * epoch is committed.
    */
   readonly leaderId: number
   /** Address of the leader for other nodes; undefined while there is no leader. */
@@ -43,7 +43,7 @@ export interface MetadataLog {
    * lately. After this process was suspended, another node may lead without this one knowing.
    */
   requireLeadership(): void
-  /** Resolves to true if everything is on disk and the next start need not check it. */
+  /** Stops the log. Resolves to true if all is on disk and the next start need not check it. */
   stop(): Promise<boolean>
 }
 

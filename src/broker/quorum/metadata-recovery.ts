@@ -17,7 +17,7 @@ export interface MetadataRecoveryOptions {
   readonly isStopped: () => boolean
 }
 
-/** The other controllers may be starting too. */
+/** How long a node with a damaged log looks for a leader. The others may be starting too. */
 const LEADER_WAIT_MS = 30_000
 const ASK_AGAIN_MS = 250
 
@@ -35,7 +35,7 @@ export async function recoverMetadata(options: MetadataRecoveryOptions): Promise
     const reason = error.message
     env.logger.error({ reason }, 'the metadata log is damaged: looking for a leader that has it')
     if (!(await hasOtherLeader(options))) throw error
-    // Its votes and acknowledgements were given for the log that it has lost.
+    // The node takes a new directory id: its votes and acknowledgements were for the lost log.
     const folder = await storage.setAside(randomUuid(env.random))
     env.logger.warn({ folder }, 'the damaged metadata log is set aside, and copied from the leader')
     return storage.read(self.id, isAlone)

@@ -27,8 +27,8 @@ const METADATA_TOPIC_ID = Buffer.from('00000000000000000000000000000001', 'hex')
 )
 const READ_BYTES = 1 << 20
 /**
- * After so long, the checkpoint vouches for what was synced. Until then, a start would take damage
- * there for an incomplete write.
+ * The delay from a sync to the checkpoint of the recovery point. Until then, a start would take
+ * damage in the synced part for an incomplete write.
  */
 const CHECKPOINT_AFTER_MS = 100
 const NO_VOTE: DurableVote = { epoch: 0, leaderId: -1, voted: undefined }
@@ -51,11 +51,11 @@ export interface MetadataStorageOptions {
 /** The metadata found on disk at the start. */
 export interface StoredMetadata {
   readonly durable: DurableVote | undefined
-  /** See `QuorumState`. */
+  /** The id that replaces the log directory's in the quorum after a damaged log was set aside. */
   readonly ownDirectoryId: string | undefined
   readonly snapshot: ({ id: SnapshotId } & SnapshotContent) | undefined
   readonly shape: LogShape
-  /** Those behind the snapshot. */
+  /** The batches that follow the snapshot. */
   readonly batches: readonly MetadataBatch[]
 }
 
@@ -68,7 +68,7 @@ export class MetadataStorage {
   readonly #options: MetadataStorageOptions
   readonly #path: string
   #log: Log | undefined
-  /** What `close` would resolve to if the log is not open. */
+  /** True if the files are clean. `close` resolves to this if the log is not open. */
   #isClean: boolean
   #durable: DurableVote | undefined
   #timer: Timer | undefined
@@ -103,7 +103,8 @@ export class MetadataStorage {
     )
     const batches: MetadataBatch[] = []
     for await (const batch of this.#batches(snapshot?.id.endOffset ?? 0)) {
-      // No checksum covers it, and with a wrong one an outdated log could win an election.
+      // No checksum covers a batch's epoch, and with a wrong one an outdated log could win an
+      // election.
       if (!isAlone && leaderEpochOf(batch.bytes, 0) !== shape.epochAt(batch.baseOffset)) {
         throw this.#damaged(`offset ${batch.baseOffset} has another epoch than its checkpoint`)
       }
@@ -148,7 +149,7 @@ export class MetadataStorage {
     const { env, directory, clusterId } = this.#options
     const state = readQuorumState(env.disk, this.#path)
     if (state === undefined) {
-      // Nothing is stored in the directory before its name is.
+      // The folder's name is made durable before anything is stored in it.
       env.disk.makeDirectory(this.#path)
       await env.disk.syncDirectory(directory)
       return undefined
@@ -304,7 +305,7 @@ export class MetadataStorage {
     })
   }
 
-  /** Must be called before the log is closed or replaced. */
+  /** Ends the checkpoints of the recovery point. Must precede closing or replacing the log. */
   async #endCheckpoints(): Promise<void> {
     await this.#checkpoint
     this.#timer?.cancel()
@@ -346,8 +347,8 @@ export class MetadataStorage {
 }
 
 /**
- * Segments are no larger than the bytes between two snapshots, so that the log before a snapshot
- * can be dropped.
+ * Returns the topic configs of the metadata log. Segments are no larger than the bytes between two
+ * snapshots, so that the log before a snapshot can be dropped.
  */
 function logConfigs(config: BrokerConfig): ReadonlyMap<string, string> {
   const segmentBytes = Math.min(

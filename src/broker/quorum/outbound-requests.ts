@@ -14,7 +14,7 @@ import type { RaftRequest } from './raft-messages.ts'
 import type { RaftTransport } from './raft-transport.ts'
 import { requestToWire, responseFromWire } from './raft-wire.ts'
 
-/** How long a stopping leader waits for the others to be told. */
+/** How long a stopping leader waits for the requests that tell the others that it resigns. */
 const LAST_REQUESTS_MS = 500
 const BEGUN_ANEW =
   'the controller has begun a new metadata log, which this node does not follow; restart it with its former data directory'
@@ -27,7 +27,7 @@ export interface OutboundRequestsOptions {
   readonly lastLeader: LastLeader | undefined
   readonly timeouts: AdaptiveTimeouts | undefined
   readonly raft: () => Raft
-  /** Carries out what `Raft` makes of a response. */
+  /** Carries out the actions that `Raft` returns for a response. */
   readonly run: (actions: readonly RaftAction[]) => void
   readonly isStopped: () => boolean
   readonly failed: (error: unknown) => void

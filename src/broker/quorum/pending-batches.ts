@@ -4,7 +4,7 @@ import type { MetadataListener } from './metadata-log.ts'
 /** A batch of the log that is not known to be committed. */
 export interface PendingBatch {
   readonly baseOffset: number
-  /** Exclusive. */
+  /** The offset after the batch's last record. */
   readonly endOffset: number
   readonly sizeBytes: number
   readonly records: () => readonly MetadataRecord[]
@@ -18,10 +18,7 @@ interface Waiting {
 
 /** Batches that are appended but not committed, in order, and the callers that wait for them. */
 export class PendingBatches {
-  /**
-   * A set: a start adds the whole log, and removing the first element of a long array moves all
-   * others.
-   */
+  /** The batches, in a set: a start adds the whole log, and `shift` on a long array is slow. */
   readonly #batches = new Set<PendingBatch>()
   #waiting: Waiting[] = []
 

@@ -1,7 +1,7 @@
 import type { Clock } from '../../env/env.ts'
 import type { PeerTraffic } from '../peer/peer.ts'
 
-/** Kafka's `metrics.sample.window.ms`. As there, two windows count. */
+/** The length of a window, as Kafka's `metrics.sample.window.ms`. Two windows count. */
 const WINDOW_MS = 30_000
 
 /** The values of the last 30 to 60 seconds. */
@@ -27,14 +27,14 @@ export class RecentValues {
     return ((this.#former.sum + this.#current.sum) * 1_000) / spanMs
   }
 
-  /** 0 without values. */
+  /** The mean of the recent values, or 0 if there are none. */
   get mean(): number {
     this.#age()
     const count = this.#former.count + this.#current.count
     return count === 0 ? 0 : (this.#former.sum + this.#current.sum) / count
   }
 
-  /** Returns the age of the current window. */
+  /** Starts a new window if one is due, and returns the age of the current window. */
   #age(): number {
     const ageMs = this.#clock.monotonicMs() - this.#startMs
     const passed = Math.floor(ageMs / WINDOW_MS)
@@ -49,7 +49,7 @@ export class RecentValues {
 
 /** What this node does in the quorum, for the metrics. */
 export class QuorumActivity {
-  /** Records that it has appended as the leader. */
+  /** The numbers of records that this node has appended as the leader. */
   readonly appended: RecentValues
   readonly fetched: RecentValues
   /** Time from an append to its commit. */

@@ -8,9 +8,9 @@ import { voterFromWire } from './raft-wire.ts'
 import { fits, type NodeEndpoint, type ReplicaKey, type Voter } from './voter-set.ts'
 
 export interface QuorumReplica extends ReplicaKey {
-  /** Exclusive; -1 if the replica has not fetched in this epoch. */
+  /** The offset after the replica's last record, or -1 if it has not fetched in this epoch. */
   readonly logEndOffset: number
-  /** Wall-clock time; -1 if the replica has not fetched in this epoch. */
+  /** The wall-clock time of the replica's last fetch, or -1 if it has not fetched in this epoch. */
   readonly lastFetchMs: number
   readonly lastCaughtUpMs: number
 }
@@ -94,7 +94,7 @@ export class QuorumAdministration {
   }
 
   /**
-   * Resolves when the change is committed. The new voter must already follow the leader and have
+   * Adds a voter, and resolves when that is committed. It must already follow the leader and have
    * caught up, since a voter with an empty log could keep the others from committing.
    */
   async addVoter(voter: Voter, timeoutMs: number): Promise<void> {
@@ -121,7 +121,7 @@ export class QuorumAdministration {
     throw new KafkaError(ErrorCode.REQUEST_TIMED_OUT, reason)
   }
 
-  /** Answers a controller that asks for a vote. Returns undefined for all other messages. */
+  /** Answers a controller that asks to become a voter. Returns undefined for other messages. */
   receive(request: ControlRequest): Promise<ControlResponseBody> | undefined {
     if (request.request !== 'joinQuorum') return undefined
     const voter = voterFromWire(request.joinQuorum.voter)
@@ -145,10 +145,7 @@ export class QuorumAdministration {
     await this.addVoter(voter, JOIN_TIMEOUT_MS)
   }
 
-  /**
-   * Resolves when the change is committed. The leader can be removed, too, and steps down after
-   * that.
-   */
+  /** Removes a voter, and resolves when that is committed. A removed leader then steps down. */
   async removeVoter(key: ReplicaKey, timeoutMs: number): Promise<void> {
     const { raft } = this.#metadataLog
     if (raft.leaderState === undefined) throw notLeader()

@@ -29,9 +29,9 @@ const NOWHERE: NodeEndpoint = { name: CONTROLLER_NAME, host: 'localhost', port: 
 const LOOPBACK = ['localhost', '127.0.0.1', '::1']
 
 /**
- * Without any key the node is a quorum of its own. `controller.quorum.voters` names the first
- * voters, while `controller.quorum.bootstrap.servers` only tells where to ask for them. Throws
- * `ConfigError`.
+ * Returns this node's place in the quorum. `controller.quorum.voters` names the first voters, and
+ * `controller.quorum.bootstrap.servers` only where to ask for them. Without either, the node is a
+ * quorum of its own. Throws `ConfigError`.
  */
 export function quorumPlace(
   config: BrokerConfig,
@@ -89,8 +89,8 @@ export function newClusterIdOf(config: BrokerConfig): string | undefined {
 }
 
 /**
- * Kafka's example configuration names the node itself as the place to ask. That is still a single
- * node.
+ * Reports whether the node is a quorum of its own: the bootstrap servers are empty or, as in
+ * Kafka's example configuration, name only the node itself.
  */
 function isOwnQuorum(
   config: BrokerConfig,
@@ -104,8 +104,8 @@ function isOwnQuorum(
   const host = server.host.toLowerCase()
   const ownHosts = own.map(({ host }) => host.toLowerCase())
   if ([...LOOPBACK, hostname.toLowerCase(), ...ownHosts].includes(host)) return true
-  // A node that only knows that it listens on all interfaces may have any name. One that wants to
-  // join means another node.
+  // A node that listens on all interfaces may have any name, so the server is taken to be itself,
+  // unless the node is configured to join a quorum.
   return ownHosts.every(isAllInterfaces) && !config.get('controller.quorum.auto.join.enable')
 }
 

@@ -22,8 +22,8 @@ const DATA_VERSION = 1
 const UNFINISHED = Buffer.from('{}')
 
 /**
- * Returns undefined if the file is missing or damaged. The log has the epoch too, and a vote counts
- * only while its election lasts. Throws `MetadataLogError` if the file is not one of Ottla's.
+ * Reads `quorum-state`. Returns undefined if it is missing or damaged: the log has the epoch too,
+ * and a vote counts only during its election. Throws `MetadataLogError` if it is not Ottla's.
  */
 export function readQuorumState(disk: Disk, directory: string): QuorumState | undefined {
   const text = disk.readWhole(join(directory, QUORUM_STATE))?.toString() ?? ''

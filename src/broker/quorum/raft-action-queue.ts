@@ -3,7 +3,6 @@ import type { RaftAction } from './raft-actions.ts'
 export interface RaftActionRunner {
   /** Carries out an action. The next one waits for the promise, if there is one. */
   run(action: RaftAction): Promise<void> | undefined
-  /** Called when all actions have been carried out. */
   drained(): void
   failed(error: unknown): void
 }

@@ -5,13 +5,13 @@ import type { NodeEndpoint, ReplicaKey, VoterSet } from './voter-set.ts'
 /** The state of a voter that must survive a restart. */
 export interface DurableVote {
   readonly epoch: number
-  /** -1 if unknown. */
+  /** The id of the leader in this epoch, or -1 if it is unknown. */
   readonly leaderId: number
   readonly voted: ReplicaKey | undefined
 }
 
 export interface Destination {
-  /** -1 for an address from the configuration, whose node is unknown. */
+  /** The node's id, or -1 for an address from the configuration, whose node is unknown. */
   readonly id: number
   readonly endpoint: NodeEndpoint
 }

@@ -67,7 +67,6 @@ export interface RaftDriverOptions {
   readonly onWaiting?: OnWaiting | undefined
 }
 
-/** Delay before a retry when the disk is full. */
 const APPEND_RETRY_MS = 200
 
 /**
@@ -135,12 +134,12 @@ export class RaftDriver implements MetadataLog {
     return this.#raft?.epoch ?? 0
   }
 
-  /** Undefined while the log is not open. */
+  /** The metadata log on disk, or undefined while it is not open. */
   get log(): Log | undefined {
     return this.#storage.isOpen ? this.#storage.log : undefined
   }
 
-  /** See `LogOrigin`. */
+  /** The id that tells this metadata log from one begun anew under the same cluster id. */
   get origin(): string | undefined {
     return this.#storage.origin.id
   }
@@ -202,7 +201,8 @@ export class RaftDriver implements MetadataLog {
       this.#pending.add({ sizeBytes: batch.bytes.length, ...batch })
     }
     const self = { id: nodeId, directoryId: ownDirectoryId ?? directoryId }
-    // Nobody could give the only voter its vote back, if its meta.properties has another id.
+    // The only voter keeps the directory id that its log names, even if meta.properties has
+    // another: nobody could make it a voter again.
     const isAlone = place.voters.isOnly(self) && voters.latest.size === 1
     if (isAlone) self.directoryId = voters.latest.byId(nodeId)?.directoryId ?? directoryId
     this.#raft = new Raft({
@@ -234,7 +234,7 @@ export class RaftDriver implements MetadataLog {
   }
 
   requireLeadership(): void {
-    // The timer that makes a leader resign may be late.
+    // The timeouts are checked now, since the timer that makes a leader resign may be late.
     this.#run(this.raft.tick(this.#nowMs))
     if (!this.raft.isSureToLead(this.#nowMs)) throw notController()
   }
@@ -362,7 +362,7 @@ export class RaftDriver implements MetadataLog {
   }
 
   get #nowMs(): number {
-    // This reports a hold-up to `Raft` before it sees the time.
+    // Reading this clock reports a pause of the process to `Raft` before `Raft` sees the time.
     this.#options.timeouts?.awakeClock.monotonicMs()
     return this.#options.env.clock.monotonicMs()
   }
@@ -450,9 +450,9 @@ export class RaftDriver implements MetadataLog {
 
   #appendFetched(batches: readonly BatchShape[]): Promise<void> | undefined {
     for (const [index, { bytes }] of batches.entries()) {
-      // Decoded before they are stored, since a majority that has stored records which it cannot
-      // read would never start again, and not when they are committed, since applying thousands of
-      // them occupies that turn long enough.
+      // Records are decoded before they are stored: a majority that has stored unreadable records
+      // would never start again. Decoding at the commit would also prolong a turn that is already
+      // long.
       const decoded = [...metadataBatches(bytes, 'a fetched batch')].map((batch) => {
         const records = batch.records()
         return { ...batch, sizeBytes: bytes.length, records: () => records }
@@ -573,7 +573,7 @@ export class RaftDriver implements MetadataLog {
     this.#announcedLeaderId = leaderId
     const { logger } = this.#options.env
     const fields = { leaderId, leaderEpoch: raft.epoch }
-    // With a single voter this is not news.
+    // With a single voter the leader is always this node, so it is logged only for debugging.
     if (raft.voters.size === 1) logger.debug(fields, 'quorum leader')
     else logger.info(fields, 'quorum leader')
     this.#reader.leaderChanged(leaderId)

@@ -5,7 +5,7 @@ import type { NodeEndpoint, ReplicaKey } from './voter-set.ts'
 /** The leader as known to the sender; part of every response. */
 export interface LeaderHint {
   readonly epoch: number
-  /** -1 if unknown. */
+  /** The id of the leader, or -1 if it is unknown. */
   readonly leaderId: number
   readonly endpoint: NodeEndpoint | undefined
 }
@@ -76,7 +76,7 @@ export interface EpochResponse {
 /** The parts of a fetched batch that Raft needs. */
 export interface BatchShape {
   readonly baseOffset: number
-  /** Exclusive. */
+  /** The offset after the batch's last record. */
   readonly endOffset: number
   readonly epoch: number
   /** Voter set in the batch, and the offset of its record. */
@@ -90,12 +90,12 @@ export interface FetchResponse {
   readonly type: 'fetch'
   readonly error: ErrorCode
   readonly leader: LeaderHint
-  /** -1 until the leader has committed a record of its epoch. */
+  /** The leader's high watermark, or -1 until it has committed a record of its epoch. */
   readonly highWatermark: number
   readonly diverging?: OffsetAndEpoch | undefined
   readonly snapshot?: SnapshotId | undefined
   readonly batches: readonly BatchShape[]
-  /** By the clock of the leader. */
+  /** When the leader sent this response, by its own clock. */
   readonly sentAtMs?: number | undefined
 }
 

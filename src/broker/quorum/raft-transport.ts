@@ -3,7 +3,7 @@ import type { Peer, PeerTraffic } from '../peer/peer.ts'
 import type { Peers } from '../peer/peers.ts'
 import type { NodeEndpoint } from './voter-set.ts'
 
-/** Fetches wait at the leader, so urgent requests have a connection of their own. */
+/** Which of two connections a request takes. Fetches wait at the leader, so others go apart. */
 export type Lane = 'fetch' | 'urgent'
 
 /**
@@ -16,7 +16,7 @@ const MAX_PEERS = 64
 export class RaftTransport {
   readonly #peers: Peers
   readonly #traffic: PeerTraffic
-  /** Least recently used first. */
+  /** The open connections by lane and address, least recently used first. */
   readonly #open = new Map<string, Peer>()
 
   constructor(peers: Peers, traffic: PeerTraffic) {

@@ -26,7 +26,6 @@ type WireEndpoint = controlWire.control.Endpoint.$Properties
 type WireOffset = controlWire.control.OffsetAndEpoch.$Properties
 type Maybe<T> = T | null | undefined
 
-/** Limits on the size and the duration of a fetch. */
 export interface FetchLimits {
   readonly maxBytes: number
   readonly maxWaitMs: number
@@ -78,9 +77,7 @@ export function requestToWire(request: RaftRequest, limits: FetchLimits): Contro
   }
 }
 
-/**
- * Returns undefined if this is not a Raft message. Throws `ProtocolError` if a field is missing.
- */
+/** Decodes a Raft request; undefined for other messages. Throws `ProtocolError` if invalid. */
 export function requestFromWire(
   message: ControlRequest,
 ): { request: RaftRequest; limits: FetchLimits } | undefined {
@@ -140,7 +137,7 @@ export function requestFromWire(
   }
 }
 
-/** `records` are those of a fetch response. */
+/** Encodes a Raft response. `records` are the batches of a fetch response. */
 export function responseToWire(response: RaftResponse, records?: Buffer): ControlResponseBody {
   const errorCode = response.error
   const leader = leaderToWire(response.leader)
@@ -168,8 +165,8 @@ export function responseToWire(response: RaftResponse, records?: Buffer): Contro
 }
 
 /**
- * Throws `KafkaError` if the request was refused as a whole, and `ProtocolError` if the response
- * does not match it.
+ * Decodes the response to a Raft request. Throws `KafkaError` if the request was refused as a
+ * whole, and `ProtocolError` if the response does not match it.
  */
 export function responseFromWire(request: RaftRequest, message: ControlResponse): RaftResponse {
   requireAccepted(message)
@@ -222,7 +219,7 @@ export function keyFromWire(key: Maybe<WireKey>): ReplicaKey {
   return { id: natural(nodeId), directoryId: bytes.toString('base64url') }
 }
 
-/** Throws `ProtocolError`. */
+/** Decodes a voter. Throws `ProtocolError` if its key or endpoint is missing or invalid. */
 export function voterFromWire(voter: Maybe<WireVoter>): Voter {
   const { key, endpoint } = required(voter)
   return { ...keyFromWire(key), endpoint: required(endpointFromWire(endpoint)) }

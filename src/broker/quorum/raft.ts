@@ -34,7 +34,6 @@ export interface RaftTimes {
   /** A longer fetch timeout for a node that may be slow. It does not extend the leader's lease. */
   readonly fetchTimeoutMsOf?: ((nodeId: number) => number) | undefined
   readonly electionBackoffMaxMs: number
-  /** Delay after a failed fetch. */
   readonly retryBackoffMs: number
   /** How long it takes to persist a vote. Each step of an election waits for that on two nodes. */
   readonly persistMs?: number
@@ -42,7 +41,7 @@ export interface RaftTimes {
 
 export interface RaftOptions {
   readonly self: ReplicaKey
-  /** Undefined if this node never votes, because it has no controller role. */
+  /** This node's address, or undefined if it has no controller role and so never votes. */
   readonly endpoint: NodeEndpoint | undefined
   readonly times: () => RaftTimes
   readonly random: Random
@@ -81,14 +80,18 @@ const SYNC_TIMEOUTS = 3
  * One replica of the metadata log, as a pure state machine (KIP-595, KIP-853, KIP-996): events in,
  * actions out, with the time as a parameter.
  *
- * | role | meaning | ends |
- * | --- | --- | --- |
- * | unattached | knows no leader; may have voted | when it learns of a leader; after a timeout -> prospective (voters) |
- * | prospective | asks for pre-votes, epoch unchanged | with a majority -> candidate; otherwise -> follower or unattached |
- * | candidate | asks for votes in a new epoch | with a majority -> leader; after a timeout -> prospective |
- * | leader | appends, and commits what a majority has stored | after 1.5 fetch timeouts without a majority, or 3 during a commit -> resigned |
- * | follower | fetches from the leader | after a fetch timeout without a response -> prospective (observers: unattached) |
- * | resigned | has led this epoch and must not do so again | after an election timeout -> prospective, in the next epoch |
+ * - An unattached node knows no leader, and may have voted. It follows a leader that it learns of.
+ *   A voter becomes prospective after a timeout.
+ * - A prospective node asks for pre-votes in its epoch. With a majority it becomes a candidate,
+ *   otherwise a follower or unattached.
+ * - A candidate asks for votes in a new epoch. With a majority it leads, and after a timeout it
+ *   becomes prospective.
+ * - A leader appends, and commits what a majority has stored. It resigns after 1.5 fetch timeouts
+ *   without a majority, or 3 during a commit.
+ * - A follower fetches from the leader. After a fetch timeout without a response it becomes
+ *   prospective, or unattached if it is an observer.
+ * - A resigned node has led this epoch and must not do so again. After an election timeout it
+ *   becomes prospective in the next epoch.
  *
  * A node that learns of a higher epoch becomes unattached in it, whatever its role; only fetch
  * requests are not trusted in this. An observer is a replica outside the voter set, and only ever
@@ -113,7 +116,7 @@ export class Raft {
   #voted: ReplicaKey | undefined
   #highWatermark: number
   #leader: LeaderState | undefined
-  /** Set while prospective or candidate. */
+  /** The votes counted so far, while this node is prospective or candidate. */
   #tally: Tally | undefined
   /** End of the election timeout, the fetch timeout or a pause, depending on the role. */
   #deadlineMs = 0
@@ -132,7 +135,7 @@ export class Raft {
   #replacingLog = false
   /** When the leader of this epoch last answered; undefined before that. */
   #leaderHeardAtMs: number | undefined
-  /** When the leader has sent that response, by its own clock; 0 if unknown. */
+  /** When the leader sent its last response, by its own clock; 0 if unknown. */
   #leaderSentAtMs = 0
   /** High watermark last reported by the leader of this epoch; -1 before that. */
   #leaderHighWatermark = -1
@@ -193,7 +196,7 @@ export class Raft {
     return this.#highWatermark
   }
 
-  /** A replica that is silent for longer counts as gone. */
+  /** The fetch timeout: a replica that is silent for longer counts as gone. */
   get timeoutMs(): number {
     return this.#times().fetchTimeoutMs
   }
@@ -202,7 +205,7 @@ export class Raft {
     return this.voterHistory.latest
   }
 
-  /** Undefined unless this node leads. */
+  /** The progress of the replicas, or undefined unless this node leads. */
   get leaderState(): LeaderState | undefined {
     return this.#leader
   }
@@ -229,7 +232,7 @@ export class Raft {
     return this.#wasAlone || this.#hasCommittedInEpoch
   }
 
-  /** True if this node is active, and the voters have not missed it for long enough to elect. */
+  /** True if this node leads, and a majority has heard from it within the fetch timeout. */
   isSureToLead(nowMs: number): boolean {
     const followedAtMs = this.#leader?.majorityFollowedAtMs(nowMs) ?? nowMs
     return this.isActive && nowMs < followedAtMs + this.timeoutMs
@@ -256,9 +259,7 @@ export class Raft {
     return sends ? Math.min(this.#deadlineMs, this.#nextSendMs) : this.#deadlineMs
   }
 
-  /**
-   * Must be called first. A node that led the current epoch before its restart has resigned in it.
-   */
+  /** Must be called first. A node that led the current epoch before its restart resigns. */
   start(nowMs: number): RaftAction[] {
     this.#nextSendMs = nowMs
     this.#deadlineMs = nowMs + this.#electionTimeoutMs()
@@ -322,10 +323,10 @@ export class Raft {
     return this.#take()
   }
 
-  /** Returns undefined if the driver has to answer, with records from the log. */
+  /** Returns the response to a request, or undefined if the driver must answer with records. */
   #respond(request: RaftRequest, token: number, nowMs: number): RaftResponse | undefined {
-    // If this process was suspended, the request may have waited for it since the sender still
-    // followed this leader.
+    // A leader that is overdue resigns first: if this process was suspended, the request may date
+    // from when the sender still followed it.
     if (this.#role === 'leader' && nowMs >= this.#resignAtMs) this.#resign(nowMs)
     switch (request.type) {
       case 'vote':
@@ -422,7 +423,7 @@ export class Raft {
 
   /** Called when a replica loads a snapshot from this node. */
   snapshotFetched(replica: ReplicaKey, epoch: number, nowMs: number): void {
-    // Like any request, it may have waited while this process was suspended.
+    // The fetch counts only before the time to resign: it may have waited during a suspension.
     const isInTime = nowMs < this.#resignAtMs
     if (epoch === this.#epoch && isInTime) this.#leader?.heard(replica, nowMs)
   }
@@ -467,7 +468,7 @@ export class Raft {
       return
     }
     if (this.#role === 'follower' && this.#hasLeader(nowMs)) {
-      // The timeout has grown, and may shrink again at any time.
+      // The leader still counts under a grown timeout. That may shrink, so it is checked soon.
       this.#deadlineMs = nowMs + this.timeoutMs / 10
       return
     }
@@ -517,7 +518,6 @@ export class Raft {
     this.#stand(new Tally(this.self.id, true), nowMs)
   }
 
-  /** Asks the other voters for their votes, or pre-votes. */
   #stand(tally: Tally, nowMs: number): void {
     this.#tally = tally
     this.#deadlineMs = nowMs + this.#electionTimeoutMs()
@@ -527,8 +527,8 @@ export class Raft {
   }
 
   /**
-   * A voter with an empty log asks all others whether they know more. A majority is not enough: its
-   * disks may be new, while the remaining voters have the metadata of an existing cluster.
+   * Reports whether the votes suffice. With an empty log, pre-votes must be unanimous: a majority
+   * may have new disks, while the remaining voters have the metadata of an existing cluster.
    */
   #isWon(tally: Tally): boolean {
     const isNew = tally.isPreVote && this.log.endOffset === 0
@@ -634,7 +634,8 @@ export class Raft {
     if (this.#hasLeader(nowMs)) return false
     const isRival = this.#role === 'prospective' && this.#leaderId !== NOBODY
     if (isRival && (ahead || this.self.id - candidate.id) < 0) {
-      // The other one may have declined while it still heard from the leader.
+      // This node asks again, since its rival may have declined while it still heard from the
+      // leader.
       this.#requestVotes(true)
       return false
     }
@@ -718,7 +719,7 @@ export class Raft {
     const leader = this.#leader
     if (leader === undefined || this.#isAlone) return Number.POSITIVE_INFINITY
     const { fetchTimeoutMs, persistMs = 0 } = this.#times()
-    // Followers do not fetch while they sync.
+    // The wait is longer during a commit, since followers do not fetch while they sync.
     const timeouts = this.#highWatermark < this.log.endOffset ? SYNC_TIMEOUTS : 1.5
     const { areFetchesDated } = leader
     const missedAtMs = leader.majorityMissedAtMs(
@@ -775,7 +776,7 @@ export class Raft {
   }
 
   emptyFetch(error: ErrorCode): FetchResponse {
-    // It is unknown until this leader has committed a record of its own epoch.
+    // The high watermark is unknown until this leader has committed a record of its own epoch.
     const highWatermark = this.isActive ? this.#highWatermark : -1
     return { type: 'fetch', error, leader: this.leader, highWatermark, batches: [] }
   }
@@ -919,8 +920,8 @@ export class Raft {
   }
 
   /**
-   * A fetch acknowledges that everything below its offset is durable here. So it waits for the
-   * disk, and `flushed` sends it.
+   * True if a fetch may be sent now. A fetch acknowledges that everything below its offset is
+   * durable here, so it waits for the disk, and `flushed` sends it.
    */
   get #maySend(): boolean {
     if (this.#stopped) return false

@@ -38,11 +38,11 @@ export function metadataBatch(
 /** A complete batch with a valid checksum. */
 export interface MetadataBatch {
   readonly baseOffset: number
-  /** Exclusive. */
+  /** The offset after the batch's last record. */
   readonly endOffset: number
   readonly epoch: number
   readonly bytes: Buffer
-  /** Empty unless this is a control batch. */
+  /** The batch's control records, which only a control batch has. */
   readonly control: readonly ControlRecord[]
   /** Decodes the records on demand. Throws `MetadataLogError`. */
   records(): readonly MetadataRecord[]

@@ -10,7 +10,7 @@ import { MetadataLogError } from './metadata-log-error.ts'
 import { metadataBatch, metadataBatches } from './record-batches.ts'
 import type { VoterSet } from './voter-set.ts'
 
-/** The latest snapshot, and the one before in case the latest cannot be read. */
+/** The number of snapshots kept: the latest, and the one before in case that cannot be read. */
 const KEPT = 2
 /**
  * Records are encoded in slices of this many, so that a large snapshot does not block the event
@@ -18,10 +18,9 @@ const KEPT = 2
  */
 const SLICE_RECORDS = 500
 
-/** Content of a snapshot. */
 export interface SnapshotContent {
   readonly records: readonly MetadataRecord[]
-  /** Undefined if the log had not named any voters when the snapshot was taken. */
+  /** The voters, or undefined if the log had not named any when the snapshot was taken. */
   readonly voters: VoterSet | undefined
 }
 
@@ -156,7 +155,7 @@ function snapshotsIn(disk: Disk, directory: string): SnapshotId[] {
 export interface CheckedSnapshot {
   readonly file: string
   readonly endOffset: number
-  /** Why it cannot be read. */
+  /** Why the snapshot cannot be read, if it is damaged. */
   readonly damage?: string
 }
 
@@ -193,8 +192,7 @@ function contentOf(bytes: Buffer, id: SnapshotId): SnapshotContent {
     for (const record of batch.control) voters = votersOf(record) ?? voters
     isWhole = types.includes(ControlType.snapshotFooter)
     nextOffset = batch.endOffset
-    // If Kafka formatted the directory, the snapshot of the empty log has records in its own
-    // format.
+    // The records of an empty log's snapshot are skipped: Kafka writes them in its own format.
     if (id.endOffset > 0) pushAll(all, batch.records())
   }
   if (!isWhole) throw new MetadataLogError(`${name} is damaged: its end is missing`)

@@ -38,7 +38,7 @@ export class SnapshotLoader {
     this.#options = options
   }
 
-  /** Never rejects: `Raft` is told of a failure, and asks again. */
+  /** Fetches and installs a snapshot. Never rejects: `Raft` learns of a failure, and retries. */
   async load(id: SnapshotId, from: Destination): Promise<void> {
     const { env, raft, actions, send, isStopped } = this.#options
     const { logger, clock } = env
@@ -57,7 +57,7 @@ export class SnapshotLoader {
       }
     } catch (error) {
       logger.warn({ ...id, err: error }, 'a snapshot could not be fetched')
-      // There may be disk space for it soon.
+      // After a lack of disk space, the next attempt waits, since there may be room soon.
       if (isRetriable(error)) await pause(clock, this.#options.diskRetryMs)
       raft.snapshotFailed(id, clock.monotonicMs())
     }

@@ -43,7 +43,6 @@ export class SnapshotSchedule {
       })
   }
 
-  /** Resolves when no snapshot is being written. */
   async idle(): Promise<void> {
     await this.#writing
   }
@@ -58,7 +57,7 @@ export class SnapshotSchedule {
 
   async #write(raft: Raft, listener: MetadataListener, heals: boolean): Promise<void> {
     const { records, endOffset } = listener.snapshot()
-    // There are only control records since the last snapshot.
+    // No snapshot is needed if there are only control records since the last one.
     if (endOffset <= (raft.log.snapshot?.endOffset ?? 0) && !heals) return
     const id = { endOffset, epoch: raft.log.epochAt(endOffset - 1) }
     const { log, origin, snapshots } = this.#storage
@@ -66,14 +65,14 @@ export class SnapshotSchedule {
     try {
       // Later records go to a new segment, so that the damaged one can be deleted.
       if (heals) await log.tiering.seal()
-      // The others may have committed records that are not on this disk yet, and a log that ends
-      // before its snapshot counts as damaged.
+      // The log is synced first: others may have committed records that are not on this disk yet,
+      // and a log that ends before its snapshot counts as damaged.
       if (log.recoveryPoint < endOffset) await log.flush()
-      // No later start reads the first batch.
+      // The log's origin is stored now, since no later start reads the first batch, which gives it.
       await origin.commit()
       await snapshots.write(id, records, raft.voterHistory.below(endOffset))
     } catch (error) {
-      // A log that has failed for good reports that itself.
+      // A `KafkaError` is not thrown on, since a log that has failed for good reports that itself.
       if (!(error instanceof KafkaError) && !isRetriable(error)) throw error
       this.#logger.warn(
         { err: error },

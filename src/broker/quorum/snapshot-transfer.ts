@@ -15,7 +15,7 @@ import { keyFromWire, keyToWire, leaderToWire, natural, offsetFromWire } from '.
 import type { SnapshotFiles } from './snapshot-files.ts'
 import type { ReplicaKey } from './voter-set.ts'
 
-/** Small enough for a part to arrive well within the request timeout. */
+/** The size of a part of a snapshot, small enough to arrive well within the request timeout. */
 const PART_BYTES = 1 << 20
 /** Limit on the size of a snapshot, which is loaded into memory as a whole. */
 const MAX_SNAPSHOT_BYTES = 1 << 30

@@ -13,15 +13,15 @@ export interface StartWatchOptions {
   readonly raft: Raft
   /** Further addresses at which this node looks for the quorum. */
   readonly bootstrap: readonly NodeEndpoint[]
-  /** Rejects if no node of this cluster answers. */
+  /** Asks a node for its view of the quorum. Rejects if no node of this cluster answers there. */
   readonly stateAt: (endpoint: NodeEndpoint) => Promise<QuorumResponse>
-  /** Called with every report. */
+  /** Called with the controllers that keep this node waiting, each time that they are logged. */
   readonly onWaiting?: OnWaiting | undefined
 }
 
 /** A controller that keeps this node from starting. */
 export interface Obstacle {
-  /** Its address. */
+  /** The controller's address, as host and port. */
   readonly controller: string
   readonly hasAnswered: boolean
   readonly reason: string
@@ -30,7 +30,7 @@ export interface Obstacle {
 export type OnWaiting = (obstacles: readonly Obstacle[]) => void
 
 interface Place {
-  /** The node that should answer there, if that is known. */
+  /** The id of the node that should answer at this address, if that is known. */
   readonly id?: number
   readonly endpoint: NodeEndpoint
 }
@@ -82,7 +82,7 @@ export class StartWatch {
     this.#reportAfter(REPORT_INTERVAL_MS)
   }
 
-  /** Returns undefined if the controller could vote for this node, or be its leader. */
+  /** Returns why a controller can neither vote for this node nor lead it, if that is so. */
   async #obstacleAt(controller: string, place: Place): Promise<Obstacle | undefined> {
     const { stateAt } = this.#options
     try {

@@ -4,7 +4,7 @@
  */
 export interface ReplicaKey {
   readonly id: number
-  /** 16 bytes as 22 characters of base64url; empty if unknown. */
+  /** The id of the node's log directory, in 22 characters of base64url; empty if unknown. */
   readonly directoryId: string
 }
 
@@ -15,7 +15,7 @@ export interface NodeEndpoint {
   readonly port: number
 }
 
-/** `directoryId` is empty for a configured voter that has not fetched yet. */
+/** A replica that votes. `directoryId` is empty for a configured one that has not fetched yet. */
 export interface Voter extends ReplicaKey {
   readonly endpoint: NodeEndpoint
 }
