@@ -20,14 +20,14 @@ import type { Partition } from '../replica/partition.ts'
 
 export interface CopyContext {
   readonly clock: Clock
-  /** The time for timestamps of batches. */
+  /** Returns the time for the timestamps of batches that this broker writes. */
   readonly now: () => number
   /** Reports whether the free space of the log's directory is reserved for the broker itself. */
   readonly isFull: () => boolean
   readonly whenDisksKeepUp: () => Promise<void> | undefined
 }
 
-/** What a source has answered for one partition. */
+/** What the source cluster has answered to a fetch of one partition. */
 export interface Fetched {
   readonly records: readonly Buffer[] | null
   readonly highWatermark: number
@@ -35,16 +35,16 @@ export interface Fetched {
 
 /** Why not all that was fetched is in the log. */
 export type Obstacle =
-  /** The leader epoch here must first rise above this one. */
+  /** The local leader epoch must first rise above this epoch of the source. */
   | { readonly sourceEpoch: number }
-  /** It may be fetched again later. */
+  /** The problem is temporary, and the records may be fetched again later. */
   | { readonly passing: string }
   /** The copy cannot go on. */
   | { readonly lasting: string }
 
 const OUTDATED: Obstacle = { passing: 'its leader or its state here has changed' }
 
-/** Of the source's batches, the first bytes, which all formats share. */
+/** The size of the start of a batch up to its magic byte, which all record formats share. */
 const UP_TO_MAGIC_BYTES = 17
 
 /**
@@ -54,7 +54,7 @@ const UP_TO_MAGIC_BYTES = 17
  * anything that a new leader lacks.
  */
 export class Copy {
-  /** Of the last batch that this leader has appended; -1 before. */
+  /** The largest timestamp of the last batch that this leader has appended, or -1. */
   lastTimestampMs = -1
   readonly #partition: Partition
   readonly #context: CopyContext
@@ -63,7 +63,7 @@ export class Copy {
   /** The end of the log before the last append. */
   #earlierEnd = 0
   #replicating: Promise<unknown> | undefined
-  /** The log forgets the epochs of deleted records, but its followers may still have them. */
+  /** The highest epoch of deleted records. The log forgets it, but followers may still have it. */
   #highestEpoch = 0
   #isDeleting = false
   #sealedEpoch = -1
@@ -92,7 +92,7 @@ export class Copy {
     return isEmpty ? -1 : log.epochAt(log.logEndOffset - 1)
   }
 
-  /** Why nothing can be stored now. */
+  /** Why no batch can be stored now, or undefined if one can. */
   get hindrance(): string | undefined {
     if (!this.#partition.isLeader) return 'this broker no longer leads it'
     if (this.#partition.log.failed !== undefined) return 'its log directory here has failed'
@@ -109,7 +109,7 @@ export class Copy {
     return this.highWatermark >= this.#awaitedOffset
   }
 
-  /** The log may have been truncated while another broker led. */
+  /** The end of the log before the last append, or its present end if it was truncated since. */
   get #awaitedOffset(): number {
     return Math.min(this.#earlierEnd, this.endOffset)
   }
@@ -154,8 +154,8 @@ export class Copy {
   }
 
   /**
-   * Takes the log to where the source's starts. Without a batch there, its end would stay behind;
-   * and transactions whose markers were skipped would stay open.
+   * Extends the log to the source's log start, with a batch that resets all producers. Without it,
+   * the log end would stay behind, and transactions whose markers were skipped would stay open.
    */
   #bridge(nextOffset: number): Obstacle | undefined {
     const { log } = this.#partition
@@ -261,7 +261,7 @@ export class Copy {
     return succeeds(() => partition.whenCommitted(log.logEndOffset))
   }
 
-  /** A log that has never had a record needs none. */
+  /** Returns abort markers for open transactions and a producer reset; none for a new log. */
   #sealingBatches(): Buffer[] {
     const nowMs = this.#context.now()
     const producers = this.#partition.log.producers()
@@ -274,13 +274,13 @@ export class Copy {
   }
 }
 
-/** Leaves room below 2^53 for what clients write later. */
+/** The highest offset that is copied. It leaves room below 2^53 for what clients write later. */
 const MAX_OFFSET = 2 ** 52
 
-/** After a batch of this size, the clock is looked at in any case. */
+/** After a batch of this size, the time budget of the event loop's turn is always checked. */
 const LARGE_BYTES = 64 * 1024
 
-/** Kafka may cut off the last batch of a response. */
+/** Yields the complete batches of a fetch response, whose last batch Kafka may cut off. */
 function* wholeBatches(chunks: readonly Buffer[] | null): Generator<Buffer, undefined> {
   for (const chunk of chunks ?? []) {
     for (let at = 0; chunk.length - at >= LENGTH_PREFIX_BYTES; ) {
@@ -292,7 +292,7 @@ function* wholeBatches(chunks: readonly Buffer[] | null): Generator<Buffer, unde
   }
 }
 
-/** Resolves to false if the replica has lost its role, or its disk refuses. */
+/** Runs `work`. Resolves to false if the replica has lost its role, or its disk refuses. */
 async function succeeds(work: () => Promise<void>): Promise<boolean> {
   try {
     await work()

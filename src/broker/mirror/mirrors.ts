@@ -8,7 +8,7 @@ import type { Partition } from '../replica/partition.ts'
 import type { ReplicaManager } from '../replica/replica-manager.ts'
 import { Copy } from './copy.ts'
 
-/** What a broker lends to the code that connects to sources. */
+/** What a broker provides to the code that connects to source clusters. */
 export interface MirrorHost {
   readonly env: Env
   readonly config: BrokerConfig
@@ -16,17 +16,16 @@ export interface MirrorHost {
   readonly clock: Clock
   readonly brokerId: number
   readonly metadata: MetadataView
-  /** `Broker.connect`. */
+  /** Opens an in-process connection to this broker, as `Broker.connect` does. */
   connect(): Socket
-  /** Returns undefined unless this broker leads the partition, and has opened it. */
+  /** Returns the mirrored partition, or undefined unless this broker leads it and has opened it. */
   copyOf(topicId: string, index: number): Copy | undefined
 }
 
-/** The mirrors as they run on one broker. */
 export interface Mirroring {
-  /** Answers with an error code, and rejects only for a bug. */
+  /** Answers a request about mirrors. Failures become error codes; it rejects only for a bug. */
   handle(request: OttlaMirrorRequest): Promise<OttlaMirrorResponse>
-  /** By the name of the mirror. */
+  /** Returns the status of each mirror, by its name. */
   statuses(): ReadonlyMap<string, MirrorStatus>
   stop(): void
 }
@@ -52,7 +51,7 @@ export class Mirrors {
     this.#options = options
   }
 
-  /** Must be called once the broker serves clients. */
+  /** Loads the code of mirrors as soon as one exists. Must be called once clients are served. */
   start(server: Pick<MirrorHost, 'connect'>): void {
     const { metadata, env } = this.#options
     this.#server = server
@@ -69,7 +68,7 @@ export class Mirrors {
     this.#running?.stop()
   }
 
-  /** Returns undefined while the broker starts or stops. */
+  /** Loads the code of mirrors once. Returns undefined while the broker starts or stops. */
   load(): Promise<Mirroring> | undefined {
     if (this.#server === undefined) return undefined
     this.#loading ??= this.#load(this.#server)
