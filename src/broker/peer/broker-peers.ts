@@ -11,7 +11,7 @@ export class BrokerPeers {
     this.#connect = connect
   }
 
-  /** Throws `NetworkError` while the address of the broker is unknown. */
+  /** Returns the connection to a broker. Throws `NetworkError` while its address is unknown. */
   to(brokerId: number): Peer {
     return getOrMake(this.#known, brokerId, () => this.#connect(brokerId)).current
   }

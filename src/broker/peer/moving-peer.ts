@@ -17,7 +17,7 @@ export class MovingPeer {
     this.#endpoint = endpoint
   }
 
-  /** Throws `NetworkError` while the address of the node is unknown. */
+  /** The peer at the node's present address. Throws `NetworkError` while that is unknown. */
   get current(): Peer {
     const endpoint = this.#endpoint()
     if (endpoint === undefined || this.#closed) {

@@ -34,9 +34,9 @@ import { isFlexible, type PeerApiName, peerCodecs } from './peer-apis.ts'
 export interface Peer extends ControlPeer {
   readonly endpoint: Endpoint
   /**
-   * The deadline counts from the call. When it passes, the connection closes and all requests in
-   * flight fail, since responses come in order. `records` and `bytes` of the response are views of
-   * the received frame.
+   * Sends a request. When `timeoutMs` has passed, the connection closes and all requests in flight
+   * fail, since responses come in order. `records` and `bytes` of the response are views of the
+   * received frame.
    */
   request<Name extends PeerApiName>(
     name: Name,
@@ -50,7 +50,7 @@ export interface Peer extends ControlPeer {
 
 /** How connections to other nodes are secured. */
 export interface PeerLogin {
-  /** Resolves to undefined for a connection without TLS. */
+  /** Resolves to the TLS settings for a host, or to undefined for a connection without TLS. */
   tlsFor(host: string): Promise<TlsClientSettings | undefined>
   /**
    * Authenticates, and resolves to the lifetime of the session in ms, or 0 if it is unlimited.
@@ -74,7 +74,7 @@ export interface PeerTraffic {
 
 export interface PeerOptions {
   readonly clock: Clock
-  /** For the timeouts of requests. It stands still while this process is held up. */
+  /** The clock for the timeouts of requests. It stands still while this process does not run. */
   readonly awakeClock?: Clock | undefined
   readonly network: Network
   readonly logger: Logger
@@ -84,7 +84,7 @@ export interface PeerOptions {
   /** Maximum number of requests in flight; further ones fail at once. */
   readonly maxInFlight: number
   readonly maxFrameBytes: number
-  /** Undefined for plain text without authentication. */
+  /** How connections are secured; undefined for plain text without authentication. */
   readonly login: PeerLogin | undefined
   readonly traffic?: PeerTraffic | undefined
   readonly closed: () => void
@@ -107,7 +107,7 @@ interface Waiting {
 export class ReconnectingPeer implements Peer {
   readonly endpoint: Endpoint
   readonly #options: PeerOptions
-  /** In the order sent, which is also the order of the responses. */
+  /** The requests in flight, in the order sent, which is also the order of the responses. */
   #waiting: Waiting[] = []
   #connection: FramedConnection | undefined
   /** When the authenticated session should be replaced. */
@@ -246,7 +246,7 @@ export class ReconnectingPeer implements Peer {
     for (const { chunks } of this.#waiting) this.#send(connection, chunks)
   }
 
-  /** Has no deadline of its own: those of the requests that wait for the login apply. */
+  /** Sends a SASL request. Only the deadlines of the requests that wait for the login apply. */
   async #sendLogin<Name extends PeerApiName>(
     name: Name,
     apiVersion: number,

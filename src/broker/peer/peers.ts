@@ -66,8 +66,8 @@ export class Peers {
 }
 
 /**
- * The limit of requests does not apply to responses: they contain as much as this node has asked
- * for, or one batch.
+ * Returns the size limit of responses, which exceeds that of requests: they contain as much as this
+ * node has asked for, or one batch.
  */
 function largestResponseBytes(config: BrokerConfig): number {
   const fetchedBytes = config.get('replica.fetch.response.max.bytes')
