@@ -22,8 +22,8 @@ export function followBrokerConfigs(
 }
 
 /**
- * Values that this version refuses, for instance because a newer one wrote them, are skipped with a
- * warning.
+ * Applies an image's dynamic broker configs. Values that this version refuses, for instance because
+ * a newer one wrote them, are skipped with a warning.
  */
 export function applyBrokerConfigs(
   { brokerConfigs }: Pick<ClusterImage, 'brokerConfigs'>,

@@ -24,7 +24,7 @@ export class ChangingConfigs {
     else this.#all.set(resourceName, configs)
   }
 
-  /** By resource name. Resources without configs are not included. */
+  /** The configs by resource name. Resources without configs are not included. */
   get all(): ReadonlyMap<string, Configs> {
     return this.#all
   }

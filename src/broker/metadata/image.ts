@@ -18,22 +18,22 @@ export interface ClusterImage {
   readonly groupConfigs: ReadonlyMap<string, ReadonlyMap<string, string>>
   /** Subscriptions to client metrics (KIP-714), by name. A change creates a new map. */
   readonly clientMetricsConfigs: ReadonlyMap<string, ReadonlyMap<string, string>>
-  /** By `scramKey`. */
+  /** The SCRAM credentials, by `scramKey` of mechanism and user. */
   readonly scramCredentials: ReadonlyMap<string, ScramCredentialImage>
-  /** By `quotaKey`. A change creates a new map. */
+  /** The client quotas, by `quotaKey` of their entity. A change creates a new map. */
   readonly clientQuotas: ReadonlyMap<string, ClientQuotaImage>
-  /** By id. */
+  /** The delegation tokens, by token id. */
   readonly delegationTokens: ReadonlyMap<string, DelegationTokenImage>
-  /** By id. A change creates a new map. */
+  /** The ACLs, by their id. A change creates a new map. */
   readonly acls: ReadonlyMap<string, AclImage>
-  /** By name. They contain the credentials for their sources. */
+  /** The mirrors, by name. They contain the credentials for their source clusters. */
   readonly mirrors: ReadonlyMap<string, MirrorImage>
 }
 
 export type MirrorImage = Omit<MirrorRecord, 'type' | 'unknownFields'>
 export type MirroredTopicImage = Omit<MirroredTopicRecord, 'type' | 'unknownFields' | 'topicId'>
 
-/** Principals have the form User:ann. All times are wall-clock times. */
+/** A delegation token. Principals have the form User:ann. All times are wall-clock times. */
 export interface DelegationTokenImage {
   readonly tokenId: string
   readonly owner: string
@@ -47,7 +47,7 @@ export interface DelegationTokenImage {
 /** All limits of one quota entity. */
 export interface ClientQuotaImage {
   readonly entity: readonly QuotaEntityPart[]
-  /** By name, for example producer_byte_rate. */
+  /** The limits by quota name, for example producer_byte_rate. */
   readonly limits: ReadonlyMap<string, number>
 }
 
@@ -77,7 +77,7 @@ export interface ScramCredentialImage {
 export interface BrokerImage {
   readonly brokerId: number
   readonly brokerEpoch: number
-  /** Chosen at random by each start of its process. Clients are not told it. */
+  /** A random id that each start of the broker's process chooses. Clients are not told it. */
   readonly incarnationId?: string
   readonly rack: string | null
   /** True while the broker is out of service: it leads no partition and is in no ISR. */
@@ -91,7 +91,6 @@ export interface BrokerImage {
   readonly lacksRoom: boolean
   /** True if all log directories of the broker are cordoned: it gets no new replicas (KIP-1066). */
   readonly isCordoned: boolean
-  /** Addresses by listener name. */
   readonly endpoints: ReadonlyMap<string, Endpoint>
 }
 
@@ -104,19 +103,18 @@ export interface Endpoint {
 
 export interface TopicImage {
   readonly name: string
-  /** Kafka's 22-character base64url form (KIP-516). */
+  /** The topic id in Kafka's 22-character base64url form (KIP-516). */
   readonly topicId: string
   readonly internal: boolean
-  /** By partition index. */
   readonly partitions: readonly PartitionImage[]
-  /** Overrides only; the effective values come from `config`. */
+  /** The configs that are set on the topic itself, without the broker's defaults. */
   readonly configs: ReadonlyMap<string, string>
   /** Set while the topic is the copy of one in another cluster. */
   readonly mirrored?: MirroredTopicImage | undefined
 }
 
 export interface PartitionImage {
-  /** -1 if there is no leader. */
+  /** The id of the leader, or -1 if there is none. */
   readonly leaderId: number
   readonly leaderEpoch: number
   readonly partitionEpoch: number

@@ -69,7 +69,7 @@ export class MetadataDelta {
     this.#unknownFields = new UnknownFields(base.unknownFields)
   }
 
-  /** `offset` is the offset of the record in the metadata log. */
+  /** Applies one record, which has this offset in the metadata log. */
   replay(record: MetadataRecord, offset: number): void {
     switch (record.type) {
       case 'RegisterBrokerRecord':
@@ -401,7 +401,7 @@ export class MetadataDelta {
 
 const NONE: readonly number[] = []
 
-/** Uses one empty list for all partitions, of which there may be a hundred thousand. */
+/** Returns the list, or one shared empty list: there may be a hundred thousand partitions. */
 function orNone(list: readonly number[] | undefined): readonly number[] {
   return list === undefined || list.length === 0 ? NONE : list
 }

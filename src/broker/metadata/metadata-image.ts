@@ -15,7 +15,7 @@ export interface MetadataImage extends ClusterImage {
   readonly brokers: ReadonlyMap<number, RegisteredBroker>
   /** Finalized feature levels (KIP-584). A feature at level 0 is not listed. */
   readonly features: ReadonlyMap<string, number>
-  /** All lower producer ids are allocated. */
+  /** The first producer id that has not been allocated. */
   readonly nextProducerId: number
   /**
    * Topic names that contain `.` or `_`, by `collisionKey`. Each key has at most one name, since a
@@ -24,7 +24,6 @@ export interface MetadataImage extends ClusterImage {
   readonly collidingNames: PersistentMap<string>
   readonly topicsByName: PersistentMap<TopicImage>
   readonly topicsById: PersistentMap<TopicImage>
-  /** Number of replicas on each broker, by broker id. */
   readonly replicaCounts: ReadonlyMap<number, number>
   /**
    * Fields that newer brokers wrote and this version does not know, by `recordKey`. Almost always
@@ -35,9 +34,8 @@ export interface MetadataImage extends ClusterImage {
 
 export interface RegisteredBroker extends BrokerImage {
   readonly incarnationId: string
-  /** Ids of its log directories. */
+  /** The ids of the broker's log directories. */
   readonly directoryIds: readonly string[]
-  /** Lowest and highest supported level, by feature. */
   readonly supportedFeatures: ReadonlyMap<string, readonly [lowest: number, highest: number]>
 }
 

@@ -6,7 +6,7 @@ import { imageRecords } from './image-records.ts'
 import { MetadataDelta } from './metadata-delta.ts'
 import { emptyImage, type MetadataImage } from './metadata-image.ts'
 
-/** The oldest are forgotten. */
+/** The most ids of deleted topics that are remembered. The oldest are forgotten. */
 const MAX_DELETED_IDS = 100_000
 
 /**

@@ -14,8 +14,8 @@ export interface PartitionAlteration {
   readonly leaderEpoch: number
   readonly partitionEpoch: number
   /**
-   * `brokerEpoch` is -1 for a member that has not fetched from this leader yet. It stays if it was
-   * in the ISR before.
+   * The proposed ISR. `brokerEpoch` is -1 for a member that has not fetched from this leader yet;
+   * that member stays if it was in the ISR before.
    */
   readonly newIsr: readonly { readonly brokerId: number; readonly brokerEpoch: number }[]
   readonly recoveryState: number
@@ -26,7 +26,6 @@ export interface PartitionAlteration {
   readonly lacking?: number | undefined
 }
 
-/** The proposals of one leader. */
 export interface AlterPartitionRequest {
   readonly brokerId: number
   readonly brokerEpoch: number

@@ -26,7 +26,7 @@ export class UnknownFields {
     this.#base = base
   }
 
-  /** By `recordKey`. The map of the image itself if nothing has changed. */
+  /** The unknown fields by `recordKey`. This is the image's own map if nothing has changed. */
   get all(): Fields {
     return this.#changed ?? this.#base
   }
@@ -40,7 +40,7 @@ export class UnknownFields {
     else if (this.all.has(key)) this.#changing.delete(key)
   }
 
-  /** Called when a topic is removed, with its partitions and configs. */
+  /** Forgets the unknown fields of a removed topic, and of its partitions and configs. */
   forgetTopic({ name, topicId }: { readonly name: string; readonly topicId: string }): void {
     const configs = `config/${ConfigResourceType.TOPIC}/${name}/`
     for (const key of this.all.keys()) {
