@@ -2,7 +2,6 @@ import type { BrokerContext } from '../api/request-context.ts'
 import type { HostingDirectory } from '../replica/replica-manager.ts'
 import { type Family, gauge } from './exposition.ts'
 
-/** Metrics of this node's log directories. */
 export function directoryFamilies({ replicas }: BrokerContext): readonly Family[] {
   const directories = replicas.directories()
   const measured = directories.filter(({ isOffline, totalBytes }) => !isOffline && totalBytes >= 0)

@@ -5,7 +5,7 @@ import { TimeBudget } from '../../env/time-budget.ts'
 export interface Family {
   readonly name: string
   readonly type: 'counter' | 'gauge' | 'histogram'
-  /** One line. */
+  /** The description of the metric, which must be a single line. */
   readonly help: string
   readonly samples: Iterable<Sample>
 }

@@ -51,12 +51,18 @@ export class OffsetTable {
     }
   }
 
-  /** Omits a topic with an unknown value: the sum of a part would look like an improvement. */
+  /**
+   * Yields the sum for each group and topic. A topic with an unknown value is omitted, since the
+   * sum of a part would look like an improvement.
+   */
   sums(column: Column): Generator<Sample> {
     return this.#perTopic(column, 0, (sum, value) => sum + value)
   }
 
-  /** Of the known values, so that one partition without a leader does not silence an alert. */
+  /**
+   * Yields the largest known value for each group and topic, so that one partition without a leader
+   * does not silence an alert.
+   */
   maxima(column: Column): Generator<Sample> {
     return this.#perTopic(column, Number.NaN, (most, value) =>
       Number.isNaN(most) || value > most ? value : most,

@@ -16,7 +16,6 @@ import type { RequestTimes } from './request-times.ts'
 import { shareFamilies } from './share-families.ts'
 import { tieredFamilies } from './tiered-families.ts'
 
-/** The part of a broker that metrics need. */
 export interface MeasuredBroker {
   readonly context: BrokerContext
   readonly connectionCount: number
@@ -61,12 +60,12 @@ function processFamilies(figures: ProcessFigures): readonly Family[] {
   const { diskReadBytes, diskWrittenBytes, openFiles } = figures
   const idle = [{ value: idleShare }]
   return [
-    // Kafka has threads for each of the two; here one event loop does both.
+    // Kafka has request handler and network threads; here one event loop does the work of both.
     ...[
       'kafka_server_kafkarequesthandlerpool_requesthandleravgidle_percent',
       'kafka_network_socketserver_networkprocessoravgidle_percent',
     ].map((name) => gauge(name, 'Idle share of the event loop, from 0 to 1.', idle)),
-    // Gauges, as Strimzi has them, although they only grow.
+    // These two only grow, but are gauges because Strimzi exports them as such.
     gauge('kafka_server_kafkaserver_linux_disk_read_bytes', 'Bytes read from devices.', [
       { value: diskReadBytes },
     ]),
