@@ -25,7 +25,7 @@ export interface Charge {
  * much.
  */
 export class ClientQuotas {
-  /** Hears of each charge, for another process that counts the same quotas. */
+  /** Called with each charge, for another process that counts the same quotas. */
   onCharge: ((charge: Charge) => void) | undefined
   readonly #clock: Clock
   readonly #sampling: Sampling
@@ -33,7 +33,7 @@ export class ClientQuotas {
   readonly #buckets: Counters<TokenBucket>
   #quotas: ReadonlyMap<string, ClientQuotaImage> = new Map()
   #index = new LimitIndex([])
-  /** By user, then by client id. */
+  /** The cached limits, by user and then by client id. */
   #lookups = new Map<string, Map<string, ClientLimits>>()
   #lookupCount = 0
 

@@ -35,8 +35,8 @@ export class ConnectionRates {
   readonly #byPlace: Counters<SampledRate>
   #quotas: ReadonlyMap<string, ClientQuotaImage> = new Map()
   /**
-   * By address; null is the default for all others. Only addresses with a limit are counted, since
-   * attackers choose theirs.
+   * The limits by address; null is the default for all others. Only addresses with a limit are
+   * counted, since attackers choose theirs.
    */
   #limits = new Map<string | null, number>()
 
@@ -75,8 +75,8 @@ export class ConnectionRates {
   }
 
   /**
-   * With `onlyAdmitted`, refused connections do not count; otherwise a client that keeps retrying
-   * would never get in.
+   * Counts a connection, and returns how long it must wait. With `onlyAdmitted`, refused ones do
+   * not count; otherwise a client that keeps retrying would never get in.
    */
   #record(kind: string, name: string, limit: number, { onlyAdmitted = false } = {}): number {
     if (limit === NO_LIMIT) return 0

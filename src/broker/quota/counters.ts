@@ -1,6 +1,5 @@
 import { getOrMake } from '../../base/get-or-make.ts'
 
-/** Records how much of a limit is used. */
 interface Counter {
   /** Reports whether the counter is back in its initial state, and can be forgotten. */
   isIdle(nowMs: number): boolean
@@ -17,7 +16,7 @@ const MAX_KEY_LENGTH = 128
 /** One counter for each set of clients that share a limit. */
 export class Counters<Kind extends Counter> {
   readonly #make: () => Kind
-  /** Not limited in number: users exist only after they were created. */
+  /** The counters of whole users. They need no limit: users exist only after they were created. */
   readonly #byUser = new Map<string, Kind>()
   readonly #byClient = new Map<string, Kind>()
 

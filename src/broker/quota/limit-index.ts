@@ -2,8 +2,8 @@ import { getOrMake } from '../../base/get-or-make.ts'
 import type { ClientQuotaImage } from '../metadata/image.ts'
 
 /**
- * null: the default for everybody without a limit of their own. undefined: the limit applies
- * whatever the name is.
+ * The user or client id in a quota. null is the default for all without a limit of their own, and
+ * undefined means that the quota does not depend on this name.
  */
 type Name = string | null | undefined
 

@@ -16,7 +16,7 @@ interface Sample {
  */
 export class SampledRate {
   readonly #sampling: Sampling
-  /** Oldest first. */
+  /** The samples, oldest first. */
   #samples: Sample[] = []
 
   constructor(sampling: Sampling) {
@@ -46,7 +46,6 @@ export class SampledRate {
     return rate > limit ? Math.round(((rate - limit) / limit) * periodMs) : 0
   }
 
-  /** Reports whether all samples are zero or expired. */
   isIdle(nowMs: number): boolean {
     this.#forgetOld(nowMs)
     return this.#total === 0

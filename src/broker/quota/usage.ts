@@ -13,7 +13,7 @@ interface Allowance<Counter> {
 export interface ClientLimits {
   readonly produce: Allowance<SampledRate> | undefined
   readonly fetch: Allowance<SampledRate> | undefined
-  /** In percent of the broker's single thread. */
+  /** The limit on request time, in percent of the broker's single thread. */
   readonly request: Allowance<SampledRate> | undefined
   readonly mutation: Allowance<TokenBucket> | undefined
   readonly charged: (kind: 'produce' | 'fetch' | 'mutation', amount: number) => void
@@ -36,7 +36,7 @@ export class Usage {
     this.#clock = clock
   }
 
-  /** Sent in the response, and applied to the connection after it. */
+  /** How long the client must pause. The response says so, and the connection then waits. */
   get throttleMs(): number {
     return this.#throttleMs
   }
@@ -145,5 +145,5 @@ export class Usage {
   }
 }
 
-/** Maximum of the int32 field in the response. */
+/** The longest pause, which is the maximum of the int32 field in the response. */
 const MAX_PAUSE_MS = 2 ** 31 - 1
