@@ -94,8 +94,8 @@ export function makeBrokerContext(
     ],
     authorizer: configuredAuthorizer(config),
     configProblem: async (altered, changed) => {
-      // Rotating certificates must not fail because a cordoned directory is gone, nor the other way
-      // round.
+      // Only what has changed is checked: rotating certificates must not fail because a cordoned
+      // directory is gone, nor the other way round.
       const isCordoning = changed.includes('cordoned.log.dirs')
       const problem = isCordoning ? cordonedProblem(altered, options.dataDirs) : undefined
       const hasStores = changed.some((key) => key.startsWith('ssl.'))
@@ -116,7 +116,7 @@ export function makeBrokerContext(
   return {
     ...node,
     ...coordinators,
-    /** Undefined unless this controller should join the voters. */
+    /** Adds this controller to the voters. It is undefined unless the node should join. */
     autoJoin: wantsVote(config)
       ? new AutoJoin(clock, logger.child({ room: 'quorum' }), metadataLog)
       : undefined,
@@ -128,8 +128,8 @@ export function makeBrokerContext(
 }
 
 /**
- * A configured voter that returns with an empty disk has lost its vote, which the quorum would miss
- * at the next failure.
+ * Reports whether this node should add itself to the voters. A configured voter does: with an empty
+ * disk it has lost its vote, which the quorum would miss at the next failure.
  */
 function wantsVote(config: BrokerConfig): boolean {
   if (!hasRole(config, 'controller')) return false

@@ -45,7 +45,7 @@ export class Broker {
    * stop it.
    */
   readonly failed: Promise<Error>
-  /** For an owner in the same process. */
+  /** What the request handlers use, exposed for an owner in the same process. */
   readonly context: BrokerContext
   readonly #parts: Parts
   #stopped: Promise<void> | undefined
@@ -92,7 +92,7 @@ export class Broker {
     return this.#parts.diskWatch.blockedCount
   }
 
-  /** Undefined without a bucket. */
+  /** The backup of the cluster, or undefined without a bucket. */
   get backup(): ClusterBackup | undefined {
     return this.#parts.backup
   }
@@ -125,31 +125,28 @@ export class Broker {
     return server.connect()
   }
 
-  /** Like `connect`, for a connection from the process of the services. Closes it if it cannot. */
+  /** Serves a socket from the services' process as `connect` would, or closes it if that fails. */
   serveAsNode(socket: Socket): void {
     if (this.#parts.server?.serveAsNode(socket) !== true) socket.destroy()
   }
 
-  /** Says where the listener for Event Hubs sends the clients that do not speak Kafka's protocol. */
+  /** Sets where the Event Hubs listener sends clients that do not speak Kafka's protocol. */
   relayTo(target: RelayTarget): void {
     if (this.#parts.server !== undefined) this.#parts.server.relayTarget = target
   }
 
-  /** For other ports of this node, which have the quotas of clients. */
+  /** The client quotas, which also apply to the other ports of this node. */
   get quotas(): ClientQuotas {
     return this.#parts.quotas
   }
 
-  /**
-   * For other ports of this process, which have the users of a listener. Undefined if it has no
-   * SASL.
-   */
+  /** Returns a listener's SASL mechanisms, if any, for other ports that have the same users. */
   saslOf(listener: string): SaslMechanisms | undefined {
     return this.#parts.server?.saslOf(listener)
   }
 
   /**
-   * For other ports of this process, which have the certificate of a listener. Rejects with
+   * Opens another port of this process with the certificate of a listener. Rejects with
    * `ConfigError` or `TlsError`.
    */
   openWithTlsOf<Opened extends Listener>(
@@ -162,7 +159,7 @@ export class Broker {
   }
 
   /**
-   * Hands leadership over to other brokers, answers the requests in flight, completes the bucket,
+   * Hands leadership over to other brokers, answers the requests in flight, makes the last uploads,
    * writes everything to disk and marks the shutdown as clean. With `alone`, no segments are
    * uploaded, and the other brokers must detect the stop themselves. Idempotent.
    */
@@ -173,12 +170,12 @@ export class Broker {
 }
 
 interface Parts extends ReturnType<typeof makeBrokerContext> {
-  /** Runs in real time. */
+  /** The clock for connections, which runs in real time. */
   readonly connectionClock: Clock
   readonly logs: LogManager
   readonly open: OpenListeners
   readonly backup: ClusterBackup | undefined
-  /** Undefined on a node that is only a controller. */
+  /** The server for clients, or undefined on a node that is only a controller. */
   readonly server: Server | undefined
   /**
    * Serves the controller listeners, and stays open as long as the metadata log. Undefined if there
@@ -189,7 +186,7 @@ interface Parts extends ReturnType<typeof makeBrokerContext> {
 
 /** Opens the logs and creates everything that depends on them. Nothing runs yet. */
 async function build(options: BrokerOptions, fail: (error: Error) => void): Promise<Parts> {
-  // Mirrors read the keys much later, and a fault should stop the start.
+  // The secret keys are read now so that a fault stops the start. Mirrors need them much later.
   if (options.readFile !== undefined) secretKeysOf(options.config, options.readFile)
   requireKeysOutside(options.config, options.dataDirs)
   const logs = await openLogs(options, fail)
@@ -219,7 +216,7 @@ async function openLogs(options: BrokerOptions, fail: (error: Error) => void): P
   const { env, config } = options
   const clusterId = config.get('ottla.cluster.id') ?? undefined
   const newClusterId = config.get('ottla.new.cluster.id') ?? undefined
-  // Counted here because a directory may fail before `logs` is assigned.
+  // Working directories are counted here, because one may fail before `logs` is assigned.
   let working = options.dataDirs.length
   const logs = await LogManager.open({
     env,
@@ -234,9 +231,9 @@ async function openLogs(options: BrokerOptions, fail: (error: Error) => void): P
     inspect: async (directory, isNew) => {
       // Throws if the directory belongs to an Apache Kafka, which may be running.
       readQuorumState(env.disk, `${directory}/${CLUSTER_METADATA_FOLDER}`)
-      // Once the directory belongs to a cluster, `kafka-storage format` can no longer add users to
-      // it. Nodes of larger clusters open their listeners last, and may wait for the others before
-      // that.
+      // Listeners are checked first: once the directory belongs to a cluster, `kafka-storage
+      // format` cannot add users. Nodes of larger clusters open theirs last, maybe after a long
+      // wait.
       if (isNew || !isAlone(config)) await requireUsableListeners(options)
     },
     onProgress: (opened, total, checkedBytes) =>
@@ -253,14 +250,14 @@ async function openLogs(options: BrokerOptions, fail: (error: Error) => void): P
   return logs
 }
 
-/** For a directory that has lost its meta.properties. */
+/** Returns the cluster id from the quorum state, for a directory without its meta.properties. */
 function clusterIdOfMetadata({ env, dataDirs }: BrokerOptions): string | undefined {
   for (const directory of dataDirs) {
     try {
       const state = readQuorumState(env.disk, `${directory}/${CLUSTER_METADATA_FOLDER}`)
       if (state !== undefined) return state.clusterId
     } catch (error) {
-      // `LogManager.open` reports it.
+      // `LogManager.open` meets the same error, and reports it.
       if (!(error instanceof DiskError || error instanceof MetadataLogError)) throw error
     }
   }
@@ -322,7 +319,7 @@ async function joinCluster(options: BrokerOptions, parts: Parts): Promise<void> 
     await controller.brokers.registerAlone(registration(options, logs, open), logs.wasClean)
     await controller.brokers.followCordoning(() => logs.areAllCordoned)
   } else {
-    // The registration contains the ports, which the system chooses if the configuration says 0.
+    // The listeners are bound first: the registration has their ports, which the system may choose.
     if (server !== undefined) open.ofClients.push(...(await server.listen()))
     options.onStep?.('waiting for a quorum of controllers')
     parts.timeouts?.start()

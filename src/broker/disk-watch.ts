@@ -6,7 +6,10 @@ import type { RaftDriver } from './quorum/raft-driver.ts'
 import type { ReplicaManager } from './replica/replica-manager.ts'
 
 const CHECK_MS = 1_000
-/** Busy disks pause for a few seconds, and a handover would not end those pauses sooner. */
+/**
+ * The shortest time after which a disk counts as hung. Busy disks pause for a few seconds, and
+ * handing partitions over would not end that sooner.
+ */
 const MIN_HUNG_MS = 4_000
 
 export interface DiskWatchOptions {
@@ -15,7 +18,7 @@ export interface DiskWatchOptions {
   readonly logs: LogManager
   readonly replicas: ReplicaManager
   readonly metadataLog: RaftDriver
-  /** Those who give a node more time give it to its disks too. */
+  /** Returns the session timeout, for which a disk may be stuck before it counts as hung. */
   readonly sessionMs: () => number
 }
 
@@ -23,11 +26,11 @@ interface Observation {
   /** The sum of the synced offsets of all logs, which changes with every sync. */
   synced: number
   /**
-   * The logs that have records which are not stored yet, with the offset of the first. The check of
-   * the free space is among them while it waits.
+   * The logs that wait for the disk, each with its first offset that is not stored. A pending check
+   * of the free space is listed too.
    */
   readonly waiting: Map<object, number>
-  /** Counted in checks, so that a pause of this process is not blamed on the disk. */
+  /** How long the disk has been stuck, counted in checks to exclude pauses of the process. */
   stuckMs: number
 }
 
@@ -48,7 +51,7 @@ export class DiskWatch {
     this.#options = options
   }
 
-  /** The metadata log must have started. */
+  /** Starts the periodic check. The metadata log must have started. */
   start(): void {
     const { clock, logger } = this.#options
     const dueMs = clock.monotonicMs() + CHECK_MS
@@ -67,7 +70,7 @@ export class DiskWatch {
     this.#timer?.cancel()
   }
 
-  /** Returns undefined if the message belongs to another module. */
+  /** Answers a request for the states of the disks. Returns undefined for any other request. */
   receive({ request }: ControlRequest): ControlResponseBody | undefined {
     if (request !== 'diskStates') return undefined
     const disks = this.#options.logs.directories.map((directory) => ({
@@ -84,13 +87,13 @@ export class DiskWatch {
     const observations = this.#observe()
     for (const [directory, now] of observations) {
       const last = this.#last.get(directory)
-      // A disk that is full or has failed is known already.
+      // A disk that is full or has failed does not count as hung, since it is known already.
       const shouldWork = directory.offline === undefined && !directory.refusesProducers
       if (shouldWork && last && isStuck(last, now)) now.stuckMs = last.stuckMs + CHECK_MS
       this.#set(directory, now.stuckMs >= Math.max(MIN_HUNG_MS, sessionMs()))
     }
     this.#last = observations
-    // A controller that cannot write could not even record the handover of its own partitions.
+    // The quorum's leader resigns: it could not even record the handover of its own partitions.
     if (logs.directories[0]?.isHung) metadataLog.resign()
   }
 

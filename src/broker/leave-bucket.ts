@@ -4,7 +4,7 @@ import type { BrokerContext } from './api/request-context.ts'
 import type { ClusterBackup } from './backup/cluster-backup.ts'
 import type { RemoteLogManager } from './tiered/remote-log-manager.ts'
 
-/** Of the time for a stop, this much is kept for the backup, but at most half. */
+/** The part of the stop timeout that is kept for the backup, but at most half of it. */
 const BACKUP_MS = 3_000
 const LEASE_MS = 500
 const CATCH_UP_MS = 1_000
@@ -34,20 +34,21 @@ export async function leaveBucket(
   const limitMs = context.config.get('ottla.remote.stop.timeout.ms')
   const backupMs = Math.min(BACKUP_MS, limitMs / 2)
   const leftMs = () => startMs + limitMs - clock.monotonicMs()
-  // This broker may have led for a moment, after another one that stops.
+  // The metadata must first show the handover: this broker may have led for a moment, after another
+  // one that stops.
   const untilMs = clock.monotonicMs() + CATCH_UP_MS
   while (hasHandedOver && isBehind(context) && clock.monotonicMs() < untilMs) {
     await pause(clock, LOOK_MS)
   }
   if (isInOrder) await remoteLogs.complete(leftMs() - backupMs)
-  // A rolling restart should not wait long for a bucket that hangs.
+  // Only the last broker waits longer: a bucket that hangs must not slow a rolling restart.
   const isLast = isInOrder && !(hasHandedOver && inService(context).length > 0)
   await backup?.stop(isLast ? Math.max(backupMs, leftMs()) : backupMs)
   const leaseMs = Math.max(LEASE_MS, Math.min(backupMs, leftMs()))
   await within(clock, leaseMs, remoteLogs.leave(), () => undefined)
 }
 
-/** Reports whether the metadata does not show yet that this broker has left to others. */
+/** Reports whether the metadata still shows this broker in service, beside others. */
 function isBehind(context: BrokerContext): boolean {
   const ids = inService(context)
   return ids.length > 1 && ids.includes(context.brokerId)

@@ -15,7 +15,7 @@ import { type BrokerOptions, noFile } from './options.ts'
 /** Throws `ConfigError` if the configuration alone shows that nobody could connect. */
 export async function requireUsableListeners(options: BrokerOptions): Promise<void> {
   const { env, config, readFile = noFile } = options
-  // The listeners repeat the warnings when they open.
+  // Warnings are suppressed here, since the listeners log them when they open.
   const quiet = { ...options, env: { ...env, logger: quietLogger } }
   const { ofController, ofClients } = servedListeners(config)
   for (const { name, securityProtocol } of [...ofController, ...ofClients]) {
@@ -24,7 +24,7 @@ export async function requireUsableListeners(options: BrokerOptions): Promise<vo
   }
 }
 
-/** Returns the logins of a listener. Throws `ConfigError`. */
+/** Returns the SASL mechanisms of a listener. Throws `ConfigError`. */
 export function saslOf(
   listener: string,
   config: BrokerConfig,

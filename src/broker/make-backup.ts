@@ -2,7 +2,7 @@ import { ClusterBackup } from './backup/cluster-backup.ts'
 import type { makeNode } from './node.ts'
 import type { BrokerOptions } from './options.ts'
 
-/** Returns undefined without a bucket, in a rehearsal, and on a node that is only a controller. */
+/** Creates the backup, except without a bucket, in a rehearsal, or on a node that is no broker. */
 export function makeBackup(
   { env, config, clusterClock, connectionClock }: BrokerOptions,
   { brokerId, metadata, replicas, lifecycle }: ReturnType<typeof makeNode>,

@@ -8,7 +8,7 @@ import { MisplacedKeys } from './replica/misplaced-keys.ts'
 import { ProducerChecks } from './replica/producer-checks.ts'
 import { SchemaChecks } from './replica/schema-checks.ts'
 
-/** Creates what refuses producers for their schemas or keys, and holds them for consumers. */
+/** Creates the checks of producers: schema validation, misplaced keys, and back-pressure. */
 export function makeProducerChecks(
   { env, config, connectionClock: clock = env.clock, startSchemaValidator: start }: BrokerOptions,
   { brokerId, metadata, replicas, brokerAt }: ReturnType<typeof makeNode>,

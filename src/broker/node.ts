@@ -30,7 +30,7 @@ import { PeerLeader } from './replica/peer-leader.ts'
 import { ReplicaManager } from './replica/replica-manager.ts'
 import type { OpenListener } from './server/server.ts'
 
-/** Filled as the listeners open. */
+/** The listeners of this node that are open. The lists are filled as the listeners open. */
 export interface OpenListeners {
   readonly ofController: OpenListener[]
   readonly ofClients: OpenListener[]
@@ -153,8 +153,8 @@ export function makeNode(
     followerReports: lifecycle && { sessionMsOf, unanswered: () => lifecycle.unansweredFollowers },
     connect: (leaderId) => new PeerLeader(brokerAt(leaderId)),
   })
-  // Must subscribe to the metadata before the coordinators, so that the log of a partition is
-  // already being opened when they learn of it.
+  // The replicas must subscribe to the metadata before the coordinators, so that the log of a
+  // partition is already being opened when a coordinator learns of it.
   replicas.start()
   const presence =
     channel === undefined || !hasRole(config, 'controller')

@@ -56,7 +56,7 @@ export interface BrokerOptions {
   readonly peerLocationOf?: (address: string) => PeerLocation | undefined
   /** Reads files that the configuration names, such as key and trust stores. */
   readonly readFile?: (path: string) => Buffer
-  /** Does that on another thread, for the stores that listeners reload periodically. */
+  /** Reads a file on another thread, for the key and trust stores that listeners reload. */
   readonly readFileAsync?: (path: string) => Promise<Buffer>
   /** Fetches the keys that verify tokens, if the configuration names a URL. */
   readonly httpGet?: HttpGet
@@ -74,7 +74,7 @@ export interface BrokerOptions {
   readonly cores?: number
 }
 
-/** Used without `readFile`. */
+/** Stands in for `BrokerOptions.readFile` if there is none, and always throws. */
 export function noFile(path: string): never {
   throw new Error(`this broker has no access to files, such as ${path}`)
 }

@@ -6,7 +6,7 @@ import type { makeNode } from './node.ts'
 import type { BrokerOptions } from './options.ts'
 import { storeSettingsOf } from './tiered/store-settings.ts'
 
-/** Takes real time only at the first call, which a simulation makes before it begins. */
+/** Imports tiered storage. Only the first call takes real time, so a simulation makes it early. */
 export const loadTiering = once(() => import('./tiered/remote-log-manager.ts'))
 
 /**

@@ -8,7 +8,6 @@ export function servedApis(options: BrokerOptions): ApiTable {
   return audited(options, enabledApis(options.apis ?? apis, options.config))
 }
 
-/** Adds the audit log, if it is enabled. */
 export function audited(
   { env, config, connectionClock }: BrokerOptions,
   table: ApiTable,
