@@ -301,7 +301,7 @@ export class BatchReader {
   }
 }
 
-/** Returns a function that verifies the batches in [start, end) again, for a later send. */
+/** Returns a function that rereads and verifies batches which the page cache has dropped. */
 function reloaderOf(segment: Segment, start: number, end: number): FilePart['reload'] {
   let batchStart = start
   return async (file, position, length) => {
