@@ -13,16 +13,13 @@ import type {
   TransactionalProducer,
 } from './partition-store.ts'
 
-/** Delay before a deadline that waits for replicas is due again. */
+/** How long a deadline is postponed while the partition has too few in-sync replicas. */
 const REPLICAS_RETRY_MS = 1_000
-/**
- * Size of a stored record without its key and value, and of a batch without its records; rounded
- * up.
- */
+/** The size of a stored record without its key and value, rounded up. */
 const RECORD_OVERHEAD_BYTES = 32
 export const BATCH_OVERHEAD_BYTES = 61
 
-/** What all shards of an internal topic have in common. */
+/** The options that all shards of an internal topic have in common. */
 export interface ShardOptions<M, R> {
   readonly store: PartitionStore
   readonly codec: RecordCodec<R>
@@ -72,11 +69,11 @@ export class CoordinatorContext<M extends CoordinatorShard<R>, R> implements Sha
   #state: 'loading' | 'active' | 'dropped' = 'loading'
   readonly #parked = new Set<{ reject(error: KafkaError): void }>()
   /**
-   * Oldest first. The records are replayed already, but no response that depends on them has been
-   * sent.
+   * The appends that are not committed yet, oldest first. Their records are already replayed, but
+   * no response that depends on them has been sent.
    */
   readonly #appends: PendingAppend[] = []
-  /** Responses given by the current decision. They wait for its own records, too. */
+  /** The responses of the current decision, which wait until its records are committed. */
   #responses: Reply[] = []
   #timer: Timer | undefined
   #timerMs = Number.POSITIVE_INFINITY
@@ -219,10 +216,7 @@ export class CoordinatorContext<M extends CoordinatorShard<R>, R> implements Sha
     return batchBytes(records.map((record) => codec.encode(record))) <= maxBatchBytes()
   }
 
-  /**
-   * Ends a decision. Returns the response at once, or when everything that it may depend on is
-   * committed.
-   */
+  /** Ends a decision. Returns the response at once, or a promise if appends are pending. */
   #release<Response>(response: Response): Response | Promise<Response> {
     const reply =
       this.#appends.length === 0
@@ -257,9 +251,9 @@ export class CoordinatorContext<M extends CoordinatorShard<R>, R> implements Sha
   }
 
   /**
-   * If this throws, part of the decision may have taken effect, and the shard cannot continue. A
-   * single record is stored whatever its size: the limit may have been lowered since a similar one
-   * was stored, which must not keep anything from ending.
+   * Appends and replays the records. If this throws, some may have taken effect, and the shard
+   * cannot continue. A single record is stored whatever its size, so that lowering the limit cannot
+   * keep a group or transaction from ending.
    */
   #append(records: readonly R[], mayBeSplit: boolean): void {
     const { codec, maxBatchBytes } = this.#options
@@ -334,10 +328,7 @@ export class CoordinatorContext<M extends CoordinatorShard<R>, R> implements Sha
     this.#timer = clock.after(delayMs, () => clock.endOfTick(() => this.#expire()))
   }
 
-  /**
-   * Handles the deadlines that are due. There may be thousands, for instance after a pause of the
-   * process.
-   */
+  /** Handles the due deadlines within a time budget: after a pause there may be thousands. */
   #expire(): void {
     if (this.isDropped) return
     const { clock } = this.#options

@@ -20,20 +20,17 @@ export interface CoordinatorShard<R> {
    * is committed.
    */
   replay(record: R, timestampMs: number, producer?: TransactionalProducer): void
-  /**
-   * Called when a transaction that may have written here has ended. Only for shards whose records
-   * may be transactional.
-   */
+  /** Called for each transaction marker. Only shards with transactional records need this. */
   replayMarker?(marker: TransactionMarker): void
-  /** Called when the whole log has been replayed. Sessions begin now. */
+  /** Called when the whole log has been replayed, so that the shard can set up session state. */
   loaded(): void
   /** Called when the shard is dropped for good. Whatever it has started elsewhere must stop. */
   dropped?(): void
 }
 
-/** The result of a decision. */
+/** What a shard decides about a request: the records to store, and the response. */
 export interface Decision<R, Response> {
-  /** Stored in this order, as one batch. */
+  /** The records to store, in this order and as one batch unless `mayBeSplit` is set. */
   readonly records: readonly R[]
   /**
    * True if each record is meaningful without the others, so that they may be split over several
@@ -42,14 +39,14 @@ export interface Decision<R, Response> {
   readonly mayBeSplit?: boolean
   /**
    * True if the decision has changed no session state, other than to restart the sender's timeout.
-   * It can then be refused, where otherwise the shard would be dropped.
+   * With too few in-sync replicas, the request then fails without the shard being dropped.
    */
   readonly canBeRefused?: boolean
-  /** Released when the records, and everything stored before them, are committed. */
+  /** The response, which is sent once the records and all earlier ones are committed. */
   readonly response: Response | Parked<Response>
 }
 
-/** What the runtime offers to a shard. */
+/** What the coordinator runtime offers to a shard, the state of one partition. */
 export interface ShardHost<R> {
   /** The leader epoch in which this broker leads the partition. */
   readonly leaderEpoch: number

@@ -11,12 +11,11 @@ import { CoordinatorRuntime } from './runtime.ts'
 
 export interface CoordinatorOptions {
   readonly clock: Clock
-  /** For retries and waits, which go on while a test has stopped `clock`. Default: that one. */
+  /** The clock for retries and waits, which go on while a test stops `clock` (the default). */
   readonly retryClock?: Clock | undefined
   readonly logger: Logger
   readonly config: BrokerConfig
   readonly metadata: MetadataView
-  /** The partitions of the internal topic. */
   readonly store: PartitionStore
   readonly brokerId: number
   readonly internalTopics: InternalTopics
@@ -42,8 +41,8 @@ export class CoordinatorTopic<M extends CoordinatorShard<R>, R> {
   #topic: TopicImage | undefined
 
   /**
-   * Must be called after `replica` has subscribed to the metadata, since that must know a partition
-   * before its log can be read.
+   * Must be called after the module `replica` has subscribed to the metadata, because that module
+   * must know a partition before its log can be read.
    */
   constructor(
     name: string,
@@ -60,10 +59,7 @@ export class CoordinatorTopic<M extends CoordinatorShard<R>, R> {
     followLeadership(metadata, name, brokerId, this.runtime)
   }
 
-  /**
-   * Runs a decision on the shard of the key, as `CoordinatorRuntime` does. Throws, or rejects with,
-   * `KafkaError`.
-   */
+  /** Runs a decision on the shard of the key. Throws, or rejects with, `KafkaError`. */
   run<Response>(key: string, decide: (shard: M) => Decision<R, Response>): Promise<Response> {
     return this.runtime.run(this.partitionOf(key), decide)
   }
@@ -87,7 +83,7 @@ export class CoordinatorTopic<M extends CoordinatorShard<R>, R> {
     return leaderId
   }
 
-  /** Throws NOT_COORDINATOR while the topic does not exist. */
+  /** Returns the key's partition. Throws NOT_COORDINATOR while the topic does not exist. */
   partitionOf(key: string): number {
     const topic = this.#current
     if (topic === undefined) throw new KafkaError(ErrorCode.NOT_COORDINATOR)
@@ -104,7 +100,7 @@ export class CoordinatorTopic<M extends CoordinatorShard<R>, R> {
     return this.#options.config.topicConfig(this.#current?.configs)['max.message.bytes']
   }
 
-  /** Looked up once per image, since every heartbeat needs it. */
+  /** The internal topic, cached for each metadata image because every heartbeat needs it. */
   get #current(): TopicImage | undefined {
     const { current } = this.#options.metadata
     if (current !== this.#image) {

@@ -1,10 +1,10 @@
-/** An action for a certain time, unless that is changed or cleared before. */
+/** An action that runs at a certain time, unless the deadline is moved or cleared before. */
 export class Deadline<R> {
-  /** Monotonic milliseconds; only meaningful while queued. */
+  /** The monotonic time at which the deadline is due. It is valid only while `isSet` is true. */
   dueMs = 0
-  /** Key in the heap. Never later than `dueMs`, which may have been moved since. */
+  /** The time by which the heap sorts this deadline. It lags if `dueMs` has been moved later. */
   queuedMs = 0
-  /** Position in the heap; -1 outside it. */
+  /** The position of this deadline in the heap, or -1 if it is not in the heap. */
   index = -1
   /**
    * Called when the deadline is due. Returns the records to store, which may be split over several
@@ -12,8 +12,8 @@ export class Deadline<R> {
    */
   readonly expire: () => readonly R[]
   /**
-   * True for periodic tasks. While the partition lacks replicas, their records would be refused,
-   * and the shard dropped.
+   * True if the deadline is postponed while the partition has too few in-sync replicas. Periodic
+   * tasks set this, since their records would be refused and the shard dropped.
    */
   readonly waitsForReplicas: boolean
 

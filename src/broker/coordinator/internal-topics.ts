@@ -1,4 +1,4 @@
-/** Implemented by `controller`. Declared here, since coordinators only need the topic to exist. */
+/** Creates the internal topics of coordinators. The module `controller` implements this. */
 export interface InternalTopics {
   /**
    * Creates the internal topic unless it exists. Resolves to the number of its partitions once it
@@ -14,13 +14,11 @@ export interface InternalTopics {
  */
 export interface OwnTopic {
   readonly name: string
-  /** -1 for the broker's default, as for the replication factor. */
+  /** The number of partitions. As with `replicationFactor`, -1 means the broker's default. */
   readonly partitionCount: number
   readonly replicationFactor: number
   readonly configs: readonly { readonly name: string; readonly value: string }[]
 }
 
-/**
- * Creates topics. Resolves to the reasons of failures, by topic name. Implemented by `controller`.
- */
+/** Creates topics through the controller. Resolves to the reasons of failures, by topic name. */
 export type CreateOwnTopics = (topics: readonly OwnTopic[]) => Promise<ReadonlyMap<string, string>>

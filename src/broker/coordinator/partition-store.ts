@@ -21,11 +21,13 @@ export interface TransactionMarker extends TransactionalProducer {
 }
 
 export interface MarkerToAppend extends TransactionMarker {
-  /** 2 if the epoch is above that of every record of the transaction (KIP-890). */
+  /**
+   * The version is 2 if the marker's epoch is above that of the transaction's records (KIP-890).
+   */
   readonly transactionVersion: number
 }
 
-/** If `producer` is set, the record takes effect when that producer's transaction is committed. */
+/** Receives a stored record. With `producer`, it takes effect when that transaction commits. */
 export type VisitRecord = (
   record: StoredRecord,
   timestampMs: number,
@@ -42,7 +44,7 @@ export interface PartitionStore {
    * be sure that it still does.
    */
   leads(partition: number, leaderEpoch: number): boolean
-  /** Reports whether the partition has at least `min.insync.replicas`. If not, appends fail. */
+  /** Reports whether the ISR has at least `min.insync.replicas` members. If not, appends fail. */
   hasEnoughReplicas(partition: number): boolean
   /**
    * Appends the records as one batch, synchronously and in the order of the calls. Resolves when
@@ -67,8 +69,8 @@ export interface PartitionStore {
    */
   appendMarker(partition: number, leaderEpoch: number, marker: MarkerToAppend): Promise<void>
   /**
-   * Passes on all records and markers of the partition in order, in slices. Resolves when all of
-   * them are committed.
+   * Calls the visitors with all records and markers of the partition in order, and yields to the
+   * event loop now and then. Resolves when all of them are committed.
    */
   load(
     partition: number,

@@ -1,6 +1,6 @@
 import { Writer } from '#protocol'
 
-/** The only version of all types of keys in internal topics. */
+/** The schema version of the keys in internal topics. Every type of key has only this one. */
 export const KEY_VERSION = 0
 
 /**

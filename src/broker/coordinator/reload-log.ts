@@ -22,9 +22,7 @@ export class ReloadLog {
   /** True if the last message reported partitions that had not recovered. */
   #told = false
   #timer: Timer | undefined
-  /**
-   * Requests that cannot be stored may cause one reload after another, and share a message, too.
-   */
+  /** The time before which no message is logged, so that one reload after another shares one. */
   #quietUntilMs = Number.NEGATIVE_INFINITY
 
   constructor(clock: Clock, logger: Logger) {

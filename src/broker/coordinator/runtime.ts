@@ -6,21 +6,20 @@ import type { CoordinatorShard, Decision } from './coordinator-shard.ts'
 import type { MarkerToAppend, TransactionalProducer } from './partition-store.ts'
 import { ReloadLog } from './reload-log.ts'
 
-/** Delay before a failed load is retried. It doubles with each attempt, up to the longest. */
+/** The delay before a failed load is retried. It doubles up to `MAX_RELOAD_DELAY_MS`. */
 const FIRST_RELOAD_DELAY_MS = 10
 const MAX_RELOAD_DELAY_MS = 1_000
 
 export interface RuntimeOptions<M extends CoordinatorShard<R>, R> extends ShardOptions<M, R> {
   readonly logger: Logger
-  /** See `CoordinatorOptions`. */
+  /** The clock for retries and waits, which go on while a test stops `clock` (the default). */
   readonly retryClock?: Clock | undefined
 }
 
-/** State of one partition of the internal topic. */
 interface ShardState<M extends CoordinatorShard<R>, R> {
   /** Latest leader epoch seen. Events of older epochs are ignored. */
   leaderEpoch: number
-  /** Undefined unless this broker leads the partition. */
+  /** The loading or active shard, or undefined if this broker does not lead the partition. */
   context: CoordinatorContext<M, R> | undefined
   retry: Timer | undefined
   retryDelayMs: number
@@ -73,9 +72,7 @@ export class CoordinatorRuntime<M extends CoordinatorShard<R>, R> {
     this.#reloads.forget(partition)
   }
 
-  /**
-   * Called when the topic has been deleted. A new one with the same name starts at epoch 0 again.
-   */
+  /** Called when the topic is deleted. A new topic of that name starts at epoch 0 again. */
   forget(partition: number): void {
     const shardState = this.#shardStates.get(partition)
     if (shardState === undefined) return
@@ -84,10 +81,7 @@ export class CoordinatorRuntime<M extends CoordinatorShard<R>, R> {
     this.#shardStates.delete(partition)
   }
 
-  /**
-   * Runs a decision on the shard of the partition. Rejects with `KafkaError` if there is none that
-   * can answer.
-   */
+  /** Runs a decision on the partition's shard. Rejects with `KafkaError` if none is active. */
   async run<Response>(
     partition: number,
     decide: (shard: M) => Decision<R, Response>,
@@ -120,10 +114,7 @@ export class CoordinatorRuntime<M extends CoordinatorShard<R>, R> {
     return this.#active(partition).read(read)
   }
 
-  /**
-   * Like `read`, for each partition that this broker coordinates. One that moves away meanwhile is
-   * left to its new leader.
-   */
+  /** Calls `read` for each partition that this broker coordinates, and skips those that move. */
   async readEach<Response>(read: (shard: M) => Response): Promise<Response[]> {
     const responses: Response[] = []
     for (const partition of this.ledPartitions()) {
@@ -136,9 +127,7 @@ export class CoordinatorRuntime<M extends CoordinatorShard<R>, R> {
     return responses
   }
 
-  /**
-   * Returns the partitions that this broker coordinates, including those that are still loading.
-   */
+  /** Returns the partitions that this broker coordinates, including those still loading. */
   ledPartitions(): number[] {
     return [...this.#shardStates]
       .filter(([, shardState]) => shardState.context !== undefined)
@@ -146,10 +135,7 @@ export class CoordinatorRuntime<M extends CoordinatorShard<R>, R> {
       .sort((a, b) => a - b)
   }
 
-  /**
-   * Waits until the partition is loaded, for at most `timeoutMs`. Resolves to whether it can
-   * answer.
-   */
+  /** Waits at most `timeoutMs` for the partition to be loaded. Resolves to true if it is. */
   async whenActive(partition: number, timeoutMs: number): Promise<boolean> {
     if (this.#shardStates.get(partition)?.context?.isActive) return true
     if (this.#stopped) return false
