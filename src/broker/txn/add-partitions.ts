@@ -3,8 +3,8 @@ import type { ProducerIdentity } from './epochs.ts'
 import type { MarkedPartition } from './markers.ts'
 
 /**
- * The question that the leader of partitions asks before it accepts the first write of a
- * transaction in them.
+ * The request that a partition leader sends to the transaction coordinator before it accepts the
+ * first write of a transaction to these partitions.
  */
 export interface JoinRequest extends ProducerIdentity {
   readonly transactionalId: string

@@ -42,8 +42,8 @@ export class ClusterCoordinators implements Coordinators {
   }
 
   /**
-   * Asks another broker. The wait for the previous transaction to complete happens here, because
-   * there it would delay the responses to later requests.
+   * Sends the request to the coordinator on another broker. This broker waits for the previous
+   * transaction to complete, because a wait there would delay the responses to later requests.
    */
   async #joinElsewhere(coordinatorId: number, request: JoinRequest): Promise<readonly ErrorCode[]> {
     const { clock, others } = this.#options

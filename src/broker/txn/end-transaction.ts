@@ -35,7 +35,7 @@ const invalidState = new KafkaError(ErrorCode.INVALID_TXN_STATE)
 const fenced = new KafkaError(ErrorCode.PRODUCER_FENCED)
 const otherProducer = new KafkaError(ErrorCode.INVALID_PRODUCER_ID_MAPPING)
 
-/** Throws `KafkaError` if the request must be refused. */
+/** Decides what an EndTxn request does. Throws `KafkaError` if it must be refused. */
 export function judgeEnd(current: Transaction, request: EndRequest): EndVerdict {
   return request.bumpsEpoch ? judgeBumping(current, request) : judgePlain(current, request)
 }
@@ -54,9 +54,9 @@ function judgeRepeated(state: TransactionState, committed: boolean): EndVerdict 
 }
 
 /**
- * No client asks for a commit after an abort. So the transaction has timed out, and the commit
- * comes too late. Kafka Streams recovers from being fenced, but dies of INVALID_TXN_STATE
- * (KAFKA-20785).
+ * Judges a retried EndTxn request. A commit of an aborted transaction means that it has timed out,
+ * since no client commits after its own abort. The error is PRODUCER_FENCED, from which Kafka
+ * Streams recovers, whereas it dies of INVALID_TXN_STATE (KAFKA-20785).
  */
 function judgeRetry(state: TransactionState, committed: boolean): EndVerdict {
   if (committed && (state === 'PrepareAbort' || state === 'CompleteAbort')) throw fenced
@@ -64,8 +64,8 @@ function judgeRetry(state: TransactionState, committed: boolean): EndVerdict {
 }
 
 /**
- * If each end bumps the epoch, a request with the current epoch is about the next transaction. One
- * with the epoch below is the retry of an end whose response was lost.
+ * Judges an EndTxn request that bumps the epoch. A request with the current epoch is about the next
+ * transaction. One with the epoch below is a retry after a lost response.
  */
 function judgeBumping(current: Transaction, request: EndRequest): EndVerdict {
   const { producerId, producerEpoch, state } = current
@@ -93,8 +93,8 @@ function judgeBumping(current: Transaction, request: EndRequest): EndVerdict {
     case 'CompleteAbort': {
       if (!isRetryOfBump && !isRetryOfMove) break
       const verdict = judgeRetry(state, request.committed)
-      // The transaction timed out in its last epoch. No producer has the epoch that fenced it, so
-      // only another end leads to a new id.
+      // The transaction timed out in the producer's last usable epoch. No producer may have the
+      // epoch that fenced it, so an empty transaction is ended to give the producer a new id.
       return producerEpoch === LAST_EPOCH ? 'prepare empty' : verdict
     }
     case 'Empty':
@@ -107,8 +107,8 @@ function judgeBumping(current: Transaction, request: EndRequest): EndVerdict {
 }
 
 /**
- * Returns the transaction with its decision, which is final. `newProducerId` replaces the current
- * id after completion if the epochs of that are used up.
+ * Returns the transaction in PrepareCommit or PrepareAbort. If the epochs of the producer id are
+ * used up, `newProducerId` replaces that id when the transaction is complete.
  */
 export function prepared(
   current: Transaction,

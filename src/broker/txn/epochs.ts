@@ -14,7 +14,6 @@ export interface ProducerIdentity {
   readonly producerEpoch: number
 }
 
-/** The next id and epochs of a transactional id. */
 type Epochs = Pick<Transaction, 'producerId' | 'producerEpoch' | 'lastProducerEpoch'>
 
 /**
@@ -34,15 +33,14 @@ export function requireNotReplaced(current: Transaction, requested: ProducerIden
   throw new KafkaError(ErrorCode.PRODUCER_FENCED)
 }
 
-/**
- * Reports whether the producer needs a new id, because the epochs of the current one are used up.
- */
+/** Reports whether the producer needs a new id, because its epochs are used up. */
 export function needsNewProducerId(current: Transaction, requested: ProducerIdentity): boolean {
   const { producerEpoch, lastProducerEpoch } = current
   if (!isEpochUsedUp(producerEpoch)) return false
   if (requested.producerId === NO_PRODUCER_ID || requested.producerEpoch === producerEpoch)
     return true
-  // The producer timed out in its last epoch, and no producer has the epoch that fenced it.
+  // A transaction that timed out in the last usable epoch has moved to `LAST_EPOCH`, which no
+  // producer may have.
   return producerEpoch === LAST_EPOCH && requested.producerEpoch === lastProducerEpoch
 }
 
@@ -74,7 +72,7 @@ function bumped({ producerId, producerEpoch }: Transaction, lastProducerEpoch: n
   return { producerId, producerEpoch: producerEpoch + 1, lastProducerEpoch }
 }
 
-/** Returns the transactional id in the state for its next producer. */
+/** Returns the transaction in the state Empty, with the id and epoch of its next producer. */
 export function ready(
   current: Transaction,
   { producerId, producerEpoch, lastProducerEpoch }: Epochs,
@@ -96,9 +94,9 @@ export function ready(
 }
 
 /**
- * Returns the transaction with its producer fenced by a higher epoch, and about to be aborted. As
- * the epoch is bumped, it ends as with client version 2, whichever the client has: the producer can
- * ask for that epoch and continue (KIP-588).
+ * Returns the transaction in PrepareAbort, with a higher epoch that fences its producer. Because
+ * the epoch is bumped, the transaction ends by version 2 of the protocol, whichever the client
+ * uses: the producer can ask for the new epoch and continue (KIP-588).
  */
 export function fenced(current: Transaction, nowMs: number): Transaction {
   return {

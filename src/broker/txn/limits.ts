@@ -11,7 +11,7 @@ export const MAX_NEW_ID_LENGTH = 1_024
  */
 export const COMPLETION_WAIT_MS = 500
 
-/** After this time a broker answers another one, even if something is not committed yet. */
+/** How long a broker waits for commits before it answers another with REQUEST_TIMED_OUT. */
 export const RESPONSE_WAIT_MS = 1_000
 
 /**
@@ -26,11 +26,8 @@ export const MESSAGE_TIMEOUT_MS = 5_000
  */
 export const MESSAGES_UNDER_WAY = 4
 
-/**
- * Limit on the partitions in a message to another broker, unless they belong to a single
- * transaction.
- */
+/** Limit on the partitions in a message to another broker, unless all are of one transaction. */
 export const MAX_PARTITIONS_PER_MESSAGE = 10_000
 
-/** Number of transactional ids that a search checks before it yields. */
+/** The number of transactional ids that are checked for expiry before other work may run. */
 export const TRANSACTIONS_PER_SWEEP = 1_000

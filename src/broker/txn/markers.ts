@@ -36,10 +36,7 @@ export interface MarkerSenderOptions {
   readonly destination: MarkerDestination
 }
 
-/**
- * Delay before partitions that have not accepted their marker are tried again. It doubles with each
- * attempt, up to the longest.
- */
+/** The delay before a refused marker is sent again. It doubles up to `MAX_RETRY_DELAY_MS`. */
 const FIRST_RETRY_DELAY_MS = 10
 const MAX_RETRY_DELAY_MS = 1_000
 

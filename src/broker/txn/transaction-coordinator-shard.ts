@@ -35,10 +35,7 @@ import {
 } from './transaction.ts'
 import type { TransactionRecord } from './transaction-records.ts'
 
-/**
- * A transaction that is decided. Every partition must get its marker, after which `complete` is
- * called.
- */
+/** A transaction whose outcome is decided, and whose partitions still need their markers. */
 export interface PreparedTransaction {
   readonly transaction: Transaction
   /** Leader epoch of this coordinator's partition. */
@@ -54,7 +51,7 @@ export interface TransactionCoordinatorShardOptions {
   readonly logger: Logger
   /** Number of transactional ids in all shards of this broker, to which each shard adds its own. */
   readonly ids: { count: number }
-  /** Called once the decision is committed. */
+  /** Writes the markers. Called once the PrepareCommit or PrepareAbort record is committed. */
   readonly finish: (prepared: PreparedTransaction) => void
 }
 
@@ -108,7 +105,7 @@ export class TransactionCoordinatorShard implements CoordinatorShard<Transaction
   readonly #expiryDeadline = new Deadline<TransactionRecord>(() => this.#forgetExpired(), {
     waitsForReplicas: true,
   })
-  /** Position of the search for expired ids; undefined while there is none. */
+  /** The ids that the running search for expired ids has yet to check, if there is a search. */
   #expiryRest: Iterator<Transaction> | undefined
   #isLoading = true
   #isDropped = false
@@ -194,7 +191,7 @@ export class TransactionCoordinatorShard implements CoordinatorShard<Transaction
 
   // Producers
 
-  /** `newProducerId` is set if a previous attempt has asked for it. */
+  /** Handles InitProducerId. `newProducerId` is set if an earlier attempt asked for a new id. */
   init(
     request: InitRequest,
     newProducerId: number | undefined,
@@ -266,7 +263,7 @@ export class TransactionCoordinatorShard implements CoordinatorShard<Transaction
     const record = this.#growing({
       ...current,
       state: 'Ongoing',
-      // A producer that writes has received its epoch.
+      // A producer that writes has received its epoch, so it will not retry with the one before.
       lastProducerEpoch: NO_PRODUCER_EPOCH,
       previousProducerId: current.producerId,
       partitions: partitions ?? known,
@@ -312,7 +309,7 @@ export class TransactionCoordinatorShard implements CoordinatorShard<Transaction
     return { records: [recordOf(next)], response: { response: afterEnd(next) } }
   }
 
-  /** Called when every partition has its marker. Repeated calls have no effect. */
+  /** Completes a transaction whose markers are all written. Repeated calls have no effect. */
   complete(decided: Transaction): Decision<TransactionRecord, undefined> {
     const current = this.#transactions.get(decided.transactionalId)
     if (current !== decided) return { records: [], response: undefined }
@@ -332,8 +329,8 @@ export class TransactionCoordinatorShard implements CoordinatorShard<Transaction
   }
 
   /**
-   * Throws if the transaction has too many partitions to be stored. One that has been stored can
-   * always be ended.
+   * Returns the record of a transaction that is new or has grown. Throws if the record does not fit
+   * into a batch, so that every stored transaction can also be ended.
    */
   #growing(transaction: Transaction): TransactionRecord {
     const record = recordOf(transaction)

@@ -65,7 +65,7 @@ export class TransactionCoordinator {
     this.#topic.runtime.stop()
   }
 
-  /** See `CoordinatorTopic`. */
+  /** Returns the broker that coordinates the id, or -1. Creates the internal topic if needed. */
   coordinatorOf(transactionalId: string): Promise<number> {
     return this.#topic.coordinatorOf(transactionalId)
   }
@@ -81,10 +81,7 @@ export class TransactionCoordinator {
 
   // Producers
 
-  /**
-   * Returns the id and epoch for a producer that takes over a transactional id, or continues with
-   * it.
-   */
+  /** Handles InitProducerId, and returns the id and epoch that the producer is to use. */
   async init(request: InitRequest): Promise<ProducerIdentity> {
     const { transactionalId, timeoutMs } = request
     requireTransactionalId(transactionalId)
@@ -99,8 +96,8 @@ export class TransactionCoordinator {
   }
 
   /**
-   * Called for the leader of the partitions before it accepts the first write. `waitMs` limits the
-   * wait for the previous transaction.
+   * Adds or verifies partitions for their leader, before it accepts the first write to them.
+   * `waitMs` limits the wait for the previous transaction to complete.
    */
   async join(request: JoinRequest, waitMs: number): Promise<readonly ErrorCode[]> {
     const { partitions } = request
@@ -217,8 +214,8 @@ export class TransactionCoordinator {
           return
         }
       }
-      // A broker that was cut off for a while may still be the leader, and then there is no next
-      // coordinator.
+      // The write is retried, because a broker that was cut off for a while may still be the
+      // leader, and then no other coordinator completes the transaction.
       await pause(this.#options.clock, COMPLETE_AGAIN_MS)
     }
   }

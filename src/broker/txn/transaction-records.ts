@@ -23,13 +23,13 @@ export interface TransactionRecord {
   readonly transaction: Transaction | null
 }
 
-/** The only type of record. */
+/** The key prefix of the only type of record in `__transaction_state`. */
 const TRANSACTION_KEY = 0
-/** Without tagged fields, for clusters whose `transaction.version` is 0. */
+/** The value version without tagged fields, for clusters whose `transaction.version` is 0. */
 const PLAIN_VALUE = 0
 const FLEXIBLE_VALUE = 1
 
-/** By stored number. Dead and PrepareEpochFence are never stored. */
+/** The states, indexed by their stored number. Dead and PrepareEpochFence are never stored. */
 const STATES: readonly TransactionState[] = [
   'Empty',
   'Ongoing',

@@ -23,7 +23,7 @@ export interface TransactionServiceOptions {
   readonly local: MarkerDestination
 }
 
-/** Codes to be returned, and their number. */
+/** The pending error codes for one part of a message, and how many there will be. */
 interface Response {
   readonly count: number
   readonly codes: Promise<readonly ErrorCode[]>
@@ -32,7 +32,7 @@ interface Response {
 /** Answers other brokers, as leader of partitions and as transaction coordinator. */
 export class TransactionService {
   readonly #options: TransactionServiceOptions
-  /** The latest message with markers, by sender. */
+  /** The broker epoch and sequence number of the latest message with markers, by sender id. */
   readonly #newest = new Map<number, { readonly epoch: number; readonly number: number }>()
 
   constructor(options: TransactionServiceOptions) {

@@ -37,10 +37,7 @@ export type TopicPartitions = ReadonlyMap<string, ReadonlySet<number>>
 export const NO_PARTITIONS: TopicPartitions = new Map()
 export const NO_PRODUCER_ID = -1
 export const NO_PRODUCER_EPOCH = -1
-/**
- * Never given to a producer, so that a producer with 32766, the last usable epoch, can still be
- * fenced.
- */
+/** The highest epoch. No producer gets it, so that one with epoch 32766 can still be fenced. */
 export const LAST_EPOCH = 32_767
 
 /**
@@ -56,8 +53,8 @@ export interface Transaction {
   readonly producerId: number
   readonly producerEpoch: number
   /**
-   * Epoch of the producer that received `producerEpoch`, and may repeat its request (KIP-360); -1
-   * if there is none.
+   * The epoch that the producer had before it got `producerEpoch`, or -1. A request with this epoch
+   * is a retry (KIP-360).
    */
   readonly lastProducerEpoch: number
   /**
@@ -72,9 +69,9 @@ export interface Transaction {
   readonly nextProducerId: number
   readonly timeoutMs: number
   readonly clientVersion: ClientVersion
-  /** Empty unless the transaction is ongoing or being completed. */
+  /** The partitions of a transaction that is ongoing or being completed; otherwise empty. */
   readonly partitions: TopicPartitions
-  /** Wall-clock time; -1 before the first transaction. */
+  /** The wall-clock time at which the latest transaction began, or -1 before the first. */
   readonly startMs: number
   readonly lastUpdateMs: number
 }
@@ -91,10 +88,7 @@ export function holds(partitions: TopicPartitions, topic: string, index: number)
   return partitions.get(topic)?.has(index) ?? false
 }
 
-/**
- * Returns all partitions of both arguments, or undefined if `partitions` already contains all of
- * `more`.
- */
+/** Returns the union of both arguments, or undefined if `more` adds no partition. */
 export function withPartitions(
   partitions: TopicPartitions,
   more: TopicPartitions,
