@@ -18,11 +18,11 @@ import type { MetadataView } from '../metadata/image.ts'
 import { type PushedSeries, pushedSeries } from './pushed-series.ts'
 import { type Subscription, Subscriptions, type TelemetryClient } from './subscriptions.ts'
 
-/** Characters of the name and labels of one series. */
+/** The most characters that the name and labels of a series may have. Longer ones are dropped. */
 const MAX_SERIES_LENGTH = 500
 /**
- * A client is forgotten after this many silent intervals, but not before the minimum below, as in
- * Kafka.
+ * A client is forgotten after this many intervals without a push, as in Kafka, but not before
+ * `MIN_MS_UNTIL_GONE`.
  */
 const INTERVALS_UNTIL_GONE = 3
 const MIN_MS_UNTIL_GONE = 60_000
@@ -39,7 +39,7 @@ interface PushingClient {
   pushedAtMs: number
   hasEnded: boolean
   clientId: string
-  /** From the latest push, by name and labels. */
+  /** The series of the client's latest push, by name and labels. */
   series: ReadonlyMap<string, PushedSeries>
 }
 
@@ -52,7 +52,7 @@ export class ClientTelemetry {
   readonly #random: Random
   readonly #config: BrokerConfig
   readonly #subscriptions: Subscriptions
-  /** By client instance id. */
+  /** The clients that push metrics, by client instance id. */
   readonly #clients = new Map<string, PushingClient>()
 
   constructor(clock: Clock, random: Random, config: BrokerConfig, metadata: MetadataView) {
@@ -135,8 +135,8 @@ export class ClientTelemetry {
   }
 
   /**
-   * The size limit applies to the decompressed push as well, because decoding creates an object for
-   * every few bytes.
+   * Decompresses a push. The size limit applies to the result as well, because decoding creates an
+   * object for every few bytes.
    */
   #decompressed({ compressionType, metrics }: Push, limits: DecompressionLimits): Buffer {
     const most = this.#config.get('telemetry.max.bytes')
@@ -152,7 +152,7 @@ export class ClientTelemetry {
     }
   }
 
-  /** Clients that have terminated keep their last values only until their space is needed. */
+  /** Forgets the clients that have terminated or gone silent, to make room for a new one. */
   #makeRoom(): void {
     this.#forgetGone()
     for (const [instanceId, { hasEnded }] of this.#clients) {

@@ -34,7 +34,7 @@ export function* pushedSeries(data: ClientMetrics): Generator<PushedSeries, unde
   }
 }
 
-/** The prefix separates names chosen by clients from the broker's own metrics. */
+/** Returns the Prometheus name of a metric, with a prefix that the broker's own metrics lack. */
 function familyName(name: string): string {
   return `kafka_client_${name.replace(/^org\.apache\.kafka\./, '').replace(/\W/g, '_')}`
 }
@@ -48,7 +48,7 @@ function labelsOf(attributes: Attributes): Record<string, string> {
   return Object.fromEntries(entries)
 }
 
-/** Prometheus reserves names that start with two underscores. */
+/** Returns a valid Prometheus label name. Those that start with two underscores are reserved. */
 function labelName(key: string): string {
   const name = key.replace(/\W/g, '_').replace(/^_+/, '')
   return /^[a-z]/i.test(name) ? name : `_${name}`

@@ -14,10 +14,7 @@ export type TelemetryClient = Readonly<Record<MatchedAttribute, string>>
 
 /** What one client is asked to push. */
 export interface Subscription {
-  /**
-   * Derived from the content, so that all brokers compute the same id: a client may push to any of
-   * them.
-   */
+  /** A hash of the content, so that all brokers compute the same id and accept a push with it. */
   readonly id: number
   /** Prefixes of metric names. A single `*` selects all metrics, an empty list none. */
   readonly metrics: readonly string[]
@@ -29,7 +26,7 @@ const ALL = '*'
 /** Combines all matching client metrics subscriptions into one per client. */
 export class Subscriptions {
   readonly #metadata: MetadataView
-  /** A change of one subscription does not compile the patterns of the others again. */
+  /** The parsed subscriptions, cached so that a change of one does not recompile the others. */
   readonly #parsed = new WeakMap<ReadonlyMap<string, string>, ClientMetricsConfig>()
 
   constructor(metadata: MetadataView) {
