@@ -29,7 +29,7 @@ export function advertisedAddress(
   const isInside = remoteIs === 'neighbour' || ends.remoteAddress === ends.localAddress
   if (published !== undefined && !isInside) return published
   if (remoteIs === 'gateway') return { host: 'localhost', port: listenerPort }
-  // The connection of a service of this node has no port.
+  // A connection in memory, from a service of this node, has no local port.
   return { host: ends.localAddress, port: ends.localPort || listenerPort }
 }
 

@@ -12,7 +12,7 @@ export class BurstQueue {
   readonly #clock: Clock
   readonly #steps: TickQueue
   #waiting = 0
-  /** Time spent on such requests in this turn of the event loop. */
+  /** The time spent on handlers that ran at once in this turn of the event loop. */
   #workedMs = 0
 
   constructor(clock: Clock) {

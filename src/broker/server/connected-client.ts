@@ -32,7 +32,7 @@ export class ConnectedClient implements Caller {
   endsBetweenRequests?: boolean
   isEnding?: boolean
   appendQueue?: NonNullable<Caller['appendQueue']>
-  /** Set when the connection must close after the next response: the reason. */
+  /** The reason why the connection must close after its next response, if it must. */
   lastResponseBecause: string | undefined
   readonly #findPrincipal: (() => Principal | undefined) | undefined
   #principal: Principal | undefined
@@ -97,7 +97,6 @@ export class ConnectedClient implements Caller {
     return () => closers.delete(closer)
   }
 
-  /** Marks the connection as closed and runs the registered callbacks. */
   close(): void {
     this.#closed = true
     const closers = this.#closers

@@ -15,7 +15,7 @@ import type { ServerLimits } from './server-limits.ts'
 export interface ConnectionHost<Connection> {
   readonly entries: readonly (ApiEntry | undefined)[]
   readonly context: BrokerContext
-  /** Undefined if this node is the only possible controller. */
+  /** Forwards requests to the active controller. Undefined if no other node can be controller. */
   readonly forwarder: Forwarder | undefined
   readonly quotas: ClientQuotas | undefined
   readonly clock: Clock
@@ -26,26 +26,22 @@ export interface ConnectionHost<Connection> {
   readonly maxFrameBytes: number
   readonly limits: ServerLimits
   /**
-   * Monotonic time of the last sweep. Precise enough for deadlines of seconds, and costs no clock
-   * call.
+   * The monotonic time of the server's last periodic check of deadlines. It is precise enough for
+   * deadlines of seconds, and reading it costs no call of the clock.
    */
   readonly nowMs: number
-  /** Number of the current turn; only turns of the event loop with something to send count. */
+  /** A counter of the turns of the event loop in which connections had work left or sent data. */
   readonly turn: number
-  /** Calls `flush` at the end of this turn. */
+  /** Calls the connection's `flush` at the end of this turn of the event loop. */
   flushLater(connection: Connection): void
-  /** Calls `work` in the next turn. */
+  /** Calls the connection's `work` once other connections have had their turn. */
   workLater(connection: Connection): void
   /** Called when a connection has received a complete frame. */
   frameCompleted(connection: Connection): void
-  /**
-   * Called when the memory of responses not yet accepted by the kernel changes; `bytes` is the
-   * difference.
-   */
+  /** Called with the change, in bytes, of the memory that unsent responses hold. */
   unsentChanged(bytes: number): void
   /** Called when the broker decides to close a connection. Responses may still have to be sent. */
   closing(connection: Connection, reason: CloseReason, fields: object): void
-  /** Called once the connection is closed. */
   gone(connection: Connection): void
   brokenInvariant(error: BrokenInvariant): void
 }

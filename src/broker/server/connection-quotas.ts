@@ -16,7 +16,6 @@ export interface ConnectionQuotasOptions {
   /** True if other nodes connect through a listener of their own. */
   readonly hasInternalListener: boolean
   readonly limits: () => ServerLimits
-  /** Called for each refused connection. */
   readonly refused: (reason: CloseReason, remoteAddress: string) => void
 }
 

@@ -24,13 +24,13 @@ import { UnsentResponses } from './unsent-responses.ts'
  */
 const MAX_WAITING_BYTES = 64 * 1024
 /**
- * Share of the frame timeout that applies once request memory stays exhausted: a stalled client
- * then stops all others.
+ * The share of the frame timeout that applies once request memory stays exhausted. The timeout is
+ * shorter then, because a stalled client stops all others.
  */
 const SHARE_WITHOUT_MEMORY = 0.1
 /**
- * Minimum for the response limit: below this size the network does not reliably report when
- * everything has been sent.
+ * The lowest effective limit on a connection's unsent responses. Below this size, the socket does
+ * not reliably report when everything has been sent.
  */
 const MIN_RESPONSE_BYTES = 64 * 1024
 
@@ -41,7 +41,7 @@ const MIN_RESPONSE_BYTES = 64 * 1024
  * | state | reads | starts requests | ends when |
  * | --- | --- | --- | --- |
  * | ready | while limits allow and little is waiting | yes | closed or finishing |
- * | finishing | to notice the end of the stream | no | the last running request is answered and sent |
+ * | finishing | to notice the end of the stream | no | the last response is sent |
  * | closed | no | no | – |
  *
  * Until a connection that requires authentication is authenticated, all other requests are rejected
@@ -58,10 +58,7 @@ export class Connection implements SocketReceiver {
   #state: 'ready' | 'finishing' | 'closed' = 'ready'
 
   readonly #responses: ResponseQueue
-  /**
-   * True if no other request may start before the latest one is answered, although its API is
-   * pipelined.
-   */
+  /** True if the next request must wait for the latest one, although their API is pipelined. */
   #isAlone = false
   /** True if a complete frame has arrived that may not start yet. */
   #frameWaiting = false
@@ -69,7 +66,7 @@ export class Connection implements SocketReceiver {
   #held = false
   #turn = -1
   #startedInTurn = 0
-  /** When the second request of this turn could start. */
+  /** The time at which the second request of this turn of the event loop was ready to start. */
   #wentOnAtMs = 0
   #sawRequest = false
 
@@ -129,9 +126,7 @@ export class Connection implements SocketReceiver {
     this.#release()
   }
 
-  /**
-   * Starts the requests that may start, keeps the rest, and pauses or resumes reading accordingly.
-   */
+  /** Starts the requests that may start, keeps the rest, and pauses or resumes reading. */
   work(): void {
     if (this.#state !== 'ready') return
     let started = 0
@@ -151,7 +146,7 @@ export class Connection implements SocketReceiver {
     if (started > 0 || this.#frameWaiting) this.#host.frameCompleted(this)
   }
 
-  /** Sends the responses of this turn in one write. */
+  /** Sends the responses of this turn of the event loop in one write. */
   flush(): void {
     this.#flushDue = false
     if (this.#state === 'closed') return
@@ -159,7 +154,7 @@ export class Connection implements SocketReceiver {
     this.#goOn()
   }
 
-  /** Does what had to wait for a response. */
+  /** Continues after a response: starts waiting requests, or ends a finishing connection. */
   #goOn(): void {
     if (this.#state === 'finishing') this.#endIfDone()
     else if (this.#frameWaiting || !this.#reading) this.work()
@@ -229,17 +224,14 @@ export class Connection implements SocketReceiver {
   }
 
   /**
-   * Memory held by a request that may be waiting for data, for as long as its client wants.
+   * The memory held by a request that may wait as long as its client wants, such as a Fetch.
    * Pipelined requests do not count.
    */
   get waitingRequestBytes(): number {
     return this.#responses.waitingRequestBytes
   }
 
-  /**
-   * Enforces the deadlines of this connection. `lacksMemory`: request memory has been exhausted for
-   * some time.
-   */
+  /** Enforces the connection's deadlines. `lacksMemory` is true if memory stays exhausted. */
   sweep(lacksMemory: boolean): void {
     const { nowMs, limits } = this.#host
     const { unsent } = this
@@ -251,8 +243,8 @@ export class Connection implements SocketReceiver {
       }
     }
     const { partialBytes } = this.#decoder
-    // Frames that wait for memory count, too: together they may hold all of it, and nobody knows
-    // whose clients are gone.
+    // The deadline also applies to frames that wait for memory: together they may hold all of it,
+    // and without reading the broker cannot tell which of their clients are gone.
     const behindMs =
       this.#reading || this.#memoryPaused
         ? this.#receiveDeadline.behindMs(nowMs, partialBytes, limits.frameMinBytesPerSecond)
@@ -306,9 +298,7 @@ export class Connection implements SocketReceiver {
     return true
   }
 
-  /**
-   * Starts closing the connection if its client may not send this request. Returns whether it did.
-   */
+  /** Starts to close the connection, and returns true, if the client may not send this request. */
   #turnAway(apiKey: number): boolean {
     const reason = this.#sasl?.refusalOf(apiKey)
     if (reason !== undefined) {
@@ -320,7 +310,7 @@ export class Connection implements SocketReceiver {
     return true
   }
 
-  /** Answers a request in the middle of a SASL exchange with an error, and closes behind that. */
+  /** Answers a request in the middle of a SASL exchange with an error, and then closes. */
   #endExchange(entry: ApiEntry): void {
     const { apiVersion, correlationId } = this.#host.header
     const { bytes, start, end } = this.#decoder
@@ -369,8 +359,8 @@ export class Connection implements SocketReceiver {
   }
 
   /**
-   * Reports whether other connections are next. Not asked about the first request of a turn,
-   * usually the only one.
+   * Reports whether this connection has used up its requests or its time for this turn of the event
+   * loop. It is not called for the first request of a turn, which is usually the only one.
    */
   #hadItsTurn(): boolean {
     const nowMs = this.#host.clock.monotonicMs()
@@ -469,7 +459,7 @@ export class Connection implements SocketReceiver {
     }
   }
 
-  /** Sends the next outcome in request order. */
+  /** Queues a response for sending, or closes the connection if the handler asked for that. */
   #deliver(outcome: Outcome): void {
     if (outcome === NO_RESPONSE) return
     if (outcome === CLOSE_CONNECTION) {

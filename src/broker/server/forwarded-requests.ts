@@ -41,7 +41,9 @@ export class ForwardedRequests implements ControlReceiver {
     return this.#carryOut(forwardFromWire(request.forward))
   }
 
-  /** Rejects with `KafkaError` for errors that the response cannot express. */
+  /**
+   * Handles a forwarded request. Rejects with `KafkaError` if the response cannot hold the error.
+   */
   async #carryOut(forwarded: ForwardedRequest): Promise<ControlResponseBody> {
     const { apiVersion, clientId, configRefusal } = forwarded
     const broker = this.#broker()
@@ -86,7 +88,7 @@ export class ForwardedRequests implements ControlReceiver {
     return { forward: { body, metadataOffset: metadata.current.offset, throttleMs } }
   }
 
-  /** Finds the API. It may be unknown here while nodes run different releases. */
+  /** Returns the request's API, or throws: nodes that run different releases may not share it. */
   #entryOf({ apiKey, apiVersion }: ForwardedRequest): ApiEntry {
     const entry = this.#entries[apiKey]
     const isServed =

@@ -26,7 +26,7 @@ export interface ForwarderOptions {
  */
 const MIN_TIMEOUT_MS = 1_000
 const MAX_TIMEOUT_MS = 60_000
-/** Upper limit for the size of a forwarded request without its body: a few names. */
+/** The room reserved in a forwarded request for all but its body, which is a few names. */
 const ENVELOPE_BYTES = 128 * 1024
 
 /** Has requests handled by the active controller, which may be another node (KIP-590). */

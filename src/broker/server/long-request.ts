@@ -4,7 +4,10 @@ import { endOfTurn } from '../../env/pause.ts'
 import type { HandlerResult, RequestContext } from '../api/request-context.ts'
 import type { ApiEntry } from './api-entries.ts'
 
-/** Requests larger than the shared read buffer; they may name thousands of things. */
+/**
+ * A request counts as long above the size of the shared read buffer: it may name thousands of
+ * items.
+ */
 const LONG_REQUEST_BYTES = 64 * 1024
 
 /**
@@ -14,8 +17,8 @@ const LONG_REQUEST_BYTES = 64 * 1024
 const TICKS_FOR_OTHERS = 4
 
 /**
- * Reports whether a request is handled in several turns. The next request would overtake it, and
- * has to wait.
+ * Reports whether a request is so large that it is handled over several turns of the event loop.
+ * The next request of its connection has to wait, or it would overtake this one.
  */
 export function isLong({ pipelined }: ApiEntry, frameBytes: number): boolean {
   return pipelined !== 'always' && frameBytes > LONG_REQUEST_BYTES
@@ -55,7 +58,7 @@ async function othersBefore(
   return response
 }
 
-/** Uses no timer, because the clock may stand still. */
+/** Lets other requests run first. It uses no timer, because a test may have stopped the clock. */
 async function othersFirst(clock: Clock): Promise<void> {
   for (let tick = 0; tick < TICKS_FOR_OTHERS; tick++) {
     await endOfTurn(clock)

@@ -3,7 +3,7 @@ import type { Connection } from './connection.ts'
 
 /** Connections that resume reading per turn once memory is available again. */
 const RESUMED_PER_TURN = 16
-/** Sweeps, usually one a second, after which a lack of memory is not just a moment of high load. */
+/** After this many calls of `sweep`, usually one a second, a lack of memory counts as lasting. */
 const SWEEPS_OF_HIGH_LOAD = 3
 
 /**
@@ -19,7 +19,7 @@ export class ReadThrottle {
   readonly memory: FrameMemory
   readonly #connections: ReadonlySet<Connection>
   readonly #nextTurn: (run: () => void) => void
-  /** In the order in which they will resume. */
+  /** The connections that are paused for lack of memory, in the order in which they will resume. */
   #paused = new Set<Connection>()
   #favourite: Connection | undefined
   #sweepsSinceStop = 0
@@ -74,8 +74,9 @@ export class ReadThrottle {
   }
 
   /**
-   * Must be called regularly. When reading stopped there may have been no incomplete frame that
-   * could continue, and the connection chosen to continue may have stopped for other reasons.
+   * Frees memory while it is exhausted, and makes sure that one incomplete frame is being read.
+   * Must be called regularly, because there may have been no such frame when reading stopped, or
+   * the chosen connection may have stopped for another reason.
    */
   sweep(): void {
     if (this.memory.isExhausted && this.#sweepsSinceStop++ > 0) this.#closeLongestWaiting()
@@ -111,7 +112,7 @@ export class ReadThrottle {
         this.#favourite = connection
         return
       }
-      // Its client does not read its responses, or the connection is about to close.
+      // This connection still does not read: its client takes no responses, or it is closing.
       connection.pauseForMemory()
     }
   }

@@ -11,7 +11,6 @@ export class ReceiveDeadline {
   #keptBytes = 0
   #pausedAtMs = 0
 
-  /** When the incomplete frame began; undefined without one. */
   get sinceMs(): number | undefined {
     return this.#sinceMs === -1 ? undefined : this.#sinceMs
   }
@@ -26,7 +25,9 @@ export class ReceiveDeadline {
     this.#sinceMs = -1
   }
 
-  /** Stops the clock while the broker does not read. */
+  /**
+   * Notes that the broker has stopped reading, so that the pause is not held against the client.
+   */
   pause(nowMs: number): void {
     this.#pausedAtMs = nowMs
   }

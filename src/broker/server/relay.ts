@@ -3,11 +3,11 @@ import type { RelayedClient, Socket, SocketReceiver } from '../../env/env.ts'
 /** Connects to the service that speaks the client's protocol. */
 export type RelayTarget = (client: RelayedClient) => Promise<Socket>
 
-/** While so much waits to be sent to one end, the other is not read. */
+/** While more than this many bytes wait to be sent to one socket, the other is not read. */
 const MAX_QUEUED_BYTES = 256 * 1024
 const LETTERS = { first: 0x41, last: 0x5a } as const
 
-/** All relays read into it, and copy what has arrived. */
+/** The read buffer that all relays share. Each copies what it has read out of this buffer. */
 let arriving: Buffer | undefined
 
 export interface RelayHost {
@@ -18,8 +18,8 @@ export interface RelayHost {
 }
 
 /**
- * Reads a connection of the listener for Event Hubs. A request of Kafka begins with its size, and
- * so with a zero. AMQP and HTTP begin with a letter, and their bytes go to a service and back.
+ * Routes a connection of the Event Hubs listener by its first byte. A Kafka request begins with its
+ * size, and so with a zero. AMQP and HTTP begin with a letter, and are relayed to a service.
  */
 export class Relay implements SocketReceiver {
   readonly #client: Socket
@@ -29,7 +29,7 @@ export class Relay implements SocketReceiver {
   #target: Buffer | undefined
   #service: Socket | undefined
 
-  /** `kafka` hears of the end of the connection in either case. */
+  /** The receiver `kafka` is told when the connection closes, even if it was relayed. */
   constructor(client: Socket, kafka: SocketReceiver, host: RelayHost) {
     this.#client = client
     this.#kafka = kafka
@@ -60,7 +60,7 @@ export class Relay implements SocketReceiver {
 
   closed(error: Error | undefined): void {
     this.#state = 'closed'
-    // The service may not read the rest before its own output is taken.
+    // Reading resumes, because the service may not read the rest until its own output is taken.
     this.#service?.resume()
     this.#service?.end()
     this.#kafka.closed(error)
@@ -70,7 +70,7 @@ export class Relay implements SocketReceiver {
     const client = this.#client
     this.#state = 'relayed'
     client.pause()
-    // No method of HTTP that a client would send begins with the A of AMQP.
+    // AMQP begins with an A, and no HTTP method that a client would send does.
     const protocol = head[0] === LETTERS.first ? 'amqp' : 'http'
     const { remoteAddress } = client.addresses
     const service = await this.#host

@@ -27,7 +27,7 @@ import {
 export interface DispatchHost {
   readonly entries: readonly (ApiEntry | undefined)[]
   readonly context: BrokerContext
-  /** Undefined if this node is the only possible controller. */
+  /** Forwards requests to the active controller. Undefined if no other node can be controller. */
   readonly forwarder: Forwarder | undefined
   readonly quotas: ClientQuotas | undefined
   readonly clock: Clock
@@ -48,7 +48,7 @@ export class RequestDispatcher {
   readonly #client: ConnectedClient
   readonly #throttleEnded: () => void
   #clientId: string | null = null
-  /** Ends the pause imposed by a quota; undefined without one. */
+  /** The timer that ends the pause imposed by a quota, or undefined if there is no pause. */
   #throttleTimer: Timer | undefined
   #throttledUntilMs = 0
   #isClosed = false

@@ -11,7 +11,6 @@ import { encodedOnce } from './repeated-responses.ts'
 /** A response encoded by the active controller, without the response header. */
 export class EncodedResponse {
   readonly body: Buffer
-  /** Throttle time in the response, in ms. */
   readonly throttleMs: number
 
   constructor(body: Buffer, throttleMs: number) {
@@ -22,7 +21,7 @@ export class EncodedResponse {
 
 /** What a handler, or the controller that the request was forwarded to, has answered. */
 export type GivenResponse = HandlerResult<ApiName> | EncodedResponse
-/** What the response means for the connection: bytes to send, nothing to send, or the end. */
+/** What a connection does for a response: send these chunks, send nothing, or close. */
 export type Outcome = Chunk[] | typeof NO_RESPONSE | typeof CLOSE_CONNECTION
 
 export function encodeResponse(
@@ -34,7 +33,7 @@ export function encodeResponse(
 ): Outcome {
   if (response === NO_RESPONSE || response === CLOSE_CONNECTION) return response
   if (entry.repeatsResponses && throttleMs === 0 && !(response instanceof EncodedResponse)) {
-    // Before the frame begins, because writers share one scratch buffer.
+    // The body is encoded before the frame is begun, because writers share one scratch buffer.
     const body = encodedOnce(entry, response, version)
     return encodeResponse(entry, version, correlationId, new EncodedResponse(body, throttleMs))
   }

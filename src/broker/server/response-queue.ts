@@ -22,7 +22,7 @@ interface PendingRequest {
 export interface ResponseReceiver {
   /** Called in the order of the requests. */
   deliver(outcome: Outcome): void
-  /** Called when a handler has finished, after all that could be delivered. */
+  /** Called when a handler has finished and every response that was ready has been delivered. */
   settled(): void
   failed(entry: ApiEntry, version: number, error: unknown): void
 }
@@ -46,7 +46,7 @@ export class ResponseQueue {
     return this.#pending.length
   }
 
-  /** The API of the latest of them. */
+  /** The API of the latest request whose response is not delivered yet. */
   get last(): ApiEntry | undefined {
     return this.#pending.at(-1)?.entry
   }
@@ -99,16 +99,16 @@ export class ResponseQueue {
     while (pending.length > 0 && pending[0]!.outcome !== undefined) {
       this.#receiver.deliver(pending.shift()!.outcome!)
     }
-    // There may be no response to send: acks=0 has none.
+    // The receiver is told even if nothing was delivered, as for a Produce with acks=0.
     this.#receiver.settled()
   }
 
-  /** The requests in progress get no response. */
+  /** Forgets the requests in progress, which then get no response. */
   clear(): void {
     this.#pending.length = 0
   }
 
-  /** Handlers that finish later only release their memory. */
+  /** Closes the queue. Handlers that finish later only release their memory. */
   close(): void {
     this.#isClosed = true
   }

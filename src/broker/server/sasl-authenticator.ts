@@ -38,12 +38,12 @@ export class SaslAuthenticator {
     return this.#session.expectsRawToken
   }
 
-  /** True if the client owes a token, and so gets ILLEGAL_SASL_STATE for a request of this API. */
+  /** True if a SASL token is expected next, so that a request of this API is ILLEGAL_SASL_STATE. */
   interrupts(apiKey: number): boolean {
     return this.#session.expectsToken && apiKey !== ApiKey.SaslAuthenticate
   }
 
-  /** Returns why the connection closes without a response to this API now, if it does. */
+  /** Returns the reason to close the connection if the client may not use this API at present. */
   refusalOf(apiKey: number): CloseReason | undefined {
     const session = this.#session
     if (session.isOpen || session.expectsToken || apiKey === ApiKey.SaslHandshake) return undefined

@@ -42,7 +42,7 @@ export class SaslListeners {
     }
   }
 
-  /** Returns undefined for a listener without SASL. */
+  /** Returns the SASL mechanisms of a listener, or undefined if it does not use SASL. */
   of(name: string): SaslMechanisms | undefined {
     return this.#mechanisms.get(name)
   }

@@ -7,16 +7,15 @@ export interface ServerLimits {
   readonly maxConnectionsPerAddress: number
   /** Limits for individual addresses, which replace `maxConnectionsPerAddress`. */
   readonly addressOverrides: ReadonlyMap<string, number>
-  /** Negative for no limit. */
+  /** How long a connection may be idle before it is closed. A negative value means no limit. */
   readonly idleMs: number
   /** Time allowed for authentication. */
   readonly handshakeMs: number
   readonly frameMs: number
   readonly frameMinBytesPerSecond: number
   readonly writeStallMs: number
-  /** Unread answer bytes of a connection above which its next request does not start. */
+  /** While a connection has this many bytes of unsent responses, its next request waits. */
   readonly connectionResponseBytes: number
-  /** Maximum frame size before authentication. */
   readonly beforeAuthenticationBytes: number
 }
 
@@ -41,7 +40,7 @@ export const MAX_PIPELINED_REQUESTS = 64
  * not block the event loop.
  */
 export const MAX_REQUESTS_PER_TURN = 64
-/** The same for requests that take long, such as those about hundreds of partitions. */
+/** The time after which a connection starts no more requests in one turn of the event loop. */
 export const MAX_MS_PER_TURN = 3
 /**
  * Limit on the memory for unread answers of all clients together. Above it, the connections that
@@ -74,8 +73,8 @@ export function serverLimits(config: BrokerConfig, openFiles: number | undefined
 }
 
 /**
- * Returns an interval short enough for all deadlines, and long enough to cost nothing with 10,000
- * connections.
+ * Returns the interval at which the deadlines of connections are checked. It is short enough for
+ * all deadlines, and long enough to cost nothing with 10,000 connections.
  */
 export function sweepIntervalMs(limits: ServerLimits): number {
   const deadlines = [limits.handshakeMs, limits.frameMs, limits.writeStallMs]

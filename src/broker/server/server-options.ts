@@ -13,12 +13,12 @@ import type { Forwarder } from './forwarder.ts'
 export interface ListenerOptions {
   /** Name in `listeners`, often the same as the security protocol. */
   readonly name: string
-  /** Empty, 0.0.0.0 and :: mean all interfaces. */
+  /** The host to bind to. An empty string, 0.0.0.0 and :: mean all interfaces. */
   readonly host: string
-  /** 0 means any free port. */
+  /** The port to bind to, or 0 for any free port. */
   readonly port: number
   readonly securityProtocol: SecurityProtocol
-  /** From `advertised.listeners`. Port 0 means the port listened on. */
+  /** The address from `advertised.listeners`. Port 0 means the port listened on. */
   readonly advertised?: { readonly host: string; readonly port: number }
   /** Address for clients outside the networks of this container. */
   readonly published?: { readonly host: string; readonly port: number }
@@ -26,7 +26,7 @@ export interface ListenerOptions {
   readonly internal?: boolean
   /** True if other nodes may connect here, which enables the APIs reserved for them. */
   readonly acceptsNodes?: boolean
-  /** A port that serves the same, and is not advertised. */
+  /** Another port on which this listener accepts connections. It is not advertised. */
   readonly secondPort?: number | undefined
 }
 
@@ -42,16 +42,16 @@ export interface ServerOptions {
    * possible controller.
    */
   readonly forwarder?: Forwarder | undefined
-  /** Without it, clients are not throttled. */
+  /** The quotas of clients. Without them, clients are not throttled. */
   readonly quotas?: ClientQuotas
-  /** Without it, the rate of new connections is unlimited. */
+  /** The limits on the rate of new connections. Without them, the rate is unlimited. */
   readonly connectionRates?: ConnectionRates
   readonly listeners: readonly ListenerOptions[]
   /** Maximum number of open files of this process, if known; limits the connections. */
   readonly openFiles?: number | undefined
   /**
-   * Called once per connection that needs it. Without it, no client is taken for the host of this
-   * container.
+   * Tells whether an address is the default gateway or in a network of this container. It is called
+   * once per connection that needs it. Without it, no client is taken for the container's host.
    */
   readonly peerLocationOf?: ((address: string) => PeerLocation | undefined) | undefined
   /**

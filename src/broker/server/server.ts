@@ -43,8 +43,8 @@ import { ListenerError, type ListenerOptions, type ServerOptions } from './serve
 import { TlsListeners } from './tls-listeners.ts'
 
 /**
- * How long a server that stops waits for pauses of clients, and how long a pause must be, as a
- * share of the time that is left.
+ * How long a stopping server waits for clients to pause between requests. A pause counts if it
+ * lasts for `PAUSE_SHARE` of the time that is left.
  */
 const PAUSE_TIMEOUT_MS = 2_000
 const PAUSE_SHARE = 0.01
@@ -75,7 +75,7 @@ export class Server implements ConnectionHost<Connection> {
   limits: ServerLimits
   nowMs: number
   turn = 0
-  /** Without it, the listener for Event Hubs serves only Kafka's protocol. */
+  /** Connects AMQP and HTTP clients of the Event Hubs listener. If unset, they are refused. */
   relayTarget: RelayTarget | undefined
 
   readonly #options: ServerOptions
@@ -85,9 +85,9 @@ export class Server implements ConnectionHost<Connection> {
   readonly #sasl: SaslListeners | undefined
   readonly #certificatePrincipals = new Map<string, CertificatePrincipals>()
   readonly #connections = new Set<Connection>()
-  /** Those of `serveAsNode`, which no limit on connections counts. */
+  /** The connections from `serveAsNode`, which do not count towards the connection limits. */
   readonly #ofThisNode = new Set<Connection>()
-  /** Those that a service speaks with. Only the limits on connections apply to them here. */
+  /** The connections that are relayed to a service. Only the connection limits apply to them. */
   readonly #relayed = new Set<Connection>()
   readonly #secondPorts: Listener[] = []
   readonly #connectionQuotas: ConnectionQuotas
@@ -148,7 +148,7 @@ export class Server implements ConnectionHost<Connection> {
   }
 
   /**
-   * Opens another port with the TLS settings of a listener, and renews them, too. Rejects like
+   * Opens another port that uses, and renews, the TLS settings of a listener. Rejects like
    * `TlsListeners.open`.
    */
   openWithTlsOf<Opened extends Listener>(
@@ -221,7 +221,7 @@ export class Server implements ConnectionHost<Connection> {
     }
   }
 
-  /** Starts serving connections. Opens all listeners that `listen` has not opened, or none. */
+  /** Opens the listeners that `listen` has not opened, and starts serving. A failure closes all. */
   async start(): Promise<readonly OpenListener[]> {
     this.nowMs = this.clock.monotonicMs()
     if (this.#state === 'new') {
@@ -232,7 +232,7 @@ export class Server implements ConnectionHost<Connection> {
       await this.#tls.update()
       assert(this.#state === 'listening', 'a server starts once')
     }
-    // Clients may be waiting in ports that were opened early.
+    // The state changes first, because clients may already be waiting on ports opened early.
     this.#state = 'accepting'
     await this.#openAll((listener) => !this.#running.has(listener))
     this.#sweepLater()
@@ -272,8 +272,8 @@ export class Server implements ConnectionHost<Connection> {
   }
 
   /**
-   * Ends connections that should end between requests, each in a pause of its client. The longer
-   * this takes, the shorter a pause is enough.
+   * Ends each connection that has `endsBetweenRequests` set when its client pauses. The less time
+   * is left, the shorter a pause needs to be.
    */
   async #endBetweenRequests(): Promise<void> {
     const endMs = this.clock.monotonicMs() + PAUSE_TIMEOUT_MS
@@ -290,7 +290,7 @@ export class Server implements ConnectionHost<Connection> {
         if (nowMs - sinceMs > (endMs - nowMs) * PAUSE_SHARE) connection.finish()
       }
       await pause(this.clock, 1)
-      // By then, everything that has reached this process has been read.
+      // At the end of this turn of the event loop, all that has reached the process has been read.
       await endOfTurn(this.clock)
     }
   }
@@ -435,8 +435,7 @@ export class Server implements ConnectionHost<Connection> {
 
   #addressFor(ends: SocketAddresses, listener: ListenerOptions): Address {
     const advertised = advertisedNow(this.#options.config, listener.name) ?? listener.advertised
-    // Reading the routing table takes as long as answering several requests, and these clients do
-    // not need it.
+    // The routing table is read only if needed, since that takes as long as several requests.
     const isKnown = advertised !== undefined || ends.remoteAddress === ends.localAddress
     const remoteIs = isKnown ? undefined : this.#options.peerLocationOf?.(ends.remoteAddress)
     const address = advertisedAddress(
@@ -451,7 +450,7 @@ export class Server implements ConnectionHost<Connection> {
         'a client connects from the default gateway: treated as the host of this container',
       )
     }
-    // The connection of a service of this node has no port, and no TLS.
+    // A connection in memory, from a service of this node, has local port 0 and no TLS.
     if (advertised !== undefined || ends.localPort === 0) return address
     return { host: this.#tls.certifiedHost(listener.name, address.host), port: address.port }
   }

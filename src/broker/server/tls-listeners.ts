@@ -122,7 +122,7 @@ export class TlsListeners {
     }
   }
 
-  /** Throws `TlsError`. */
+  /** Gives a listener new TLS settings. Throws `TlsError` if they cannot be used. */
   #renew(each: TlsListener, settings: TlsServerSettings): void {
     if (each.refused && isDeepStrictEqual(settings, each.refused.settings)) throw each.refused.error
     const isNew = settings.identity.certificateChain !== each.settings.identity.certificateChain

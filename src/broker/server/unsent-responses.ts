@@ -13,13 +13,12 @@ export interface UnsentResponsesHost {
  * then what the socket queues.
  */
 export class UnsentResponses {
-  /** Bytes that the socket queues. */
   queuedBytes = 0
-  /** How many of them are in memory, not in files. */
+  /** The part of `queuedBytes` that is in memory, not in files. */
   queuedMemoryBytes = 0
   readonly #host: UnsentResponsesHost
   readonly #socket: Socket
-  /** Responses of this turn, which the socket gets at its end. */
+  /** The responses of this turn of the event loop, which are written to the socket at its end. */
   #chunks: Chunk[] = []
   #chunkBytes = 0
   #progress = 0
@@ -48,9 +47,7 @@ export class UnsentResponses {
     }
   }
 
-  /**
-   * Gives the responses of this turn to the socket in one write. Returns false if there are none.
-   */
+  /** Writes the collected responses to the socket in one call. Returns false if there are none. */
   write(): boolean {
     if (this.#chunkBytes === 0) return false
     const chunks = this.#chunks
