@@ -12,19 +12,18 @@ import type { Pending, Produce } from './produce.ts'
  */
 const CODEC_WORK_PER_TURN = 16 * 1024 * 1024
 /**
- * Batches that a request may append in one turn: a few milliseconds. A request can have tens of
- * thousands. Requests that one connection sends together share writes and syncs if they fit into
- * one turn.
+ * The most batches that a request appends in one turn of the event loop, which takes a few
+ * milliseconds. Requests of one connection share writes and syncs if they fit into one turn.
  */
 const BATCHES_PER_TURN = 500
 
 /** A batch that is appended in a later turn, and the list to which its result belongs. */
 export interface QueuedBatch {
   readonly topic: ProduceRequestTopicProduceData
-  /** In memory that stays valid. */
+  /** The partition's part of the request, with its records in memory that stays valid. */
   readonly data: ProduceRequestPartitionProduceData
   readonly partitionResponses: PartitionAppend[]
-  /** Set until its result is taken. */
+  /** The check that was started for this batch, until its result is taken. */
   check: Pending | undefined
 }
 
@@ -37,7 +36,7 @@ export type WholeCheck = (
   batches: readonly QueuedBatch[],
 ) => Promise<PartitionAppend[] | undefined>
 
-/** What may still be done before the rest waits for a later turn of the event loop. */
+/** The work that may still be done before the rest waits for a later turn of the event loop. */
 class Turn {
   batchesLeft = BATCHES_PER_TURN
   readonly #codecWorkEnd = codecWork() + CODEC_WORK_PER_TURN
@@ -57,7 +56,7 @@ class Turn {
  * it had only just arrived, so whatever has changed in the meantime applies to it.
  */
 export class AppendQueue {
-  /** Resolves when all queued batches are appended, to what is left of the turn. */
+  /** Resolves once all queued batches are appended, with the budget left in that turn. */
   #last: Promise<Turn> | undefined
 
   get isBusy(): boolean {
@@ -65,8 +64,8 @@ export class AppendQueue {
   }
 
   /**
-   * Appends at once what need not wait. Resolves when every batch has its result; undefined if that
-   * is so already.
+   * Appends the batches that need not wait, and queues the rest. Returns a promise that resolves
+   * when every batch has its result, or undefined if all have one already.
    */
   append(produce: Produce, checkWhole: WholeCheck | undefined): Promise<void> | undefined {
     const turn = new Turn()
@@ -92,8 +91,8 @@ export class AppendQueue {
         }
       }
     }
-    // After much work the next request waits, too. The connection may have many more of them at
-    // hand: each is a few kilobytes.
+    // After much decompression the next request waits, too, even if no batch is queued: the
+    // connection may hold many more such requests, since each is only a few kilobytes.
     if (queued.length === 0 && !turn.hasDecompressedMuch) return produce.whenSettled()
     return this.#enqueue(produce, queued, turn, checkWhole)
   }
@@ -114,7 +113,7 @@ export class AppendQueue {
     const appending = appendQueued(produce, queued, this.#last ?? turn, checkWhole).finally(() => {
       for (const { check } of queued) if (check instanceof Check) pool?.cancel(caller, check)
       pool?.hold(caller, -bytes)
-      // The response may take long, and need not keep the copies alive.
+      // The copies of the batches are freed here, because the response may take long.
       queued.length = 0
     })
     this.#last = appending
@@ -128,7 +127,7 @@ export class AppendQueue {
   }
 }
 
-/** Resolves to what is left of the turn, for the next request of the connection. */
+/** Appends queued batches. Resolves to the turn's remaining budget, for the next request. */
 async function appendQueued(
   produce: Produce,
   queued: readonly QueuedBatch[],
@@ -151,8 +150,7 @@ async function appendQueued(
       else if (check !== undefined) await check.waiting
       if (turn.isOver) {
         await othersTurn(broker.clock)
-        // Not before the end of the turn: other requests that continue then decompress their
-        // batches, too.
+        // The new budget starts only after the wait, because other requests decompress during it.
         turn = new Turn()
       }
       turn.batchesLeft--

@@ -60,7 +60,7 @@ export class PartitionAppend extends PendingAppend {
 export class AppendRequest {
   /** The pause that back-pressure asks of the producer. */
   throttleMs = 0
-  /** Until when back-pressure lets its batches wait. */
+  /** The monotonic time until which back-pressure holds the batches of this request. */
   heldUntilMs: number | undefined = undefined
   readonly timeoutMs: number
   readonly #acks: number
@@ -68,7 +68,7 @@ export class AppendRequest {
   #waiting = 0
   #appends: PartitionAppend[] = []
   #failed = false
-  /** A compressed record takes about a byte, and its error fifty. */
+  /** How many more records the response may name. A record may take one byte, its error fifty. */
   #recordErrorsLeft = MAX_RECORD_ERRORS
   #timer: Timer | undefined
   #resolve: (() => void) | undefined
@@ -88,7 +88,7 @@ export class AppendRequest {
     return this.#acks !== ACKS_NONE
   }
 
-  /** `checked` is the result of `admit` for the batch, if the caller has it. */
+  /** Appends a batch. `checked` is the result of `admit` for it, if the caller has that. */
   append(partition: Partition, batch: Buffer, checked?: Admission): PartitionAppend {
     const append = new PartitionAppend(this, partition.index)
     this.#run(append, partition, batch, checked)
@@ -143,7 +143,7 @@ export class AppendRequest {
     this.#failed = true
     append.fail(result.errorCode, result.message ?? null)
     if (result.recordErrors !== undefined) {
-      // Each batch names at least one of its records.
+      // Even beyond the limit, the error of each batch names at least one of its records.
       const named = result.recordErrors.slice(0, Math.max(1, this.#recordErrorsLeft))
       this.#recordErrorsLeft -= named.length
       append.recordErrors = named.map(({ batchIndex, message }) => ({

@@ -14,7 +14,7 @@ import {
 } from './partition-backlog.ts'
 
 export interface BackPressureOptions {
-  /** The clock of connections, which a test does not stop. */
+  /** The clock that connections use, which keeps running when a test stops the broker's clock. */
   readonly clock: Clock
   readonly logger: Logger
   readonly findPosition: FindPosition
@@ -24,22 +24,22 @@ export interface BacklogReport {
   readonly partition: Partition
   readonly maxBytes: number
   readonly groups: readonly (GroupBacklog & { readonly isHolding: boolean })[]
-  /** Undefined unless producers are held. */
+  /** How long producers have been held, or undefined if they are not held. */
   readonly heldMs: number | undefined
-  /** Batches that were refused or throttled. */
+  /** The number of batches that were refused or throttled. */
   readonly heldBatches: number
 }
 
-/** How often backlogs are measured: in the first seconds of a hold, and otherwise. */
+/** Backlogs are measured every `QUICK_MS` when producers are first held, later every `USUAL_MS`. */
 const QUICK_MS = 100
 const QUICK_FOR_MS = 2_000
 const USUAL_MS = 1_000
-/** After this time a measurement counts as unknown, until it ends. A batch may wait for it. */
+/** The longest wait for a measurement. After it, the backlog is unknown until the result comes. */
 const MEASURE_MS = 3_000
-/** How long a throttled request waits. Five of them in flight stay within their timeout. */
+/** The share of its timeout that a throttled request waits, so that five in flight fit into it. */
 const WAIT_PER_TIMEOUT = 1 / 6
 const MAX_WAIT_MS = 5_000
-/** The pause that follows is half of the time held so far, less that wait, within these. */
+/** Limits on a response's throttle time, which is half the time held so far, less the wait. */
 const MIN_PAUSE_MS = 250
 const MAX_PAUSE_MS = 3_000
 /**
@@ -47,10 +47,9 @@ const MAX_PAUSE_MS = 3_000
  * with members and no offset lets one batch through in this time.
  */
 const FIRST_RECORD_MS = 5_000
-/** A hold that begins within this time after the last line is logged only if it lasts. */
+/** A partition logs at most once in this time that its producers are held. */
 const SILENCE_MS = 10_000
 
-/** What is known of one partition. */
 interface Watch {
   backlog: PartitionBacklog
   measuring: Promise<void> | undefined
@@ -62,7 +61,7 @@ interface Watch {
 
 interface Hold {
   readonly sinceMs: number
-  /** Batches that wait for its end. */
+  /** Callbacks that wake the throttled batches when the hold ends. */
   readonly paused: Set<() => void>
   passedMs: number
   isLogged: boolean
@@ -85,7 +84,9 @@ export class BackPressure {
     this.#options = options
   }
 
-  /** See `ProducerChecks`. A batch passes if the backlog before it is within the limit. */
+  /**
+   * Returns the refusal of a batch, or makes it wait, if the backlog before it exceeds the limit.
+   */
   refusalOf(checked: CheckedBatch): AppendResult | undefined {
     const { partition, request } = checked
     if (checked.isLetThrough || this.#isStopped || !limitsBacklog(partition.config))
@@ -107,13 +108,13 @@ export class BackPressure {
     } else if (this.#isDueFirstRecord(backlog, hold)) checked.isLetThrough = true
     else {
       watch.heldBatches++
-      // The error of a full disk, which all producers retry.
+      // KAFKA_STORAGE_ERROR is the error of a full disk, which all producers retry.
       return refused(ErrorCode.KAFKA_STORAGE_ERROR, reasonOf(backlog))
     }
     return undefined
   }
 
-  /** Describes those of the partitions that this broker leads, and that have a limit. */
+  /** Reports the backlogs of the given partitions that this broker leads and that have a limit. */
   async report(partitions: Iterable<Partition>): Promise<BacklogReport[]> {
     const watches: Watch[] = []
     for (const partition of partitions) {
@@ -125,7 +126,7 @@ export class BackPressure {
     const measuring = eachInChunks(clock, watches, async (watch) => {
       if (clock.monotonicMs() < endMs) await this.#measure(watch)
     })
-    // The others are reported as they were last measured.
+    // Partitions that are not measured in time are reported as they were last measured.
     await within(clock, MEASURE_MS, measuring, () => undefined)
     const nowMs = clock.monotonicMs()
     return watches.map(({ backlog, hold, heldBatches }) => {
@@ -148,8 +149,9 @@ export class BackPressure {
   }
 
   /**
-   * The batch waits here first, since only that can end as soon as the group has caught up, and
-   * many clients ignore a pause. It is stored before its producer would give the request up.
+   * Delays a batch, and then lets it through with a throttle time, before its producer would give
+   * up. The delay comes first, because it can end as soon as the group has caught up, and many
+   * clients ignore the throttle time.
    */
   #throttle(checked: CheckedBatch, watch: Watch, hold: Hold): AppendResult | undefined {
     const { request, sender } = checked
@@ -163,7 +165,7 @@ export class BackPressure {
     if (nowMs < request.heldUntilMs) {
       return checked.waitFor(pauseWithin(hold, clock, request.heldUntilMs - nowMs))
     }
-    // Its producer has given up, and may have sent it again.
+    // The producer has disconnected, and may have sent the batch again.
     if (sender.closed && request.isAnswered) return refused(ErrorCode.NOT_LEADER_OR_FOLLOWER)
     const pauseMs = Math.min(MAX_PAUSE_MS, (nowMs - hold.sinceMs) / 2) - waitMs
     request.throttleMs = Math.round(Math.max(request.throttleMs, MIN_PAUSE_MS, pauseMs))
@@ -197,7 +199,7 @@ export class BackPressure {
     return ageMs >= maxAgeMs ? this.#measure(watch) : undefined
   }
 
-  /** Never rejects. One that hangs is not repeated, and is awaited only once. */
+  /** Measures the backlog, and never rejects. While a measurement hangs, no other is started. */
   #measure(watch: Watch): Promise<void> {
     if (watch.measuring !== undefined) return watch.measuring
     const { clock, logger, findPosition } = this.#options
@@ -221,7 +223,7 @@ export class BackPressure {
     return watch.measuring
   }
 
-  /** Begins or ends the hold. */
+  /** Starts or stops holding the partition's producers, according to the last measurement. */
   #decide(watch: Watch): void {
     if (this.#isStopped) return
     const { clock, logger } = this.#options
@@ -256,7 +258,7 @@ export class BackPressure {
     )
   }
 
-  /** One timer for all, so that the partitions of a topic share their requests to coordinators. */
+  /** Measures the held partitions together, so that they share their requests to coordinators. */
   #tick(): void {
     const { clock } = this.#options
     const isUsual = ++this.#ticks % (USUAL_MS / QUICK_MS) === 0
@@ -285,7 +287,7 @@ function pauseWithin({ paused }: Hold, clock: Clock, ms: number): Promise<void> 
   })
 }
 
-/** Our clients tell it from a full disk by the name of the key. */
+/** Returns the refusal's message. Ottla's clients tell it from a full disk by the config key. */
 function reasonOf({ holders, maxBytes }: PartitionBacklog): string {
   const { groupId = '', bytes, position } = holders[0] ?? {}
   const state = position?.offset === -1 ? 'has no offset yet, and so ' : ''

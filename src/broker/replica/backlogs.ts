@@ -20,10 +20,10 @@ export interface Positions {
   readonly offsets: number[]
 }
 
-/** What lies behind each position. NaN stands for unknown. */
+/** What is unread at each committed offset, as columns. NaN stands for unknown. */
 export interface Backlog {
   readonly highWatermarks: number[]
-  /** Of the next record; `NOTHING_UNREAD` if there is none. */
+  /** The timestamp of the next unread record, or `NOTHING_UNREAD` if there is none. */
   readonly timestampsMs: number[]
 }
 
@@ -32,13 +32,13 @@ export interface BacklogsOptions {
   readonly brokerId: number
   readonly metadata: MetadataView
   readonly replicas: ReplicaManager
-  /** Throws `NetworkError` while the address of the broker is unknown. */
+  /** Returns a connection to a broker. Throws `NetworkError` while its address is unknown. */
   readonly peer: (brokerId: number) => ControlPeer
 }
 
 /** Time after which a scrape reads no more logs. The next one goes on where it has stopped. */
 const READ_MS = 2_000
-/** With `READ_MS`, well below the 10 s for which Prometheus waits. */
+/** The wait for another broker. Added to `READ_MS`, it is well below Prometheus' 10 s timeout. */
 const ANSWER_MS = 2_000
 const MAX_POSITIONS_PER_REQUEST = 10_000
 
@@ -84,7 +84,10 @@ export class Backlogs {
     return { backlog: { highWatermarks, timestampsMs } }
   }
 
-  /** Fills in what needs no read, and sorts the other rows by who has their records. */
+  /**
+   * Fills in the high watermarks of local replicas, and groups the rows that need more work by
+   * local partition (`behind`) or by leader (`elsewhere`).
+   */
   async #ofOwnReplicas({ topics, partitions, offsets }: Positions, { budget }: Reading) {
     const { brokerId, metadata, replicas } = this.#options
     const highWatermarks = offsets.map(() => Number.NaN)
@@ -123,7 +126,7 @@ export class Backlogs {
     }
   }
 
-  /** Leaves the rows unknown if the leader does not answer, or is of a release that cannot. */
+  /** Asks a leader for its rows. They stay unknown if it does not answer or its release cannot. */
   async #ask(
     leaderId: number,
     all: readonly number[],

@@ -16,7 +16,7 @@ export function keepBatch(batch: Buffer): Buffer {
   return batch.length <= BORROWED_BYTES ? Buffer.from(batch) : batch
 }
 
-/** Starts the check of a kept batch whose turn to be appended has not come yet, if it is large. */
+/** Starts to check a large queued batch on a thread. The batch must come from `keepBatch`. */
 export function checkAhead(
   pool: CheckPool,
   connection: Connection,
@@ -29,7 +29,7 @@ export function checkAhead(
 }
 
 /**
- * For a batch that is to be appended now. Returns the result of `admit`, the check that has to
+ * Checks a batch that is to be appended now. Returns the result of `admit`, the check that has to
  * finish first, or undefined if the check is left to the log. `finished` is an earlier check of
  * this batch, which counts only if the topic's config is still the same.
  */

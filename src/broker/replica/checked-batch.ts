@@ -6,7 +6,7 @@ import type { AppendRequest } from './append-request.ts'
 import { keepBatch } from './batch-checks.ts'
 import type { Partition } from './partition.ts'
 
-/** The connection of a producer, or a writer in this process. The same object for all its batches. */
+/** A producer's connection, or a writer in this process. All its batches share this object. */
 export interface Sender {
   readonly connectionId: number
   readonly remoteAddress: string
@@ -33,17 +33,17 @@ export class CheckedBatch {
   batch: Buffer
   /** The result of `admit`, which must not run twice: it writes into the header. */
   admitted: Admission | undefined
-  /** Never rejects. */
+  /** The work that the batch waits for before it is checked again. It never rejects. */
   waiting: Promise<void> | undefined
   hasAwaitedBacklog = false
-  /** So that it is counted once. */
+  /** True once back-pressure has delayed the batch, so that it is counted only once. */
   wasHeld = false
-  /** True once back-pressure has let it through. */
+  /** True once back-pressure has let the batch through. */
   isLetThrough = false
-  /** True once other partitions are searched for its keys. */
+  /** True once the search for the batch's keys in other partitions has begun. */
   hasSoughtKeys = false
   verdict: SchemaVerdict | undefined
-  /** Kept, so that it is counted and logged once. */
+  /** The refusal of the batch, which is kept so that it is counted and logged only once. */
   refusal: AppendResult | undefined
   #isKept = false
 
@@ -65,7 +65,7 @@ export class CheckedBatch {
     return this.waiting !== undefined
   }
 
-  /** Size of the records that its check has decompressed and kept. */
+  /** The size of the decompressed records that the check of the batch has kept in memory. */
   get plainBytes(): number {
     const { admitted } = this
     return Buffer.isBuffer(admitted) ? (findingsOf(admitted)?.records?.length ?? 0) : 0

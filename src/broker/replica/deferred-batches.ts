@@ -18,9 +18,7 @@ import {
   whenInTransaction,
 } from './transaction-verification.ts'
 
-/**
- * A transactional batch that waits for confirmation that its partition belongs to the transaction.
- */
+/** A batch that waits for confirmation that its partition belongs to its transaction. */
 export interface DeferredBatch {
   readonly append: PartitionAppend
   /** Topic name or id, as in the request. */
@@ -46,9 +44,9 @@ export function mustDefer(partition: Partition, batch: Buffer): boolean {
 }
 
 /**
- * Appends the waiting batches once the coordinator has confirmed their partitions. An unexpected
- * error is an unhandled rejection, as for any bug outside of a handler. `isAtOnce` is as for
- * `resumeDeferred`.
+ * Appends the waiting batches once the coordinator has confirmed their partitions. With `isAtOnce`,
+ * none is appended if a key index refuses one. An unexpected error is an unhandled rejection, as
+ * for any bug outside of a handler.
  */
 export function appendDeferred(
   host: DeferredBatchesHost,
@@ -80,7 +78,7 @@ export function appendDeferred(
   })
 }
 
-/** With `isAtOnce`, none of the batches is appended if a key index refuses one. */
+/** Appends or refuses each batch. With `isAtOnce`, all are refused if a key index refuses one. */
 function resumeDeferred(
   { replicas: { retryOrder } }: DeferredBatchesHost,
   appends: AppendRequest,

@@ -7,10 +7,7 @@ import type { Partition } from './partition.ts'
 import type { PartitionFetch } from './partition-fetch.ts'
 import { awaitBucket } from './read-remote.ts'
 
-/**
- * Bytes that one fetch may convert in a turn of the event loop before others get theirs. Also the
- * size of each read.
- */
+/** The bytes that a fetch reads at a time, and converts in one turn of the event loop. */
 const MESSAGES_TURN_BYTES = 128 * 1024
 
 /**

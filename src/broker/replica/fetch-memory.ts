@@ -1,6 +1,6 @@
 import type { BrokerConfig } from '../../config/broker-config.ts'
 
-/** From here on, further answers should stay in the files of the log as far as they can. */
+/** Once fetches hold this many bytes, responses send from the log's files wherever they can. */
 const MUCH_BYTES = 64 * 1024 * 1024
 
 /**
@@ -21,14 +21,12 @@ export class FetchMemory {
     return this.#usedBytes
   }
 
-  /** Clients that do not read their responses leave less for further ones. */
+  /** True if fetches and unsent responses together have reached the memory limit. */
   get isFull(): boolean {
     return this.#usedBytes + this.unsentBytes >= this.#limitBytes
   }
 
-  /**
-   * Reports whether fetches and clients that do not read their responses hold much memory together.
-   */
+  /** True if fetches and unsent responses together hold so much that files should be sent. */
   get isMuch(): boolean {
     return this.#usedBytes + this.unsentBytes >= MUCH_BYTES
   }

@@ -21,10 +21,7 @@ export interface FetchOptions {
   readonly minBytes: number
   readonly maxBytes: number
   readonly readCommitted: boolean
-  /**
-   * Set if a follower fetches. It reads the whole log, and its offsets acknowledge what it has
-   * stored.
-   */
+  /** The follower that fetches, if any. Its fetch offsets acknowledge what it has stored. */
   readonly follower?: FollowerIdentity | undefined
   /**
    * Rack that a consumer has named, or empty. Such a consumer may be sent to a follower, or have
@@ -35,7 +32,7 @@ export interface FetchOptions {
   readonly onlyNews: boolean
   /** Whether the connection can send records from the files of the log. */
   readonly sendsFiles: boolean
-  /** Set for clients that do not know record batches. */
+  /** The message format to convert to, for old clients that do not know record batches. */
   readonly messages?: MessageFormat | undefined
 }
 

@@ -55,10 +55,11 @@ export class FetchResponseBuilder {
   readonly options: FetchOptions
   protected readonly clock: Clock
   protected readonly targets: readonly PartitionFetch[]
-  /** A follower's offsets are recorded once per request, however many rounds it takes. */
+  /**
+   * True in the first round of reading, the only one in which a follower's offsets are recorded.
+   */
   isFirstRound = true
   #fetched: PartitionFetched[] = []
-  /** Size of the records in the response. */
   bytes = 0
   /**
    * What counts towards `minBytes`: the limit of a partition if it has more than fits, otherwise
@@ -80,9 +81,9 @@ export class FetchResponseBuilder {
    * download again.
    */
   #urgent = false
-  /** How long the fetch may wait for records that are on their way from the bucket; 0 if none is. */
+  /** How long the fetch may wait for records that are being downloaded, or 0 if none are. */
   protected bucketWaitMs = 0
-  /** Partitions whose next records are in a bucket that is away. */
+  /** The partitions whose next records are in a bucket that cannot be reached. */
   #unavailable: PartitionFetched[] | undefined
 
   constructor(
@@ -137,10 +138,7 @@ export class FetchResponseBuilder {
     return true
   }
 
-  /**
-   * Called when the response is complete or discarded; either way it no longer counts as memory of
-   * the fetches.
-   */
+  /** Stops counting this response in the memory of fetches, once it is complete or discarded. */
   protected releaseMemory(): void {
     this.directory.fetchMemory.release(this.heldBytes)
     this.heldBytes = 0
@@ -150,15 +148,16 @@ export class FetchResponseBuilder {
   protected discard(): void {
     for (const response of this.#fetched) {
       bigBuffers.releaseAll(response.records)
-      // If its list of aborted transactions is still being read and fails, they must not be
-      // released again.
+      // The records are cleared so that `#completeAborted` cannot release them a second time.
       response.records = NO_RECORDS
     }
     this.#fetched = []
     this.releaseMemory()
   }
 
-  /** `knownAborted` is given for records from the bucket, of which the log knows nothing. */
+  /**
+   * Adds a partition's records. `knownAborted` lists the aborted transactions of tiered records.
+   */
   addRecords(
     target: PartitionFetch,
     partition: Partition,
@@ -209,15 +208,15 @@ export class FetchResponseBuilder {
   }
 
   /**
-   * Adds a partition without records if its bounds have changed. Otherwise only a full response
-   * includes it, in the end.
+   * Adds a partition without records if its high watermark or another bound has changed. Otherwise
+   * `build` adds it later, and only to a full response.
    */
   addWithoutRecords(target: PartitionFetch, partition: Partition): void {
     const { follower, onlyNews } = this.options
     const hasNewBound = this.hasNewBound(target, partition)
     if (follower !== undefined && hasNewBound) this.#urgent = true
-    // By the end, this broker may no longer be the leader from which a follower must learn the high
-    // watermark.
+    // A follower's entry is made at once: when the response is built, this broker may have stopped
+    // leading, and a follower must learn the high watermark from a leader.
     const isForFollower = follower !== undefined && !onlyNews
     if (hasNewBound || isForFollower)
       this.#fetched.push(this.#partitionResponse(target, partition, undefined))
@@ -284,8 +283,8 @@ export class FetchResponseBuilder {
   }
 
   /**
-   * Returns the response, a full one with all partitions. Those without records are added only now,
-   * since most rounds of a consumer of many partitions find nothing and end in waiting.
+   * Returns the response. A full response gets its partitions without records only here, since most
+   * rounds of a consumer of many partitions find nothing and end in waiting.
    */
   protected build(): PartitionFetched[] {
     const fetched = this.#fetched

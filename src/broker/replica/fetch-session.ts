@@ -3,9 +3,7 @@ import { ErrorCode } from '#protocol'
 import type { PartitionFetched } from './fetch-response-builder.ts'
 import { PartitionFetch } from './partition-fetch.ts'
 
-/**
- * Returns the partitions of a full request, in order. If there are many, repetitions are removed.
- */
+/** Returns the partitions of a full request in order, without repetitions if there are many. */
 export function targetsOf(topics: readonly FetchRequestTopic[], byId: boolean): PartitionFetch[] {
   const targets: PartitionFetch[] = []
   for (const topic of topics) {
@@ -15,13 +13,13 @@ export function targetsOf(topics: readonly FetchRequestTopic[], byId: boolean): 
   return targets.length > FEW_TARGETS ? withoutRepetitions(targets) : targets
 }
 
-/** Up to this number repetitions do no harm, and ordinary fetches skip the search for them. */
+/** A fetch of at most this many partitions is not searched for repetitions, which do no harm. */
 const FEW_TARGETS = 64
 
 /**
- * Keeps the last position of each partition. Every entry of a parked fetch costs a check whenever
- * one of them gets records. Clients without sessions name all their partitions in each request, and
- * keys of topic and index would cost more than reading the partitions.
+ * Keeps only the last entry of each partition, because every entry of a parked fetch costs a check
+ * when records arrive. The maps are nested because clients without sessions name all their
+ * partitions in each request, and building string keys would cost more than the reads.
  */
 function withoutRepetitions(targets: readonly PartitionFetch[]): PartitionFetch[] {
   const topics = new Map<string, Map<number, PartitionFetch>>()

@@ -13,9 +13,7 @@ export interface FetchContext {
   readonly incremental: boolean
   /** Records the response in the session. Returns the session id to send, 0 for none. */
   responded(fetched: readonly PartitionFetched[]): number
-  /**
-   * Session id to send in a response without the fetched records, which then still count as news.
-   */
+  /** The session id for a response that is sent without the fetched records, as when throttled. */
   readonly postponed: number
 }
 
@@ -23,8 +21,8 @@ const INITIAL_EPOCH = 0
 const FINAL_EPOCH = -1
 const IDLE_MS = 120_000
 /**
- * The client of a session that has been idle for so long has probably vanished. Its session would
- * keep the state of all its partitions in memory, even of those that have been deleted since.
+ * A session that has been idle for this long is closed. Its client has probably vanished, and it
+ * would keep the state of all its partitions in memory, even of deleted ones.
  */
 const ABANDONED_MS = 600_000
 /**
@@ -44,7 +42,7 @@ export class FetchSessions {
   readonly #config: BrokerConfig
   readonly #clock: Clock
   readonly #random: Random
-  /** Least recently used first. */
+  /** The sessions by id, least recently used first. */
   readonly #sessions = new Map<number, FetchSession>()
   #targetCount = 0
 
@@ -122,10 +120,7 @@ export class FetchSessions {
     return session.id
   }
 
-  /**
-   * Random, so that a client that returns after a restart does not continue another client's
-   * session.
-   */
+  /** Returns a random id, so that after a restart no client continues another one's session. */
   #newId(): number {
     for (;;) {
       const id = 1 + this.#random.below(2_147_483_647)
@@ -194,7 +189,7 @@ export class FetchSessions {
   }
 }
 
-/** No topic has such a name, and a session would collect them from request to request. */
+/** Reports whether a topic name is too long to exist. A session must not pile up such names. */
 function hasLongName({ topics }: FetchRequest): boolean {
   return topics.some(({ topic }) => topic.length > MAX_TOPIC_NAME_LENGTH)
 }

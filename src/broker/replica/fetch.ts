@@ -19,7 +19,7 @@ export interface FetchCaller {
  */
 export class Fetch extends FetchResponseBuilder {
   #expired = false
-  /** True once `maxWaitMs` has passed. Without any records it may still wait for the bucket. */
+  /** True once `maxWaitMs` has passed. A fetch without records may still wait for the bucket. */
   #isDue = this.options.maxWaitMs <= 0
   #parked = false
   /** Upper estimate of the bytes that another round would find, over all partitions. */
@@ -29,7 +29,7 @@ export class Fetch extends FetchResponseBuilder {
   #resolve: ((fetched: PartitionFetched[] | undefined) => void) | undefined
   #reject: ((error: unknown) => void) | undefined
 
-  /** Resolves to undefined if the connection has closed. */
+  /** Runs the fetch, and returns its partitions, or undefined if the connection has closed. */
   run(caller: FetchCaller): PartitionFetched[] | Promise<PartitionFetched[] | undefined> {
     const reading = this.#round()
     if (reading === undefined && this.#isComplete()) {
@@ -138,7 +138,7 @@ export class Fetch extends FetchResponseBuilder {
 
   #park(): void {
     this.isFirstRound = false
-    // The next round reads it again. Thousands of parked fetches must not hold any records.
+    // The next round reads the records again: thousands of parked fetches must not hold any.
     this.discard()
     // The connection closed while a round was reading.
     if (this.#resolve === undefined) return

@@ -3,20 +3,14 @@ import { othersTurn } from '../../env/pause.ts'
 
 type Job = () => Promise<void>
 /**
- * Calls `leave` when the rest only waits for something shared with other folders, so that those get
- * their turn.
+ * Work on one folder. It calls `leave` to free its worker when all that remains is a wait for
+ * something that other folders share.
  */
 type Work = (leave: () => void) => Promise<void>
 
-/**
- * Enough to overlap waiting. The synchronous part of the work is not parallel, so more workers
- * would not help.
- */
+/** The number of jobs that run at once: enough to overlap their waits, and more would not help. */
 const WORKERS = 4
-/**
- * A record that is produced in the meantime waits for two or three slices until it is stored and
- * answered.
- */
+/** How long work on folders runs before it yields. A Produce waits for two or three such slices. */
 const SLICE_MS = 2
 
 /**
@@ -25,7 +19,9 @@ const SLICE_MS = 2
  */
 export class FolderQueue {
   readonly #clock: Clock
-  /** A set, since removing the first element of a long array moves all others. */
+  /**
+   * The waiting jobs. They are in a set, since removing an array's first element moves the rest.
+   */
   readonly #jobs = new Set<Job>()
   /** The latest work of each folder. */
   readonly #newest = new Map<string, Promise<void>>()

@@ -21,13 +21,15 @@ interface Position {
 export class FollowedPartition {
   readonly partition: Partition
   readonly leaderEpoch: number
-  /** It is not fetched before this time. */
+  /** The monotonic time before which the partition is not fetched. */
   resumeMs = Number.NEGATIVE_INFINITY
-  /** Undefined while the fetch session does not contain the partition. */
+  /**
+   * The position last sent to the leader, or undefined if the fetch session lacks the partition.
+   */
   told: Position | undefined = undefined
   /** True if the leader has committed records that are missing here, as far as is known. */
   lags = true
-  /** While set, the leader is asked for this batch, which is to be replaced where it is. */
+  /** A damaged batch that is being fetched from the leader, to be replaced in place. */
   damagedBatch: DamagedBatch | undefined = undefined
   /** True if the leader's batch could not replace the damaged one, so the log must be truncated. */
   mustTruncate = false

@@ -22,29 +22,24 @@ import type { ReplicationThrottle } from './replication-throttle.ts'
 export interface FollowerFetcherOptions extends TruncationOptions {
   readonly leader: LeaderEndpoint
   readonly brokerId: number
-  /** Epoch of this broker, -1 before it is registered. */
   readonly brokerEpoch: () => number
   /** How long a fetch may wait for new records. */
   readonly fetchWaitMs: () => number
-  /** Shared by all fetchers of this broker. */
+  /** The replication throttle, which all fetchers of this broker share. */
   readonly throttle: ReplicationThrottle
 }
 
 const FIRST_RETRY_MS = 20
-/** A log that takes longer to store its records, or to be truncated, does not delay the others. */
+/** The longest that the next fetch waits for a log to store its records or to be truncated. */
 const MAX_WAIT_MS = 500
 /** Bytes that key indexes may decompress in one turn of the event loop, and for one partition. */
 const CODEC_WORK_PER_TURN = 16 * 1024 * 1024
-/**
- * After a partition has been added, others may follow. During this time fetches wait only briefly.
- */
+/** For this long after a partition is added, fetches wait only briefly, since more may follow. */
 const GATHERING_MS = 500
 const BRIEF_WAIT_MS = 50
-/**
- * A fetch costs the leader a look at each partition of the session, so large sessions wait longer.
- */
+/** A brief wait grows by this per partition, since the leader checks each one in every fetch. */
 const BRIEF_WAIT_MS_PER_PARTITION = 0.05
-/** Limit on a single wait, since the rate may be raised in the meantime. */
+/** The longest single wait for the replication throttle, whose rate may be raised meanwhile. */
 const MAX_THROTTLE_MS = 1_000
 
 /**
@@ -273,7 +268,6 @@ export class FollowerFetcher {
     }
   }
 
-  // The response.
 
   async #accept(response: FetchResponse): Promise<void> {
     const later: Promise<void>[] = []
@@ -289,8 +283,8 @@ export class FollowerFetcher {
         // Skip answers to requests from before this partition's role changed.
         if (followed === undefined || followed.told === undefined || !followed.isCurrent) continue
         if (followed.isLost) {
-          // Once told, the leader removes this replica from the ISR, so that it neither delays
-          // commits nor gets elected.
+          // Once the leader knows that this log has failed, it removes the replica from the ISR, so
+          // that the replica neither delays commits nor gets elected.
           if (followed.isToldLost) this.unfollow(followed.partition)
           continue
         }
@@ -337,7 +331,7 @@ export class FollowerFetcher {
     const { partition } = followed
     const { records, highWatermark, logStartOffset } = fetched
     this.#options.throttle.copied(partition, records)
-    // What is left over is fetched again.
+    // Batches that exceed this budget for decompression are left, and fetched again.
     const workEnd = codecWork() + CODEC_WORK_PER_TURN
     for (const chunk of records ?? []) {
       for (let at = 0; at < chunk.length && codecWork() <= workEnd; ) {
@@ -426,7 +420,7 @@ export class FollowerFetcher {
     }
   }
 
-  /** The partition is not fetched meanwhile, since a step may have to read a whole segment. */
+  /** Takes a step to repair a damaged log, and pauses its fetches: a step may read a segment. */
   async #heal(followed: FollowedPartition, fetched: FetchResponsePartitionData): Promise<void> {
     followed.resumeMs = Number.POSITIVE_INFINITY
     await this.#change(followed, () => heal(this.#options, followed, fetched))
@@ -436,7 +430,7 @@ export class FollowerFetcher {
 
   /**
    * Restarts the log at the end of a segment in the bucket, because the leader has the next offset
-   * only there (KIP-405). `localStartOffset` is the leader's.
+   * only there (KIP-405). `localStartOffset` is where the leader's local log starts.
    */
   async #startFromBucket(followed: FollowedPartition, localStartOffset: number): Promise<void> {
     const { config, events, leaderId } = this.#options

@@ -18,9 +18,7 @@ export interface FollowerFetchersOptions {
   readonly fetchWaitMs: () => number
 }
 
-/**
- * Kafka does not limit `num.replica.fetchers`, but more connections than this make nothing faster.
- */
+/** The cap on `num.replica.fetchers`. Kafka has none, but more make nothing faster. */
 const MAX_FETCHERS = 64
 
 /**

@@ -7,7 +7,7 @@ import { refetchDamaged, type TruncationOptions } from './follower-truncation.ts
 // follower keeps all its other records: the leader's copy of those may be damaged too. Only if that
 // is not possible, the log is truncated and fetched again.
 
-/** Reports whether the leader has answered a step of the healing, which `heal` has to handle. */
+/** Reports whether a fetch response concerns the repair of a damaged log, and so is for `heal`. */
 export function isAboutDamage(
   followed: FollowedPartition,
   { errorCode }: FetchResponsePartitionData,
@@ -21,7 +21,7 @@ export function isAboutDamage(
   return isFinal && followed.damagedBatch !== undefined
 }
 
-/** Takes the next step. Rejects with the errors of the log. */
+/** Takes the next step to repair a follower's damaged log. Rejects with the errors of the log. */
 export async function heal(
   options: TruncationOptions,
   followed: FollowedPartition,
@@ -35,7 +35,7 @@ export async function heal(
   followed.mustTruncate &&= partition.log.damage.length > 0
 }
 
-/** Chooses the batch to ask the leader for. Those up to `replacedOffset` must be whole by now. */
+/** Chooses the next damaged batch to fetch. Damage up to `replacedOffset` means truncation. */
 async function chooseBatch(followed: FollowedPartition, replacedOffset: number): Promise<void> {
   const { partition } = followed
   const found = await partition.log.scrub.firstDamagedBatch()
@@ -56,7 +56,7 @@ async function replace(
   // The memory of the response is reused after this turn, so the batches are copied.
   const batches = Buffer.concat(records ?? [])
   const hasOffset = errorCode === ErrorCode.NONE && divergingEpoch.epoch < 0
-  // The response had no room for them.
+  // The response had no room for this partition's batches, so they are fetched again.
   if (hasOffset && batches.length === 0) return
   followed.damagedBatch = undefined
   if (!hasOffset || !(await log.scrub.replace(damaged, batches))) {

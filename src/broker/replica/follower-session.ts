@@ -12,14 +12,13 @@ const MAX_ADDED_PARTITIONS = 1_000
 /** A follower's side of its incremental fetch session with one leader (KIP-227). */
 export class FollowerSession {
   readonly #followed: Map<string, FollowedPartition>
-  /** Still in the leader's session, but no longer fetched. */
+  /** The partitions that are still in the leader's session, but are not fetched any more. */
   #forgotten: FollowedPartition[] = []
   #sessionId = NO_SESSION
   #sessionEpoch = INITIAL_EPOCH
   /** True if the leader keeps no session: every request names partitions without news, too. */
   isRefused = false
 
-  /** `followed` has the partitions of the fetcher, by `keyOf`. */
   constructor(followed: Map<string, FollowedPartition>) {
     this.#followed = followed
   }
@@ -35,7 +34,9 @@ export class FollowerSession {
     this.#forgotten.push(followed)
   }
 
-  /** Returns the session's fields of the next request, and whether they name all that is new. */
+  /**
+   * Returns the session fields of the next request, and whether they name every changed partition.
+   */
   next(due: readonly FollowedPartition[], maxBytes: number) {
     const { isFull } = this
     const news = due.filter((followed) => isFull || followed.isNews)

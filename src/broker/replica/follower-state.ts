@@ -1,17 +1,14 @@
 /** What a leader knows about one follower, all of it from the follower's fetches. */
 export class FollowerState {
   readonly brokerId: number
-  /**
-   * Everything below is durable on the follower, by its own flush policy. -1 until it has fetched
-   * from this leader.
-   */
+  /** The offset below which the follower's log is durable, or -1 before its first fetch. */
   logEndOffset = -1
   logStartOffset = -1
-  /** It has compacted its log below this offset. Earlier releases do not tell. */
+  /** The offset below which the follower has compacted its log, or -1 if its release omits it. */
   cleanedOffset = -1
   /** Broker epoch of the last fetch; -1 until then. */
   brokerEpoch = -1
-  /** True if the last fetch has the offset of the one before, although the log went further. */
+  /** True if the last two fetches had the same offset, although the leader had more records. */
   isStuck = false
   fetchedMs = Number.NEGATIVE_INFINITY
   /** When the follower last had the whole log. */

@@ -23,17 +23,15 @@ import { type FollowerReports, SilentFollowers } from './silent-followers.ts'
  * too many open files.
  */
 const OPEN_AGAIN_MS = 10_000
-/**
- * Interval of the check for lagging followers, unless half of `replica.lag.time.max.ms` is shorter.
- */
+/** The interval of the check for lagging followers, at most half of `replica.lag.time.max.ms`. */
 const LAG_CHECK_MS = 1_000
 const MIN_LAG_CHECK_MS = 10
-/**
- * Multiple of `replica.fetch.wait.max.ms`. A follower that is silent for longer may have stopped
- * following.
- */
+/** A follower that is silent for this many fetch waits may have stopped following. */
 const FETCH_PAUSES = 3
-/** With longer waits, a leader that is cut off would trust its followers until it is replaced. */
+/**
+ * A fetch waits for at most the broker's session timeout divided by this. With longer waits, a
+ * leader that is cut off would trust its followers until it is replaced.
+ */
 const FETCHES_PER_SESSION = FETCH_PAUSES + 1
 
 export interface ReplicaManagerOptions {
@@ -46,10 +44,10 @@ export interface ReplicaManagerOptions {
   /** Sends ISR changes to the controller. */
   readonly alterations: PartitionAlterations
   readonly connect: ConnectToLeader
-  /** See `Replication`. */
+  /** Reports whether no other broker can have replaced this one as a leader unnoticed. */
   readonly isInTouch: () => boolean
   readonly hasYielded: () => boolean
-  /** See `BrokerLease`. Undefined for the only node of a cluster. */
+  /** The broker's lease (`BrokerLease`), or undefined for the only node of a cluster. */
   readonly lease?:
     | {
         readonly sessionMs: number
@@ -63,7 +61,7 @@ export interface ReplicaManagerOptions {
 /** The partitions of one topic on this broker. */
 class HostedTopic {
   image: TopicImage
-  /** By partition index. Undefined where this broker has no replica, or its log is not open. */
+  /** The partitions by index, with undefined where this broker has no replica with an open log. */
   readonly partitions: (Partition | undefined)[] = []
   /** Logs that are being opened, by partition index. */
   readonly opening = new Map<number, Promise<void>>()
@@ -94,9 +92,9 @@ export class HostedTopics {
   readonly #replication: Replication
   readonly #roleChanges: RoleChanges
   readonly #silentFollowers: SilentFollowers | undefined
-  /** Undefined while no partition led by this broker has followers. */
+  /** The timer of the check for lagging followers, set while a led partition has followers. */
   #lagCheck: Timer | undefined
-  /** Undefined unless a log could not be opened. */
+  /** The timer that retries the logs that could not be opened, if there are any. */
   #openAgain: Timer | undefined
   isStopped = false
 
@@ -169,8 +167,8 @@ export class HostedTopics {
   }
 
   /**
-   * There may be thousands, if topics were deleted while this broker was down, and clients wait for
-   * it to start.
+   * Sets aside a log that belongs to no replica of this broker. This is queued, because there may
+   * be thousands if topics were deleted while the broker was down, and clients wait for its start.
    */
   #setAside(log: Log): Promise<void> {
     const { logs } = this.#options
@@ -209,9 +207,7 @@ export class HostedTopics {
     }
   }
 
-  /**
-   * Applies a new or changed topic: open partitions get their role, and missing ones are opened.
-   */
+  /** Applies a new or changed topic: gives open partitions their role, and opens the rest. */
   #host(image: TopicImage): void {
     let topic = this.byId.get(image.topicId)
     if (topic === undefined) {
@@ -273,7 +269,8 @@ export class HostedTopics {
     const lateMs = clock.monotonicMs() + delayMs + halfMs
     this.#lagCheck = clock.after(delayMs, () => {
       this.#lagCheck = undefined
-      // After a long pause of this process, the fetches of that time are still unread.
+      // After a long pause of this process, one check is skipped: the followers' fetches are
+      // unread.
       if (maySkip && clock.monotonicMs() > lateMs) return this.#checkLag(false)
       const led = [...this.partitions()].filter(({ hasFollowers }) => hasFollowers)
       this.#silentFollowers?.check(led, delayMs)
@@ -282,16 +279,13 @@ export class HostedTopics {
     })
   }
 
-  /**
-   * Removes a replica that a reassignment has taken from this broker. By then the other replicas
-   * have caught up.
-   */
+  /** Removes a replica that a reassignment has moved away, once the others have caught up. */
   #leave(topic: HostedTopic, partition: Partition): void {
     topic.partitions[partition.index] = undefined
     this.#close(partition, ErrorCode.NOT_LEADER_OR_FOLLOWER)
   }
 
-  /** The files are deleted in the background, like those of a deleted topic. */
+  /** Closes a partition, and deletes its files in the background. */
   #close(partition: Partition, errorCode: ErrorCode): void {
     this.fetchers.unfollow(partition)
     partition.close(errorCode)

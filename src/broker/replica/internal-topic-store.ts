@@ -142,9 +142,7 @@ class SlicedReader {
     this.#visitMarker = visitMarker
   }
 
-  /**
-   * `chunk` contains whole batches. Records before `fromOffset` have been deleted, and are skipped.
-   */
+  /** Passes on the records from `fromOffset` on. `chunk` must contain whole batches. */
   async read(chunk: Buffer, fromOffset: number): Promise<void> {
     for (let at = 0; at < chunk.length; at += sizeOf(chunk, at)) {
       if (isControl(chunk, at)) this.#readMarker(chunk, at)
@@ -173,7 +171,7 @@ class SlicedReader {
       const key = cursor.key()
       if (key === null) throw corrupt(`a record without a key in the batch at ${baseOffset}`)
       const value = cursor.value()
-      // A copy, so that a value kept by the coordinator does not keep the whole read buffer alive.
+      // The value is copied, so that the coordinator does not keep the whole read buffer alive.
       const record = { key, value: value === null ? null : Buffer.from(value) }
       this.#visit(record, appendTimeMs ?? baseTimestampMs + cursor.timestampDelta, producer)
     }

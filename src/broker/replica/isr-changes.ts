@@ -23,7 +23,7 @@ export interface IsrChangesOptions {
   readonly clock: Clock
   readonly logger: Logger
   readonly alterations: PartitionAlterations
-  /** Epoch of this broker, -1 before it is registered. */
+  /** Returns the broker epoch of this broker, or -1 before it is registered. */
   readonly brokerEpoch: () => number
 }
 
@@ -92,7 +92,7 @@ export class IsrChanges {
     this.#running = false
   }
 
-  /** Returns undefined if the changes must be sent again. */
+  /** Sends the changes, and returns the results, or undefined if they must be sent again. */
   async #send(
     changes: readonly Change[],
     isFirstAttempt: boolean,

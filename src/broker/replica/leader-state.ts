@@ -14,16 +14,18 @@ interface LedPartition extends LeaderPartition {
   requireLeader(): void
 }
 
-/** What the leader of a partition knows of its replicas, and deletions, which wait for them. */
+/** What a partition's leader knows of its replicas, and the deletions that wait for them. */
 export class LeaderState {
   #replicas = 0
   #inSyncReplicas = 0
   /**
-   * Undefined unless this replica leads and has followers, so that partitions with one replica pay
-   * nothing for replication.
+   * The state of the followers. It exists only on a leader that has followers, so that partitions
+   * with one replica pay nothing for replication.
    */
   remote: RemoteReplicas | undefined
-  /** On a follower: `RemoteReplicas.cleanedOffset`, as its leader has last sent it. */
+  /**
+   * On a follower, the offset below which all replicas are compacted, as the leader last sent it.
+   */
   toldCleanedOffset = -1
   readonly awaitingDeletion = new PendingAppends()
   readonly #replication: Replication
@@ -62,7 +64,9 @@ export class LeaderState {
     return remote.followers.filter(({ brokerId }) => remote.inSync.includes(brokerId))
   }
 
-  /** A topic cannot require more in-sync replicas than it has, as in Kafka 4. */
+  /**
+   * True if the ISR has `min.insync.replicas` members, or all replicas if they are fewer (Kafka 4).
+   */
   get hasEnoughInSync(): boolean {
     if (this.remote?.hasEligibleOutsiders) return false
     return (
@@ -85,15 +89,12 @@ export class LeaderState {
     return isInTouch() || (!hasYielded() && remote.isFollowed)
   }
 
-  /**
-   * If this leader only waits for the renewal of its lease to be sure, returns a promise after which
-   * to ask again.
-   */
+  /** Returns a promise to wait for if `isSureToLead` is false only until the lease is renewed. */
   whenSure(): Promise<void> | undefined {
     return this.isSureToLead ? undefined : this.#replication.whenLeaseRenewed()
   }
 
-  /** True if this leader can be sure, or soon will be. */
+  /** True if this broker is sure to lead, or only waits for the renewal of its lease. */
   get mayStillLead(): boolean {
     return this.isSureToLead || this.#replication.whenLeaseRenewed() !== undefined
   }
@@ -127,7 +128,7 @@ export class LeaderState {
     return hasMore && remote.yieldsTo(follower)
   }
 
-  /** Returns false if the broker is no follower. */
+  /** Records a follower's fetch. Returns false if the broker is not a follower of the partition. */
   fetchedBy(identity: FollowerIdentity, fetchOffset: number, logStartOffset: number): boolean {
     const remote = this.remote
     const follower = remote?.find(identity.brokerId)
@@ -143,7 +144,7 @@ export class LeaderState {
     if (follower !== undefined) follower.cleanedOffset = offset
   }
 
-  /** See `LogOwner.cleanedByAll`. */
+  /** The offset below which all replicas have compacted their logs. */
   get cleanedByAll(): number {
     if (!this.#partition.isLeader) return this.toldCleanedOffset
     return this.remote?.cleanedOffset ?? Number.POSITIVE_INFINITY
@@ -188,7 +189,7 @@ export class LeaderState {
   }
 }
 
-/** Those that a reassignment is adding do not count, or producers would have to wait for them. */
+/** Counts the replicas without those being added, for which producers should not have to wait. */
 function countedReplicas({ replicas, addingReplicas }: PartitionImage): number {
   return replicas.length - addingReplicas.length
 }

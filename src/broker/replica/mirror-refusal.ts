@@ -7,7 +7,7 @@ interface MaybeMirrored {
   readonly mirrored: (() => MirroredTopicImage | undefined) | undefined
 }
 
-/** Producers retry it. */
+/** The refusal while a mirror starts or stops, with an error that producers retry. */
 const notYet = refused(ErrorCode.NOT_LEADER_OR_FOLLOWER, 'a mirror is starting or stopping')
 
 /** Returns why only its mirror may write to the partition, or undefined if clients may. */
@@ -22,9 +22,9 @@ export function refusalOfMirror({ index, mirrored }: MaybeMirrored): AppendResul
 }
 
 /**
- * Reports whether a transaction of this cluster ends with a marker in the partition. One whose
- * records a copy has refused does not: the marker would take an offset of the source. Throws if it
- * has to be sent again.
+ * Reports whether transactions of this cluster write markers to the partition. A mirrored copy
+ * takes none, because a marker would use up an offset of the source. Throws while the mirror starts
+ * or stops, so that the marker is sent again.
  */
 export function takesMarkers(partition: MaybeMirrored): boolean {
   const refusal = refusalOfMirror(partition)

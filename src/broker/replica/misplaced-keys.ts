@@ -21,25 +21,25 @@ import type { CheckedBatch } from './checked-batch.ts'
 import type { Partition } from './partition.ts'
 
 export interface MisplacedKeysOptions {
-  /** The clock of connections, which a test does not stop. */
+  /** The clock that connections use, which keeps running when a test stops the broker's clock. */
   readonly clock: Clock
   readonly config: BrokerConfig
   readonly brokerId: number
   readonly metadata: MetadataView
   readonly find: (topicId: string, index: number) => Partition | undefined
-  /** Throws `NetworkError` while the address of the broker is unknown. */
+  /** Returns a connection to a broker. Throws `NetworkError` while its address is unknown. */
   readonly peer: (brokerId: number) => ControlPeer
 }
 
 type MisplacedKeysRequest = controlWire.control.MisplacedKeysRequest.$Properties
 type SearchedPartition = controlWire.control.SearchedPartition.$Properties
 
-/** What the leaders of a topic have said. */
+/** Which partitions of a topic have no misplaced keys, according to their leaders. */
 interface CleanPartitions {
   readonly partitionCount: number
   /** The partitions that have no record of another partition's key, and can get none. */
   readonly clean: Set<number>
-  /** The same before the last change of the topic. It holds for those that give no new answer. */
+  /** The partitions that were clean before the topic last changed. They count until they answer. */
   readonly wasClean: Set<number>
 }
 
@@ -54,7 +54,7 @@ const AGAIN_MS = 50
  */
 export class MisplacedKeys {
   readonly #options: MisplacedKeysOptions
-  /** By topic id. */
+  /** The partitions that are known to have no misplaced keys, by topic id. */
   readonly #known = new Map<string, CleanPartitions>()
   #isStopped = false
 
@@ -77,8 +77,8 @@ export class MisplacedKeys {
   }
 
   /**
-   * Does the same for the conditional records of a batch. Returns undefined if there is nothing to
-   * do, else a promise after which `checked.refusal` has the result.
+   * Searches other partitions for the keys of a batch's conditional records. Returns undefined if
+   * there is nothing to do, else a promise after which `checked.refusal` has the result.
    */
   check(checked: CheckedBatch, admitted: Buffer): Promise<void> | undefined {
     const { partition } = checked
@@ -120,7 +120,7 @@ export class MisplacedKeys {
     return clean.size - Number(clean.has(own.index)) === partitionCount - 1
   }
 
-  /** After any change of a topic, its leaders are asked again: one may have other records. */
+  /** Makes the next search ask a changed topic's leaders again, as one may have other records. */
   #changed(topic: TopicImage): void {
     const known = this.#known.get(topic.topicId)
     if (known === undefined) return
@@ -160,7 +160,7 @@ export class MisplacedKeys {
     }
   }
 
-  /** Leaves out the partitions whose leaders cannot answer. */
+  /** Asks the partitions' leaders for the keys, and leaves out those that cannot answer. */
   async #search(topic: TopicImage, partitions: ReadonlySet<number>, keys: Buffer[]) {
     const byLeader = new Map<number, number[]>()
     for (const index of partitions) {
@@ -180,7 +180,7 @@ export class MisplacedKeys {
     if (leaderId === brokerId) return this.#searchOwn(request)
     try {
       const response = await peer(leaderId).control({ misplacedKeys: request }, ANSWER_MS)
-      // ca0ed28f cannot tell, and topics must go on working while the nodes are upgraded.
+      // Release ca0ed28f does not know this request, and topics must work during an upgrade.
       if (response.errorCode === ErrorCode.UNSUPPORTED_VERSION) {
         return (request.partitions ?? []).map((partition) => ({ partition }))
       }
@@ -203,7 +203,7 @@ export class MisplacedKeys {
       if (keyIndex.source.partitionCount() !== partitionCount) continue
       try {
         const hasMisplaced = keyIndex.lookUp((tables) => tables.hasMisplaced)
-        // A mirror stores whatever its source has.
+        // A mirrored partition never counts as clean, because it stores whatever its source has.
         const isClean = !hasMisplaced && partition.mirrored?.() === undefined
         const found: number[] = []
         for (const [position, key] of (hasMisplaced && keys ? keys : []).entries()) {

@@ -12,17 +12,14 @@ export const EARLIEST_PENDING_UPLOAD = -6
 
 export interface FoundOffset {
   readonly offset: number
-  /** -1 for the special offsets, which belong to no record. */
+  /** The record's timestamp, or -1 for a special offset such as LATEST, which has no record. */
   readonly timestampMs: number
   readonly leaderEpoch: number
 }
 
 const NOTHING: FoundOffset = { offset: -1, timestampMs: -1, leaderEpoch: -1 }
 
-/**
- * Consumers see what their isolation level may read; replicas and debugging tools see the whole
- * log.
- */
+/** Who asks for an offset: a consumer with its isolation level, or a replica, which sees all. */
 export type Reader = 'read_uncommitted' | 'read_committed' | 'replica'
 
 /** Reports whether the answer to a query may have to wait for the bucket. */

@@ -7,12 +7,12 @@ import { UnreadBytes } from './unread-bytes.ts'
 
 /** Where a group is in a partition. */
 export interface GroupPosition {
-  /** -1 if it has none. */
+  /** The group's committed offset, or -1 if it has none. */
   readonly offset: number
   readonly hasMembers: boolean
 }
 
-/** Resolves to undefined if the coordinator cannot tell. */
+/** Looks up a group's committed offset. Resolves to undefined if the coordinator cannot tell. */
 export type FindPosition = (
   groupId: string,
   topicId: string,
@@ -21,12 +21,12 @@ export type FindPosition = (
 
 export interface GroupBacklog {
   readonly groupId: string
-  /** Both are undefined if they are not known, which holds nobody. */
+  /** The group's position. If it or `bytes` is unknown (undefined), the group holds no producer. */
   readonly position: GroupPosition | undefined
   readonly bytes: number | undefined
 }
 
-/** A coordinator that only moves or loads must not let a flood of records in. */
+/** How long a group's last position counts while its coordinator moves or loads. */
 const LAST_KNOWN_MS = 3_000
 
 export function limitsBacklog(config: TopicConfig): boolean {
@@ -38,19 +38,21 @@ export class PartitionBacklog {
   readonly partition: Partition
   readonly config: TopicConfig
   readonly maxBytes: number
-  /** Undefined before the first measurement. */
+  /** The backlog of each group, or undefined before the first measurement. */
   groups: readonly GroupBacklog[] | undefined
-  /** Those over the limit. */
+  /** The groups whose backlog is over the limit, and that therefore hold the producers. */
   holders: readonly GroupBacklog[] = []
   readonly #leaderEpoch: number
   readonly #clock: Clock
   readonly #unread = new Map<string, UnreadBytes>()
   readonly #unstable: UnreadBytes
-  /** Since when the coordinator of a group cannot tell. */
+  /** The time since which each group's coordinator has not told its position, by group id. */
   readonly #unknownSinceMs = new Map<string, number>()
-  /** `acceptedBytes` up to which no group can be over the limit. */
+  /** The value of the partition's `acceptedBytes` up to which no group can be over the limit. */
   #safeUpTo = -1
-  /** The start of a transaction that was open. Until it ends, no backlog grows. */
+  /**
+   * The first offset of a transaction open at the last measurement. No backlog grows until it ends.
+   */
   #openFrom: number | undefined
 
   constructor(partition: Partition, clock: Clock) {
@@ -73,7 +75,7 @@ export class PartitionBacklog {
     return partition.acceptedBytes > this.#safeUpTo && partition.lastStableOffset !== this.#openFrom
   }
 
-  /** For a measurement that takes too long. */
+  /** Marks all backlogs as unknown, after a measurement has failed or taken too long. */
   forget(): void {
     this.groups = this.#groupIds.map((groupId) => ({
       groupId,

@@ -2,9 +2,9 @@ import { getOrMake } from '../../base/get-or-make.ts'
 import type { Clock, Logger, Timer } from '../../env/env.ts'
 import { folderName } from '../log/file-names.ts'
 
-/** A summary is written once nothing has been added to it for this long, */
+/** A summary is written once nothing has been added to it for this long. */
 const QUIET_MS = 1_000
-/** or after this many such intervals, so that a long catch-up shows its progress. */
+/** A summary that keeps growing is written after this many times `QUIET_MS`, to show progress. */
 const MAX_INTERVALS = 10
 const MAX_EXAMPLES = 3
 
@@ -35,7 +35,7 @@ export class PartitionEvents {
     this.#logger = logger
   }
 
-  /** Partitions with the same message and fields share a line. */
+  /** Notes an event. Partitions with the same message and fields share a line in the log. */
   add(
     level: Level,
     { topic, index }: { readonly topic: string; readonly index: number },
@@ -51,7 +51,7 @@ export class PartitionEvents {
     this.#writeLater()
   }
 
-  /** Writes what it has. */
+  /** Writes the pending summaries, and ignores further events. */
   stop(): void {
     this.#isStopped = true
     this.#timer?.cancel()

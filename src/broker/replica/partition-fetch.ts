@@ -13,12 +13,9 @@ export interface FetchPosition {
   readonly lastFetchedEpoch: number
   /** Start of the follower's log; -1 for consumers. */
   readonly logStartOffset: number
-  /**
-   * High watermark known to the follower (KIP-1166). The largest possible value if the request does
-   * not contain it.
-   */
+  /** The follower's high watermark (KIP-1166), or the largest value if the request has none. */
   readonly highWatermark: number
-  /** The follower has compacted its log below it; -1 for consumers. */
+  /** The offset below which the follower has compacted its log; -1 for consumers. */
   readonly cleanedOffset: number
   readonly partitionMaxBytes: number
 }
@@ -48,9 +45,9 @@ export class PartitionFetch implements WaitingFetch {
   sentLogStartOffset = -1
   sentCleanedOffset = -1
 
-  /** Looked up with the first read, and again once it is closed. */
+  /** The partition, which is looked up for the first read, and again if it has been closed. */
   partition: Partition | undefined = undefined
-  /** Upper bound of the last read. Records above it are news. */
+  /** The upper bound of the last read. Records above it have not been looked at yet. */
   readUpTo = -1
   /**
    * True if an open transaction limited the read. The committed records after it become readable
@@ -61,7 +58,9 @@ export class PartitionFetch implements WaitingFetch {
   readyBytes = 0
   /** The partition's `acceptedBytes` at the last update of `readyBytes`. */
   countedBytes = 0
-  /** While it waits for the bucket: the `changeCount` of its reader at that time. Otherwise -1. */
+  /**
+   * The bucket reader's `changeCount` when the fetch began to wait for the bucket; otherwise -1.
+   */
   bucketChangeCount = -1
   /** The parked fetch, and its neighbours in the partition's list. */
   waiter: FetchWaiter | undefined = undefined
@@ -87,8 +86,8 @@ export class PartitionFetch implements WaitingFetch {
     this.lastFetchedEpoch = position.lastFetchedEpoch
     this.logStartOffset = position.logStartOffset
     this.cleanedOffset = position.cleanedOffset
-    // The follower could not use the values it was sent: its log was not in line yet, or it had
-    // another leader epoch.
+    // The values are sent again if the follower could not use them, because its log had yet to be
+    // truncated or it had another leader epoch.
     if (position.highWatermark < this.sentHighWatermark) this.sentHighWatermark = -1
     const isFollower = position.logStartOffset >= 0
     if (isFollower && position.logStartOffset < this.sentLogStartOffset) {

@@ -24,10 +24,7 @@ export interface PartitionLeadersOptions {
   readonly brokerId: number
   readonly metadata: MetadataView
   readonly replicas: ReplicaManager
-  /**
-   * Returns a connection to another broker, reserved for these requests. They reject with
-   * `NetworkError`.
-   */
+  /** Returns a connection reserved for these requests, which reject with `NetworkError`. */
   readonly peer: (brokerId: number) => OtherBroker
 }
 
@@ -47,9 +44,7 @@ const LIST_OFFSETS_VERSION = 6
 const CONSUMER = -1
 const READ_UNCOMMITTED = 0
 
-/**
- * Reports whether a request with this client id comes from `PartitionLeaders` of another broker.
- */
+/** Reports whether a request with this client id comes from another broker. */
 export function isSentByNode(clientId: string | null): boolean {
   return clientId?.startsWith(NODE_CLIENT_ID) === true
 }
@@ -111,10 +106,7 @@ export class PartitionLeaders {
     return response
   }
 
-  /**
-   * Returns the offset up to which the partition can be read, or undefined while its leader cannot
-   * be asked.
-   */
+  /** Returns the partition's high watermark, or undefined while its leader cannot be asked. */
   async endOffsetOf(topicId: string, index: number): Promise<number | undefined> {
     const { replicas, brokerId, metadata, peer } = this.#options
     const topic = metadata.current.topicsById.get(topicId)
@@ -176,7 +168,7 @@ function throwErrorOf(response: {
   readonly errorCode: number
   readonly errorMessage: string | null
 }): void {
-  // Another broker has the same error codes.
+  // The cast is safe, because another broker has the same error codes.
   const errorCode = response.errorCode as ErrorCode
   if (errorCode !== ErrorCode.NONE) {
     throw new KafkaError(errorCode, response.errorMessage ?? undefined)

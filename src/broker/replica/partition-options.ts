@@ -13,9 +13,9 @@ export interface PartitionOptions<Partition> {
   readonly flushPolicy: () => FlushPolicy
   /** Reports whether all replicas are in the ISR. */
   readonly areAllInSync: () => boolean
-  /** Returns undefined unless the topic is the copy of one in another cluster. */
+  /** Returns the topic's mirror state, or undefined unless it is a copy from another cluster. */
   readonly mirrored?: () => MirroredTopicImage | undefined
-  /** Of the topic. Default: 1. */
+  /** Returns the number of partitions of the topic. The default is 1. */
   readonly partitionCount?: () => number
   readonly replication: Replication
   /**

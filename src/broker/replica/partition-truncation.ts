@@ -41,13 +41,13 @@ export class PartitionTruncation {
   }
 
   /**
-   * Truncates the log to `offset`, removing what the leader does not have. Rejects with the errors
-   * of the log.
+   * Removes the records from `offset` on, which the leader lacks. Rejects with the log's errors.
    */
   async truncateTo(offset: number): Promise<void> {
     if (this.#partition.changing !== undefined) await this.#mayChange()
     const { logStartOffset, localLogStartOffset } = this.#partition.log
-    // The state of the producers inside the bucket is unknown here. The leader says where to go on.
+    // The producer state at an offset in the bucket is unknown here, so the log restarts empty, and
+    // the leader says where to go on.
     if (Math.max(offset, logStartOffset) < localLogStartOffset)
       return this.restartAt(logStartOffset)
     if (offset < this.#partition.highWatermark) this.#giveUpCommitted(offset)
@@ -71,7 +71,7 @@ export class PartitionTruncation {
     if (logEndOffset < this.#partition.highWatermark) this.#giveUpCommitted(logEndOffset)
   }
 
-  /** Happens only after an unclean election, or when the local log is damaged. */
+  /** Lowers the high watermark, which only an unclean election or a damaged log makes necessary. */
   #giveUpCommitted(offset: number): void {
     const { topic, index: partition, highWatermark, leaderId, leaderEpoch } = this.#partition
     const fields = { topic, partition, highWatermark, offset, leaderId, leaderEpoch }

@@ -35,19 +35,17 @@ export const ACKS_NONE = 0
 export const ACKS_LEADER = 1
 export const ACKS_ALL = -1
 
-/**
- * Who sends a request. A near consumer has named its rack, so a follower may serve it (KIP-392).
- */
+/** Who sends a request. A near consumer has named its rack, so followers serve it (KIP-392). */
 export type Requester = 'client' | 'near consumer' | 'follower'
 
 /**
  * This broker's replica of one partition.
  *
- * | role     | appends                  | serves consumers           | entered by                      |
- * | -------- | ------------------------ | -------------------------- | ------------------------------- |
- * | leader   | from producers           | yes                        | `lead`                          |
- * | follower | fetched from its leader  | those that name their rack | `follow`                        |
- * | none     | refused                  | no                         | construction, `resign`, `close` |
+ * | role     | appends                 | serves consumers    | entered by                      |
+ * | -------- | ----------------------- | ------------------- | ------------------------------- |
+ * | leader   | from producers          | yes                 | `lead`                          |
+ * | follower | fetched from its leader | if they name a rack | `follow`                        |
+ * | none     | refused                 | no                  | construction, `resign`, `close` |
  *
  * Invariant: logStartOffset <= lastStableOffset <= highWatermark <= logEndOffset.
  */
@@ -57,10 +55,10 @@ export class Partition {
   readonly topicId: string
   readonly internal: boolean
   readonly mirrored: PartitionOptions<Partition>['mirrored']
-  /** Replaced when the replica moves to another log directory. */
+  /** The log, which is replaced when the replica moves to another log directory. */
   log: Log
   reads: SharedReads
-  /** Undefined unless this broker has a bucket, and the topic is or was tiered. */
+  /** The log's part in the bucket, if this broker has a bucket and the topic is or was tiered. */
   remoteLog: RemoteLog | undefined = undefined
   readonly leaderState: LeaderState
   readonly truncation: PartitionTruncation
@@ -85,10 +83,7 @@ export class Partition {
    * offset is unknown.
    */
   leaderEpochStartOffset = 0
-  /**
-   * Never decreases, unless a follower has to discard committed records, which is logged as an
-   * error.
-   */
+  /** The high watermark decreases only if a follower must discard committed records. */
   highWatermark: number
   /**
    * Bytes accepted since the partition was opened, and how many of them are certainly below the
@@ -107,14 +102,14 @@ export class Partition {
   failedProduceRequests = 0
   fetchRequests = 0
   failedFetchRequests = 0
-  /** Set while the log is being truncated or moved; resolves when it can be used again. */
+  /** While the log is being truncated or moved, a promise that resolves when it is usable again. */
   changing: Promise<void> | undefined = undefined
   #markOffset: number
   #markBytes = 0
   readonly #config: () => TopicConfig
   readonly #flushPolicy: () => FlushPolicy
   readonly #areAllInSync: () => boolean
-  /** Undefined for an internal topic. */
+  /** What the key index needs from this partition. An internal topic has none. */
   readonly #keySource: KeySource | undefined
   readonly #replication: Replication
   readonly #onProgress: (partition: Partition) => void
@@ -191,10 +186,7 @@ export class Partition {
     this.#onProgress(this)
   }
 
-  /**
-   * Called when the ISR has changed, or when the high watermark may have to wait for other
-   * replicas.
-   */
+  /** Called when the ISR, or the set of replicas that the high watermark waits for, changes. */
   inSyncChanged(): void {
     this.leaderState.inSyncChanged()
     this.#progressed()
@@ -314,10 +306,7 @@ export class Partition {
     return result
   }
 
-  /**
-   * Reports whether the batch is transactional and its transaction has not written to this
-   * partition yet.
-   */
+  /** Reports whether the batch is the first of its transaction in this partition. */
   needsVerification(batch: Buffer): boolean {
     return (
       isTransactional(batch, 0) &&
@@ -341,7 +330,7 @@ export class Partition {
   /** Appends one batch from a coordinator; `pending` is settled once it is committed. */
   appendInternal(batch: Buffer, leaderEpoch: number, pending: PendingAppend): ErrorCode {
     if (leaderEpoch !== this.leaderEpoch) return ErrorCode.NOT_LEADER_OR_FOLLOWER
-    // This need not wait for the lease, since a replaced leader cannot commit the batch.
+    // The append need not wait for the lease, since a replaced leader cannot commit the batch.
     const refusal = this.refusal(-1, this.leaderState.mayStillLead ? 'follower' : 'client')
     if (refusal !== ErrorCode.NONE) return refusal
     if (!this.hasEnoughInSync) return ErrorCode.NOT_ENOUGH_REPLICAS
@@ -406,7 +395,7 @@ export class Partition {
       this.leaderState.remote?.leave()
       return
     }
-    // As a follower, it fetches the damaged batches again.
+    // A leader with a damaged log hands over, so that it can fetch the batches as a follower.
     if (this.log.damage.length > 0) this.leaderState.remote?.leave()
     this.leaderState.remote?.expireLagging()
     this.#advanceHighWatermark()
@@ -444,17 +433,14 @@ export class Partition {
     return this.durableOffset >= this.log.logEndOffset
   }
 
-  /**
-   * Resolves when everything fetched so far is durable, or never will be; undefined if it already
-   * is.
-   */
+  /** Resolves when the log is durable, or never will be. Returns undefined if it already is. */
   whenDurable(): Promise<void> | undefined {
     return this.isDurable
       ? undefined
       : this.#awaitingLeader.until(this.log.logEndOffset).catch(goOn)
   }
 
-  /** Sets `changing` while the work goes on. */
+  /** Marks the log as `changing` until `work` has settled. */
   untilDone(work: Promise<void>): Promise<void> {
     const done = work.finally(() => {
       if (this.changing === settled) this.changing = undefined
@@ -469,9 +455,7 @@ export class Partition {
     this.#markOffset = offset
   }
 
-  /**
-   * Resolves when everything below `offset` is committed; rejects when this replica stops leading.
-   */
+  /** Resolves when all below `offset` is committed. Rejects if this replica stops leading. */
   async whenCommitted(offset: number): Promise<void> {
     if (this.highWatermark < offset) await this.#awaitingCommit.until(offset)
   }
@@ -498,7 +482,6 @@ export class Partition {
     return ErrorCode.NONE
   }
 
-  /** Returns the idempotent and transactional producers that the log remembers. */
   producers(): ProducerSnapshot[] {
     return this.log.producers()
   }
@@ -514,8 +497,8 @@ export class Partition {
     if (this.isLeader) this.#advanceHighWatermark()
     // Followers read everything that is written, committed or not.
     if (this.leaderState.remote !== undefined) this.#onProgress(this)
-    // After the high watermark has moved: with one in-sync replica, the end offset must at once
-    // include what acks=1 acknowledges. This leader may have been replaced since the append.
+    // Appends with acks=1 are answered after the high watermark has moved, so that with one in-sync
+    // replica the end offset includes them at once. They fail if this leader was replaced.
     const errorCode = this.isLeader ? this.refusal(-1) : ErrorCode.NONE
     const sure = errorCode === ErrorCode.NONE ? undefined : this.leaderState.whenSure()
     if (sure === undefined) this.#awaitingLeader.settleUpTo(this.durableOffset, errorCode)

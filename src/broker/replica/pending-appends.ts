@@ -10,7 +10,6 @@ export abstract class PendingAppend {
   abstract settle(errorCode: ErrorCode): void
 }
 
-/** An append that settles a promise. */
 export class PromisedAppend extends PendingAppend {
   readonly #resolve: () => void
   readonly #reject: (error: KafkaError) => void
@@ -41,10 +40,7 @@ export class PendingAppends {
     this.#last = pending
   }
 
-  /**
-   * Resolves when the records before `endOffset` are stored or committed. Rejects if this is no
-   * longer known.
-   */
+  /** Resolves when the records before `endOffset` are stored or committed; rejects on failure. */
   until(endOffset: number): Promise<void> {
     return new Promise((resolve, reject) => {
       const pending = new PromisedAppend(resolve, reject)

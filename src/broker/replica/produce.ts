@@ -140,7 +140,7 @@ export class Produce {
     return append
   }
 
-  /** For a topic with `hasProducerChecks`. Returns `checked` if it has to wait. */
+  /** Runs the topic's `ProducerChecks`, then appends. Returns `checked` if it has to wait. */
   #appendIfAllowed(topic: string, checked: CheckedBatch): PartitionAppend | CheckedBatch {
     const { replicas } = this.context.broker
     const { partition } = checked

@@ -16,7 +16,7 @@ export function hasProducerChecks(config: TopicConfig): boolean {
   return validatesSchemas(config) || limitsBacklog(config) || config['ottla.key.index']
 }
 
-/** What a topic may ask of its producers besides a valid batch: patience, schemas, and keys. */
+/** The checks that a topic may add for its producers: back-pressure, schemas and keys. */
 export class ProducerChecks {
   readonly backPressure: BackPressure
   readonly schemas: SchemaChecks
@@ -28,7 +28,7 @@ export class ProducerChecks {
     this.misplacedKeys = misplacedKeys
   }
 
-  /** Returns undefined if the topic asks for nothing. */
+  /** Prepares a batch for the checks. Returns undefined if its topic has none enabled. */
   begin(
     request: AppendRequest,
     partition: Partition,
@@ -49,7 +49,8 @@ export class ProducerChecks {
     checked.waiting = undefined
     const errorCode = partition.refusal(-1)
     if (errorCode !== ErrorCode.NONE) return refused(errorCode)
-    // The log refuses the one. The other is stored, and its producer must learn that.
+    // A batch without a whole header is refused by the log. A retry of a stored batch skips the
+    // checks, because its producer must learn that it is stored.
     if (batch.length < HEADER_BYTES || partition.log.appends.isRetry(batch)) return undefined
     if (checked.refusal !== undefined) return checked.refusal
     const held = this.backPressure.refusalOf(checked)
@@ -59,7 +60,6 @@ export class ProducerChecks {
     return checked.refusal
   }
 
-  /** Ends all waiting. */
   stop(): void {
     this.backPressure.stop()
     this.schemas.stop()
@@ -79,12 +79,12 @@ function lookUpKeys(checked: CheckedBatch, misplacedKeys: MisplacedKeys): void {
   if (work !== undefined) checked.waitFor(work)
 }
 
-/** The last batch from this process that waits, for each partition. */
+/** For each partition, the latest append by a writer in this process, which the next follows. */
 const lastWaiting = new WeakMap<Partition, Promise<unknown>>()
 
 /**
- * For writers in this process: does what a Produce request would, in the order of the calls. If the
- * topic asks for nothing, the batch is appended before this returns.
+ * Checks and appends a batch for a writer in this process, as a Produce request would, in the order
+ * of the calls. If the topic has no checks, the batch is appended before this returns.
  */
 export async function appendChecked(
   request: AppendRequest,

@@ -13,14 +13,13 @@ import { readRemote } from './read-remote.ts'
 import { HERE } from './read-replica.ts'
 
 /**
- * What each partition with records counts in addition: finding and reading a few takes as long as
- * copying this much.
+ * The cost of one read, as the bytes that could be copied in that time. It counts towards a turn.
  */
 const BYTES_PER_READ = 4 * 1024
 
 /**
- * From here on, a response takes also small parts from files, so that a client that does not read
- * it costs little memory.
+ * Once a fetch holds this many bytes, it sends even small slices from files, so that a client that
+ * does not read the response costs little memory.
  */
 const MUCH_BYTES = 1024 * 1024
 
@@ -59,8 +58,8 @@ export function readPartition(
   }
   if (diverges(fetch, target, partition)) return undefined
   const { log } = partition
-  // Before the range check, since an in-sync replica that asks for too low an offset has lost
-  // records.
+  // The fetch is recorded before the range check, since an in-sync replica that asks for too low an
+  // offset has lost records, and must leave the ISR.
   if (follower !== undefined && fetch.isFirstRound && fetchOffset <= log.logEndOffset) {
     partition.leaderState.cleanedBy(follower, target.cleanedOffset)
     partition.fetchedBy(follower, fetchOffset, target.logStartOffset)
@@ -70,7 +69,7 @@ export function readPartition(
     return undefined
   }
   if (follower !== undefined && fetchOffset < log.localLogStartOffset) {
-    // It starts over where this disk does (KIP-405).
+    // The follower restarts its log where this broker's local log starts (KIP-405).
     fetch.addError(target, ErrorCode.OFFSET_MOVED_TO_TIERED_STORAGE, log.localLogStartOffset)
     return undefined
   }
@@ -136,8 +135,8 @@ function diverges(
 }
 
 /**
- * Also tells a follower where this log starts. If this replica is a follower that lags, it may
- * have the offset soon.
+ * Adds OFFSET_OUT_OF_RANGE to the response, with the log start offset for a follower. If this
+ * replica is a follower that may get the offset soon, the error is OFFSET_NOT_AVAILABLE.
  */
 function reportOutOfRange(
   fetch: FetchResponseBuilder,
@@ -152,10 +151,7 @@ function reportOutOfRange(
   } else fetch.addError(target, ErrorCode.OFFSET_OUT_OF_RANGE, log.logStartOffset)
 }
 
-/**
- * Reports whether the throttle withholds records from a follower outside the ISR for the moment
- * (KIP-73).
- */
+/** Reports whether the throttle withholds records from a follower outside the ISR (KIP-73). */
 function isHeldBack(fetch: FetchResponseBuilder, partition: Partition): boolean {
   const { follower } = fetch.options
   if (follower === undefined || partition.inSyncReplicas.includes(follower.brokerId)) return false
@@ -179,7 +175,7 @@ function readRecords(
     hasSome && fetch.mustGiveWay() ? Math.min(maxBytes, MAX_BYTES_WHEN_MEMORY_FULL) : maxBytes
   const isFull = fetch.bytes >= allowedBytes && fetch.bytes > 0
   if (!hasSome && target.isHeldUp && partition.log.damage.some(({ to }) => to > upTo)) {
-    // The marker that it waits for may be lost.
+    // The log is damaged, and may have lost the marker of the transaction that blocks this read.
     fetch.addError(target, ErrorCode.CORRUPT_MESSAGE)
     return undefined
   }
@@ -191,8 +187,8 @@ function readRecords(
     return fetch.yieldTurn().then(() => readPartition(fetch, target))
   fetch.turnBytes += BYTES_PER_READ
   if (messages !== undefined) {
-    // Not reduced when memory is short: a client that receives part of a message takes it for too
-    // large.
+    // This limit is not reduced when memory is short, because an old client that receives part of a
+    // message takes the message for too large.
     const setBytes = Math.max(Math.min(target.maxBytes, maxBytes - fetch.bytes), 0)
     return readMessages(fetch, target, partition, setBytes, messages)
   }
@@ -233,7 +229,10 @@ function asksAgain({ follower }: FetchOptions, { leaderState }: Partition): bool
   return follower !== undefined && leaderState.remote?.find(follower.brokerId)?.isStuck === true
 }
 
-/** Clients retry after KAFKA_STORAGE_ERROR, and give up at CORRUPT_MESSAGE. */
+/**
+ * Returns the code for a failed read. Damage that another copy may repair is reported as
+ * KAFKA_STORAGE_ERROR, which clients retry, whereas they give up at CORRUPT_MESSAGE.
+ */
 function failureOf(error: unknown, target: PartitionFetch, partition: Partition): ErrorCode {
   const errorCode = readFailure(error)
   const isRetriable =
@@ -241,10 +240,7 @@ function failureOf(error: unknown, target: PartitionFetch, partition: Partition)
   return isRetriable ? ErrorCode.KAFKA_STORAGE_ERROR : errorCode
 }
 
-/**
- * Continues a read that does not fit into this turn, because it waits for the disk or exceeds a
- * turn's limit.
- */
+/** Continues a read that waits for the disk, or is too large for one turn of the event loop. */
 async function readOn(
   fetch: FetchResponseBuilder,
   target: PartitionFetch,
@@ -267,8 +263,7 @@ async function readOn(
       if (!isCutShort(slice, left + slice.sizeBytes, upTo)) break
       if (fetch.turnBytes >= TURN_BYTES) await fetch.yieldTurn()
       if (sizeBytes > 0 && fetch.mustGiveWay()) break
-      // An empty slice although there is space left: the next batch is larger than a turn's
-      // limit.
+      // If the last slice was empty although there is room, the next batch exceeds `TURN_BYTES`.
       const nextLimit = slice.sizeBytes === 0 ? left : Math.min(left, TURN_BYTES)
       const isFirst = fetch.bytes + sizeBytes === 0
       slice = await partition.reads.read(slice.nextOffset, nextLimit, upTo, isFirst)
@@ -290,10 +285,7 @@ async function readOn(
   await fetch.addRecords(target, partition, { chunks, sizeBytes, nextOffset })
 }
 
-/**
- * Reports whether more records may follow within `limit`, because the slice was limited to one
- * turn.
- */
+/** Reports whether more records may fit into `limit`, as the slice was cut at `TURN_BYTES`. */
 function isCutShort(slice: LogSlice, limit: number, upTo: number): boolean {
   return limit > TURN_BYTES && slice.sizeBytes < limit && slice.nextOffset < upTo
 }
@@ -301,7 +293,7 @@ function isCutShort(slice: LogSlice, limit: number, upTo: number): boolean {
 /** Reports whether another replica or the bucket may soon serve this damaged offset. */
 function hasOtherCopyOf(partition: Partition, offset: number): boolean {
   if (!partition.log.damage.some(({ from, to }) => from <= offset && offset < to)) return false
-  // One that has not fetched yet may have it too.
+  // A follower that has not fetched yet may have the offset, too.
   const mayHave = ({ logEndOffset }: FollowerState) => logEndOffset === -1 || logEndOffset > offset
   if (partition.isFollower || partition.leaderState.remote?.followers.some(mayHave)) return true
   const isTiered = partition.config['remote.storage.enable'] && partition.remoteLog !== undefined

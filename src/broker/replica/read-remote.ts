@@ -78,7 +78,7 @@ export function awaitBucket(
   }
 }
 
-/** For a partition that `awaitBucket` has added: reports whether to read it again. */
+/** Reports whether a partition that waits for the bucket should be read again. */
 export function hasBucketNews(target: PartitionFetch, { log, remoteLog }: Partition): boolean {
   const changeCount = remoteLog?.reader.changeCount ?? 0
   return changeCount !== target.bucketChangeCount || !isRemote(log, target.fetchOffset)

@@ -6,7 +6,7 @@ import type { Partition } from './partition.ts'
 /** The only supported selector, since Java classes cannot be loaded. */
 const RACK_AWARE_SELECTOR = 'org.apache.kafka.common.replica.RackAwareReplicaSelector'
 
-/** Stands for this broker itself. */
+/** The preferred read replica that means that the consumer should stay with this broker. */
 export const HERE = -1
 
 /**

@@ -7,11 +7,8 @@ import {
   producerIdOf,
 } from '../../records/batch.ts'
 
-/** Limit on the batches remembered. */
 const MAX_BATCHES = 1_000
-/**
- * How long a batch is remembered. By then, everything its producer had sent after it has arrived.
- */
+/** How long a batch is remembered: by then, all that its producer sent after it has arrived. */
 const REMEMBERED_MS = 10_000
 
 interface FirstBatch {

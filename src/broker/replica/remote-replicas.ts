@@ -23,10 +23,10 @@ const SILENCE_MS = 500
  * The followers of a partition that this broker leads, for one leader epoch: their progress, and
  * which of them are in sync.
  *
- * | in-sync replicas | meaning                                                                                  |
- * | ---------------- | ---------------------------------------------------------------------------------------- |
- * | `committed`      | confirmed by the metadata or by a response of the controller                              |
- * | `proposed`       | sent to the controller, one proposal at a time. The high watermark waits for the members of both sets |
+ * | ISR         | meaning                                                                       |
+ * | ----------- | ----------------------------------------------------------------------------- |
+ * | `committed` | confirmed by the metadata or by a response of the controller                  |
+ * | `proposed`  | sent to the controller, one at a time; the high watermark waits for both ISRs |
  *
  * The controller may have applied a proposal whose response was lost. So a proposal is withdrawn
  * only if the response says that it was not applied; after any other error it stands until the
@@ -56,8 +56,8 @@ export class RemoteReplicas {
    */
   hasYielded = false
   /**
-   * No proposals before this time. After a refusal, its cause may take a moment to reach this
-   * broker.
+   * The time before which no ISR change is proposed. After a refusal, its cause may take a moment
+   * to reach this broker.
    */
   #silentUntilMs = Number.NEGATIVE_INFINITY
   readonly #replication: Replication
@@ -213,12 +213,10 @@ export class RemoteReplicas {
     }
   }
 
-  // After an unclean election, in which the controller does not know which records the replicas
-  // have.
+  // The members below serve unclean elections, in which the controller does not know which records
+  // the replicas have.
 
-  /**
-   * True while another replica could lead instead without losing anything written in this epoch.
-   */
+  /** True if, after an unclean election, nothing is written yet that another leader would lose. */
   get mayYield(): boolean {
     if (!this.#isRecovering) return false
     const { log, leaderEpochStartOffset } = this.#partition
@@ -279,10 +277,7 @@ export class RemoteReplicas {
     )
   }
 
-  /**
-   * Proposes to remove followers that have lagged for too long, so that the others need not wait
-   * for them.
-   */
+  /** Proposes to remove followers that have lagged too long from the ISR. */
   expireLagging(): void {
     if (this.#proposed !== undefined || this.#committed.length === 1) return
     const { clock, lagTimeMaxMs } = this.#replication
@@ -322,7 +317,7 @@ export class RemoteReplicas {
     return true
   }
 
-  /** `lacking` is a replica that must no longer be elected. */
+  /** Proposes a new ISR. `lacking` is a replica that must not be elected any more. */
   #propose(inSync: readonly number[], lacking?: number): void {
     const { topic, index } = this.#partition
     this.#proposed = inSync
@@ -356,7 +351,6 @@ export class RemoteReplicas {
     })
   }
 
-  /** Applies the controller's answer to a proposal. */
   #handleResponse(altered: PartitionAltered, submitAgain: () => void): void {
     const { errorCode, leaderEpoch, partitionEpoch, inSyncReplicas } = altered
     const { topic, index } = this.#partition

@@ -13,8 +13,8 @@ import { ReplicationThrottle } from './replication-throttle.ts'
 import { RetryOrder } from './retry-order.ts'
 
 /**
- * Interval at which waiting producers check the disks again. Unwritten bytes at the limit take a
- * disk longer than this.
+ * The interval at which waiting producers check the disks again. It is shorter than the time that a
+ * disk needs to write `ottla.log.unwritten.max.bytes`.
  */
 const DISK_LAG_CHECK_MS = 10
 /**
@@ -27,12 +27,12 @@ const MAX_PAUSE_MS = 250
 export interface HostingDirectory {
   readonly path: string
   readonly isOffline: boolean
-  /** True if it gets no new partitions (KIP-1066). */
+  /** True if the directory gets no new partitions (KIP-1066). */
   readonly isCordoned: boolean
-  /** As of the last periodic check; -1 if unknown. */
+  /** The size of the volume at the last periodic check, or -1 if it is unknown. */
   readonly totalBytes: number
   readonly usableBytes: number
-  /** Free space below which it is full, and refuses producers. */
+  /** The free space below which the directory counts as full, and refuses producers. */
   readonly reserveBytes: number
   readonly isFull: boolean
   readonly isHung: boolean
@@ -61,11 +61,11 @@ export class ReplicaManager {
   readonly retryOrder: RetryOrder
   /** Memory held by the fetches of clients. */
   readonly fetchMemory: FetchMemory
-  /** Undefined unless this broker has a bucket. Must be set before the first image. */
+  /** The tiered logs, if this broker has a bucket. Must be set before the first metadata image. */
   remoteLogs: RemoteLogManager | undefined
-  /** Set once there are coordinators, before any producer is served. */
+  /** The checks of producers. They are set after the coordinators exist, before serving begins. */
   checks: ProducerChecks | undefined
-  /** So that not every request has to check all partitions. */
+  /** The last result of `#isUnsureToLead`, kept so that not every request checks all partitions. */
   #lastCheck: { readonly renewed: Promise<void>; readonly isUnsure: boolean } | undefined
 
   constructor(options: ReplicaManagerOptions) {
@@ -107,9 +107,7 @@ export class ReplicaManager {
     )
   }
 
-  /**
-   * Answers all parked fetches, because the broker is stopping. Appends in progress still finish.
-   */
+  /** Answers all parked fetches when the broker stops. Appends in progress still finish. */
   completeParkedFetches(): void {
     for (const { waiting } of this.partitions()) {
       while (waiting.first !== undefined) waiting.first.waiter?.expire()
@@ -126,18 +124,13 @@ export class ReplicaManager {
     }
   }
 
-  /**
-   * Closes all partitions and answers everything that waits. The logs are closed by their owner.
-   */
+  /** Closes all partitions and answers all that waits. `LogManager` closes the logs. */
   stop(): void {
     this.remoteLogs?.stop()
     this.#topics.stop()
   }
 
-  /**
-   * Returns undefined if this broker has no open replica; see `absence`. `nameOrId` is a topic id
-   * if `byId` is true.
-   */
+  /** Returns this broker's open replica of a partition, or undefined; `absence` tells why. */
   find(nameOrId: string, byId: boolean, index: number): Partition | undefined {
     const topic = byId ? this.#topics.byId.get(nameOrId) : this.#topics.byName.get(nameOrId)
     return topic?.partitions[index]
@@ -197,8 +190,8 @@ export class ReplicaManager {
   }
 
   /**
-   * While requests would be refused only because the lease has just run out, returns a promise after
-   * which to check again. `leastMs` is for `BrokerLease.whenRenewed`.
+   * While requests would be refused only because the lease has just run out, returns a promise
+   * after which to check again. `leastMs` is passed to `BrokerLease.whenRenewed`.
    */
   whenSureToLead(leastMs: number): Promise<void> | undefined {
     const renewed = this.#options.lease?.whenRenewed(leastMs)
@@ -229,7 +222,6 @@ export class ReplicaManager {
     return false
   }
 
-  /** Yields every open partition. */
   partitions(): Generator<Partition> {
     return this.#topics.partitions()
   }

@@ -52,7 +52,7 @@ export class ReplicationThrottle {
     this.#rate.record(bytes, this.#clock.monotonicMs())
   }
 
-  /** Undefined if no limit is configured. */
+  /** The rate limit in bytes per second, or undefined if none is configured. */
   get #limit(): number | undefined {
     const limit = this.#config.get(RATES[this.#side])
     return limit === NO_LIMIT ? undefined : limit

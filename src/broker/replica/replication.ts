@@ -5,7 +5,7 @@ import type { PartitionEvents } from './partition-events.ts'
 /** The follower that sends a fetch. */
 export interface FollowerIdentity {
   readonly brokerId: number
-  /** Epoch of its registration, so that fetches from before a restart do not count (KIP-903). */
+  /** The follower's broker epoch, so that fetches from before a restart do not count (KIP-903). */
   readonly brokerEpoch: number
 }
 
@@ -15,7 +15,7 @@ export interface Replication {
   readonly clock: Clock
   readonly logger: Logger
   readonly events: PartitionEvents
-  /** `replica.lag.time.max.ms`. */
+  /** Returns the value of `replica.lag.time.max.ms`. */
   readonly lagTimeMaxMs: () => number
   /**
    * Returns the epoch of a broker that may join the ISR; undefined if it is unknown, fenced,
@@ -23,9 +23,7 @@ export interface Replication {
    */
   readonly eligibleEpoch: (brokerId: number) => number | undefined
   readonly isrChanges: IsrChanges
-  /**
-   * Reports whether no other broker can have replaced this one as a leader without its knowledge.
-   */
+  /** Reports whether no other broker can have replaced this one as a leader unnoticed. */
   readonly isInTouch: () => boolean
   /**
    * Reports whether this broker has asked for its leaderships to be moved and does not know the
@@ -36,6 +34,6 @@ export interface Replication {
   readonly whenLeaseRenewed: () => Promise<void> | undefined
   /** A working follower fetches at least once in this time. */
   readonly longestFetchPauseMs: () => number
-  /** When this machine last woke from sleep. What came before may be of any age. */
+  /** Returns when this machine last woke from sleep. Earlier monotonic times may be of any age. */
   readonly wokeAtMs: () => number
 }

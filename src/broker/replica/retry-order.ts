@@ -42,7 +42,8 @@ export class RetryOrder {
     if (rejected.isEmpty || !hasHeader(batch) || partition.knowsProducerOf(batch)) {
       return false
     }
-    // The new leader may have the earlier batch by now. The client has to be sent there, too.
+    // If this broker does not lead, the client must get that error: the new leader may already have
+    // the earlier batch.
     if (partition.refusal(-1) !== ErrorCode.NONE) return false
     return rejected.refusalAhead(topic, partition.index, batch) !== ErrorCode.NONE
   }

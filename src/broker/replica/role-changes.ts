@@ -35,7 +35,7 @@ export class RoleChanges {
     }
   }
 
-  /** A leader tells of its followers, and a follower of its own return. */
+  /** Logs changes of the ISR: on a leader those of its followers, on a follower its own return. */
   #newInSync(place: Place, before: PartitionImage, after: PartitionImage): void {
     const leads = after.leaderId === this.#brokerId
     for (const brokerId of after.replicas) {

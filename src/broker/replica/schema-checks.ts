@@ -16,23 +16,23 @@ import { admittedRecords } from '../log/plain-records.ts'
 import type { CheckedBatch } from './checked-batch.ts'
 import type { Partition } from './partition.ts'
 
-/** What a broker lends to the code that knows schemas. */
+/** The parts of a broker that the schema validator uses. */
 export interface ValidatorHost {
   readonly env: Env
   readonly config: BrokerConfig
-  /** The clock of connections. */
+  /** The clock that connections use, which keeps running when a test stops the broker's clock. */
   readonly clock: Clock
-  /** `Broker.connect`. */
+  /** Opens a connection in memory to this broker. */
   connect(): Socket
   incarnationId(): string | undefined
 }
 
 export interface SchemaValidator {
-  /** The topic with the schemas has changed. */
+  /** Called when the topic that stores the schemas has changed. */
   outdate(): void
-  /** False if only `validate` can tell. */
+  /** Returns true if the schemas are known to be allowed, false if only `validate` can tell. */
   accepts(topic: string, config: TopicConfig, uses: readonly SchemaUse[]): boolean
-  /** Never rejects. The records must not change meanwhile. */
+  /** Validates records against their schemas, and never rejects. They must not change meanwhile. */
   validate(
     topic: string,
     config: TopicConfig,
@@ -47,27 +47,26 @@ export type StartSchemaValidator = (host: ValidatorHost) => Promise<SchemaValida
 export interface SchemaChecksOptions extends Omit<ValidatorHost, 'connect'> {
   readonly logger: Logger
   readonly start: StartSchemaValidator | undefined
-  /** Returns this broker's replica. */
   readonly find: (topic: string, index: number) => Partition | undefined
 }
 
-/** Batches that a partition has refused. */
+/** The numbers of batches that a partition has refused for their schemas, by reason. */
 export interface SchemaRefusals {
   invalid: number
   unavailable: number
 }
 
-/** A few milliseconds at most. A compressed batch can have millions. */
+/** The records that are scanned between yields: a few milliseconds. A batch can have millions. */
 const RECORDS_AT_ONCE = 20_000
-/** At most one line for each topic and kind of refusal in this time. */
+/** At most one line is logged in this time for each topic and kind of refusal. */
 const SILENCE_MS = 10_000
 
-/** Refuses batches for their schemas. Loads the code for that with the first one. */
+/** Checks batches against their schemas. The validator is loaded for the first such batch. */
 export class SchemaChecks {
   readonly refusals = new WeakMap<Partition, SchemaRefusals>()
   readonly #options: SchemaChecksOptions
   readonly #schemasTopic: string
-  /** Oldest first. */
+  /** The latest log line for each topic and message, oldest first. */
   readonly #lines = new Map<string, { writtenMs: number; suppressed: number }>()
   #server: Pick<ValidatorHost, 'connect'> | undefined
   #loading: Promise<SchemaValidator> | undefined
@@ -89,11 +88,11 @@ export class SchemaChecks {
     this.#validator?.close()
   }
 
-  /** See `ProducerChecks`. */
+  /** Returns the refusal of a batch with invalid schemas, or makes it wait for the validator. */
   refusalOf(checked: CheckedBatch): AppendResult | undefined {
     if (checked.verdict !== undefined) return this.#refusalFor(checked, checked.verdict)
     const { topic, config, log } = checked.partition
-    // No schema could ever be registered.
+    // The topic that stores the schemas is exempt, or no schema could ever be registered.
     if (!validatesSchemas(config) || topic === this.#schemasTopic) return undefined
     const rules = log.appends.currentRules()
     checked.admitted ??= admit(checked.batch, rules)
@@ -121,7 +120,10 @@ export class SchemaChecks {
     return search.uses
   }
 
-  /** With a replica of the topic, a deletion takes effect without the delay of the next read. */
+  /**
+   * Tells the validator if the local replica of the schemas topic has changed, so that a deletion
+   * takes effect without waiting for the validator's next read.
+   */
   #noticeNewSchemas(): void {
     const replica = this.#options.find(this.#schemasTopic, 0)
     const end = replica?.lastStableOffset
@@ -168,7 +170,7 @@ export class SchemaChecks {
     if (verdict.kind === 'unavailable') {
       const { reason } = verdict
       this.#log(checked, { reason }, 'a batch must be sent again: its schemas cannot be checked')
-      // The one error that all producers retry, and that says nothing about replicas.
+      // This is the only error that all producers retry and that says nothing about replicas.
       return refused(ErrorCode.KAFKA_STORAGE_ERROR, `schemas cannot be checked now: ${reason}`)
     }
     const { records } = verdict
@@ -181,7 +183,7 @@ export class SchemaChecks {
     return { ...refusal, recordErrors: records }
   }
 
-  /** Only the Java client shows the message of a refusal. */
+  /** Logs a refusal, because only the Java client shows its message to the user. */
   #log({ partition, sender }: CheckedBatch, fields: object, message: string): void {
     const { clock, logger } = this.#options
     const { topic, index } = partition

@@ -2,18 +2,18 @@ import type { Partition } from './partition.ts'
 import type { Replication } from './replication.ts'
 
 /**
- * How much longer than its session a follower must be silent. One that hangs is fenced by then, even
- * if a new controller had to be elected.
+ * How much longer than its session a follower must be silent before the leader hands over. A
+ * follower that hangs is fenced by then, even if a new controller had to be elected.
  */
 const BEYOND_SESSION_MS = 5_000
 
 /** What the controller knows of the followers. */
 export interface FollowerReports {
-  /** How long it waits for a silent broker. */
+  /** Returns how long the controller waits for a silent broker before it fences it. */
   readonly sessionMsOf: (brokerId: number) => number
   /**
-   * The brokers that have told it that this one does not answer. Others may be silent because their
-   * own disks have failed.
+   * Returns the brokers that have told the controller that this broker does not answer. Other
+   * followers may be silent because their own disks have failed.
    */
   readonly unanswered: () => readonly number[]
 }
@@ -25,7 +25,10 @@ export interface FollowerReports {
 export class SilentFollowers {
   readonly #replication: Replication
   readonly #reports: FollowerReports
-  /** By broker id. Counted in checks, so that a pause of this process is not blamed on others. */
+  /**
+   * How long each follower has been silent, by broker id. The time is summed over the checks, so
+   * that a pause of this process is not blamed on followers.
+   */
   #silentMs = new Map<number, number>()
   #checkedAtMs = Number.NEGATIVE_INFINITY
 

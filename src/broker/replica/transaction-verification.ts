@@ -64,9 +64,7 @@ export async function whenInTransaction<Result>(
   }
 }
 
-/**
- * Asks the coordinator about the partitions that need verification. Returns one code per partition.
- */
+/** Asks the coordinator about the partitions that need it. Returns one code per partition. */
 async function verify(
   host: VerificationHost,
   writer: TransactionalWriter,

@@ -16,7 +16,7 @@ export class UnreadBytes {
   /** Between `#from` and this offset there is nothing for a consumer. */
   #next = -1
   #isReadable = false
-  /** Of the last look-up, so that a group that stands still costs no reads. */
+  /** The result of the last look-up, kept so that a group that stands still costs no reads. */
   #place:
     | { readonly offset: number; readonly segment: Segment; readonly position: number }
     | undefined
@@ -27,9 +27,9 @@ export class UnreadBytes {
   }
 
   /**
-   * Returns the offset from which a group at `committed` has something to read below
-   * `stableOffset`; that offset if it has nothing; undefined if that is not known. Most clients never
-   * commit past markers and aborted transactions, which would otherwise hold producers for ever.
+   * Returns the offset of the next record below `stableOffset` that a group at `committed` can
+   * read, `stableOffset` if there is none, or undefined if unknown. Most clients never commit past
+   * markers and aborted transactions, which would otherwise hold producers for ever.
    */
   async nextReadable(committed: number, stableOffset: number): Promise<number | undefined> {
     const from = Math.max(committed, this.#partition.log.logStartOffset)
@@ -71,7 +71,7 @@ export class UnreadBytes {
   }
 }
 
-/** From the manifest alone: within one of its entries, all offsets count the same. */
+/** Estimates the tiered bytes from `offset` on, as if a segment's records were of equal size. */
 async function remoteBytes({ log, remoteLog }: Partition, offset: number): Promise<number> {
   const [loaded] = await Promise.allSettled([remoteLog?.load()])
   const entries = remoteLog?.stored?.manifest.entries

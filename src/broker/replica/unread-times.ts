@@ -8,11 +8,11 @@ import type { BatchTime } from '../log/timestamp-lookup.ts'
 import { readerOf, remotePart } from '../tiered/reading/whole-log.ts'
 import type { Partition } from './partition.ts'
 
-/** The time for an offset behind which there is no record for a consumer. */
+/** The timestamp reported for an offset after which there is no record for a consumer. */
 export const NOTHING_UNREAD = Number.POSITIVE_INFINITY
-/** Offsets between two whose times are this close are not looked up. */
+/** If the timestamps at two offsets are this close, the offsets between are not looked up. */
 const PRECISION_MS = 1_000
-/** What was not asked for in one to two such periods is forgotten. */
+/** A cached timestamp that is not asked for is forgotten after one to two such periods. */
 const GENERATION_MS = 120_000
 const MAX_NEW_PER_GENERATION = 200_000
 
@@ -44,8 +44,8 @@ export class UnreadTimes {
   #begunMs: number
   #added = 0
   /**
-   * Reads that have outlasted their scrape. More of them would take up all threads for files, or
-   * the time of every scrape while the bucket hangs.
+   * The number of reads that have outlasted their scrape. While there is one, no other starts: they
+   * would take up all threads for files, or the time of every scrape while the bucket hangs.
    */
   readonly #overdue = { disk: 0, bucket: 0 }
 
@@ -97,7 +97,7 @@ export class UnreadTimes {
       const next = await within(this.#clock, leftMs, step, () => this.#abandon(step, tier))
       if (next === undefined) return Number.NaN
       found = next.found
-      // An open transaction may yet be aborted.
+      // Only results below the last stable offset are cached: an open transaction may be aborted.
       if (next.offset < lastStableOffset) this.#remember(log, start, found)
       if (reading.budget.isOver()) await reading.budget.pause()
     }

@@ -44,7 +44,7 @@ export interface Turn {
  */
 export class Verifications {
   readonly #current = new Map<number, Verification>()
-  /** By producer id; resolves when the last batch in the queue is done. */
+  /** For each producer id, a promise that resolves when its last queued batch is done. */
   readonly #queues = new Map<number, Promise<void>>()
 
   /** Reports whether batches of the producer are waiting, which later ones must not overtake. */
@@ -86,7 +86,7 @@ export class Verifications {
    */
   refusalOf(batch: Buffer, knownEpoch: number): ErrorCode {
     const producerEpoch = producerEpochOf(batch, 0)
-    // Comes first, since a fenced producer must receive exactly that error.
+    // The epoch is checked first, since a fenced producer must receive exactly this error.
     if (producerEpoch < knownEpoch) return ErrorCode.INVALID_PRODUCER_EPOCH
     const verification = this.#current.get(producerIdOf(batch, 0))
     if (verification?.outdated) return ErrorCode.NOT_LEADER_OR_FOLLOWER

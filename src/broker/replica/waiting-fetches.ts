@@ -4,7 +4,7 @@ import { assert } from '../../base/assert.ts'
 export interface ParkedFetch {
   /** Starts another round of reading. */
   wake(): void
-  /** Ends the wait. */
+  /** Ends the wait, so that the fetch is answered with what there is. */
   expire(): void
 }
 
