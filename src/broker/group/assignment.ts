@@ -42,9 +42,7 @@ export function isSame(left: Assignment, right: Assignment): boolean {
   return true
 }
 
-/**
- * Returns the partitions of `left` that are in `right`, or with `isIn` false, those that are not.
- */
+/** Returns the partitions of `left` that are in `right`, or that are not if `isIn` is false. */
 function filtered(left: Assignment, right: Assignment, isIn: boolean): Assignment {
   const result = new Map<string, readonly number[]>()
   for (const [topicId, partitions] of left) {
@@ -82,10 +80,7 @@ export function union(left: Assignment, right: Assignment): Assignment {
   return result
 }
 
-/**
- * Returns all partitions of a member, including those it has yet to revoke: until then they cannot
- * be assigned to others.
- */
+/** Returns all partitions of a member, including those that it has yet to revoke. */
 export function heldBy(current: {
   readonly assigned: Assignment
   readonly pendingRevocation: Assignment
@@ -93,7 +88,6 @@ export function heldBy(current: {
   return union(current.assigned, current.pendingRevocation)
 }
 
-/** Returns the partitions for which `isWanted` is true. */
 export function onlyWhere(
   assignment: Assignment,
   isWanted: (topicId: string, partition: number) => boolean,

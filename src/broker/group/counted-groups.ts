@@ -11,7 +11,7 @@ export class CountedGroups<Group extends { readonly kept: KeptMemory }> extends 
   readonly #count: GroupCount
   /** Hosts of the clients that created the groups. Unknown for groups that were loaded. */
   readonly #creators = new Map<string, string>()
-  /** The latest group that a client was allowed to create. */
+  /** The latest group that `requireRoom` allowed, so that `set` can charge it to its creator. */
   #allowed: { readonly groupId: string; readonly clientHost: string } | undefined
 
   constructor(count: GroupCount) {
@@ -19,10 +19,7 @@ export class CountedGroups<Group extends { readonly kept: KeptMemory }> extends 
     this.#count = count
   }
 
-  /**
-   * Throws if clients on that host may not create another group. Called by the decision that
-   * creates it.
-   */
+  /** Throws if clients on that host may not create this group. Must precede its creation. */
   requireRoom(groupId: string, clientHost: string): void {
     if (groupId.length > MAX_NEW_GROUP_ID_LENGTH) {
       throw new KafkaError(ErrorCode.INVALID_GROUP_ID, 'The group id is too long.')

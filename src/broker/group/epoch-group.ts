@@ -6,7 +6,7 @@ import type { MemberDeadlines } from './member-deadlines.ts'
 /** A member of a consumer, share or streams group. */
 export abstract class EpochMember<Facts, Current> {
   readonly memberId: string
-  /** What the member has reported of itself. */
+  /** The metadata that the member has reported, such as its subscription. */
   facts: Facts
   abstract current: Current
   readonly deadlines: MemberDeadlines
@@ -24,7 +24,9 @@ export abstract class EpochMember<Facts, Current> {
  */
 export abstract class EpochGroup<Facts, Current, Member extends EpochMember<Facts, Current>> {
   readonly groupId: string
-  /** Incremented when anything changes that the targets depend on. 0 for a new group. */
+  /**
+   * The group epoch, which rises when anything changes that the targets depend on. It starts at 0.
+   */
   epoch = 0
   /**
    * Wall-clock time of the latest epoch, -1 while the epoch is 0. For an empty group, this is when

@@ -76,10 +76,7 @@ interface EpochProtocol<OfType extends EpochGroups, OwnRecord extends EpochRecor
   replay(group: OfType, record: OwnRecord, isLoading: boolean): void
 }
 
-/**
- * The records that contain the epoch of a group. Their tombstones are the last ones of a deleted
- * group.
- */
+/** The types of record that hold a group's epoch. A deleted group's tombstones end with one. */
 const GROUP_EPOCHS: ReadonlySet<string> = new Set<EpochRecord['type']>([
   'group epoch',
   'share epoch',
@@ -106,7 +103,7 @@ export class GroupCoordinatorShard implements CoordinatorShard<GroupRecord> {
   readonly #sweepDeadline = new Deadline<GroupRecord>(() => this.#sweep(), {
     waitsForReplicas: true,
   })
-  /** The groups that the running expiry has yet to check. */
+  /** The groups that the running check for expired offsets has yet to visit. */
   #sweepRest: Iterator<Group> | undefined
   #isLoading = true
 
@@ -195,10 +192,7 @@ export class GroupCoordinatorShard implements CoordinatorShard<GroupRecord> {
     else this.#groups.delete(groupId)
   }
 
-  /**
-   * Applies a record to a group with epochs, or to a new one. Removes the group if nothing is left
-   * of it.
-   */
+  /** Applies a record to a consumer, share or streams group, which it may create or remove. */
   #replayEpochs<OfType extends EpochGroups, OwnRecord extends EpochRecord>(
     protocol: EpochProtocol<OfType, OwnRecord>,
     existing: OfType | undefined,
@@ -206,7 +200,7 @@ export class GroupCoordinatorShard implements CoordinatorShard<GroupRecord> {
     timestampMs: number,
   ): void {
     const { groupId } = record
-    // A tombstone of a group that one of another type has replaced.
+    // This tombstone belongs to a group that a group of another type has replaced.
     if (existing === undefined && record.value === null) return
     const group = existing ?? protocol.newGroup(groupId)
     if (existing === undefined) this.#groups.set(groupId, group)
@@ -238,7 +232,7 @@ export class GroupCoordinatorShard implements CoordinatorShard<GroupRecord> {
 
   // Members of consumer groups
 
-  /** `pattern`: topics that match the request's regular expression. */
+  /** Handles ConsumerGroupHeartbeat. `pattern` has the topics that match the request's regex. */
   consumerHeartbeat(
     request: ConsumerHeartbeatRequest,
     pattern: ResolvedPattern | undefined,
@@ -248,8 +242,8 @@ export class GroupCoordinatorShard implements CoordinatorShard<GroupRecord> {
     if (existing?.type === 'consumer') {
       if (memberEpoch < 0) return this.#consumer.leave(existing, request)
       const decision = this.#consumer.heartbeat(existing, request, pattern)
-      // Topics may have been created before the group was loaded, and only members determine which
-      // of them it may see.
+      // Patterns are resolved again at the first heartbeat after a load: topics may have been
+      // created before it, and only a member's request shows which of them the group may see.
       if (existing.maySee === undefined && existing.patterns.size > 0) this.#refreshPatterns()
       existing.maySee = request.maySee
       return decision
@@ -267,10 +261,7 @@ export class GroupCoordinatorShard implements CoordinatorShard<GroupRecord> {
     throw new KafkaError(ErrorCode.GROUP_ID_NOT_FOUND, `Group ${groupId} is not a consumer group.`)
   }
 
-  /**
-   * Replaces a classic group by a consumer group, when the first member with the consumer protocol
-   * joins.
-   */
+  /** Replaces a classic group by a consumer group when a member with that protocol joins. */
   #upgrade(
     classic: ClassicGroup,
     request: ConsumerHeartbeatRequest,
@@ -297,15 +288,12 @@ export class GroupCoordinatorShard implements CoordinatorShard<GroupRecord> {
     return (this.#groups.get(groupId)?.members.size ?? 0) > 0
   }
 
-  /** Returns undefined if the group does not exist or has another type. */
   describeConsumer(groupId: string): ConsumerGroupDescription | undefined {
     const group = groupOf(this.#groups, 'consumer', groupId)
     return group && this.#consumer.describe(group)
   }
 
-  /**
-   * Throws unless the client may read the group's offsets. Members must send their current epoch.
-   */
+  /** Throws unless the client may read the group's offsets. Members must send their epoch. */
   requireReadAllowed(groupId: string, memberId: string | null, memberEpoch: number): void {
     const group = this.#groups.get(groupId)
     if (group?.type === 'consumer' || group?.type === 'streams') {
@@ -313,9 +301,7 @@ export class GroupCoordinatorShard implements CoordinatorShard<GroupRecord> {
     }
   }
 
-  /**
-   * Returns the patterns of all groups, except groups without a heartbeat since they were loaded.
-   */
+  /** Returns the patterns of all groups that have had a heartbeat since they were loaded. */
   patterns(): SubscribedPattern[] {
     return [...this.#groups.values()].flatMap((group) => {
       if (group.type !== 'consumer' || group.maySee === undefined) return []
@@ -406,17 +392,14 @@ export class GroupCoordinatorShard implements CoordinatorShard<GroupRecord> {
 
   // Offsets
 
-  /**
-   * Returns undefined if the group does not exist. Throws for a share group, whose positions are
-   * stored by `share`.
-   */
+  /** Returns the group, if it exists. Throws for a share group, which has no committed offsets. */
   #offsetGroup(groupId: string): OffsetGroup | undefined {
     const group = this.#groups.get(groupId)
     if (group?.type !== 'share') return group
     throw new KafkaError(ErrorCode.GROUP_ID_NOT_FOUND, `Group ${groupId} is a share group.`)
   }
 
-  /** With a `producer`, the offsets take effect when its transaction is committed. */
+  /** Commits offsets. With a `producer`, they take effect when its transaction is committed. */
   commit(
     request: CommitRequest,
     producer?: TransactionalProducer,
@@ -467,7 +450,7 @@ export class GroupCoordinatorShard implements CoordinatorShard<GroupRecord> {
     return [...this.#groups.values()].map(listing)
   }
 
-  /** Returns undefined also for other types of groups, which DescribeGroups cannot represent. */
+  /** Describes a classic group. Returns undefined for other types, which DescribeGroups omits. */
   describe(groupId: string): GroupDescription | undefined {
     const group = groupOf(this.#groups, 'classic', groupId)
     if (group === undefined) return undefined
@@ -508,9 +491,7 @@ export class GroupCoordinatorShard implements CoordinatorShard<GroupRecord> {
     this.#host.deadlines.set(this.#sweepDeadline, this.#clock.monotonicMs() + delayMs)
   }
 
-  /**
-   * Runs one slice of the expiry. The next one follows at once, until all groups have been checked.
-   */
+  /** Expires the offsets of a slice of the groups. The next slice follows at once. */
   #sweep(): readonly GroupRecord[] {
     this.#sweepRest ??= this.#groups.values()
     const nowMs = this.#clock.now()
@@ -530,7 +511,7 @@ export class GroupCoordinatorShard implements CoordinatorShard<GroupRecord> {
 
   /** Returns tombstones for expired offsets, and for an empty group that loses its last ones. */
   #expired(group: Group, nowMs: number): readonly GroupRecord[] {
-    // A share group would lose its positions. As in Kafka, it exists until it is deleted.
+    // A share group never expires, as in Kafka, because it would lose its positions.
     if (group.type === 'share') return []
     const topics = this.#metadata.current.topicsByName
     const expiry = { config: this.#config, topics, nowMs }
@@ -541,10 +522,7 @@ export class GroupCoordinatorShard implements CoordinatorShard<GroupRecord> {
     return records
   }
 
-  /**
-   * Removes a group that has no members and nothing stored, as a refused or abandoned join leaves
-   * it.
-   */
+  /** Removes a group without members or stored data, as a refused or abandoned join leaves it. */
   #forgetUnused(group: ClassicGroup): void {
     const { groupId } = group
     if (group.isStored || group.members.size > 0 || group.pendingCount > 0) return

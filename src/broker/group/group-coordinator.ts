@@ -58,9 +58,7 @@ const FORGET_WAIT_MS = 60_000
  * Must be created after `replica` has subscribed to the metadata.
  */
 export class GroupCoordinator {
-  /** Share groups (KIP-932). */
   readonly shares: ShareGroups
-  /** Streams groups (KIP-1071). */
   readonly streams: StreamsGroups
   readonly #options: GroupCoordinatorOptions
   readonly #subscriptions: PatternSubscriptions
@@ -91,7 +89,7 @@ export class GroupCoordinator {
     this.#topic.runtime.stop()
   }
 
-  /** See `CoordinatorTopic`. */
+  /** Returns the broker that coordinates the group, or -1. Creates the internal topic if needed. */
   coordinatorOf(groupId: string): Promise<number> {
     return this.#topic.coordinatorOf(groupId)
   }
@@ -138,11 +136,13 @@ export class GroupCoordinator {
 
   async sync(request: SyncRequest): Promise<SyncResponse> {
     requireGroupId(request.groupId)
-    // Not awaited here, which would keep the request in memory while it waits for other members.
+    // There is no `await`, which would keep the request in memory while it waits for other members.
     return this.#topic.run(request.groupId, (shard) => shard.sync(request)).catch(syncWhileLoading)
   }
 
-  /** Returns synchronously, unless records of the group's partition are waiting to be committed. */
+  /**
+   * Handles Heartbeat. It returns synchronously unless the group's partition has pending appends.
+   */
   heartbeat(
     groupId: string,
     memberId: string,
@@ -188,16 +188,13 @@ export class GroupCoordinator {
     return this.#options.random.bytes(16).toString('base64url')
   }
 
-  /** Returns undefined if the group does not exist or has another type. */
+  /** Describes a consumer group. Returns undefined if there is none with this id. */
   async describeConsumer(groupId: string): Promise<ConsumerGroupDescription | undefined> {
     requireStorableGroupId(groupId)
     return this.#topic.read(groupId, (shard) => shard.describeConsumer(groupId))
   }
 
-  /**
-   * Throws unless the client may read the group's offsets. Only requests that name a member can be
-   * refused.
-   */
+  /** Throws unless the client may read the group's offsets. Only members can be refused. */
   async requireReadAllowed(
     groupId: string,
     memberId: string | null,
@@ -213,8 +210,9 @@ export class GroupCoordinator {
   // also be described and deleted.
 
   /**
-   * Returns one error code per offset. If they need several batches, other requests are served in
-   * between, and `beforeTurns` is called first: a later commit of the same client has to wait.
+   * Commits offsets, and returns one error code for each. If they need several batches, other
+   * requests are served in between, and `beforeTurns` is called first, so that the caller can make
+   * a later commit of the same client wait.
    */
   async commitOffsets(
     request: CommitRequest,
@@ -241,8 +239,8 @@ export class GroupCoordinator {
     const codes = this.#topic.run(request.groupId, (shard) => shard.commit({ ...request, offsets }))
     if (others.length === 0) return codes
     const rest = endOfTurn(this.#options.clock).then(() => this.#commitEach(request, others))
-    // An earlier response, even a refusal, would let the client commit newer offsets, which the
-    // rest would overwrite.
+    // The response waits for all chunks, even after a refusal. Otherwise the client could commit
+    // newer offsets, which the remaining chunks would overwrite.
     await Promise.allSettled([codes, rest])
     return (await Promise.all([codes, rest])).flat()
   }
@@ -266,10 +264,7 @@ export class GroupCoordinator {
     )
   }
 
-  /**
-   * Ends a transaction in one partition of `__consumer_offsets`. Resolves when its marker is
-   * committed.
-   */
+  /** Writes a transaction marker to a partition of `__consumer_offsets`, and awaits its commit. */
   async endTransaction(partition: number, marker: MarkerToAppend): Promise<void> {
     return this.#topic.runtime.endTransaction(partition, marker)
   }
@@ -318,7 +313,7 @@ export class GroupCoordinator {
     return listed.flat()
   }
 
-  /** Returns undefined if there is no classic group with this id. */
+  /** Describes a classic group. Returns undefined if there is none with this id. */
   async describe(groupId: string): Promise<GroupDescription | undefined> {
     requireStorableGroupId(groupId)
     return this.#topic.read(groupId, (shard) => shard.describe(groupId))
@@ -376,8 +371,8 @@ export class GroupCoordinator {
 }
 
 /**
- * A generation that is not complete is lost when the coordinator changes. The
- * Java client fails on the loading error, while this one makes it rejoin.
+ * Answers a SyncGroup that arrives during a load with REBALANCE_IN_PROGRESS, which makes the member
+ * rejoin. Its incomplete generation is lost, and the Java client fails on the loading error.
  */
 function syncWhileLoading(error: unknown): SyncResponse {
   if (isLoading(error)) return refusedSync(ErrorCode.REBALANCE_IN_PROGRESS)
@@ -397,10 +392,7 @@ function requireStorableGroupId(groupId: string): void {
   if (!isStorableText(groupId)) throw new KafkaError(ErrorCode.INVALID_GROUP_ID)
 }
 
-/**
- * Removes repeated protocols, which would be counted twice. The first occurrence determines the
- * preference.
- */
+/** Removes repeated protocols, which would be counted twice, and keeps the first of each. */
 function distinctProtocols(protocols: readonly MemberProtocol[]): readonly MemberProtocol[] {
   const names = new Set(protocols.map(({ name }) => name))
   if (names.size === protocols.length) return protocols

@@ -15,7 +15,7 @@ const REMIND_MS = 60_000
  */
 const HOST_FACTOR = 7
 
-/** An amount in total and per client host. The host is undefined for what was loaded. */
+/** An amount in total and per client host. What was loaded from the log counts only in total. */
 class HostAmounts {
   total = 0
   readonly #ofHosts = new Map<string, number>()
@@ -66,12 +66,12 @@ export class GroupCount {
     )
   }
 
-  /** Called by `CountedGroups` for each group that is added or removed. */
+  /** Counts a group that a client on this host has created (1), or its removal (-1). */
   count(clientHost: string | undefined, change: 1 | -1): void {
     this.#groups.add(clientHost, change)
   }
 
-  /** Called by `KeptMemory` for all memory that is added or released. */
+  /** Adds to the memory that members on this host use. A negative amount releases memory. */
   keep(clientHost: string, moreBytes: number): void {
     this.#kept.add(clientHost, moreBytes)
   }
@@ -94,7 +94,6 @@ export class GroupCount {
     return false
   }
 
-  /** Throws if `hasRoomFor` returns false. */
   requireMemory(clientHost: string, growthBytes: number, isMember: boolean): void {
     if (this.hasRoomFor(clientHost, growthBytes, isMember)) return
     throw new KafkaError(
@@ -103,7 +102,7 @@ export class GroupCount {
     )
   }
 
-  /** Called by `OffsetMemory` for all memory that is added or released. */
+  /** Adds to the memory that this host's offsets use. A negative amount releases memory. */
   keepOffsets(clientHost: string | undefined, moreBytes: number): void {
     this.#offsets.add(clientHost, moreBytes)
   }

@@ -11,7 +11,6 @@ import { metadataHashOf } from './metadata-hash.ts'
 export interface GroupChange {
   /** The member that joins or changes. */
   readonly member?: { readonly memberId: string; readonly facts: MemberFacts } | undefined
-  /** Ids of the members that leave. */
   readonly leaving?: ReadonlySet<string> | undefined
   /** Id of the static member that `member` replaces, and whose target it inherits. */
   readonly predecessor?: string | undefined
@@ -90,10 +89,6 @@ export class GroupDraft {
     )
   }
 
-  /**
-   * Returns the assignor that most members prefer, or the first configured one if there are no
-   * preferences.
-   */
   #assignorName(offered: readonly AssignorName[]): AssignorName {
     return preferredAssignor(
       this.#members.map(({ facts }) => facts),
@@ -126,7 +121,7 @@ export class GroupDraft {
     }
     const topicIds = new Set(partitionCounts.keys())
     const reading = { names, topicIds, partitionCounts, metadataHash: undefined }
-    // Not cached: the topics that match a pattern can change independently.
+    // A subscription with a pattern is not cached: its matching topics can change independently.
     if (subscription.regex !== '') return reading
     getOrMake(readings, this.#topics, () => new WeakMap()).set(subscription, reading)
     return reading

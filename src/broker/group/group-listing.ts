@@ -5,6 +5,6 @@ export interface GroupListing {
   readonly groupId: string
   readonly type: 'classic' | 'consumer' | 'share' | 'streams'
   readonly state: GroupState | StreamsGroupState
-  /** '' if the group has only ever committed offsets. */
+  /** The group's protocol type, or '' if the group has only ever committed offsets. */
   readonly protocolType: string
 }

@@ -19,11 +19,11 @@ export interface GroupPositionsOptions {
   readonly brokerId: number
   readonly metadata: MetadataView
   readonly groups: GroupCoordinator
-  /** Throws `NetworkError` while the address of the broker is unknown. */
+  /** Returns a connection to a broker. Throws `NetworkError` while its address is unknown. */
   readonly peer: (brokerId: number) => ControlPeer
 }
 
-/** As `GroupPositionsResponse` in control.proto. */
+/** A group's offsets in the requested partitions: -1 for none, and NaN if unknown. */
 interface Positions {
   readonly offsets: number[]
   readonly hasMembers: boolean
@@ -37,17 +37,19 @@ interface PositionsQuery {
 const NO_OFFSET = -1
 const TIMEOUT_MS = 2_000
 
-/** Tells the leader of a partition where a group of any type is, whoever coordinates it. */
+/**
+ * Looks up the offsets of a group of any type for partition leaders, at the group's coordinator.
+ */
 export class GroupPositions {
   readonly #options: GroupPositionsOptions
-  /** Those of this turn, by topic and group. */
+  /** The queries collected in this turn of the event loop, by topic and group. */
   readonly #questions = new Map<string, PositionsQuery>()
 
   constructor(options: GroupPositionsOptions) {
     this.#options = options
   }
 
-  /** Resolves to undefined if the coordinator cannot tell. The offset is -1 if there is none. */
+  /** Resolves to a group's offset (-1 for none), or to undefined if its coordinator cannot tell. */
   async find(
     groupId: string,
     topicId: string,
@@ -117,7 +119,7 @@ export class GroupPositions {
     }
   }
 
-  /** Resolves to undefined if it is no share group. */
+  /** Resolves to the start offsets of a share group, or to undefined if there is no such group. */
   async #ofShareGroup(groupId: string, topic: string, partitions: readonly number[]) {
     try {
       const [found] = await this.#options.groups.shares.progress(

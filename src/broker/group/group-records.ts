@@ -49,13 +49,13 @@ export interface OffsetRecord {
 
 export interface CommittedOffset {
   readonly offset: number
-  /** -1 if the client did not send one. */
+  /** The leader epoch that the client committed with the offset, or -1 if it sent none. */
   readonly leaderEpoch: number
   readonly metadata: string
   readonly commitTimestampMs: number
-  /** -1 unless the client set a retention time (OffsetCommit before v5). */
+  /** When the offset expires, or -1 unless the client set a retention time (before v5). */
   readonly expireTimestampMs: number
-  /** `ZERO_UUID` if the client committed by topic name. */
+  /** The id of the topic, or `ZERO_UUID` if the client committed by topic name. */
   readonly topicId: string
 }
 
@@ -67,7 +67,7 @@ export interface ClassicGroupRecord {
 
 /** A classic group whose members have their assignments, or an empty one. */
 export interface StoredGroup {
-  /** '' if the group never had members. */
+  /** The members' protocol type, or '' if the group never had members. */
   readonly protocolType: string
   readonly generation: number
   readonly protocolName: string | null
@@ -216,7 +216,7 @@ function decodeGroup(key: Buffer, value: Buffer | null): ClassicGroupRecord {
         groupInstanceId: member.groupInstanceId,
         clientId: member.clientId,
         clientHost: member.clientHost,
-        // Version 0 has one timeout for both.
+        // Version 0 has no rebalance timeout, and uses the session timeout for it.
         rebalanceTimeoutMs:
           member.rebalanceTimeout === -1 ? member.sessionTimeout : member.rebalanceTimeout,
         sessionTimeoutMs: member.sessionTimeout,

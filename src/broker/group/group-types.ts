@@ -7,7 +7,7 @@ export type EpochGroups = ConsumerGroup | ShareGroup | StreamsGroup
 export type Group = ClassicGroup | EpochGroups
 type GroupOf<Type extends Group['type']> = Extract<Group, { readonly type: Type }>
 
-/** Returns undefined if the group does not exist or has another type. */
+/** Returns the group with this id, or undefined if it does not exist or has another type. */
 export function groupOf<Type extends Group['type']>(
   groups: ReadonlyMap<string, Group>,
   type: Type,
@@ -18,9 +18,7 @@ export function groupOf<Type extends Group['type']>(
   return group?.type === type ? (group as GroupOf<Type>) : undefined
 }
 
-/**
- * Reports whether a group of another type may take this id. Unused member ids do not prevent that.
- */
+/** Reports whether a group of another type may take this id: it is free, or empty and classic. */
 export function isVacant(group: Group | undefined): group is ClassicGroup | undefined {
   return group === undefined || (group.type === 'classic' && group.state === 'Empty')
 }

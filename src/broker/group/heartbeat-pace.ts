@@ -26,10 +26,7 @@ export class HeartbeatPace {
     this.#changedMs.set(group, this.#clock.monotonicMs())
   }
 
-  /**
-   * Returns the heartbeat interval in milliseconds. `state` and `memberEpoch` are the member's
-   * values after this heartbeat.
-   */
+  /** Returns the heartbeat interval in ms, given the member's state after this heartbeat. */
   of(
     group: HeartbeatingMember,
     { state, memberEpoch }: Pick<CurrentAssignment, 'state' | 'memberEpoch'>,

@@ -4,12 +4,12 @@ import { MIN_MEMBER_BYTES } from './member.ts'
 import type { ShareRecord } from './share/share-records.ts'
 import type { StreamsRecord } from './streams/streams-records.ts'
 
-/** Records of groups with epochs. */
+/** A record of a consumer, share or streams group. */
 export type EpochRecord = ConsumerRecord | ShareRecord | StreamsRecord
 
 /**
- * Record types whose size clients control, followed by those that list partitions for them. All
- * others are small.
+ * The types of record whose size clients control. Only they and `ASSIGNMENTS` are counted, since
+ * all others are small.
  */
 const CLIENT_SIZED: ReadonlySet<string> = new Set<EpochRecord['type']>([
   'member',
@@ -36,7 +36,7 @@ interface Entry {
  */
 export class KeptMemory {
   readonly #count: GroupCount
-  /** Created on first use: 100,000 groups that only commit offsets need none. */
+  /** The memory by entry. The map is created on first use: groups that only commit need none. */
   #entries: Map<string, Entry> | undefined
   /** Host of the member stored last. Records that follow from it are charged to the same host. */
   #clientHost = ''

@@ -10,18 +10,15 @@ export const MAX_NEW_GROUP_ID_LENGTH = 1_024
  */
 export const MAX_CLIENT_ID_LENGTH_IN_MEMBER_ID = 255
 
-/**
- * Same limit as for topic names. Together with the random part, the member id must still be
- * storable.
- */
+/** The longest instance id, as for topic names, so that a member id made from it is storable. */
 export const MAX_INSTANCE_ID_BYTES = 249
 
 /** Maximum number of protocols per member. Real clients offer one to three. */
 export const MAX_PROTOCOLS_PER_MEMBER = 1_000
 
 /**
- * Of all topic names of a member: four times what its record holds by default. Longer ones would be
- * sorted and hashed for tenths of a second before the record is refused.
+ * The limit on the total length of a member's topic names: four times what its record holds by
+ * default. More would be sorted and hashed for tenths of a second before the record is refused.
  */
 export const MAX_SUBSCRIPTION_LENGTH = 4 * 1024 * 1024
 
@@ -37,10 +34,7 @@ export const MAX_OFFSETS_PER_COMMIT = 100_000
  */
 export const NEW_MEMBER_JOIN_TIMEOUT_MS = 300_000
 
-/**
- * Limits for one slice of the offset expiry: the number of groups, and the approximate number of
- * tombstones.
- */
+/** The most groups, and roughly the most tombstones, in one slice of the offset expiry. */
 export const GROUPS_PER_SWEEP = 500
 export const RECORDS_PER_SWEEP = 1_000
 

@@ -8,10 +8,7 @@ interface RevokingMember {
   readonly facts: { readonly rebalanceTimeoutMs: number }
 }
 
-/**
- * The deadlines of a member of a consumer, share or streams group. A member that misses one is
- * removed.
- */
+/** The deadlines that a member of a consumer, share or streams group must meet, or be removed. */
 export class MemberDeadlines {
   readonly #options: Pick<ProtocolOptions, 'host' | 'clock'>
   readonly #session: Deadline<GroupRecord>
@@ -33,20 +30,16 @@ export class MemberDeadlines {
     this.#step = removal('member did not take its next step in time')
   }
 
-  /** Restarts the session after a sign of life. */
   restartSession(timeoutMs: number): void {
     this.#set(this.#session, timeoutMs)
   }
 
-  /**
-   * Limits the time for the next step: to revoke partitions or, with the classic protocol, to join
-   * and sync.
-   */
+  /** Limits the time that the member has to revoke partitions or, if classic, to join and sync. */
   limitStep({ rebalanceTimeoutMs }: RevokingMember['facts']): void {
     this.#set(this.#step, rebalanceTimeoutMs)
   }
 
-  /** Starts the deadline for revoking partitions, once for each step that requires it. */
+  /** Starts the deadline for revoking if the member has to revoke, and clears it otherwise. */
   limitRevocation({ current, facts }: RevokingMember): void {
     if (current.state === 'unrevoked') this.limitStep(facts)
     else this.stepTaken()

@@ -4,10 +4,7 @@ import { type Assignment, difference, isEmpty } from './assignment.ts'
 import type { CurrentAssignment } from './consumer/reconciliation.ts'
 import type { GroupRecord } from './group-records.ts'
 
-/**
- * Epoch of members that join before the first assignment of their group: 0 would mean that they
- * join again.
- */
+/** The epoch of members that join before their group's first assignment. 0 would mean "join". */
 export const FIRST_EPOCH = 1
 
 /** Returns the group epoch after this one. As in Kafka, that of a new group is 2. */

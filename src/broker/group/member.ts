@@ -1,15 +1,12 @@
 export interface MemberProtocol {
   readonly name: string
-  /** Opaque to the broker, except for the topics of consumers. */
+  /** The member's metadata. The broker reads from it only the topics of consumers. */
   readonly metadata: Buffer
 }
 
 export const NO_BYTES = Buffer.alloc(0)
 
-/**
- * Copies bytes to a buffer of their own. A slice would keep the request frame or the buffer pool
- * alive.
- */
+/** Copies bytes to a buffer of their own, since a slice would keep its whole frame alive. */
 export function ownBytes(bytes: Buffer): Buffer {
   const copy = Buffer.allocUnsafeSlow(bytes.length)
   bytes.copy(copy)
@@ -36,7 +33,7 @@ export function isSameProtocols(
 
 /** What a member says of itself when it joins. */
 export interface MemberProfile {
-  /** '' for a new member. */
+  /** The member id, or '' for a new member. */
   readonly memberId: string
   /** KIP-345: the instance id of a static member, which survives restarts. */
   readonly groupInstanceId: string | null
@@ -44,14 +41,11 @@ export interface MemberProfile {
   readonly clientHost: string
   readonly sessionTimeoutMs: number
   readonly rebalanceTimeoutMs: number
-  /** In order of preference. */
+  /** The protocols that the member supports, in order of preference. */
   readonly protocols: readonly MemberProtocol[]
 }
 
-/**
- * Memory reserved for each member, whatever others use. Members that need less are counted with
- * this much.
- */
+/** The least memory that a member is counted with, so that it can always grow to this size. */
 export const MIN_MEMBER_BYTES = 4 * 1024
 
 /** Overhead of a protocol besides its name and metadata, mostly the `Buffer` object. */

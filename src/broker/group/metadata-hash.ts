@@ -15,7 +15,7 @@ export function metadataHashOf(
 ): number {
   let low = FNV_START
   let high = OTHER_START
-  // Members may name anything, and a set of long names is slow.
+  // Unknown names are dropped first: members may name anything, and a set of long names is slow.
   const known = names.filter((name) => topicsByName.has(name))
   for (const name of [...new Set(known)].sort()) {
     const topic = topicsByName.get(name)

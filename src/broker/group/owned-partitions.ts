@@ -19,7 +19,7 @@ import {
 /** What a heartbeat says about the member's assignment. */
 export interface OwnedReport {
   readonly memberEpoch: number
-  /** Undefined if unchanged. */
+  /** The partitions that the member reports as owned, or undefined if they have not changed. */
   readonly owned: Assignment | undefined
 }
 
@@ -39,13 +39,15 @@ export interface AcknowledgementWait {
  * partitions that it has acknowledged.
  */
 export class OwnedPartitions {
-  /** The latest report. Undefined if it went to an earlier coordinator. */
+  /**
+   * The partitions in the member's latest report, or undefined if an earlier coordinator got it.
+   */
   #reported: Assignment | undefined = NOTHING_ASSIGNED
   /** The assigned partitions that have been in a report since the member got them. */
   #acknowledged = NOTHING_ASSIGNED
   #waitingSinceMs: number | undefined
 
-  /** Called for members that were loaded from the log. */
+  /** Marks the latest report as unknown, for a member that was loaded from the log. */
   forget(): void {
     this.#reported = undefined
   }
@@ -85,7 +87,8 @@ export class OwnedPartitions {
       this.#waitingSinceMs = waitingSinceMs
       return current
     }
-    // The member may have taken them up, so they stay its own until a later report lacks them.
+    // The wait is over. The member may have taken up the unacknowledged partitions, so they count
+    // as owned until a later report lacks them.
     this.#reported = union(this.#reported, awaited)
     return reconcile({ owned: this.#reported, ...step })
   }

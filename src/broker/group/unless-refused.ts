@@ -1,9 +1,6 @@
 import { KafkaError } from '#protocol'
 
-/**
- * Awaits a response of `GroupCoordinator`. Resolves to undefined if the coordinator refuses, for
- * example because it is loading.
- */
+/** Awaits a coordinator's response. Resolves to undefined if it refuses, as while it loads. */
 export async function unlessRefused<Value>(response: Promise<Value>): Promise<Value | undefined> {
   try {
     return await response

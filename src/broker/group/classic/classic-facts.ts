@@ -21,9 +21,7 @@ export function classicFacts(
   }
 }
 
-/**
- * Returns the protocol names that all members support, in the first member's order of preference.
- */
+/** Returns the protocols that all members support, in the first member's order of preference. */
 export function commonProtocols(offers: readonly (readonly MemberProtocol[])[]): string[] {
   const [first = [], ...others] = offers.map((protocols) => protocols.map(({ name }) => name))
   const supported = others.map((names) => new Set(names))

@@ -21,7 +21,7 @@ export class Member implements MemberProfile {
   isNew = true
   /** True if the member has joined the current generation but not yet sent SyncGroup. */
   owesSync = false
-  /** The pending JoinGroup and SyncGroup. Only set by the group, which counts them. */
+  /** The member's pending JoinGroup and SyncGroup. Only `ClassicGroup` may set them. */
   joining: Parked<JoinResponse> | undefined
   syncing: Parked<SyncResponse> | undefined
 

@@ -16,10 +16,7 @@ import {
   type SyncResponse,
 } from './classic-responses.ts'
 
-/**
- * State of a classic group. Dead groups are removed; DescribeGroups reports `Dead` for groups that
- * do not exist.
- */
+/** The state of a classic group. There is no `Dead`, because dead groups are removed. */
 export type GroupState = 'Empty' | 'PreparingRebalance' | 'CompletingRebalance' | 'Stable'
 
 /** Approximate memory for an unused member id of up to 300 characters, with its deadline. */
@@ -52,23 +49,23 @@ export class ClassicGroup {
   state: GroupState = 'Empty'
   /** Wall-clock time of the last state change; -1 if unknown. */
   stateTimestampMs = -1
-  /** Null if the group never had members, only committed offsets (a "simple" group). */
+  /** The members' protocol type, or null for a "simple" group, which has only ever had offsets. */
   protocolType: string | null = null
   protocolName: string | null = null
   generation = 0
   leaderId: string | null = null
   /** True if the log has a record of the group itself. */
   isStored = false
-  /** Set during the first rebalance of an empty group. */
+  /** The wait for more members, which exists only during the first rebalance of an empty group. */
   initialDelay: InitialDelay | undefined
-  /** In order of joining. */
+  /** The members by member id, in the order in which they joined. */
   readonly members = new Map<string, Member>()
   readonly joinDeadline: Deadline<GroupRecord>
   readonly syncDeadline: Deadline<GroupRecord>
   /** Memory usage by member id. */
   readonly kept: KeptMemory
   #joiningCount = 0
-  /** Created on first use: 100,000 simple groups need none of them. */
+  /** These three maps are created on first use: 100,000 groups without members need none. */
   #pending: Map<string, Deadline<GroupRecord>> | undefined
   #staticIds: Map<string, string> | undefined
   #supporters: Map<string, number> | undefined
@@ -122,7 +119,7 @@ export class ClassicGroup {
     return this.#staticIds?.get(groupInstanceId)
   }
 
-  /** Returns the member, or an error code if its request is refused. */
+  /** Returns the member, or the error code with which to refuse its request. */
   find(memberId: string, groupInstanceId: string | null): Member | ErrorCode {
     if (groupInstanceId !== null) {
       const current = this.staticMemberId(groupInstanceId)
@@ -269,10 +266,7 @@ export class ClassicGroup {
     return this.protocolType === 'consumer'
   }
 
-  /**
-   * The topics that the group's consumers subscribe to. If a subscription cannot be parsed, all
-   * topics count.
-   */
+  /** The topics that the group's consumers subscribe to; all if a subscription is unreadable. */
   get topicsRead(): TopicSet {
     if (!this.usesConsumerProtocol || this.members.size === 0) return NO_TOPICS
     return subscribedTopics(this) ?? ANY_TOPIC
@@ -305,10 +299,7 @@ export class ClassicGroup {
 
   // Stored state
 
-  /**
-   * Returns the stored form of the group with these assignments. Members without one get an empty
-   * assignment.
-   */
+  /** Returns the stored form of the group with these assignments; a missing one is empty. */
   toStored(assignmentOf: (member: Member) => Buffer | undefined, nowMs: number): StoredGroup {
     return {
       protocolType: this.protocolType ?? '',
@@ -344,7 +335,8 @@ export class ClassicGroup {
   /** Applies a record. `restore` creates the members that the group does not have yet. */
   adopt(stored: StoredGroup, restore: (index: number) => Member): void {
     this.isStored = true
-    // Written when the first member joined in place of a group of another type.
+    // An empty record is written when a first member takes over a group of another type. It must
+    // not reset the state of that member's rebalance.
     if (stored.members.length === 0 && this.members.size > 0) return
     this.state = stored.members.length === 0 ? 'Empty' : 'Stable'
     this.stateTimestampMs = stored.stateTimestampMs

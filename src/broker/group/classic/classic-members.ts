@@ -68,10 +68,7 @@ export class ClassicMembers {
       : this.#step(group, sender, request, subscription)
   }
 
-  /**
-   * Reports whether the member may join. As in a classic group, all classic members must have a
-   * protocol in common.
-   */
+  /** Reports whether the member may join: all classic members must have a protocol in common. */
   #isWelcome(group: ConsumerGroup, { memberId, protocolType, protocols }: JoinRequest): boolean {
     if (!this.#migration.isEnabled || protocolType !== PROTOCOL_TYPE) return false
     const others = [...group.members.values()].flatMap(({ memberId: otherId, facts }) =>
@@ -180,10 +177,7 @@ export class ClassicMembers {
   }
 }
 
-/**
- * Returns the member if it uses the classic protocol and sends its current generation, otherwise an
- * error code.
- */
+/** Returns the member if it is a classic one in this generation, otherwise an error code. */
 function find(
   group: ConsumerGroup,
   {

@@ -24,7 +24,9 @@ import {
 
 export interface ClassicProtocolOptions extends ProtocolOptions {
   readonly random: Random
-  /** Called when the group may be unused. It can be removed if nothing of it is stored. */
+  /**
+   * Called when a group may have become unused, so that it is removed if nothing of it is stored.
+   */
   readonly maybeUnused: (group: ClassicGroup) => void
 }
 
@@ -34,12 +36,12 @@ const NOTHING: Records = []
 /**
  * The rules of the classic group protocol.
  *
- * | state               | meaning                                          | ends when                                         |
- * | ------------------- | ------------------------------------------------ | ------------------------------------------------- |
- * | Empty               | no members, but possibly offsets                 | a member joins; expiry removes the group          |
- * | PreparingRebalance  | JoinGroups are parked until all members rejoin   | all have rejoined; the rebalance timeout expires  |
- * | CompletingRebalance | SyncGroups are parked until the leader's arrives | the assignment is stored; a member joins          |
- * | Stable              | all members have their assignment, or can get it | a member joins, changes, leaves or times out      |
+ * | state               | meaning                          | ends when                            |
+ * | ------------------- | -------------------------------- | ------------------------------------ |
+ * | Empty               | no members, but possibly offsets | a member joins; the group expires    |
+ * | PreparingRebalance  | JoinGroups wait for all members  | all have rejoined; rebalance timeout |
+ * | CompletingRebalance | SyncGroups wait for the leader's | assignment is stored; a member joins |
+ * | Stable              | all can get their assignment     | a member joins, changes or is gone   |
  *
  * Only changes to Stable and Empty are stored, and the return of a static member to a stable group.
  * Everything else is session state.
@@ -79,10 +81,7 @@ export class ClassicProtocol {
     return member
   }
 
-  /**
-   * Starts the sessions of all members with their full timeout, after a load or a downgrade from a
-   * consumer group.
-   */
+  /** Starts all members' sessions, after a load or a downgrade from a consumer group. */
   startSessions(group: ClassicGroup): void {
     for (const member of group.members.values()) this.touch(member)
     // After a downgrade, the group is stored without a leader, see `GroupMigration`.
@@ -91,10 +90,7 @@ export class ClassicProtocol {
     }
   }
 
-  /**
-   * Called when a consumer group replaces this one. Pending requests are answered so that their
-   * members rejoin.
-   */
+  /** Called when a consumer group replaces this group. Tells waiting members to rejoin. */
   handOver(group: ClassicGroup): void {
     for (const member of group.members.values()) {
       group.respondToJoin(member, refusedJoin(member.memberId, ErrorCode.REBALANCE_IN_PROGRESS))
@@ -112,7 +108,6 @@ export class ClassicProtocol {
     for (const deadline of group.pendingDeadlines) deadlines.clear(deadline)
   }
 
-  /** Restarts the member's session timeout. */
   touch(member: Member): void {
     this.#expireIn(member.session, member.sessionTimeoutMs)
   }
@@ -168,10 +163,7 @@ export class ClassicProtocol {
     }
   }
 
-  /**
-   * Reports whether there is enough memory for the request. A member can always repeat its earlier
-   * one.
-   */
+  /** Reports whether there is memory for the request. A repeated request always fits. */
   #hasMemoryFor(group: ClassicGroup, member: Member | undefined, request: JoinRequest): boolean {
     const bytesBefore = group.kept.bytesOf(member?.memberId ?? request.memberId)
     const growthBytes = bytesKept(request, member?.assignment ?? NO_BYTES) - bytesBefore
@@ -265,9 +257,7 @@ export class ClassicProtocol {
     return { records: this.#rebalance(group, reason), response: parked }
   }
 
-  /**
-   * KIP-345: a static member without a member id has restarted. It resumes its place with a new id.
-   */
+  /** Lets a restarted static member resume its place under a new member id (KIP-345). */
   #returnStatic(
     group: ClassicGroup,
     old: Member,
@@ -401,10 +391,7 @@ export class ClassicProtocol {
     return { records: NOTHING, response: parked }
   }
 
-  /**
-   * Handles the leader's assignment: it is stored first, and then sent to all members that wait for
-   * it.
-   */
+  /** Stores the leader's assignment, and then sends it to all members that wait for it. */
   #assign(
     group: ClassicGroup,
     leader: Member,

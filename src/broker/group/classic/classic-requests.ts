@@ -4,15 +4,9 @@ import type { MemberProfile } from '../member.ts'
 export interface JoinRequest extends MemberProfile {
   readonly groupId: string
   readonly protocolType: string
-  /**
-   * KIP-394 (JoinGroup v4): a new member first receives a member id, and joins with it in a second
-   * request.
-   */
+  /** True if a new member must first fetch a member id, then join with it (KIP-394, v4). */
   readonly requireKnownMemberId: boolean
-  /**
-   * KIP-814 (JoinGroup v9): a leader that returns to a stable group can be told to skip the
-   * assignment.
-   */
+  /** True if a leader that returns to a stable group can be told not to assign (KIP-814, v9). */
   readonly canSkipAssignment: boolean
 }
 
@@ -21,7 +15,9 @@ export interface SyncRequest {
   readonly memberId: string
   readonly groupInstanceId: string | null
   readonly generation: number
-  /** Null if the request version has no such field. */
+  /**
+   * The protocol type that the member expects, or null if the request version has no such field.
+   */
   readonly protocolType: string | null
   readonly protocolName: string | null
   readonly assignments: readonly { readonly memberId: string; readonly assignment: Buffer }[]
@@ -33,7 +29,7 @@ export interface LeavingMember {
 }
 
 export interface GroupDescription extends GroupListing {
-  /** '' unless the group is stable. */
+  /** The selected protocol, or '' unless the group is stable. */
   readonly protocolName: string
   readonly members: readonly MemberDescription[]
 }
@@ -43,8 +39,8 @@ export interface MemberDescription {
   readonly groupInstanceId: string | null
   readonly clientId: string
   readonly clientHost: string
-  /** Empty unless the group is stable. */
+  /** The member's metadata for the selected protocol. It is empty unless the group is stable. */
   readonly metadata: Buffer
-  /** During a rebalance, the assignment of the previous generation. */
+  /** The member's assignment. During a rebalance, it is that of the previous generation. */
   readonly assignment: Buffer
 }

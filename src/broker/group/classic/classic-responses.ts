@@ -2,17 +2,16 @@ import { ErrorCode } from '#protocol'
 import type { MemberProfile } from '../member.ts'
 import { NO_BYTES } from '../member.ts'
 
-/** The result of a JoinGroup request. */
 export interface JoinResponse {
   readonly errorCode: ErrorCode
   readonly memberId: string
-  /** -1 on error. */
+  /** The generation that the member has joined, or -1 on error. */
   readonly generation: number
   readonly protocolType: string | null
   readonly protocolName: string | null
   readonly leaderId: string
   readonly skipAssignment: boolean
-  /** Empty except for the leader. */
+  /** All members of the group in the leader's response. Other members get an empty list. */
   readonly members: readonly JoinedMember[]
 }
 
@@ -22,7 +21,6 @@ export interface JoinedMember {
   readonly metadata: Buffer
 }
 
-/** The result of a SyncGroup request. */
 export interface SyncResponse {
   readonly errorCode: ErrorCode
   readonly protocolType: string | null
@@ -30,7 +28,7 @@ export interface SyncResponse {
   readonly assignment: Buffer
 }
 
-/** What responses tell of a classic group. */
+/** The parts of a classic group that responses are built from. */
 interface Generation {
   readonly generation: number
   readonly protocolType: string | null

@@ -13,7 +13,7 @@ import { type CurrentAssignment, NEW_MEMBER } from './reconciliation.ts'
 export class ConsumerMember extends EpochMember<MemberFacts, CurrentAssignment> {
   current = NEW_MEMBER
   readonly owned = new OwnedPartitions()
-  /** One object for all members with equal subscriptions. */
+  /** The member's subscription. Members with equal subscriptions share one object. */
   subscription = subscriptionOf(this.facts)
   /** Partitions that the member has had without interruption since before its current epoch. */
   kept = NOTHING_ASSIGNED
@@ -29,7 +29,7 @@ export interface PartitionCommit {
 /** The topics of a subscription, shared by all members with equal ones. */
 export interface Subscription {
   readonly names: readonly string[]
-  /** '' if there is none. */
+  /** The subscribed regular expression, or '' if there is none. */
   readonly regex: string
 }
 
@@ -48,8 +48,8 @@ export class ConsumerGroup extends EpochGroup<MemberFacts, CurrentAssignment, Co
   metadataHash = 0
   readonly patterns = new Map<string, ResolvedPattern>()
   /**
-   * Topic filter of the member with the latest heartbeat; undefined if there was none since the
-   * group was loaded.
+   * Tells which topics the member with the latest heartbeat may see. It is undefined if there was
+   * no heartbeat since the group was loaded.
    */
   maySee: TopicFilter | undefined
   readonly #staticIds = new Map<string, string>()
@@ -137,10 +137,7 @@ export class ConsumerGroup extends EpochGroup<MemberFacts, CurrentAssignment, Co
     return true
   }
 
-  /**
-   * Reports whether any members remain without the leaving ones, and all of them use the classic
-   * protocol.
-   */
+  /** Reports whether members remain without the leaving ones, and all of them are classic. */
   isClassicWithout(leaving: ReadonlySet<string>): boolean {
     let isAnybodyLeft = false
     for (const { memberId, facts } of this.members.values()) {

@@ -42,24 +42,27 @@ export interface ConsumerProtocolOptions extends ProtocolOptions {
   readonly migration: GroupMigration
 }
 
-/** The member that takes a step with a heartbeat or a JoinGroup. */
+/** The member that sends a heartbeat or a JoinGroup. */
 export interface Sender {
   readonly memberId: string
-  /** Undefined for a new member. */
+  /** The member as the group knows it, or undefined if it is new. */
   readonly member: ConsumerMember | undefined
   /** The static member that a new one replaces. */
   readonly predecessor: ConsumerMember | undefined
-  /** The member's assignment before the step. */
+  /** The member's assignment before this request. */
   readonly current: CurrentAssignment
 }
 
-/** The content of the request. */
+/** What a heartbeat or a JoinGroup reports about its member. */
 interface HeartbeatContent {
   readonly facts: MemberFacts
   /** The topics that match the member's regular expression. */
   readonly pattern: ResolvedPattern | undefined
   readonly owned: Assignment | undefined
-  /** Omitted for a JoinGroup, whose member takes up nothing until it has the response. */
+  /**
+   * The epoch in the heartbeat. It is omitted for a JoinGroup, whose member takes up no partitions
+   * until it has the response.
+   */
   readonly memberEpoch?: number
 }
 
@@ -120,7 +123,6 @@ export class ConsumerProtocol {
     if (member.facts.classic !== null) member.deadlines.limitStep(member.facts)
   }
 
-  /** Restarts the member's session timeout. */
   touch(group: ConsumerGroup, { deadlines, facts: { classic } }: ConsumerMember): void {
     deadlines.restartSession(
       classic?.sessionTimeoutMs ?? configOf(this.#options, group)['consumer.session.timeout.ms'],
@@ -133,10 +135,7 @@ export class ConsumerProtocol {
 
   // ConsumerGroupHeartbeat
 
-  /**
-   * `pattern`: topics that match the request's regular expression. Throws `KafkaError` if the
-   * request is refused.
-   */
+  /** Handles a heartbeat, or throws `KafkaError`. `pattern` has the topics that match its regex. */
   heartbeat(
     group: ConsumerGroup,
     request: ConsumerHeartbeatRequest,
@@ -158,7 +157,8 @@ export class ConsumerProtocol {
       response: {
         memberId: request.memberId,
         memberEpoch: next.memberEpoch,
-        // A client whose responses all take longer than a short timeout never learns a longer one.
+        // Such a client keeps the usual interval: with a shorter one, all its requests could time
+        // out, and it would never learn a longer one.
         heartbeatIntervalMs: request.timesOutAtInterval
           ? usualMs
           : this.#pace.of(group, next, usualMs),
@@ -261,10 +261,7 @@ export class ConsumerProtocol {
     requirePlace(group, this.#options.config.get('group.consumer.max.size'))
   }
 
-  /**
-   * KIP-345: a static member has returned with a new member id, and inherits the target of the old
-   * one.
-   */
+  /** Returns the records that pass a static member's target on to its new member id (KIP-345). */
   #replaced(group: ConsumerGroup, predecessor: ConsumerMember, memberId: string): ConsumerRecord[] {
     const { groupId } = group
     const target = group.target(predecessor.memberId)
@@ -306,10 +303,7 @@ export class ConsumerProtocol {
     records.push({ type: 'pattern', groupId: group.groupId, regex, value: null })
   }
 
-  /**
-   * Raises the group epoch if something has changed, and computes the targets of an epoch that has
-   * none.
-   */
+  /** Raises the group epoch if something has changed, and computes its targets if it has none. */
   #nextTargets(
     group: ConsumerGroup,
     { member, predecessor }: Sender,
@@ -481,10 +475,7 @@ export class ConsumerProtocol {
   }
 }
 
-/**
- * Returns the assignment with which a static member resumes: what it had, before any step towards
- * its target.
- */
+/** Returns the assignment with which a static member resumes: the partitions that it had. */
 export function returned(current: CurrentAssignment): CurrentAssignment {
   return { ...NEW_MEMBER, assigned: current.assigned }
 }

@@ -48,9 +48,7 @@ export interface GroupEpochRecord {
 
 export interface GroupEpoch {
   readonly epoch: number
-  /**
-   * Hash of the subscribed topics, with which a new coordinator detects whether they have changed.
-   */
+  /** A hash of the subscribed topics, with which a new coordinator detects changes to them. */
   readonly metadataHash: number
 }
 
@@ -68,21 +66,21 @@ export interface MemberFacts {
   readonly rackId: string | null
   readonly clientId: string
   readonly clientHost: string
-  /** Ascending. */
+  /** The names of the subscribed topics, in ascending order. */
   readonly subscribedTopicNames: readonly string[]
-  /** Null or '' if there is none. */
+  /** The subscribed regular expression, or null or '' if there is none. */
   readonly subscribedTopicRegex: string | null
   readonly rebalanceTimeoutMs: number
-  /** Null if the member has no preference. */
+  /** The assignor that the member prefers, or null if it has no preference. */
   readonly serverAssignor: string | null
-  /** Null for members with the consumer protocol. */
+  /** The data of a classic member, or null for a member with the consumer protocol. */
   readonly classic: ClassicFacts | null
 }
 
 /** Metadata of a classic member, in a group that is being migrated. */
 export interface ClassicFacts {
   readonly sessionTimeoutMs: number
-  /** In order of preference. */
+  /** The protocols that the member supports, in order of preference. */
   readonly protocols: readonly MemberProtocol[]
 }
 
@@ -116,9 +114,9 @@ export interface PatternRecord {
 
 /** The topics that matched a pattern when it was last resolved. */
 export interface ResolvedPattern {
-  /** Ascending. */
+  /** The names of the matching topics, in ascending order. */
   readonly topics: readonly string[]
-  /** Offset of the metadata in which they were found. */
+  /** The offset of the metadata image in which the topics were looked up. */
   readonly version: number
   readonly timestampMs: number
 }

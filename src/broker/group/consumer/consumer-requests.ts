@@ -1,9 +1,6 @@
 import type { Assignment } from '../assignment.ts'
 
-/**
- * A ConsumerGroupHeartbeat request. Null and undefined fields are unchanged since the previous
- * heartbeat.
- */
+/** A ConsumerGroupHeartbeat request. Null and undefined fields have not changed. */
 export interface ConsumerHeartbeatRequest {
   readonly groupId: string
   readonly memberId: string
@@ -16,7 +13,7 @@ export interface ConsumerHeartbeatRequest {
   readonly rackId: string | null
   readonly clientId: string
   readonly clientHost: string
-  /** -1 if unchanged. */
+  /** The rebalance timeout, or -1 if it has not changed since the previous heartbeat. */
   readonly rebalanceTimeoutMs: number
   readonly subscribedTopicNames: readonly string[] | null
   readonly subscribedTopicRegex: string | null
@@ -34,14 +31,14 @@ export interface ConsumerHeartbeatRequest {
 export type TopicFilter = (topic: string) => boolean
 
 export const LEAVES = -1
-/** A static member leaves temporarily, and is expected back within its session timeout. */
+/** The member epoch with which a static member leaves, to return within its session timeout. */
 export const STATIC_MEMBER_AWAY = -2
 
 export interface ConsumerHeartbeatResponse {
   readonly memberId: string
   readonly memberEpoch: number
   readonly heartbeatIntervalMs: number
-  /** Undefined if the member has reported it already. */
+  /** The member's assignment, or undefined if the member has reported that it has it. */
   readonly assignment: Assignment | undefined
 }
 
@@ -56,7 +53,6 @@ export interface ConsumerGroupDescription {
 
 export interface ConsumerMemberDescription {
   readonly memberId: string
-  /** True if the member uses the classic protocol. */
   readonly isClassic: boolean
   readonly memberEpoch: number
   readonly instanceId: string | null
@@ -64,9 +60,9 @@ export interface ConsumerMemberDescription {
   readonly clientId: string
   readonly clientHost: string
   readonly subscribedTopicNames: readonly string[]
-  /** '' if there is none. */
+  /** The subscribed regular expression, or '' if there is none. */
   readonly subscribedTopicRegex: string
-  /** Includes partitions that the member has yet to revoke. */
+  /** The member's partitions, including those that it has yet to revoke. */
   readonly assigned: Assignment
   readonly target: Assignment
 }

@@ -63,7 +63,7 @@ export function writeAssignment(
   return Buffer.concat(writer.finish())
 }
 
-/** Newer versions only append fields, so they can be read as the newest known one. */
+/** Returns the version to use. A newer one only appends fields, and is read as the newest known. */
 function versionOf(bytes: Buffer): number {
   return Math.min(bytes.readInt16BE(0), NEWEST_VERSION)
 }

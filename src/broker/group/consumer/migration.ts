@@ -39,7 +39,7 @@ interface ConvertedMember extends ClassicMember {
   readonly owned: Assignment
 }
 
-/** The policies that allow each direction. */
+/** The values of `group.consumer.migration.policy` that allow upgrades and downgrades. */
 const UPGRADES: readonly string[] = ['upgrade', 'bidirectional']
 const DOWNGRADES: readonly string[] = ['downgrade', 'bidirectional']
 
@@ -236,7 +236,6 @@ export class GroupMigration {
   }
 }
 
-/** Returns the classic members without the leaving ones. */
 function staying(group: ConsumerGroup, leaving: ReadonlySet<string>): ClassicMember[] {
   return [...group.members.values()].flatMap((member) => {
     const { memberId, facts } = member
@@ -245,7 +244,6 @@ function staying(group: ConsumerGroup, leaving: ReadonlySet<string>): ClassicMem
   })
 }
 
-/** Reports whether all partitions of these topics are assigned. */
 function isAllAssigned(
   topics: readonly string[],
   members: readonly ClassicMember[],

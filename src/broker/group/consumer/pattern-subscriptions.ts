@@ -84,8 +84,8 @@ export class PatternSubscriptions {
   }
 
   /**
-   * Ignores `KafkaError`. A partition that moves or is still loading is
-   * handled after its load; a pattern that takes too long keeps its topics.
+   * Runs `work`, and ignores `KafkaError`. A partition that moves or is still loading is handled
+   * after its load; a pattern that takes too long keeps its topics.
    */
   async #unlessRefused(partition: number, work: () => Promise<void>): Promise<void> {
     try {

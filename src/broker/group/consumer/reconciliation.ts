@@ -13,23 +13,23 @@ import {
 /**
  * Progress of a member towards its target assignment.
  *
- * | state      | meaning                                                                              |
- * | ---------- | ------------------------------------------------------------------------------------ |
- * | stable     | has all partitions of its epoch                                                      |
- * | unrevoked  | stays in the old epoch until it has revoked the partitions that are taken from it    |
- * | unreleased | is in the new epoch, and waits for partitions that other members have yet to release |
+ * | state      | the member                                                                    |
+ * | ---------- | ----------------------------------------------------------------------------- |
+ * | stable     | has all partitions of its epoch                                               |
+ * | unrevoked  | stays in the old epoch until it has revoked the partitions that it loses      |
+ * | unreleased | is in the new epoch, and waits for partitions that others have yet to release |
  */
 export type MemberState = 'stable' | 'unrevoked' | 'unreleased'
 
 export interface CurrentAssignment {
-  /** `STATIC_MEMBER_AWAY` (-2) for a static member that left temporarily. */
+  /** The member's epoch, or `STATIC_MEMBER_AWAY` (-2) for a static member that left temporarily. */
   readonly memberEpoch: number
   readonly previousMemberEpoch: number
   readonly state: MemberState
   /** Partitions that the member may consume. */
   readonly assigned: Assignment
   /**
-   * Partitions that the member was asked to revoke. They are not assigned to others until it has.
+   * The partitions that the member was asked to revoke. Until it has, no other member gets them.
    */
   readonly pendingRevocation: Assignment
 }
@@ -102,8 +102,8 @@ function towardsTarget(step: Reconciliation): CurrentAssignment {
 }
 
 /**
- * Compares steps. A change of the previous epoch alone does not count: the response with the
- * current epoch may have been lost.
+ * Reports whether two assignments are the same, apart from the previous epoch. That epoch must be
+ * kept, because the response with the current one may have been lost.
  */
 function isSameStep(current: CurrentAssignment, next: CurrentAssignment): boolean {
   return (

@@ -15,7 +15,7 @@ import type { TopicFilter } from './consumer-requests.ts'
 /** The part of re2js used here. Matching takes linear time for any pattern and text. */
 interface Pattern {
   matches(text: string): boolean
-  /** Number of instructions. */
+  /** Returns the number of instructions of the compiled pattern. */
   programSize(): number
 }
 

@@ -34,9 +34,7 @@ class Share {
     this.topicIds = member.topicIds
   }
 
-  /**
-   * Keeps the member's previous partitions, as long as `limit` returns true for the current size.
-   */
+  /** Keeps the member's previous partitions while `limit` returns true for the current size. */
   keep(free: FreePartitions, limit: (size: number) => boolean): void {
     for (const [topicId, partitions] of this.member.assigned) {
       const isSubscribed = this.topicIds.has(topicId)
@@ -205,9 +203,7 @@ function ownersByTopic(shares: readonly Share[]): Map<string, Set<Share>> {
   return owners
 }
 
-/**
- * Moves partitions of one topic while that makes two members more equal. Returns true if any moved.
- */
+/** Moves a topic's partitions while that evens out two members. Returns true if any moved. */
 function level(
   readers: readonly Share[],
   owners: Set<Share> | undefined,

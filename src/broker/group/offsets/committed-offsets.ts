@@ -22,7 +22,7 @@ export class CommittedOffsets {
     return this.#groups.keys()
   }
 
-  /** Returns the offset that was replaced. */
+  /** Sets an offset, and returns the one that it replaces. */
   set(
     groupId: string,
     topic: string,
@@ -36,7 +36,7 @@ export class CommittedOffsets {
     return before
   }
 
-  /** Returns the offset that was removed. */
+  /** Removes an offset, and returns it. */
   delete(groupId: string, topic: string, partition: number): CommittedOffset | undefined {
     const topics = this.#groups.get(groupId)
     const partitions = topics?.get(topic)

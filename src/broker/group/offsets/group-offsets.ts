@@ -77,10 +77,7 @@ export class GroupOffsets {
     }
   }
 
-  /**
-   * Applies a stored record. With a `producer`, its offset takes effect when the transaction is
-   * committed.
-   */
+  /** Applies a record. With a `producer`, it takes effect when that transaction is committed. */
   replay(record: OffsetRecord, producer?: TransactionalProducer): void {
     if (producer === undefined) this.#apply(record)
     else if (record.committed !== null) this.#pending.add(producer, record, record.committed)
@@ -91,13 +88,15 @@ export class GroupOffsets {
     const ended = this.#pending.take(marker)
     for (const { record, committed, order } of ended) {
       if (marker.committed) this.#apply(record, order)
-      // Only now, so that the group's offsets stay charged to the same host.
+      // The pending offset's memory is released last, so that the group stays charged to its host.
       this.#memory.add(record.groupId, -bytesOfOffset(committed))
     }
     return marker.committed ? ended : []
   }
 
-  /** `pendingOrder`: position of an offset whose transaction has just been committed. */
+  /**
+   * Applies an offset. For one from a transaction, `pendingOrder` is its place in arrival order.
+   */
   #apply({ groupId, topic, partition, committed }: OffsetRecord, pendingOrder?: number): void {
     this.#pending.overrule(groupId, topic, partition, pendingOrder)
     const before =
@@ -112,10 +111,7 @@ export class GroupOffsets {
     return this.#committed.ofGroup(groupId).size > 0 || this.#pending.hasAny(groupId)
   }
 
-  /**
-   * Reports whether the group has an offset for the partition, including those of open
-   * transactions.
-   */
+  /** Reports whether the group has an offset for the partition, even in an open transaction. */
   has(groupId: string, { topic, partition }: TopicPartitionId): boolean {
     return (
       this.#committed.get(groupId, topic, partition) !== undefined ||
@@ -192,10 +188,7 @@ export class GroupOffsets {
     return { records, mayBeSplit: true, response: false }
   }
 
-  /**
-   * Yields all offsets of the topics, including those of open transactions, which would otherwise
-   * take effect later.
-   */
+  /** Yields all offsets of the topics, including those of open transactions. */
   *#inTopics(topics: ReadonlySet<string>): Generator<OffsetInTopic> {
     for (const groupId of this.#committed.groupIds()) {
       for (const [topic, partitions] of this.#committed.ofGroup(groupId)) {

@@ -2,14 +2,14 @@ import type { GroupCount } from '../group-count.ts'
 import type { CommittedOffset } from '../group-records.ts'
 
 /**
- * Memory of an offset with its entries in maps, and with metadata of up to 50 characters, so that
- * these can always change.
+ * The least memory that an offset is counted with. It covers metadata of up to 50 characters, so
+ * that such metadata can always change.
  */
 const OFFSET_BYTES = 400
 const BYTES_WITHOUT_METADATA = 300
 
 interface Account {
-  /** Undefined if the offsets were loaded and nobody has committed since. */
+  /** The host that is charged, or undefined if the offsets were loaded and nobody has committed. */
   clientHost: string | undefined
   bytes: number
 }
@@ -21,17 +21,16 @@ interface Account {
 export class OffsetMemory {
   readonly #count: GroupCount
   readonly #accounts = new Map<string, Account>()
-  /** The latest group for which a client was allowed to commit. */
+  /**
+   * The group and host of the latest `roomFor`, so that `add` can charge a new group to that host.
+   */
   #allowed: { readonly groupId: string; readonly clientHost: string } | undefined
 
   constructor(count: GroupCount) {
     this.#count = count
   }
 
-  /**
-   * Returns how many bytes may be added to the offsets of the group. Called by the decision that
-   * commits.
-   */
+  /** Returns how many bytes a commit may add to the group's offsets. Must precede the commit. */
   roomFor(groupId: string, clientHost: string): number {
     this.#allowed = { groupId, clientHost }
     const account = this.#accounts.get(groupId)

@@ -17,11 +17,11 @@ export interface CommitRequest {
   readonly memberId: string
   readonly groupInstanceId: string | null
   readonly clientHost: string
-  /** -1 if the client does not commit as a member. */
+  /** The member's generation or epoch, or -1 if the client does not commit as a member. */
   readonly generation: number
   /** True from OffsetCommit v9 on: the client knows GROUP_ID_NOT_FOUND. */
   readonly knowsGroupIdNotFound: boolean
-  /** -1 for the broker's retention time. */
+  /** How long the offsets are kept, or -1 for the broker's retention time. */
   readonly retentionTimeMs: number
   readonly offsets: readonly OffsetToCommit[]
 }
@@ -36,14 +36,13 @@ export interface OffsetToCommit {
 }
 
 /**
- * kafkajs 2.2 (`admin.resetOffsets`) commits -1 and -2 for "latest" and "earliest",
- * which Kafka stores like any other number. No client sends lower ones.
+ * The lowest offset that may be committed. kafkajs 2.2 (`admin.resetOffsets`) commits -1 and -2 for
+ * "latest" and "earliest", which Kafka stores like any other number.
  */
 const LOWEST_OFFSET = -2
 
 const MINUTE_MS = 60_000
 
-/** Parameters of the offset expiry. */
 export interface Expiry {
   readonly config: BrokerConfig
   /** Existing topics. */
@@ -56,7 +55,6 @@ export type OffsetGroup = ClassicGroup | ConsumerGroup | StreamsGroup
 
 /**
  * Throws unless the client may commit for the group now. `group` is undefined if it does not exist.
- * `isTransactional`: the offsets take effect when a transaction is committed.
  */
 export function requireCommitAllowed(
   group: OffsetGroup | undefined,
@@ -73,7 +71,7 @@ export function requireCommitAllowed(
     if (generation < 0) return
     throw new KafkaError(refusalWithoutGroup(request, isTransactional))
   }
-  // Administrators, and consumers that assign their own partitions.
+  // Administrators, and consumers that assign their own partitions, may commit to an empty group.
   if (generation < 0 && group.state === 'Empty') return
   if (generation < 0 && memberId === '' && groupInstanceId === null) {
     // Producers before KIP-447 do not send a member id; they are fenced by their transactional id.
@@ -127,10 +125,6 @@ function requireConsumerCommitAllowed(
   throw new KafkaError(knowsEpochs ? ErrorCode.STALE_MEMBER_EPOCH : ErrorCode.ILLEGAL_GENERATION)
 }
 
-/**
- * Reports whether the member uses the classic protocol. Only consumer groups have such members
- * besides others.
- */
 function speaksClassicProtocol({ facts }: ConsumerMember | StreamsMember): boolean {
   return 'classic' in facts && facts.classic !== null
 }
@@ -256,7 +250,7 @@ export function expiredOffsets(
       nowMs >= (expireTimestampMs === -1 ? startOf(committed) + retentionMs : expireTimestampMs)
     )
   }
-  // Evaluated once and only if needed, since it parses all subscriptions.
+  // The subscribed topics are found once and only if needed, since that parses all subscriptions.
   let topicsRead: TopicSet | undefined
   const isRead = (topic: string) => {
     topicsRead ??= group.topicsRead

@@ -28,12 +28,9 @@ export interface OffsetInTopic {
   readonly committed: CommittedOffset
 }
 
-/**
- * Offsets committed in open transactions. They take effect when the transaction is committed
- * (KIP-447).
- */
+/** The offsets of open transactions, which take effect when those are committed (KIP-447). */
 export class PendingOffsets {
-  /** By producer id, then by `keyOf`. */
+  /** The pending offsets by producer id, then by group, topic and partition (`keyOf`). */
   readonly #byProducer = new Map<number, Map<string, PendingOffset>>()
   /** Number of transactions with a pending offset, by group and `keyOf`. */
   readonly #counts = new Map<string, Map<string, number>>()
@@ -76,10 +73,7 @@ export class PendingOffsets {
     return this.#counts.has(groupId)
   }
 
-  /**
-   * Removes and returns the pending offsets of a transaction that has ended. The caller releases
-   * their memory.
-   */
+  /** Removes and returns an ended transaction's offsets. The caller releases their memory. */
   take({ producerId }: TransactionalProducer): PendingOffset[] {
     const offsets = this.#byProducer.get(producerId)
     if (offsets === undefined) return []
@@ -139,6 +133,6 @@ export class PendingOffsets {
 }
 
 function keyOf(groupId: string, topic: string, partition: number): string {
-  // Topic names cannot contain a slash.
+  // The key is unambiguous, because topic names cannot contain a slash.
   return `${topic}/${partition}/${groupId}`
 }

@@ -52,7 +52,7 @@ const NOT_BEGUN: ShareProgress = { leaderEpoch: 0, startOffset: -1, completeCoun
  */
 export class ShareGroups {
   readonly #options: ShareGroupsOptions
-  /** The end of the latest queued operation of each group, see `#inTurn`. */
+  /** For each group, a promise that resolves when its last queued operation has ended. */
   readonly #turns = new Map<string, Promise<void>>()
 
   constructor(options: ShareGroupsOptions) {
@@ -81,7 +81,8 @@ export class ShareGroups {
         await this.#begin(groupId, topics)
         return await beat(topics)
       } catch (error) {
-        // State of partitions that no group reads would never be deleted.
+        // The state just created is deleted again where the group does not list it, or it would
+        // leak.
         await this.#deleteEach(
           groupId,
           await groups.read(groupId, (shard) => shard.share.unlisted(groupId, topics)),
@@ -94,8 +95,8 @@ export class ShareGroups {
   }
 
   /**
-   * Creates and deletes the state of a group in sequence: a member that joins during
-   * a deletion could otherwise get partitions whose state is about to be deleted.
+   * Runs the operations that create or delete a group's state one after another. A member that
+   * joins during a deletion could otherwise get partitions whose state is about to be deleted.
    */
   async #inTurn<T>(groupId: string, run: () => Promise<T>): Promise<T> {
     const turn = (this.#turns.get(groupId) ?? Promise.resolve()).then(run)
@@ -108,7 +109,7 @@ export class ShareGroups {
     }
   }
 
-  /** Returns undefined if the group does not exist or has another type. */
+  /** Describes a share group. Returns undefined if there is none with this id. */
   async describe(groupId: string): Promise<ShareGroupDescription | undefined> {
     return this.#options.groups.read(groupId, (shard) => shard.share.describe(groupId))
   }
@@ -189,10 +190,7 @@ export class ShareGroups {
     )
   }
 
-  /**
-   * Deletes the group's state of these topics. Returns those that it had. Throws while the group
-   * has members.
-   */
+  /** Deletes an empty group's state of these topics. Returns the ids of those that had state. */
   forget(groupId: string, topicIds: ReadonlySet<string>): Promise<ReadonlySet<string>> {
     return this.#inTurn(groupId, () => this.#forget(groupId, topicIds))
   }
@@ -217,7 +215,7 @@ export class ShareGroups {
     await this.forget(groupId, new Set(topics.map(({ topicId }) => topicId)))
   }
 
-  /** Creates the state of partitions. */
+  /** Creates the delivery state of the partitions in the share coordinator. */
   async #begin(groupId: string, topics: readonly StartingTopic[]): Promise<void> {
     const states = topics.flatMap(({ startOffset, ...topic }) =>
       [...partitionsIn([topic])].map((partition) => ({ startOffset, ...partition })),

@@ -14,9 +14,7 @@ import type {
   StartingTopic,
 } from './share-requests.ts'
 
-/**
- * What one shard does for its share groups: finds or creates the group, and applies the protocol.
- */
+/** Finds or creates the share groups of one shard, and applies their protocol. */
 export class ShareOperations {
   readonly #groups: CountedGroups<Group>
   readonly #protocol: ShareProtocol
@@ -26,7 +24,7 @@ export class ShareOperations {
     this.#protocol = protocol
   }
 
-  /** Returns undefined if the group does not exist. Throws if it has another type. */
+  /** Returns the share group, or undefined if the id is free. Throws if it has another type. */
   #find(groupId: string): ShareGroup | undefined {
     const group = this.#groups.get(groupId)
     if (group === undefined || group.type === 'share') return group
@@ -61,7 +59,7 @@ export class ShareOperations {
     return topics.map((topic) => unlisted(stateful, topic))
   }
 
-  /** `prepared`: partitions whose state has been created. */
+  /** Handles a heartbeat. `prepared` has the partitions whose state has just been created. */
   heartbeat(
     request: ShareHeartbeatRequest,
     prepared: readonly StatefulTopic[],
@@ -72,15 +70,12 @@ export class ShareOperations {
       : this.#protocol.heartbeat(group, request, prepared)
   }
 
-  /** Returns undefined if the group does not exist or has another type. */
   describe(groupId: string): ShareGroupDescription | undefined {
     const group = groupOf(this.#groups, 'share', groupId)
     return group && this.#protocol.describe(group)
   }
 
-  /**
-   * Returns the partitions for which a share group has state. Throws if the group does not exist.
-   */
+  /** Returns the partitions for which a share group has state. Throws if there is no such group. */
   topics(groupId: string): readonly StatefulTopic[] {
     return [...this.#require(groupId).stateful.values()]
   }
@@ -91,10 +86,7 @@ export class ShareOperations {
     throw new KafkaError(ErrorCode.GROUP_ID_NOT_FOUND, `Group ${groupId} not found.`)
   }
 
-  /**
-   * Same as `topics`, for callers that are about to change them: also throws while the group
-   * has members.
-   */
+  /** Returns the same as `topics`, but also throws while the group has members. */
   idleTopics(groupId: string): readonly StatefulTopic[] {
     return [...this.#requireIdle(groupId).stateful.values()]
   }

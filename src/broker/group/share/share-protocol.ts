@@ -101,10 +101,7 @@ export class ShareProtocol {
     })
   }
 
-  /**
-   * `prepared`: partitions whose state has been created. Throws `KafkaError` if the request is
-   * refused.
-   */
+  /** Handles a heartbeat, or throws `KafkaError`. `prepared` has the partitions with new state. */
   heartbeat(
     group: ShareGroup,
     request: ShareHeartbeatRequest,
@@ -162,8 +159,8 @@ export class ShareProtocol {
   }
 
   /**
-   * Raises the group epoch if something has changed, and computes the targets of the new epoch.
-   * Returns that of one member.
+   * Raises the group epoch and computes new targets if something has changed. Returns the epoch and
+   * the target of `memberId`.
    */
   #nextTargets(
     group: ShareGroup,
@@ -223,10 +220,7 @@ export class ShareProtocol {
 
   // Groups
 
-  /**
-   * Replaces the topics of a group without members. The response is an epoch that no earlier state
-   * has.
-   */
+  /** Replaces the topics of an empty group. Responds with an epoch that no earlier state has. */
   changeTopics(
     { groupId, epoch, metadataHash }: ShareGroup,
     topics: readonly StatefulTopic[],
@@ -311,10 +305,7 @@ export function unlisted(
   return { ...topic, partitions: topic.partitions.filter((partition) => !known.has(partition)) }
 }
 
-/**
- * Adds partitions, and removes deleted topics in passing. Returns the same object if nothing is
- * added.
- */
+/** Adds partitions and drops deleted topics. Returns the same map if nothing is added. */
 export function withPrepared(
   stateful: ReadonlyMap<string, StatefulTopic>,
   prepared: readonly StatefulTopic[],
@@ -333,7 +324,10 @@ export function withPrepared(
   return all
 }
 
-/** `knownEpoch`, that of the heartbeat, stays valid however many responses are lost in a row. */
+/**
+ * Returns a member's next assignment. `knownEpoch`, the epoch in its heartbeat, stays valid however
+ * many responses are lost in a row.
+ */
 function nextCurrent(
   current: ShareCurrent | undefined,
   knownEpoch: number,

@@ -57,7 +57,7 @@ export interface ShareMemberFacts {
   readonly rackId: string | null
   readonly clientId: string
   readonly clientHost: string
-  /** Ascending. */
+  /** The names of the subscribed topics, in ascending order. */
   readonly subscribedTopicNames: readonly string[]
 }
 
@@ -98,7 +98,7 @@ export interface SharePartitionsRecord {
 export interface StatefulTopic {
   readonly topicId: string
   readonly topicName: string
-  /** Ascending. */
+  /** The partitions that have delivery state, in ascending order. */
   readonly partitions: readonly number[]
 }
 

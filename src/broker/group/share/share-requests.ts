@@ -9,7 +9,7 @@ export interface ShareHeartbeatRequest {
   readonly rackId: string | null
   readonly clientId: string
   readonly clientHost: string
-  /** Null if unchanged. */
+  /** The subscribed topics, or null if they have not changed since the previous heartbeat. */
   readonly subscribedTopicNames: readonly string[] | null
 }
 
@@ -17,7 +17,7 @@ export interface ShareHeartbeatResponse {
   readonly memberId: string
   readonly memberEpoch: number
   readonly heartbeatIntervalMs: number
-  /** Undefined if unchanged. */
+  /** The member's assignment, or undefined if the member already knows it. */
   readonly assignment: Assignment | undefined
 }
 
@@ -44,16 +44,13 @@ export interface SharePartitionKey {
 /** The position of a share group in a partition. */
 export interface ShareProgress {
   readonly leaderEpoch: number
-  /** -1 if the group has not read the partition yet. */
+  /** The first offset that is not done yet, or -1 if the group has not read the partition. */
   readonly startOffset: number
   /** Number of records after the start offset that are already done. */
   readonly completeCount: number
 }
 
-/**
- * Stores the delivery state of share groups per partition. Rejects with `KafkaError`. Implemented
- * by `share`.
- */
+/** Stores the delivery state of share groups, per partition. Methods reject with `KafkaError`. */
 export interface SharePersister {
   /**
    * Creates the state, or resets it if the epoch is higher than the
@@ -75,11 +72,10 @@ export interface ShareStart {
 
 /** Partitions of a topic whose state has to be created. */
 export interface StartingTopic extends StatefulTopic {
-  /** -1 for the group's configuration. */
+  /** The offset at which to start, or -1 to let the group's configuration decide. */
   readonly startOffset: number
 }
 
-/** Yields each partition of the topics. */
 export function* partitionsIn(
   topics: readonly StatefulTopic[],
 ): Generator<{ readonly topicId: string; readonly partition: number }> {

@@ -121,7 +121,8 @@ class Team {
     const had = (which: Role) => (task: Task) => this.#before[which].get(task.name) ?? []
     const neighbours = (task: Task) =>
       [...had(role)(task), ...had(other)(task)].flatMap(({ host }) => host.workers)
-    // Sorted by partition: a worker that loses some of its tasks keeps some of each subtopology.
+    // Tasks are sorted by partition, so that a worker that loses some keeps some of each
+    // subtopology.
     let left = [...tasks].sort((one, next) => one.partition - next.partition)
     // Each preference is applied to all tasks before the next: a task that moves must not displace
     // one that could stay.

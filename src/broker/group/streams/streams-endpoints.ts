@@ -33,10 +33,7 @@ export function endpointsOf(
   }))
 }
 
-/**
- * Returns the partitions that tasks read: task N reads partition N of each source topic that has
- * it.
- */
+/** Returns the partitions that tasks read: task N reads partition N of each source topic. */
 function partitionsRead(
   tasks: readonly TaskIds[],
   { subtopologies }: Topology,

@@ -22,7 +22,7 @@ export type StreamsGroupState = ConsumerGroupState | 'NotReady'
 
 export const NEW_STREAMS_MEMBER: StreamsCurrent = { ...NEW_MEMBER, since: new Map() }
 
-/** State of a group before its first record. */
+/** The epoch record that a group is taken to have before its first record. */
 const NO_BASIS: StreamsEpoch = {
   epoch: 0,
   metadataHash: 0,
@@ -53,7 +53,7 @@ export class StreamsGroup extends EpochGroup<StreamsMemberFacts, StreamsCurrent,
   readonly type = 'streams'
   readonly protocolType = 'streams'
   readonly usesConsumerProtocol = true
-  /** Set after the first member of an empty group has joined, while the group waits for more. */
+  /** The end of the wait for more members, which begins when an empty group gets its first one. */
   readonly initialDelay: Deadline<GroupRecord>
   topology: Topology | undefined
   /** Everything that the targets of the latest epoch depend on. */
@@ -64,7 +64,7 @@ export class StreamsGroup extends EpochGroup<StreamsMemberFacts, StreamsCurrent,
   /** Subtopologies by the topics that they read. */
   #subtopologies: ReadonlyMap<string, Subtopology> = new Map()
 
-  /** `endpointEpoch`: an initial value that no former coordinator of the group has used. */
+  /** `endpointEpoch` must be a value that no former coordinator of the group has used. */
   constructor(
     groupId: string,
     initialDelay: Deadline<GroupRecord>,
@@ -114,8 +114,8 @@ export class StreamsGroup extends EpochGroup<StreamsMemberFacts, StreamsCurrent,
   }
 
   /**
-   * Reports whether the member can take a task: it has one active member, and a process has it in
-   * one role only.
+   * Reports whether the member can take a task. A task has only one active member, and a process
+   * has it in only one role.
    */
   isFree(memberId: string, processId: string, key: string, partition: number): boolean {
     const subtopologyId = subtopologyOf(key)

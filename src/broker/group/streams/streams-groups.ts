@@ -21,8 +21,7 @@ export class StreamsGroups {
   readonly #groups: CoordinatorTopic<GroupCoordinatorShard, GroupRecord>
   readonly #clock: Clock
   /**
-   * Running attempts to create internal topics, by group. Members that join together share one
-   * attempt.
+   * The running attempt to create internal topics, by group. Members that join together share it.
    */
   readonly #creations = new Map<string, Promise<Failures>>()
 
@@ -51,7 +50,7 @@ export class StreamsGroups {
     return failures.size === 0 ? response : withFailures(response, failures)
   }
 
-  /** Returns undefined if the group does not exist or has another type. */
+  /** Describes a streams group. Returns undefined if there is none with this id. */
   async describe(groupId: string): Promise<StreamsGroupDescription | undefined> {
     return this.#groups.read(groupId, (shard) => shard.streams.describe(groupId))
   }

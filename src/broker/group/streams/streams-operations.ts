@@ -14,9 +14,7 @@ import type {
   StreamsHeartbeatResponse,
 } from './streams-requests.ts'
 
-/**
- * What one shard does for its streams groups: finds or creates the group, and applies the protocol.
- */
+/** Finds or creates the streams groups of one shard, and applies their protocol. */
 export class StreamsOperations {
   readonly #groups: CountedGroups<Group>
   readonly #protocol: StreamsProtocol
@@ -65,7 +63,6 @@ export class StreamsOperations {
     return { ...decision, records: [{ type: 'group', groupId, group: null }, ...decision.records] }
   }
 
-  /** Returns undefined if the group does not exist or has another type. */
   describe(groupId: string): StreamsGroupDescription | undefined {
     const group = groupOf(this.#groups, 'streams', groupId)
     return group && this.#protocol.describe(group)

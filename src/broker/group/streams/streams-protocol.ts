@@ -124,7 +124,7 @@ export class StreamsProtocol {
     const { offset, topicsByName } = this.#options.metadata.current
     const known = this.#plans.get(topology)
     if (known?.offset === offset) return known.plan
-    // Checked before any work that grows with the topology.
+    // The size is checked before any work that grows with the topology.
     const record: GroupRecord = { type: 'streams topology', groupId: '', value: topology }
     requireStorable(this.#options.host, [record], 'the topology')
     const plan = planTopics(topology, topicsByName)
@@ -134,7 +134,7 @@ export class StreamsProtocol {
 
   // StreamsGroupHeartbeat
 
-  /** Throws `KafkaError` if the request is refused. */
+  /** Handles a heartbeat. Throws `KafkaError` if the request is refused. */
   heartbeat(
     group: StreamsGroup,
     request: StreamsHeartbeatRequest,
@@ -238,10 +238,7 @@ export class StreamsProtocol {
     if (!initialDelay.isSet) host.deadlines.set(initialDelay, clock.monotonicMs() + delayMs)
   }
 
-  /**
-   * Raises the group epoch if something has changed, and computes the targets of an epoch that has
-   * none.
-   */
+  /** Raises the group epoch if something has changed, and computes its targets if it has none. */
   #nextTargets(
     group: StreamsGroup,
     { memberId, facts, before, isNew, topology, isDelayed }: MemberChange,
@@ -311,10 +308,7 @@ export class StreamsProtocol {
     }
   }
 
-  /**
-   * Returns the endpoints of the members for interactive queries, unless the client has the latest
-   * ones.
-   */
+  /** Returns the members' endpoints for interactive queries, unless the client has the latest. */
   #endpoints(
     group: StreamsGroup,
     { memberId, endpointEpoch: knownEpoch }: StreamsHeartbeatRequest,

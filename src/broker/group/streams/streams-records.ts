@@ -49,17 +49,14 @@ export interface StreamsEpochRecord {
   readonly value: StreamsEpoch | null
 }
 
-/**
- * The group epoch, and everything else that the targets depend on. The epoch is raised when any of
- * it changes.
- */
+/** The group epoch, and the values whose change raises it because the targets depend on them. */
 export interface StreamsEpoch {
   readonly epoch: number
   /** Hash of the topology's topics. */
   readonly metadataHash: number
   /** Epoch of the topology if all its topics are valid, otherwise -1. */
   readonly validatedTopologyEpoch: number
-  /** -1 if unknown. */
+  /** The number of standby replicas per task, or -1 if it is unknown. */
   readonly standbyReplicas: number
 }
 
@@ -70,9 +67,7 @@ export interface StreamsMemberRecord {
   readonly value: StreamsMemberFacts | null
 }
 
-/**
- * Metadata reported by a member. Each thread is a member; the members of a process share its disk.
- */
+/** The metadata that a member reports. Each thread of an application's process is a member. */
 export interface StreamsMemberFacts {
   /** KIP-345: the instance id of a static member, which survives restarts. */
   readonly instanceId: string | null
@@ -130,10 +125,7 @@ export interface StreamsTopologyRecord {
   readonly value: Topology | null
 }
 
-/**
- * The subtopologies of an application, with the topics that they read, write and store their state
- * in.
- */
+/** An application's subtopologies, with the topics that they read, write and keep state in. */
 export type Topology = StreamsGroupTopologyValueDraft
 export type Subtopology = Topology['subtopologies'][number]
 
@@ -248,7 +240,7 @@ export function decodeStreamsRecord({ key, value }: StoredRecord): StreamsRecord
       const config = lastAssignmentConfigs?.find((entry) => entry.key === STANDBY_REPLICAS)
       const basis = {
         epoch,
-        // Kafka's hash has 64 bits and could not match here.
+        // A hash written by Kafka has 64 bits and could never match here, so it is replaced with 0.
         metadataHash: Number.isSafeInteger(metadataHash) ? metadataHash : 0,
         validatedTopologyEpoch,
         standbyReplicas: Number(config?.value ?? -1),

@@ -3,10 +3,7 @@ import type { StreamsGroupState } from './streams-group.ts'
 import type { Endpoint, StreamsMemberFacts, Topology } from './streams-records.ts'
 import type { StreamsStatus } from './streams-topics.ts'
 
-/**
- * A StreamsGroupHeartbeat request. Null and undefined fields are unchanged since the previous
- * heartbeat.
- */
+/** A StreamsGroupHeartbeat request. Null and undefined fields have not changed. */
 export interface StreamsHeartbeatRequest {
   readonly groupId: string
   readonly memberId: string
@@ -19,9 +16,9 @@ export interface StreamsHeartbeatRequest {
   readonly rackId: string | null
   readonly clientId: string
   readonly clientHost: string
-  /** -1 if unchanged. */
+  /** The rebalance timeout, or -1 if it has not changed since the previous heartbeat. */
   readonly rebalanceTimeoutMs: number
-  /** Only set when joining. */
+  /** The application's topology, which a member sends only when it joins. */
   readonly topology: Topology | null
   readonly owned: Assignment | undefined
   readonly processId: string | null
@@ -38,10 +35,10 @@ export interface StreamsHeartbeatResponse {
   readonly memberEpoch: number
   readonly heartbeatIntervalMs: number
   readonly status: readonly StreamsStatus[]
-  /** Undefined if the member has reported them already. */
+  /** The member's tasks, or undefined if the member has reported that it has them. */
   readonly tasks: Assignment | undefined
   readonly endpointEpoch: number
-  /** Undefined if unchanged. */
+  /** The partitions behind each endpoint, or undefined if the member has the latest list. */
   readonly endpoints: readonly EndpointPartitions[] | undefined
 }
 

@@ -5,10 +5,7 @@ import { MAX_SUBTOPOLOGIES, MAX_TASKS } from '../limits.ts'
 import { metadataHashOf } from '../metadata-hash.ts'
 import type { Subtopology, Topology } from './streams-records.ts'
 
-/**
- * A problem of a streams group or one of its members (KIP-1071). Members receive it with each
- * response.
- */
+/** A problem of a streams group or a member, which is sent with each response (KIP-1071). */
 export interface StreamsStatus {
   readonly statusCode: number
   readonly statusDetail: string
@@ -27,10 +24,7 @@ export const StatusCode = {
 export interface TopicPlan {
   /** The reason why the group cannot run, if any. */
   readonly problem: StreamsStatus | undefined
-  /**
-   * Repartition topics between subtopologies, and changelogs of state stores, that do not exist
-   * yet.
-   */
+  /** The internal topics, for repartitioning and changelogs, that do not exist yet. */
   readonly missing: readonly OwnTopic[]
   /** Number of tasks by subtopology; empty while there is a problem. */
   readonly taskCounts: ReadonlyMap<string, number>
@@ -135,9 +129,7 @@ class PartitionCounts {
     return this.#decided.get(name) ?? 0
   }
 
-  /**
-   * Returns the number of tasks by subtopology: one for each partition of its largest source topic.
-   */
+  /** Returns the number of tasks by subtopology: the partition count of its largest source. */
   tasks(): ReadonlyMap<string, number> {
     return new Map(
       this.#subtopologies.map((subtopology) => [
@@ -190,10 +182,7 @@ class PartitionCounts {
     }
   }
 
-  /**
-   * Topics that are joined must have the same number of partitions. Internal topics adopt the
-   * number of the others.
-   */
+  /** Gives internal topics the partition count of the topics that they are joined with. */
   #align(names: readonly string[]): void {
     const own = names.filter((name) => this.#decided.has(name))
     const others = names.filter((name) => !this.#decided.has(name))
@@ -213,9 +202,7 @@ class PartitionCounts {
   }
 }
 
-/**
- * Returns the maximum. `Math.max(...counts)` would fail on the long lists that a client can send.
- */
+/** Returns the maximum. `Math.max(...counts)` would fail on a client's long lists. */
 function highest(counts: readonly number[]): number {
   return counts.reduce((most, count) => Math.max(most, count), 0)
 }
