@@ -18,7 +18,6 @@ import { MAX_CHANGES_PER_REQUEST, requireFewChanges } from './limits.ts'
 
 export interface AclCreationRules {
   readonly maxAcls: number
-  /** Returns a random id. */
   readonly newId: () => string
 }
 
@@ -37,7 +36,7 @@ export function decideCreateAcls(
   { maxAcls, newId }: AclCreationRules,
 ): Decision<readonly Outcome<undefined>[]> {
   requireFewChanges(acls.length, 'ACLs')
-  // There may be thousands, and programs often create them one by one.
+  // Only ACLs of the same resources are compared: there may be thousands, created one by one.
   const names = new Set(acls.map(({ resourceName }) => resourceName))
   const keys = new Set<string>()
   for (const acl of image.acls.values()) if (names.has(acl.resourceName)) keys.add(aclKey(acl))
@@ -58,10 +57,7 @@ export function decideCreateAcls(
   return { records, response }
 }
 
-/**
- * Deletes the ACLs that match the filters. An ACL that matches several filters appears in the
- * result of each.
- */
+/** Deletes the ACLs that match the filters. Each filter's result lists all that it matches. */
 export function decideDeleteAcls(
   image: MetadataImage,
   filters: readonly AclFilter[],
@@ -97,10 +93,7 @@ function matchingAcls(acls: Iterable<AclImage>, filter: AclFilter): AclImage[] {
   return matching
 }
 
-/**
- * Throws if a filter has an unknown code. It would match nothing, which is not what the client
- * expects.
- */
+/** Throws if a filter has an unknown code, because it would silently match nothing. */
 export function requireKnown(filter: AclFilter): void {
   const { resourceType, patternType, operation, permissionType } = filter
   const known =

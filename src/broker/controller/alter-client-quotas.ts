@@ -7,7 +7,7 @@ import { MAX_CHANGES_PER_REQUEST, requireFewChanges } from './limits.ts'
 
 export interface QuotaAlteration {
   readonly entity: readonly QuotaEntityPart[]
-  /** A null value removes the limit. */
+  /** The quotas to change. A null value removes a quota. */
   readonly changes: readonly { readonly key: string; readonly value: number | null }[]
 }
 
@@ -23,10 +23,7 @@ const LONG_MAX = 2 ** 63
 /** Limits on whole numbers may be off by a rounding error, as in Kafka. */
 const ROUNDING = 1e-6
 
-/**
- * Maximum value by quota key, and whether it must be a whole number. Addresses have quotas of their
- * own.
- */
+/** The maximum of each quota key for users and clients, and whether it is a whole number. */
 const CLIENT_LIMITS = new Map([
   ['producer_byte_rate', { max: LONG_MAX, isWhole: true }],
   ['consumer_byte_rate', { max: LONG_MAX, isWhole: true }],
@@ -35,10 +32,7 @@ const CLIENT_LIMITS = new Map([
 ])
 const ADDRESS_LIMITS = new Map([['connection_creation_rate', { max: INT_MAX, isWhole: true }]])
 
-/**
- * Alters quotas. Each alteration succeeds or fails as a whole; there is one outcome for each, in
- * order.
- */
+/** Alters quotas. Returns one outcome per alteration, which succeeds or fails as a whole. */
 export function decideAlterClientQuotas(
   image: MetadataImage,
   alterations: readonly QuotaAlteration[],

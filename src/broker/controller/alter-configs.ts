@@ -26,10 +26,7 @@ import {
   requireFewChanges,
 } from './limits.ts'
 
-/**
- * A topic, group, client metrics subscription or broker. The broker '' stands for the whole
- * cluster.
- */
+/** A topic, group, client metrics subscription or broker. The broker '' is the whole cluster. */
 export interface ConfigResource {
   readonly type: number
   readonly name: string
@@ -44,10 +41,7 @@ export interface ResourceAlteration {
   readonly refusal?: string | undefined
 }
 
-/**
- * Changes the configs of resources, each of which can fail separately. Returns one outcome per
- * resource, in order.
- */
+/** Changes the configs of resources. Returns one outcome per resource, in order. */
 export function decideAlterConfigs(
   image: MetadataImage,
   config: BrokerConfig,
@@ -111,10 +105,7 @@ function overridesOf(
   return image.brokerConfigs.get(name) ?? new Map()
 }
 
-/**
- * Returns the configs of a resource that need not exist: a group can have configs before its first
- * member joins.
- */
+/** Returns the configs of a resource that need not exist yet, such as a group. */
 function configsByName(
   all: ReadonlyMap<string, ReadonlyMap<string, string>>,
   name: string,
@@ -204,10 +195,7 @@ function kindOf({ type }: ConfigResource): Kind {
 /** Key and trust stores of all listeners. As in Kafka, they can only be set before the start. */
 const STORE_KEY = /^ssl\.(key\.password|keystore\..+|truststore\..+)$/
 
-/**
- * Returns the reason why a value is invalid, or undefined. The configs of a topic are validated
- * together, elsewhere.
- */
+/** Returns why a value is invalid, or undefined. `alter` validates topic configs together. */
 function refusalOf(
   config: BrokerConfig,
   resource: ConfigResource,

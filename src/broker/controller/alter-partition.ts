@@ -81,8 +81,7 @@ function check(
   if (!isSound) return ErrorCode.INVALID_REQUEST
   const isRecovering = recoveryState === RECOVERING
   if (recoveryState !== RECOVERED && !isRecovering) return ErrorCode.INVALID_REQUEST
-  // A leader cannot return from recovered to recovering, and while it is recovering, the ISR has no
-  // other members.
+  // A leader cannot return from recovered to recovering, and a recovering one is alone in the ISR.
   if (isRecovering && (!partition.recovering || members.length > 1)) {
     return ErrorCode.INVALID_REQUEST
   }

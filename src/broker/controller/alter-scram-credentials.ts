@@ -30,8 +30,8 @@ const MAX_SALTED_PASSWORD_BYTES = 1024
 
 /**
  * Changes SCRAM credentials. There is one outcome per user, in the order in which the request names
- * them. A user who loses the last credential also loses its delegation tokens. Kafka keeps them, but
- * a deleted user could then log in, and renew them, for a week.
+ * them. A user who loses the last credential also loses its delegation tokens. Kafka keeps them,
+ * but a deleted user could then log in, and renew them, for a week.
  */
 export function decideAlterScramCredentials(
   image: MetadataImage,
@@ -123,7 +123,7 @@ function credentialRecord(upsertion: ScramUpsertion): MetadataRecord {
   if (length === 0 || length > MAX_SALTED_PASSWORD_BYTES) {
     throw unacceptable('the salted password is empty or too long')
   }
-  // Copied, since the request is a view of a network frame, and the record outlives it.
+  // The salt is copied, since the request is a view of a network frame, which the record outlives.
   const salt = Buffer.from(upsertion.salt)
   const credential = credentialFrom(scram, upsertion.saltedPassword, salt, iterations)
   return { type: 'UserScramCredentialRecord', name, mechanism, ...credential }

@@ -13,14 +13,14 @@ const SURE_SHARE = 0.8
 const SLEEP_SHARE = 0.1
 /** Interval at which waiting requests check the lease. */
 const WAIT_CHECK_MS = 20
-/** Interval of the check whether the log has to report a change. */
+/** The interval of the check that logs when this broker is cut off, or reconnected. */
 const REPORT_CHECK_MS = 250
 
 interface Renewal {
-  /** It takes effect when this broker has applied the metadata up to here. */
+  /** The metadata offset that this broker must have applied before the renewal takes effect. */
   readonly offset: number
   readonly untilMs: number
-  /** The start of the session, by the clock that stops with this process. */
+  /** The start of the session, measured with `awakeClock`. */
   readonly awakeMs: number
 }
 
@@ -30,7 +30,7 @@ export interface BrokerLeaseOptions {
   readonly metadata: MetadataView
   /** True if this machine may sleep while the other nodes run. */
   readonly maySleepAlone?: boolean
-  /** Stands still while this process is held up. Default: `clock`. */
+  /** A clock that stands still while this process is suspended. The default is `clock`. */
   readonly awakeClock?: Clock | undefined
   /** How long the controller probably waits for this broker, if that is more than its session. */
   readonly grownSessionMs?: () => number
@@ -44,7 +44,7 @@ export interface BrokerLeaseOptions {
 export class BrokerLease {
   /** The session timeout of the controller; infinite until it has answered. */
   sessionMs = Number.POSITIVE_INFINITY
-  /** When this broker last noticed that its machine had slept. Earlier times prove nothing. */
+  /** When this broker last noticed that its machine had slept. Older heartbeats renew nothing. */
   wokeAtMs = Number.NEGATIVE_INFINITY
   readonly #options: BrokerLeaseOptions
   readonly #awakeClock: Clock
@@ -52,7 +52,7 @@ export class BrokerLease {
   #sureUntilMs = Number.NEGATIVE_INFINITY
   /** Answered heartbeats that have not taken effect yet, oldest first. */
   #renewals: Renewal[] = []
-  /** `awakeMs` of the last renewal that has taken effect. */
+  /** When the session of the last effective renewal began, measured with `awakeClock`. */
   #renewedAtMs: number | undefined
   /** The wall clock minus the monotonic clock, at the last check. */
   #clockOffsetMs = Number.POSITIVE_INFINITY
@@ -69,7 +69,7 @@ export class BrokerLease {
     this.#woke = woke
   }
 
-  /** Becomes false some time before the controller fences this broker for its silence. */
+  /** True while the lease holds. It ends some time before the controller fences this broker. */
   get isValid(): boolean {
     const { clock, metadata } = this.#options
     const nowMs = clock.monotonicMs()
@@ -84,10 +84,7 @@ export class BrokerLease {
     return nowMs < this.#sureUntilMs
   }
 
-  /**
-   * Reports whether this broker has asked to hand over its leaderships, and does not know the
-   * result yet.
-   */
+  /** True if this broker has asked to hand over its leaderships, and has no result yet. */
   get hasYielded(): boolean {
     return !this.isValid && this.#hasYielded
   }
@@ -111,7 +108,7 @@ export class BrokerLease {
     return this.#awakeClock.monotonicMs() >= this.#renewedAtMs + limitMs
   }
 
-  /** Records the answer to a heartbeat. The controller counts the session from `fromMs` or later. */
+  /** Records a heartbeat's answer. The controller counts the session from `fromMs` or later. */
   renew(reply: BrokerHeartbeatReply, fromMs: number, sentMs: number): void {
     const { metadataOffset: offset, sessionMs } = reply
     this.sessionMs = sessionMs
@@ -123,7 +120,7 @@ export class BrokerLease {
     this.#report()
   }
 
-  /** The monotonic clock stands still while a machine sleeps, so only the wall clock shows it. */
+  /** Ends the lease if the machine has slept, which advances only the wall clock. */
   noticeSleep(nowMs: number): void {
     if (!this.#options.maySleepAlone) return
     const beforeMs = this.#clockOffsetMs

@@ -17,7 +17,7 @@ export interface BrokerLifecycleOptions extends BrokerLeaseOptions {
   /** Reports whether no log directory can accept records from producers. */
   readonly lacksRoom: () => boolean
   readonly isCordoned: () => boolean
-  /** See `BrokerHeartbeat`. */
+  /** Returns the brokers that do not answer the fetches of this broker. */
   readonly silentLeaders?: () => number[]
   /** Reports whether enough voters run for one of them to be the controller. */
   readonly mayHaveController: () => Promise<boolean>
@@ -26,11 +26,11 @@ export interface BrokerLifecycleOptions extends BrokerLeaseOptions {
    * counts this broker's session from then.
    */
   readonly followedAtMs?: () => number | undefined
-  /** `broker.heartbeat.interval.ms`. */
+  /** Returns the value of `broker.heartbeat.interval.ms`. */
   readonly heartbeatMs: () => number
-  /** `initial.broker.registration.timeout.ms`, after which the start fails. */
+  /** The time after which the start fails (`initial.broker.registration.timeout.ms`). */
   readonly registrationTimeoutMs: number
-  /** Replaces the pauses between requests while this broker enters or leaves service. */
+  /** A pause that replaces the usual ones between requests while the broker starts or stops. */
   readonly pollMs?: number | undefined
   /**
    * Called when another process has registered with this broker's id. This broker must stop, since
@@ -47,7 +47,7 @@ const POLLING_MS = 5_000
  * interval is configured. A broker that is cut off thus has three quarters of its session left.
  */
 const HEARTBEATS_PER_SESSION = 4
-/** Heartbeat interval while the broker is about to enter service or to stop, or is unheard. */
+/** The heartbeat interval while the broker enters service or stops, or gets no answers. */
 const EAGER_HEARTBEAT_MS = 50
 /** Interval at which the broker checks whether its metadata contain its registration. */
 const FOLLOWING_MS = 5
@@ -67,7 +67,7 @@ export class RegistrationRefused extends Error {
  */
 export class BrokerLifecycle {
   readonly lease: BrokerLease
-  /** From the last answer of the controller. */
+  /** The followers that, by the controller's last answer, get no responses from this broker. */
   unansweredFollowers: readonly number[] = []
   readonly #options: BrokerLifecycleOptions
   #brokerEpoch = -1
@@ -78,7 +78,7 @@ export class BrokerLifecycle {
   /** True if no controller has answered the last heartbeat, or the answer may predate a sleep. */
   #isUnheard = false
   #lackedRoom = false
-  /** What the last heartbeat said about the log directories. */
+  /** The value of `isCordoned` that the last heartbeat sent. */
   #saidCordoned = false
   /** Registration data of a broker that was unregistered, until the controller has accepted it. */
   #registeringAgain: Registration | undefined
@@ -100,7 +100,7 @@ export class BrokerLifecycle {
     return this.#brokerEpoch
   }
 
-  /** What the controller said last: whether clients are kept away from this broker. */
+  /** True if the controller's last answer said that this broker is fenced. */
   get isFenced(): boolean {
     return this.#isFenced
   }
@@ -112,7 +112,7 @@ export class BrokerLifecycle {
   async start(): Promise<void> {
     const { brokerId, clock, logger, registrationTimeoutMs, pollMs } = this.#options
     const deadlineMs = clock.monotonicMs() + registrationTimeoutMs
-    // A longer wait has a cause that the log should name.
+    // Fast polling ends after this time, because a longer wait has a cause that should be logged.
     const pollingEndMs = clock.monotonicMs() + POLLING_MS
     const registration = this.#options.registration()
     let reported = ''
@@ -149,20 +149,14 @@ export class BrokerLifecycle {
     }
   }
 
-  /**
-   * Called when the broker can serve clients. Resolves when the controller has taken it into
-   * service.
-   */
+  /** Asks the controller to unfence this broker, and resolves when it has done so. */
   enterService(): Promise<void> {
     this.#wantFence = false
     this.#beatSoon(0)
     return this.#until(() => !this.#isFenced)
   }
 
-  /**
-   * Tells the controller at once that log directories have been cordoned or released: new topics
-   * have to respect that.
-   */
+  /** Tells the controller at once that log directories have been cordoned or released. */
   reportCordoning(): void {
     if (this.#brokerEpoch !== -1) this.#beatSoon(0)
   }

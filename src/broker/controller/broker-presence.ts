@@ -12,10 +12,7 @@ export interface BrokerPresenceOptions {
   readonly listenerName: string | undefined
 }
 
-/**
- * Pause between the two refusals that prove a process is gone: a restarted one may be listening by
- * then.
- */
+/** The pause between two connection attempts, in which a restarted process may begin to listen. */
 const SECOND_LOOK_MS = 100
 
 /**
@@ -67,10 +64,7 @@ export class BrokerPresence {
     return (await this.#responseOf(endpoint)) === 'refused'
   }
 
-  /**
-   * Called when a broker turns out to be alive after `isGone` returned true. Its address is not
-   * trusted again.
-   */
+  /** Stops trusting a broker's address, after `isGone` returned true for a living broker. */
   wasWrong(brokerId: number): void {
     const endpoint = this.#endpointOf(brokerId)
     if (endpoint !== undefined) this.#misleading.add(placeOf(endpoint))

@@ -30,8 +30,8 @@ import {
 } from './registration.ts'
 
 /**
- * The session for nodes of a release with Kafka's defaults: 9 s, and 1 s in which such a controller
- * may still answer heartbeats after it has been replaced.
+ * The session timeout for nodes of a release that has Kafka's defaults: 9 s, plus 1 s in which such
+ * a controller may still answer heartbeats after it has been replaced.
  */
 const LONG_SESSION_MS = 10_000
 
@@ -54,7 +54,7 @@ export class BrokerRegistry {
    * may turn out to be alive.
    */
   readonly #takenForGone = new Map<number, number>()
-  /** True after `registerAlone`. */
+  /** True if this node has registered as the only broker of its cluster. */
   #isAlone = false
 
   constructor(options: ControllerOptions, writer: MetadataWriter) {
@@ -93,10 +93,7 @@ export class BrokerRegistry {
     this.#store.announce()
   }
 
-  /**
-   * Records, now and after each change, whether the only broker is cordoned. Others say so in their
-   * heartbeats.
-   */
+  /** Keeps the metadata up to date on whether the only broker of a cluster is cordoned. */
   async followCordoning(isCordoned: () => boolean): Promise<void> {
     const update = () =>
       this.#writer.write((image) => {
@@ -147,7 +144,8 @@ export class BrokerRegistry {
   async heartbeat(heartbeat: BrokerHeartbeat): Promise<BrokerHeartbeatReply> {
     const { brokerId, brokerEpoch, wantFence } = heartbeat
     const silentMs = this.#sessions.silentMs(brokerId, brokerEpoch, this.#clock.monotonicMs())
-    // A broker that is still starting has reason to be slow.
+    // The silence of a broker that is still starting does not count, since it is expected to be
+    // slow.
     if (!wantFence) this.#timeouts?.wasSilent(brokerId, silentMs)
     const release = this.#sessions.hold(brokerId, brokerEpoch)
     try {
@@ -159,7 +157,7 @@ export class BrokerRegistry {
 
   async #answer(heartbeat: BrokerHeartbeat): Promise<BrokerHeartbeatReply> {
     const { brokerId, brokerEpoch, metadataOffset } = heartbeat
-    // A response lets the broker lead partitions until its session ends.
+    // Leadership is checked first, because a response lets the broker lead until its session ends.
     this.#writer.requireLeadership()
     if (this.#takenForGone.get(brokerId) === brokerEpoch) {
       this.#takenForGone.delete(brokerId)
@@ -226,14 +224,14 @@ export class BrokerRegistry {
     return this.#lastLeader?.sessionMs ?? this.#longSessionMs
   }
 
-  /** The session for a node that has not shown that it knows short ones. */
+  /** The session timeout for a node that has not shown that it supports short sessions. */
   get #longSessionMs(): number {
     return this.#config.isSet('broker.session.timeout.ms') ? this.#sessionMs : LONG_SESSION_MS
   }
 
   /**
-   * Returns how much of a broker's session has passed before this controller took over. That is
-   * only known of the last controller's own broker, which keeps at least half to find this one.
+   * Returns how much of a broker's session had passed when this controller took over. That is known
+   * only for the last controller's own broker, which keeps at least half to find the new one.
    */
   #missedMs(brokerId: number): number {
     const last = this.#lastLeader
@@ -270,14 +268,12 @@ export class BrokerRegistry {
       this.#takenForGone.set(brokerId, brokerEpoch)
       this.#logger.warn({ brokerId }, 'broker fenced: its process is gone')
     } catch (error) {
-      // Another controller checks for itself.
+      // A failed write is ignored, because the next controller makes this check itself.
       if (!(error instanceof KafkaError)) throw error
     }
   }
 
-  /**
-   * Fences brokers whose session has expired. This broker is excluded, since its process is alive.
-   */
+  /** Fences the brokers whose session has expired, except this one, whose process is alive. */
   async #fenceSilentBrokers(): Promise<void> {
     const nowMs = this.#clock.monotonicMs()
     const sessionMsOf = (id: number) => this.#timeouts?.sessionMsOf(id) ?? this.#sessionMs
@@ -317,8 +313,7 @@ function changeOf(
 }
 
 /**
- * Ignores that the broker is stopping, or that its disk is full or fails, which affects all other
- * changes as well.
+ * Ignores a `KafkaError`, which means that the broker is stopping or its disk is full or failed.
  */
 function unlessStopping(error: unknown): void {
   if (!(error instanceof KafkaError)) throw error

@@ -12,7 +12,7 @@ interface Session {
   /** Number of heartbeats that wait for this controller. */
   unanswered: number
   metadataOffset: number
-  /** From the last heartbeat. */
+  /** The leaders that, by the broker's last heartbeat, do not answer its fetches. */
   silentLeaders: readonly number[]
   /** Metadata offset that all other brokers must have applied before this one may stop. */
   shutdownOffset: number | undefined
@@ -82,7 +82,7 @@ export class BrokerSessions {
     if (session !== undefined) session.silentLeaders = silentLeaders
   }
 
-  /** Returns the brokers that have reported this one as a silent leader. */
+  /** Returns the brokers that have reported that this leader does not answer their fetches. */
   unansweredBy(leaderId: number): number[] {
     const reports = [...this.#sessions].filter(([, one]) => one.silentLeaders.includes(leaderId))
     return reports.map(([brokerId]) => brokerId)
@@ -98,10 +98,7 @@ export class BrokerSessions {
     return (this.#sessions.get(brokerId)?.lastContactMs ?? Number.NEGATIVE_INFINITY) > sinceMs
   }
 
-  /**
-   * Returns the brokers in service whose session has expired. Brokers without a session get a new
-   * one.
-   */
+  /** Returns the unfenced brokers whose session has expired. Those without one get a new one. */
   expired(image: MetadataImage, nowMs: number, timeoutMsOf: (id: number) => number): number[] {
     const expired: number[] = []
     for (const { brokerId, brokerEpoch, fenced } of image.brokers.values()) {
@@ -113,20 +110,14 @@ export class BrokerSessions {
     return expired
   }
 
-  /**
-   * Extends all sessions after this process was suspended: the brokers could not reach it during
-   * that time.
-   */
+  /** Extends all sessions by a time in which this process was suspended, and so unreachable. */
   forgive(pausedMs: number, nowMs: number): void {
     for (const session of this.#sessions.values()) {
       session.countsFromMs = Math.min(session.countsFromMs + pausedMs, nowMs)
     }
   }
 
-  /**
-   * Reports whether all other brokers in service know the new leaders of the partitions that this
-   * one has led.
-   */
+  /** Reports whether all other brokers in service know who took over this broker's partitions. */
   othersHaveSeenShutdown(image: MetadataImage, brokerId: number): boolean {
     const session = this.#sessions.get(brokerId)
     if (session === undefined) return false

@@ -2,7 +2,7 @@ import { ErrorCode, KafkaError } from '#protocol'
 import { getOrMake } from '../../base/get-or-make.ts'
 import type { MetadataImage } from '../metadata/metadata-image.ts'
 
-/** Built on demand, since only brokers whose file system ignores case need it. */
+/** The topic names by their lower-case form, built only where a file system ignores case. */
 const namesByLowerCase = new WeakMap<object, ReadonlyMap<string, string>>()
 
 /** Returns the topic whose name equals `name` if case is ignored. */

@@ -52,7 +52,7 @@ export function registrationToWire(registration: Registration): RegisterBroker {
   }
 }
 
-/** Throws INVALID_REGISTRATION if a field is invalid. */
+/** Decodes a registration. Throws `KafkaError` if a field is invalid. */
 export function registrationFromWire(wire: RegisterBroker): Registration {
   return {
     brokerId: wire.brokerId ?? 0,
@@ -125,7 +125,7 @@ export function alterPartitionToWire(request: AlterPartitionRequest): AlterParti
   }
 }
 
-/** Throws INVALID_REQUEST if a field is invalid. */
+/** Decodes an AlterPartition request. Throws INVALID_REQUEST if a field is invalid. */
 export function alterPartitionFromWire(wire: AlterPartition): AlterPartitionRequest {
   return {
     brokerId: wire.brokerId ?? 0,

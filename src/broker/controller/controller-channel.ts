@@ -36,7 +36,6 @@ export interface ControllerEndpoint {
   readonly port: number
 }
 
-/** A connection to a controller. */
 interface ControllerPeer extends ControlPeer {
   readonly endpoint: ControllerEndpoint
   close(): void
@@ -84,10 +83,7 @@ export class ControllerChannel implements RemoteController {
   readonly #options: ControllerChannelOptions
   readonly #session: LeaderPeer
   readonly #work: LeaderPeer
-  /**
-   * Connections for client requests, which must not delay those of the cluster itself. They are
-   * created as needed.
-   */
+  /** The connections for forwarded client requests, which must not delay the cluster's own. */
   readonly #forwards: LeaderPeer[] = []
 
   constructor(options: ControllerChannelOptions) {
@@ -101,7 +97,7 @@ export class ControllerChannel implements RemoteController {
     for (const peer of [this.#session, this.#work, ...this.#forwards]) peer.leaveFormerLeader()
   }
 
-  /** Resolves to the broker epoch. Does not retry; that is up to the caller. */
+  /** Registers this broker, and resolves to its broker epoch. The caller has to retry. */
   async registerBroker(registration: Registration): Promise<number> {
     const active = this.#activeHere()
     if (active !== undefined) return active.brokers.register(registration)
@@ -130,10 +126,7 @@ export class ControllerChannel implements RemoteController {
     return alteredFromWire(await this.#work.send(body, (message) => message.alterPartition))
   }
 
-  /**
-   * Allocates a block of producer ids. If the response is lost, so is the block: ids are never used
-   * twice.
-   */
+  /** Allocates a block of producer ids. A block whose response is lost is never used. */
   allocateProducerIds(): Promise<number> {
     return this.#retried(async () => {
       const { brokerId, metadata } = this.#options
@@ -229,10 +222,7 @@ export class ControllerChannel implements RemoteController {
     }
   }
 
-  /**
-   * Waits until this broker has applied the metadata up to the offset, so that clients read their
-   * writes.
-   */
+  /** Waits until this broker has applied the metadata up to `offset`, for read-your-writes. */
   async #seen(offset: number, isOver: () => boolean): Promise<void> {
     const { clock, metadata } = this.#options
     while (metadata.current.offset < offset && !isOver()) {

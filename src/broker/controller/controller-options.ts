@@ -23,16 +23,16 @@ export interface ControllerOptions {
   readonly partitions: PartitionsReady
   /** The interface to the active controller when it runs on another node. */
   readonly remote?: RemoteController | undefined
-  /** Undefined in a cluster of one broker. */
+  /** Checks whether the processes of other brokers run. A cluster of one broker has none. */
   readonly presence?: BrokerPresence | undefined
-  /** See `TopicRules`. */
+  /** True if a disk of this node takes `Orders-0` and `orders-0` for the same folder. */
   readonly ignoresCase?: boolean
   /** Additional records of a new cluster, as written by `kafka-storage format`. */
   readonly firstRecords?: () => readonly MetadataRecord[]
 }
 
 /**
- * Requests of a broker to the active controller on another node. All reject with `KafkaError` or
+ * Sends requests to the active controller on another node. Its methods reject with `KafkaError` or
  * `NetworkError`.
  */
 export interface RemoteController {

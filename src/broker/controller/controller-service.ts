@@ -15,7 +15,6 @@ import type { Controller } from './controller.ts'
 import type { BrokerHeartbeat } from './heartbeat.ts'
 import type { TopicSize } from './internal-topic-settings.ts'
 
-/** The connection on which a request has arrived. */
 interface Connection {
   readonly connectionId: number
   onClose(run: () => void): () => void
@@ -36,7 +35,7 @@ export class ControllerService {
     this.#metadata = metadata
   }
 
-  /** Returns undefined if the message is for another module. */
+  /** Answers a message from another broker. Returns undefined if it is for another module. */
   receive(
     request: ControlRequest,
     connection: Connection,

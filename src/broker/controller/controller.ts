@@ -92,7 +92,8 @@ export class Controller {
       store: this.#store,
       nodeId: this.#brokerId,
       activated: () => {
-        // At a start, the listeners of the metadata have not been called yet.
+        // The configs are applied here, because at startup no metadata listener has been called
+        // yet.
         applyBrokerConfigs(this.#store.current, this.#config, options)
         this.brokers.begin()
         this.#logger.debug(
@@ -121,33 +122,26 @@ export class Controller {
     return this.#writer.isActive
   }
 
-  /** See `MetadataWriter`. */
+  /** The number of unclean elections that this node has committed as the active controller. */
   get uncleanElections(): number {
     return this.#writer.uncleanElections
   }
 
-  /**
-   * Resolves when all brokers have applied the metadata, so that
-   * clients read their writes from any of them. See `MetadataLog`.
-   */
+  /** Resolves when all brokers have applied the metadata, so that clients read their writes. */
   appliedEverywhere(): Promise<void> {
     return this.#metadataLog.appliedEverywhere()
   }
 
-  /** See `MetadataWriter`. */
+  /** Collects the records of all operations in one batch, until the returned function is called. */
   openBatch(): Promise<() => void> {
     return this.#writer.openBatch()
   }
 
-  /** Throws NOT_CONTROLLER if this node is not the active controller. */
   requireActive(): void {
     if (!this.isActive) throw notController()
   }
 
-  /**
-   * Reads the metadata log and follows it. Subscribers of the image are first called by
-   * `store.announce`.
-   */
+  /** Reads the metadata log and follows it. Subscribers wait for `store.announce`. */
   async start(): Promise<void> {
     await this.#metadataLog.start(this.#writer)
   }
@@ -187,7 +181,7 @@ export class Controller {
     return elections
   }
 
-  /** Returns one outcome per reassignment, in order. */
+  /** Starts or cancels reassignments. Returns one outcome for each, in order. */
   async alterReassignments(
     reassignments: readonly Reassignment[],
     rules: ReassignmentRules,
@@ -203,7 +197,7 @@ export class Controller {
     if (!validateOnly) this.#logger.info({ updates }, 'features updated')
   }
 
-  /** Resolves to true if the next start need not check the metadata log. */
+  /** Stops the controller. Resolves to true if the next start need not check the metadata log. */
   stop(): Promise<boolean> {
     this.brokers.end()
     return this.#metadataLog.stop()
@@ -234,7 +228,7 @@ export class Controller {
     })
     logChanges(this.#logger, 'configs altered', changes)
     await this.#changePartitionsOf(altered.filter(changesMinInSync), endEligibility)
-    // At once, and not only after the next failure.
+    // Partitions without a leader get one at once if unclean elections have just been allowed.
     await this.#changePartitionsOf(altered.filter(allowsUncleanElection), electWhereNobodyLeads)
     return outcomes
   }
@@ -273,7 +267,7 @@ export class Controller {
     )
   }
 
-  /** Resolves to the new expiry time, as does `expireDelegationToken`. */
+  /** Renews a delegation token, and resolves to its new expiry time. */
   async renewDelegationToken(change: TokenChange): Promise<number> {
     return this.#writer.write((image) => decideRenewToken(image, change, this.#tokenRules()))
   }
@@ -304,14 +298,13 @@ export class Controller {
     return this.#writer.write((image) => decideDeleteAcls(image, filters))
   }
 
-  /** Returns what was refused of a change whose parts can fail separately. */
+  /** Applies a change to a mirror, and returns the parts of it that were refused. */
   async alterMirror(name: string, change: MirrorChange): Promise<readonly MirrorProblem[]> {
     return this.#writer.write((image) => decideMirrorChange(image, this.topics.rules, name, change))
   }
 
   /**
-   * Ends the eligibility of replicas that the configuration of the last controller required, and
-   * that of this one does not.
+   * Removes replicas from the ELR that only the last controller's `min.insync.replicas` kept there.
    */
   async #reviewEligibility(): Promise<void> {
     try {
@@ -323,7 +316,7 @@ export class Controller {
         response: undefined,
       }))
     } catch (error) {
-      // The next controller does it.
+      // A failed write is ignored, because the next controller repeats this review.
       if (!(error instanceof KafkaError)) throw error
     }
   }
@@ -364,10 +357,7 @@ export class Controller {
     return { levels: features, epoch: offset }
   }
 
-  /**
-   * Allocates a block of `PRODUCER_ID_BLOCK_SIZE` producer ids to the broker. Resolves to the first
-   * one.
-   */
+  /** Allocates a block of producer ids to a broker, and resolves to the first id. */
   async allocateProducerIds(owner: ProducerIdOwner): Promise<number> {
     return this.#writer.write((image) => decideProducerIdBlock(image, owner))
   }
@@ -399,7 +389,7 @@ function allowsUncleanElection({ alterations }: ResourceAlteration): boolean {
   )
 }
 
-/** With `replaceAll`, a config that is not named is reset. */
+/** Reports whether `min.insync.replicas` may change. `replaceAll` resets it if it is not named. */
 function changesMinInSync({ alterations, replaceAll }: ResourceAlteration): boolean {
   return replaceAll || alterations.some(({ name }) => name === 'min.insync.replicas')
 }

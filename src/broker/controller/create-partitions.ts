@@ -18,7 +18,7 @@ export interface MorePartitions {
   readonly name: string
   /** The new total number of partitions. */
   readonly partitionCount: number
-  /** One entry per added partition. If null, the controller places the replicas. */
+  /** The replicas of each added partition. If null, the controller places them. */
   readonly assignments: readonly (readonly number[])[] | null
 }
 
@@ -30,10 +30,7 @@ export interface PartitionCreationOptions {
   readonly followsSource?: boolean
 }
 
-/**
- * Adds partitions to topics, each of which can fail separately. There is one outcome per distinct
- * name, with the topic id.
- */
+/** Adds partitions to topics. Returns one outcome, with the topic id, per distinct name. */
 export function decideCreatePartitions(
   image: MetadataImage,
   config: BrokerConfig,

@@ -35,11 +35,10 @@ import { newPartitionRecord } from './partition-records.ts'
 import { cappedReplicas, checkAssignments, checkRoom, placeReplicas } from './replica-placement.ts'
 
 export interface CreatedTopic {
-  /** `ZERO_UUID` if the request was only validated. */
+  /** The id of the new topic, or `ZERO_UUID` if the request was only validated. */
   readonly topicId: string
   readonly partitionCount: number
   readonly replicationFactor: number
-  /** Configs set for the topic. */
   readonly configs: ReadonlyMap<string, string>
 }
 
@@ -55,16 +54,13 @@ export interface TopicRules {
 export interface CreateTopicsOptions {
   readonly validateOnly: boolean
   /**
-   * Allows internal topics. They are created by the broker itself, and by clients if the
-   * configuration allows that.
+   * True if internal topics may be created, as by the broker itself or with a config for clients.
    */
   readonly internal: boolean
   readonly charge?: ChargePartitions | undefined
 }
 
-/**
- * Creates topics. Each topic is created completely or refused, with one outcome per distinct name.
- */
+/** Creates topics, each completely or not at all. Returns one outcome per distinct name. */
 export function decideCreateTopics(
   image: MetadataImage,
   rules: TopicRules,

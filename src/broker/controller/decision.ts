@@ -12,10 +12,7 @@ export interface Decision<Response> {
 
 export type Decide<Response> = (image: MetadataImage) => Decision<Response>
 
-/**
- * Charges changed partitions to the quota of the client. Throws THROTTLING_QUOTA_EXCEEDED if it is
- * exhausted.
- */
+/** Charges changed partitions to the client's quota, or throws THROTTLING_QUOTA_EXCEEDED. */
 export type ChargePartitions = (partitions: number) => void
 
 /** The result of one item of a request. Each item can fail separately. */

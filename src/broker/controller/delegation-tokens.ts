@@ -18,7 +18,7 @@ export interface TokenRequest {
   readonly owner: string
   readonly requester: string
   readonly renewers: readonly string[]
-  /** 0 or negative for the configured maximum. */
+  /** The requested lifetime of the token. 0 or a negative value means the configured maximum. */
   readonly lifetimeMs: number
 }
 

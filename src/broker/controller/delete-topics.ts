@@ -22,10 +22,7 @@ export interface DeletionOptions {
   readonly charge?: ChargePartitions | undefined
 }
 
-/**
- * Deletes topics, each of which can fail separately. Returns one result per requested topic, in
- * order.
- */
+/** Deletes topics. Returns one result per requested topic, in order. */
 export function decideDeleteTopics(
   image: MetadataImage,
   topics: readonly TopicToDelete[],

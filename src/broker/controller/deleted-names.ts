@@ -1,13 +1,11 @@
 import { keepNewest } from '../../base/keep-newest.ts'
 
-/** Maximum number of remembered names. */
 const MAX_NAMES = 1_000
 
 /**
- * Names of topics that clients have deleted through this broker, and that nobody has requested
- * since. Kafka creates a missing topic only after it has answered Metadata, so a client that checks
- * right after a deletion finds the topic gone. Here the topic would have been created again
- * already.
+ * The names of topics that clients have deleted through this broker, and that nobody has requested
+ * since. The first Metadata request for such a name does not create the topic, so that a client
+ * that checks a deletion finds it gone, as in Kafka, which creates topics after it responds.
  */
 export class DeletedNames {
   readonly #names = new Set<string>()
@@ -17,7 +15,7 @@ export class DeletedNames {
     keepNewest(this.#names, MAX_NAMES)
   }
 
-  /** Returns true once for each deletion. */
+  /** Forgets a name, and returns true if it was remembered as deleted. */
   take(name: string): boolean {
     return this.#names.delete(name)
   }

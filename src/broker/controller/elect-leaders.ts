@@ -11,7 +11,7 @@ export const ElectionType = { preferred: 0, unclean: 1 } as const
 
 export interface ElectionRequest {
   readonly electionType: number
-  /** Null for all partitions. */
+  /** The partitions in which to elect leaders, or null for all partitions. */
   readonly topics:
     | readonly { readonly topic: string; readonly partitions: readonly number[] }[]
     | null

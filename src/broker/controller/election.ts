@@ -9,7 +9,7 @@ export class ElectionRules {
   readonly #image: MetadataImage
   readonly #config: BrokerConfig
 
-  /** `change`: a change of a broker in the same batch of records. */
+  /** `change` is a change of a broker that is in the same batch of records, and not in `image`. */
   constructor(image: MetadataImage, config: BrokerConfig, change?: BrokerChange) {
     this.#image = change === undefined ? image : changedImage(image, change)
     this.#config = config
@@ -55,10 +55,7 @@ function changedImage(image: MetadataImage, change: BrokerChange): MetadataImage
   return { ...image, brokers }
 }
 
-/**
- * The desired changes of a partition. Omitted fields stay as they are, unless other changes affect
- * them.
- */
+/** The desired state of a partition. Omitted fields change only as a result of other changes. */
 export interface PartitionTarget {
   readonly replicas?: readonly number[]
   readonly addingReplicas?: readonly number[]
@@ -229,8 +226,8 @@ function elect(
   }
   const eligible = replicas.find((brokerId) => elr.includes(brokerId) && inService(brokerId))
   if (eligible !== undefined) return { leaderId: eligible, isUnclean: false }
-  // No replica is known to be complete. The last known leader was, and has reported no loss, so no
-  // other replica is better.
+  // If no replica is known to be complete, the last known leader is the best choice: it was
+  // complete, and has reported no loss.
   const isKnown = elr.length === 0 && inSyncReplicas.length === 0
   const last = isKnown
     ? replicas.find((brokerId) => lastKnownElr.includes(brokerId) && inService(brokerId))

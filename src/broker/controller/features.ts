@@ -9,24 +9,24 @@ export type SupportedFeatures = ReadonlyMap<string, readonly [lowest: number, hi
  * The names are Kafka's. A level above 0 promises clients everything that it stands for in Kafka.
  */
 export const supportedFeatures: SupportedFeatures = new Map([
-  // Up to 4.4-IV2. `kafka-features.sh upgrade --release-version 4.4` is part of every upgrade, and
-  // sets all features or none.
+  // Level 33 is 4.4-IV2. It is supported because `kafka-features.sh upgrade --release-version 4.4`
+  // is part of every upgrade, and sets all features or none.
   ['metadata.version', [7, 33]],
-  // 1: KIP-853, changes of the voters.
+  // Level 1 allows changes of the voters (KIP-853).
   ['kraft.version', [0, 1]],
-  // 2: KIP-890, which keeps late requests of an earlier transaction out of the next one.
+  // Level 2 keeps late requests of an earlier transaction out of the next one (KIP-890).
   ['transaction.version', [0, 2]],
-  // 1: KIP-848, the consumer group protocol.
+  // Level 1 is the consumer group protocol (KIP-848).
   ['group.version', [0, 1]],
-  // 1: KIP-932, share groups. 2: KIP-1191, their dead-letter topics, which need no level here.
+  // Level 1 is share groups (KIP-932). Their dead-letter topics (2, KIP-1191) need no level here.
   ['share.version', [0, 2]],
-  // 1: KIP-1071, streams groups.
+  // Level 1 is streams groups (KIP-1071).
   ['streams.version', [0, 1]],
-  // 1: KIP-966, eligible leader replicas, which exist here at any level.
+  // Level 1 is eligible leader replicas (KIP-966), which exist here at any level.
   ['eligible.leader.replicas.version', [0, 1]],
 ])
 
-/** Brokers that register it can read the records of mirrors. Clients are not told of it. */
+/** The feature of brokers that can read the records of mirrors. Clients are not told of it. */
 export const MIRROR_FEATURE = 'ottla.mirror.version'
 
 export const registeredFeatures: SupportedFeatures = new Map([
@@ -40,7 +40,7 @@ export const registeredFeatures: SupportedFeatures = new Map([
  * go back to it.
  */
 export const initialFeatureLevels: ReadonlyMap<string, number> = new Map([
-  // 4.0-IV3: user interfaces derive the Kafka release from it, and all of them know this one.
+  // Level 25 is 4.0-IV3. User interfaces derive the Kafka release from it, and all know this one.
   ['metadata.version', 25],
   ['transaction.version', 2],
   ['group.version', 1],
@@ -62,7 +62,7 @@ const UpgradeType = { upgrade: 1, safeDowngrade: 2, unsafeDowngrade: 3 } as cons
 
 export interface FeatureUpdate {
   readonly feature: string
-  /** 0 removes the feature. */
+  /** The new level of the feature. Level 0 removes the feature. */
   readonly level: number
   readonly upgradeType: number
 }

@@ -1,7 +1,6 @@
 import { keepNewest } from '../../base/keep-newest.ts'
 import type { MetadataView, TopicImage } from '../metadata/image.ts'
 
-/** Maximum number of remembered topics. */
 const MAX_TOPICS = 1_000
 
 /**

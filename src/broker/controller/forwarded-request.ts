@@ -11,9 +11,8 @@ export interface ForwardedRequest {
   /** The principal that the broker has authenticated. */
   readonly principal: Principal
   readonly clientHost: string
-  /** The listener of the client's connection. */
   readonly listenerName: string
-  /** The request without its header. */
+  /** The encoded request, without its header. */
   readonly body: Buffer
   readonly configRefusal?: ConfigRefusal | undefined
 }
@@ -25,7 +24,7 @@ export interface ConfigRefusal {
 }
 
 export interface ForwardedResponse {
-  /** The response without its header. */
+  /** The encoded response, without its header. */
   readonly body: Buffer
   /** How long the client must pause because of a quota. */
   readonly throttleMs: number
@@ -37,7 +36,7 @@ export function forwardToWire(forwarded: ForwardedRequest): ForwardRequest {
   return { ...request, principalType: type, principalName: name, byToken, configRefusal }
 }
 
-/** Throws INVALID_REQUEST if the request has no principal. */
+/** Decodes a forwarded request. Throws INVALID_REQUEST if it has no principal. */
 export function forwardFromWire(wire: ForwardRequest): ForwardedRequest {
   const { principalType, principalName, configRefusal } = wire
   if (!principalType || !principalName) {

@@ -21,7 +21,7 @@ export interface BrokerHeartbeat {
   readonly wantShutDown: boolean
   /** True if no log directory can accept records from producers. */
   readonly lacksRoom?: boolean
-  /** True if all its log directories are cordoned (KIP-1066). */
+  /** True if all log directories of the broker are cordoned (KIP-1066). */
   readonly isCordoned?: boolean
   /** True if the broker is of a release that takes seconds to find a new controller. */
   readonly needsLongSession?: boolean
@@ -37,14 +37,13 @@ export interface HeartbeatDecision {
   readonly sessionMs: number
 }
 
-/** The response to a heartbeat. */
 export interface BrokerHeartbeatReply extends HeartbeatDecision {
   /**
    * End offset up to which the controller has applied the metadata log. It
    * covers everything that the controller has decided about the broker.
    */
   readonly metadataOffset: number
-  /** The brokers that count this one among their `silentLeaders`. */
+  /** The followers that have reported that this broker does not answer their fetches. */
   readonly unansweredFollowers: number[]
 }
 
@@ -67,10 +66,7 @@ export function livingBroker(
   return broker
 }
 
-/**
- * Moves a broker through its states: from fenced to in service, then to controlled shutdown and to
- * its end.
- */
+/** Decides on a broker's next state: fenced, in service, in controlled shutdown, or stopped. */
 export function decideHeartbeat(
   image: MetadataImage,
   config: BrokerConfig,

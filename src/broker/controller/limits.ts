@@ -8,8 +8,8 @@ import { ErrorCode, KafkaError } from '#protocol'
 export const MAX_CHANGES_PER_REQUEST = 10_000
 
 /**
- * Refuses the whole request: returning an error for each of a million items would block the event
- * loop for seconds.
+ * Refuses a whole request that has too many items. An error for each of a million items would block
+ * the event loop for seconds.
  */
 export function requireFewChanges(count: number, things: string): void {
   if (count <= MAX_CHANGES_PER_REQUEST) return
@@ -26,20 +26,18 @@ export const MAX_CONFIG_CHARS_PER_REQUEST = 8 * 1024 * 1024
 /** Maximum length of a config value. DescribeConfigs before v4 cannot return longer ones. */
 export const MAX_CONFIG_VALUE_BYTES = 32_767
 
-/**
- * Maximum number of dynamic broker configs with unknown names, and maximum length of such names.
- */
+/** The most dynamic broker configs with unknown names, and the maximum length of such names. */
 export const MAX_FOREIGN_CONFIGS = 1_000
 export const MAX_FOREIGN_CONFIG_NAME_LENGTH = 249
 
 /**
- * Maximum number of what the metadata contains of each kind. Every node has all of it in memory,
- * and copies the list of a kind whenever one of them changes. Kafka has no limits.
+ * The limits on these kinds of entries in the metadata. Every node has all of them in memory, and
+ * copies the list of a kind whenever one entry changes. Kafka has no limits.
  */
 export const MAX_SCRAM_CREDENTIALS = 100_000
 export const MAX_GROUPS_WITH_CONFIGS = 100_000
 export const MAX_CLIENT_METRICS = 1_000
 export const MAX_CONFIGURED_NAME_LENGTH = 4_096
 
-/** Highest leader epoch of the source of a mirror. Those here are above it, and are int32. */
+/** The highest leader epoch that a mirror's source may have, so that higher ones fit an int32. */
 export const MAX_SOURCE_EPOCH = 2 ** 30

@@ -1,9 +1,6 @@
 import type { Logger } from '../../env/env.ts'
 
-/**
- * More changes of one request share a line of the log. Thousands of lines would occupy the event
- * loop.
- */
+/** A request with more changes than this logs one line: thousands would block the event loop. */
 export const MAX_LINES = 20
 
 /** Logs a line for each change, or a single one with all of them if there are many. */

@@ -12,10 +12,7 @@ export interface MetadataWriterOptions {
   readonly metadataLog: MetadataLog
   readonly store: MetadataStore
   readonly nodeId: number
-  /**
-   * Called when this node has become the active controller, and has applied everything committed
-   * before.
-   */
+  /** Called when this node has become the active controller and applied all earlier records. */
   readonly activated: () => void
   /** Called when this node is no longer the active controller. */
   readonly deactivated: () => void
@@ -28,19 +25,17 @@ export interface MetadataWriterOptions {
  * NOT_CONTROLLER, and the speculative image is discarded.
  */
 export class MetadataWriter implements MetadataListener {
-  /** Those that this node has committed as the active controller. */
+  /** The number of unclean elections that this node has committed as the active controller. */
   uncleanElections = 0
   readonly #options: MetadataWriterOptions
   /** The quorum epoch in which this node is the active controller. */
   #activeEpoch: number | undefined
   /** Incremented on each change of leadership. An operation that spans such a change has failed. */
   #term = 0
-  /**
-   * The latest committed image with everything appended since; undefined while nothing is pending.
-   */
+  /** The committed image with all pending records applied, or undefined if none is pending. */
   #ahead: MetadataImage | undefined
   #lastAppend: Promise<void> = Promise.resolve()
-  /** Set while an operation is decided on in several turns of the event loop. */
+  /** The open batch, while an operation is decided on over several turns of the event loop. */
   #batch: OpenBatch | undefined
 
   constructor(options: MetadataWriterOptions) {
@@ -90,13 +85,13 @@ export class MetadataWriter implements MetadataListener {
       this.#batch = undefined
       batch.close()
       if (!batch.isRefused) return
-      // The disk is full. Earlier operations may still be pending.
+      // The log has refused the batch, as when the disk is full. Earlier operations may be pending.
       this.#ahead = ahead !== undefined && ahead.offset > store.current.offset ? ahead : undefined
       this.#lastAppend = lastAppend
     }
   }
 
-  /** See `MetadataLog`. */
+  /** Throws unless this node is sure that it still leads the quorum. */
   requireLeadership(): void {
     this.#options.metadataLog.requireLeadership()
   }
@@ -150,10 +145,7 @@ export class MetadataWriter implements MetadataListener {
       })
   }
 
-  /**
-   * Appends a record. Once a record of this epoch is committed and applied, so is everything before
-   * it.
-   */
+  /** Appends a no-op record. Once it is committed and applied, so is everything before it. */
   #passEverything(): Promise<void> {
     return this.#options.metadataLog.append([{ type: 'NoOpRecord' }]).committed
   }

@@ -20,7 +20,7 @@ import { cappedReplicas } from './replica-placement.ts'
 
 export type Copied = TopicImage & { readonly mirrored: MirroredTopicImage }
 
-/** Epochs rise by this much, so that not every election at the source needs one here. */
+/** How far a leader epoch is raised, so that not every election at the source needs one here. */
 const EPOCH_STEP = 10
 
 /** Returns the topic if this mirror copies it. */
@@ -145,7 +145,10 @@ class CopyDraft {
     this.#link('copying')
   }
 
-  /** Only its leaders can tell for sure that it is empty, once they refuse writes. */
+  /**
+   * Takes over an existing topic. It starts as `checking`, since only its leaders can confirm that
+   * it is empty, once they refuse writes.
+   */
   #adopt({ topicId, partitions }: TopicImage): void {
     const { emptyTopicId, leaderEpochs } = this.#source
     if (topicId !== emptyTopicId) throw refusal('a topic of this name has just been created here')
@@ -179,7 +182,7 @@ class CopyDraft {
     this.#take(decideCreatePartitions(this.image, config, [more], options))
   }
 
-  /** Applies what has changed at the source, so that a config set here lasts until then. */
+  /** Copies the configs that have changed at the source. A config set here lasts until then. */
   #configure(mirrored: MirroredTopicImage): void {
     const before = mirrored.sourceConfigs
     const sourceConfigs = new Map(this.#source.configs)
@@ -203,7 +206,7 @@ class CopyDraft {
     this.#add([changed({ topicId, mirrored }, { sourceConfigs, skippedConfigs })])
   }
 
-  /** Returns false if this cluster refuses them. */
+  /** Sets or deletes configs of the topic. Returns false if this cluster refuses them. */
   #alter(keys: readonly string[], values: ReadonlyMap<string, string>): boolean {
     const alterations = keys.map((name) => {
       const value = values.get(name) ?? null
@@ -220,7 +223,7 @@ class CopyDraft {
   }
 }
 
-/** Throttles name brokers of the source. */
+/** Reports whether a config can be copied. Throttles cannot: they name brokers of the source. */
 function isPortable(key: string): boolean {
   const row = topicKeyRows.get(key)
   return row !== undefined && row.effect !== 'none' && !key.endsWith('.throttled.replicas')

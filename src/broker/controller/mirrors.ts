@@ -26,7 +26,7 @@ import { MIRRORING_PRODUCER_IDS } from './producer-ids.ts'
 
 type Change<Type extends MirrorChange['type']> = Extract<MirrorChange, { readonly type: Type }>
 
-/** Clusters that mirror each other choose among so many ranges of producer ids. */
+/** The number of ranges of producer ids, of which a cluster with a mirror picks one at random. */
 const PRODUCER_ID_RANGES = 65_536
 
 /**
@@ -146,7 +146,7 @@ function define(
   return records
 }
 
-/** Offsets that are reported again are counted once. */
+/** Records offsets that could not be copied. Offsets that are reported again are counted once. */
 function miss(topic: Copied, ranges: Change<'miss'>['partitions']): MetadataRecord[] {
   const gaps = new Map(topic.mirrored.gaps.map((gap) => [gap.partition, gap]))
   for (const { partition, startOffset, endOffset } of ranges) {
@@ -169,7 +169,10 @@ function confirm(topic: Copied, partitions: readonly CopiedPartitionId[]): Metad
     : [{ type: 'RemoveMirroredTopicRecord', topicId }]
 }
 
-/** The new epoch fences leaders that still copy, and tells followers what they must truncate. */
+/**
+ * Stops copying the topics. A new leader epoch fences leaders that still copy, and tells followers
+ * what they must truncate.
+ */
 function stop(mirror: MirrorImage, topics: readonly Copied[]): MetadataRecord[] {
   const running = topics.filter(({ mirrored }) => mirrored.state !== 'stopping')
   if (running.length === 0) return []
@@ -178,7 +181,7 @@ function stop(mirror: MirrorImage, topics: readonly Copied[]): MetadataRecord[] 
     { type: 'MirrorRecord', ...mirror, stoppedTopics },
     ...running.flatMap((topic): MetadataRecord[] => {
       const { topicId, partitions, mirrored } = topic
-      // Nothing has been copied, and what it may contain is its own.
+      // Nothing has been copied to a topic that is still being checked, so it is simply released.
       if (mirrored.state === 'checking') return [{ type: 'RemoveMirroredTopicRecord', topicId }]
       return [
         changed(topic, { state: 'stopping', confirmedPartitions: [] }),
@@ -204,7 +207,7 @@ function decideAcls(
 ): Decision<readonly MirrorProblem[]> {
   const wanted = added.filter(({ id }) => !image.acls.has(id))
   const maxAcls = config.get('ottla.acls.max')
-  // Each of them brings its id, by which the mirror knows it again.
+  // Each ACL keeps the id that it comes with, by which the mirror recognizes it later.
   const { records, response } = decideCreateAcls(image, wanted, {
     maxAcls,
     newId: () => randomUuid(random),

@@ -1,8 +1,8 @@
 export interface NewTopic {
   readonly name: string
-  /** -1 for `num.partitions`. */
+  /** The number of partitions, or -1 for `num.partitions`. */
   readonly partitionCount: number
-  /** -1 for `default.replication.factor`. */
+  /** The number of replicas, or -1 for `default.replication.factor`. */
   readonly replicationFactor: number
   /** Manual replica assignments. If empty, the controller places the replicas. */
   readonly assignments: readonly {

@@ -3,14 +3,9 @@ import type { Clock } from '../../env/env.ts'
 import { endOfTurn } from '../../env/pause.ts'
 import { type MetadataAppend, type MetadataLog, notController } from '../quorum/metadata-log.ts'
 
-/**
- * Collects the records of several operations, which become one atomic batch of the metadata log.
- */
+/** Collects the records of several operations into one atomic batch of the metadata log. */
 export class OpenBatch {
-  /**
-   * Resolves when the batch is closed or discarded, to a function that returns when its records are
-   * committed.
-   */
+  /** Resolves when the batch is closed or discarded, to a function that waits for its commit. */
   readonly closed: Promise<() => Promise<void>>
   /** True if the metadata log has refused the records, so that nothing of them is left. */
   isRefused = false
@@ -43,8 +38,8 @@ export class OpenBatch {
   }
 
   /**
-   * Each operation is answered in a turn of its own, since its results may take as long as the
-   * decision.
+   * Waits for the commit. Each operation then resumes in its own turn of the event loop, since
+   * handling its result may take as long as its decision.
    */
   async #committed(responseBefore: Promise<void> | undefined): Promise<void> {
     const whenCommitted = await this.closed
@@ -55,9 +50,8 @@ export class OpenBatch {
   }
 
   /**
-   * The epoch of a broker is the offset of its registration, unless that says otherwise. It must
-   * not change if the quorum appends a record of its own before this batch, which nothing else
-   * depends on.
+   * Writes the broker epoch into a registration. By default it is the record's offset, which would
+   * change if the quorum appended a record of its own before this batch.
    */
   #withBrokerEpoch(record: MetadataRecord): MetadataRecord {
     if (record.type !== 'RegisterBrokerRecord') return record

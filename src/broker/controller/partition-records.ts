@@ -10,10 +10,7 @@ export function isInService(broker: BrokerImage | undefined): boolean {
   return broker !== undefined && !broker.fenced && !broker.inControlledShutdown
 }
 
-/**
- * Returns the brokers that have disk space, or all if none has: only those can accept records from
- * producers.
- */
+/** Returns those of the brokers that have disk space, or all if none has. */
 export function preferRoom(image: MetadataImage, brokerIds: readonly number[]): readonly number[] {
   const withSpace = brokerIds.filter((brokerId) => image.brokers.get(brokerId)?.lacksRoom === false)
   return withSpace.length > 0 ? withSpace : brokerIds

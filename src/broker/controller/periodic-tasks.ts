@@ -20,10 +20,7 @@ export class PeriodicTasks {
   readonly #work: ControllerTasks
   #timer: Timer | undefined
   #nextBalanceMs = 0
-  /**
-   * Incremented at each begin and end, so that a step that was running then does not schedule
-   * another one.
-   */
+  /** A counter of the calls of `begin` and `end`, so that an outdated step schedules no other. */
   #shift = 0
 
   constructor(clock: Clock, logger: Logger, work: ControllerTasks) {
@@ -32,7 +29,6 @@ export class PeriodicTasks {
     this.#work = work
   }
 
-  /** Idempotent. */
   begin(): void {
     if (this.#timer !== undefined) return
     this.#shift++
@@ -40,7 +36,6 @@ export class PeriodicTasks {
     this.#later()
   }
 
-  /** Idempotent. */
   end(): void {
     this.#shift++
     this.#timer?.cancel()

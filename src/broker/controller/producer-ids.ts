@@ -3,10 +3,7 @@ import type { MetadataImage } from '../metadata/metadata-image.ts'
 import type { Decision } from './decision.ts'
 import { livingBroker } from './heartbeat.ts'
 
-/**
- * Number of producer ids allocated at once. A crash loses the rest of a block, but no id is used
- * twice.
- */
+/** The number of producer ids allocated at once. A crash loses the rest of a block. */
 export const PRODUCER_ID_BLOCK_SIZE = 1000
 
 /**
@@ -33,10 +30,7 @@ export function decideProducerIdBlock(
   return { records: [{ type: 'ProducerIdsRecord', ...owner, nextProducerId }], response: first }
 }
 
-/**
- * Allocates producer ids from blocks. A block is committed to this broker before its first id is
- * used.
- */
+/** Hands out producer ids from blocks, each committed to this broker before it is used. */
 export class ProducerIds {
   #next = 0
   #end = 0

@@ -10,7 +10,7 @@ import { checkRoom } from './replica-placement.ts'
 export interface Reassignment {
   readonly topic: string
   readonly partitionIndex: number
-  /** Null cancels a reassignment in progress. */
+  /** The target replicas, or null to cancel a reassignment in progress. */
   readonly replicas: readonly number[] | null
 }
 
@@ -19,10 +19,7 @@ export interface ReassignmentRules {
   readonly allowReplicationFactorChange: boolean
 }
 
-/**
- * Starts and cancels partition reassignments (KIP-455). Each can fail separately; there is one
- * outcome for each, in order.
- */
+/** Starts and cancels reassignments (KIP-455). Returns one outcome for each, in order. */
 export function decideReassignments(
   image: MetadataImage,
   config: BrokerConfig,

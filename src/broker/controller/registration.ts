@@ -13,10 +13,7 @@ export interface Registration {
   readonly incarnationId: string
   readonly endpoints: readonly RegisteredEndpoint[]
   readonly supportedFeatures: SupportedFeatures
-  /**
-   * Ids of the log directories. They are locked, so a broker with the same directories cannot run
-   * twice.
-   */
+  /** The ids of the log directories. They are locked, so no two processes run with the same. */
   readonly directoryIds: readonly string[]
   /** True after an unclean shutdown, if the flush policy allows a power failure to lose records. */
   readonly mayHaveLost: boolean
@@ -24,10 +21,7 @@ export interface Registration {
   readonly livesOn?: boolean
 }
 
-/**
- * Returns the endpoints and features of a broker in the form that messages and records have in
- * common.
- */
+/** Returns a broker's endpoints and features in the form that messages and records share. */
 export function endpointsAndFeatures({
   endpoints,
   supportedFeatures,
@@ -100,8 +94,7 @@ export function decideRegistration(
   const loss = kept.length === 0 ? 'everything' : isWhole ? 'nothing' : 'some'
   const hasStayed = before === undefined && livesOn === true
   const records = [
-    // A cordoned broker gets no replicas while it restarts. Its heartbeats tell whether it still is
-    // one.
+    // A cordoned broker stays so while it restarts, until its heartbeats say otherwise.
     registration(request, true, before?.isCordoned),
     // A new node with the id of an unregistered one has none of its replicas.
     ...(hasStayed ? [] : brokerLeaves(image, config, brokerId, loss)),

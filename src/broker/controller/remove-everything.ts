@@ -2,10 +2,7 @@ import type { MetadataRecord } from '#protocol'
 import { ConfigResourceType, type MetadataImage } from '../metadata/metadata-image.ts'
 import type { Decision } from './decision.ts'
 
-/**
- * Removes all topics, mirrors, configs and quotas, so that the cluster is like new, except for its
- * brokers, features and producer ids.
- */
+/** Removes all topics, mirrors, configs and quotas. ACLs, users and tokens stay. */
 export function decideRemoveEverything(image: MetadataImage): Decision<undefined> {
   const records: MetadataRecord[] = []
   for (const topicId of image.topicsById.keys())

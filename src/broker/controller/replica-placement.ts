@@ -8,8 +8,8 @@ import { isInService, preferRoom } from './partition-records.ts'
 export type ReplicaAssignment = readonly number[]
 
 /**
- * How many more replicas of a topic a broker may have than another before the others go first.
- * Without this, racks of different sizes fill some brokers faster than others. With 0, most
+ * A broker with this many more replicas of a topic than another is passed over as a follower.
+ * Without a limit, racks of different sizes fill some brokers faster than others. With 0, most
  * leaderships of a failed broker would move to the same one.
  */
 const TOLERATED_EXCESS = 2
@@ -80,7 +80,7 @@ interface Candidates {
   readonly others: readonly number[]
 }
 
-/** Cached by the brokers of the image: one request may create thousands of topics. */
+/** The candidates, cached for each set of brokers: one request may create thousands of topics. */
 const candidates = new WeakMap<MetadataImage['brokers'], Candidates>()
 
 function candidatesIn(image: MetadataImage): Candidates {
@@ -174,8 +174,7 @@ export function checkAssignments(
 }
 
 /**
- * Throws if a broker would exceed `maxPerBroker` replicas. `placed` counts those that the request
- * adds.
+ * Throws if a broker would exceed `maxPerBroker` replicas. `placed` counts those of this request.
  */
 export function checkRoom(
   image: MetadataImage,

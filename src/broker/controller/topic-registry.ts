@@ -29,9 +29,7 @@ import type { PartitionsReady } from './partitions-ready.ts'
 
 export interface CreateOptions {
   readonly validateOnly: boolean
-  /**
-   * Maximum time to wait for the partitions to open on this broker; undefined to not wait for them.
-   */
+  /** How long to wait for the partitions to open on this broker, or undefined for no wait. */
   readonly timeoutMs: number | undefined
   readonly charge?: ChargePartitions | undefined
 }
@@ -41,7 +39,7 @@ type MayCreate = (partitions: number) => boolean
 
 interface OnDemandOptions {
   readonly mayCreate?: MayCreate | undefined
-  /** What the broker that asks has configured. */
+  /** The partition count and replication factor that the requesting broker has configured. */
   readonly size?: TopicSize | undefined
 }
 
@@ -61,9 +59,9 @@ export class TopicRegistry {
   readonly #writer: MetadataWriter
   readonly #partitions: PartitionsReady
   readonly #remote: RemoteController | undefined
-  /** Running attempts by topic name. They never reject with a `KafkaError`. */
+  /** The running attempts to create topics on demand, by name. None rejects with `KafkaError`. */
   readonly #creatingOnDemand = new Map<string, Promise<void>>()
-  /** Topics that a warning of `clashesInCase` has named. Clients ask again and again. */
+  /** The topics whose clash in case has been logged, so that a client's retries log nothing. */
   readonly #loggedClashes = new Set<string>()
 
   constructor(options: ControllerOptions, writer: MetadataWriter) {
@@ -131,15 +129,12 @@ export class TopicRegistry {
     if (topic === this.#config.get('ottla.schema.registry.topic')) {
       this.#logger.warn({ topic }, SCHEMAS_LOST)
     } else if (own !== undefined && !topic.startsWith(QUERY_STATE_PREFIX)) {
-      // A query deletes its own topic when it is removed.
+      // The topics of queries are exempt, because a query deletes its own topic when it is removed.
       this.#logger.warn({ topic }, `a topic with the state of ${own.owner} was deleted`)
     }
   }
 
-  /**
-   * Creates the internal topic if it does not exist. Resolves to its number of partitions when they
-   * are open.
-   */
+  /** Creates an internal topic if needed. Resolves to its partition count once it is open. */
   async ensureInternalTopic(name: string): Promise<number> {
     assert(isInternalTopic(name), 'only topics of the broker itself are created as internal ones')
     await this.#createOnDemand([name])
@@ -188,7 +183,9 @@ export class TopicRegistry {
     return this.#writer.isActive ? undefined : this.#remote
   }
 
-  /** `names` must be either all internal topics or none. */
+  /**
+   * Creates missing topics, or joins running attempts. `names` are all internal topics, or none.
+   */
   #createOnDemand(
     names: readonly string[],
     { mayCreate = () => true, size }: OnDemandOptions = {},
@@ -206,9 +203,9 @@ export class TopicRegistry {
   }
 
   /**
-   * Makes one attempt. Only for a running one whose remote controller turns out to be this node: by
-   * `createTopicsOnDemand`, it would wait for itself. `names` must be either all internal topics or
-   * none.
+   * Makes one attempt to create topics, without joining a running one. `ControllerChannel` calls
+   * this when the controller turns out to be this node, where `createTopicsOnDemand` would wait for
+   * itself. `names` are all internal topics, or none.
    */
   async createWithDefaults(names: readonly string[], size?: TopicSize): Promise<void> {
     const remote = this.#activeElsewhere
@@ -318,7 +315,7 @@ export class TopicRegistry {
         })
       openings.push(opening.then(() => waiting.delete(name)))
     }
-    // One timer for all, since there may be thousands.
+    // All topics share one timer, since there may be thousands.
     await within(this.#clock, timeoutMs, Promise.all(openings), () => {
       for (const name of waiting) results.set(name, timedOut)
     })
