@@ -20,8 +20,8 @@ export interface Forwarding<Name extends ApiName> {
   /** Returns topics that must be open on this node before the client gets its response. */
   topicsToOpen?(request: Requests[Name]): readonly string[]
   /**
-   * Reports whether the response is valid even if the controller has lost its leadership meanwhile.
-   * Others are asked for again.
+   * Reports whether the response stands even if the controller has lost its leadership meanwhile.
+   * Otherwise the request is sent to the next controller.
    */
   isFinal?(response: ResponseDrafts[Name]): boolean
   /**
@@ -49,9 +49,7 @@ export interface ApiRow<Name extends ApiName> {
    * if the broker advertises Produce v0, which it never sends (KAFKA-18659).
    */
   readonly advertisedFromLowest?: boolean
-  /**
-   * Config key that enables the API; while it is false, the API is neither served nor advertised.
-   */
+  /** A config key that must be true for the API to be served and advertised. */
   readonly enabledBy?: 'ottla.client.telemetry.enable'
   readonly handle: Handler<Name>
   /**
@@ -61,16 +59,12 @@ export interface ApiRow<Name extends ApiName> {
   readonly nodesOnly?: boolean
   /** True for an API that only Ottla's own tools use, and stock clients need not hear of. */
   readonly isUnadvertised?: boolean
-  /**
-   * Set for APIs that only the active controller handles. Other nodes forward the request instead
-   * of calling the handler.
-   */
+  /** How to forward the API, if only the active controller handles it. */
   readonly forwarding?: Forwarding<Name>
   /**
    * Set if consecutive requests of this API on a connection may overlap: each starts as soon as the
-   * synchronous part of the previous handler has returned. All others wait until every earlier
-   * request is answered. With `if short`, so do long ones, which are handled in several turns
-   * (long-request.ts).
+   * synchronous part of the previous handler has returned. Other requests wait until every earlier
+   * one is answered. With `if short`, so do large requests of this API (long-request.ts).
    */
   readonly pipelined?: 'always' | 'if short'
   /**
@@ -89,8 +83,8 @@ export interface ApiRow<Name extends ApiName> {
   /** Memory that a waiting request takes for each of its bytes, if that is much more than one. */
   readonly heldPerByte?: number
   /**
-   * True if thousands of clients may send it at the same moment. These requests then take turns
-   * with all others (server/burst-queue.ts).
+   * True if thousands of clients may send this request at the same moment. Such requests then take
+   * turns with all others (server/burst-queue.ts).
    */
   readonly bursty?: boolean
   /**
@@ -114,7 +108,6 @@ export function servedFrom(
   return oldClients ? versions[0] : (modernFrom ?? versions[0])
 }
 
-/** Returns the APIs enabled by the configuration. */
 export function enabledApis(table: ApiTable, config: BrokerConfig): ApiTable {
   const enabled = Object.entries(table).filter(
     ([, { enabledBy }]) => enabledBy === undefined || config.get(enabledBy),

@@ -6,10 +6,7 @@ const bits = (operations: readonly Operation[]) =>
 /** Value of the field when the client did not request the operations (KIP-430). */
 export const OPERATIONS_NOT_REQUESTED = -2147483648
 
-/**
- * All operations that apply to each resource type. Without an authorizer, every client is allowed
- * all of them.
- */
+/** The operations that apply to a topic, a cluster and a group, as bit fields. */
 export const TOPIC_OPERATIONS = bits(OPERATIONS_ON[ResourceType.TOPIC])
 export const CLUSTER_OPERATIONS = bits(OPERATIONS_ON[ResourceType.CLUSTER])
 export const GROUP_OPERATIONS = bits(OPERATIONS_ON[ResourceType.GROUP])

@@ -35,9 +35,7 @@ export function describeLoggers({ logger, logLevels }: LoggingContext): ConfigEn
   }))
 }
 
-/**
- * Changes levels until the process ends (KIP-412). Changes either all of the given loggers or none.
- */
+/** Changes the levels of all given loggers or of none, until the process ends (KIP-412). */
 export function alterLoggers(
   broker: LoggingContext,
   { resourceName, configs }: AlteredLoggers,

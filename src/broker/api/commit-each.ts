@@ -65,7 +65,7 @@ export async function commitEach(
   return topics
 }
 
-/** Returns NONE if the partition exists. */
+/** Returns the error for a partition that does not exist, or NONE. */
 function refusal(topic: TopicImage | undefined, partitionIndex: number, byId: boolean): ErrorCode {
   if (topic === undefined && byId) return ErrorCode.UNKNOWN_TOPIC_ID
   return topic?.partitions[partitionIndex] === undefined

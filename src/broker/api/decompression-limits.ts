@@ -1,7 +1,6 @@
 import type { BrokerConfig } from '../../config/broker-config.ts'
 import type { DecompressionLimits } from '../../records/codecs/codec.ts'
 
-/** Limits for handlers that decompress record batches. */
 export function decompressionLimits(config: BrokerConfig): DecompressionLimits {
   return {
     maxBytes: config.get('ottla.decompression.max.bytes'),

@@ -46,10 +46,7 @@ export function eachAtOnce<Element, Result>(
   )
 }
 
-/**
- * Like `eachElement`, for the partitions of each topic in messages that group partitions by topic
- * name.
- */
+/** Like `eachElement`, for the partitions of a message that groups them by topic name. */
 export async function eachPartition<Partition, Result>(
   context: RequestContext,
   topics: readonly { readonly name: string; readonly partitions: readonly Partition[] }[],
@@ -79,9 +76,7 @@ function resultOf<Element, Result>(
   return failed(element, errorCode, message)
 }
 
-/**
- * Returns the error code to answer with. A `BrokenInvariant` is thrown again, and ends the process.
- */
+/** Returns the error code to answer with. A `BrokenInvariant` is rethrown to end the process. */
 function codeOf(context: RequestContext, error: unknown): ErrorCode {
   if (error instanceof KafkaError) return error.code
   if (error instanceof BrokenInvariant) throw error

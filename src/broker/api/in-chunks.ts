@@ -19,7 +19,7 @@ interface ChunkOptions {
 /** A topic or another resource to create, alter or delete. */
 interface Change {
   readonly key: string
-  /** Partitions that are created or deleted. Every change counts as one at least. */
+  /** The number of partitions that are created or deleted. Every change counts as at least 1. */
   readonly size: number
   readonly configs?: readonly { readonly name: string; readonly value: string | null }[]
 }
@@ -58,15 +58,12 @@ export async function inChunks<Changed extends Change, Result>(
     const results = await orKafkaError(change(chunk))
     return results instanceof KafkaError ? chunk.map((each) => failed(each, results)) : [...results]
   })
-  // By then, all chunks have been decided on.
+  // The batch is closed after the last turn, when all chunks have been decided on.
   void turn.then(closeBatch)
   return (await Promise.all(changing)).flat()
 }
 
-/**
- * Reports whether the changes are more than one request may have; the controller then refuses some
- * of them.
- */
+/** Reports whether the changes exceed the limit of one request, so that some will be refused. */
 export function areTooMany(changes: readonly Change[]): boolean {
   return changes.reduce((sum, change) => sum + sizeOf(change), 0) > MAX_CHANGES_PER_REQUEST
 }

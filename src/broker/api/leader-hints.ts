@@ -7,7 +7,7 @@ export interface LeaderHint {
   readonly leaderEpoch: number
 }
 
-/** For fields that always contain a leader: no other leader is known. */
+/** The hint that names no leader, for response fields that cannot be omitted. */
 export const NO_HINT: LeaderHint = { leaderId: -1, leaderEpoch: -1 }
 
 export interface LeaderEndpoint {
@@ -30,7 +30,9 @@ export class LeaderHints {
     this.#context = context
   }
 
-  /** Returns undefined if the error has another cause, or if the leader is unknown. */
+  /**
+   * Returns the leader to name with an error, or undefined for other errors or an unknown leader.
+   */
   hint(
     errorCode: ErrorCode,
     nameOrId: string,

@@ -20,9 +20,10 @@ const WITHOUT_WAIT: ReadonlySet<ApiName> = new Set([
 ])
 
 /**
- * How long these wait at least, unless the user has set the session. librdkafka reports their
- * NOT_COORDINATOR to the application. A commit waits for Kafka's session. After a refused
- * OffsetFetch, librdkafka never reads the partitions, so that waits almost as long as clients do.
+ * The least time that these APIs wait for the lease, unless `broker.session.timeout.ms` is set,
+ * because librdkafka reports their NOT_COORDINATOR to the application. A commit waits for Kafka's
+ * session timeout. After a refused OffsetFetch, librdkafka never reads the partitions, so that
+ * request waits almost as long as clients do.
  */
 const LONG_WAITS_MS: { readonly [Name in ApiName]?: number } = {
   OffsetCommit: 9_000,

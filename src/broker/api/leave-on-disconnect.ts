@@ -2,10 +2,7 @@ import { KafkaError } from '#protocol'
 import { getOrMake } from '../../base/get-or-make.ts'
 import type { Caller, RequestContext } from './request-context.ts'
 
-/**
- * Members that joined over each connection, with the function that cancels their removal on
- * disconnect.
- */
+/** The members that joined over each connection, with a function that cancels their removal. */
 const watched = new WeakMap<Caller, Map<string, () => void>>()
 
 /**
@@ -33,10 +30,7 @@ export function leaveOnDisconnect(
   members.set(memberId, forget)
 }
 
-/**
- * Cancels the removal of a member that has left by itself. A connection may serve any number of
- * members.
- */
+/** Cancels the removal on disconnect of a member that has left by itself. */
 export function hasLeft({ caller }: RequestContext, memberId: string): void {
   const members = watched.get(caller)
   members?.get(memberId)?.()

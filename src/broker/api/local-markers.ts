@@ -8,10 +8,7 @@ import { appended } from '../replica/pending-appends.ts'
 import type { ReplicaManager } from '../replica/replica-manager.ts'
 import type { MarkedPartition, MarkerDestination, MarkersToWrite } from '../txn/markers.ts'
 
-/**
- * Number of markers written in one turn of the event loop. Tens of thousands at once would take
- * almost a second.
- */
+/** The markers written in one turn of the event loop. Tens of thousands take almost a second. */
 const MARKERS_PER_TURN = 100
 
 /** Writes transaction markers to partitions that this broker leads. */
@@ -61,10 +58,7 @@ export class LocalMarkers implements MarkerDestination {
   }
 }
 
-/**
- * Translates coordinator errors: the sender of markers addresses partition leaders, not group
- * coordinators.
- */
+/** Converts a group coordinator's errors to a partition leader's, which the sender expects. */
 function leaderCode(code: ErrorCode): ErrorCode {
   switch (code) {
     case ErrorCode.NOT_COORDINATOR:

@@ -5,8 +5,8 @@ import type { RequestContext } from './request-context.ts'
 const guesses = new WeakMap<ClusterImage, ClusterImage>()
 
 /**
- * Returns the call with the metadata that a broker cut off from the cluster should answer with: the
- * probable current state, in which another in-sync replica leads its partitions. Some clients
+ * Returns the context with the metadata that a broker cut off from the cluster should answer with:
+ * the probable current state, in which another in-sync replica leads its partitions. Some clients
  * (kafkajs 2.2) request metadata only from brokers they are connected to, and would otherwise keep
  * returning to this one.
  */

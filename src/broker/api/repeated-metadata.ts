@@ -8,8 +8,8 @@ interface GroupOffsets {
 }
 
 /**
- * Counts the metadata that one OffsetFetch response repeats. Naming a partition again takes 4 bytes,
- * and the metadata of its offset may have 4,096.
+ * Counts the metadata that one OffsetFetch response repeats. Naming a partition again takes 4
+ * bytes, and the metadata of its offset may have 4,096.
  */
 export class RepeatedMetadata {
   readonly #partitions = new Set<string>()

@@ -34,33 +34,32 @@ import type { MarkerDestination } from '../txn/markers.ts'
 import type { TransactionCoordinator } from '../txn/transaction-coordinator.ts'
 import type { TopicClients } from './topic-clients.ts'
 
-/** What handlers may use. One object per broker. */
+/** The parts of a broker that handlers may use. Each broker has one such object. */
 export interface BrokerContext {
   readonly brokerId: number
   readonly clock: Clock
   readonly logger: Logger
-  /** Undefined if the application that contains the broker decides what is logged. */
+  /** The adjustable log levels, or undefined if an embedding application controls logging. */
   readonly logLevels?: LogLevels | undefined
   readonly config: BrokerConfig
   readonly metadata: MetadataView
   readonly replicas: ReplicaManager
-  /** Undefined if all batches are checked on the event loop. */
+  /** The threads that check batches, or undefined if all are checked on the event loop. */
   readonly checkPool?: CheckPool | undefined
   readonly controller: Controller
-  /** Administration of the metadata quorum. */
   readonly quorum: QuorumAdministration
   readonly groups: GroupCoordinator
   readonly transactions: TransactionCoordinator
   /** Acquires and acknowledges records for members of share groups. */
   readonly sharePartitionManager: SharePartitionManager
   readonly leaseManager: LeaseManager
-  /** Progress of share groups. */
+  /** Stores the progress of share groups. */
   readonly shareCoordinator: ShareCoordinator
   readonly partitionLeaders: PartitionLeaders
   readonly misplacedKeys: MisplacedKeys
-  /** How far consumers are behind. */
+  /** Tells how far consumers are behind. */
   readonly backlogs: Backlogs
-  /** Undefined if the owner of the broker has given no `startMirroring`. */
+  /** The mirrors, or undefined if the broker was started without `startMirroring`. */
   readonly mirrors?: Mirrors | undefined
   /**
    * Returns a connection to another broker for requests about transactions. Throws `NetworkError`
@@ -73,9 +72,8 @@ export interface BrokerContext {
   readonly localMarkers: MarkerDestination
   readonly fetchSessions: FetchSessions
   readonly topicClients?: TopicClients
-  /** Metrics pushed by clients. */
   readonly telemetry: ClientTelemetry
-  /** Undefined if no authorizer is configured, in which case everything is allowed. */
+  /** The authorizer, or undefined if none is configured and everything is allowed. */
   readonly authorizer?: Authorizer | undefined
   /**
    * Returns why this broker could not use the files that the `changed` keys name. Undefined on
@@ -85,9 +83,7 @@ export interface BrokerContext {
     config: BrokerConfig,
     changed: readonly string[],
   ) => Promise<string | undefined>
-  /**
-   * Receivers of control messages from other nodes. The first one that knows a message answers it.
-   */
+  /** The receivers of messages from other nodes. The first that knows a message answers it. */
   readonly control: readonly ControlReceiver[]
 }
 
@@ -105,7 +101,7 @@ export interface ControlReceiver {
 
 /** A client connection as handlers see it. */
 export interface Caller {
-  /** Unique in this process, and never reused. */
+  /** An id that is unique in this process, and never reused. */
   readonly connectionId: number
   readonly remoteAddress: string
   /** The authenticated principal; ANONYMOUS on listeners without authentication. */
@@ -114,11 +110,11 @@ export interface Caller {
   readonly sasl: SaslSession | undefined
   /** Name and version of the client software (KIP-511). */
   software?: { readonly name: string; readonly version: string }
-  /** Of the node whose service it claims to be. Not checked. */
+  /** The incarnation id of the node whose service the client claims to be. It is not verified. */
   claimedIncarnationId?: string
-  /** Version of its ApiVersions request; undefined if it has sent none. */
+  /** The version of the client's ApiVersions request, or undefined if it has sent none. */
   apiVersionsVersion?: number
-  /** Version of its latest Metadata request; undefined if it has sent none. */
+  /** The version of the client's latest Metadata request, or undefined if it has sent none. */
   metadataVersion?: number
   /**
    * Set for a client that may lose records when a request is not answered: a server that stops ends
@@ -130,18 +126,14 @@ export interface Caller {
    * be refused.
    */
   isEnding?: boolean
-  /** Undefined until its first Produce request. */
+  /** The queue of the connection's batches, which its first Produce request creates. */
   appendQueue?: AppendQueue
   /** Closes the connection after the response to this request. `why` is logged. */
   closeBehindResponse(why: string): void
-  /** Name of the listener that accepted the connection. */
   readonly listenerName: string
   /** True if the connection came through a listener for other nodes. */
   readonly mayBeNode?: boolean
-  /**
-   * Address under which this client reaches the broker, for Metadata, FindCoordinator and
-   * DescribeCluster answers.
-   */
+  /** The address under which this client reaches the broker, as responses should name it. */
   readonly advertised: { readonly host: string; readonly port: number }
   /** True once the connection has closed, when a waiting request may give up. */
   readonly closed: boolean
@@ -175,9 +167,7 @@ export interface RequestContext {
 
 /** Returned instead of a response for Produce with acks=0: nothing is sent. */
 export const NO_RESPONSE: unique symbol = Symbol('no response')
-/**
- * Returned if the only correct reaction is to close the connection, as for an error with acks=0.
- */
+/** Returned instead of a response to close the connection, as for an error with acks=0. */
 export const CLOSE_CONNECTION: unique symbol = Symbol('close the connection')
 
 /** What a request leads to: a response, or one of the two symbols. */

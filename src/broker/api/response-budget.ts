@@ -8,13 +8,13 @@ const MIB = 1024 * 1024
  */
 const MAX_DESCRIBED_BYTES = 64 * MIB
 
-/** Averages of what a number takes, and the length of a text or list. */
+/** The average encoded size of a number, and of the length prefix of a string or list. */
 const NUMBER_BYTES = 3
 const LENGTH_BYTES = 2
 
 /**
- * The room in one response. A name of a few bytes may stand for a megabyte, so the size of a request
- * does not limit that of its response.
+ * Limits the size of one response. A name of a few bytes may stand for a megabyte, so the size of a
+ * request does not limit that of its response.
  */
 export class ResponseBudget {
   readonly #maxBytes: number
@@ -82,5 +82,5 @@ export class ResponseBudget {
   }
 }
 
-/** Shorter lists are measured faster than they are looked up. */
+/** The size of a list is cached from this length on. Shorter ones are faster to measure again. */
 const SHORT_LIST = 8

@@ -10,9 +10,7 @@ export function errorFields(error: KafkaError | undefined): {
     : { errorCode: error.code, errorMessage: error.message }
 }
 
-/**
- * Calls `run` with a response as soon as there is one: at once if the handler did not have to wait.
- */
+/** Calls `run` with a response: at once if it is there, or else when its promise resolves. */
 export function onResponse<Response, Result>(
   response: Response | Promise<Response>,
   run: (response: Response) => Result,

@@ -1,9 +1,6 @@
 import type { ShareFetchRequest } from '#protocol'
 
-/**
- * Returns the acknowledgements of a ShareFetch or ShareAcknowledge request, one element per
- * partition.
- */
+/** Returns the acknowledgements of a ShareFetch or ShareAcknowledge request, by partition. */
 export function acknowledgementsIn(topics: ShareFetchRequest['topics']) {
   return topics.flatMap(({ topicId, partitions }) =>
     partitions.map(({ partitionIndex: partition, acknowledgementBatches: batches }) => ({

@@ -114,7 +114,7 @@ const rows: ApiTable = {
     borrowsUpToBytes: 64 * 1024,
     admit: ({ replicas }) => replicas.whenDisksKeepUp(),
   },
-  // 216 bytes for each partition, which takes 33 bytes in a request.
+  // A waiting Fetch holds 216 bytes for each partition, which takes 33 bytes in the request.
   Fetch: { versions: [0, 18], modernFrom: 4, handle: fetch, heldPerByte: 7 },
   ListOffsets: { versions: [0, 11], modernFrom: 1, handle: listOffsets },
   Metadata: { versions: [0, 13], handle: metadata, repeatsResponses: true, bursty: true },
@@ -122,8 +122,7 @@ const rows: ApiTable = {
     versions: [0, 10],
     modernFrom: 2,
     handle: offsetCommit,
-    // Consumers that commit after each record, without waiting, would else wait for a sync each
-    // time.
+    // Commits overlap, or a consumer that commits after each record would wait for each sync.
     pipelined: 'if short',
   },
   OffsetFetch: { versions: [0, 10], modernFrom: 1, handle: offsetFetch },
@@ -248,7 +247,7 @@ const rows: ApiTable = {
   OttlaDescribeBacklogs: { versions: [0, 0], handle: ottlaDescribeBacklogs, isUnadvertised: true },
 }
 
-/** The APIs with authorization. */
+/** All APIs of this broker, wrapped in the authorization and the wait for the lease. */
 export const apis: ApiTable = authorizedApis(waitingForLease(rows), authorizations)
 
 /**

@@ -17,19 +17,19 @@ interface Watch {
   isCut: boolean
 }
 
-/** How long a topic is watched after the last question, and a client is listed after its last request. */
+/** How long a topic stays watched after a console's query, and a client listed after a request. */
 const KEPT_MS = 5 * 60_000
 const MAX_TOPICS = 20
 const MAX_CLIENTS = 200
 const MAX_ID_LENGTH = 300
 
-/** Notes who produces to a topic and who fetches from it, but only while a console asks for that. */
+/** Notes who produces to a topic and who fetches from it, while a console asks for that. */
 export class TopicClients {
-  /** While this is false, handlers do not call `note`. */
+  /** True while any topic is watched. Handlers call `note` only then. */
   isWatching = false
   readonly #clock: Clock
   readonly #metadata: MetadataView
-  /** By topic id, in the order of the last questions. */
+  /** The watched topics by id, least recently queried first. */
   readonly #watches = new Map<string, Watch & { readonly endMs: number }>()
 
   constructor(clock: Clock, metadata: MetadataView) {
@@ -37,7 +37,7 @@ export class TopicClients {
     this.#metadata = metadata
   }
 
-  /** Takes the names or the ids of the topics in a request. A fetch has no `produce`. */
+  /** Records a client's request to these topics (names or ids). A fetch omits `produce`. */
   note(
     sender: Sender,
     topics: readonly string[],
@@ -65,7 +65,7 @@ export class TopicClients {
     }
   }
 
-  /** Returns undefined if the message belongs to another module. */
+  /** Lists a topic's clients, and starts to watch it. Returns undefined for other messages. */
   receive(request: ControlRequest): ControlResponseBody | undefined {
     if (request.request !== 'topicClients') return undefined
     const [id, nowMs] = [request.topicClients.topicId ?? '', this.#clock.monotonicMs()]

@@ -29,7 +29,7 @@ export type AuthorizationFor<RequestFields, ResponseFields> = <
   handle: (context: RequestContext, request: Request) => Answered<Response>,
 ) => Answered<Response>
 
-/** `open`: allowed for everyone. `inside`: the handler authorizes the request itself. */
+/** The authorization of each API: `open` allows everyone, `inside` leaves it to the handler. */
 export type Authorizations = { readonly [Name in ApiName]: Authorization<Name> | 'open' | 'inside' }
 
 /** Returns the current permissions of the caller; undefined if everything is allowed. */
@@ -84,13 +84,9 @@ function authorizedRow<Name extends ApiName>(
   }
 }
 
-/** What a handler returns. */
 type Answered<Response> = ResponseOrNone<Response> | Promise<ResponseOrNone<Response>>
 
-/**
- * Applies `change` to a response once it is available. Answers without a response are returned as
- * they are.
- */
+/** Applies `change` to a response once it is there, unless the handler gives no response. */
 export function answered<Response extends object>(
   reply: Answered<Response>,
   change: (response: Response) => ResponseOrNone<Response>,
@@ -98,10 +94,7 @@ export function answered<Response extends object>(
   return onResponse(reply, (given) => (typeof given === 'symbol' ? given : change(given)))
 }
 
-/**
- * Returns an authorization that requires an operation on the cluster, and answers with `refuse` if
- * it is not allowed.
- */
+/** Returns an authorization that requires an operation on the cluster, or else calls `refuse`. */
 export function clusterAuthorization<Name extends ApiName>(
   operation: Operation,
   refuse: (request: Requests[Name], context: RequestContext) => ResponseDrafts[Name],
@@ -121,10 +114,7 @@ export function divided<Item>(
   return { allowed, refused }
 }
 
-/**
- * Returns the name of a topic, which its ACLs refer to. Undefined if no topic has this id, in which
- * case there is nothing to protect.
- */
+/** Returns the name of a topic, which ACLs refer to, or undefined if no topic has this id. */
 export function topicName(context: RequestContext, topicId: string): string | undefined {
   return context.broker.metadata.current.topicsById.get(topicId)?.name
 }

@@ -53,10 +53,7 @@ export const syncGroupAuthorization = memberAuthorization<'SyncGroup'>(() => ({
 export const heartbeatAuthorization = memberAuthorization<'Heartbeat'>(() => refused)
 export const leaveGroupAuthorization = memberAuthorization<'LeaveGroup'>(() => refused)
 
-/**
- * Requires Describe on the group or on the transactional id. Coordinators of share group state are
- * only shown to brokers.
- */
+/** Requires Describe on the group or transactional id, or ClusterAction for share state. */
 export const findCoordinatorAuthorization: Authorization<'FindCoordinator'> = (
   access,
   context,
@@ -158,10 +155,7 @@ interface DescribedGroup {
 
 type DescribeApi = 'ConsumerGroupDescribe' | 'ShareGroupDescribe' | 'StreamsGroupDescribe'
 
-/**
- * Requires Describe on the group, and on each topic that `topicsOf` returns; otherwise nothing of
- * the group is shown.
- */
+/** Hides a group unless the caller has Describe on it and on each topic from `topicsOf`. */
 function describeAuthorization<
   Name extends DescribeApi,
   Group extends DescribedGroup = ResponseDrafts[Name]['groups'][number],

@@ -1,7 +1,7 @@
 import { Operation } from '../../../security/acls/acl.ts'
 import { type Authorization, clusterRefused } from './authorization.ts'
 
-/** Changes need Alter on the cluster, since a mirror creates topics and ACLs and commits offsets. */
+/** Requires Alter on the cluster for changes: a mirror creates topics and ACLs, commits offsets. */
 export const ottlaMirrorAuthorization: Authorization<'OttlaMirror'> = (
   access,
   context,

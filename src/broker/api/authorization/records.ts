@@ -22,7 +22,7 @@ import {
 } from './authorization.ts'
 
 const FIRST_PRODUCE_BY_ID = 13
-/** Older versions carry messages, which have no transactions. */
+/** Produce versions before this one carry legacy messages, which have no transactions. */
 const FIRST_PRODUCE_OF_BATCHES = 3
 
 /** Requires Write on each topic, and for transactional batches also on the transactional id. */
@@ -75,10 +75,7 @@ function refusals(
 
 type TopicsApi = 'ListOffsets' | 'OffsetForLeaderEpoch' | 'DeleteRecords' | 'DescribeProducers'
 
-/**
- * Returns an authorization that requires a permission on each topic. `refuse` returns the response
- * for a topic without it.
- */
+/** Returns an authorization that checks each topic, and answers refused ones with `refuse`. */
 function topicsAuthorization<
   Name extends TopicsApi,
   Requested = Requests[Name]['topics'][number],

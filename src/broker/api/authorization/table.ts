@@ -179,7 +179,7 @@ export const authorizations: Authorizations = {
   DescribeProducers: describeProducersAuthorization,
   DescribeTransactions: describeTransactionsAuthorization,
   ListTransactions: listTransactionsAuthorization,
-  // Open as in Kafka: they reveal nothing about the cluster, and the metrics are the client's own.
+  // The telemetry APIs are open, as in Kafka: they reveal nothing about the cluster.
   GetTelemetrySubscriptions: 'open',
   PushTelemetry: 'open',
   ListConfigResources: clusterAuthorization(Operation.DESCRIBE_CONFIGS, () => ({

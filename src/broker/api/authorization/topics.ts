@@ -91,10 +91,7 @@ function withOperations(access: Access, topic: MetadataTopic): MetadataTopic {
   return { ...topic, topicAuthorizedOperations: operations }
 }
 
-/**
- * Returns errors for the refused topics. A topic requested by id does not get its name, which the
- * caller may not know.
- */
+/** Returns errors for the refused topics, without revealing the name of one requested by id. */
 function refusedTopics(topics: readonly MetadataRequestTopic[]): MetadataTopic[] {
   const byKey = new Map(
     topics.map((topic) => [topic.topicId === ZERO_UUID ? topic.name : topic.topicId, topic]),
@@ -107,9 +104,7 @@ function refusedTopics(topics: readonly MetadataRequestTopic[]): MetadataTopic[]
   }))
 }
 
-/**
- * Requires the same as `metadataGate`. A page contains only topics that the caller may describe.
- */
+/** Requires Describe on each topic. A page contains only topics that the caller may describe. */
 export const describeTopicPartitionsAuthorization: Authorization<'DescribeTopicPartitions'> = (
   access,
   context,

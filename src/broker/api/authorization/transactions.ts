@@ -160,9 +160,7 @@ export const writeTxnMarkersAuthorization: Authorization<'WriteTxnMarkers'> = (
   }
 }
 
-/**
- * Requires Describe on the transactional id. Topics that the caller may not describe are left out.
- */
+/** Requires Describe on the transactional id, and omits topics that the caller may not see. */
 export const describeTransactionsAuthorization: Authorization<'DescribeTransactions'> = (
   access,
   context,

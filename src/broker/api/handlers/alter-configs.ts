@@ -4,7 +4,7 @@ import { alterEach } from '../alter-each.ts'
 import type { AlterRules } from '../alter-request.ts'
 import type { Handler } from '../request-context.ts'
 
-/** The request lists all configs that the resource has afterwards. */
+/** The rules of AlterConfigs, whose request lists all configs that a resource has afterwards. */
 export const replacement: AlterRules<AlterConfigsRequest['resources'][number]['configs'][number]> =
   {
     replaceAll: true,

@@ -20,7 +20,7 @@ import type { Handler, RequestContext } from '../request-context.ts'
 // those features are left out below v4. v5: the cluster and node that the client expects. Any other
 // node returns REBOOTSTRAP_REQUIRED (KIP-1242).
 export function apiVersionsHandler(table: () => ApiTable): Handler<'ApiVersions'> {
-  /** Cached per config, since several brokers may run in one process. */
+  /** The advertised APIs, cached per config, since several brokers may run in one process. */
   const kept = new WeakMap<BrokerConfig, ApiVersionsResponseDraft['apiKeys']>()
   return (context, request) => {
     if (context.caller.sasl?.expectsToken === true) {

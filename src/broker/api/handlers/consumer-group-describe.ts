@@ -1,7 +1,7 @@
 import { describeEachGroup, headOf, namedPartitions } from '../describe-each-group.ts'
 import type { Handler } from '../request-context.ts'
 
-/** MemberType: the protocol that the member uses. */
+/** The values of MemberType, which says which protocol a member uses. */
 const CLASSIC_MEMBER = 0
 const CONSUMER_MEMBER = 1
 

@@ -15,7 +15,7 @@ export const createAcls: Handler<'CreateAcls'> = async ({ broker }, { creations 
     return { throttleTimeMs: 0, results: creations.map(() => refusal) }
   }
   const changes = creations.map(({ resourcePatternType: patternType, ...acl }, index) => ({
-    // An ACL may appear twice, also in different chunks: the second one exists already.
+    // The key is the index, because an ACL may appear twice: the second one then already exists.
     key: String(index),
     size: 1,
     acl: { ...acl, patternType },

@@ -20,7 +20,7 @@ export const deleteAcls: Handler<'DeleteAcls'> = async ({ broker }, { filters })
     }
   }
   const changes = filters.map((filter, index) => ({
-    // A filter may appear twice, also in different chunks: the second one finds nothing more.
+    // The key is the index, because a filter may appear twice, even in different chunks.
     key: String(index),
     size: 1,
     filter: aclFilter(filter),

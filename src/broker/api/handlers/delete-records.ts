@@ -28,7 +28,7 @@ export const deleteRecords: Handler<'DeleteRecords'> = async (context, request) 
     },
     notDeleted,
   )
-  // A second pass, so that the followers learn of all partitions at the same time.
+  // Waiting is a second pass, so that the followers learn of all partitions at the same time.
   const topics = await eachPartition(
     context,
     deleted,

@@ -30,7 +30,7 @@ type EntryDraft = ResultDraft['configs'][number]
 
 type Resource = DescribeConfigsRequest['resources'][number]
 
-/** Limit on the part of a response that any client could have at any size, with nothing stored. */
+/** The limit on results that need nothing stored: repeats, and names that have only defaults. */
 const MAX_EXTRA_BYTES = 12 * 1024 * 1024
 
 // DescribeConfigs v0–4
@@ -67,7 +67,7 @@ export const describeConfigs: Handler<'DescribeConfigs'> = async (context, reque
   return { throttleTimeMs: 0, results }
 }
 
-/** Every name of a group or subscription has configs, whether anything of that name exists or not. */
+/** Reports whether the resource is a group or subscription for which no config is stored. */
 function hasOnlyDefaults({ broker }: RequestContext, resource: Resource): boolean {
   const { resourceType: type, resourceName: name } = resource
   const { groupConfigs, clientMetricsConfigs } = broker.metadata.current

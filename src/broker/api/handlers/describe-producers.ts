@@ -12,8 +12,7 @@ import { ResponseBudget } from '../response-budget.ts'
 // Returns the state of the idempotent and transactional producers in a partition (KIP-664). Any
 // replica answers.
 export const describeProducers: Handler<'DescribeProducers'> = async (context, request) => {
-  // A partition may have thousands of producers, so it is described once, however often it is
-  // named.
+  // A partition is described once, however often it is named: it may have thousands of producers.
   const requested = gathered<string, number>(
     request.topics.map(({ name, partitionIndexes }) => [name, partitionIndexes]),
   )

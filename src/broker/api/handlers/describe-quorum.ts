@@ -18,7 +18,7 @@ export const describeQuorum: Handler<'DescribeQuorum'> = ({ broker }, { topics }
     if (!(error instanceof KafkaError)) throw error
     return { ...errorFields(error), topics: [], nodes: [] }
   }
-  // The state lists all nodes, so it is described once, however often it is named.
+  // The quorum is described once, however often it is named, because its state lists all nodes.
   const requested = gathered<string, number>(
     topics.map(({ topicName, partitions }) => [
       topicName,

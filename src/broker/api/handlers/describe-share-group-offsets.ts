@@ -107,10 +107,7 @@ async function problemOf(
   return response?.shareStatus?.partitions?.[0]?.problem || null
 }
 
-/**
- * Returns the number of records not completed; -1 if nothing has been read yet or the partition
- * leader is unreachable.
- */
+/** Returns the number of records not completed, or -1 if the start or end offset is unknown. */
 async function lagOf(
   { broker }: RequestContext,
   topicId: string,

@@ -28,7 +28,7 @@ interface TopicFetched {
 const READ_COMMITTED = 1
 const NONE_REFUSED: readonly PartitionFetch[] = []
 
-/** In older versions, records are messages: magic 0, and magic 1 in v2 and v3. */
+/** Before this version, records are legacy messages: magic 0, or magic 1 in v2 and v3. */
 const FIRST_VERSION_WITH_BATCHES = 4
 const FIRST_VERSION_WITH_TIMESTAMPS = 2
 const FIRST_VERSION_WITH_MAX_BYTES = 3
@@ -91,8 +91,8 @@ export const fetch: Handler<'Fetch'> = (context, request) => {
 }
 
 /**
- * Checks every request for all partitions of the session, since ACLs may have changed and the
- * session may have been opened by another principal.
+ * Reports whether the caller may read a partition. Every request checks all partitions of its
+ * session, since ACLs may have changed, or another principal may have opened the session.
  */
 function mayRead(
   context: RequestContext,

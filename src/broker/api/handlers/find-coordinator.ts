@@ -7,15 +7,10 @@ const GROUP = 0
 const TRANSACTION = 1
 const SHARE = 2
 
-/**
- * Limits the work for one request. Clients only look up their own groups, so real requests are far
- * smaller.
- */
+/** The most keys in one request. Clients look up only their own groups, and send far fewer. */
 const MAX_KEYS = 10_000
 
-/**
- * A partition in a share group: "group:topic id:partition". The group id may contain colons, too.
- */
+/** The key of a share partition, "group:topic id:partition". The group id may contain colons. */
 const SHARE_KEY = /^.+:[\w-]{22}:\d{1,10}$/s
 
 type Coordinator = Required<FindCoordinatorResponseCoordinatorDraft>

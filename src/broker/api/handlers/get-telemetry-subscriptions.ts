@@ -2,7 +2,7 @@ import { ErrorCode, ZERO_UUID } from '#protocol'
 import type { Handler } from '../request-context.ts'
 import { telemetryClient } from '../telemetry-client.ts'
 
-/** In order of preference: zstd, lz4, gzip, snappy. */
+/** The codecs that clients may use for metrics, in order of preference: zstd, lz4, gzip, snappy. */
 const ACCEPTED_COMPRESSION_TYPES = [4, 3, 1, 2]
 
 // GetTelemetrySubscriptions v0

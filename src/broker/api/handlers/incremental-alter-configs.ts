@@ -8,7 +8,7 @@ import type { Handler } from '../request-context.ts'
 
 type Resource = IncrementalAlterConfigsRequest['resources'][number]
 
-/** The request lists changes; other configs stay. */
+/** The rules of IncrementalAlterConfigs, which leaves the configs that it does not name. */
 export const incremental: AlterRules<Resource['configs'][number]> = {
   replaceAll: false,
   alterationOf: ({ name, value, configOperation: operation }) => ({ name, value, operation }),

@@ -38,8 +38,8 @@ interface JoiningMember {
 }
 
 /**
- * Separate from the handler, because a waiting async function keeps its parameters alive, and the
- * request with its frame is large.
+ * Awaits the join, and builds the response. This is not part of the handler, because a waiting
+ * async function keeps its parameters alive, and the request with its frame is large.
  */
 async function responseTo(
   context: RequestContext,

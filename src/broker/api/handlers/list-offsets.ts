@@ -68,7 +68,7 @@ interface RemoteQuery {
   readonly response: PartitionResponse
 }
 
-/** Runs the searches side by side, and leaves those as they are that do not end in time. */
+/** Runs the searches concurrently. Those that do not end in time keep REQUEST_TIMED_OUT. */
 async function askBucket(
   context: RequestContext,
   { timeoutMs }: ListOffsetsRequest,
@@ -143,20 +143,14 @@ function lowestTimestamp(apiVersion: number): number {
   return apiVersion >= 7 ? MAX_TIMESTAMP : EARLIEST
 }
 
-/**
- * Returns the error code that the client knows: before v5, OFFSET_NOT_AVAILABLE was
- * LEADER_NOT_AVAILABLE.
- */
+/** Replaces OFFSET_NOT_AVAILABLE, unknown before v5, with LEADER_NOT_AVAILABLE. */
 function inVersion(errorCode: ErrorCode, apiVersion: number): ErrorCode {
   return errorCode === ErrorCode.OFFSET_NOT_AVAILABLE && apiVersion < 5
     ? ErrorCode.LEADER_NOT_AVAILABLE
     : errorCode
 }
 
-/**
- * Returns all entries of partitions that appear more than once. Each of them gets an error, since
- * the protocol allows a partition only once.
- */
+/** Returns all entries of partitions that appear more than once, which the protocol forbids. */
 function partitionsNamedTwice(request: ListOffsetsRequest): Set<ListOffsetsRequestPartition> {
   const firstOfTopics = new Map<string, Map<number, ListOffsetsRequestPartition>>()
   const twice = new Set<ListOffsetsRequestPartition>()

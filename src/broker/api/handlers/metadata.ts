@@ -31,9 +31,7 @@ const CREATION_WAIT_MS = 1_000
  * repeatedly, and with thousands of topics building a response takes milliseconds.
  */
 const responsesOfImages = new WeakMap<ClusterImage, Map<string, MetadataResponseDraft>>()
-/**
- * Real clients vary little in listeners and flags, so more keys than this are not worth caching.
- */
+/** The most responses that are cached per image. Clients vary little in listeners and flags. */
 const MAX_RESPONSES_OF_IMAGE = 16
 
 // Metadata v0–13
@@ -99,10 +97,7 @@ async function createThenRespond(
   return reply(context, request, topics)
 }
 
-/**
- * Returns the topics to create on demand. Requests before v4 have no `allowAutoTopicCreation` and
- * always allow it.
- */
+/** Returns the topics to create on demand, which requests before v4 always allow. */
 function namesToCreate(
   context: RequestContext,
   request: MetadataRequest,
@@ -120,17 +115,14 @@ function namesToCreate(
       : [name],
   )
   const names = new Set(missing)
-  // The controller would refuse all of them, after a tenth of a second.
+  // Too many names create nothing: the controller would take 0.1 s only to refuse them all.
   return names.size > MAX_CHANGES_PER_REQUEST ? [] : [...names]
 }
 
 const UNKNOWN = ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
 const { LISTENER_NOT_FOUND } = ErrorCode
 
-/**
- * Reports whether a topic is requested by id before v12. The fields exist since v10, but may not be
- * used.
- */
+/** Reports whether a topic is requested by id before v12, although v10 has the field. */
 function isMalformed({ name, topicId }: MetadataRequestTopic, apiVersion: number): boolean {
   return apiVersion < 12 && (name === null || topicId !== ZERO_UUID)
 }
@@ -221,7 +213,7 @@ function reply(
 ): MetadataResponseDraft {
   const image = context.broker.metadata.current
   return {
-    // librdkafka discards the brokers that an answer lacks, and may be left without any.
+    // This broker is listed even if fenced: librdkafka drops unlisted brokers, and may keep none.
     brokers: reachableBrokers(context, (id) => id === context.broker.brokerId).map(
       ({ brokerId, host, port, rack }) => ({
         nodeId: brokerId,

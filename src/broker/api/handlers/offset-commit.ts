@@ -22,7 +22,7 @@ export const offsetCommit: Handler<'OffsetCommit'> = async (context, request) =>
   return { throttleTimeMs: 0, topics }
 }
 
-/** Returns one code per offset, or a single code for all of them. */
+/** Commits the offsets. Returns one code per offset, or a single code for all of them. */
 async function commit(
   context: RequestContext,
   request: OffsetCommitRequest,

@@ -130,9 +130,7 @@ async function fetchNamed(
   }))
 }
 
-/**
- * Returns all committed offsets. With topic ids, deleted topics are left out, since they have none.
- */
+/** Returns all committed offsets. Versions with topic ids leave out deleted topics. */
 async function fetchAll(
   context: RequestContext,
   groupId: string,

@@ -35,7 +35,7 @@ async function alter(
   { broker, caller }: RequestContext,
   { name, details }: OttlaMirrorRequest,
 ): Promise<Buffer> {
-  // Nodes send it over the connection in their own process, from where it is forwarded.
+  // Nodes send `alter` over a connection within their own process, from where it is forwarded.
   if (caller.principal.type !== NODE.type) throw onlyNodes()
   const change: MirrorChange = JSON.parse(details.toString())
   return Buffer.from(JSON.stringify(await broker.controller.alterMirror(name, change)))

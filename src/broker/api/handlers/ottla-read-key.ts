@@ -11,7 +11,9 @@ import type { BrokerContext, Handler, RequestContext } from '../request-context.
 
 const MAX_PAGE_RECORDS = 10_000
 const MAX_PAGE_BYTES = 4 * 1024 * 1024
-/** Empty headers take no bytes of a page, but clients limit the elements of a response. */
+/**
+ * The most headers in a page. Empty ones take no bytes, but clients limit a response's elements.
+ */
 const MAX_PAGE_HEADERS = 100_000
 
 // OttlaReadKey v0
@@ -70,7 +72,7 @@ async function read(
   }
 }
 
-/** Throws `KafkaError`. */
+/** Returns the key's partition. Throws unless this broker leads it and it has a key index. */
 function leaderOfKey({ metadata, replicas }: BrokerContext, topic: string, key: Buffer): Partition {
   const count = metadata.current.topicsByName.get(topic)?.partitions.length ?? 1
   const partition = replicas.leaderOf(topic, partitionOfKey(key, 0, key.length, count))

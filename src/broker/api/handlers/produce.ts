@@ -42,7 +42,8 @@ function respond(
   { request: { acks, transactionalId }, appends, responses }: Produce,
 ): HandlerResult<'Produce'> {
   if (acks === ACKS_NONE) return appends.failed ? CLOSE_CONNECTION : NO_RESPONSE
-  // A client that is told to pause sends nothing to this broker, not even the commit (KIP-219).
+  // Transactional producers get no throttle time from back-pressure: a client that is told to pause
+  // sends nothing to this broker, not even the commit (KIP-219).
   const throttleTimeMs = transactionalId === null ? appends.throttleMs : 0
   if (!appends.failed || context.apiVersion < 10) return { responses, throttleTimeMs }
   const hints = new LeaderHints(context)

@@ -14,7 +14,7 @@ export const saslAuthenticate: Handler<'SaslAuthenticate'> = async (context, req
     const { token, lifetimeMs } = await sasl.authenticate(request.authBytes)
     return {
       errorCode: ErrorCode.NONE,
-      // Not null, as in Kafka.
+      // Kafka also sends an empty message here, and not null.
       errorMessage: '',
       authBytes: token,
       sessionLifetimeMs: lifetimeMs,

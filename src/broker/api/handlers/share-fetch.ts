@@ -16,7 +16,7 @@ import { acknowledgementsIn } from '../share-acknowledgements.ts'
 
 type PartitionDraft = ShareFetchResponsePartitionDataDraft
 
-/** ShareAcquireMode: at most as many records as requested, instead of whole batches (KIP-1206). */
+/** The ShareAcquireMode that asks for an exact record limit, not whole batches (KIP-1206). */
 const RECORD_LIMIT = 1
 
 // ShareFetch v1–2
@@ -68,7 +68,7 @@ export const shareFetch: Handler<'ShareFetch'> = async (context, request) => {
   } catch (error) {
     if (!(error instanceof KafkaError)) throw error
     if (error.code === ErrorCode.SHARE_SESSION_LIMIT_REACHED) {
-      // Otherwise the client would retry at once.
+      // The error is delayed, because the client would otherwise retry at once.
       await pause(context, request.maxWaitMs)
     }
     return { ...common, ...errorFields(error), responses: [], nodeEndpoints: [] }

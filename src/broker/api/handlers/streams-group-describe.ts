@@ -28,7 +28,7 @@ export const streamsGroupDescribe: Handler<'StreamsGroupDescribe'> = (context, r
               })),
             },
       members: group.members.map(({ assigned, target, ...member }) => ({
-        // Meant for the lag of standby tasks, which no client reports yet.
+        // These offsets would show the lag of standby tasks, but no client reports them.
         taskOffsets: [],
         taskEndOffsets: [],
         assignment: tasksByRole(assigned),
@@ -42,10 +42,7 @@ export const streamsGroupDescribe: Handler<'StreamsGroupDescribe'> = (context, r
     }
   })
 
-/**
- * Returns the topics with their actual number of partitions, which the application may leave to the
- * broker.
- */
+/** Returns the topics with their actual partition counts, which the broker may have chosen. */
 function asTheyAre<Topic extends { readonly name: string; readonly partitions: number }>(
   { broker }: RequestContext,
   topics: readonly Topic[],

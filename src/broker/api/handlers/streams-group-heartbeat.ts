@@ -54,7 +54,7 @@ export const streamsGroupHeartbeat: Handler<'StreamsGroupHeartbeat'> = async (
   }
 }
 
-/** The values of Kafka 4.4. They only concern warm-up tasks, which do not exist yet. */
+/** Kafka 4.4's values for two fields that concern only warm-up tasks, which are not assigned. */
 const UNUSED = { acceptableRecoveryLag: 10_000, taskOffsetIntervalMs: 60_000 }
 
 function toldTo({ tasks, endpoints, endpointEpoch, ...response }: StreamsHeartbeatResponse) {

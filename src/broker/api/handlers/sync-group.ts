@@ -30,10 +30,7 @@ export const syncGroup: Handler<'SyncGroup'> = (context, request) => {
   )
 }
 
-/**
- * Separate from the handler, as in JoinGroup, so that the request can be freed while the response
- * waits.
- */
+/** Awaits the result outside of the handler, so that the request can be freed meanwhile. */
 async function responseTo(syncing: Promise<SyncResponse>): Promise<SyncGroupResponseDraft> {
   try {
     return { throttleTimeMs: 0, ...(await syncing) }

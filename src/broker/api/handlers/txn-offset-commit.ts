@@ -25,7 +25,7 @@ export const txnOffsetCommit: Handler<'TxnOffsetCommit'> = async (context, reque
   return { throttleTimeMs: 0, topics }
 }
 
-/** Returns one code per offset, or a single code for all of them. */
+/** Commits the offsets. Returns one code per offset, or a single code for all of them. */
 async function commit(
   context: RequestContext,
   request: TxnOffsetCommitRequest,

@@ -12,7 +12,7 @@ import type { Handler, RequestContext } from '../request-context.ts'
 // v1: flexible (KIP-482). v2: transaction version (KIP-890).
 export const writeTxnMarkers: Handler<'WriteTxnMarkers'> = async (context, request) => {
   for (const { producerId } of request.markers) {
-    // No producer has such an id, and the response could not represent it.
+    // No producer has an id beyond the safe integers, and the response could not represent it.
     if (!Number.isSafeInteger(producerId)) throw new ProtocolError('a producer id is out of range')
   }
   return {

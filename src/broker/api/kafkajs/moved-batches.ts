@@ -16,16 +16,15 @@ import type { Caller, Handler, HandlerResult, RequestContext } from '../request-
 import { isKafkajsInCluster } from './is-kafkajs.ts'
 
 /**
- * Highest version that kafkajs 2 knows. The Java client 2.1 to 2.3 sends it, too, but has several
- * batches in flight, which would reach the new leader out of order if only some of them were passed
- * on.
+ * The highest Produce version that kafkajs 2 knows. The Java client 2.1 to 2.3 sends it, too, but
+ * has several batches in flight, which would be reordered if only some were passed on.
  */
 const PRODUCE_OF_KAFKAJS = 7
-/** A new leader needs moments to learn that it is one. */
+/** The pause before a batch is sent again, since a new leader needs moments to learn its role. */
 const RETRY_MS = 20
 const RETRY_FOR_MS = 5_000
 
-/** Responses to requests that are passed on which concern this broker, not the client. */
+/** Errors of a passed-on request that concern this broker's permissions, not the client's. */
 export const CONCERNS_NODES: ReadonlySet<number | undefined> = new Set([
   ErrorCode.GROUP_AUTHORIZATION_FAILED,
   ErrorCode.TOPIC_AUTHORIZATION_FAILED,
@@ -51,7 +50,7 @@ const allResponded = new WeakMap<Caller, Promise<void>>()
  */
 export function followingMoves(append: Handler<'Produce'>): Handler<'Produce'> {
   return (context, request) => {
-    // The other broker has charged the client.
+    // A request passed on by another broker is exempt from quotas: that broker charged the client.
     if (context.usage !== undefined && isOfNode(context)) context.usage.exempt()
     const isOfKafkajs = context.apiVersion === PRODUCE_OF_KAFKAJS && isKafkajsInCluster(context)
     if (!isOfKafkajs || request.acks === ACKS_NONE) return append(context, request)
@@ -66,7 +65,7 @@ export function followingMoves(append: Handler<'Produce'>): Handler<'Produce'> {
   }
 }
 
-/** Resolves to nothing, so that no response is kept. */
+/** Waits until all promises have settled, and drops their values so that no response is kept. */
 async function whenSettled(...promises: readonly (Promise<unknown> | undefined)[]): Promise<void> {
   await Promise.allSettled(promises)
 }
@@ -123,8 +122,8 @@ function canPass({ partitionResponses }: { partitionResponses: readonly Partitio
 }
 
 /**
- * Resolves to `refused` if there is no leader, if it cannot be reached, or if it does not accept
- * the batch from this broker.
+ * Passes a batch on to its leader, and resolves to the leader's response. Resolves to `refused` if
+ * there is no leader, it cannot be reached, or it does not accept the batch from this broker.
  */
 async function deliver(
   { caller, broker }: RequestContext,

@@ -10,16 +10,13 @@ import type { BrokerContext, Handler, HandlerResult, RequestContext } from '../r
 import { isKafkajsInCluster } from './is-kafkajs.ts'
 import { CONCERNS_NODES } from './moved-batches.ts'
 
-/** The version of all these requests that kafkajs 2 sends. */
+/** The version in which kafkajs 2 sends all four transactional requests of this file. */
 const VERSION = 1
 const RETRY_MS = 20
-/** Less than the 30 seconds for which kafkajs waits for a response. */
+/** How long a request is retried: less than the 30 seconds for which kafkajs waits. */
 const RETRY_FOR_MS = 20_000
 
-/**
- * Errors that pass once the transaction has a coordinator again, and the previous transaction is
- * completed.
- */
+/** Errors that end once there is a coordinator again, and the previous transaction is complete. */
 const RETRIABLE: ReadonlySet<number | undefined> = new Set([
   ErrorCode.COORDINATOR_LOAD_IN_PROGRESS,
   ErrorCode.COORDINATOR_NOT_AVAILABLE,
@@ -114,10 +111,7 @@ function errorOf<Name extends ApiName>(api: TransactionApi<Name>, response: Hand
   return typeof response === 'symbol' ? undefined : api.errorOf(response)
 }
 
-/**
- * Sends the request to the coordinator, or lets this broker carry it out if it is the coordinator
- * or knows none.
- */
+/** Sends the request to the coordinator, or handles it here if no other is known. */
 async function repeated<Name extends ApiName>(
   { handle, coordinatorOf, send }: TransactionApi<Name>,
   context: RequestContext,

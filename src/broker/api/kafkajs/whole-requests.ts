@@ -32,12 +32,12 @@ export function isCheckedAsWhole(
   { acks, topicData }: ProduceRequest,
 ): boolean {
   if (apiVersion !== PRODUCE_OF_KAFKAJS || acks === ACKS_NONE) return false
-  // It asks only the first broker for its versions, and then for metadata.
+  // kafkajs asks only its first broker for API versions, and then asks that one for metadata.
   const { apiVersionsVersion, metadataVersion } = caller
   const hasAskedNothing = apiVersionsVersion === undefined && metadataVersion === undefined
   if (!hasAskedNothing && metadataVersion !== METADATA_OF_KAFKAJS) return false
   if (topicData.length === 1 && topicData[0]?.partitionData.length === 1) return false
-  // Other clients with these versions, such as Sarama, have the epoch -1 unless they are idempotent.
+  // Other clients with these versions, such as Sarama, send epoch -1 unless they are idempotent.
   const first = topicData[0]?.partitionData[0]?.records
   if (first && hasHeader(first) && producerEpochOf(first, 0) < 0) return false
   return topicData.some(({ name, partitionData }) =>
@@ -48,7 +48,7 @@ export function isCheckedAsWhole(
   )
 }
 
-/** Resolves to a refusal for each part, or to undefined if they may be appended one by one. */
+/** Checks all batches of a request. Resolves to a refusal for each, or to undefined for none. */
 export async function refusalsOfWhole(
   produce: Produce,
   parts: readonly QueuedBatch[],
@@ -85,8 +85,8 @@ export async function refusalsOfWhole(
 }
 
 /**
- * Reports whether the parts, which have passed their checks, are appended in the same moment.
- * What a key index says holds no longer than that.
+ * Reports whether the checked batches are appended in one synchronous step. That is needed with a
+ * key index, whose answers hold only until other work runs.
  */
 function isAppendedAtOnce(parts: readonly QueuedBatch[]): boolean {
   const all = parts.map(({ check }) => check).filter((check) => check instanceof CheckedBatch)
@@ -97,7 +97,7 @@ function isAppendedAtOnce(parts: readonly QueuedBatch[]): boolean {
   )
 }
 
-/** Resolves to undefined if the topic asks for nothing. */
+/** Prepares a batch for its topic's checks. Resolves to undefined if the topic has none. */
 async function begin(
   { broker: { replicas, checkPool }, caller }: ProduceContext,
   appends: AppendRequest,
