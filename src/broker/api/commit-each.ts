@@ -3,7 +3,6 @@ import type { OffsetToCommit } from '../group/offsets/offset-protocol.ts'
 import type { TopicImage } from '../metadata/image.ts'
 import type { RequestContext } from './request-context.ts'
 
-/** Topic in an OffsetCommit or TxnOffsetCommit request. */
 interface RequestedTopic {
   readonly name: string
   readonly topicId: string

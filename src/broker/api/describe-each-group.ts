@@ -19,8 +19,8 @@ interface DescribeRequest {
 }
 
 /**
- * Describes each group once, one after the other. A group that does not exist or is of another kind
- * gets GROUP_ID_NOT_FOUND.
+ * Describes each group once, however often it is named. A group that does not exist or is of
+ * another kind gets GROUP_ID_NOT_FOUND.
  */
 export async function describeEachGroup<Described extends object>(
   context: RequestContext,

@@ -146,7 +146,6 @@ export interface Caller {
   onClose(run: () => void): () => void
 }
 
-/** One request being handled. */
 export interface RequestContext {
   readonly apiVersion: number
   readonly clientId: string | null
@@ -170,7 +169,7 @@ export const NO_RESPONSE: unique symbol = Symbol('no response')
 /** Returned instead of a response to close the connection, as for an error with acks=0. */
 export const CLOSE_CONNECTION: unique symbol = Symbol('close the connection')
 
-/** What a request leads to: a response, or one of the two symbols. */
+/** A handler's result: a response, `NO_RESPONSE` or `CLOSE_CONNECTION`. */
 export type ResponseOrNone<Response> = Response | typeof NO_RESPONSE | typeof CLOSE_CONNECTION
 export type HandlerResult<Name extends ApiName> = ResponseOrNone<ResponseDrafts[Name]>
 

@@ -210,7 +210,7 @@ const rows: ApiTable = {
   DescribeProducers: { versions: [0, 0], handle: describeProducers },
   DescribeTransactions: { versions: [0, 0], handle: describeTransactions },
   ListTransactions: { versions: [0, 2], handle: listTransactions },
-  // librdkafka 2.5.0 crashes if these are advertised.
+  // librdkafka 2.5.0 crashes if the telemetry APIs are advertised.
   GetTelemetrySubscriptions: {
     versions: [0, 0],
     handle: getTelemetrySubscriptions,

@@ -78,7 +78,7 @@ function isOfNode(context: RequestContext): boolean {
   )
 }
 
-/** A batch as it arrived: the log writes into the header of the one it gets. */
+/** A batch with a copy of its original header, because the log writes into the header. */
 interface KeptBatch {
   readonly header: Buffer
   readonly records: Buffer
@@ -139,8 +139,8 @@ async function deliver(
       const response = await partitionLeaders.deliver(batch)
       if (CONCERNS_NODES.has(response.errorCode)) return refused
       if (!RETRIABLE.has(response.errorCode)) return response
-      // A leader that has lost touch with the others, or stops together with them, will not take it
-      // later either.
+      // A leader that is cut off, or stops together with the others, will not accept the batch
+      // later.
       const isLeaving = leaderId === brokerId || brokers.get(leaderId)?.inControlledShutdown
       if (isLeaving && response.errorCode === ErrorCode.NOT_LEADER_OR_FOLLOWER) return refused
     } catch (error) {
