@@ -192,7 +192,7 @@ function kindOf({ type }: ConfigResource): Kind {
   return type === ConfigResourceType.GROUP ? 'group' : 'broker'
 }
 
-/** Key and trust stores of all listeners. As in Kafka, they can only be set before the start. */
+/** Matches the key and trust store configs of all listeners, which are static, as in Kafka. */
 const STORE_KEY = /^ssl\.(key\.password|keystore\..+|truststore\..+)$/
 
 /** Returns why a value is invalid, or undefined. `alter` validates topic configs together. */

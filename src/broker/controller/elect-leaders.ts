@@ -23,7 +23,7 @@ export interface Election {
   readonly error: KafkaError | undefined
 }
 
-// One error object per reason: a request may name 100,000 partitions, and creating an error takes
+// These errors are shared: a request may name 100,000 partitions, and creating an error takes
 // longer than the decision.
 const { UNKNOWN_TOPIC_OR_PARTITION, ELECTION_NOT_NEEDED } = ErrorCode
 const { ELIGIBLE_LEADERS_NOT_AVAILABLE, PREFERRED_LEADER_NOT_AVAILABLE } = ErrorCode
@@ -98,7 +98,7 @@ function elected(
   return record?.leaderId !== undefined && record.leaderId === preferred ? record : NOT_PREFERRED
 }
 
-/** Maximum number of partitions moved by one step. */
+/** The most leaderships that one run of the periodic balancing moves. */
 const MOVES_PER_STEP = 1_000
 
 /**

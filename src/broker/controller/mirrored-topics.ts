@@ -192,7 +192,7 @@ class CopyDraft {
     if (keys.length === 0) return
     let left = keys.filter(isPortable)
     if (this.#alter(left, sourceConfigs)) left = []
-    // One config may be valid only after another.
+    // The remaining configs are tried one by one, in rounds: one may be valid only after another.
     for (let count = -1; count !== left.length; ) {
       count = left.length
       left = left.filter((key) => !this.#alter([key], sourceConfigs))

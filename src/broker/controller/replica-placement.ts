@@ -51,8 +51,8 @@ export function placeReplicas(
     const position = firstBroker + partition
     const leader = living[position % living.length]!
     const rest = rotated(living, position + 1).filter((brokerId) => brokerId !== leader)
-    // Each round uses other followers, so that the leaderships of a failed broker are spread over
-    // all others.
+    // The followers rotate with each pass over the brokers, so that the leaderships of a failed
+    // broker are spread over all others.
     const followers = rotated(rest, Math.floor(position / living.length))
     const held = living.map(countOf)
     const tolerated = Math.min(...held) + TOLERATED_EXCESS
