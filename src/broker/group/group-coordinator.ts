@@ -129,8 +129,8 @@ export class GroupCoordinator {
       if (!isStorableText(name)) return ErrorCode.INVALID_REQUEST
       metadataBytes += metadata.length
     }
-    // Metadata larger than a batch could never be stored. Refusing it here is better than failing
-    // when the leader assigns.
+    // Metadata larger than a batch could never be stored, so the member is refused before the
+    // leader assigns.
     return metadataBytes > this.#topic.maxBatchBytes ? ErrorCode.INVALID_REQUEST : undefined
   }
 

@@ -110,7 +110,7 @@ function requireValidStreamsJoin({
   for (const subtopology of topology?.subtopologies ?? []) {
     const { sourceTopicRegex, stateChangelogTopics } = subtopology
     for (const name of topicsOf(subtopology)) requireUsableTopic(name)
-    // Kafka Streams resolves patterns itself, and Kafka 4.3 does not accept them either.
+    // Patterns are refused, as in Kafka 4.3. Kafka Streams resolves them itself.
     demand(
       sourceTopicRegex.length === 0,
       'Regular expressions for source topics are not supported.',

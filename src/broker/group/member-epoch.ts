@@ -70,7 +70,6 @@ export function unknownMember(groupId: string, memberId: string): KafkaError {
   )
 }
 
-/** Throws if the group is full. */
 export function requirePlace(
   { type, members }: { readonly type: string; readonly members: ReadonlyMap<string, unknown> },
   maxSize: number,

@@ -66,7 +66,7 @@ export class OwnedPartitions {
     if (owned !== undefined) this.#reported = intersection(heldBy(current), owned)
     const earlier = joins ? NOTHING_ASSIGNED : this.#acknowledged
     this.#acknowledged = intersection(current.assigned, union(earlier, owned ?? NOTHING_ASSIGNED))
-    // The member has missed a response. Another step could put it two epochs behind, and fence it.
+    // The member has missed a response. Advancing it again could put it two epochs behind.
     if (!joins && memberEpoch !== current.memberEpoch) return current
     const waitingSinceMs = this.#waitingSinceMs ?? nowMs
     this.#waitingSinceMs = undefined

@@ -19,7 +19,7 @@ export function subscribedTopics(group: {
   for (const member of group.members.values()) {
     const own = readSubscribedTopics(member.subscriptionFor(group.protocolName))
     if (own === undefined) return undefined
-    // No topic has a longer name, and many of them would make the set slow.
+    // Overlong names are skipped: no topic has one, and many of them would make the set slow.
     for (const topic of own) if (topic.length <= MAX_TOPIC_NAME_LENGTH) topics.add(topic)
   }
   return topics

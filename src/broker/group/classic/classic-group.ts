@@ -28,7 +28,7 @@ const PENDING_BYTES = 1024
  */
 export interface InitialDelay {
   readonly stepMs: number
-  /** Time left of the rebalance timeout after this step. */
+  /** What is left of the rebalance timeout once the current wait of `stepMs` is over. */
   readonly remainingMs: number
   memberAdded: boolean
 }

@@ -169,8 +169,8 @@ export class ClassicMembers {
   #mustJoin(group: ConsumerGroup, { memberId, current }: ConsumerMember): boolean {
     if (current.memberEpoch < group.epoch || this.#consumer.topicsChanged(group)) return true
     if (current.state !== 'unreleased') return current.state === 'unrevoked'
-    // Wait until none of the missing partitions is held by others: one rebalance for all of them,
-    // not one for each.
+    // The member rejoins only when no other member has any of its missing partitions, so that it
+    // needs one rebalance for all of them.
     const missing = difference(group.target(memberId), current.assigned)
     const held = onlyWhere(missing, (topicId, partition) => !group.isFree(topicId, partition))
     return isEmpty(held)

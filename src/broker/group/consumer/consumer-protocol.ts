@@ -157,8 +157,8 @@ export class ConsumerProtocol {
       response: {
         memberId: request.memberId,
         memberEpoch: next.memberEpoch,
-        // Such a client keeps the usual interval: with a shorter one, all its requests could time
-        // out, and it would never learn a longer one.
+        // A client whose requests time out after its heartbeat interval keeps the usual one. With a
+        // shorter one, all its requests could time out, and it would never learn a longer one.
         heartbeatIntervalMs: request.timesOutAtInterval
           ? usualMs
           : this.#pace.of(group, next, usualMs),
@@ -256,7 +256,6 @@ export class ConsumerProtocol {
     return { memberId, member, predecessor: undefined, current: member.current }
   }
 
-  /** Throws if the group is full. */
   requireRoom(group: ConsumerGroup): void {
     requirePlace(group, this.#options.config.get('group.consumer.max.size'))
   }

@@ -183,8 +183,8 @@ function fillUp(readers: readonly Share[], topicId: string, partitions: readonly
   let lowest = bySize[0]!.size
   let next = 0
   for (const partition of partitions) {
-    // All members with the lowest size have received a partition. Start over, with those that
-    // already had the next size.
+    // Once all members of the lowest size have got a partition, the next pass starts at the front,
+    // and includes the members that already had the next size.
     if (next === bySize.length || bySize[next]!.size > lowest) {
       next = 0
       lowest = bySize[0]!.size

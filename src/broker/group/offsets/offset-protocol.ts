@@ -45,7 +45,7 @@ const MINUTE_MS = 60_000
 
 export interface Expiry {
   readonly config: BrokerConfig
-  /** Existing topics. */
+  /** The topics that exist. Offsets of other topics are removed. */
   readonly topics: TopicSet
   readonly nowMs: number
 }

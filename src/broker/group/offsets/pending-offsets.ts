@@ -17,7 +17,7 @@ export const UNSTABLE_OFFSET: CommittedOffset = {
 interface PendingOffset {
   readonly record: OffsetRecord
   readonly committed: CommittedOffset
-  /** Position in the order of arrival. */
+  /** A sequence number that gives the order in which pending offsets arrived. */
   readonly order: number
 }
 

@@ -267,7 +267,7 @@ function targetsOf(
   topicsByName: ReadonlyMap<string, TopicImage>,
 ): ReadonlyMap<string, Assignment> {
   const partitionCounts = new Map<string, number>()
-  // One object for all members with equal subscriptions, as assignors expect.
+  // Members with equal subscriptions share one set of topic ids, as assignors expect.
   const kinds = new Map<string, ReadonlySet<string>>()
   const assignorMembers = [...members].map(
     ([memberId, { subscribedTopicNames }]): AssignorMember => {
@@ -312,7 +312,7 @@ export function withPrepared(
   topicsById: ReadonlyMap<string, TopicImage>,
 ): ReadonlyMap<string, StatefulTopic> {
   const added = prepared.flatMap((topic) => {
-    // Another member may have added them already.
+    // Another member may have added some of the partitions already.
     const { topicId, topicName, partitions } = unlisted(stateful, topic)
     if (partitions.length === 0) return []
     const all = new Set([...(stateful.get(topicId)?.partitions ?? []), ...partitions])

@@ -188,7 +188,7 @@ export class StreamsProtocol {
       response: {
         memberId,
         memberEpoch: next.memberEpoch,
-        // Members that wait for the first targets return when these are due.
+        // A member that waits for the first assignment sends its next heartbeat when that is due.
         heartbeatIntervalMs:
           delayMs > 0 ? Math.min(delayMs, usualMs) : this.#pace.of(group, next, usualMs),
         status: statusOf(group, facts, topology, this.#planOf(topology)),

@@ -59,7 +59,7 @@ export interface StreamsGroupDescription {
   readonly state: StreamsGroupState
   readonly epoch: number
   readonly assignmentEpoch: number
-  /** Undefined before the first member has joined. */
+  /** The group's topology, or undefined before the first member has joined. */
   readonly topology: Topology | undefined
   readonly members: readonly StreamsMemberDescription[]
 }
