@@ -91,7 +91,7 @@ export class ConnectedClient implements Caller {
     }
     this.#closers ??= new Set()
     const closers = this.#closers
-    // A new function each time, because the same callback may be registered twice.
+    // The callback is wrapped in a new function, because the same one may be registered twice.
     const closer = () => run()
     closers.add(closer)
     return () => closers.delete(closer)

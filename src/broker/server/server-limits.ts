@@ -9,7 +9,7 @@ export interface ServerLimits {
   readonly addressOverrides: ReadonlyMap<string, number>
   /** How long a connection may be idle before it is closed. A negative value means no limit. */
   readonly idleMs: number
-  /** Time allowed for authentication. */
+  /** The time that a new connection has to authenticate. */
   readonly handshakeMs: number
   readonly frameMs: number
   readonly frameMinBytesPerSecond: number
