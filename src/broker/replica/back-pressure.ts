@@ -39,7 +39,10 @@ const MEASURE_MS = 3_000
 /** The share of its timeout that a throttled request waits, so that five in flight fit into it. */
 const WAIT_PER_TIMEOUT = 1 / 6
 const MAX_WAIT_MS = 5_000
-/** Limits on a response's throttle time, which is half the time held so far, less the wait. */
+/**
+ * Limits on the throttle time of a response, which is half of the time for which producers have
+ * been held, minus the time for which the request has waited.
+ */
 const MIN_PAUSE_MS = 250
 const MAX_PAUSE_MS = 3_000
 /**
@@ -102,7 +105,7 @@ export class BackPressure {
     }
     void this.#refresh(watch, isHeld ? QUICK_MS : USUAL_MS)
     if (!isHeld) checked.isLetThrough = true
-    // With acks=0, a refusal would lose the records.
+    // A request with acks=0 is always throttled, because a refusal would lose its records.
     else if (backlog.config['ottla.backlog.policy'] === 'throttle' || !request.isAnswered) {
       return this.#throttle(checked, watch, hold)
     } else if (this.#isDueFirstRecord(backlog, hold)) checked.isLetThrough = true

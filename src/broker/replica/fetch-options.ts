@@ -28,7 +28,7 @@ export interface FetchOptions {
    * been sent here (KIP-392).
    */
   readonly rackId: string
-  /** Omit partitions without news (incremental fetch sessions, KIP-227). */
+  /** True if the response omits unchanged partitions (incremental fetch sessions, KIP-227). */
   readonly onlyNews: boolean
   /** Whether the connection can send records from the files of the log. */
   readonly sendsFiles: boolean

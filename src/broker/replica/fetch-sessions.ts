@@ -9,7 +9,7 @@ import type { PartitionFetch } from './partition-fetch.ts'
 /** How to answer a request, according to its session fields. */
 export interface FetchContext {
   readonly targets: readonly PartitionFetch[]
-  /** True if the response names only partitions with news. */
+  /** True if the response names only the partitions that have records or have changed. */
   readonly incremental: boolean
   /** Records the response in the session. Returns the session id to send, 0 for none. */
   responded(fetched: readonly PartitionFetched[]): number

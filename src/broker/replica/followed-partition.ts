@@ -85,7 +85,7 @@ export class FollowedPartition {
     const { log } = this.partition
     const { logStartOffset } = log
     if (this.damagedBatch !== undefined && !this.isLost) {
-      // To the leader, this looks like a log that ends before the damage.
+      // The fetch offset is that of the damaged batch, as if the log ended there.
       const { offset } = this.damagedBatch
       const lastFetchedEpoch = log.epochAt(offset - 1)
       return { fetchOffset: offset, lastFetchedEpoch, logStartOffset, cleanedOffset: -1 }

@@ -126,7 +126,7 @@ export class FollowerFetcher {
     })
   }
 
-  /** Returns how long the leader may hold back a response without news, in ms. */
+  /** Returns how long the leader may hold a fetch for which it has nothing to send, in ms. */
   #longestWaitMs(isComplete: boolean): number {
     const { fetchWaitMs, clock } = this.#options
     if (!isComplete) {
@@ -196,8 +196,8 @@ export class FollowerFetcher {
       if (this.#stopped) wake()
       else {
         this.#wake = wake
-        // Rounded up: clocks are inexact, and waiting for something that is almost due would repeat
-        // many times.
+        // The delay is rounded up: clocks are inexact, and a wait for something that is almost due
+        // would repeat many times.
         if (delayMs < Number.POSITIVE_INFINITY) timer = clock.after(Math.ceil(delayMs) + 1, wake)
       }
     })

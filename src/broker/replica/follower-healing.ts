@@ -13,7 +13,7 @@ export function isAboutDamage(
   { errorCode }: FetchResponsePartitionData,
 ): boolean {
   if (followed.isToldLost) return true
-  // After any other error, the batch is asked for again. The leader may heal first.
+  // After any other error the batch is fetched again, since the leader may repair its own log.
   const isFinal =
     errorCode === ErrorCode.NONE ||
     errorCode === ErrorCode.OFFSET_OUT_OF_RANGE ||

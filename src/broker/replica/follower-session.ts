@@ -16,7 +16,7 @@ export class FollowerSession {
   #forgotten: FollowedPartition[] = []
   #sessionId = NO_SESSION
   #sessionEpoch = INITIAL_EPOCH
-  /** True if the leader keeps no session: every request names partitions without news, too. */
+  /** True if the leader keeps no session, so that every request names unchanged partitions, too. */
   isRefused = false
 
   constructor(followed: Map<string, FollowedPartition>) {

@@ -39,7 +39,7 @@ interface CleanPartitions {
   readonly partitionCount: number
   /** The partitions that have no record of another partition's key, and can get none. */
   readonly clean: Set<number>
-  /** The partitions that were clean before the topic last changed. They count until they answer. */
+  /** The partitions that had no misplaced keys before the topic last changed, until asked again. */
   readonly wasClean: Set<number>
 }
 
@@ -203,7 +203,7 @@ export class MisplacedKeys {
       if (keyIndex.source.partitionCount() !== partitionCount) continue
       try {
         const hasMisplaced = keyIndex.lookUp((tables) => tables.hasMisplaced)
-        // A mirrored partition never counts as clean, because it stores whatever its source has.
+        // A mirrored partition can always get misplaced keys: it stores whatever its source has.
         const isClean = !hasMisplaced && partition.mirrored?.() === undefined
         const found: number[] = []
         for (const [position, key] of (hasMisplaced && keys ? keys : []).entries()) {

@@ -21,7 +21,9 @@ export type FindPosition = (
 
 export interface GroupBacklog {
   readonly groupId: string
-  /** The group's position. If it or `bytes` is unknown (undefined), the group holds no producer. */
+  /**
+   * The group's position. If it or `bytes` is unknown (undefined), the group delays no producer.
+   */
   readonly position: GroupPosition | undefined
   readonly bytes: number | undefined
 }

@@ -3,7 +3,6 @@ import type { Logger } from '../../env/env.ts'
 import type { Log } from '../log/log.ts'
 import type { RemoteHistory } from '../log/remote-part.ts'
 
-/** A partition as its truncation sees it. */
 interface Follower {
   readonly topic: string
   readonly index: number

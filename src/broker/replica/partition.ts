@@ -91,10 +91,7 @@ export class Partition {
    */
   acceptedBytes = 0
   committedBytes = 0
-  /**
-   * For the metrics: what was written to this leader, without what it replicated as a follower, and
-   * what consumers have read.
-   */
+  /** These counters serve the metrics. They leave out what this replica fetched as a follower. */
   producedBytes = 0
   producedRecords = 0
   consumedBytes = 0

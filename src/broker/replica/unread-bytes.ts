@@ -13,7 +13,7 @@ export class UnreadBytes {
   readonly #partition: Partition
   readonly #clock: Clock
   #from = -1
-  /** Between `#from` and this offset there is nothing for a consumer. */
+  /** The offset that the search has reached. No record from `#from` up to it is for a consumer. */
   #next = -1
   #isReadable = false
   /** The result of the last look-up, kept so that a group that stands still costs no reads. */

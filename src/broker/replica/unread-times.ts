@@ -16,7 +16,7 @@ const PRECISION_MS = 1_000
 const GENERATION_MS = 120_000
 const MAX_NEW_PER_GENERATION = 200_000
 
-/** Where the search from an offset has got: to a record with its time, or past what is skipped. */
+/** The result of a search for an unread record: its timestamp, or the offset to continue at. */
 type Found = { readonly timestampMs: number } | { readonly nextOffset: number }
 type Generation = WeakMap<Log, { readonly cutCount: number; readonly found: Map<number, Found> }>
 

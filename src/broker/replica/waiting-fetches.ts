@@ -2,7 +2,7 @@ import { assert } from '../../base/assert.ts'
 
 /** A Fetch request that waits for records. */
 export interface ParkedFetch {
-  /** Starts another round of reading. */
+  /** Makes the fetch read its partitions again. */
   wake(): void
   /** Ends the wait, so that the fetch is answered with what there is. */
   expire(): void
@@ -13,7 +13,7 @@ export interface WaitingFetch {
   readonly waiter: ParkedFetch | undefined
   previous: WaitingFetch | undefined
   next: WaitingFetch | undefined
-  /** Reports whether the partition has changed so that another round is worthwhile. */
+  /** Reports whether the partition has changed so that reading it again is worthwhile. */
   hasNews(): boolean
 }
 
