@@ -9,7 +9,6 @@ import {
 import { accepted } from './broker-error.ts'
 import type { KafkaClient } from './kafka-client.ts'
 
-/** Matches every ACL. */
 export const ANY_ACL: AclFilter = {
   resourceType: ResourceType.ANY,
   resourceName: null,
@@ -20,7 +19,6 @@ export const ANY_ACL: AclFilter = {
   permissionType: Permission.ANY,
 }
 
-/** Returns the filter as requests contain it. */
 function filterFields(filter: AclFilter) {
   return {
     resourceTypeFilter: filter.resourceType,

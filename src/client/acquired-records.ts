@@ -3,7 +3,7 @@ import { type ReceivedRecord, recordsFrom, type UnreadableBatch } from './receiv
 import { Acknowledge, type Acknowledgement } from './share-session.ts'
 
 export interface AcquiredRecord extends ReceivedRecord {
-  /** 1 for the first delivery of the record to its share group. */
+  /** How often the record has been delivered to its share group, counted from 1. */
   readonly deliveryCount: number
 }
 
@@ -17,9 +17,9 @@ type FetchedPartition = Pick<
 >
 
 /**
- * Returns the records of one partition in a ShareFetch response that the member has acquired: the
- * batches may contain others. `missing` acknowledges the acquired offsets without a record. Those
- * of transaction markers and compacted records are gaps, and unreadable ones are rejected.
+ * Returns the records of one partition in a ShareFetch response that the member has acquired; the
+ * batches may contain others. `missing` acknowledges acquired offsets without a record: as gaps for
+ * transaction markers and compacted records, and as rejected for unreadable records.
  */
 export function acquiredRecordsFrom(
   topic: string,

@@ -26,7 +26,7 @@ import {
   ExplainedNetworkError,
 } from './dial.ts'
 
-/** A fetch returns at least one batch, whatever its size. */
+/** The limit for a response is high, since a fetch returns at least one batch of any size. */
 const MAX_FRAME_BYTES = 1 << 30
 const SOFTWARE_NAME = 'ottla'
 const NO_LOGIN =
@@ -39,8 +39,8 @@ const MIN_OPENING_MS = 1_000
  */
 const SILENT_MS = 4_000
 /**
- * Later versions identify topics by id. Ids do not help users, and would require a lookup before
- * each request.
+ * The newest versions that identify topics by name. Later versions use ids, which do not help users
+ * and would require a lookup before each request.
  */
 const NEWEST_WITH_NAMES: { readonly [Name in ApiName]?: number } = {
   Produce: 12,
@@ -49,7 +49,6 @@ const NEWEST_WITH_NAMES: { readonly [Name in ApiName]?: number } = {
   OffsetFetch: 9,
 }
 
-/** A request in flight; settled exactly once. */
 interface Waiting {
   readonly correlationId: number
   readonly timers: readonly Timer[]
@@ -74,12 +73,15 @@ export class BrokerConnection {
   #waiting: Waiting[] = []
   #lastCorrelationId = 0
   #broken: NetworkError | undefined
-  /** A listener with SASL answers ApiVersions, and closes the connection at any other request. */
+  /**
+   * True from a connection without SASL until the first response after ApiVersions. A listener with
+   * SASL answers ApiVersions, and closes the connection at any other request.
+   */
   #mayLackLogin = false
 
   /**
-   * Rejects with `NetworkError`, or with `BrokerError` if the broker does not accept the credentials.
-   * `waiting` is called whenever a response takes long, also for later requests.
+   * Rejects with `NetworkError`, or with `BrokerError` if the broker does not accept the
+   * credentials. `waiting` is called whenever a response takes long, also for later requests.
    */
   static async open(
     world: ClientWorld,
@@ -104,7 +106,7 @@ export class BrokerConnection {
       )
       dialled = await dialling.finally(() => notice.cancel())
     } catch (error) {
-      // Another `dial` need not use the advertised address.
+      // A custom `dial` need not use the advertised address, so its errors get no hint about it.
       throw dial === undefined ? dialError(error, node, settings) : error
     }
     const { socket, authenticate, softwareName = SOFTWARE_NAME } = dialled
@@ -140,7 +142,6 @@ export class BrokerConnection {
     return this.#broken === undefined
   }
 
-  /** The broker's ApiVersions response. */
   get apiVersions(): ApiVersionsResponse {
     if (this.#apiVersions === undefined) throw new TypeError('the connection is not open yet')
     return this.#apiVersions
@@ -192,7 +193,7 @@ export class BrokerConnection {
 
   /**
    * Sends a request that another client has encoded, and resolves to the response for that client.
-   * Both are without their length. The request is changed.
+   * Neither buffer has a length prefix. The correlation id in `request` is overwritten.
    */
   async forward(request: Buffer, timeoutMs: number): Promise<Buffer> {
     const theirs = request.readInt32BE(4)
@@ -336,7 +337,7 @@ export class BrokerConnection {
   }
 }
 
-/** Bounded by the retry timeout, so that another broker can still be tried. */
+/** Returns the timeout for connecting, which leaves time to try another broker. */
 function openingMs({ requestTimeoutMs, timeoutMs }: ClientSettings): number {
   return Math.min(requestTimeoutMs, Math.max(timeoutMs, MIN_OPENING_MS))
 }

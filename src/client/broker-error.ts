@@ -10,7 +10,6 @@ export class BrokerError extends Error {
     this.code = code
   }
 
-  /** Reports whether a retry may help. */
   get isRetriable(): boolean {
     return isRetriable(this.code) && !STAYS.has(this.code)
   }
@@ -35,7 +34,8 @@ const STORAGE_IS_AWAY =
   'the broker answered KAFKA_STORAGE_ERROR: its disk or its bucket fails, and its log says why'
 
 /**
- * Errors that Kafka also declares retriable, for clients that look up what they have just created.
+ * Errors that this client does not retry, although Kafka declares them retriable for clients that
+ * look up what they have just created.
  */
 const STAYS: ReadonlySet<number> = new Set([
   ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,

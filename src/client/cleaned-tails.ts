@@ -17,14 +17,18 @@ type FetchedPartition = FetchResponse['responses'][number]['partitions'][number]
 
 /** Brokers without this version of ListOffsets have no remote tier (KIP-405). */
 const FIRST_VERSION_WITH_LOCAL_START = 8
-/** While other partitions have records, a full response is the likely cause. */
+/**
+ * Only one in this many responses with records is checked for tails that compaction has removed,
+ * since a full response is then the likelier cause of an empty partition.
+ */
 const BUSY_RESPONSES_PER_CHECK = 16
 
 const busyResponses = new WeakMap<BrokerConnection, number>()
 
 /**
- * Returns the response with an empty batch for each cleaned tail, such as other cleaners leave
- * there, which takes any reader to the end. Request and response must name their topics.
+ * Returns the response with an empty batch for each partition whose last offsets compaction has
+ * removed. Other cleaners leave such a batch, which takes any reader to the end. Request and
+ * response must identify topics by name.
  */
 export async function withCleanedTails(
   connection: BrokerConnection,
@@ -66,7 +70,7 @@ function unansweredIn(request: FetchRequestDraft, response: FetchResponse): Tail
   })
 }
 
-/** Returns those of the tails that are proven to have no batch, by their leader. */
+/** Asks the leader, and returns the tails that it proves to have no batch. */
 export async function cleanedTails<Each extends Tail>(
   connection: BrokerConnection,
   tails: readonly Each[],
@@ -95,7 +99,7 @@ export async function cleanedTails<Each extends Tail>(
     const fetched = answers.get(partitionKey(tail))
     return fetched?.errorCode === ErrorCode.NONE && fetched.highWatermark >= tail.endOffset
   })
-  // Segments may have left the disk meanwhile.
+  // Check again, since segments may have moved to the remote tier meanwhile.
   return onDisk(connection, empty)
 }
 

@@ -49,10 +49,13 @@ export interface SettingsDefaults {
 
 const DEFAULT_PORT = 9092
 const REQUEST_TIMEOUT_MS = 30_000
-/** As long as Java's producer waits. Consumers commit only every few seconds. */
+/**
+ * The default wait for a full backlog is that of Java's producer. It is long because consumers
+ * commit only every few seconds.
+ */
 const BACKLOG_TIMEOUT_MS = 120_000
 
-/** Rejects with `ClientSettingsError`. */
+/** Builds the settings from client properties. Rejects with `ClientSettingsError`. */
 export async function clientSettings(
   properties: ClientProperties,
   readFile: (path: string) => Buffer,

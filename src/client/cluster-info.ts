@@ -20,7 +20,7 @@ export interface ClusterInfo {
 const ENDPOINT_TYPES = { broker: 1, controller: 2 } as const
 
 /**
- * Returns the controllers in place of the brokers if the bootstrap servers are controllers
+ * Describes the cluster. If the bootstrap servers are controllers, `brokers` lists the controllers
  * (KIP-919).
  */
 export async function describeCluster(client: KafkaClient): Promise<ClusterInfo> {
@@ -42,8 +42,8 @@ export async function describeCluster(client: KafkaClient): Promise<ClusterInfo>
 }
 
 /**
- * Brokers forward requests to the active controller. Other controllers do not, but know which one
- * it is.
+ * Returns a connection that reaches the active controller. Any broker will do, since it forwards
+ * requests. An inactive controller does not, but can name the active one.
  */
 export async function activeController(client: KafkaClient): Promise<BrokerConnection> {
   const connection = await client.anyBroker()
@@ -66,7 +66,7 @@ export async function nodeWithId(client: KafkaClient, nodeId: number): Promise<B
   throw new BrokerError(ErrorCode.INVALID_REQUEST, reason)
 }
 
-/** Controllers have no metadata for clients. */
+/** Reports whether the node is a controller, which shows in its lack of the Metadata API. */
 export function isController(connection: BrokerConnection): boolean {
   return connection.versionOf('Metadata') === undefined
 }
@@ -109,7 +109,7 @@ export async function describeFeatures(client: KafkaClient): Promise<Features> {
   }
 }
 
-/** Kafka's codes for the allowed kind of change. */
+/** Kafka's codes for the upgrade type in UpdateFeatures. */
 export const FeatureChange = { upgrade: 1, safeDowngrade: 2, unsafeDowngrade: 3 } as const
 
 /** Changes all of the features or none. */

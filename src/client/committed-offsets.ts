@@ -4,7 +4,7 @@ import { byTopic, numbersOf, type Position, type TopicPartition } from './topic-
 
 export interface CommittedOffset extends Position {
   readonly metadata: string
-  /** -1 if the committing client did not know it. */
+  /** The leader epoch is -1 if the committing client did not know it. */
   readonly leaderEpoch: number
 }
 

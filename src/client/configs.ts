@@ -33,7 +33,7 @@ export const ConfigSource = {
 
 export type ConfigEntry = DescribeConfigsResponseResourceResult
 
-/** Keeps each response far below the size at which brokers refuse. */
+/** This limit keeps each response far below the size at which brokers refuse. */
 const RESOURCES_PER_REQUEST = 1_000
 
 function* requestsFor(resources: readonly ConfigResource[]) {
@@ -135,7 +135,7 @@ export async function alterConfigs(
   })
 }
 
-/** Only a broker itself knows its configuration. */
+/** Returns the id of the only node that knows this resource's configuration, if there is one. */
 function ownerOf({ type, name }: ConfigResource): number | undefined {
   const isOfOneBroker = type === ResourceType.broker || type === ResourceType.brokerLogger
   return isOfOneBroker && /^\d+$/.test(name) ? Number(name) : undefined

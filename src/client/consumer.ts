@@ -14,7 +14,7 @@ import { listTopics } from './topics.ts'
 export interface ConsumerOptions extends Pick<ReaderOptions, 'onUnreadable'> {
   /** Topic names, or a predicate for names, which is evaluated again periodically. */
   readonly topics: readonly string[] | ((name: string) => boolean)
-  /** Undefined for all partitions. Not supported with a group. */
+  /** The partitions to read, or undefined for all. A consumer with a group cannot choose. */
   readonly partitions?: readonly number[] | undefined
   /** Where to start. With a group, this applies to partitions without a committed offset. */
   readonly start: Start
@@ -164,8 +164,8 @@ export class Consumer {
   }
 
   /**
-   * The coordinator rejects commits of an ended generation. Other members then continue from the
-   * last commit.
+   * Commits the processed offsets. If the generation has ended, the coordinator's refusal is
+   * ignored, and other members continue from the last commit.
    */
   async #commit(): Promise<void> {
     if (this.#member === undefined) return

@@ -5,11 +5,11 @@ import { authenticate, type SaslRequests } from '../security/sasl/sasl-client.ts
 import type { ClientSettings } from './client-settings.ts'
 
 export interface ClientWorld extends Pick<Env, 'clock' | 'network' | 'random'> {
-  /** For the secrets that services and mirrors store. The client itself encrypts nothing. */
+  /** The keys for the secrets that services and mirrors store. The client encrypts nothing. */
   readonly keyring?: Keyring
 }
 
-/** Where to connect. Of a bootstrap broker, only the address is known. */
+/** The node to connect to. A bootstrap broker has no `id`, since only its address is known. */
 export interface Destination extends Endpoint {
   readonly id?: number
 }
@@ -17,9 +17,9 @@ export interface Destination extends Endpoint {
 /** A new connection, and how to log in over it. */
 export interface Dialled {
   readonly socket: Socket
-  /** Undefined without SASL. Rejects with `KafkaError` if the broker refuses. */
+  /** Logs in, and rejects with `KafkaError` if the broker refuses. Undefined without SASL. */
   readonly authenticate: ((send: SaslRequests) => Promise<unknown>) | undefined
-  /** For ApiVersions (KIP-511). Default: ottla. */
+  /** The client's name in ApiVersions (KIP-511). Default: ottla. */
   readonly softwareName?: string
 }
 
@@ -30,7 +30,10 @@ export class ExplainedNetworkError extends NetworkError {
   }
 }
 
-/** Says where the address of a node that cannot be reached comes from, unless the user gave it. */
+/**
+ * Adds a hint about `advertised.listeners` to a failure to connect, unless the user gave the
+ * address.
+ */
 export function dialError(error: unknown, node: Destination, settings: ClientSettings): unknown {
   const isGiven = settings.bootstrap.some(
     ({ host, port }) => host === node.host && port === node.port,
@@ -95,6 +98,6 @@ function handshakeError({ code, message }: TlsError, place: string): TlsError {
 
 const HANDSHAKE_FAILURES: ReadonlyMap<string, string> = new Map([
   ['ERR_SSL_WRONG_VERSION_NUMBER', 'the listener does not accept TLS connections'],
-  // A broker that refuses further connections does the same.
+  // A broker at its limit of connections also resets them, so the message says "may".
   ['ECONNRESET', 'the broker closed the connection; its listener may not accept TLS connections'],
 ])

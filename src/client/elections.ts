@@ -6,7 +6,6 @@ const TYPES = { preferred: 0, unclean: 1 } as const
 export type ElectionType = keyof typeof TYPES
 
 export interface Election extends TopicPartition {
-  /** Undefined if a new leader was elected. */
   readonly refusal: BrokerError | undefined
 }
 

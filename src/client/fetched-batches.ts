@@ -20,8 +20,8 @@ import {
 export type FetchedPartition = Parameters<typeof recordsFrom>[1]
 
 /**
- * Splits a partition of a Fetch response into one for each complete batch, for `recordsFrom`. A
- * reader can then stop or pause between them: a megabyte may be a gigabyte when decompressed.
+ * Splits a partition of a Fetch response into one part for each complete batch, for `recordsFrom`.
+ * A reader can then pause between batches: a megabyte may be a gigabyte when decompressed.
  */
 export function* fetchedBatches(fetched: FetchedPartition): Generator<FetchedPartition> {
   const inOrder = [...(fetched.abortedTransactions ?? [])].sort(
@@ -41,8 +41,8 @@ export function* fetchedBatches(fetched: FetchedPartition): Generator<FetchedPar
 }
 
 /**
- * Like `recordsFrom`, for one of `fetchedBatches`, a record at a time: it may have a million.
- * Returns the offset after the batch.
+ * Yields the records of one part from `fetchedBatches` one at a time, since a batch may have a
+ * million. Returns the offset after the batch.
  */
 export function* recordsOfBatch(
   topic: string,

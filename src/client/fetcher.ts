@@ -10,41 +10,41 @@ import { byTopic, type Position, partitionKey } from './topic-partition.ts'
 export type FetchedPartition = FetchResponse['responses'][number]['partitions'][number]
 
 export interface FetchPosition extends Position {
-  /** With it, a topic that was created again is not taken for the old one (from Kafka 3.1 on). */
+  /** With the id, a recreated topic is not mistaken for the old one (from Kafka 3.1 on). */
   readonly topicId?: string | undefined
 }
 
 export interface FetchOptions {
   readonly isolation: IsolationLevel
-  /** A wait holds up the other requests on its connection. */
+  /** How long the broker may wait for records. Other requests on the connection wait as well. */
   readonly maxWaitMs: number
   /** Default: 1. With 0 the broker does not wait for records that are in the bucket either. */
   readonly minBytes?: number
-  /** The first batch of a response comes whatever its size (KIP-74). */
+  /** The limit for the response. Its first batch is returned whatever its size (KIP-74). */
   readonly maxBytes: number
   /** Default: `maxBytes`. */
   readonly partitionMaxBytes?: number
 }
 
-/** There may be no batch, and the last one may be incomplete. */
+/** The result of a successful fetch. It may have no batch, and its last batch may be incomplete. */
 interface Records {
   readonly kind: 'records'
   readonly data: FetchedPartition
 }
 
-/** The log does not have the offset. */
+/** The result of a fetch at an offset that the log does not have. */
 interface OutOfRange {
   readonly kind: 'belowStart' | 'beyondEnd'
   readonly startOffset: number
-  /** With `read_committed`, the last stable offset. */
+  /** The high watermark, or with `read_committed` the last stable offset. */
   readonly endOffset: number
-  /** Where to go on so that the fewest records are skipped or read again. */
+  /** The offset at which to continue so that the fewest records are skipped or read again. */
   readonly nearestOffset: number
 }
 
 /**
- * With `topicReplaced`, the leader has no topic with that id. The error is retriable, since only
- * new metadata tells a topic that is gone from one that the leader has not heard of yet.
+ * The result of a failed fetch. `topicReplaced` means that the leader has no topic with that id.
+ * The error is retriable, since only new metadata shows whether the topic is gone or just new.
  */
 interface Failure {
   readonly kind: 'topicReplaced' | 'error'
@@ -135,7 +135,9 @@ function takesIds({ apiVersions }: BrokerConnection): boolean {
   return (offered?.maxVersion ?? 0) >= FIRST_VERSION_WITH_IDS
 }
 
-/** A response does not say on which side of the log an offset is, so the leader is asked. */
+/**
+ * Asks the leader for the logs' bounds, since OFFSET_OUT_OF_RANGE does not say which was passed.
+ */
 async function rangesOf(
   connection: BrokerConnection,
   positions: readonly Position[],
@@ -157,7 +159,7 @@ async function rangesOf(
   )
 }
 
-/** The default is for a partition that the response leaves out. */
+/** The default `errorCode` applies to a partition that the response leaves out. */
 function failureOf(
   position: Position,
   errorCode: number = ErrorCode.NOT_LEADER_OR_FOLLOWER,
@@ -173,12 +175,12 @@ function failureOf(
   return { kind: 'topicReplaced', error: errorOfLeader(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION) }
 }
 
-/** Reads a response from `offset` on, and returns the offset up to which it has got. */
+/** Processes a fetched partition from `position` on, and returns the offset to fetch next. */
 export type Take = (fetched: FetchedPartition, position: Position) => number
 
 /**
- * Fetches records that are known to exist. Unlike a `Reader` it fetches nothing ahead, and fails if
- * a log has become shorter, where that would wait for ever, or if a topic was created again.
+ * Fetches records that are known to exist. Unlike a `Reader`, it fetches nothing ahead. It fails if
+ * a topic was created again, or if a log has become shorter, where a `Reader` would wait for ever.
  */
 export class Fetcher {
   readonly #client: KafkaClient
@@ -186,7 +188,7 @@ export class Fetcher {
   readonly #isolation: IsolationLevel
   readonly #partitionMaxBytes: number
   #leaders: Leaders | undefined
-  /** From the first metadata. */
+  /** The topics' ids in the first metadata response, by topic name. */
   #topicIds: ReadonlyMap<string, string> | undefined
 
   constructor(
@@ -201,11 +203,11 @@ export class Fetcher {
     this.#partitionMaxBytes = partitionMaxBytes
   }
 
-  /** Fetches once, from the leader of the first position. Resolves to those that have moved on. */
+  /** Fetches once, from the first position's leader. Resolves to the positions that advanced. */
   next(positions: readonly Position[], take: Take): Promise<readonly Position[]> {
     return this.#client.withRetries(async () => {
       const leaders = this.#leaders ?? (await Leaders.of(this.#client, this.#topics))
-      // After a failure, the leader may have moved.
+      // The cached leaders are kept only after a success, since a failure may mean that one moved.
       this.#leaders = undefined
       const [[leader, led] = [-1, []]] = leaders.byLeader(positions)
       this.#topicIds ??= leaders.topicIds
@@ -232,7 +234,7 @@ export class Fetcher {
       maxBytes: this.#partitionMaxBytes * positions.length,
       partitionMaxBytes: this.#partitionMaxBytes,
     })
-    // Before anything is taken, since a retry would hand it over again.
+    // Errors are thrown before any call of `take`, since a retry would pass the records again.
     for (const fetched of results) if ('error' in fetched) throw fetched.error
     const moved: Position[] = []
     let problem = 'the log has become shorter while it was read'

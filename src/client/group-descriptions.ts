@@ -14,12 +14,9 @@ export interface MemberDescription {
   readonly clientId: string
   readonly host: string
   readonly assignment: readonly TopicPartition[]
-  /** Undefined in groups of the classic protocol. */
+  /** The member epoch, or undefined in groups of the classic protocol. */
   readonly epoch: number | undefined
-  /**
-   * What the member will have after the rebalance. Only in groups of the consumer protocol
-   * (KIP-848).
-   */
+  /** The member's partitions after the rebalance. Only the consumer protocol has them (KIP-848). */
   readonly target: readonly TopicPartition[] | undefined
 }
 
@@ -95,8 +92,8 @@ async function describeConsumerGroup(
 }
 
 /**
- * Errors for a group that may still be one of another kind. The cluster may have disabled the kind
- * that was asked for.
+ * Errors after which the group may still exist as another type of group. UNSUPPORTED_VERSION means
+ * that the cluster has disabled the type that was asked for.
  */
 const ELSEWHERE: ReadonlySet<number> = new Set([
   ErrorCode.GROUP_ID_NOT_FOUND,
@@ -127,7 +124,7 @@ async function describeShareGroup(client: KafkaClient, groupId: string): Promise
 }
 
 export interface StreamsGroupDescription extends GroupDescription {
-  /** As the broker described it, with topology and tasks. */
+  /** The broker's full description, with topology and tasks. */
   readonly details: StreamsGroup
 }
 
@@ -168,7 +165,7 @@ export async function describeAnyGroups(
   return groups.flat()
 }
 
-/** Returns undefined if there is no such group. */
+/** Describes a share group or a streams group. Returns undefined if there is neither. */
 async function describeOther(
   client: KafkaClient,
   groupId: string,
@@ -183,7 +180,6 @@ async function describeOther(
   return undefined
 }
 
-/** Returns the only group that was asked for. */
 function only<Group extends { readonly errorCode: number; readonly errorMessage: string | null }>([
   group,
 ]: readonly Group[]): Group {
@@ -192,7 +188,7 @@ function only<Group extends { readonly errorCode: number; readonly errorMessage:
   return group
 }
 
-/** What the APIs of all newer kinds return. */
+/** The fields that the descriptions of consumer, share and streams groups have in common. */
 interface DescribedGroup<Member> {
   readonly groupId: string
   readonly groupState: string
@@ -239,7 +235,8 @@ function described<Member extends DescribedMember>(
 }
 
 /**
- * A task reads the same partition of each topic of its subtopology. Standby tasks read no input.
+ * Returns the partitions that a member of a streams group reads. An active task reads the same
+ * partition of each topic of its subtopology, and a standby task reads none.
  */
 function readBy(
   { assignment }: StreamsGroup['members'][number],

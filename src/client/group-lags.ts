@@ -9,25 +9,25 @@ import type { KafkaClient } from './kafka-client.ts'
 import { listOffsets, OffsetTime } from './offsets.ts'
 import { type Position, partitionKey } from './topic-partition.ts'
 
-/** Keeps the offsets in one response small enough for a broker's turn. */
+/** This limit keeps a response small enough not to block the broker's event loop. */
 const GROUPS_PER_REQUEST = 200
 /** The key type of FindCoordinator. */
 const GROUP = 0
 
-/** Only for share groups does the broker know the lag. */
+/** A group's offset in a partition. The broker reports `lag` only for share groups. */
 type Progress = Position & { readonly lag?: number }
 type ProgressOfGroup = readonly [groupId: string, partitions: readonly Progress[]]
 
 /**
- * Returns how many records each group has yet to read, with a few requests for all. A group is left
- * out if it has no offsets, or if its offsets or the end of one of its partitions are not to be had.
+ * Returns how many records each group has yet to read, using a few requests for all groups. A group
+ * is left out if it has no offsets, or if its offsets or one of its end offsets are unavailable.
  */
 export async function groupLags(
   client: KafkaClient,
   groups: readonly GroupListing[],
 ): Promise<ReadonlyMap<string, number>> {
   const progress = await progressOfGroups(client, groups)
-  // Read after the offsets, so that no group seems to be ahead of the end.
+  // End offsets are read after the groups' offsets, so that no group seems ahead of the end.
   const topics = new Set(progress.flatMap(([, partitions]) => partitions.map(({ topic }) => topic)))
   const ends = new Map(await ifAvailable(endOffsets(client, [...topics])))
   return new Map(
@@ -38,7 +38,7 @@ export async function groupLags(
   )
 }
 
-/** Leaves out the groups whose coordinators do not tell. */
+/** Returns the offsets of the groups. Groups whose coordinator fails to answer are left out. */
 export async function progressOfGroups(
   client: KafkaClient,
   groups: readonly GroupListing[],
@@ -67,7 +67,10 @@ function totalLag(
   return total
 }
 
-/** A list of groups is of use without their lag, most of all while a node is down. */
+/**
+ * Returns an empty list in place of a broker's or the network's error. A list of groups is useful
+ * even without their lag, most of all while a node is down.
+ */
 export async function ifAvailable<Item>(reading: Promise<Item[]>): Promise<Item[]> {
   try {
     return await reading
@@ -127,7 +130,7 @@ async function shareProgress(coordinator: BrokerConnection, groupIds: readonly s
   })
 }
 
-/** Has an entry for each partition that exists, which is undefined if it has no leader. */
+/** Returns the end offset of each partition that exists, or undefined if it has no leader. */
 async function endOffsets(
   client: KafkaClient,
   names: readonly string[],

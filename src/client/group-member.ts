@@ -18,7 +18,7 @@ import { byTopic, numbersOf, type TopicPartition } from './topic-partition.ts'
 const SESSION_TIMEOUT_MS = 45_000
 const REBALANCE_TIMEOUT_MS = 300_000
 const HEARTBEAT_MS = 3_000
-/** By the names of their protocols, the preferred one first. kafkajs has only the last. */
+/** The assignors by protocol name, the preferred one first. kafkajs has only the last. */
 const ASSIGNORS = new Map([
   ['range', assignRanges],
   ['roundrobin', assignRoundRobin],
@@ -35,8 +35,8 @@ const LOST_MEMBERSHIP: ReadonlySet<number> = new Set([
 
 export interface MemberOptions {
   /**
-   * For a service that reads for others. The member offers the assignors of all common clients, and
-   * as the leader it leaves out missing topics instead of having them created.
+   * True for a service that reads on behalf of others. The member then offers the assignors of all
+   * common clients, and as the leader it leaves out missing topics instead of creating them.
    */
   readonly isProxy?: boolean
   /** Called when a heartbeat has shown that the member must join again. */
@@ -48,11 +48,11 @@ type PartitionsOf = ReadonlyMap<string, readonly number[]>
 /** A member of a consumer group with the classic protocol, which every broker supports. */
 export class GroupMember {
   readonly #client: KafkaClient
-  /** JoinGroup and SyncGroup wait for the other members, for minutes at worst. */
+  /** A client with its own connections, since JoinGroup and SyncGroup may wait for minutes. */
   readonly #fork: KafkaClient
   readonly #groupId: string
   readonly #options: MemberOptions
-  /** What this member has last assigned, if it is the leader. */
+  /** The topics and partitions that this member last assigned, if it is the group's leader. */
   #led: { readonly topics: readonly string[]; readonly partitionsOf: PartitionsOf } | undefined
   #memberId = ''
   #generationId = -1
@@ -99,7 +99,7 @@ export class GroupMember {
     if (!this.#mustJoin) this.#beat(0)
   }
 
-  /** Reports whether the member leads, and topics of the group have other partitions now. */
+  /** Reports whether this member is the leader and a topic's partition count has changed. */
   async hasStaleAssignment(): Promise<boolean> {
     if (this.#led === undefined) return false
     const { topics, partitionsOf } = this.#led
@@ -123,12 +123,12 @@ export class GroupMember {
   }
 
   #stopHeartbeats(): void {
-    // Also keeps the response to a heartbeat in flight from scheduling the next.
+    // Setting this also keeps the response to a heartbeat in flight from scheduling the next.
     this.#mustJoin = true
     this.#heartbeat?.cancel()
   }
 
-  /** Returns undefined if the attempt must be repeated. */
+  /** Joins and syncs once. Returns the assignment, or undefined if the attempt must be repeated. */
   async #tryToJoin(topics: readonly string[]): Promise<TopicPartition[] | undefined> {
     const metadata = message((writer) =>
       writeConsumerProtocolSubscription(writer, { topics }, MESSAGE_VERSION),
@@ -162,8 +162,8 @@ export class GroupMember {
   }
 
   /**
-   * Returns undefined after a temporary error that has ended a wait for the other members. That
-   * wait must not use up the time for retries.
+   * Sends JoinGroup. Returns undefined if a temporary error ends a long wait for the other members,
+   * so that the wait does not use up the time for retries.
    */
   async #sendJoin(protocols: readonly { name: string; metadata: Buffer }[]) {
     const { clock } = this.#fork.world
@@ -189,7 +189,7 @@ export class GroupMember {
     }
   }
 
-  /** The group leader assigns the partitions. */
+  /** Computes the assignments of all members, which is the task of the group's leader. */
   async #assignments(protocol: string, members: readonly { memberId: string; metadata: Buffer }[]) {
     const subscriptions = new Map(
       members.map(({ memberId, metadata }) => [memberId, subscribedTopics(metadata)]),
@@ -264,7 +264,7 @@ function message(write: (writer: Writer) => void): Buffer {
   return bytes
 }
 
-/** Newer versions only append fields. */
+/** Decodes a subscription of any version as version 0, since newer versions only append fields. */
 function subscribedTopics(metadata: Buffer): readonly string[] {
   return readConsumerProtocolSubscription(metadata, 2, metadata.length, 0).topics
 }

@@ -15,7 +15,7 @@ export interface GroupPartition extends TopicPartition {
   readonly endOffset: number | undefined
   /** Undefined without a committed offset or an end offset. */
   readonly lag: number | undefined
-  /** To whom the partition is assigned. Only share groups assign one to several members. */
+  /** The members to which the partition is assigned. Only share groups can have several. */
   readonly members: readonly MemberDescription[]
 }
 
@@ -95,7 +95,6 @@ async function endsOf(
   return new Map(ends.map((each) => [partitionKey(each), each.offset]))
 }
 
-/** Target of an offset reset. */
 export type Destination =
   | 'earliest'
   | 'latest'
@@ -105,9 +104,7 @@ export type Destination =
   | { readonly shiftBy: number }
   | { readonly timeMs: number }
 
-/**
- * Where a group is in a partition. The offset is undefined if it has not read the partition yet.
- */
+/** A group's offset in a partition, which is undefined if it has not read the partition yet. */
 export interface GroupPosition extends TopicPartition {
   readonly offset: number | undefined
 }

@@ -4,9 +4,8 @@ import { byTopic, type TopicPartition } from './topic-partition.ts'
 
 export interface GroupListing {
   readonly groupId: string
-  /** 'Classic', 'Consumer' and so on. */
+  /** The group's type, such as 'Classic' or 'Consumer'. */
   readonly type: string
-  /** 'consumer' for consumer groups. */
   readonly protocolType: string
   readonly state: string
 }

@@ -9,13 +9,13 @@ import { describeTopics, listTopics } from './topics.ts'
 import { describeTransaction, listTransactions } from './transactions.ts'
 
 export interface HangingSearch {
-  /** Undefined for all topics. */
+  /** The topic to search, or undefined for all topics. */
   readonly topic: string | undefined
-  /** Undefined for all partitions of the topic. */
+  /** The partition to search, or undefined for all partitions of the topic. */
   readonly partition: number | undefined
-  /** Searches only the replicas of this broker. Undefined for the leaders. */
+  /** The broker whose replicas are searched, or undefined to search the leaders. */
   readonly brokerId: number | undefined
-  /** Ignores transactions that have written since. */
+  /** Transactions that have written within this time are ignored. */
   readonly idleMs: number
 }
 

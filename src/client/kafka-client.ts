@@ -12,7 +12,7 @@ export interface KafkaClientOptions {
   readonly settings: ClientSettings
   /** Called for every retry, and when a response takes long. */
   readonly waiting?: (error: Error) => void
-  /** Default: connects to the address of the node, as the settings say. */
+  /** Opens a connection. By default, it goes to the node's address, as the settings say. */
   readonly dial?: Dial
 }
 
@@ -37,7 +37,7 @@ export class KafkaClient {
   readonly settings: ClientSettings
   readonly world: ClientWorld
   readonly #options: KafkaClientOptions
-  /** By host and port, since a bootstrap broker is also one of the brokers in the metadata. */
+  /** Connections are keyed by host and port, since a bootstrap broker is also in the metadata. */
   readonly #connections = new Map<string, Promise<BrokerConnection>>()
   readonly #forks = new Set<KafkaClient>()
   #parent: KafkaClient | undefined
@@ -110,7 +110,6 @@ export class KafkaClient {
     return (await this.coordinator(groupId)).request(name, request, timeoutMs)
   }
 
-  /** Returns all available brokers. */
   async nodes(): Promise<readonly Node[]> {
     await this.metadata([])
     return [...this.#nodes.values()].sort((left, right) => left.id - right.id)
@@ -174,7 +173,6 @@ export class KafkaClient {
     return this.#connect(node)
   }
 
-  /** Connects to the coordinator of a group. */
   coordinator(groupId: string): Promise<BrokerConnection> {
     return this.#coordinator(GROUP, groupId)
   }
@@ -214,7 +212,7 @@ export class KafkaClient {
     const known = this.#connections.get(key)
     if (known !== undefined && (await known).isOpen) return known
     const newer = this.#connections.get(key)
-    // Another request that found the old connection closed was faster.
+    // Another request has already replaced the closed connection.
     if (newer !== undefined && newer !== known) return newer
     if (this.#isClosed) throw new NetworkError('ECANCELED', 'the client is closed')
     const { waiting, dial } = this.#options

@@ -11,22 +11,24 @@ import type { ReceivedRecord } from './received-records.ts'
 
 /** Selects committed records of a key. */
 export interface KeySelection {
-  /** Only records at or above this offset. */
+  /** The lowest offset to select. */
   readonly fromOffset?: number | undefined
-  /** Only records below this offset. */
+  /** Only records below this offset are selected. */
   readonly beforeOffset?: number | undefined
-  /** Only records whose timestamp is not later. */
+  /** The latest timestamp to select. */
   readonly asOfMs?: number | undefined
-  /** Default: the newest first. */
   readonly oldestFirst?: boolean | undefined
   readonly maxRecords: number
 }
 
 export interface KeyPage {
   readonly partition: number
-  /** With tombstones. They tell neither of a transaction nor of a leader epoch. */
+  /** The records, with tombstones. `isTransactional` is always false, and `leaderEpoch` -1. */
   readonly records: readonly ReceivedRecord[]
-  /** For a conditional append, whatever was selected. -1 if the key has no record or is deleted. */
+  /**
+   * The offset that a conditional append of the key must expect, regardless of the selection. It is
+   * -1 if the key has no record or is deleted.
+   */
   readonly expectedOffset: number
   /** Selects the next page; undefined after the last. */
   readonly next: KeySelection | undefined
@@ -34,16 +36,19 @@ export interface KeyPage {
 
 const PAGE_BYTES = 1024 * 1024
 const MAX_PAGE_RECORDS = 10_000
-/** A broker answers the requests of a connection in order, and one may wait for a bucket. */
+/**
+ * Reads use several connections, since a broker answers the requests of one in order, and a read
+ * may wait for a bucket.
+ */
 const MAX_CONNECTIONS = 8
 const KEPT_TOPICS = 1_000
-/** A broker that closes so many new connections at this request does not know it. */
+/** After this many connection resets at OttlaReadKey, the broker is taken not to support it. */
 const MAX_RESETS = 3
 
-/** Reads by key, from topics with `ottla.key.index`. Closes with its client. */
+/** Reads records by key from topics with `ottla.key.index`. It closes with its client. */
 export class KeyReader {
   readonly #client: KafkaClient
-  /** Forks, each with the number of its reads. */
+  /** Clients with connections of their own, each with the number of its reads in progress. */
   readonly #forks: { readonly client: KafkaClient; reads: number }[] = []
   readonly #leaders = new Map<string, Leaders>()
 
@@ -90,7 +95,7 @@ export class KeyReader {
     }
   }
 
-  /** Yields pages until they have `maxRecords` together, or the last. The first may be empty. */
+  /** Yields pages until `maxRecords` are read or none are left. The first page may be empty. */
   async *pages(topic: string, key: Buffer, selection: KeySelection): AsyncGenerator<KeyPage> {
     let left = selection.maxRecords
     for (let next: KeySelection | undefined = selection; next !== undefined && left > 0; ) {
@@ -111,15 +116,15 @@ export class KeyReader {
 }
 
 /**
- * Rejects with INVALID_REQUEST if an expected offset would protect nothing in the topic. Passes if
- * the user may not see its configs.
+ * Rejects with INVALID_REQUEST if the topic has no key index, without which an expected offset
+ * protects nothing. Resolves if the user may not see the topic's configs.
  */
 export async function requireKeyIndex(client: KafkaClient, topic: string): Promise<void> {
   if ((await client.withRetries(() => hasKeyIndex(client, topic))) !== false) return
   throw new BrokerError(ErrorCode.INVALID_REQUEST, noKeyIndexMessage(topic))
 }
 
-/** Resolves to undefined if the user may not know. */
+/** Resolves to undefined if the user may not see the topic's configs. */
 async function hasKeyIndex(client: KafkaClient, topic: string): Promise<boolean | undefined> {
   const name = 'ottla.key.index'
   const resource = { resourceType: ResourceType.topic, resourceName: topic }
@@ -137,7 +142,10 @@ async function hasKeyIndex(client: KafkaClient, topic: string): Promise<boolean 
   return result.configs.some((each) => each.name === name && each.value === 'true')
 }
 
-/** The API is not advertised, and brokers close the connection at one that they do not know. */
+/**
+ * Returns the error for a broker without OttlaReadKey. The API is not advertised, so the only sign
+ * is that the broker closes the connection.
+ */
 function unsupported({ endpoint: { host, port } }: BrokerConnection): BrokerError {
   const reason = `the broker at ${host}:${port} cannot read by key: it is not Ottla, or a release without ottla.key.index`
   return new BrokerError(ErrorCode.UNSUPPORTED_VERSION, reason)

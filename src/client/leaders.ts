@@ -9,7 +9,7 @@ import { partitionKey, type TopicPartition } from './topic-partition.ts'
 export class Leaders {
   /** Partition numbers by topic, in ascending order. */
   readonly partitionsOf: ReadonlyMap<string, readonly number[]>
-  /** By topic. */
+  /** Topic ids by topic name. */
   readonly topicIds: ReadonlyMap<string, string>
   readonly #leaders: ReadonlyMap<string, number>
 
@@ -24,8 +24,8 @@ export class Leaders {
   }
 
   /**
-   * Rejects with a `BrokerError` if a topic does not exist. With `creating`, the request may create
-   * it, and the error is retriable.
+   * Looks up the leaders of these topics. Rejects with a `BrokerError` if a topic does not exist.
+   * With `creating`, the request may create the topic, and the error is retriable.
    */
   static async of(
     client: KafkaClient,
@@ -60,7 +60,6 @@ export class Leaders {
     return new Leaders(partitionsOf, topicIds, leaders)
   }
 
-  /** All partitions, by topic and number. */
   get partitions(): TopicPartition[] {
     return [...this.partitionsOf].flatMap(([topic, partitions]) =>
       partitions.map((partition) => ({ topic, partition })),
@@ -101,7 +100,7 @@ export async function connectToLeader(
   }
 }
 
-/** Metadata gives no cause for INVALID_TOPIC_EXCEPTION, but a trial of CreateTopics does. */
+/** Finds out why a topic's name is invalid. Metadata gives no cause, but CreateTopics does. */
 async function refusalOfName(client: KafkaClient, name: string): Promise<BrokerError> {
   const code = ErrorCode.INVALID_TOPIC_EXCEPTION
   const topics = [{ name, numPartitions: 1, replicationFactor: 1, assignments: [], configs: [] }]

@@ -9,42 +9,42 @@ import { describeUnreadable } from './received-records.ts'
 import { Acknowledge } from './share-session.ts'
 
 export interface LeaseConsumerOptions {
-  /** A share group. Stock share consumers may be members too. */
+  /** The id of a share group. Kafka's own share consumers may be members too. */
   readonly groupId: string
-  /** It need not exist yet. */
+  /** The topic need not exist yet. */
   readonly topic: string
   /**
-   * Where the group starts in a partition for which it has no offset. Default: its config.
-   * Partitions that are added later are read from their start.
+   * Where the group starts in a partition for which it has no offset. By default, the group's
+   * config decides. Partitions that are added later are read from their start.
    */
   readonly startAt?: 'earliest' | 'latest' | undefined
   /** A record is leased only when all earlier ones of its key and partition are done. */
   readonly isOrderedByKey?: boolean | undefined
-  /** Told of errors, such as a missing topic. The consumer tries again until it is closed. */
+  /** Called with errors, such as a missing topic. The consumer retries until it is closed. */
   readonly onError?: ((error: Error) => void) | undefined
   /** How long after the death of this node its leases end. Default: 10 s. */
   readonly leaseMs?: number | undefined
-  /** Who gives it calls `followTopic` every few seconds. */
+  /** A caller that passes this must call `followTopic` every few seconds. */
   readonly local?: LocalKnowledge | undefined
 }
 
 export interface LeasedRecord extends AcquiredRecord, Lease {
-  /** For `Leases.settle` on any node. */
+  /** The id with which `Leases.settle` can settle the record on any node. */
   readonly leaseId: string
 }
 
 const LEASE_MS = 10_000
 const TICKS_PER_LEASE = 10
-/** A lease is extended at this age, so that a few requests may fail. */
+/** A lease is extended after this many timer ticks, early enough that a few requests may fail. */
 const EXTENDED_AFTER_TICKS = 3
-/** Records that no call of `next` has taken by then go back to the group. */
+/** Records that `next` has not returned after this many timer ticks go back to the group. */
 const UNCLAIMED_TICKS = 2
 const CLOSING_MS = 2_000
 
 /**
- * Acquires committed records of a topic for a share group, with the rights of a node. The broker sets
- * no limit on their attempts. The lease of each record is extended until it is settled or handed
- * over, so those of a node that dies end within seconds.
+ * Acquires committed records of a topic for a share group, and needs the rights of a node. The
+ * broker does not limit their delivery attempts. Each record's lease (its lock) is extended until
+ * it is settled or handed over, so the leases of a node that dies end within seconds.
  */
 export class LeaseConsumer {
   readonly #client: KafkaClient
@@ -54,7 +54,7 @@ export class LeaseConsumer {
   readonly #leases: Leases
   /** The records whose leases are extended, with the tick at which that was last done. */
   readonly #held = new Map<LeasedRecord, number>()
-  /** Those of them that `next` has not returned yet. Each leader may send all that was wanted. */
+  /** The leased records that `next` has not returned yet. Each leader may send `maxRecords`. */
   #unclaimed: LeasedRecord[] = []
   readonly #settling = new Set<Promise<boolean>>()
   readonly #ready: Promise<void>
@@ -89,15 +89,18 @@ export class LeaseConsumer {
     })
   }
 
-  /** Resolves when the group has its start offsets, so that no later record is missed; or at `close`. */
+  /**
+   * Resolves when the group has its start offsets, so that no later record is missed; or at
+   * `close`.
+   */
   ready(): Promise<void> {
     this.#fetcher.fetch()
     return this.#ready
   }
 
   /**
-   * Resolves to at most `maxRecords`, and to none only after `close`. One call at a time. Requests
-   * for records are sent only while a call waits.
+   * Resolves to at most `maxRecords` records, and to none only after `close`. Calls must not
+   * overlap. Requests for records are sent only while a call waits.
    */
   next(maxRecords: number): Promise<readonly LeasedRecord[]> {
     if (this.#call !== undefined) throw new TypeError('the last call of next is still waiting')
@@ -120,12 +123,14 @@ export class LeaseConsumer {
     return this.#settle(record, settlement)
   }
 
-  /** Stops extending the lease, which then ends `durationMs` from now unless somebody settles it. */
+  /**
+   * Stops extending the lease, which then ends `durationMs` from now unless somebody settles it.
+   */
   handOver(record: LeasedRecord, durationMs: number): void {
     if (this.#held.delete(record)) void this.#settle(record, { type: 'extend', durationMs })
   }
 
-  /** Waits for settlements, returns all records that it still extends, and leaves the group. */
+  /** Waits for settlements, gives the records it still holds back to the group, and leaves it. */
   close(): Promise<void> {
     this.#closed ??= this.#close()
     return this.#closed
@@ -138,7 +143,7 @@ export class LeaseConsumer {
     this.#call?.resolve([])
     this.#call = undefined
     for (const record of this.#held.keys()) void this.settle(record, { type: 'return' })
-    // Without a cluster, the leases and the membership end by themselves.
+    // If the cluster does not answer in time, the leases and the membership expire anyway.
     const all = Promise.all([this.#fetcher.leave(), ...this.#settling])
     await within(this.#client.world.clock, CLOSING_MS, all, () => undefined)
     this.#fetcher.close()
@@ -222,9 +227,9 @@ export class LeaseConsumer {
       if (this.#tickCount - tick < EXTENDED_AFTER_TICKS) continue
       this.#held.set(record, this.#tickCount)
       this.#leases.settle(groupId, topic, record, extension).then(
-        // Another node has settled it, or its leader has changed.
+        // A lease is not running if another node has settled it, or the leader has changed.
         (isRunning) => isRunning || this.#held.delete(record),
-        // The next extension may still be in time.
+        // A failure is ignored, since the next extension may still be in time.
         () => false,
       )
     }

@@ -8,11 +8,11 @@ import { ShareMember } from './share-member.ts'
 
 export type LeasedPartition = controlWire.control.LeasedPartition.$Properties
 
-/** What a caller beside a broker knows. With it, waiting for records takes few requests. */
+/** What a caller in a broker's process knows. It lets an idle fetcher send few requests. */
 export interface LocalKnowledge {
   /** Returns an object that is replaced with each change of the topic. */
   readonly topicVersion: () => object | undefined
-  /** The shortest that a share group can have. */
+  /** The shortest session timeout that a share group can have. */
   readonly sessionTimeoutMs: number
 }
 
@@ -41,8 +41,9 @@ const FIRST_PAUSE_MS = 50
 const MAX_PAUSE_MS = 2_000
 
 /**
- * Keeps a request for leases at each leader of a topic while records are wanted. It is a member of
- * the share group, so that the coordinator keeps a state for each partition, but reads all of them.
+ * Keeps a request for leases waiting at each leader of a topic while records are wanted. The
+ * fetcher joins the share group so that the coordinator keeps a state for each partition, but it
+ * reads all partitions regardless of its assignment.
  */
 export class LeaseFetcher {
   readonly #client: KafkaClient
@@ -54,13 +55,16 @@ export class LeaseFetcher {
   #isRouting = false
   /** Partitions whose leader has the group's state. */
   readonly #prepared = new Set<number>()
-  /** Left out until the next routing, so that they hold up no others. */
+  /** Failed partitions, which are skipped until the next lookup so as not to hold up the others. */
   readonly #failed = new Set<number>()
   readonly #busy = new Set<number>()
   #waitMs = WAIT_MS
-  /** That of the topic when its leaders were last looked up. */
+  /** The result of `topicVersion` when the leaders were last looked up. */
   #routedVersion: object | undefined
-  /** Partitions that come later have only records that came later too. */
+  /**
+   * The topic's id and partition count at the first lookup. Partitions that appear later have only
+   * newer records, and are read from their start.
+   */
   #first: { readonly topicId: string; readonly count: number } | undefined
   #retry: Timer | undefined
   #pauseMs = FIRST_PAUSE_MS
@@ -72,7 +76,9 @@ export class LeaseFetcher {
     this.#options = options
   }
 
-  /** Starts, and is called again whenever more is wanted. */
+  /**
+   * Sends the requests that are due. Call it at the start, and whenever more records are wanted.
+   */
   fetch(): void {
     const routes = this.#routes
     if (this.#isClosed) return
@@ -96,14 +102,14 @@ export class LeaseFetcher {
     if (local === undefined || local.topicVersion() !== this.#routedVersion) void this.#route()
   }
 
-  /** The broker takes back what a waiting request acquires. */
+  /** Stops fetching. The broker takes back any records that a waiting request acquires. */
   stop(): void {
     this.#isClosed = true
     this.#retry?.cancel()
     this.#polls.close()
   }
 
-  /** Never rejects: the coordinator removes a member that could not leave. */
+  /** Leaves the group. Never rejects, since the coordinator removes a member that could not. */
   async leave(): Promise<void> {
     await Promise.allSettled([this.#member?.leave()])
   }
@@ -112,13 +118,16 @@ export class LeaseFetcher {
     this.#client.close()
   }
 
-  /** Shortens a long wait, so that it ends with those of others: requests in a row cost far less. */
+  /**
+   * Shortens a long wait so that it ends with the waits of other fetchers, at a multiple of
+   * `STEP_MS`. Requests that are sent together cost far less.
+   */
   #inStep(waitMs: number): number {
     const endMs = this.#client.world.clock.monotonicMs() + waitMs
     return waitMs <= STEP_MS ? waitMs : Math.ceil(waitMs - (endMs % STEP_MS))
   }
 
-  /** A busy partition must not starve the others. */
+  /** Rotates the list at random, so that a busy partition does not starve the others. */
   #inTurn(partitions: readonly number[]): number[] {
     const first = this.#client.world.random.below(partitions.length)
     return [...partitions.slice(first), ...partitions.slice(0, first)]
@@ -149,7 +158,10 @@ export class LeaseFetcher {
     this.fetch()
   }
 
-  /** A request that waits may lack a partition by now, or its leader may have started anew. */
+  /**
+   * Makes the leaders answer the waiting requests, since such a request may lack a new partition,
+   * or its leader may have restarted.
+   */
   #interrupt(routes: LeaseRoutes): void {
     const { groupId, local } = this.#options
     if (local === undefined) return
@@ -160,7 +172,7 @@ export class LeaseFetcher {
     }
   }
 
-  /** Joins, or lets the coordinator know of new partitions. Never rejects. */
+  /** Sends a heartbeat, to join the group or to report new partitions. Never rejects. */
   #beat(): Promise<void> | undefined {
     if (this.#isClosed) return undefined
     this.#member ??= this.#newMember()
@@ -195,7 +207,7 @@ export class LeaseFetcher {
     const { groupId, topic, isOrderedByKey: orderByKey, leaseMs } = this.#options
     const isLater = (partition: number) =>
       routes.topicId !== this.#first?.topicId || partition >= this.#first.count
-    // The start applies to a whole request, and matters only until a partition is prepared.
+    // `startAt` applies to a whole request, and matters only in the first one for a partition.
     const startsLater = maxRecords > 0 || all.every(isLater)
     const partitions = all.filter((partition) => startsLater || !isLater(partition))
     const startAt = startsLater ? 'earliest' : (this.#options.startAt ?? '')
@@ -241,7 +253,7 @@ export class LeaseFetcher {
       if (this.#routes !== undefined) void this.#beat()
       void this.#route()
     })
-    // The first failures are usually those of a leader that moves.
+    // Temporary errors are reported only if they persist: at first, a leader is usually moving.
     const isRetriable = error instanceof BrokerError && error.isRetriable
     if (error instanceof Error && (!isRetriable || this.#pauseMs === MAX_PAUSE_MS)) {
       this.#options.onError(error)

@@ -14,13 +14,13 @@ export interface LeaseRoutes {
   readonly clusterId: string
   readonly topic: string
   readonly topicId: string
-  /** By partition; -1 for one without a leader. */
+  /** The leader's id by partition, or -1 for a partition without a leader. */
   readonly leaders: ReadonlyMap<number, number>
 }
 
 const NO_NODE = -1
 
-/** Rejects with `BrokerError` if the topic does not exist. */
+/** Looks up the topic's leaders. Rejects with `BrokerError` if the topic does not exist. */
 export async function leaseRoutes(client: KafkaClient, topic: string): Promise<LeaseRoutes> {
   const { clusterId, topics } = await client.metadata([topic])
   const [found] = topics

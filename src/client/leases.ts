@@ -9,18 +9,20 @@ import { type LeaseRoutes, leaseRoutes, sendToLeader } from './lease-requests.ts
 export type Settlement =
   /** Only asks whether the lease is running. */
   | { readonly type: 'check' }
-  /** Done. */
   | { readonly type: 'accept' }
-  /** Never to be delivered again; goes to the group's dead letter topic, if it has one. */
+  /** The record is never delivered again, and goes to the group's dead letter topic, if any. */
   | { readonly type: 'reject' }
-  /** A failed attempt. `notBeforeMs` is a time since 1970; default: after the group's backoff. */
+  /**
+   * An attempt has failed. The record is delivered again at `notBeforeMs`, a time since 1970, or by
+   * default after the group's backoff.
+   */
   | { readonly type: 'release'; readonly notBeforeMs?: number | undefined }
   /**
-   * Like `release`, for a record that was not tried: the attempt does not count. Before the first
-   * attempt, a new leader does not know of the time.
+   * Like `release`, for a record that was not tried: the attempt does not count. If the record has
+   * had no attempt yet, a new leader does not learn of `notBeforeMs`.
    */
   | { readonly type: 'return'; readonly notBeforeMs?: number | undefined }
-  /** Moves the deadline to this long from now, on the machine's clock. At most 12 hours. */
+  /** Sets the lease to end `durationMs` from now, by the machine's clock, and within 12 hours. */
   | { readonly type: 'extend'; readonly durationMs: number }
 
 /** One delivery of a record. */
@@ -50,29 +52,29 @@ interface Pending {
   readonly failed: (error: unknown) => void
 }
 
-/** Topics whose leaders are remembered. */
+/** The most topics whose leaders are cached. */
 const MAX_TOPICS = 1_000
 /**
- * Leaders are looked up again after this time. A request to one that has fallen silent fails only
- * when the leases of its successor have ended.
+ * Leaders are looked up again after this time, since a request to a silent former leader would fail
+ * only after the leases of its successor have ended.
  */
 const ROUTES_MS = 1_000
 /**
- * While so many requests wait for their answers, settlements are collected for longer than a turn.
- * A broker works on 64 requests of a connection, and leases would end while others queue.
+ * While this many requests are in flight, settlements are collected for `BUSY_PAUSE_MS`. A broker
+ * works on 64 requests of a connection, and leases would expire while further requests queue.
  */
 const BUSY_REQUESTS = 8
 const BUSY_PAUSE_MS = 20
 const MAX_INT32 = 2 ** 31 - 1
 
 /**
- * Settles leases, whichever node has acquired them. Those of one turn of the event loop share a
- * request to each leader. It needs the rights of a node.
+ * Settles leases, whichever node has acquired them. The settlements of one turn of the event loop
+ * share a request to each leader. The client needs the rights of a node.
  */
 export class Leases {
   readonly #client: KafkaClient
   readonly #routes = new Map<string, { untilMs: number; routes: Promise<LeaseRoutes> }>()
-  /** By group and topic. */
+  /** The settlements that are not sent yet, by group and topic. */
   #pending = new Map<string, Map<string, Pending[]>>()
   #requestCount = 0
 
@@ -114,7 +116,7 @@ export class Leases {
     }
   }
 
-  /** Never rejects. A leader that is away does not hold up the others. */
+  /** Sends settlements to all leaders in parallel, so none holds up the others. Never rejects. */
   async #send(groupId: string, topic: string, pending: readonly Pending[]): Promise<void> {
     const left = groupBy(pending, ({ lease }) => lease.partition)
     const attempt = async () => {
@@ -150,7 +152,7 @@ export class Leases {
     return this.#recentRoutes(topic)
   }
 
-  /** Requests share a look-up, so that they keep their order. */
+  /** Returns the cached leaders. Requests share one lookup, so that they keep their order. */
   #recentRoutes(topic: string): Promise<LeaseRoutes> {
     const { clock } = this.#client.world
     const known = this.#routes.get(topic)
@@ -162,7 +164,10 @@ export class Leases {
     return routes
   }
 
-  /** Removes the partitions that are dealt with from `left`, and then throws the error of one. */
+  /**
+   * Sends one leader its settlements, and removes the answered partitions from `left`. If any
+   * partition has failed, it then throws one such error.
+   */
   async #sendTo(
     leader: number,
     routes: LeaseRoutes,

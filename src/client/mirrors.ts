@@ -19,5 +19,5 @@ export async function mirrorAction<Action extends MirrorAction>(
   return JSON.parse(response.details.toString())
 }
 
-/** For creating and stopping, which wait for the source. */
+/** The timeout for creating or stopping a mirror, both of which wait for the source cluster. */
 export const LONG_ACTION_MS = 300_000

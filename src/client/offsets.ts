@@ -15,7 +15,7 @@ export const OffsetTime = {
 } as const
 
 export interface OffsetQuestion extends TopicPartition {
-  /** Finds the first record with this timestamp or a later one. Or one of `OffsetTime`. */
+  /** A timestamp, to find the first record at or after it, or a value of `OffsetTime`. */
   readonly time: number
 }
 
@@ -49,8 +49,8 @@ export async function listOffsets(
 }
 
 /**
- * Asks one leader, once. Returns the responses by `partitionKey`. With the `replicaId` -2, records
- * count that are not replicated yet.
+ * Asks one leader for offsets, without retries, and returns the responses by `partitionKey`. With
+ * the `replicaId` -2, records that are not replicated yet count too.
  */
 export async function offsetsOfLeader(
   leader: BrokerConnection,

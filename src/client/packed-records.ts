@@ -28,7 +28,7 @@ export class PackedRecords {
     this.#records = recordsBetween(batches, position, endOffset, onUnreadable)
   }
 
-  /** The records before it have been taken. */
+  /** The position after the last record that `take` has returned. */
   get position(): Position {
     return this.#position
   }

@@ -36,7 +36,9 @@ export async function bordersOf(
   )
 }
 
-/** The bytes in the log of each partition's leader, unless that one refuses to tell. */
+/**
+ * Returns the size of each partition on its leader. Partitions whose leader refuses are omitted.
+ */
 export async function leaderBytesOf(
   client: KafkaClient,
   partitions: readonly LedPartition[],

@@ -40,7 +40,7 @@ export interface ProducerIdentity {
   readonly producerEpoch: number
 }
 
-/** What a `TransactionalProducer` adds to the producer of one epoch. */
+/** The transaction of one producer epoch, which a `TransactionalProducer` gives its `Producer`. */
 export interface TransactionContext {
   readonly transactionalId: string
   readonly identity: ProducerIdentity
@@ -59,7 +59,7 @@ const DEFAULT_PRODUCER_OPTIONS: ProducerOptions = {
 
 export interface RecordToSend extends RecordToBuild {
   readonly topic: string
-  /** Undefined to choose it by the key. */
+  /** If the partition is undefined, the producer chooses it by the key. */
   readonly partition?: number | undefined
 }
 
@@ -75,7 +75,7 @@ interface Batch {
   readonly records: readonly Queued[]
   readonly bytes: Buffer
   readonly sinceMs: number
-  /** When a full backlog has last refused it. Other errors get their time from then on. */
+  /** When a full backlog last refused the batch. The timeout for other errors runs from then. */
   heldAtMs?: number
   /** True after an attempt whose outcome is unknown. */
   mayBeStored: boolean
@@ -85,8 +85,8 @@ interface Queue extends TopicPartition {
   readonly records: Queued[]
   batch: Batch | undefined
   /**
-   * True until the request with its batch is dealt with. A new leader must not get the batch
-   * meanwhile, or the response of the old one would be taken for that to the next batch.
+   * True until the response to the queue's batch is handled. A new leader must not get the batch
+   * meanwhile, or the old leader's response would be taken for the response to the next batch.
    */
   isSending: boolean
   sequence: number
@@ -103,7 +103,10 @@ interface Queue extends TopicPartition {
 const SEQUENCES = 2 ** 31
 const DEFAULT_LEVEL = -1
 const PAUSE_MS = 100
-/** Later versions add partitions to the transaction, and expect an epoch for each (KIP-890). */
+/**
+ * The newest Produce version for transactions. Later versions add partitions to the transaction
+ * implicitly, and expect a new epoch for each transaction (KIP-890).
+ */
 const MAX_TRANSACTIONAL_VERSION = 11
 /** A batch with such an error has not been stored by an earlier attempt either. */
 const INVALID_CONTENT: ReadonlySet<number> = new Set([
@@ -164,7 +167,7 @@ export class Producer {
     return { delivery }
   }
 
-  /** As `send`, without a promise for each record. `delivery` settles after the last. */
+  /** Like `send`, for many records with one `delivery`, which settles after the last record. */
   async sendAll(
     records: readonly RecordToSend[],
     onDelivery?: (position: Position) => void,
@@ -298,7 +301,7 @@ export class Producer {
     for (const wake of this.#waiting.splice(0)) wake()
   }
 
-  /** Batches all records of one turn of the event loop. */
+  /** Sends at the end of this turn of the event loop, so that its records share batches. */
   #schedule(): void {
     if (this.#isScheduled) return
     this.#isScheduled = true
@@ -332,7 +335,10 @@ export class Producer {
     }
   }
 
-  /** Fails the records of a partition that is gone: its topic was created again with fewer. */
+  /**
+   * Returns the queue's leader. Fails the queue's records if the partition is gone, because its
+   * topic was created again with fewer partitions.
+   */
   #leaderOf(queue: Queue): number | undefined {
     try {
       return this.#leaders.get(queue.topic)?.of(queue)
@@ -434,8 +440,9 @@ export class Producer {
   }
 
   /**
-   * Fails the records that the broker names, and sends the others again. Those of a key with an
-   * expected offset fail together, and so does the batch of a transaction, which is aborted anyway.
+   * Fails the records that the broker names as invalid, and queues the others again. Records of a
+   * key with an expected offset fail together, and so does the batch of a transaction, which is
+   * aborted anyway.
    */
   #sortOut(queue: Queue, named: ReadonlyMap<number, Error>): void {
     const batch = queue.batch?.records ?? []
@@ -489,7 +496,7 @@ export class Producer {
     for (const [topic, queues] of byTopic(retried)) {
       await this.#leadersOf(topic).catch((reason: unknown) => {
         if (!(reason instanceof Error)) throw reason
-        // Otherwise keeps the old leaders. The records fail when their timeout has passed.
+        // After a temporary error the old leaders stay, and the records fail at their timeout.
         if (!isRetriable(reason)) for (const queue of queues) this.#giveUp(queue, reason)
       })
     }
@@ -499,7 +506,7 @@ export class Producer {
   #waitsOn(batch: Batch, error: Error): boolean {
     const { timeoutMs, backlogTimeoutMs = timeoutMs } = this.#client.settings
     const nowMs = this.#client.world.clock.monotonicMs()
-    // A transaction would time out meanwhile.
+    // A transaction does not wait for a full backlog, since it would time out meanwhile.
     const isHeld =
       error instanceof BrokerError && isBacklogFull(error) && this.#transaction === undefined
     if (!isHeld) return nowMs - (batch.heldAtMs ?? batch.sinceMs) < timeoutMs
@@ -508,7 +515,7 @@ export class Producer {
     return nowMs - batch.sinceMs < backlogTimeoutMs
   }
 
-  /** Fails the batch of a queue, if it has one. */
+  /** Fails the queue's batch, if any. If the batch may be stored, all later records fail too. */
   #giveUp(queue: Queue, error: Error): void {
     const { batch } = queue
     if (batch === undefined) return

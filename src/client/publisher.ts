@@ -18,15 +18,17 @@ export { UnknownOutcome } from './publishing/publication.ts'
 export type { Published, PublishOptions, RecordToPublish }
 
 const MAX_HELD_BYTES = 128 * 1024 * 1024
-/** Calls up to this size have a reserve, so that a few large ones do not lock them out. */
+/**
+ * Calls up to this size have memory reserved for them, so that large calls do not lock them out.
+ */
 const SMALL_CALL_BYTES = 32 * 1024
-/** With more topics, those that are idle are forgotten. */
+/** When more topics than this are cached, the idle ones are forgotten. */
 const KEPT_TOPICS = 1_000
 
 export interface PublisherOptions {
   /**
-   * If false, a call is a round trip shorter, and new partitions or limits of a topic may be noticed
-   * a second late.
+   * Whether each call for an idle topic looks up its metadata. If false, a call is a round trip
+   * shorter, and new partitions or limits of a topic may be noticed a second late.
    */
   readonly looksUpWhenIdle?: boolean
   readonly beforeRequest?: BeforeRequest
@@ -45,13 +47,13 @@ export class Publisher {
   readonly #topics = new Map<string, TopicWriter>()
   #maxTopics = KEPT_TOPICS
   #heldBytes = 0
-  /** The part of that which small calls hold. */
+  /** The part of `#heldBytes` that belongs to calls of at most `SMALL_CALL_BYTES`. */
   #smallBytes = 0
   #closed: NetworkError | undefined
 
   /**
-   * Records that are not acknowledged yet may take `maxHeldBytes`, plus those of one call, plus a
-   * quarter for small calls.
+   * Unacknowledged records may take `maxHeldBytes` of memory, plus the records of one call, plus a
+   * quarter of `maxHeldBytes` that is reserved for small calls.
    */
   constructor(
     client: KafkaClient,
@@ -110,12 +112,12 @@ export class Publisher {
     })
   }
 
-  /** Makes the next call look the topic up, whose partitions or limits have changed. */
+  /** Makes the next call look the topic up again, because its partitions or limits have changed. */
   changed(topic: string): void {
     this.#topics.get(topic)?.changed()
   }
 
-  /** Forgets all that it knows of the cluster, whose data was replaced. */
+  /** Forgets the producer id and all topics. Call it when the cluster's data was replaced. */
   forget(): void {
     this.#means.epochs.forget()
     this.#topics.clear()

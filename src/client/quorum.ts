@@ -21,7 +21,7 @@ export interface ControllerListener extends Endpoint {
 export interface QuorumReplica extends ReplicaKey {
   readonly listeners: readonly ControllerListener[]
   readonly logEndOffset: number
-  /** Wall-clock time; -1 if unknown. */
+  /** When the replica last fetched, in wall-clock time, or -1 if that is unknown. */
   readonly lastFetchMs: number
   readonly lastCaughtUpMs: number
 }
@@ -30,7 +30,7 @@ export interface Quorum {
   readonly leader: QuorumReplica
   readonly leaderEpoch: number
   readonly highWatermark: number
-  /** Including the leader. */
+  /** The voters include the leader. */
   readonly voters: readonly QuorumReplica[]
   readonly observers: readonly QuorumReplica[]
 }

@@ -39,7 +39,7 @@ export async function describeQuotas(
   })
 }
 
-/** Sets limits. Undefined removes one. */
+/** Sets the limits of an entity. An undefined value removes that limit. */
 export async function alterQuota(
   client: KafkaClient,
   entity: QuotaEntity,

@@ -54,7 +54,6 @@ export async function reassignPartitions(
   })
 }
 
-/** Lists all reassignments in progress. */
 export function listReassignments(client: KafkaClient): Promise<readonly Reassignment[]> {
   return client.withRetries(async () => {
     const request = { timeoutMs: TIMEOUT_MS, topics: null }

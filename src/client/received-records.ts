@@ -47,7 +47,7 @@ export function describeUnreadable(batch: UnreadableBatch): string {
   return `the batch at ${place} of ${topic}-${partition} cannot be read (${reason})`
 }
 
-/** For readers that must not miss a record. */
+/** Throws for an unreadable batch. Readers that must not miss a record use it as `onUnreadable`. */
 export function refuseUnreadable(batch: UnreadableBatch): never {
   throw new BrokerError(ErrorCode.INVALID_RECORD, describeUnreadable(batch))
 }

@@ -1,6 +1,6 @@
 import type { ReceivedRecord } from './received-records.ts'
 
-/** Texts to show in place of bytes, such as the JSON of Avro. The bytes are added in Base64. */
+/** Texts to show in place of a key's and a value's bytes, such as Avro decoded to JSON. */
 export interface Decoded {
   readonly key?: string | undefined
   readonly value?: string | undefined
@@ -31,7 +31,7 @@ export function recordToJson(record: ReceivedRecord, decoded: Decoded = {}): str
   })
 }
 
-/** Replaces invalid bytes when UTF-8 is decoded. */
+/** The character that decoding UTF-8 puts in place of invalid bytes. */
 const REPLACEMENT = '\ufffd'
 
 function inJson(

@@ -22,11 +22,11 @@ export function namedRecords(
   { errorCode, errorMessage, recordErrors }: PartitionResponse,
   recordCount: number,
 ): ReadonlyMap<number, BrokerError> {
-  // Making an error takes longer than storing a record.
+  // Equal errors are shared, since creating an error takes longer than storing a record.
   const made = new Map<string, BrokerError>()
   const named = new Map<number, BrokerError>()
   if (recordErrors.length === 0) return named
-  // Each conflict has a message of its own, and most of an error's cost is its stack.
+  // Stack traces are off here: they are most of an error's cost, and conflicts share no error.
   const { stackTraceLimit } = Error
   Reflect.set(Error, 'stackTraceLimit', 0)
   for (const { batchIndex, batchIndexErrorMessage } of recordErrors) {
@@ -47,13 +47,13 @@ function errorOfRecord(errorCode: number, message: string): BrokerError {
   return new ConflictError(message, conflict.currentOffset)
 }
 
-/** Returns the error for a record that must not be stored without a refused one of its key. */
+/** Returns the error for a record that fails because another record of its key was refused. */
 export function errorOfCompanion(error: Error): Error {
   if (!(error instanceof BrokerError) || error instanceof ConflictError) return error
   return new BrokerError(error.code, `another record of this key was refused: ${error.message}`)
 }
 
-/** A character for each byte, so that keys which are not UTF-8 stay different. */
+/** Returns the key as Latin-1 text, so that keys which are not UTF-8 stay different. */
 export function keyOf({ key }: Pick<RecordToBuild, 'key'>): string | undefined {
   return key?.toString('latin1')
 }
@@ -72,7 +72,7 @@ export function conditionalKeys(records: readonly RecordToBuild[]): ReadonlySet<
 
 const NO_KEYS: ReadonlySet<string> = new Set()
 
-/** Tells back-pressure from a failing disk, which has the same code. */
+/** Distinguishes a full backlog from a failing disk, which has the same error code. */
 export function isBacklogFull({ code, message }: Pick<BrokerError, 'code' | 'message'>): boolean {
   return code === ErrorCode.KAFKA_STORAGE_ERROR && message.includes('ottla.backlog.max.bytes')
 }

@@ -15,7 +15,7 @@ import {
 
 export interface ShareConsumerOptions {
   readonly groupId: string
-  /** They need not exist yet. `share.auto.offset.reset` of the group says where it starts. */
+  /** The topics need not exist yet. The group's `share.auto.offset.reset` says where it starts. */
   readonly topics: readonly string[]
   /** Limit for one fetch. Brokers before Kafka 4.2 complete the last batch. Default: 500. */
   readonly maxRecords?: number
@@ -26,11 +26,11 @@ export interface ShareConsumerOptions {
    * was called before them. Default: 500.
    */
   readonly maxWaitMs?: number
-  /** The records of such a batch are rejected. Without this, the consumer fails there. */
+  /** Called for an unreadable batch, whose records are rejected. By default, the consumer fails. */
   readonly onUnreadable?: ((batch: UnreadableBatch) => void) | undefined
 }
 
-/** Processed; to be delivered again; never to be delivered again. */
+/** `accept` marks a record as done, `release` has it delivered again, and `reject` discards it. */
 export type AcknowledgeType = 'accept' | 'release' | 'reject'
 
 /** What one fetch has acquired of one partition. */
@@ -39,7 +39,7 @@ interface Acquisition extends PartitionId {
   readonly lockedUntilMs: number
 }
 
-/** The assigned partitions, where metadata has them. */
+/** The assigned partitions by leader, as far as the metadata names one. */
 interface Routes {
   readonly byLeader: ReadonlyMap<number, readonly PartitionId[]>
   /** Topic names by id. */
@@ -50,7 +50,7 @@ const MAX_RECORDS = 500
 const MAX_BYTES = 4 * 1024 * 1024
 const MAX_WAIT_MS = 500
 const PAUSE_MS = 100
-/** Errors that pass: a topic is deleted or new to its leader, or the group's offsets are reset. */
+/** Temporary errors: a topic is deleted or new to its leader, or the group's offsets are reset. */
 const STALE: ReadonlySet<number> = new Set([
   ErrorCode.UNKNOWN_TOPIC_ID,
   ErrorCode.FENCED_STATE_EPOCH,
@@ -68,7 +68,7 @@ export class ShareConsumer {
   readonly #options: ShareConsumerOptions
   readonly #sessionOptions: ShareSessionOptions
   readonly #member: ShareMember
-  /** By leader. */
+  /** The share sessions by leader id. */
   readonly #sessions = new Map<number, ShareSession>()
   /** Leaders with a fetch in flight, or in the pause after one that has failed. */
   readonly #busy = new Set<number>()
@@ -158,12 +158,12 @@ export class ShareConsumer {
     this.#received.length = 0
     await Promise.all([...this.#sessions.values()].map((session) => session.close()))
     await this.#member.leave().catch((error: unknown) => {
-      // The coordinator removes the member after its session timeout, and it holds no records.
+      // A temporary error does no harm: the member holds no records, and its session expires.
       if (!(error instanceof Error && isRetriable(error))) throw error
     })
   }
 
-  /** Skips records that other members may have by now. */
+  /** Returns the next fetched records, skipping those whose lock or session has ended. */
   #nextReceived(): readonly AcquiredRecord[] | undefined {
     const nowMs = this.#client.world.clock.monotonicMs()
     for (let next = this.#received.shift(); next !== undefined; next = this.#received.shift()) {
@@ -190,7 +190,7 @@ export class ShareConsumer {
     }
   }
 
-  /** A partition without a leader does not hold up the others. */
+  /** Looks up the leaders of the assigned partitions. One without a leader is left for later. */
   async #route(): Promise<void> {
     const assignment = this.#assignment
     const { topics } = await this.#client.metadata(this.#options.topics)
@@ -209,7 +209,7 @@ export class ShareConsumer {
       }
     }
     this.#routes = { byLeader, names }
-    // With nothing to fetch, this is the only success there can be.
+    // With no partition to fetch, a successful lookup counts as the end of the failures.
     if (byLeader.size === 0) this.#failingSinceMs = undefined
     if (missing === 0) return
     this.#wake()
@@ -231,7 +231,9 @@ export class ShareConsumer {
     this.#failingSinceMs = undefined
   }
 
-  /** Keeps the records of all partitions, and then throws the error of one. */
+  /**
+   * Queues the records of all partitions. If any partition has failed, it then throws its error.
+   */
   #take(session: ShareSession, response: ShareFetchResponse, names: Routes['names']): void {
     const { onUnreadable = refuseUnreadable } = this.#options
     const lockedUntilMs = this.#client.world.clock.monotonicMs() + response.acquisitionLockTimeoutMs
@@ -245,7 +247,7 @@ export class ShareConsumer {
         const acquisition = { topicId, partition: fetched.partitionIndex, session, lockedUntilMs }
         const topic = names.get(topicId) ?? ''
         const { records, missing } = acquiredRecordsFrom(topic, fetched, onUnreadable)
-        // Nobody waits for these. If they fail, the offsets are acquired again.
+        // These acknowledgements are not awaited. If they fail, the offsets are acquired again.
         void Promise.allSettled(missing.map((each) => session.acknowledge(acquisition, each)))
         if (records.length > 0) this.#received.push({ acquisition, records })
       }
@@ -263,7 +265,7 @@ export class ShareConsumer {
       })
   }
 
-  /** Retries with new metadata, since the leader may have moved. */
+  /** Prepares a retry with new metadata, or records the error if it is permanent or persists. */
   async #failed(error: unknown): Promise<void> {
     if (!(error instanceof Error)) throw error
     if (this.#closed !== undefined) return

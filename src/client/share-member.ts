@@ -9,7 +9,7 @@ export type ShareAssignment = ReadonlyMap<string, readonly number[]>
 export interface ShareMemberOptions {
   readonly groupId: string
   readonly topics: readonly string[]
-  /** Applies if the coordinator asks for a shorter interval. */
+  /** Returns the shortest interval between heartbeats, even if the coordinator asks for less. */
   readonly minHeartbeatMs?: (() => number) | undefined
   /** Called after each heartbeat, whether the assignment has changed or not. */
   readonly onAssignment: (assignment: ShareAssignment) => void
@@ -61,11 +61,11 @@ export class ShareMember {
     return this.#heartbeat
   }
 
-  /** Makes one attempt. If that fails, the member stays until its session ends. */
+  /** Tries once to leave the group. If that fails, the member stays until its session ends. */
   async leave(): Promise<void> {
     this.#hasLeft = true
     this.#timer?.cancel()
-    // A heartbeat that arrived later could join again.
+    // Wait for the heartbeat in flight, which would rejoin the group if it arrived later.
     await this.#heartbeat
     if (this.#epoch === JOINING) return
     const response = await this.#send(LEAVING, null)
@@ -86,10 +86,10 @@ export class ShareMember {
     }
   }
 
-  /** Returns the time until the next heartbeat. */
+  /** Sends a heartbeat, and returns the time until the next one. */
   async #tryToBeat(): Promise<number> {
     if (this.#hasLeft) return 0
-    // A request with the subscription gets the assignment, so a lost response does no harm.
+    // Each heartbeat has the subscription and so gets the assignment, in case a response was lost.
     const response = await this.#send(this.#epoch, [...this.#options.topics])
     if (this.#epoch !== JOINING && LOST_MEMBERSHIP.has(response.errorCode)) {
       this.#epoch = JOINING

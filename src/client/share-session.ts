@@ -54,9 +54,9 @@ export class ShareSession {
   #epoch = OPENING
   /** The partitions that the broker has in the session. */
   #partitions = new Map<string, PartitionId>()
-  /** Acknowledgements that are not sent yet, by what `acknowledge` was given. */
+  /** The acknowledgements that are not sent yet, keyed by the `acquired` of `acknowledge`. */
   #pending = new Map<PartitionId, Pending[]>()
-  /** The end of the last request in line. Never rejects. */
+  /** Resolves when the last queued request has ended. Never rejects. */
   #last: Promise<unknown> = Promise.resolve()
   #isFetching = false
   #isClosing = false
@@ -127,7 +127,7 @@ export class ShareSession {
   /** Sends the remaining acknowledgements, and releases all other records. Never rejects. */
   async close(): Promise<void> {
     this.#isClosing = true
-    // The broker also releases the records when the connection closes, so this need not wait.
+    // A waiting fetch is not awaited, since closing the connection also releases the records.
     const isWaiting = this.#isFetching && this.#pending.size === 0
     if (this.#epoch !== OPENING && !isWaiting) {
       const { groupId, memberId } = this.#options
@@ -180,7 +180,7 @@ export class ShareSession {
     }
   }
 
-  /** A failure ends the session, whether or not the caller waits for the result. */
+  /** Runs `send` after all earlier requests. A failure ends the session, even if nobody waits. */
   #inTurn<Value>(send: (connection: BrokerConnection) => Promise<Value>): Promise<Value> {
     const result = this.#last.then(async () => {
       if (this.#ended !== undefined) throw this.#ended

@@ -7,7 +7,7 @@ import { leaseRoutes, sendToLeader } from './lease-requests.ts'
 export interface SubscribedGroup {
   readonly groupId: string
   readonly topic: string
-  /** Only for Pub/Sub. */
+  /** The settings of the subscription, which only Pub/Sub has. */
   readonly terms?: controlWire.control.SubscriptionTerms.$Properties
 }
 
@@ -18,7 +18,10 @@ export interface ShareStatus {
   readonly isStalled: boolean
 }
 
-/** Asks the leaders once, which makes them note new losses. It needs the rights of a node. */
+/**
+ * Asks each leader once for the group's status, which also makes it count newly lost records. The
+ * client needs the rights of a node.
+ */
 export async function shareStatus(
   client: KafkaClient,
   { groupId, topic, terms }: SubscribedGroup,

@@ -13,7 +13,7 @@ export function topicExists(client: KafkaClient, name: string): Promise<boolean>
   })
 }
 
-/** Resolves when the broker that is asked knows it. It is no error if another was faster. */
+/** Creates a topic unless it exists, and resolves when a broker's metadata shows it. */
 export async function createAndAwait(client: KafkaClient, topic: TopicToCreate): Promise<void> {
   try {
     await createTopic(client, topic)

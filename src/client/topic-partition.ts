@@ -9,12 +9,11 @@ export interface Position extends TopicPartition {
   readonly offset: number
 }
 
-/** `orders-0`, as Kafka writes it. */
+/** Returns a text such as `orders-0`, as Kafka writes it. */
 export function partitionKey({ topic, partition }: TopicPartition): string {
   return `${topic}-${partition}`
 }
 
-/** Sorts partitions by topic and number. */
 export function inOrder<Each extends TopicPartition>(partitions: readonly Each[]): Each[] {
   return [...partitions].sort((left, right) => {
     if (left.topic === right.topic) return left.partition - right.partition
@@ -22,7 +21,6 @@ export function inOrder<Each extends TopicPartition>(partitions: readonly Each[]
   })
 }
 
-/** Groups partitions like most requests. */
 export function byTopic<Each extends TopicPartition>(
   partitions: readonly Each[],
 ): [topic: string, partitions: Each[]][] {

@@ -18,8 +18,8 @@ interface Watched {
 }
 
 /**
- * Wakes the readers of a topic that have read everything: when their partition has new committed
- * records, and when the topic changes. All share one long poll for each leader.
+ * Wakes the readers that are at the end of a topic when their partition gets new committed records,
+ * and when the topic changes. All readers share one long poll for each leader.
  */
 export class TopicWatch {
   readonly #client: KafkaClient
@@ -51,8 +51,8 @@ export class TopicWatch {
   }
 
   /**
-   * Calls `wake` for all that happens from now on, and at times without a reason. `offset` is where
-   * the partition ended a moment ago.
+   * Calls `wake` whenever the partition gets records or the topic changes, and sometimes
+   * spuriously. `offset` is where the partition ended a moment ago.
    */
   add(partition: number, offset: number, wake: () => void): void {
     if (!this.#partitions.has(partition)) this.#restartAfter(GATHER_MS)
@@ -75,7 +75,7 @@ export class TopicWatch {
         const version = await this.#versionOf()
         if (version !== this.#version) {
           this.#wakeAll()
-          // A poll would wait for long at a former leader that is frozen or cut off.
+          // Polls restart, since they would wait long at a former leader that is frozen or cut off.
           this.#restartAfter(GATHER_MS)
         }
         this.#version = version
@@ -119,7 +119,7 @@ export class TopicWatch {
     }
   }
 
-  /** Resolves to false if none of the partitions is watched any more. */
+  /** Polls one leader once. Resolves to false if none of the partitions is watched any more. */
   async #poll(fork: KafkaClient, leader: number, indexes: readonly number[]): Promise<boolean> {
     const positions = indexes.flatMap((partition) => {
       const offset = this.#partitions.get(partition)?.offset

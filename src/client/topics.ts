@@ -26,13 +26,12 @@ export interface TopicDescription {
   readonly name: string
   readonly topicId: string
   readonly isInternal: boolean
-  /** Sorted by partition number. */
   readonly partitions: readonly PartitionDescription[]
 }
 
 export interface TopicToCreate {
   readonly name: string
-  /** Undefined for the cluster's default. */
+  /** Each count may be undefined, which selects the cluster's default. */
   readonly partitionCount?: number | undefined
   readonly replicationFactor?: number | undefined
   /** The replicas of each partition. Replaces the counts. */
@@ -42,7 +41,7 @@ export interface TopicToCreate {
 
 /** How long the cluster may take to open the partitions. */
 const TIMEOUT_MS = 30_000
-/** Requests the cluster's default. */
+/** The count that asks CreateTopics for the cluster's default. */
 const DEFAULT_COUNT = -1
 const PAGE_PARTITIONS = 2_000
 
@@ -179,7 +178,7 @@ export async function deleteTopics(client: KafkaClient, names: readonly string[]
   })
 }
 
-/** Leaves a later topic with the same name alone. Rejects with UNKNOWN_TOPIC_ID if it is gone. */
+/** Deletes a topic but no later one of the same name. Rejects with UNKNOWN_TOPIC_ID if gone. */
 export async function deleteTopicById(client: KafkaClient, topicId: string): Promise<void> {
   const request = { topics: [{ name: null, topicId }], topicNames: [], timeoutMs: TIMEOUT_MS }
   await client.withRetries(async () => {
@@ -190,7 +189,7 @@ export async function deleteTopicById(client: KafkaClient, topicId: string): Pro
 
 export interface MorePartitions {
   readonly name: string
-  /** The new total. */
+  /** The number of partitions that the topic has afterwards. */
   readonly partitionCount: number
   /** The replicas of each new partition. Undefined to let the cluster choose. */
   readonly assignment?: readonly (readonly number[])[]

@@ -37,8 +37,8 @@ export class TransactionSession implements TransactionContext {
   #hasLostRequest = false
 
   /**
-   * Gets a new epoch. With `previous`, fails if another producer has taken over since (KIP-360).
-   * Without it, takes over.
+   * Gets a new producer epoch. With `previous`, it fails if another producer has taken over the
+   * transactional id since (KIP-360). Without `previous`, it fences any other producer.
    */
   static async open(
     client: KafkaClient,
@@ -69,7 +69,7 @@ export class TransactionSession implements TransactionContext {
     return this.#hasLostRequest
   }
 
-  /** Makes one attempt, since the producer retries. */
+  /** Adds the partitions to the transaction. It makes one attempt, since the producer retries. */
   async addPartitions(partitions: readonly TopicPartition[]): Promise<void> {
     const fresh = partitions.filter((each) => !this.#added.has(partitionKey(each)))
     if (fresh.length === 0) return

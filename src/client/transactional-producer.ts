@@ -46,7 +46,7 @@ const FENCED: ReadonlySet<number> = new Set([
   ErrorCode.INVALID_PRODUCER_ID_MAPPING,
 ])
 
-/** The states, as errors describe them. */
+/** The producer's states, each with the words that error messages use for it. */
 const STATES = {
   new: 'init has not succeeded',
   ready: 'no transaction is open',
@@ -58,13 +58,13 @@ const STATES = {
 
 type State = keyof typeof STATES
 
-/** Sequence numbers start again with each epoch, so each has its own `Producer`. */
+/** The state of one producer epoch. Each has its own `Producer`, since sequence numbers restart. */
 interface Epoch {
   readonly session: TransactionSession
   readonly producer: Producer
-  /** Records and offsets on their way. These promises never reject. */
+  /** Promises for the records and offsets in flight. They never reject. */
   readonly pending: Set<Promise<unknown>>
-  /** Set by the first failure, after which the epoch is good for nothing but an abort. */
+  /** The first failure in this epoch, after which the transaction can only be aborted. */
   failure: ProducerFencedError | TransactionAbortableError | undefined
 }
 
@@ -87,7 +87,6 @@ export class TransactionalProducer {
     this.#producerOptions = { ...others, acks: -1 }
   }
 
-  /** Undefined before `init`. */
   get identity(): ProducerIdentity | undefined {
     return this.#epoch?.session.identity
   }
@@ -122,7 +121,7 @@ export class TransactionalProducer {
     return this.#send((producer) => producer.send(record))
   }
 
-  /** As `send`, with one promise for all. */
+  /** Like `send`, for many records with one `delivery`. */
   sendAll(records: readonly RecordToSend[]): Promise<{ readonly delivery: Promise<void> }> {
     return this.#send((producer) => producer.sendAll(records))
   }
@@ -202,7 +201,10 @@ export class TransactionalProducer {
     this.#epoch = { session, producer, pending: new Set(), failure: undefined }
   }
 
-  /** Waits for requests in flight: one that arrived after the abort would begin a transaction. */
+  /**
+   * Fails the unsent records, and waits for the requests in flight: a request that arrived after
+   * the abort would begin a new transaction.
+   */
   async #cancel(epoch: Epoch): Promise<void> {
     if (epoch.pending.size === 0) return
     this.#fail(epoch, new Error('it was abandoned before all of it was sent'))
@@ -219,7 +221,7 @@ export class TransactionalProducer {
     return result
   }
 
-  /** Returns the error for the caller. */
+  /** Marks the epoch as failed, and returns the error that the caller should throw. */
   #fail(epoch: Epoch, error: Error): Error {
     const isFirst = epoch.failure === undefined
     if (isFencing(error)) epoch.failure = new ProducerFencedError(this.#settings.transactionalId)

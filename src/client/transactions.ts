@@ -7,13 +7,13 @@ export interface TransactionListing {
   readonly transactionalId: string
   readonly coordinatorId: number
   readonly producerId: number
-  /** 'Ongoing', 'CompleteCommit' and so on. */
+  /** The transaction's state, such as 'Ongoing' or 'CompleteCommit'. */
   readonly state: string
 }
 
 export interface TransactionFilter {
   readonly producerIds?: readonly number[]
-  /** Only transactions that have been running for longer. Negative: all. */
+  /** Selects transactions that have run for longer than this. A negative value selects all. */
   readonly durationMs?: number | undefined
   /** A regular expression that matches the whole transactional id. */
   readonly idPattern?: string | undefined

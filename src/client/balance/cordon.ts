@@ -7,14 +7,13 @@ export const CORDON_KEY = 'cordoned.log.dirs'
 /** Keeps new partitions off nodes (KIP-1066). */
 export class Cordon {
   readonly #client: KafkaClient
-  /** By node, the directories that an operator had cordoned before, if any. */
+  /** Each node's value of `cordoned.log.dirs` before `add` replaced it, by node id. */
   readonly #before = new Map<number, string | undefined>()
 
   constructor(client: KafkaClient) {
     this.#client = client
   }
 
-  /** The nodes that this has cordoned. */
   get nodeIds(): number[] {
     return [...this.#before.keys()]
   }
@@ -29,7 +28,7 @@ export class Cordon {
     await this.#write(id, '*')
   }
 
-  /** Gives the nodes in service what they had before. */
+  /** Restores the earlier value of `cordoned.log.dirs` on the nodes that are in service. */
   async undo(): Promise<void> {
     const live = await this.#client.withRetries(() => this.#client.nodes())
     for (const { id } of live.filter((each) => this.#before.has(each.id))) {

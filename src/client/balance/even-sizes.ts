@@ -1,12 +1,12 @@
 import type { Item, Load, Spread } from './spread.ts'
 
-/** Two nodes may differ by this share of the mean, and always by `TOLERATED_BYTES`. */
+/** The sizes of two nodes may differ by this share of the mean, or by `TOLERATED_BYTES`. */
 const TOLERATED_SHARE = 0.2
 const TOLERATED_BYTES = 16_000_000
 
 /**
- * Exchanges large items of full nodes for small ones of empty nodes, which leaves the counts as
- * they are. `mayReturn` chooses the small ones that the full node may get.
+ * Evens out the bytes of nodes by swapping large items of full nodes for small items of emptier
+ * nodes, so the counts do not change. `mayReturn` says which small items a full node may get.
  */
 export function evenOutSizes<Each extends Item>(
   spread: Spread<Each>,
@@ -27,7 +27,7 @@ export function evenOutSizes<Each extends Item>(
     }
     return changed
   }
-  // An exchange may also free a rack for two other nodes, so the last pass is over all.
+  // A swap may also free a rack for two other nodes, so the last pass tries all pairs.
   for (let changed = pass(() => true); changed.size > 0; ) {
     const last = changed
     changed = pass((load) => last.has(load))
@@ -54,12 +54,12 @@ function exchange<Each extends Item>(
   const mayBeTaken = (item: Each) => mayReturn(item, full.id) && spread.allows(item, empty, full)
   let hasMoved = false
   for (const given of full.largestFirst) {
-    // Not even an exchange of all items would close the gap at this pace.
+    // A swap gains too little if even one like it for each item would not close the gap.
     const isTooLittle = () =>
       (given.sizeBytes - (small[at]?.sizeBytes ?? Infinity)) * 2 * full.count < gap()
     while (!isTooLittle() && !mayBeTaken(small[at]!)) at--
     if (isTooLittle() || gap() <= tolerated) break
-    // Beyond the mean, a node would have to pass on what it has just got.
+    // Stop at the mean, since beyond it a node would have to pass on what it has just got.
     if (hasMoved && (full.sizeBytes <= mean || empty.sizeBytes >= mean)) break
     const taken = small[at]!
     if (given.sizeBytes - taken.sizeBytes > gap() * 0.75 || !spread.allows(given, full, empty))

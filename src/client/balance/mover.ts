@@ -27,21 +27,24 @@ export interface MoverOptions {
   readonly progressed: (progress: MoveProgress) => void
 }
 
-/** Replicas that are named in the throttle at a time. A config has at most 32,767 bytes. */
+/**
+ * The most replicas that one wave (a set of moves started together) names in the throttle's
+ * configs. A config has at most 32,767 bytes.
+ */
 const REPLICAS_PER_WAVE = 1_500
 const PARTITIONS_PER_ELECTION = 1_000
 const FIRST_LOOK_MS = 50
 const LOOK_MS = 500
 /** How long a node or the controller may be away, as for a restart. */
 const PATIENCE_MS = 300_000
-/** How long a node may lag behind the controller. */
+/** How long a node's metadata may lag behind the controller's. */
 const SETTLE_MS = 15_000
 
-/** Carries out a plan, a part at a time, under a throttle. */
+/** Carries out the reassignments of a plan under a throttle, one wave of moves at a time. */
 export class Mover {
   readonly #client: KafkaClient
   readonly #options: MoverOptions
-  /** What has been started, and not seen complete. */
+  /** The moves that have been started and are not yet known to be complete. */
   #moving: readonly PlannedMove[] = []
   #doneCount = 0
   #doneBytes = 0
@@ -66,7 +69,7 @@ export class Mover {
     this.#isStopped = true
   }
 
-  /** If it rejects or is stopped, reassignments are left in progress. */
+  /** Carries out the moves. After a failure or `stop`, started reassignments remain in progress. */
   async move(moves: readonly PlannedMove[]): Promise<void> {
     this.#moving = moves.filter(({ hasStarted }) => hasStarted)
     for (const wave of wavesOf(moves)) {
@@ -79,7 +82,7 @@ export class Mover {
     }
   }
 
-  /** Returns the partitions that are still moving to their replicas from before. */
+  /** Cancels the reassignments in progress, so their partitions keep their original replicas. */
   async cancel(): Promise<void> {
     const cancels = this.#moving.map(({ topic, partition }) => ({
       topic,
@@ -111,7 +114,10 @@ export class Mover {
     }
   }
 
-  /** A plan may be hours old, and must not take away a replica that was added since. */
+  /**
+   * Throws if a partition's replicas have changed since planning. A plan may be hours old, and must
+   * not take away a replica that was added since.
+   */
   async #requireUnchanged(wave: readonly PlannedMove[]): Promise<void> {
     const replicasOf = await this.#replicasOf(wave)
     const changed = wave.find(
@@ -164,7 +170,7 @@ export class Mover {
     }
   }
 
-  /** Takes note of what is done. Resolves to a partition that is neither done nor moving. */
+  /** Counts the completed moves. Resolves to a partition that is neither done nor moving. */
   async #look(): Promise<TopicPartition | undefined> {
     const listed = new Set((await listReassignments(this.#client)).map(partitionKey))
     const replicasOf = await this.#replicasOf(this.#moving)
@@ -181,7 +187,7 @@ export class Mover {
     return this.#moving.find((move) => !listed.has(partitionKey(move)))
   }
 
-  /** Of the partitions that are moving. Rejects if a node that has to copy one is down. */
+  /** Returns the bytes copied by the moves in progress. Rejects if a copying node is down. */
   async #copiedSoFar(): Promise<number> {
     const copying = [...new Set(this.#moving.flatMap(addedBy))]
     const liveIds = (await this.#client.nodes()).map(({ id }) => id)
@@ -201,7 +207,7 @@ export class Mover {
     return sum
   }
 
-  /** Repeats a step while nodes are away. Resolves to undefined if it is stopped meanwhile. */
+  /** Retries a step while nodes are unavailable. Resolves to undefined after `stop`. */
   async #patiently<Value>(step: () => Promise<Value>): Promise<Value | undefined> {
     const { clock } = this.#client.world
     const endMs = clock.monotonicMs() + PATIENCE_MS
@@ -223,12 +229,15 @@ export class Mover {
   }
 }
 
-/** Returns how much these moves have to copy. */
+/** Returns the number of bytes that these moves have to copy. */
 export function bytesOf(moves: readonly Change[]): number {
   return moves.reduce((sum, move) => sum + move.sizeBytes * addedBy(move).length, 0)
 }
 
-/** What has started is all in the first wave, since a wave ends the throttle of the one before. */
+/**
+ * Splits the moves into waves, which run one after another. Moves that have already started all go
+ * into the first wave, since each wave removes the throttle of the wave before.
+ */
 function wavesOf(moves: readonly PlannedMove[]): PlannedMove[][] {
   const waves = [moves.filter(({ hasStarted }) => hasStarted)]
   let named = waves.flat().reduce((sum, { replicas }) => sum + replicas.length, 0)

@@ -5,9 +5,9 @@ import { Load, Spread, type SpreadRules } from './spread.ts'
 
 export interface PlannedNode {
   readonly id: number
-  /** Null on all nodes for a plan without racks. */
+  /** The rack is null on all nodes if the plan ignores racks. */
   readonly rack: string | null
-  /** It keeps what it has, unless it is drained, and gets nothing. */
+  /** A cordoned node gets no new replicas, and keeps its own unless it is drained. */
   readonly isCordoned: boolean
 }
 
@@ -15,7 +15,7 @@ export interface SizedPartition extends Assigned {
   readonly sizeBytes: number
 }
 
-/** The first replica is the preferred leader. */
+/** A partition with its planned replicas, `target`, of which the first is the preferred leader. */
 export type Change<Each extends Assigned = SizedPartition> = Each & {
   readonly target: readonly number[]
 }
@@ -25,10 +25,10 @@ interface Draft extends SizedPartition {
 }
 
 /**
- * Returns the partitions that get other replicas or another preferred leader, in order. Without
- * nodes to drain, it spreads partitions over racks, and evens out the replicas, the bytes and the
- * leaders of the nodes. With them, it moves only what they have, to the same ends. The result does
- * not depend on the order of the input. Throws `RangeError` if too few nodes are left.
+ * Returns the partitions that get other replicas or another preferred leader, in order. If
+ * `drained` is empty, the plan spreads partitions over racks, and evens out the nodes' replicas,
+ * bytes and leaders. Otherwise it moves only the drained nodes' replicas, with the same goals. The
+ * result does not depend on the order of the input. Throws `RangeError` if too few nodes are left.
  */
 export function plan<Each extends SizedPartition>(
   nodes: readonly PlannedNode[],
@@ -55,7 +55,7 @@ export function addedBy({ replicas, target }: Change<Assigned>): number[] {
   return target.filter((id) => !replicas.includes(id))
 }
 
-/** Always in the same way. Neighbours in the result are a fair sample of topics and sizes. */
+/** Shuffles deterministically, so that neighbours are a fair sample of topics and sizes. */
 function shuffled(drafts: readonly Draft[]): Draft[] {
   const GOLDEN_RATIO = 0.618033988749895
   return drafts
@@ -67,7 +67,7 @@ function shuffled(drafts: readonly Draft[]): Draft[] {
 class Planner {
   readonly #drafts: readonly Draft[]
   readonly #drained: ReadonlySet<number>
-  /** Of the nodes that stay. */
+  /** The racks of the nodes that are not drained, by node id. */
   readonly #racks: ReadonlyMap<number, string | null>
   /** The nodes that may get replicas. */
   readonly #open: readonly number[]
@@ -95,7 +95,7 @@ class Planner {
       if (isDrain) this.#leaveDrained(draft)
       else this.#spreadOverRacks(draft)
     }
-    // To place a replica elsewhere that moves anyway costs nothing, so that comes first.
+    // Replicas that move anyway are evened out first, since redirecting them costs nothing.
     const moving = this.#replicaSpread((draft, from) => !draft.replicas.includes(from))
     const spread = isDrain ? moving : this.#replicaSpread(() => true)
     moving.evenOut()
@@ -156,7 +156,9 @@ class Planner {
     replaceReplica(draft, from, to.id)
   }
 
-  /** Whether the rack of a node has a replica that stays, not counting that on `except`. */
+  /**
+   * Whether the node's rack has another replica than that on `except`. Drained nodes never count.
+   */
   #othersInRack({ target }: Draft, node: number, except: number): boolean {
     const rack = this.#racks.get(node)
     for (const id of target) {
@@ -165,7 +167,7 @@ class Planner {
     return false
   }
 
-  /** No move leaves a partition in fewer racks. */
+  /** Returns a `Spread` of the replicas in which no move leaves a partition in fewer racks. */
   #replicaSpread(mayLeave: (draft: Draft, from: number) => boolean): Spread<Draft> {
     return new Spread([...this.#replicas.values()], {
       allows: (draft, from, to) =>
@@ -193,7 +195,7 @@ function replaceReplica({ target }: Draft, from: number, to: number): void {
   target[target.indexOf(from)] = to
 }
 
-/** A replica that has left and come back gets its place in the list again. */
+/** Orders `target` so that each replica that stays has its original position in the list. */
 function keepPlaces(draft: Draft): void {
   const { replicas, target } = draft
   const added = addedBy(draft)

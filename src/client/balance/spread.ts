@@ -1,24 +1,24 @@
 import { getOrMake } from '../../base/get-or-make.ts'
 
-/** A partition, as far as a spread needs it. */
+/** A replica or a leadership of a partition, which `Spread` moves between nodes. */
 export interface Item {
   readonly topic: string
   readonly sizeBytes: number
 }
 
 export interface SpreadRules<Each> {
-  /** Whether what `from` has of the item may go to `to`. */
+  /** Whether the item may move from the node `from` to the node `to`. */
   readonly allows: (item: Each, from: number, to: number) => boolean
   readonly moved: (item: Each, from: number, to: number) => void
 }
 
 /**
- * How many items that may move are compared for one move. Comparing all would make the cost of a
- * plan grow with the square of the partitions.
+ * The number of candidate items that are compared for one move. Comparing all would make the cost
+ * of a plan grow with the square of the partitions.
  */
 const COMPARED = 32
 
-/** What one node has. */
+/** The items (replicas or leaderships) that one node holds. */
 export class Load<Each extends Item> {
   readonly id: number
   readonly items: Each[] = []
@@ -36,7 +36,7 @@ export class Load<Each extends Item> {
     return this.items.length
   }
 
-  /** A copy, which later moves leave as it is. */
+  /** A sorted copy of the items, which later moves do not change. */
   get largestFirst(): readonly Each[] {
     this.#sorted ??= this.items.toSorted((left, right) => right.sizeBytes - left.sizeBytes)
     return this.#sorted
@@ -82,7 +82,7 @@ export class Load<Each extends Item> {
 export class Spread<Each extends Item> {
   readonly loads: readonly Load<Each>[]
   readonly #rules: SpreadRules<Each>
-  /** For each node, those to which it had nothing to give when that was last tried. */
+  /** For each node, the nodes to which none of its items could move at the last attempt. */
   readonly #blocked = new Map<Load<Each>, Set<Load<Each>>>()
 
   constructor(loads: readonly Load<Each>[], rules: SpreadRules<Each>) {
@@ -102,7 +102,7 @@ export class Spread<Each extends Item> {
 
   /** Moves items until the counts of the nodes are as close as the rules allow. */
   evenOut(): void {
-    // A move may open a way that was blocked, so the last round begins without that knowledge.
+    // A move may unblock a pair of nodes, so each round forgets which pairs were blocked.
     for (let hasMoved = true; hasMoved; ) {
       this.#blocked.clear()
       hasMoved = false
@@ -128,11 +128,11 @@ export class Spread<Each extends Item> {
     return false
   }
 
-  /** Each node on the way gives one item and gets another. */
+  /** Moves an item along a chain of nodes, each of which gives one item and gets another. */
   #moveThroughOthers(): boolean {
     const loads = this.#fullestFirst()
     const least = loads.at(-1)?.count ?? 0
-    // What a fuller node has reached in vain is of no use to an emptier one.
+    // Nodes that the search from a fuller node has visited in vain need no second visit.
     const reached = new Set<Load<Each>>()
     for (const start of loads) {
       if (start.count - least < 2) break
@@ -142,7 +142,7 @@ export class Spread<Each extends Item> {
     return false
   }
 
-  /** Finds the shortest way to a node with at least two items less. */
+  /** Finds the shortest chain of possible moves to a node that has at least two items fewer. */
   #wayFrom(start: Load<Each>, loads: readonly Load<Each>[], reached: Set<Load<Each>>) {
     const ways = [[start]]
     reached.add(start)
@@ -175,8 +175,8 @@ export class Spread<Each extends Item> {
   }
 
   /**
-   * Prefers a topic of which `to` has less, so that each topic is spread too, and then the size
-   * that evens out the bytes together with the counts.
+   * Moves the best item from `from` to `to`. It prefers a topic of which `to` has less, so that
+   * each topic is spread too, and then the size that evens out the bytes along with the counts.
    */
   #moveBest(from: Load<Each>, to: Load<Each>): Each | undefined {
     const wantedBytes = (from.sizeBytes - to.sizeBytes) / Math.max(1, from.count - to.count)

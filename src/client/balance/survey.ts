@@ -6,29 +6,29 @@ import { partitionKey } from '../topic-partition.ts'
 import type { PlannedNode, SizedPartition } from './planner.ts'
 
 export interface SurveyedNode extends PlannedNode {
-  /** Undefined if the node does not say. */
+  /** The node's free disk space, or undefined if it does not report it. */
   readonly freeBytes: number | undefined
-  /** Whether it knows `cordoned.log.dirs` (KIP-1066). */
+  /** Whether the node supports `cordoned.log.dirs` (KIP-1066). */
   readonly canBeCordoned: boolean
 }
 
 export interface LedPartition extends Assigned {
-  /** -1 if it has none. */
+  /** The leader's id, or -1 if the partition has no leader. */
   readonly leader: number
 }
 
-/** `replicas` are those that it will have after a reassignment in progress. */
+/** During a reassignment, `replicas` lists the replicas that the partition will have afterwards. */
 export interface SurveyedPartition extends SizedPartition, LedPartition {
-  /** The replicas before a reassignment in progress, which it gets again if that is cancelled. */
+  /** The replicas before a reassignment in progress. Cancelling it restores them. */
   readonly movesFrom: readonly number[] | undefined
 }
 
-/** All that a plan rests on. */
+/** The state of the cluster from which a rebalance or a drain is planned. */
 export interface Survey {
-  /** Those in service. */
+  /** The nodes that are in service. */
   readonly nodes: readonly SurveyedNode[]
   readonly partitions: readonly SurveyedPartition[]
-  /** Topics with files on a node that the user may not describe. */
+  /** The number of topics that have files on a node but that the user may not describe. */
   readonly hiddenTopicCount: number
 }
 
@@ -77,13 +77,13 @@ export async function surveyCluster(client: KafkaClient): Promise<Survey> {
   }
 }
 
-/** The files of a topic that was just deleted are no reason to worry. */
+/** Counts the topics that the user may not describe, as opposed to those just deleted. */
 async function countForbidden(client: KafkaClient, names: readonly string[]): Promise<number> {
   const { topics } = await client.withRetries(() => client.metadata(names))
   return topics.filter(({ errorCode }) => errorCode === ErrorCode.TOPIC_AUTHORIZATION_FAILED).length
 }
 
-/** Returns the partitions of these topics, as far as they exist, or of all. */
+/** Returns the partitions of the named topics that exist, or of all topics without `names`. */
 export async function ledPartitions(
   client: KafkaClient,
   names?: readonly string[],

@@ -17,10 +17,10 @@ const LEADERS = 'leader.replication.throttled.replicas'
 const FOLLOWERS = 'follower.replication.throttled.replicas'
 
 /**
- * No node and no partition has this number. In a list of throttled replicas, what comes before
- * `END` is ours, and the rest an operator's. `NODE:NUMBER` there, with the number of one of the
- * `RATES`, says that this rate of the node is ours too. So any Kafka remembers for us what a later
- * run has to take over and remove.
+ * A number that no node and no partition has. It marks what this class has set in a topic's list of
+ * throttled replicas: entries before `END` are from this class, and the rest from an operator. An
+ * entry `NODE:NUMBER` with a number from `RATES` says that this class has also set that rate of the
+ * node. So any Kafka cluster stores what a later run has to take over and remove.
  */
 const MARK = 2 ** 31 - 1
 const END = `${MARK}:${MARK}`
@@ -28,12 +28,12 @@ const RATES: ReadonlyMap<string, number> = new Map([
   ['leader.replication.throttled.rate', MARK],
   ['follower.replication.throttled.rate', MARK - 1],
 ])
-/** Each topic repeats the marks, and a request has a limit. */
+/** Topics are altered in chunks, since each repeats the marker entries and requests are limited. */
 const TOPICS_PER_WRITE = 100
 const TOPICS_PER_READ = 1_000
 const [SET, DELETE] = [0, 1]
 
-/** Pairs of partition and node, by the keys of a topic's lists. */
+/** A topic's lists of throttled replicas, by config key. Each entry is `PARTITION:NODE`. */
 type Lists = ReadonlyMap<string, readonly string[]>
 
 export interface Rate {
@@ -41,21 +41,21 @@ export interface Rate {
   readonly key: string
 }
 
-/** The limit on copying replicas (KIP-73), as far as a rebalance or a drain has set it. */
+/** The replication throttle (KIP-73) that a rebalance or a drain has set. */
 export class Throttle {
   readonly #client: KafkaClient
-  /** The topics with lists of ours. */
+  /** The topics whose lists of throttled replicas have entries from this class. */
   readonly #topics = new Set<string>()
-  /** `TOPIC PARTITION` of what was in these lists when they were found. */
+  /** The partitions that an earlier run had throttled, each as `TOPIC PARTITION`. */
   readonly #found = new Set<string>()
-  /** Our rates, by their marks. */
+  /** The rates that this class has set, by the list entry that marks each (see `MARK`). */
   readonly #rates = new Map<string, Rate>()
 
   private constructor(client: KafkaClient) {
     this.#client = client
   }
 
-  /** Finds what earlier runs have left on these topics. */
+  /** Finds the throttle that earlier runs have left on these topics. */
   static async find(client: KafkaClient, topics: readonly string[]): Promise<Throttle> {
     const throttle = new Throttle(client)
     for (const some of inChunks(topics, TOPICS_PER_READ)) {
@@ -76,7 +76,7 @@ export class Throttle {
     return this.#found.has(`${topic} ${partition}`)
   }
 
-  /** Resolves to the rates that an operator has given these nodes. They stay as they are. */
+  /** Resolves to the rates that an operator has set on these nodes, which are never changed. */
   async foreignRates(nodeIds: readonly number[]): Promise<(Rate & { bytesPerSecond: number })[]> {
     const entries = await describeConfigs(this.#client, nodeIds.map(nodeResource))
     return nodeIds.flatMap((node, at) =>
@@ -98,14 +98,14 @@ export class Throttle {
     }
     const wanted = new Map(byTopic(moves).map(([topic, own]) => [topic, listsFor(own)]))
     for (const topic of wanted.keys()) this.#topics.add(topic)
-    // In this order, no rate is ever without its mark.
+    // The lists are written first, so that no rate is ever set without the entry that marks it.
     await this.#write([...wanted.keys()], wanted)
     await this.#removeLists([...this.#topics].filter((topic) => !wanted.has(topic)))
     const value = String(bytesPerSecond)
     for (const id of liveIds) await this.#alterRates(id, { operation: 'set', value })
   }
 
-  /** Resolves to the rates that stay because their nodes are down. */
+  /** Removes the throttle. Resolves to the rates that remain because their nodes are down. */
   async remove(): Promise<Rate[]> {
     for (const { id } of await this.#client.withRetries(() => this.#client.nodes())) {
       await this.#alterRates(id, { operation: 'delete' })
@@ -134,7 +134,7 @@ export class Throttle {
     if (changes.length > 0) await alterConfigs(this.#client, nodeResource(id), changes)
   }
 
-  /** Leaves out the topics that are gone, or whose configuration the user may not see. */
+  /** Reads the topics' lists of throttled replicas. Omits deleted and forbidden topics. */
   async #read(topics: readonly string[]): Promise<Map<string, Lists>> {
     const resources = topics.map((resourceName) => ({
       resourceType: ResourceType.topic,
@@ -159,7 +159,7 @@ export class Throttle {
     for (const topic of topics) this.#topics.delete(topic)
   }
 
-  /** Replaces our part of the lists. They are read anew, since a run may take hours. */
+  /** Replaces this class's entries in the lists, after reading them anew: a run may take hours. */
   async #write(topics: readonly string[], wanted: ReadonlyMap<string, Lists>): Promise<void> {
     for (const some of inChunks(topics, TOPICS_PER_WRITE)) {
       const current = await this.#read(some)
@@ -196,7 +196,10 @@ function listsFor(moves: readonly Change<Assigned>[]): Lists {
   ])
 }
 
-/** An operator's `*` covers our replicas, and cannot be joined with anything. */
+/**
+ * Returns the config changes that put `ours` into a topic's lists. A list that an operator has set
+ * to `*` is skipped: it covers all replicas, and cannot be combined with other entries.
+ */
 function changesOf(current: Lists | undefined, ours: Lists | undefined, marks: readonly string[]) {
   const keys = [LEADERS, FOLLOWERS].filter((key) => !current?.get(key)?.includes('*'))
   return keys.map((name, at) => {

@@ -5,7 +5,7 @@ import type { Entry, Publication } from './publication.ts'
 // A caller cannot know the offsets between its events of one key, so only the first has an expected
 // offset. The others depend on it: they go in the same batch, and fail with it.
 
-/** Sets `group` for the records of one call. */
+/** Sets `group` on the records of one call that must be stored all or none. */
 export function formGroups({ entries, asBatch }: Publication): void {
   if (entries.length < 2) return
   if (asBatch !== undefined) {
@@ -20,18 +20,24 @@ export function formGroups({ entries, asBatch }: Publication): void {
   }
 }
 
-/** Returns what is the same for the records that are stored all or none. */
+/** Returns an object that is the same for all records that are stored together or not at all. */
 export function unitOf(entry: Entry): object {
   return entry.group ?? entry
 }
 
-/** Returns 1 if the record begins a group, -1 if it ends one. A batch may end where they sum to 0. */
+/**
+ * Returns 1 if the record begins an all-or-none group, -1 if it ends one, and else 0. A batch may
+ * end only where the results sum to 0.
+ */
 export function opensGroup(entry: Entry): number {
   if (entry.group?.[0] === entry) return 1
   return entry.group?.at(-1) === entry ? -1 : 0
 }
 
-/** Divides a batch between groups, in order if possible. Undefined if it cannot be divided. */
+/**
+ * Halves a batch without splitting an all-or-none group, keeping the order if possible. Returns
+ * undefined if the batch cannot be divided.
+ */
 export function halvesOf(
   entries: readonly Entry[],
 ): readonly [readonly Entry[], readonly Entry[]] | undefined {

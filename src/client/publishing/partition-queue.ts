@@ -19,7 +19,7 @@ import { type Entry, failAll } from './publication.ts'
 import { verdictsOn } from './shared-conflicts.ts'
 
 const BATCH_BYTES = 512 * 1024
-/** As many as a broker names in the errors of one request. */
+/** A batch has at most as many records as a broker names in the errors of one response. */
 const BATCH_RECORDS = 10_000
 /** Sequence numbers are int32 and wrap to 0. */
 const SEQUENCES = 2 ** 31
@@ -33,13 +33,13 @@ const INVALID: ReadonlySet<number> = new Set([
   ErrorCode.INVALID_TIMESTAMP,
   ErrorCode.DUPLICATE_RESOURCE,
 ])
-/** The broker has forgotten the producer, or remembers something else of it. */
+/** Errors which say that the broker has forgotten the producer, or has other state for it. */
 const OUT_OF_STEP: ReadonlySet<number> = new Set([
   ErrorCode.UNKNOWN_PRODUCER_ID,
   ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER,
   ErrorCode.INVALID_PRODUCER_EPOCH,
 ])
-/** The retriable errors that come before the append. All others may also come after it. */
+/** Retriable errors that prove that the batch was not appended. Other errors leave that open. */
 const BEFORE_APPEND: ReadonlySet<number> = new Set([
   ErrorCode.NOT_ENOUGH_REPLICAS,
   ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
@@ -49,23 +49,23 @@ const BEFORE_APPEND: ReadonlySet<number> = new Set([
 export class PartitionQueue implements TopicPartition {
   readonly topic: string
   readonly partition: number
-  /** True from its first record until it has none. */
+  /** True while the topic's writer is sending the records of this queue. */
   isActive = false
   /** Why the last attempt failed. Undefined after a success. */
   trouble: Error | undefined
   identity: ProducerIdentity | undefined
   /**
-   * Set if its last request was throttled (KIP-219): when to send again, on the monotonic clock.
-   * That is at once if another topic of the request may have been the cause.
+   * When to send again, on the monotonic clock, if the last request was throttled (KIP-219). There
+   * is no wait if another topic of that request may have been the cause.
    */
   throttledUntilMs: number | undefined
   #sequence = 0
   #entries: Entry[] = []
-  /** The parts of a refused batch, which come before `#entries`. The next is the last. */
+  /** The parts of a refused batch. They are sent before `#entries`, the last element first. */
   #parts: (readonly Entry[])[] = []
-  /** Retries send the same bytes. */
+  /** The current batch, which is kept so that retries send the same bytes. */
   #batch: { readonly entries: readonly Entry[]; readonly bytes: Buffer } | undefined
-  /** The smallest record that was too large. It spares larger ones the way to the broker. */
+  /** The smallest record size that the broker found too large. Such records then fail locally. */
   #oversize: { readonly sizeBytes: number; readonly error: Error } | undefined
 
   constructor(topic: string, partition: number) {
@@ -81,7 +81,7 @@ export class PartitionQueue implements TopicPartition {
     this.#entries.push(entry)
   }
 
-  /** The settings of the topic may have changed. */
+  /** Forgets which record size was too large, since the topic's settings may have changed. */
   forgetLimits(): void {
     this.#oversize = undefined
   }
@@ -103,7 +103,6 @@ export class PartitionQueue implements TopicPartition {
     return this.#batch?.bytes
   }
 
-  /** Takes the broker's response to the batch. */
   answered(response: PartitionResponse): void {
     const { errorCode, errorMessage, baseOffset } = response
     this.trouble = undefined
@@ -114,7 +113,7 @@ export class PartitionQueue implements TopicPartition {
     const error = errorOfLeader(errorCode, errorMessage)
     if (TOO_LARGE.has(errorCode) || INVALID.has(errorCode)) this.#sortOut(error, response)
     else if (OUT_OF_STEP.has(errorCode)) this.#beginAgain(error)
-    // It may last for hours, so callers hear of it at once, and their records take no memory.
+    // A full backlog may last for hours, so the records fail at once, which also frees memory.
     else if (isBacklogFull(error) && !this.#batch?.entries[0]?.mayBeStored) this.giveUp(error)
     else {
       const isUnclear = error.isRetriable || errorCode === ErrorCode.UNKNOWN_SERVER_ERROR
@@ -122,16 +121,16 @@ export class PartitionQueue implements TopicPartition {
     }
   }
 
-  /** An attempt has failed. `mayBeStored` is false if the batch certainly is not in the log. */
+  /** Handles a failed attempt. `mayBeStored` is false if the batch certainly is not in the log. */
   failed(error: Error, mayBeStored: boolean): void {
     if (mayBeStored) for (const entry of this.#batch?.entries ?? []) entry.mayBeStored = true
-    // Even the name of a broker may be unknown only while it starts again.
+    // Even an unknown host name is retried, since it may be unknown only while a broker restarts.
     const passes = error instanceof NetworkError ? error.code !== 'ECANCELED' : isRetriable(error)
     if (passes) this.trouble = error
     else this.giveUp(error)
   }
 
-  /** Fails the records whose time is up. Not while the batch is on its way. */
+  /** Fails the records that are past their deadline. Do not call it while a batch is in flight. */
   expire(nowMs: number): void {
     const isLate = (entry: Entry | undefined) => (entry?.publication.deadlineMs ?? nowMs) < nowMs
     if (!isLate(this.#batch?.entries[0] ?? this.#parts.at(-1)?.[0] ?? this.#entries[0])) return
@@ -146,12 +145,12 @@ export class PartitionQueue implements TopicPartition {
     failAll(all.filter(isLost), error)
   }
 
-  /** Fails all records. Not while the batch is on its way. */
+  /** Fails all records. Do not call it while a batch is in flight. */
   giveUp(error: Error): void {
     failAll([...this.#takeBegun(), ...this.#entries.splice(0)], error)
   }
 
-  /** The next batch gets a new epoch. */
+  /** Makes the next batch use a new producer epoch. */
   #dropIdentity(): void {
     this.identity = undefined
     this.#sequence = 0
@@ -163,7 +162,10 @@ export class PartitionQueue implements TopicPartition {
     return entries
   }
 
-  /** Removes the records that have been in a batch. A new batch must not be mistaken for that. */
+  /**
+   * Removes and returns the records that have been in a batch. If there are any, the next batch
+   * gets a new epoch, so that the broker does not mistake it for a retry.
+   */
   #takeBegun(): readonly Entry[] {
     const begun = [this.#takeBatch(), ...this.#parts.splice(0).reverse()].flat()
     if (begun.length > 0) this.#dropIdentity()
@@ -201,7 +203,7 @@ export class PartitionQueue implements TopicPartition {
     }
   }
 
-  /** Fails the records that the broker names. If it names none, they are found by halving. */
+  /** Fails the records that the broker names as invalid. If it names none, halves the batch. */
   #sortOut(refusal: BrokerError, response: PartitionResponse): void {
     const entries = this.#takeBatch()
     const named = namedRecords(response, entries.length)
@@ -243,7 +245,7 @@ export class PartitionQueue implements TopicPartition {
   }
 }
 
-/** With gzip, which every client can read, at its fastest level. */
+/** Compresses with gzip, which every client can read, at its fastest level. */
 function compressed(batch: Buffer): Buffer {
   return recompressed(batch, gzip.id, 1, DEFAULT_DECOMPRESSION_LIMITS)
 }
@@ -256,7 +258,7 @@ function withdrawal(): Error {
   return new NetworkError('ECANCELED', 'a record was withdrawn before it was acknowledged')
 }
 
-/** Fails the others. */
+/** Returns the records that are still wanted, and fails those that were withdrawn. */
 function wanted(entries: readonly Entry[]): readonly Entry[] {
   if (!entries.some(isWithdrawn)) return entries
   const error = withdrawal()
@@ -264,8 +266,8 @@ function wanted(entries: readonly Entry[]): readonly Entry[] {
 }
 
 /**
- * A broker takes a conflict for the retry of a success if an earlier epoch has stored equal records.
- * This producer repeats no record in a new epoch, so those were another caller's.
+ * Turns DUPLICATE_RESOURCE into a conflict. A broker sends that code if an earlier epoch has stored
+ * equal records. This producer repeats no record in a new epoch, so those were another caller's.
  */
 function ofCaller(refusal: BrokerError): BrokerError {
   if (refusal.code !== ErrorCode.DUPLICATE_RESOURCE) return refusal

@@ -10,16 +10,16 @@ import { byTopic, partitionKey, type TopicPartition } from '../topic-partition.t
 import type { PartitionQueue } from './partition-queue.ts'
 
 /**
- * How long the leader waits for its followers. Its response is for all partitions of a request, so
- * this is how long one of them can hold up the others. That one is then sent again.
+ * How long the leader waits for its followers. One response covers all partitions of a request, so
+ * a slow partition holds up the others for this long. Its batch is then sent again.
  */
 const REPLICATION_MS = 500
-/** After this time, another broker may be the leader. */
+/** How long to wait for a silent broker before checking whether the leader has moved. */
 const SILENCE_MS = 3_000
 /** No further batch is added to a request of this size, which is built in one piece. */
 const REQUEST_BYTES = 2 * 1024 * 1024
 
-/** The queues that wait for one leader, each with what to call after its attempt. */
+/** The queues that wait for one leader, each with a callback for the end of its attempt. */
 type Waiting = Map<PartitionQueue, () => void>
 
 interface Sent extends TopicPartition {
@@ -27,13 +27,13 @@ interface Sent extends TopicPartition {
   readonly records: Buffer
 }
 
-/** Returns what a request must wait for, if anything. If that fails, the attempt has failed. */
+/** Returns a promise that a request must wait for, if any. A rejection fails the attempt. */
 export type BeforeRequest = () => Promise<void> | undefined
 
 /** Sends batches, with one request in flight for each leader. It has connections of its own. */
 export class ProduceRequests {
   readonly #client: KafkaClient
-  /** Only leaders with a request that is in flight or about to be. */
+  /** The waiting queues by leader. Only leaders with a request in flight or due have an entry. */
   readonly #waiting = new Map<number, Waiting>()
   /** The leaders whose last request has failed. */
   readonly #unreached = new Set<number>()
@@ -57,7 +57,7 @@ export class ProduceRequests {
     waiting.set(queue, done)
   }
 
-  /** Batches all records of one turn of the event loop. */
+  /** Sends at the end of this turn of the event loop, so that its records share a request. */
   #sendSoon(leader: number, waiting: Waiting): void {
     this.#client.world.clock.endOfTick(async () => {
       for (const queue of await this.#send(leader, waiting)) {
@@ -70,7 +70,7 @@ export class ProduceRequests {
     })
   }
 
-  /** Resolves to the queues that have had their attempt. */
+  /** Sends one request to the leader. Resolves to the queues that have had their attempt. */
   async #send(leader: number, waiting: Waiting): Promise<readonly PartitionQueue[]> {
     const tried: PartitionQueue[] = []
     let sent: readonly Sent[] | undefined
@@ -81,7 +81,7 @@ export class ProduceRequests {
       sent = this.#batchesOf(waiting.keys(), tried)
       if (sent.length === 0) return tried
       const response = await this.#request(connection, sent)
-      // The broker would read nothing of it meanwhile, whatever the topic.
+      // A throttled connection is closed, since the broker would stall it for all topics.
       if (response.throttleTimeMs > 0) connection.close()
       this.#noteThrottle(sent, response.throttleTimeMs)
       this.#received(sent, response)
@@ -96,7 +96,7 @@ export class ProduceRequests {
   }
 
   async #connect(leader: number): Promise<BrokerConnection> {
-    // It may be back with another address.
+    // A leader that was unreachable may be back with another address.
     if (this.#unreached.delete(leader)) await this.#client.nodes()
     return connectToLeader(this.#client, leader)
   }
@@ -149,7 +149,7 @@ export class ProduceRequests {
   }
 }
 
-/** Rejects with `NetworkError` if the work takes so long that it is better to look elsewhere. */
+/** Rejects with `NetworkError` if the work takes longer than `SILENCE_MS`. */
 export function inTime<Value>({ world }: KafkaClient, work: Promise<Value>): Promise<Value> {
   return within(world.clock, SILENCE_MS, work, () =>
     Promise.reject(new NetworkError('ETIMEDOUT', `no answer within ${SILENCE_MS} ms`)),

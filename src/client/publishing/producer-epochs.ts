@@ -19,7 +19,7 @@ export class ProducerEpochs {
     this.#client = client
   }
 
-  /** Undefined if `renew` must come first. */
+  /** Returns an unused epoch with its producer id, or undefined if `renew` must be called first. */
   take(): ProducerIdentity | undefined {
     const producerId = this.#producerId
     if (producerId === undefined || this.#nextEpoch >= MAX_EPOCH) return undefined

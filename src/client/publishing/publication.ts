@@ -2,15 +2,15 @@ import { type RecordToBuild, recordBytes } from '../../records/build.ts'
 import type { Position } from '../topic-partition.ts'
 
 export interface RecordToPublish extends RecordToBuild {
-  /** Undefined to choose it by the key. */
+  /** If the partition is undefined, the publisher chooses it by the key. */
   readonly partition?: number | undefined
-  /** Whether it was read from a topic. If its partition does not exist, another is chosen. */
+  /** True for a record read from a topic. If its partition does not exist, another is chosen. */
   readonly isCopy?: boolean
-  /** Asked before each attempt. If false, the record fails and is not sent (again). */
+  /** Called before each attempt. If it returns false, the record fails and is not sent again. */
   readonly isWanted?: (() => boolean) | undefined
 }
 
-/** Where a record is stored on all in-sync replicas, or why that is not certain. */
+/** The position of a record that all in-sync replicas have stored, or else an error. */
 export type Published = Position | Error
 
 /** The record was sent and not acknowledged. It may be stored, now or later, but at most once. */
@@ -23,9 +23,9 @@ export class UnknownOutcome extends Error {
 }
 
 export interface PublishOptions {
-  /** Asked if the topic does not exist: whether the cluster may create it. Default: yes. */
+  /** Called if the topic is missing. Returns whether the cluster may create it. Default: yes. */
   readonly mayCreate?: () => boolean
-  /** For records that have none. Default: now, by the clock of the client. */
+  /** The timestamp of records that have none. Default: now, by the clock of the client. */
   readonly timestampMs?: number
   /** Gets each outcome as soon as it is known, since one partition may take longer than another. */
   readonly onOutcome?: (index: number, outcome: Published) => void
@@ -33,7 +33,7 @@ export interface PublishOptions {
   readonly asBatch?: { readonly partition?: number; readonly isCompressed?: boolean }
 }
 
-/** A record on its way. */
+/** A record from the time of its call until it has an outcome. */
 export interface Entry extends RecordToBuild {
   readonly timestampMs: number
   readonly partition: number | undefined
@@ -48,12 +48,12 @@ export interface Entry extends RecordToBuild {
   group: readonly Entry[] | undefined
 }
 
-/** What the objects for a call and for each record take, roughly. */
+/** These two sizes estimate the memory of the objects for a call and for each record. */
 const CALL_BYTES = 1_024
 const ENTRY_BYTES = 256
 const NO_HEADERS: NonNullable<RecordToBuild['headers']> = []
 
-/** The records of one call, with one promise for all. */
+/** The records of one call of `Publisher.publish`, and their outcomes. */
 export class Publication {
   readonly entries: readonly Entry[]
   /** The size of the records in a batch. */
@@ -101,19 +101,19 @@ export class Publication {
     this.#left = records.length
   }
 
-  /** The memory that it holds until its last record has an outcome. */
+  /** The memory that the call holds until its last record has an outcome. */
   get heldBytes(): number {
     return CALL_BYTES + this.sizeBytes + this.entries.length * ENTRY_BYTES
   }
 
-  /** Called once for each record. */
+  /** Sets the outcome of a record. It must be called once for each record. */
   settle(index: number, outcome: Published): void {
     this.#outcomes[index] = outcome
     this.#onOutcome?.(index, outcome)
     if (--this.#left === 0) this.#ended(this.#outcomes)
   }
 
-  /** Ends it without sending a record: with an error, or because it has none. */
+  /** Ends the call without sending a record: with an error, or because it has no records. */
   end(error?: Error): void {
     this.#ended(error ?? this.#outcomes)
   }

@@ -9,11 +9,11 @@ import { unitOf } from './atomic-groups.ts'
 import type { Entry } from './publication.ts'
 
 export interface Verdicts {
-  /** By position in the batch. */
+  /** The errors of the records that fail, by position in the batch. */
   readonly refused: ReadonlyMap<number, BrokerError>
   /**
-   * What `unitOf` returns for the records that have lost against another of the batch. The broker
-   * judges them again after the others, to tell the offset of the winner.
+   * The records (as `unitOf` groups them) that conflict only with another record of the batch. They
+   * are sent again after the others, so that the broker reports the winner's real offset.
    */
   readonly undecided: ReadonlySet<object>
 }
@@ -32,12 +32,12 @@ export function verdictsOn(
   if (![...named.values()].some((error) => error instanceof ConflictError)) {
     return { refused: named, undecided: new Set() }
   }
-  /** By unit: the one that it has lost against. */
+  /** For each unit (see `unitOf`), the earlier unit of the batch with which it conflicts. */
   const winners = new Map<object, object>()
   const refused = new Map<number, BrokerError>()
-  /** By key: whose record the broker has taken for the last. */
+  /** For each key, the unit whose record the broker has treated as the key's latest. */
   const lastWriters = new Map<string | undefined, object>()
-  /** By key: the offset in the log. */
+  /** For each key, the offset of its latest record in the log. */
   const currentOffsets = new Map<string | undefined, number>()
   const judged = new Set<object>()
   for (const [position, entry] of entries.entries()) {

@@ -4,13 +4,16 @@ import { BrokerError } from '../broker-error.ts'
 import type { KafkaClient } from '../kafka-client.ts'
 
 const MAX_NAME_LENGTH = 249
-/** A broker waits up to a second for the topic, and does not say whether it has refused it. */
+/**
+ * Creation is tried several times, since a broker waits at most a second for the new topic, and
+ * does not say whether it has refused it.
+ */
 const CREATION_ATTEMPTS = 5
 const PAUSE_MS = 20
 
 /**
- * Finds the leaders of a topic: by partition, with -1 for none. Rejects with `BrokerError` or
- * `NetworkError`.
+ * Finds the leader ids of a topic, indexed by partition, with -1 for a partition without a leader.
+ * The methods reject with `BrokerError` or `NetworkError`.
  */
 export class TopicLookup {
   readonly #client: KafkaClient

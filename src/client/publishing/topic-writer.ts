@@ -18,29 +18,31 @@ export interface Means {
   readonly looksUpWhenIdle: boolean
   readonly epochs: ProducerEpochs
   readonly requests: ProduceRequests
-  /** For partitions whose last attempt failed, so that the others do not wait with them. */
+  /** Sends for partitions whose last attempt failed, so that the others do not wait with them. */
   readonly retries: ProduceRequests
-  /** For partitions whose last request was throttled, to find the topic that is the cause. */
+  /** Sends for throttled partitions, one topic per request, to find the topic that is the cause. */
   readonly throttled: ProduceRequests
-  /** True if the rest of the memory is kept for partitions that work. */
+  /** True if memory is so short that only partitions without failures may accept records. */
   isShortOfMemory(): boolean
 }
 
 const PAUSE_MS = 100
-/** How long a topic that is never idle is written to without a look at its partitions. */
+/** How long the metadata of a busy topic is used before it is looked up again. */
 const MAX_AGE_MS = 1_000
-/** With more, an idle topic is treated in the same way: its description is long. */
+/**
+ * An idle topic with more partitions is not looked up at each call, since its metadata is large.
+ */
 const FEW_PARTITIONS = 100
-/** Differences of larger timestamps are not exact, and a batch has those of several users. */
+/** A batch stores differences between its timestamps, which are not exact above this limit. */
 const MAX_TIMESTAMP_MS = 2 ** 51
 
-/** Takes the records for one topic to their partitions, in the order of the calls. */
+/** Distributes the records for one topic to its partitions, in the order of the calls. */
 export class TopicWriter {
   readonly #topic: string
   readonly #means: Means
   readonly #partitioner: Partitioner
   readonly #queues = new Map<number, PartitionQueue>()
-  /** By partition; -1 for none. */
+  /** The leader's id for each partition, or -1 for none. */
   #leaders: readonly number[] = []
   #lookedUpMs = Number.NEGATIVE_INFINITY
   #lookingUp: Promise<void> | undefined
@@ -72,8 +74,9 @@ export class TopicWriter {
   }
 
   /**
-   * An idle topic is looked up each time, which is cheap on the same node. So whoever has changed
-   * it finds that change in force.
+   * Reports whether the cached metadata suffices for this call. An idle topic is looked up each
+   * time, which is cheap on the same node, so that a caller who has just changed it sees the
+   * change.
    */
   #knowsEnough({ entries }: Publication, nowMs: number): boolean {
     const count = this.#leaders.length
@@ -85,7 +88,7 @@ export class TopicWriter {
 
   async #serveWaiting(waiting: Publication[]): Promise<void> {
     while (waiting.length > 0) {
-      // Those that come later may know of a topic that this lookup does not find.
+      // A failure affects only the calls so far, since the topic may exist for a later call.
       const asking = [...waiting]
       try {
         await this.#find(asking)
@@ -134,7 +137,7 @@ export class TopicWriter {
     if (publication.entries.length === 0) publication.end()
     const count = this.#leaders.length
     const isShort = this.#means.isShortOfMemory()
-    // The same for the whole call, so that its records keep their order.
+    // All keyless records of the call go to this one partition, so that they keep their order.
     let ofKeyless: number | undefined
     const refusals = new Map<number, Error>()
     const placed = (entry: Entry) => {
@@ -160,7 +163,7 @@ export class TopicWriter {
     for (const entry of accepted) this.#enqueue(entry, partitionOf(entry))
   }
 
-  /** Prefers partitions that work. */
+  /** Chooses a partition for keyless records, preferring those with a leader and no failures. */
   #anyPartition(sizeBytes: number): number {
     const count = this.#leaders.length
     const chosen = this.#partitioner.partitionFor(null, sizeBytes, count)
@@ -176,7 +179,10 @@ export class TopicWriter {
     return this.#leaders[partition] !== -1 && !(queue?.isActive && queue.trouble !== undefined)
   }
 
-  /** `made` has an error of each kind, since making one takes longer than storing a record. */
+  /**
+   * Returns the error for a record that cannot be queued, if any. `made` caches one error for each
+   * code, since creating an error takes longer than storing a record.
+   */
   #refusalOf(
     { timestampMs }: Entry,
     partition: number,

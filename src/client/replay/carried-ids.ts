@@ -5,7 +5,7 @@ import { producerIdOf, stampCrc, stampProducerId } from '../../records/batch.ts'
 const GIVEN_OUT = new Set(['clusterId', 'leader', 'memberId', 'producerId', 'sessionId', 'topicId'])
 const NO_ID: ReadonlySet<unknown> = new Set(['', ZERO_UUID, -1, null, undefined])
 
-/** Maps ids of the recorded broker to those of the present one. */
+/** Maps the ids that the recorded broker generated to those of the broker in the replay. */
 export class CarriedIds {
   readonly #present = new Map<string, unknown>()
 

@@ -37,7 +37,7 @@ export function asTold(name: ApiName, version: number, response: unknown): unkno
   return clientCodecs[name].readResponse(bytes, 0, bytes.length, version)
 }
 
-/** Records generated ids, and returns the fields that differ. */
+/** Returns the fields that differ between two responses, and adds generated ids to `ids`. */
 export function differences(
   ids: CarriedIds,
   was: unknown,
@@ -59,7 +59,10 @@ export function differences(
   )
 }
 
-/** Matches list entries by name if they have one, since brokers list topics in any order. */
+/**
+ * Returns the named parts of an object or list. A list's entries go by their name if they have one,
+ * since brokers list topics in any order.
+ */
 function partsOf(tree: object): [string, unknown][] {
   if (!Array.isArray(tree)) return Object.entries(tree)
   return tree.map((entry, index) => {

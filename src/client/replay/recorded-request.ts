@@ -2,7 +2,7 @@ import type { ApiName } from '#protocol'
 
 /** A line of a flight recording. */
 export interface RecordedRequest {
-  /** In milliseconds, with fractions. */
+  /** When the broker started to handle the request, in milliseconds with fractions. */
   readonly startMs: number
   /** Undefined if the request was unanswered when the recording ended. */
   readonly durationMs: number | undefined

@@ -15,7 +15,7 @@ export interface ChangedResponse extends ChangedField {
   readonly api: ApiName
 }
 
-/** Omitted, since the settings contain the credentials. */
+/** These requests are not replayed, since the client logs in with its own credentials. */
 const AUTHENTICATION: ReadonlySet<ApiName> = new Set(['SaslHandshake', 'SaslAuthenticate'])
 
 interface UnderWay {
@@ -72,7 +72,7 @@ async function repeated(
   { api, apiVersion, request, response }: RecordedRequest,
   ids: CarriedIds,
 ): Promise<ChangedField[]> {
-  // The recorded request was decoded as a request of this API.
+  // The cast is safe, since the recorded request was decoded as a request of this API.
   const draft = ids.carried(request) as RequestDrafts[ApiName]
   if (response === 'none') {
     connection.tell(api, draft, apiVersion)
