@@ -47,8 +47,9 @@ export const adminRoutes: readonly PortRoute[] = [
 ]
 
 /**
- * The functions of the embedded broker over HTTP, for tests in any language, and the probes.
- * `served` resolves to undefined when the node stops, and rejects if the caller may not use it.
+ * Returns the HTTP API with the embedded broker's functions, for tests in any language, and the
+ * health probes. `served` resolves to undefined when the node stops, and rejects for a forbidden
+ * caller.
  */
 export function adminApi(
   served: (request: HttpRequest) => Promise<AdminBrokers | undefined>,
@@ -89,7 +90,7 @@ function forBroker(prefix: string, { method, path, fields, handle }: AdminRoute)
   }
 }
 
-/** Returns the query of a GET, and the body of any other request. The other must be empty. */
+/** Returns the checked query of a GET, or body of any other request. Refuses the other part. */
 async function givenIn(request: HttpRequest, { method, path, fields }: PortRoute): Promise<object> {
   const [query, body] = [Object.fromEntries(request.query), await bodyOf(request)]
   const call = `${method} ${path}`
@@ -113,7 +114,7 @@ async function bodyOf(request: HttpRequest): Promise<object> {
   return Object.fromEntries(Object.entries(value).filter(([, field]) => field !== null))
 }
 
-/** Returns the end of a message about a path that no route has. */
+/** Returns a "did you mean" hint for a path that no route has, or an empty text. */
 function nearestPath(path: string): string {
   if (path.length > MAX_SUGGESTED_LENGTH) return ''
   const segments = path.split('/')
@@ -127,7 +128,7 @@ function json(status: number, body: unknown): HttpResponse {
   return response(status, 'application/json', `${JSON.stringify(body)}\n`)
 }
 
-/** The client can cause any error of the library: a timeout, an unknown name, an invalid option. */
+/** Maps errors of the test API to 4xx statuses, since the HTTP client can cause any of them. */
 function explained(error: unknown): unknown {
   if (error instanceof HttpError || !(error instanceof Error)) return error
   const isSlip = [RangeError, TypeError, SyntaxError].some((type) => error instanceof type)

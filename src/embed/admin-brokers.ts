@@ -7,7 +7,7 @@ import { PROPERTIES, TOPICS } from './topic-fields.ts'
 const MAX_BROKERS = 1_000
 
 type NewBroker = Pick<StartBrokerOptions, 'topics' | 'properties' | 'anyReplicationFactor'> & {
-  /** The name of a kept one. */
+  /** The name of a snapshot that the admin port has kept. */
   readonly snapshot?: string
 }
 
@@ -35,7 +35,6 @@ export class AdminBrokers {
     this.#start = start
   }
 
-  /** Throws `HttpError` for an unknown id. */
   find(id: string): EmbeddedBroker {
     const broker = this.#others.get(id)
     if (broker === undefined) throw new HttpError(404, `there is no broker ${id}`)

@@ -26,7 +26,7 @@ export interface AdministeredBroker {
   readonly env: Env
   readonly dataDirs: readonly string[]
   readonly services: RunningServices
-  /** Those that were given at the start. */
+  /** The topics that were given at the start. */
   readonly topics: readonly TopicToCreate[]
 }
 
@@ -38,13 +38,16 @@ export class AdminPort {
   readonly #config: BrokerConfig
   readonly #listener: ListenerConfig | undefined
   #security: ListenerSecurity | undefined
-  /** Requests wait for it, so that a test which has found the port open may go ahead. */
+  /** Resolves when the broker is ready. Requests wait for it, so an open port is safe to use. */
   readonly #served: Promise<void>
   #isServed: () => void = () => undefined
   #brokers: AdminBrokers | undefined
   #http: HttpPort | undefined
 
-  /** With `listener`, it has its address, TLS and users, and needs ALTER on the cluster. */
+  /**
+   * With `listener`, the port has that listener's address, TLS and users, and its callers need
+   * ALTER on the cluster.
+   */
   constructor(port: number, config: BrokerConfig, listener: ListenerConfig | undefined) {
     this.#port = port
     this.#config = config
@@ -101,7 +104,7 @@ export class AdminPort {
     this.#isServed()
   }
 
-  /** From now on, only probes are answered. */
+  /** Closes the additional brokers. Afterwards the port answers only health probes. */
   async stopServing(): Promise<void> {
     const brokers = this.#brokers
     this.#brokers = undefined

@@ -22,16 +22,16 @@ export interface AdminRequest<Given> {
   readonly snapshots: KeptSnapshots
   /** The topic, group or snapshot in the path. */
   readonly name: string
-  /** The query of a GET, and the body of any other request. It has been checked. */
+  /** The checked input of the request: the query of a GET, or the body of any other request. */
   readonly given: Given
 }
 
 export interface AdminRoute {
   readonly method: Method
   readonly path: string
-  /** All that `given` may have. */
+  /** The fields that the request's query or body may have. */
   readonly fields: Readonly<Record<string, Kind>>
-  /** Returns text, or what is sent as JSON. */
+  /** Returns the response: a text, or a value that is sent as JSON. */
   handle(request: AdminRequest<object>): unknown
 }
 
@@ -44,7 +44,7 @@ function route<Given extends object>(
   return { method, path, fields, handle }
 }
 
-/** What the admin port does with one broker. */
+/** The routes of the admin port that act on one broker. */
 export const brokerRoutes: readonly AdminRoute[] = [
   route('POST', '/reset', RESET, ({ broker, given }) => broker.reset(given)),
   route<{ topics: NewTopic[] }>(
@@ -123,7 +123,7 @@ function refused(error: KafkaError): Error {
   return isMissing ? error : new HttpError('currentOffset' in error ? 409 : 400, error.message)
 }
 
-/** Only what was written with a schema has `keyJson` or `valueJson`. */
+/** Returns a record for a JSON response. `keyJson` and `valueJson` need data with a schema. */
 function shown(record: StoredRecord) {
   const { topic, partition, offset, timestamp, key, value, headers } = record
   const text = (bytes: Buffer | null) => bytes?.toString('utf8') ?? null

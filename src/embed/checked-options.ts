@@ -2,25 +2,24 @@
 // is ignored lets a test pass without checking what it says.
 import { didYouMean } from '../base/nearest.ts'
 
-/** What a value must be. */
+/** A rule for the values that an option or argument accepts. */
 export interface Kind {
-  /** Completes the sentence "it must be". */
+  /** Describes the accepted values in error messages, after the words "must be". */
   readonly is: string
   readonly accepts: (value: unknown) => boolean
-  /** Otherwise, undefined stands for the default. */
+  /** Unless this is true, undefined is accepted and stands for the default. */
   readonly isRequired?: boolean
   /** If the value is an object, all fields that it may have. */
   readonly fields?: Readonly<Record<string, Kind>>
   /** If the value is a list or a map of names, the kind of each item. */
   readonly items?: Kind
-  /** The texts that it accepts, for a suggestion. */
+  /** The accepted texts, from which an error message suggests the nearest. */
   readonly words?: readonly string[]
 }
 
-/** The options of `Options`, each with what it must be. */
 export type OptionKinds<Options> = Readonly<Record<keyof Options, Kind>>
 
-/** No name in the API is longer. */
+/** Error messages cut names at this length, which no name in the API exceeds. */
 const SHOWN_CHARACTERS = 60
 
 export const ANYTHING: Kind = { is: 'anything', accepts: () => true }
@@ -94,19 +93,19 @@ export function checkValue(name: string, value: unknown, kind: Kind): void {
   }
 }
 
-/** Returns 'Object', 'Map', 'Date' and so on. Prototypes do not tell: Jest has its own realm. */
+/** Returns 'Object', 'Map', 'Date' and so on. `instanceof` would fail in Jest's own realm. */
 export function classOf(value: unknown): string {
   return Object.prototype.toString.call(value).slice('[object '.length, -1)
 }
 
-/** A field that is lacking is reported last, since it may only be misspelt. */
+/** Checks an object's fields. A missing field is reported last, since it may only be misspelt. */
 function checkFields(
   complaint: string,
   prefix: string,
   given: Readonly<Record<string, unknown>>,
   kinds: Readonly<Record<string, Kind>>,
 ): void {
-  // By the known names, since the fields may be getters of a class.
+  // Fields are read by their known names, since they may be getters of a class.
   const known = Object.entries(kinds)
   for (const [name, kind] of known) {
     if (given[name] !== undefined) checkValue(prefix + name, given[name], kind)
@@ -127,7 +126,7 @@ function nearestWord(text: string, words: readonly string[]): string {
   return didYouMean(same ?? text, words)
 }
 
-/** Says what the value is instead. A text is not shown, since it may be a password. */
+/** Returns ", not …" for an error message. A text is not shown, since it may be a password. */
 function contrast(value: unknown): string {
   if (typeof value === 'string' || OBJECT.accepts(value)) return ''
   if (Object(value) !== value) return `, not ${String(value)}`

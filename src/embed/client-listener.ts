@@ -4,9 +4,9 @@ import { NodeClock } from '../env/node/clock.ts'
 import type { StartOptions } from './contract.ts'
 import type { GatewayAccess } from './gateway-call.ts'
 
-/** What the options `tls` and `users` make of the listener for clients. */
+/** The listener for clients, as the options `tls` and `users` configure it. */
 export interface ClientListener {
-  /** Its security protocol, which is also its name. */
+  /** The listener's security protocol, which is also its name. */
   readonly protocol: string
   readonly settings: readonly Setting[]
   /** What a client needs: the certificate, and the first user. */
@@ -32,7 +32,7 @@ export async function clientListener(
 }
 
 async function ownCertificate(host: string) {
-  // Imported on demand, since few tests use TLS.
+  // The module is imported on demand, since few tests use TLS.
   const { selfSigned } = await import('../security/self-signed.ts')
   // Clients check the certificate by the machine's clock.
   return selfSigned([...new Set([host, 'localhost', '127.0.0.1', '::1'])], new NodeClock().now())

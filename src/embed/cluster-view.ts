@@ -12,9 +12,12 @@ import { NotYet, type Probe, poll, until } from './until.ts'
 const NO_LEADER = -1
 const ANY_EPOCH = -1
 const MAX_TOPIC_NAME_LENGTH = 249
-/** Longer than a failover with the default settings. */
+/** The longest wait for a cluster to settle. It exceeds a failover with the default settings. */
 const SETTLING_MS = 5_000
-/** Nothing shows a request that is on its way from one node to another. */
+/**
+ * Replication counts as complete after this many checks in a row, since a single check cannot see
+ * requests in flight between nodes.
+ */
 const QUIET_LOOKS = 4
 
 export interface ViewedNode extends Pick<EmbeddedNode, 'id' | 'state'> {
@@ -29,8 +32,8 @@ export interface Source {
 }
 
 /**
- * Finds things among the nodes in this process, whichever of them run. A single broker is a cluster
- * of one node.
+ * Finds metadata, leaders and the controller among the nodes in this process, whichever of them
+ * run. A single broker is a cluster of one node.
  */
 export class ClusterView {
   /** The machine's clock. */
@@ -61,7 +64,7 @@ export class ClusterView {
     })
   }
 
-  /** Waits for what a sound cluster does by itself, and goes on if this one does not. */
+  /** Waits for a state that a healthy cluster reaches by itself. A timeout is not an error. */
   async settle(isSettled: () => boolean): Promise<void> {
     await poll(this.clock, SETTLING_MS, () => this.#isClosed || isSettled() || new NotYet(''))
   }
@@ -92,7 +95,7 @@ export class ClusterView {
     return this.newest.metadata.current
   }
 
-  /** Throws `KafkaError` if there is none. */
+  /** Returns the topic's metadata. Throws `KafkaError` if the topic does not exist. */
   topic(name: string): TopicImage {
     const topic = this.image.topicsByName.get(name)
     if (topic !== undefined) return topic
@@ -100,12 +103,12 @@ export class ClusterView {
     throw refusal(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, reason)
   }
 
-  /** Returns the end of a message about a topic that does not exist. */
+  /** Returns a "did you mean" hint for a topic that does not exist, or an empty text. */
   nearestTopic(name: string): string {
     return didYouMean(name.slice(0, MAX_TOPIC_NAME_LENGTH), this.image.topicsByName.keys())
   }
 
-  /** Throws `KafkaError` if there is none. */
+  /** Returns the partition's metadata. Throws `KafkaError` if the partition does not exist. */
   partition({ name, partitions }: TopicImage, index: number): PartitionImage {
     const partition = partitions[index]
     if (partition !== undefined) return partition
@@ -114,7 +117,7 @@ export class ClusterView {
   }
 
   #activeController(): BrokerContext | NotYet {
-    // A single broker refuses by itself what it cannot decide.
+    // A single broker is not waited for, since its controller refuses what it cannot do.
     if (this.#what === 'broker') return this.newest
     const active = this.running.find(({ controller }) => controller.isActive)
     if (active !== undefined && this.hasQuorum) return active
@@ -123,8 +126,8 @@ export class ClusterView {
   }
 
   /**
-   * Has the active controller make a change, once it knows which nodes are gone. Resolves when all
-   * running nodes have applied it. `run` is repeated if the controller changes meanwhile.
+   * Runs a change on the active controller, once that has fenced the nodes that are gone. Resolves
+   * when all running nodes have applied it. `run` is repeated if the controller changes meanwhile.
    */
   async change<Result>(run: (active: BrokerContext) => Promise<Result>): Promise<Result> {
     const isKnown = ({ id, state }: ViewedNode) =>
@@ -197,8 +200,8 @@ export class ClusterView {
   }
 
   /**
-   * Resolves when the followers have all that was written, and what waited for that has been
-   * written too: the end of a transaction takes three such rounds.
+   * Resolves when the followers have caught up, also with the writes that replication itself sets
+   * off: the end of a transaction takes three such rounds.
    */
   async replicated(): Promise<void> {
     if (this.nodes.length === 1) return

@@ -44,7 +44,7 @@ export interface ServiceOptions {
 }
 
 export interface KinesisOptions {
-  /** Exist from the start, and again after `reset`. Default: 1 shard each. */
+  /** Streams that exist from the start, and again after `reset`. Default: 1 shard each. */
   readonly streams?: readonly (string | { readonly name: string; readonly shards?: number })[]
 }
 
@@ -52,9 +52,11 @@ export interface KinesisOptions {
 export interface PubSubOptions {
   /** The project whose topics have their bare names in Kafka. Default: 'default'. */
   readonly project?: string
-  /** Names in that project, or `projects/PROJECT/topics/TOPIC`. */
+  /** Topic names in `project`, or of the form `projects/PROJECT/topics/TOPIC`. */
   readonly topics?: readonly string[]
-  /** With any further fields of the REST resource, such as `ackDeadlineSeconds` or `filter`. */
+  /**
+   * Each may have further fields of the REST resource, such as `ackDeadlineSeconds` or `filter`.
+   */
   readonly subscriptions?: readonly {
     readonly name: string
     readonly topic: string
@@ -71,7 +73,7 @@ export interface ServiceAddresses {
   readonly connectUrl?: string
   readonly kinesisUrl?: string
   readonly pubsubUrl?: string
-  /** `host:port`, for PUBSUB_EMULATOR_HOST. */
+  /** The `host:port` of the Pub/Sub gateway, for PUBSUB_EMULATOR_HOST. */
   readonly pubsubEmulatorHost?: string
   readonly mqttUrl?: string
   /** The `Endpoint` in the connection string. */
@@ -118,7 +120,7 @@ export interface EmbeddedKafka extends ServiceAddresses, AsyncDisposable {
    * metadata refresh. It resolves when what `kinesis` and `pubsub` declare exists again.
    */
   reset(): Promise<void>
-  /** Also resets what the options name. */
+  /** Like `reset()`, and also resets what the options name. */
   reset(options?: ResetOptions): Promise<void>
   /**
    * Stores records without a client, and resolves to their positions when consumers can read them.
@@ -261,7 +263,7 @@ export interface TopicSpec {
   readonly configs?: Readonly<Record<string, string | number | boolean>>
   /** kafkajs's name for `partitions`. */
   readonly numPartitions?: number
-  /** Lowered, with a warning, to the number of brokers. */
+  /** A factor above the number of brokers is lowered to that number, with a warning. */
   readonly replicationFactor?: number
   /** kafkajs's form of `configs`. */
   readonly configEntries?: readonly { readonly name: string; readonly value: string }[]
@@ -281,9 +283,9 @@ export interface GroupSpec {
 
 /** What `reset` resets besides the data. */
 export interface ResetOptions {
-  /** As `clock.reset()` does. */
+  /** Sets the broker's time back to the machine's, as `clock.reset()` does. */
   readonly clock?: boolean
-  /** As `faults.clear()` does; those with a `probability` begin again with their seed. */
+  /** Removes all fault rules, and restarts the seeded random numbers for `probability`. */
   readonly faults?: boolean
   readonly recorder?: boolean
   /**
@@ -321,7 +323,7 @@ export interface ResettableClock extends BrokerClock {
  * matches a request applies. Omitted fields of a rule match everything.
  */
 export interface Faults {
-  /** A misspelt name is an error of the compiler, or if it is in a `string`, a `RangeError`. */
+  /** Adds a rule. A misspelt name is a compile error, or a `RangeError` if its type is `string`. */
   add<Api extends string = string, Listed extends string = string, Failure extends string = string>(
     rule: Omit<FaultRule<never, CheckedName<Failure, ErrorName>>, 'api'> & {
       readonly api?: CheckedName<Api, ApiName> | readonly CheckedName<Listed, ApiName>[]
@@ -333,14 +335,17 @@ export interface Faults {
   readonly log: readonly FiredFault[]
 }
 
-/** A literal must be one of the names. Of a `string`, the compiler cannot know. */
+/** Requires a string literal to be one of `Names`. A value of type `string` is accepted. */
 export type CheckedName<Given extends string, Names extends string> = Given extends Names
   ? Given
   : Record<never, never> extends Record<Given, true>
     ? Given
     : Names
 
-/** Editors suggest the names. `FaultRule<ApiName, ErrorName>` accepts no others. */
+/**
+ * Selects requests and gives them a fault. Editors suggest the names of APIs and errors, and
+ * `FaultRule<ApiName, ErrorName>` accepts no others.
+ */
 export interface FaultRule<Api = ApiName | (string & {}), Failure = ErrorName | (string & {})> {
   /** Names as in Kafka's protocol: 'Produce', 'Fetch', 'OffsetCommit', … */
   readonly api?: Api | readonly Api[]
@@ -393,7 +398,7 @@ export interface FiredFault {
 }
 
 export interface FlightRecorder {
-  /** Oldest first. */
+  /** The recorded requests, oldest first. */
   readonly requests: readonly RecordedRequest[]
   clear(): void
   /**
@@ -430,14 +435,14 @@ export interface NewRecord {
   readonly value?: unknown
   /** A list stands for several headers of one name. */
   readonly headers?: Readonly<Record<string, HeaderValue | readonly HeaderValue[]>>
-  /** Default: by the key, as Java and kafkajs choose it. Records without one take turns. */
+  /** By default the key chooses it, as in Java and kafkajs. Records without a key take turns. */
   readonly partition?: number
   /** Milliseconds since 1970. Default: the broker's time. */
   readonly timestamp?: number
   /**
-   * Stores it only if the last record of its key has this offset, or with -1 if there is none.
-   * Otherwise `produce` rejects with a `ConflictError`, and stores nothing in that partition. The
-   * topic needs `ottla.key.index`.
+   * Stores the record only if the last record of its key has this offset, or with -1 if the key has
+   * none. Otherwise `produce` rejects with a `ConflictError`, and stores nothing in that partition.
+   * The topic needs `ottla.key.index`.
    */
   readonly expectedOffset?: number
 }
@@ -445,7 +450,9 @@ export interface NewRecord {
 /** Why a conditional `produce` was refused. */
 export interface ConflictError extends Error {
   readonly name: 'ConflictError'
-  /** The offset to expect instead. Undefined if an open transaction or the call itself is the cause. */
+  /**
+   * The offset to expect instead. Undefined if an open transaction or the call itself is the cause.
+   */
   readonly currentOffset: number | undefined
 }
 
@@ -477,9 +484,9 @@ export interface ProduceOptions {
 
 /** A schema to register, or a version of a subject. The registry need not run for either. */
 export interface RecordSchema {
-  /** Its text, or for Avro and JSON Schema also an object. Default: one that is registered. */
+  /** The schema's text, or for Avro and JSON Schema also an object. Default: a registered one. */
   readonly schema?: string | object
-  /** Of `schema`. Default: 'AVRO'. */
+  /** The format of `schema`. Default: 'AVRO'. */
   readonly type?: 'AVRO' | 'PROTOBUF' | 'JSON'
   /** Registered schemas that `schema` uses. */
   readonly references?: readonly {
@@ -489,7 +496,7 @@ export interface RecordSchema {
   }[]
   /** Default: the name of the topic with `-key` or `-value`. */
   readonly subject?: string
-  /** Without `schema`. Default: the latest. */
+  /** The version of the subject to use in place of `schema`. Default: the latest. */
   readonly version?: number
   /** Chooses among the messages of a Protobuf file. Default: the first. */
   readonly messageName?: string
@@ -565,7 +572,7 @@ export interface BrokerEvents {
 
 /** A cluster in this process. Each node is both broker and controller. */
 export interface EmbeddedCluster extends EmbeddedKafka {
-  /** Indexed by node id. */
+  /** The nodes, indexed by node id. */
   readonly nodes: readonly EmbeddedNode[]
   /**
    * Resolves to the node that leads a partition, by default partition 0. After a failure, it waits
@@ -605,8 +612,8 @@ export interface StartClusterOptions extends StartOptions {
   /** Racks, assigned to the nodes in turn. */
   readonly racks?: readonly string[]
   /**
-   * Replicas of topics that do not say. From three on, two must be in sync for `acks=all`. Default:
-   * one on each node, at most three.
+   * The default replication factor of topics. From three on, two replicas must be in sync for
+   * `acks=all`. Default: one replica on each node, at most three.
    */
   readonly replicationFactor?: number
 }

@@ -12,7 +12,7 @@ import { durationText } from './duration.ts'
 const ADVICE =
   'Set the clock back with clock.reset() or reset({ clock: true }), stamp the records with clock.now(), or give the topic message.timestamp.type=LogAppendTime.'
 
-/** Says once for each topic that a client has sent records which are expired already. */
+/** Warns once for each topic if a client sends records that have already expired. */
 export class EarlyExpiry {
   readonly #clock: ControllableClock
   readonly #told = new Set<string>()
@@ -40,7 +40,7 @@ export class EarlyExpiry {
   }
 }
 
-/** For the error of a wait. Undefined unless the moved clock may have cost the topic records. */
+/** Returns a hint for a timeout's error if the advanced clock may have expired records. */
 export function expiryText(view: ClusterView, name: string, leadMs: number): string | undefined {
   const topic = view.isStopped ? undefined : view.image.topicsByName.get(name)
   if (topic === undefined) return undefined

@@ -17,7 +17,7 @@ export class Events {
     name: Name,
     listener: (event: BrokerEvents[Name]) => void,
   ): () => void {
-    // A new function each time, since the same listener may be registered twice.
+    // The listener is wrapped, since the same function may be registered twice.
     const own = (event: BrokerEvents[Name]) => listener(event)
     this.#listeners[name].add(own)
     return () => this.#listeners[name].delete(own)

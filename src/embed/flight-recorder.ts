@@ -12,8 +12,8 @@ import { checkingCalls, RECORDER } from './signatures.ts'
  */
 const SIZES_ONLY = new Set(['records', 'authBytes', 'details'])
 /**
- * A reference that `fetch` attaches to a partition and that is not part of the message. It leads to
- * the log and, in cycles, to all requests that wait there.
+ * The name of a field that the broker's fetch code attaches to a partition, and that is not part of
+ * the message. It is not copied, since it leads to the log and to all requests that wait there.
  */
 const NEVER_SENT = 'target'
 const RECORDED_REQUESTS = 1_000
@@ -36,7 +36,7 @@ export class RequestRing implements FlightRecorder {
   readonly #entries: Entry[] = []
   /** Index of the oldest entry once the ring is full. */
   #next = 0
-  /** Whether the test has chosen the size, or was told that requests are lacking. */
+  /** Whether the test has chosen the size, or has been warned that old requests were dropped. */
   #isLimitKnown: boolean
   #hasDropped = false
 

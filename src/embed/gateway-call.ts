@@ -21,7 +21,7 @@ export class GatewayRefusal extends Error {
   }
 }
 
-/** The gateway gives up on the cluster before that. */
+/** This timeout is longer than the gateway's own wait for the cluster. */
 const TIMEOUT_MS = 60_000
 const MAX_BYTES = 256 * 1024 * 1024
 

@@ -23,7 +23,7 @@ export const PUBSUB = either(
   objectOf<PubSubOptions>({
     project: TEXT,
     topics: listOf('names', TEXT),
-    // The gateway checks their fields.
+    // The gateway checks the fields of each subscription.
     subscriptions: listOf('{ name, topic }', { ...OBJECT, is: '{ name, topic }' }),
   }),
   'true, false or { project, topics, subscriptions }',

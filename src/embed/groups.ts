@@ -104,7 +104,7 @@ async function topicsOfMembers(
   ])
 }
 
-/** Describes the partitions of a topic that have records behind these offsets. */
+/** Describes each partition of a topic that has records at or after the given offset. */
 async function* lagIn(view: ClusterView, name: string, offsets: ReadonlyMap<number, number>) {
   const topic = view.image.topicsByName.get(name)
   if (topic === undefined) return
@@ -119,7 +119,7 @@ async function* lagIn(view: ClusterView, name: string, offsets: ReadonlyMap<numb
   }
 }
 
-/** Resolves to undefined if there are no groups at all. */
+/** Finds the group's coordinator. Resolves to undefined if there are no groups at all. */
 async function coordinatorOf(
   view: ClusterView,
   groupId: string,

@@ -1,4 +1,3 @@
-/** The exports of the package `ottla`. */
 export * from './contract.ts'
 export { startBroker } from './start-broker.ts'
 export { startCluster } from './start-cluster.ts'

@@ -10,16 +10,16 @@ import { watchedApis } from './watched-apis.ts'
 export interface InstrumentOptions {
   readonly seed?: number | undefined
   readonly recordedRequests?: number | undefined
-  /** For a whole cluster, whose faults are meant for clients and not for its replication. */
+  /** True if requests between nodes bypass faults and the recorder, as in a whole cluster. */
   readonly sparesNodes?: boolean
 }
 
 /** The clock, fault rules and flight recorder with which tests control and observe nodes. */
 export class Instruments {
-  /** Runs independently of the broker's clock. */
+  /** The machine's real clock, which tests cannot stop or advance. */
   readonly machineClock: Clock
   readonly clock: ControllableClock
-  /** Tells the time of `clock`, but its timeouts neither stop nor jump with it. */
+  /** A clock that shows the time of `clock`, but whose timers neither stop nor jump with it. */
   readonly clusterClock: Clock
   readonly faults: FaultRules
   readonly recorder: RequestRing

@@ -6,7 +6,6 @@ const MAX_SNAPSHOTS = 100
 export class KeptSnapshots {
   readonly #byName = new Map<string, Buffer>()
 
-  /** Returns names and sizes in bytes. */
   list(): { readonly name: string; readonly bytes: number }[] {
     return [...this.#byName].map(([name, { length }]) => ({ name, bytes: length }))
   }

@@ -28,13 +28,13 @@ export interface Launch {
   /** Throws if the broker's storage does not support snapshots. */
   snapshot(): Buffer
   /**
-   * Stops `broker` and starts another one from the snapshot. If it rejects because this is not
-   * possible, `broker` is still running.
+   * Stops `broker` and starts another one from the snapshot. If this launch cannot restore, it
+   * rejects and leaves `broker` running.
    */
   restart(broker: Broker, snapshot: Buffer): Promise<Broker>
 }
 
-/** For a broker that was started, and will be stopped, elsewhere. */
+/** The `Launch` of a broker that other code starts and stops, so it cannot be restarted. */
 export class ForeignLaunch implements Launch {
   readonly port: number
   readonly #disk: Disk
@@ -57,7 +57,7 @@ export class ForeignLaunch implements Launch {
   }
 }
 
-/** The ports are those of the last start; Event Hubs has none before the first. */
+/** Builds the config with the ports of the last start. Event Hubs has none before the first. */
 type ConfigOf = (port: number, eventHubsPort: number | undefined) => BrokerConfig
 
 /** Starts an embedded broker, and restarts it with other data at the same address. */
@@ -115,7 +115,7 @@ export class OwnLaunch implements Launch {
     return broker
   }
 
-  /** Must follow `start`. The services outlive a restart, and so do their addresses. */
+  /** Starts the services, after `start`. They outlive a restart, and so do their addresses. */
   startServices(): Promise<RunningServices> {
     const broker = () => {
       assert(this.#latest !== undefined, 'services start after their broker')

@@ -4,7 +4,6 @@ import type { Logger } from '../env/env.ts'
 import { quietLogger } from '../env/quiet-logger.ts'
 import type { BrokerLogger, LogLevel } from './contract.ts'
 
-/** Returns the logger for the given option; a silent one by default. */
 export function loggerOf({
   logger = 'silent',
 }: {

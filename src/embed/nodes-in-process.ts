@@ -5,7 +5,7 @@ import type { NodesInProcess } from '../launch/client-in-process.ts'
 import type { ClusterView } from './cluster-view.ts'
 import { OWN_CLIENT_ID } from './watched-apis.ts'
 
-/** How the library's own client reaches the nodes. Throws if all are stopped. */
+/** Returns what the library's own client needs to reach the nodes. Throws if all are stopped. */
 export function nodesInProcess({ clock, nodes, newest }: ClusterView): NodesInProcess {
   const network = new NodeNetwork({ logger: newest.logger })
   const connect = (nodeId: number | undefined) => {

@@ -1,4 +1,4 @@
-// The build writes these out as lists of names, so that the published types import nothing.
+// The build expands these types to lists of names, so that the published types import nothing.
 import type { ErrorCode, ApiName as ProtocolApi } from '#protocol'
 
 /** An API as Kafka's protocol names it: 'Produce', 'Fetch', 'OffsetCommit', … */

@@ -13,7 +13,7 @@ import { BROKER, checkingCalls } from './signatures.ts'
 
 export interface RunningBrokerParts {
   readonly broker: Broker
-  /** Started `broker`, and may be able to restart it with other data. */
+  /** The launcher that started `broker`, and may be able to restart it with other data. */
   readonly launch: Launch
   readonly instruments: Instruments
   readonly host: string
@@ -22,7 +22,6 @@ export interface RunningBrokerParts {
   readonly declared: Declared
 }
 
-/** The implementation of `EmbeddedBroker`. */
 export class RunningBroker extends RunningKafka implements EmbeddedBroker {
   readonly bootstrapServers: string
   readonly brokers: string[]
@@ -30,7 +29,7 @@ export class RunningBroker extends RunningKafka implements EmbeddedBroker {
   readonly port: number
   readonly #launch: Launch
   readonly #services: RunningServices
-  /** A restore replaces its broker. */
+  /** The only node. `restore` replaces its `broker`. */
   readonly #node: ViewedNode & { broker: Broker }
   #restored: Promise<void> = Promise.resolve()
 

@@ -57,7 +57,7 @@ export abstract class RunningKafka implements EmbeddedKafka {
   readonly faults: FaultRules
   readonly recorder: FlightRecorder
   readonly subscriptions: Subscriptions
-  // Private, so that a test runner which prints this object does not print all nodes.
+  // These fields are private, so that a test runner that prints this object omits the nodes.
   readonly #view: ClusterView
   readonly #records: TopicRecords
   readonly #events = new Events()
@@ -103,7 +103,7 @@ export abstract class RunningKafka implements EmbeddedKafka {
     return this.#events
   }
 
-  /** Undefined unless a node that clients reach has the HTTP gateway. */
+  /** Returns the URL of the HTTP gateway on a node that clients reach, if there is one. */
   protected abstract gatewayUrl(): string | undefined
 
   /** Called when `reset` has deleted all data. */
@@ -131,12 +131,12 @@ export abstract class RunningKafka implements EmbeddedKafka {
       await endOfTurn(view.clock)
     }
     if (options.clock) await this.clock.reset()
-    // What the services are still creating would outlive the reset.
+    // Wait for resources that the services are still creating, which would outlive the reset.
     await this.servicesDeclared()
     await view.change(({ controller }) => controller.removeEverything())
     for (const { controller } of view.running) controller.topics.deletedNames.clear()
     await this.emptied()
-    // Before the services, which would create the topics that they declare with defaults.
+    // Topics come before the services, which would create their declared topics with defaults.
     await createTopics(view, topics)
     await this.restoreServices({ withWebhooks: options.declared === true })
     await this.createGroups(groups)

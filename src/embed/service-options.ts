@@ -7,11 +7,11 @@ import { FLAG, type OptionKinds } from './checked-options.ts'
 import type { ServiceAddresses, ServiceOptions } from './contract.ts'
 import { KINESIS, PUBSUB } from './gateway-options.ts'
 
-// The published types cannot import the table. These fail to compile if they lack a service.
+// The published types cannot import `SERVICES`. These two fail to compile if they lack a service.
 type Options = Pick<ServiceOptions, Service['option']>
 type Urls = Pick<ServiceAddresses, `${Service['option']}Url`>
 
-/** `fromEntries` forgets which keys it was given. */
+/** The cast is needed because the type of `fromEntries` loses its keys. */
 export const SERVICE_OPTIONS = {
   ...Object.fromEntries(SERVICES.map(({ option }) => [option, FLAG])),
   kinesis: KINESIS,

@@ -1,4 +1,4 @@
-// What each method of the test API takes. A method of the contract without a row does not compile.
+// The parameters of each method of the test API. A method without a row here fails to compile.
 import {
   ANYTHING,
   BYTES,
@@ -31,7 +31,7 @@ interface Signature {
   readonly mayBeHook?: boolean
 }
 
-/** `close` has no row: any call means that, and a refusal would keep the process alive. */
+/** A signature for each method but `close`, where a refusal would keep the process alive. */
 type Signatures<Target> = {
   readonly [Name in keyof Target as Target[Name] extends (...given: never) => unknown
     ? Exclude<Name, 'close' | symbol>
@@ -95,7 +95,7 @@ const KAFKA: Signatures<Api.EmbeddedKafka> = {
   produce: {
     takes: {
       topic: NAME,
-      // They are checked as they are encoded.
+      // The records are checked as they are encoded.
       records: required({ is: 'a list', accepts: Array.isArray }),
       options: objectOf(PRODUCE),
     },
@@ -160,7 +160,7 @@ export const CLOCK: Signatures<Api.ResettableClock> = {
   freeze: NOTHING_SYNC,
   resume: NOTHING_SYNC,
   reset: NOTHING,
-  // Here and in `add`, the method refuses with the `RangeError` that the contract promises.
+  // `advance` and `faults.add` check their own argument, to throw the documented `RangeError`.
   advance: { takes: { duration: ANYTHING } },
 }
 
@@ -181,7 +181,7 @@ export const STORED_RECORD: Signatures<Api.StoredRecord> = {
   json: { takes: { part: oneOf('key', 'value') }, isSync: true },
 }
 
-/** The gateway checks the fields. */
+/** The gateway checks the fields of these methods' arguments. */
 export const SUBSCRIPTIONS: Signatures<Api.Subscriptions> = {
   create: { takes: { subscription: required(OBJECT) } },
   list: NOTHING,
@@ -194,7 +194,7 @@ export const SUBSCRIPTIONS: Signatures<Api.Subscriptions> = {
   delete: { takes: { name: NAME } },
 }
 
-/** Makes the methods of an object refuse with a `TypeError` what they do not take. */
+/** Wraps the methods of an object so that they throw a `TypeError` for invalid arguments. */
 export function checkingCalls<Target extends object>(
   target: Target,
   signatures: Readonly<Record<string, Signature>>,
@@ -214,7 +214,7 @@ export function checkingCalls<Target extends object>(
   return target
 }
 
-/** Returns the arguments that the test has meant for the call. Throws `TypeError`. */
+/** Checks and returns a call's arguments, without those that `map` adds. Throws `TypeError`. */
 export function checkedArguments<Given extends readonly unknown[]>(
   call: string,
   takes: Signature['takes'],
@@ -231,7 +231,7 @@ export function checkedArguments<Given extends readonly unknown[]>(
     if (name !== 'options' || kind.fields === undefined) checkValue(`${call}: ${name}`, value, kind)
     else if (value !== undefined) checkOptions(call, value, kind.fields)
   })
-  // Only optional arguments were left out.
+  // The cast is safe, since only optional arguments were left out.
   return meant as Given
 }
 
@@ -240,7 +240,7 @@ function isFromMap([item, index, list]: readonly unknown[]): boolean {
   return typeof index === 'number' && (Array.isArray(list) ? list[index] : list) === item
 }
 
-/** Recognises those of Vitest, of `node:test` and of AVA, and the `done` of Mocha and Jest. */
+/** Recognises the argument that Vitest, `node:test`, AVA, Mocha or Jest passes to a hook. */
 function isContextOfHook(value: unknown): boolean {
   const { task, tasks, diagnostic, title } = Object(value)
   return (

@@ -41,7 +41,7 @@ export const startBroker: StartBroker = async (...given) => {
   const broker = await launch.start()
   let services: RunningServices | undefined
   try {
-    // Before the services, which would create the topics that they declare with defaults.
+    // Topics come before the services, which would create their declared topics with defaults.
     const node = { id: broker.context.brokerId, state: 'running' as const, broker }
     const view = new ClusterView('broker', [node], instruments.machineClock)
     await createTopics(view, options.topics ?? [])
@@ -80,7 +80,7 @@ function configOf(options: StartBrokerOptions, host: string, listener: ClientLis
   return restored.length === 0 ? config : new BrokerConfig(restored, defaults, given)
 }
 
-/** Returns what `ottla restore` has left in the directory. */
+/** Returns the settings that `ottla restore` has left in the storage directory. */
 function restoredIn({ storage = 'memory' }: StartBrokerOptions): Setting[] {
   if (storage === 'memory') return []
   const path = `${storage.dir}/${RESTORED_SETTINGS}`

@@ -60,13 +60,13 @@ export const startCluster: StartCluster = async (...given) => {
   const services = servicesIn(options)
   const listener = await clientListener(options, host, SOURCE)
   const network = new NodeNetwork({ logger })
-  // With TLS or users, clients get a listener of their own. Those of the nodes ask for no login, so
-  // they stay on loopback.
+  // With TLS or users, clients get a listener of their own. The listeners between nodes ask for no
+  // login, so they stay on loopback.
   const isSecured = listener.protocol !== 'PLAINTEXT'
   const nodeHost = isSecured ? LOOPBACK : host
   const nodePorts = await reservedPorts(network, nodeHost, count * 2)
   const securedPorts = await reservedPorts(network, host, isSecured ? count : 0)
-  // Chosen here, so that they stay the same when a node restarts.
+  // The services' ports are chosen here, so that they stay the same when a node restarts.
   const servicePorts = await reservedPorts(network, host, count * services.length)
   const plan: ClusterPlan = {
     clusterId: keptClusterId(options) ?? randomUuid(new NodeRandom()),
@@ -120,7 +120,7 @@ function defaultsOf(options: StartClusterOptions, count: number): Setting[] {
       throw new RangeError(`${SOURCE}: replicationFactor must be from 1 to the ${count} nodes`)
     }
     defaults['default.replication.factor'] = String(replicas)
-    // So that a topic with two replicas stays writable when one of them fails.
+    // One replica in sync is enough, so that a topic with two stays writable when one fails.
     if (replicas < 3) defaults['min.insync.replicas'] = '1'
   }
   return Object.entries(defaults).map(([key, value]) => ({ key, value, source: SOURCE }))

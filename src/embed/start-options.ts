@@ -34,7 +34,6 @@ const LOGGER: Kind = {
 }
 const LOG_LEVEL = oneOf('trace', 'debug', 'info', 'warn', 'error', 'silent')
 
-/** The options of both a broker and a cluster. */
 export const START_OPTIONS: OptionKinds<StartOptions> = {
   host: TEXT,
   tls: FLAG,

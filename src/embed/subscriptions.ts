@@ -2,7 +2,7 @@ import { callGateway, type GatewayAccess, GatewayRefusal } from './gateway-call.
 
 /** Manages webhooks through the HTTP gateway. A refusal is an `Error` with the HTTP `status`. */
 export interface Subscriptions {
-  /** Records that are written after this has resolved are delivered. The secret is shown once. */
+  /** Creates a webhook for records written after this has resolved. The secret is shown once. */
   create(subscription: NewSubscription): Promise<Subscription & { readonly secret: string }>
   list(): Promise<Subscription[]>
   describe(name: string): Promise<Subscription>
@@ -16,7 +16,7 @@ export interface Subscriptions {
     options?: { readonly secret?: string; readonly overlapMs?: number },
   ): Promise<Subscription & { readonly secret: string }>
   pause(name: string): Promise<Subscription>
-  /** Also for one that its receiver has disabled. */
+  /** Resumes a subscription that is paused, or that its receiver has disabled. */
   resume(name: string): Promise<Subscription>
   /** Begins to send each dead letter once more. `describe` shows the progress. */
   redrive(name: string): Promise<Subscription>
@@ -25,19 +25,19 @@ export interface Subscriptions {
 
 export interface SubscriptionSettings {
   readonly url: string
-  /** Such as `headers.type = "paid"`. Default: all records. */
+  /** Selects records, for example `headers.type = "paid"`. Default: all records. */
   readonly filter: string
-  /** Requests at a time, in the whole cluster. Default: 10. */
+  /** The most requests in flight at a time, in the whole cluster. Default: 10. */
   readonly concurrency: number
   /** Whether a record waits until the earlier ones of its key are done. Default: false. */
   readonly orderedByKey: boolean
   /** The pause after each failed attempt; the last one repeats. Default: 5 s, growing to a day. */
   readonly retryDelaysMs: readonly number[]
-  /** Default: one more than there are pauses. */
+  /** Default: one more than the length of `retryDelaysMs`. */
   readonly maxAttempts: number | 'unlimited'
-  /** By the machine's clock. Default: 15,000. */
+  /** The timeout of each request, by the machine's clock. Default: 15,000. */
   readonly timeoutMs: number
-  /** Default: `dlq.webhooks.` and the name. */
+  /** Default: `dlq.webhooks.` followed by the subscription's name. */
   readonly deadLetterTopic: string
   /** `json`, the default, has the record with its key and headers; `raw` is its value alone. */
   readonly payload: 'json' | 'raw'
@@ -51,9 +51,11 @@ export interface NewSubscription extends Partial<SubscriptionSettings> {
   readonly url: string
   /** `whsec_` and 24 to 64 bytes in Base64. Default: a random one. */
   readonly secret?: string
-  /** Sent with each request. The values are never shown. A change replaces them all. */
+  /**
+   * Headers to send with each request. Their values are never shown. A change replaces them all.
+   */
   readonly headers?: Readonly<Record<string, string>>
-  /** `start`, `end` (the default), or a time in ISO 8601 or in milliseconds since 1970. */
+  /** Where to begin: `start`, `end` (the default), or a time in ISO 8601 or in ms since 1970. */
   readonly from?: string | number
 }
 
@@ -61,16 +63,16 @@ export interface NewSubscription extends Partial<SubscriptionSettings> {
 export interface Subscription extends SubscriptionSettings {
   readonly name: string
   readonly topic: string
-  /** `disabled` after the status 410. */
+  /** The state is `disabled` after the receiver has answered with the status 410. */
   readonly state: 'active' | 'paused' | 'disabled'
-  /** Those of its `headers`, in lower case. */
+  /** The names of the subscription's `headers`, in lower case. */
   readonly headerNames?: readonly string[]
-  /** Its share group. */
+  /** The share group that tracks the subscription's progress. */
   readonly group: string
   readonly createdAt: number
-  /** Whose rights it has, such as `User:ann`. Null for those of the node. */
+  /** The user whose rights the subscription has, such as `User:ann`. Null for the node's rights. */
   readonly owner?: string | null
-  /** The others who have changed `url` or `deadLetterTopic`. It needs their rights too. */
+  /** Other users who have changed `url` or `deadLetterTopic`. Delivery needs their rights too. */
   readonly editors?: readonly string[]
   /** Records that are neither delivered nor given up. */
   readonly lag: number | null
@@ -85,9 +87,9 @@ export interface Subscription extends SubscriptionSettings {
     readonly offset: number | null
     readonly attempt: number | null
   } | null
-  /** What holds it up, other than its receiver. */
+  /** What holds the subscription up, other than its receiver. */
   readonly problem: string | null
-  /** The latest one. It is over when `done` is `total`. */
+  /** The progress of the latest redrive. It is over when `done` equals `total`. */
   readonly redrive: {
     readonly startedAt: number
     readonly total: number
@@ -96,7 +98,7 @@ export interface Subscription extends SubscriptionSettings {
   } | null
 }
 
-/** For the command. `Subscriptions` gets no more members, since programs implement it. */
+/** Adds `adopt` for the CLI. `Subscriptions` gets no more members, since programs implement it. */
 export type AdoptableSubscriptions = Subscriptions & Record<'adopt', Subscriptions['resume']>
 
 /** `httpUrl` may be a function, for a cluster whose nodes come and go. */
@@ -107,11 +109,11 @@ export function subscriptionsAt(
   const send = async <Result>(method: string, path: string, body?: object): Promise<Result> => {
     const url = typeof httpUrl === 'function' ? httpUrl() : httpUrl
     if (url === undefined) throw new Error('subscriptions need a running node with `http: true`')
-    // The gateway is of this package.
+    // The cast is safe, since the gateway is part of this package.
     return (await callGateway(url, access, method, `/v1/subscriptions${path}`, body)) as Result
   }
   const sendFor = async <Result>(method: string, name: string, action = '', body?: object) => {
-    // These would lead to another path.
+    // The names '', '.' and '..' would lead to another path.
     if (/^\.{0,2}$/.test(name)) throw new GatewayRefusal(404, `there is no subscription "${name}"`)
     return send<Result>(method, `/${encodeURIComponent(name)}${action}`, body)
   }

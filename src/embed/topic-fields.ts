@@ -16,7 +16,7 @@ const SIZE: Kind = {
   accepts: (value) => value === -1 || (COUNT_OR_DIGITS.accepts(value) && Number(value) > 0),
 }
 
-/** The keys of a topic or of a broker. A list stands for its items with commas between them. */
+/** The configs of a topic or broker. A list stands for its items with commas between them. */
 export const PROPERTIES: Kind = {
   ...OBJECT,
   is: "an object with Kafka's keys",
@@ -48,7 +48,7 @@ export const TOPICS = listOf(
   either(TEXT, objectOf(FIELDS), 'a name or { name, partitions, configs }'),
 )
 
-/** A topic whose counts are -1 for the broker's default. */
+/** A topic with all fields filled in. A count of -1 stands for the broker's default. */
 export interface CompleteTopic {
   readonly name: string
   readonly partitions: number

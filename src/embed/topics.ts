@@ -42,7 +42,7 @@ export function allServed(view: ClusterView): Promise<void> {
   return view.settle(() => [...view.image.topicsByName.keys()].every((it) => isServed(view, it)))
 }
 
-/** Partitions that cannot get a leader are not waited for. */
+/** Reports whether each partition of the topic is served, or cannot get a leader at all. */
 function isServed(view: ClusterView, name: string): boolean {
   const topic = view.image.topicsByName.get(name)
   return (topic?.partitions ?? []).every(

@@ -29,7 +29,7 @@ export async function poll<Value>(
     const found = await probe()
     const nowMs = clock.monotonicMs()
     if (!(found instanceof NotYet) || nowMs >= deadlineMs) return found
-    // A look at a large topic must leave time to the broker and to the program under test.
+    // Pause at least as long as the probe took, to leave time to the broker and the tested code.
     await pause(clock, Math.min(Math.max(pauseMs, nowMs - beganMs), deadlineMs - nowMs))
   }
 }

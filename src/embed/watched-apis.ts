@@ -15,7 +15,7 @@ import { errorResponse } from './faults/error-responses.ts'
 import { errorCodeOf, type FaultRules } from './faults/fault-rules.ts'
 import type { RequestRing } from './flight-recorder.ts'
 
-/** Of the requests that the library sends for a test. They meet no faults, and are not recorded. */
+/** The client id of the library's own requests, which bypass fault rules and the recorder. */
 export const OWN_CLIENT_ID = '__ottla-library'
 
 export interface Watchers {
@@ -23,7 +23,7 @@ export interface Watchers {
   readonly recorder: RequestRing
   /** The clock of connections, so that delays elapse while the broker's clock is stopped. */
   readonly clock: Clock
-  /** Whether what nodes ask of each other is left alone too. */
+  /** Whether requests between nodes also bypass fault rules and the recorder. */
   readonly sparesNodes: boolean
 }
 
@@ -35,7 +35,9 @@ export function watchedApis(apis: ApiTable, watchers: Watchers): ApiTable {
 class WatchedApi<Name extends ApiName> {
   readonly #name: Name
   readonly #watchers: Watchers
-  /** Requests that met the rules before they were handed to the controller. */
+  /**
+   * Requests that were checked against the fault rules before being forwarded to the controller.
+   */
   readonly #decided = new WeakSet<RequestContext>()
 
   constructor(name: Name, watchers: Watchers) {
@@ -58,7 +60,10 @@ class WatchedApi<Name extends ApiName> {
     return { ...owning, handle, forwarding: { ...forwarding, around: this.#around } }
   }
 
-  /** A request that reaches the controller is recorded there, with its decoded response. */
+  /**
+   * Applies the fault rules to a request that is forwarded. One that reaches the controller is
+   * recorded there, with its decoded response.
+   */
   readonly #around: NonNullable<Forwarding<Name>['around']> = async (context, request, forward) => {
     this.#decided.add(context)
     const action = this.#isSpared(context) ? undefined : this.#decide(context, request)

@@ -14,7 +14,7 @@ export interface TopicPartition {
 export function servingLeader(view: ClusterView, { topic, partition }: TopicPartition) {
   const leader = view.leader(view.topic(topic), partition)
   if (leader instanceof NotYet) return leader
-  // Until then, it tells no consumer where the partition ends.
+  // A new leader tells consumers no end offset until its high watermark has reached its epoch.
   const isReady = leader.highWatermark >= leader.leaderEpochStartOffset || !leader.hasEnoughInSync
   return isReady ? leader.leaderId : new NotYet(`${topic}-${partition} waits for its followers`)
 }
@@ -31,8 +31,8 @@ export function successorOf(view: ClusterView, { topic, partition }: TopicPartit
 }
 
 /**
- * Takes the next step of a move. The node becomes the preferred replica, or the controller would
- * hand the partition back when it balances the leaders.
+ * Takes the next step to make a node the leader, and resolves to true once it leads. The node
+ * becomes the preferred replica, or else the controller would move the leadership back.
  */
 export async function moveTowards(
   view: ClusterView,
@@ -65,7 +65,10 @@ export async function moveTowards(
   return new NotYet(`node ${nodeId} does not lead ${topic}-${partitionIndex}`)
 }
 
-/** Keeps the number of replicas. A node without one replaces a stopped node, or else the last. */
+/**
+ * Returns the replicas with the node first. If it has no replica, it replaces a stopped node, or
+ * else the last one, so that the number of replicas stays the same.
+ */
 function replicasLedBy(view: ClusterView, partition: PartitionImage, nodeId: number): number[] {
   const isRunning = (id: number) => view.running.some(({ brokerId }) => brokerId === id)
   const settled = partition.replicas.filter((id) => !partition.addingReplicas.includes(id))

@@ -10,13 +10,12 @@ import { CLUSTER, checkingCalls } from '../signatures.ts'
 import { moveTowards, servingLeader, successorOf } from './leaders.ts'
 import type { RunningNode } from './running-node.ts'
 
-/** The implementation of `EmbeddedCluster`. */
 export class RunningCluster extends RunningKafka implements EmbeddedCluster {
   readonly clusterId: string
   readonly brokers: string[]
   readonly bootstrapServers: string
   readonly nodes: readonly RunningNode[]
-  /** The newest metadata whose topics were announced. */
+  /** The newest metadata for which `topicCreated` and `topicDeleted` have been emitted. */
   #announced: ClusterImage | undefined
   #envOf = (): Record<string, string> => ({})
 
@@ -41,7 +40,10 @@ export class RunningCluster extends RunningKafka implements EmbeddedCluster {
     checkingCalls(this, CLUSTER)
   }
 
-  /** Topics come before services, which would create those that they declare with defaults. */
+  /**
+   * Starts the nodes, then the topics, and last the services, which would otherwise create the
+   * topics that they declare with default settings.
+   */
   async start(topics: readonly NewTopic[]): Promise<void> {
     const services = await allEnded(this.nodes.map((node) => node.startWithoutServices()))
     await this.createTopics(topics)
@@ -104,7 +106,7 @@ export class RunningCluster extends RunningKafka implements EmbeddedCluster {
     failed.then((error) => this.events.emit('failed', { error }))
   }
 
-  /** Each node applies each change, and the first one tells. */
+  /** Emits events for created and deleted topics, once, although each node reports each change. */
   #announce(image: ClusterImage): void {
     const before = this.#announced ?? image
     if (image.offset < before.offset) return
@@ -119,7 +121,7 @@ export class RunningCluster extends RunningKafka implements EmbeddedCluster {
   }
 }
 
-/** Like `Promise.all`, but rejects only when none is left running. */
+/** Like `Promise.all`, but rejects only after all promises have settled. */
 async function allEnded<Value>(promises: readonly Promise<Value>[]): Promise<Value[]> {
   await Promise.allSettled(promises)
   return Promise.all(promises)

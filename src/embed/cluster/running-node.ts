@@ -22,18 +22,15 @@ const LIFECYCLE_POLL_MS = 4
 export interface NodeParts {
   readonly id: number
   readonly bootstrapServers: string
-  /** Returns a new one for each start. */
+  /** Returns a new config for each start of the node. */
   readonly config: () => BrokerConfig
   readonly disk: Disk
   readonly dataDir: string
   readonly logger: Logger
-  /** Shared by all nodes. */
   readonly instruments: Instruments
-  /** See `BrokerOptions`. */
   readonly mayFail: (nodeId: number) => boolean
 }
 
-/** The implementation of `EmbeddedNode`. */
 export class RunningNode implements EmbeddedNode {
   readonly id: number
   readonly bootstrapServers: string
@@ -82,7 +79,7 @@ export class RunningNode implements EmbeddedNode {
     })
   }
 
-  /** For the first start. Resolves to the function that starts the services. */
+  /** Starts the broker for the first time. Resolves to a function that starts the services. */
   async startWithoutServices(): Promise<() => Promise<void>> {
     const { broker, withServices } = await this.#startBroker()
     this.#runs(broker)

@@ -106,7 +106,7 @@ const errorResponses: ErrorResponses = {
     brokers: [],
   }),
   ListGroups: (_request, errorCode) => ({ errorCode, groups: [] }),
-  // For the whole request, as when the session is lost: an incremental one names no partitions.
+  // The error is for the whole request, since an incremental request names no partitions.
   ShareFetch: (_request, errorCode) => ({ ...NO_SHARES, errorCode }),
   ShareAcknowledge: (_request, errorCode) => ({ ...NO_SHARES, errorCode }),
 }

@@ -40,7 +40,7 @@ export class FaultRules implements Faults {
   #sparing = 0
   #log: FiredFault[] = []
   #hasDroppedUntold = false
-  /** Delayed requests. The argument tells whether the request should still be executed. */
+  /** The delayed requests, each as a function that is told whether to execute the request. */
   readonly #held = new Map<(goesOn: boolean) => void, BrokerContext>()
   readonly #stopping = new WeakSet<BrokerContext>()
   #cleared: { readonly promise: Promise<void>; readonly resolve: () => void } = deferred()
@@ -64,8 +64,8 @@ export class FaultRules implements Faults {
   }
 
   /**
-   * Delays a request until `begin`'s argument is called. Resolves to false if its node stops first:
-   * that would wait for the request, and the client for the response.
+   * Delays a request until the `release` that `begin` gets is called. Resolves to false if the node
+   * stops first, since it would otherwise wait for the request, and the client for the response.
    */
   async hold(node: BrokerContext, begin: (release: () => void) => void): Promise<boolean> {
     if (this.#stopping.has(node)) return false
@@ -87,7 +87,7 @@ export class FaultRules implements Faults {
 
   /**
    * Throws `RangeError` for an unknown field, action, API or error, and for errors of an API that
-   * `errorAnswer` does not support.
+   * `errorResponse` does not support.
    */
   add(rule: FaultRule): ActiveFault {
     requireWellFormed(rule)
@@ -122,7 +122,7 @@ export class FaultRules implements Faults {
     this.#cleared = deferred()
   }
 
-  /** Like `clear`, and the numbers of rules and the draws begin again. */
+  /** Like `clear`, and also restarts the numbering of rules and the seeded random numbers. */
   reset(): void {
     this.clear()
     this.#added = 0

@@ -46,7 +46,10 @@ export const RULE_FIELDS: OptionKinds<FaultRule> = {
   }),
 }
 
-/** Throws `RangeError`. A misspelt field would match every request, and a wrong value none. */
+/**
+ * Throws `RangeError` for an invalid rule. Otherwise a misspelt field would match every request,
+ * and a wrong value none.
+ */
 export function requireWellFormed(rule: FaultRule): void {
   try {
     checkValue('rule', rule, required(objectOf(RULE_FIELDS)))

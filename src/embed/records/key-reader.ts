@@ -17,7 +17,7 @@ export function queryOf(call: 'get' | 'history', options: HistoryOptions): Omit<
   return { maxRecords: limit, fromOffset, oldestFirst: true, ...shared }
 }
 
-/** Reads records of a key at its leader, without a request that a fault could hit. */
+/** Reads a key's records directly from its leader's log, so that fault rules do not apply. */
 export async function readKey(
   view: ClusterView,
   name: string,
@@ -46,14 +46,14 @@ export async function readKey(
     return records
   } catch (error) {
     if (!(error instanceof KafkaError)) throw error
-    // The leader may not have applied the config yet.
+    // INVALID_REQUEST is retried, since the leader may not have applied `ottla.key.index` yet.
     const passes = isRetriable(error.code) || error.code === ErrorCode.INVALID_REQUEST
     if (passes) return new NotYet(`${name}-${partition}: ${error.message}`)
     throw refusal(error.code, error.message)
   }
 }
 
-/** Throws `KafkaError`. */
+/** Throws `KafkaError` unless the topic has `ottla.key.index`. */
 export function requireKeyIndex(view: ClusterView, name: string): void {
   if (view.newest.config.topicConfig(view.topic(name).configs)['ottla.key.index']) return
   throw refusal(ErrorCode.INVALID_REQUEST, noKeyIndexMessage(name))

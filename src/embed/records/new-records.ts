@@ -93,7 +93,7 @@ export function bytesOf(data: unknown): Buffer {
   return Buffer.from(json)
 }
 
-/** JSON has `{}` for each of these, whatever it holds. */
+/** A JSON replacer that refuses Map, Set and Promise, which JSON would write as `{}`. */
 function refusingLosses(_name: string, data: unknown): unknown {
   const kind = typeof data === 'object' ? classOf(data) : ''
   if (kind !== 'Map' && kind !== 'Set' && kind !== 'Promise') return data

@@ -31,17 +31,16 @@ export interface ReadRecords<Record> {
 export interface Reading {
   readonly partition?: number | undefined
   readonly limit?: number | undefined
-  /** The third level is 'read_committed' with the committed records behind open transactions. */
+  /** 'past open transactions' reads all committed records, even those after an open transaction. */
   readonly isolationLevel?: ReadOptions['isolationLevel'] | 'past open transactions'
 }
 
-/** What has been read so far. */
 interface Found {
   readonly records: RecordFields[]
   hidesTransactions: boolean
 }
 
-/** Reads from the logs what a consumer would get, without a request that a fault could hit. */
+/** Reads directly from the logs what a consumer would get, so that fault rules do not apply. */
 export class RecordReader {
   readonly #view: ClusterView
 
@@ -77,7 +76,7 @@ export class RecordReader {
     return !isRead || found.records.length > 0
   }
 
-  /** Resolves to false if the replica was closed or trimmed meanwhile. */
+  /** Adds a partition's records to `found`. Resolves to false if its log was closed or trimmed. */
   async #readPartition(
     source: Source,
     startOffset: number,

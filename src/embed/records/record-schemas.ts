@@ -1,5 +1,5 @@
-// The entry of a bundle, which is loaded with the first record that has a schema. A test may spend
-// its own process on its own schemas, so unlike a service this needs no worker.
+// This file is a separate bundle, which is loaded with the first record that has a schema. Unlike a
+// service, it needs no worker, since a slow schema holds up only the test that owns it.
 import { errorText } from '../../base/error-text.ts'
 import { getOrMake } from '../../base/get-or-make.ts'
 import { didYouMean } from '../../base/nearest.ts'
@@ -28,7 +28,7 @@ export class RecordSchemas {
     }
   }
 
-  /** Returns undefined if no schema has the id. The subject tells its context. */
+  /** Decodes bytes to JSON by a schema id in the subject's context. Undefined for an unknown id. */
   toJson(id: number, bytes: Buffer, subject: string): string | { problem: string } | undefined {
     const schema = this.#stored.firstWithId(id, this.#stored.contextWithId(id, subject))
     try {
@@ -78,10 +78,12 @@ export class RecordSchemas {
   }
 }
 
-/** Also writes what JSON lacks, in the forms that the encoders read. */
+/**
+ * Writes JSON, with bytes, maps, bigints and non-finite numbers in the forms that encoders read.
+ */
 function jsonText(value: unknown, ofBytes: BufferEncoding): string {
   return JSON.stringify(value, function (this: object, name, converted: unknown) {
-    // A Buffer has been through its `toJSON` by now.
+    // The original value is needed, since `converted` is a Buffer's `toJSON` result.
     const given: unknown = Reflect.get(this, name)
     if (ArrayBuffer.isView(given)) {
       return Buffer.from(given.buffer, given.byteOffset, given.byteLength).toString(ofBytes)

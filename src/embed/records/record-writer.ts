@@ -17,14 +17,14 @@ import { conflict, refusal } from '../refusal.ts'
 import { NotYet } from '../until.ts'
 import type { EncodedRecord } from './new-records.ts'
 
-/** As clients make them, so that consumers with small fetches meet nothing unusual. */
+/** Batches have a size usual for clients, so that consumers with small fetches meet nothing odd. */
 const BATCH_BYTES = 256 * 1024
-/** After this time, the leader is looked for again. */
+/** How long to wait for a batch to be committed before looking for the leader again. */
 const COMMIT_WAIT_MS = 100
 
 interface Placed {
   readonly record: EncodedRecord
-  /** In the call. */
+  /** The record's index in the call of `produce`. */
   readonly index: number
   readonly position: { readonly partition: number; offset: number }
 }
@@ -36,7 +36,7 @@ interface Appended {
   readonly leaderEpoch: number
 }
 
-/** Appends records at their leaders, without a request that a fault could hit. */
+/** Appends records directly to their leaders' logs, so that fault rules do not apply. */
 export class RecordWriter {
   readonly #view: ClusterView
   readonly #sender = senderInProcess('library')
@@ -55,7 +55,7 @@ export class RecordWriter {
     const placed = this.#placed(topic, records, maxBytes)
     const writes = [...groupBy(placed, ({ position }) => position.partition)].map(
       async ([index, all]) => {
-        // Only a batch is stored all or none.
+        // Conditional records need a single batch, since only a batch is stored all or none.
         const isAtomic = all.some(({ record }) => isConditional(record))
         const batches = isAtomic ? [all] : batchesOf(all, Math.min(maxBytes, BATCH_BYTES), nowMs)
         for (const batch of batches) {
@@ -70,7 +70,7 @@ export class RecordWriter {
     return placed.map(({ position }) => position)
   }
 
-  /** Checks all records before any is stored. */
+  /** Chooses each record's partition, and checks all records before any is stored. */
   #placed(topic: TopicImage, records: readonly EncodedRecord[], maxBytes: number): Placed[] {
     let turn = 0
     return records.map((record, index) => {
@@ -130,7 +130,7 @@ export class RecordWriter {
     const guilty =
       first && placed.length > 1 ? ` (records[${placed[first.batchIndex]?.index}])` : ''
     const message = `${leader.topic}-${leader.index} refuses the records: ${reason}${guilty}`
-    // The broker may be building an index, or looking for a schema.
+    // Temporary errors are retried: the broker may be building an index, or looking for a schema.
     if (isRetriable(errorCode) && !isBacklogFull({ code: errorCode, message })) {
       return new NotYet(message)
     }

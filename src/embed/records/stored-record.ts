@@ -14,7 +14,6 @@ export class DecodedRecord implements StoredRecord {
   readonly headers: StoredRecord['headers']
   readonly #schemas: RecordSchemas | undefined
 
-  /** `schemas` is undefined if none is registered. */
   constructor(fields: RecordFields, schemas: RecordSchemas | undefined) {
     this.topic = fields.topic
     this.partition = fields.partition

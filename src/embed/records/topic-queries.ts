@@ -1,4 +1,4 @@
-// A bundle of its own, which the first `sql()` of a test loads.
+// This file is a separate bundle, which the first `sql()` of a test loads.
 import { warn } from '../../env/node/warning.ts'
 import { clientInProcess, type NodesInProcess } from '../../launch/client-in-process.ts'
 import { runAdHoc } from '../../services/sql/adhoc/run-ad-hoc.ts'

@@ -27,13 +27,13 @@ import { TopicSchemas } from './topic-schemas.ts'
 const HIDDEN =
   "it also has open or aborted transactions; isolationLevel: 'read_uncommitted' shows their records"
 
-/** What a test does with records: it stores them, looks at them, and waits for them. */
+/** Implements the test API's methods that store records, read them, and wait for them. */
 export class TopicRecords {
   readonly #view: ClusterView
   readonly #clock: ControllableClock
   readonly #reader: RecordReader
   readonly #schemas: TopicSchemas
-  /** The last call for each topic, while it lasts. */
+  /** The latest unfinished call of `produce` for each topic. */
   readonly #producing = new Map<string, Promise<unknown>>()
 
   constructor(view: ClusterView, clock: ControllableClock) {
@@ -43,7 +43,7 @@ export class TopicRecords {
     this.#schemas = new TopicSchemas(view, this.#reader)
   }
 
-  /** Calls for one topic take turns, so that those which nobody awaits keep their order too. */
+  /** Stores records. Calls for one topic run in order, even if the test does not await them. */
   produce(
     topic: string,
     records: readonly (NewRecord | string | Uint8Array)[],
@@ -153,7 +153,7 @@ export class TopicRecords {
   }
 }
 
-/** Takes the result of `where`. A promise would count as true, whatever it resolves to. */
+/** Turns the result of `where` into a boolean. Throws for a promise, which would count as true. */
 function matches(result: unknown): boolean {
   if (typeof Object(result).then !== 'function') return Boolean(result)
   throw new TypeError('waitForRecords: where must return true or false, not a Promise')

@@ -19,7 +19,7 @@ export class TopicSchemas {
     this.#reader = reader
   }
 
-  /** Resolves to undefined if there are none. */
+  /** Resolves to the registered schemas, or to undefined if their topic has no replica here. */
   async current(): Promise<RecordSchemas | NotYet | undefined> {
     const { image, newest } = this.#view
     const topic = image.topicsByName.get(newest.config.get('ottla.schema.registry.topic'))
@@ -42,7 +42,7 @@ export class TopicSchemas {
     return schemas
   }
 
-  /** Registers the schema if it is given as a text, and new to its subject. */
+  /** Returns an encoder for the chosen schema, after registering it if it is new to its subject. */
   async encoder(choice: RecordSchema, usualSubject: string): Promise<(value: unknown) => Buffer> {
     const { subject = usualSubject, schema, version, messageName } = choice
     const known = await this.#loaded()

@@ -10,7 +10,7 @@ export interface Difference {
   readonly actual: unknown
 }
 
-/** How deep the objects may have more fields than expected. */
+/** The levels at which the actual objects may have more fields than the expected ones. */
 export type Leniency = 'nowhere' | 'at the top' | 'everywhere'
 
 type Fields = Readonly<Record<string, unknown>>
@@ -48,7 +48,7 @@ export class Comparison {
     } else this.#leaf(path, actual, expected)
   }
 
-  /** For values that are known to differ: `descend` may tell where. */
+  /** Records a known difference: at the fields that `descend` finds, or else at `path`. */
   #explained(path: string, actual: unknown, expected: unknown, descend: () => void): void {
     const before = this.differences.length
     descend()
@@ -70,7 +70,7 @@ export function valueText(value: unknown): string {
   return value === undefined ? '(nothing)' : shortLine(written(value, 0))
 }
 
-/** No line has room for more. */
+/** These two limits cut off what would not fit into a line anyway. */
 const SHOWN_DEPTH = 8
 const SHOWN_ITEMS = 40
 

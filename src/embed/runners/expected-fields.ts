@@ -29,8 +29,8 @@ const FIELDS: OptionKinds<ExpectedRecord> = {
 }
 
 /**
- * Throws a `TypeError` for an expectation that every record would meet although it says more, or
- * that none can meet, so that `not` would always pass.
+ * Throws a `TypeError` for an expectation that by mistake matches every record, or that can match
+ * none, so that `not` would always pass.
  */
 export function requireComparable(expected: ExpectedRecord): void {
   try {

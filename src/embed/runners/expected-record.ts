@@ -1,6 +1,6 @@
 /** The expected fields of a record. Omitted fields match anything. */
 export interface ExpectedRecord {
-  /** As `value`. */
+  /** The whole key, which is compared in the same way as `value`. */
   readonly key?: string | number | boolean | object | null
   /**
    * The whole value: text, bytes, null, or the value parsed as JSON or decoded by its schema.

@@ -6,7 +6,7 @@ export interface ProjectConfig {
   readonly globals?: { readonly ottla?: StartBrokerOptions; readonly [name: string]: unknown }
 }
 
-/** Jest runs setup and teardown in the same process. */
+/** The broker is kept here, since Jest runs setup and teardown in the same process. */
 let broker: EmbeddedBroker | undefined
 
 /**

@@ -53,8 +53,8 @@ interface Verdict {
 }
 
 /**
- * Below the default test timeout of Vitest and Jest, 5 s, so that a failure can still show its
- * message.
+ * The default wait is below the 5 s test timeout of Vitest and Jest, so that a failure can still
+ * show its message.
  */
 const TIMEOUT_MS = 4_000
 const NAME = required(TEXT)
@@ -83,7 +83,7 @@ const implementations: Implementations = {
       const waiting = broker.waitForRecords(topic, { timeoutMs, count, where, ...reading })
       const verdict = await verdictOf(waiting, this.isNot)
       if (this.isNot) {
-        // Nothing is proved of a topic that does not exist, or cannot be read.
+        // This throws if the topic is missing or unreadable, where `not` would prove nothing.
         await broker.records(topic, { ...reading, limit: 0 })
         const found = await broker.waitForRecords(topic, { count: 0, where, ...reading })
         return {
@@ -92,7 +92,7 @@ const implementations: Implementations = {
         }
       }
       if (verdict.pass) return verdict
-      // The failure says already why there is nothing to look at, if that is so.
+      // An error here is ignored, since the verdict's message already gives its cause.
       const looking = broker.waitForRecords(topic, { count: 0, timeoutMs: 0, ...reading })
       const [look] = await Promise.allSettled([looking])
       const nearest = nearestText(equals, look.status === 'fulfilled' ? look.value : [], expected)
@@ -111,7 +111,7 @@ const implementations: Implementations = {
         this.isNot,
       )
       if (verdict.pass) return { pass: true, message: () => `group ${groupId} has caught up` }
-      // No group can catch up with a topic that does not exist.
+      // This throws if the topic does not exist, where `not` would always pass.
       if (this.isNot && topic !== undefined) await broker.records(topic, { limit: 0 })
       return verdict
     }
@@ -121,9 +121,9 @@ const implementations: Implementations = {
 
 /**
  * For Jest: `expect.extend(matchers)`; `ottla/vitest` does that itself. With `not`, they look once,
- * or for as long as `timeoutMs` says. If you import `expect` from `@jest/globals`, declare the types
- * too: `declare module 'expect' { interface Matchers<R extends void | Promise<void>, T = unknown>
- * extends BrokerMatchers {} }`.
+ * or for as long as `timeoutMs` says. If you import `expect` from `@jest/globals`, declare the
+ * types too: `declare module 'expect' { interface Matchers<R extends void | Promise<void>, T =
+ * unknown> extends BrokerMatchers {} }`.
  */
 export const matchers = implementations as Record<
   keyof BrokerMatchers,
@@ -131,14 +131,20 @@ export const matchers = implementations as Record<
   (received: unknown, ...expected: unknown[]) => Promise<{ pass: boolean; message(): string }>
 >
 
-/** The global setups provide only addresses, which are easily taken for a broker. */
+/**
+ * Throws unless `expect` got a broker or cluster. The global setups provide only addresses, which
+ * are easily mistaken for a broker.
+ */
 function requireKafka(matcher: string, received: unknown): void {
   const { records, waitForRecords, caughtUp } = Object(received)
   if ([records, waitForRecords, caughtUp].some((each) => typeof each === 'function')) return
   throw new TypeError(`${matcher} needs what startBroker or startCluster resolves to in expect()`)
 }
 
-/** With `not`, only a timeout is a verdict. Any other error would let the test pass. */
+/**
+ * Turns a wait into a verdict. With `not`, errors other than a timeout are thrown, since they would
+ * let the test pass.
+ */
 async function verdictOf(waiting: Promise<unknown>, isNot = false): Promise<Verdict> {
   try {
     await waiting

@@ -58,7 +58,7 @@ function compareHeaders(
   }
 }
 
-/** A `Uint8Array` does not equal the `Buffer` with the same bytes. */
+/** Converts bytes to a `Buffer`, since a `Uint8Array` does not equal one with the same bytes. */
 function withBuffer(data: unknown): unknown {
   return ArrayBuffer.isView(data)
     ? Buffer.from(data.buffer, data.byteOffset, data.byteLength)
@@ -104,7 +104,7 @@ function table(differences: readonly Difference[]): string {
     .join('\n')
 }
 
-/** Of long texts, it shows the part in which they begin to differ. */
+/** Returns the table row for a difference. Long texts are shown from where they begin to differ. */
 function cellsOf({ path, expected, actual }: Difference): string[] {
   if (typeof expected !== 'string' || typeof actual !== 'string') {
     return [shortLine(path), valueText(expected), valueText(actual)]
@@ -127,7 +127,7 @@ function partLike(record: StoredRecord, part: Part, expected: unknown): unknown 
   }
   const json = jsonOf(record, part)
   if (json === undefined) return text
-  // `expect.stringContaining` means the text of a key such as 123, and of what has a schema.
+  // For a key such as 123, or data with a schema, a string matcher is applied to the raw text.
   const isText = (part === 'key' || bytes[0] === 0) && typeof json !== 'string'
   return isText && isTextMatcher(expected) ? text : json
 }

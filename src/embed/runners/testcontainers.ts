@@ -33,7 +33,10 @@ import { TEST_DEFAULTS } from '../test-defaults.ts'
 import { completeTopic, PROPERTIES, TOPICS } from '../topic-fields.ts'
 import { USERS } from '../user-fields.ts'
 
-/** Gateways are on their usual ports for other containers; `env` has those for this machine. */
+/**
+ * The options of a container. Other containers reach its gateways on their usual ports, and this
+ * machine at the addresses in `env`.
+ */
 export interface OttlaContainerOptions
   extends Pick<ServiceOptions, 'kinesis' | 'pubsub' | 'mqtt' | 'eventHubs'> {
   /** Topics to create before `start()` resolves. Only names and partition counts apply. */
@@ -95,8 +98,7 @@ export class OttlaContainer extends GenericContainer {
     this.withCommand(argumentsOf(options))
     this.#options = options
     this.withExposedPorts(...namesIn(options).map(portOf))
-    // Logged once all listeners are open. The published ports themselves accept connections
-    // earlier.
+    // The broker logs this once all listeners are open. Published ports accept connections earlier.
     this.withWaitStrategy(Wait.forLogMessage('Kafka Server started'))
   }
 
@@ -178,7 +180,7 @@ export class StartedOttlaContainer extends AbstractStartedContainer {
     return this.#urlOf('registry')
   }
 
-  /** This and the next ones throw without the option of their gateway. */
+  /** This getter and the following ones throw unless their gateway's option is set. */
   get kinesisUrl(): string {
     return this.#urlOf('kinesis')
   }
@@ -236,7 +238,7 @@ function settingsOf(
   const hasGateways = namesIn(options).some((name) => name !== 'registry')
   return {
     ...TEST_DEFAULTS,
-    // They are as open as the listener, which the test has asked for.
+    // The gateways allow anonymous clients just as the listener does, since the test wants them.
     ...(hasGateways ? { 'ottla.gateways.allow.anonymous': true } : {}),
     ...declaredSettings(options),
     ...options.properties,

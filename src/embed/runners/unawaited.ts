@@ -6,10 +6,10 @@ interface Verdict {
   message(): string
 }
 
-/** By broker. Each resolves to the message of its failure, or to undefined. */
+/** The running matchers of each broker. Each resolves to its failure message, or to undefined. */
 const running = new WeakMap<object, Set<Promise<string | undefined>>>()
 
-/** Notes that a matcher runs until it has its verdict, and returns that. */
+/** Registers a matcher as running until its verdict settles, and returns the verdict. */
 export function underWay(
   broker: object,
   matcher: string,
@@ -28,7 +28,7 @@ export function underWay(
   return verdict
 }
 
-/** For the end of a test. Waits for the matchers that still run, and rejects if one fails. */
+/** Waits at the end of a test for the matchers that still run, and rejects if one fails. */
 export async function finishMatchers(broker: object): Promise<void> {
   const failures = await Promise.all(running.get(broker) ?? [])
   const first = failures.find((each) => each !== undefined)

@@ -37,7 +37,7 @@ export const test: TestAPI<Fixtures> = base.extend<Fixtures>({
   },
 })
 
-/** The same with a `cluster`, whose options for `startCluster` are `clusterOptions`. */
+/** Like `test`, with a `cluster`. Its options for `startCluster` are `clusterOptions`. */
 export const clusterTest: TestAPI<ClusterFixtures> = base.extend<ClusterFixtures>({
   clusterOptions: {},
   cluster: async ({ clusterOptions, task, onTestFailed }, use) => {
