@@ -13,7 +13,7 @@ export interface Alteration {
 }
 
 export interface AlterRefusal extends Refusal {
-  /** True if no resource could be altered like this, whatever its configs are. */
+  /** True if the request itself is invalid, whatever the resource's current configs are. */
   readonly isMalformed: boolean
 }
 

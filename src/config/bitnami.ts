@@ -1,4 +1,5 @@
-// The variables that Bitnami's image has besides keys: users, logins of nodes and certificates.
+// Reads the variables of Bitnami's Kafka image that are not broker keys: users, logins of nodes and
+// certificates.
 import type { BrokerConfig } from './broker-config.ts'
 import { ConfigError, type Setting } from './config-error.ts'
 import type { BrokerKey } from './keys.ts'
@@ -14,7 +15,7 @@ const ALIASES = [
   ['KAFKA_SEGMENT_BYTES', 'log.segment.bytes'],
 ] as const
 
-/** Returns the settings that hold for all listeners. Keys take precedence over them. */
+/** Returns the settings that hold for all listeners. Explicit broker keys take precedence. */
 export function bitnamiSettings(variables: VariableReader): Setting[] {
   const aliased = (isForBitnami(variables) ? ALIASES : []).flatMap(([name, key]) => {
     const value = variables.take(name)
@@ -53,7 +54,7 @@ export function bitnamiListenerSettings(
   if (jaasFile !== undefined) {
     return [...settings, { key: 'ottla.sasl.jaas.file', value: jaasFile, source: jaasFile }]
   }
-  // The image falls back on a password that everybody knows. A user that exists anyway is safer.
+  // Bitnami's default password is public, so the first client user is the fallback instead.
   const brokers = nodeUser(variables, 'KAFKA_INTER_BROKER', 'user') ?? clientUsers(variables)[0]
   const controllers = nodeUser(variables, 'KAFKA_CONTROLLER', 'controller_user') ?? brokers
   return [
@@ -69,7 +70,7 @@ export function isForBitnami({ all }: VariableReader): boolean {
   return Object.keys(all).some((name) => own.test(name))
 }
 
-/** Reads lists of names and of passwords, which have the same length. */
+/** Reads KAFKA_CLIENT_USERS and KAFKA_CLIENT_PASSWORDS, two lists of the same length. */
 function clientUsers(variables: VariableReader): UserPassword[] {
   const list = (name: string, older: string) =>
     (variables.take(name) ?? (isForBitnami(variables) ? variables.take(older) : undefined) ?? '')
@@ -97,7 +98,7 @@ function nodeUser(
   return { username: variables.take(`${prefix}_USER`) ?? usualName, password }
 }
 
-/** Lets this node log in on a listener of the others, and them on its own. */
+/** Returns the SASL settings with which nodes log in to each other on this listener. */
 function loginSettings(
   config: BrokerConfig,
   listener: NodeListener | undefined,
@@ -114,14 +115,14 @@ function loginSettings(
   })
   const quoted = (text: string) => `"${text.replace(/["\\]/g, '\\$&')}"`
   const [own, mechanisms] = userSettings([user], source)
-  // Clients have no business with controllers.
+  // The users of clients are accepted on the brokers' listener, but not on the controllers'.
   const isShared = variable === 'KAFKA_INTER_BROKER_PASSWORD'
   const others = isShared ? config.get('ottla.sasl.users') : null
   const login = `username=${quoted(user.username)} password=${quoted(user.password)}`
   return [
     forListener('ottla.sasl.users', [others ?? [], own?.value].flat().join(',')),
     ...(mechanisms === undefined ? [] : [mechanisms]),
-    // The key of a listener would hide the one for all.
+    // A `sasl.jaas.config` for this listener would hide the general one, if that is set.
     ...(config.isSet('sasl.jaas.config')
       ? []
       : [forListener('sasl.jaas.config', `PlainLoginModule required ${login};`)]),
@@ -134,7 +135,7 @@ function tlsSettings(
   listeners: readonly NodeListener[],
 ): Setting[] {
   const stores = storeSettings(variables, config)
-  // As in the image, certificates in its folder make those of clients mandatory.
+  // As in Bitnami's image, a keystore in its folder makes client certificates mandatory.
   const forAll = config.isSet('ssl.client.auth')
     ? undefined
     : (variables.take('KAFKA_TLS_CLIENT_AUTH') ?? (stores.length > 0 ? 'required' : undefined))
@@ -150,7 +151,7 @@ function tlsSettings(
   return [...stores, ...clientAuth]
 }
 
-/** Returns the stores in the folder `certs`, if there are any. */
+/** Returns the settings for the key store and trust store in the folder `certs`, if any. */
 function storeSettings(variables: VariableReader, config: BrokerConfig): Setting[] {
   const isPem = unquote(variables.take('KAFKA_TLS_TYPE') ?? '').toUpperCase() === 'PEM'
   const extension = isPem ? 'pem' : 'jks'
@@ -187,7 +188,7 @@ function mounted(variables: VariableReader, name: string): string | undefined {
         variables.readFile(path)
         return true
       } catch (error) {
-        // One that is there but not readable is reported by whoever needs it.
+        // An unreadable file counts as found, so that the code that needs it reports the error.
         return Object(error).code === 'EACCES'
       }
     })

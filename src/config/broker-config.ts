@@ -65,14 +65,14 @@ export class BrokerConfig {
   readonly #static = new Map<string, Setting>()
   #cluster: ReadonlyMap<string, string> = new Map()
   #broker: ReadonlyMap<string, string> = new Map()
-  /** `listener.name.…` keys, as written. */
+  /** The static settings of keys that begin with `listener.name.`, by the key as written. */
   readonly #listenerKeys = new Map<string, Setting>()
   readonly #ephemeral: boolean
   readonly #hasKafkaTimes: boolean
   readonly #listeners = new Set<ChangeListener>()
   /** Parsed values; emptied by every dynamic change. */
   #values = new Map<BrokerKey, Value>()
-  /** Created on demand, and dropped by every dynamic change, like the next two. */
+  /** This cache and the next two are filled on demand, and dropped by every dynamic change. */
   #topics: EffectiveConfigs<TopicConfig> | undefined
   #groups: EffectiveConfigs<GroupConfig> | undefined
   #groupRows: ReadonlyMap<string, OverridingRow> | undefined
@@ -106,7 +106,6 @@ export class BrokerConfig {
     }
   }
 
-  /** Creates a configuration from values given in code. */
   static of(values: Partial<Record<BrokerKey, string>>): BrokerConfig {
     const settings = Object.entries(values).map(([key, value]) => ({
       key,
@@ -126,7 +125,7 @@ export class BrokerConfig {
       value = this.#resolve(key)
       this.#values.set(key, value)
     }
-    // The row of `key` determines both how the value is parsed and the type BrokerValue<K>.
+    // The cast is safe, since the key's row determines both the parser and BrokerValue<K>.
     return value as BrokerValue<K>
   }
 
@@ -142,7 +141,7 @@ export class BrokerConfig {
     if (text === undefined) return this.get(key)
     const parsed = parseValue(rowOf(key), text)
     if ('reason' in parsed) return this.get(key)
-    // As in `get`, the row of `key` determines both.
+    // The cast is safe, since the key's row determines both the parser and BrokerValue<K>.
     return parsed.value as BrokerValue<K>
   }
 
@@ -200,8 +199,8 @@ export class BrokerConfig {
   }
 
   /**
-   * Calls `listener` after each dynamic change with the keys whose values have changed, as far as
-   * they have been read. Returns a function that removes the listener.
+   * Calls `listener` after each dynamic change with the changed keys. A key that has never been
+   * read may be missing. Returns a function that removes the listener.
    */
   onChange(listener: ChangeListener): () => void {
     this.#listeners.add(listener)
@@ -217,15 +216,14 @@ export class BrokerConfig {
     return this.#topics.with(overrides)
   }
 
-  /** Returns the effective configuration of a group. */
   groupConfig(overrides: Overrides = NO_OVERRIDES): GroupConfig {
     this.#groups ??= new EffectiveConfigs(this.groupRows, this.#inherited)
     return this.#groups.with(overrides)
   }
 
   /**
-   * The keys of groups, with the bounds that this broker configures for them. A bound that is not
-   * set yields to the broker's own value.
+   * The rows of group keys, with the bounds that this broker configures for them. A bound is
+   * widened if the broker's own value lies outside it.
    */
   get groupRows(): ReadonlyMap<string, OverridingRow> {
     this.#groupRows ??= new Map([...groupKeyRows].map(([name, row]) => [name, this.#bounded(row)]))
@@ -272,7 +270,6 @@ export class BrokerConfig {
     return this.#values
   }
 
-  /** Dynamic values of the whole cluster, by key. */
   get clusterValues(): ReadonlyMap<string, string> {
     return this.#cluster
   }
@@ -320,8 +317,8 @@ export class BrokerConfig {
     row.brokerKey === undefined ? row.default : this.get(row.brokerKey)
 
   /**
-   * Throws `ConfigError` for a log retention of 0. Units that do not apply are not checked, as in
-   * Kafka.
+   * Throws `ConfigError` for a log retention of 0. As in Kafka, only the key in force is checked,
+   * not its overridden synonyms in other units.
    */
   #requireValidRetention(): void {
     const key = 'log.retention.ms'
@@ -392,7 +389,8 @@ const LISTENER_PREFIX = 'listener.name.'
  */
 export function keyOfListenerKey(text: string): BrokerKey | undefined {
   if (!isListenerKey(text)) return undefined
-  // No key is as long, and a lookup for each dot of a longer text would take quadratic time.
+  // Only the last 200 characters are searched: no key is longer, and more would take quadratic
+  // time.
   let dot = text.indexOf('.', Math.max(LISTENER_PREFIX.length, text.length - 200))
   while (dot !== -1) {
     const rest = text.slice(dot + 1)

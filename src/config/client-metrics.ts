@@ -10,8 +10,8 @@ export interface ClientMetricsConfig {
   readonly metrics: readonly string[]
   readonly intervalMs: number
   /**
-   * All must match. Undefined stands for a condition that only newer brokers understand; it matches
-   * no client.
+   * The conditions that a client must all match. Undefined stands for a condition that only newer
+   * brokers understand, which matches no client.
    */
   readonly match: readonly (Condition | undefined)[]
 }
@@ -35,7 +35,7 @@ export function validateClientMetrics(
   return 'reason' in parsed ? parsed.reason : undefined
 }
 
-/** Requires `prepareLinearPatterns`. */
+/** Parses a subscription's configs. `prepareLinearPatterns` must have been called first. */
 export function clientMetricsConfig(overrides: ReadonlyMap<string, string>): ClientMetricsConfig {
   return {
     metrics: splitList(overrides.get('metrics') ?? ''),

@@ -13,7 +13,7 @@ export function clientFileSettings(text: string, name: string): Setting[] {
   }))
 }
 
-/** Returns the last value of each key, with those of config providers. Throws `ConfigError`. */
+/** Returns each key's last value, with config providers resolved. Throws `ConfigError`. */
 export function clientProperties(
   settings: readonly Setting[],
   variables: Variables,

@@ -5,9 +5,8 @@ import type { Setting } from './config-error.ts'
 export interface ClusterNode {
   readonly id: number
   readonly host: string
-  /** For clients and other brokers. */
+  /** The port for clients and other brokers. */
   readonly port: number
-  /** For the metadata quorum. */
   readonly controllerPort: number
   readonly rack?: string | undefined
 }
@@ -39,7 +38,6 @@ export function clusterNodes(
 /** Distance of the controller port from the client port, unless each port was chosen. */
 export const CONTROLLER_PORT_DISTANCE = 10_000
 
-/** Default replication factor. */
 const REPLICAS = 3
 
 /**
@@ -68,7 +66,7 @@ export function clusterSettings({ clusterId, nodes }: ClusterPlan, node: Cluster
     'offsets.topic.replication.factor': replicas,
     'transaction.state.log.replication.factor': replicas,
     'transaction.state.log.min.isr': inSync,
-    // All of them run on one machine.
+    // The nodes share half of the memory, since all of them run on one machine.
     'ottla.storage.memory.max.percent': String(Math.max(1, 50 / nodes.length)),
     ...(node.rack === undefined ? {} : { 'broker.rack': node.rack }),
   }

@@ -6,11 +6,11 @@ import { parseProperties } from './properties.ts'
 import { splitList } from './value.ts'
 
 type ReadFile = (path: string) => string
-/** Returns undefined if there is no such value. */
+/** Looks up a value by path and key. Returns undefined if there is none. */
 type Provider = (path: string, key: string) => string | undefined
 
 const PROVIDERS = 'config.providers'
-/** `${provider:key}` or `${provider:path:key}` */
+/** Matches `${provider:key}` or `${provider:path:key}`. */
 const REFERENCE = /\$\{([^{}:]+):(?:([^{}]*):)?([^{}:]*)\}/g
 
 /**
@@ -23,7 +23,7 @@ export function withProvidedValues(
   variables: Variables,
   readFile: ReadFile,
 ): Setting[] {
-  // What a later setting replaces needs no value.
+  // Only each key's last setting is resolved, so an overridden reference needs no value.
   const last = new Map(settings.map((setting) => [setting.key, setting]))
   const classes = new Map(
     splitList(last.get(PROVIDERS)?.value ?? '').map((name) => [
@@ -60,7 +60,7 @@ export function withProvidedValues(
       const value = setting.value.replace(REFERENCE, (reference, ...parts) =>
         resolve(setting, reference, parts),
       )
-      // Files with a secret end with a line break, and Kafka trims after it has replaced.
+      // The result is trimmed as in Kafka, since files with a secret end with a line break.
       return value === setting.value ? setting : { ...setting, value: value.trim() }
     })
 }

@@ -21,7 +21,7 @@ export function requireReachable(config: CheckedConfig): void {
 /**
  * Throws `ConfigError` if the broker's settings for groups contradict each other: a value outside
  * the bounds that are set for it, or a session timeout that is not above the heartbeat interval.
- * Kafka also refuses values outside its default bounds, which yield here.
+ * Unlike in Kafka, a value outside a default bound widens that bound.
  */
 export function requireConsistentGroups(config: CheckedConfig): void {
   for (const row of groupKeyRows.values()) {

@@ -32,8 +32,8 @@ export function topicsToCreate(text: string, separator: string | undefined): Top
 }
 
 /**
- * As in a shell's IFS, each character separates. The image's manual writes a line break as
- * `$$'\n'`, of which Compose leaves one dollar sign.
+ * Returns the characters that separate topics, each on its own as in a shell's IFS. The manual of
+ * the wurstmeister image writes a line break as `$$'\n'`, of which Compose leaves one dollar sign.
  */
 function separatorsIn(text: string | undefined): string {
   if (text === undefined || text === '') return ','

@@ -55,7 +55,9 @@ export interface ConfigSynonym {
   readonly source: ConfigSource
 }
 
-/** Cached because describing hundreds of keys takes milliseconds. */
+/**
+ * The entries are cached by `config.state`, since describing hundreds of keys takes milliseconds.
+ */
 const describedBrokers = new WeakMap<object, readonly ConfigEntry[]>()
 
 /** Returns the keys of this broker, sorted by name. */
@@ -183,7 +185,7 @@ function inheritedEntries(
   const all = [...rows]
     .sort(([left], [right]) => (left < right ? -1 : 1))
     .map(([name, row]) => ({
-      // Kafka lists the default of a key that brokers do not have for groups only.
+      // For a key without a broker key, Kafka lists the default as a synonym only for groups.
       ...inheritedEntry(config, name, row, rows === groupKeyRows ? name : undefined),
       value: formatValue(row, effective[name] ?? null),
     }))

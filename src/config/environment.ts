@@ -11,24 +11,23 @@ import { sourceOf, VariableReader, type Variables } from './variable-reader.ts'
 export type { TopicToCreate, Variables }
 
 export interface EnvironmentSettings {
-  /** They may have keys of older releases; see `withOldNames`. */
+  /** The settings may have keys of older Kafka releases; see `withOldNames`. */
   readonly settings: readonly Setting[]
   /** The level of KAFKA_LOG4J_ROOT_LOGLEVEL, translated to this broker's levels. */
   readonly logLevel: string | undefined
-  /** Topics of KAFKA_CREATE_TOPICS. */
   readonly topics: readonly TopicToCreate[]
-  /** Returns the settings that depend on the listeners. All others take precedence. */
+  /** Returns the settings that depend on the listeners. All other settings take precedence. */
   readonly forListeners: (configOf: () => BrokerConfig) => Setting[]
-  /** Complete after `forListeners`. */
+  /** Returns the variables that had no effect. Call it after `forListeners`. */
   readonly unused: () => UnusedVariables
 }
 
-/** They begin like keys, and are none. */
+/** Matches variables (after `KAFKA_`) that look like broker keys but are not. */
 const NOT_KEYS =
   /^(TLS_|SSL_(KEYSTORE|TRUSTSTORE|KEY)_(FILENAME|CREDENTIALS)$)|^(CREATE_TOPICS|INITIAL_CONTROLLERS|CLIENT_|ZOOKEEPER_|CONFLUENT_|MAX_MESSAGE_BYTES$)|^(BROKER|INTER_BROKER|CONTROLLER)_(USER|PASSWORD)(_FILE)?$|_COMMAND$/
 /**
- * In both images these variables name files of one folder. Credentials are files that contain a
- * password.
+ * The folder of the files that the variables in `SECRETS` name, in the Apache and Confluent images.
+ * The `…_CREDENTIALS` files contain a password.
  */
 const SECRETS_FOLDER = '/etc/kafka/secrets'
 const SECRETS = [
@@ -98,7 +97,7 @@ export function environmentSettings(
   }
 }
 
-/** The keys that these variables stand for take precedence. */
+/** Returns the settings for the variables in `SECRETS`. Explicit broker keys take precedence. */
 function secretFiles(reader: VariableReader): Setting[] {
   return SECRETS.flatMap(([name, key]) => {
     const file = unquote(reader.take(name) ?? '').trim()

@@ -19,8 +19,8 @@ interface Lender {
 }
 
 /**
- * Returns the listener whose address, TLS settings and users `EVENT_HUBS` has; undefined if there
- * is to be none. Throws `ConfigError`.
+ * Returns the listener from which the listener `EVENT_HUBS` takes its address, TLS settings and
+ * users, or undefined if Event Hubs is off. Throws `ConfigError`.
  */
 export function eventHubsLender<Listener extends Lender>(
   config: BrokerConfig,
@@ -38,7 +38,7 @@ export function eventHubsLender<Listener extends Lender>(
     return new ConfigError(key, wanted ?? lender?.name ?? '', reason, source)
   }
   if (lender === undefined) throw refuse('is not a listener for clients')
-  // Its clients would be anonymous here, and that principal may have other rights than theirs.
+  // Clients known by certificate would be anonymous in Event Hubs, and so have other rights.
   const hasCertificates = config.getFor(lender.name, 'ssl.client.auth') !== 'none'
   if (lender.securityProtocol === 'SSL' && hasCertificates) {
     throw refuse('knows its clients by certificates, but Event Hubs needs a listener with SASL')

@@ -4,8 +4,8 @@ export const OFFSETS_TOPIC = '__consumer_offsets'
 export const TRANSACTIONS_TOPIC = '__transaction_state'
 export const SHARE_STATE_TOPIC = '__share_group_state'
 /**
- * The log of the metadata quorum. It is not a topic of the image: clients can neither see nor
- * create it.
+ * The log of the metadata quorum. It is not a topic in the cluster's metadata, so clients can
+ * neither see nor create it.
  */
 export const CLUSTER_METADATA_TOPIC = '__cluster_metadata'
 export const CLUSTER_METADATA_FOLDER = `${CLUSTER_METADATA_TOPIC}-0`

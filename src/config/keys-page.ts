@@ -54,7 +54,7 @@ function section(keys: readonly KeyFacts[], lineOf: (facts: KeyFacts) => string)
   return [having('').map(lineOf).join('\n'), ...unused].join('\n\n')
 }
 
-/** Refers to the key of topics or groups that has the same explanation, if there is one. */
+/** Formats a broker key. If a topic or group key has the same text, the line refers to that key. */
 function brokerLine(facts: KeyFacts): string {
   for (const [anchor, rows] of Object.entries({ topics: topicKeyRows, groups: groupKeyRows })) {
     const same = [...rows].find(([, row]) => row.brokerKey === facts.name && row.doc === facts.doc)

@@ -51,8 +51,8 @@ const brokerParts = [
 ] as const
 
 /**
- * Types, parsing, validation, DescribeConfigs, help, the reference page and the unusual values for
- * the simulation derive from these rows.
+ * The rows of all broker keys. Types, parsing, validation, DescribeConfigs, help, the reference
+ * page and the simulation's edge values derive from them.
  */
 type BrokerRows = typeof brokerOnlyKeys &
   typeof networkKeys &
@@ -121,7 +121,7 @@ export interface OverridingRow extends KeyRow {
   readonly brokerKey?: BrokerKey
 }
 
-/** Maps instead of objects, since names from the network could be `__proto__` or `constructor`. */
+/** The rows are in maps, since names from the network could be `__proto__` or `constructor`. */
 export const brokerKeyRows: ReadonlyMap<string, KeyRow> = new Map<string, KeyRow>(
   brokerParts.flatMap((rows) => Object.entries<KeyRow>(rows)),
 )

@@ -5,7 +5,7 @@ import { EVENT_HUBS, eventHubsLender } from './event-hubs.ts'
 import { splitList } from './value.ts'
 
 export interface ListenerConfig {
-  /** In upper case, as Kafka normalizes it. */
+  /** The listener's name, in upper case as Kafka normalizes it. */
   readonly name: string
   /** Empty for all interfaces. */
   readonly host: string
@@ -27,13 +27,13 @@ export interface ListenerConfig {
   readonly advertised?: Endpoint
   /** Address for clients outside the networks of this container. */
   readonly published?: Endpoint
-  /** Of the listener for Event Hubs: the one whose TLS settings and users it has. */
+  /** Set only on the Event Hubs listener: the listener whose TLS settings and users it has. */
   readonly lender?: ListenerConfig
-  /** A port that serves the same, and is not advertised. */
+  /** A second port that serves the same listener, and is not advertised. */
   readonly secondPort?: number | undefined
 }
 
-/** In the order of Kafka's ids, which start at 0. */
+/** The protocols are in the order of Kafka's ids, which start at 0. */
 export const SECURITY_PROTOCOLS = ['PLAINTEXT', 'SSL', 'SASL_PLAINTEXT', 'SASL_SSL'] as const
 export type SecurityProtocol = (typeof SECURITY_PROTOCOLS)[number]
 
@@ -270,7 +270,7 @@ export function advertisedProblem(config: BrokerConfig, value: string): string |
   return wrong && `has ${wrong}, which is not NAME://HOST:PORT with one of ${names.join(', ')}`
 }
 
-/** Leaves out a dynamic value: it is stored, and may name a listener that is gone. */
+/** Returns the static `advertised.listeners`. A dynamic value may name a listener that is gone. */
 function advertisedEndpoints(config: BrokerConfig): NamedEndpoint[] {
   const key = 'advertised.listeners'
   const given = config.layersOf(key).find(({ source }) => source === ConfigSource.static)

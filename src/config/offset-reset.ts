@@ -2,13 +2,13 @@
 export type OffsetReset =
   | { readonly at: 'earliest' }
   | { readonly at: 'latest' }
-  /** The records of the last `durationMs`. */
+  /** Starts with the records of the last `durationMs`. */
   | { readonly at: 'ago'; readonly durationMs: number }
 
 const BY_DURATION = 'by_duration:'
 const DURATION = /^P(?:(\d+)D)?(?:T(?=\d)(?:(\d+)H)?(?:(\d+)M)?(?:(\d+(?:\.\d{1,9})?)S)?)?$/i
 
-/** Parses Kafka's texts (KIP-1106). Returns undefined for all others. */
+/** Parses `earliest`, `latest` or `by_duration:…` (KIP-1106). Returns undefined for other texts. */
 export function parseOffsetReset(text: string): OffsetReset | undefined {
   const strategy = text.trim().toLowerCase()
   if (strategy === 'earliest' || strategy === 'latest') return { at: strategy }

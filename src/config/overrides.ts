@@ -8,9 +8,9 @@ type Rows = ReadonlyMap<string, OverridingRow>
 export type Overrides = ReadonlyMap<string, string>
 
 /**
- * The effective configurations of all topics, or of all groups. `Config` belongs to `rows`: parsed
- * values get the types inferred from the rows, which is sound because `parseValue` returns the type
- * of each row.
+ * The effective configurations of all topics, or of all groups. `Config` must be the type that is
+ * inferred from `rows`. The casts are then sound, because `parseValue` returns the type of each
+ * row.
  */
 export class EffectiveConfigs<Config extends object> {
   readonly #rows: Rows
@@ -24,7 +24,7 @@ export class EffectiveConfigs<Config extends object> {
     this.#defaults = Object.fromEntries(values) as Config
   }
 
-  /** The same overrides yield the same object. */
+  /** Returns the config with these overrides. The same overrides yield the same object. */
   with(overrides: Overrides): Config {
     if (overrides.size === 0) return this.#defaults
     let config = this.#configs.get(overrides)

@@ -2,9 +2,9 @@
 // they are written by clients, and whoever names one can delete it.
 import { HOUR_MS, MIB, MINUTE_MS } from './keys/row.ts'
 
-/** Begins the names of all of them, except that of the schemas. */
+/** The prefix of all topics with a service's state, except the topic with the schemas. */
 export const OWN_PREFIX = '_ottla_'
-/** Each run of a continuous query has a topic. */
+/** The prefix of the state topics of continuous queries. Each run of a query has one. */
 export const QUERY_STATE_PREFIX = `${OWN_PREFIX}query_state_`
 /** Where registries keep their schemas, unless they are configured otherwise. */
 export const SCHEMAS_TOPIC = '_schemas'
@@ -12,15 +12,20 @@ export const SCHEMAS_TOPIC = '_schemas'
 type Configs = Readonly<Record<string, string | number | boolean>>
 
 export interface OwnTopic {
-  /** Completes "the state of". */
+  /** Whose state the topic holds. Messages put this after the words "the state of". */
   readonly owner: string
-  /** No HTTP port reads or changes a topic with secrets. `tool` is what to use instead. */
+  /**
+   * Set if the topic holds secrets, so no HTTP port may access it. `tool` is what to use instead.
+   */
   readonly secret?: { readonly tool: string }
-  /** Its settings, unless they are the cluster's. It is compacted unless they say otherwise. */
+  /** The topic's own configs. It is compacted unless they say otherwise. */
   readonly configs?: Configs
 }
 
-/** Segments are small, because only full ones are compacted, and a start reads all that is not. */
+/**
+ * The services' state topics. Their segments are small, because only full segments are compacted,
+ * and a service reads all uncompacted records at its start.
+ */
 export const OWN_TOPICS = {
   webhooks: {
     name: '_ottla_subscriptions',
@@ -75,11 +80,11 @@ export const OWN_TOPICS = {
     configs: {
       'ottla.key.index': true,
       'segment.bytes': 16 * MIB,
-      // Each connection leaves a tombstone.
+      // Tombstones expire soon, since each connection leaves one.
       'delete.retention.ms': HOUR_MS,
-      // Twice the largest message of MQTT.
+      // The limit is twice the size of the largest MQTT message.
       'max.message.bytes': 16 * MIB,
-      // A retained message keeps its time.
+      // A retained message keeps its original timestamp, however old.
       'message.timestamp.type': 'CreateTime',
       'message.timestamp.before.max.ms': Number.MAX_SAFE_INTEGER,
     },
@@ -117,8 +122,8 @@ const QUERY_STATE: OwnTopic = {
 const byName = new Map<string, OwnTopic>(Object.values(OWN_TOPICS).map((row) => [row.name, row]))
 
 /**
- * Returns undefined for a topic of users or of the broker. The topic with the schemas counts only
- * for a caller that gives its name.
+ * Describes a topic that holds a service's state, and returns undefined for any other. The topic
+ * with the schemas counts only if the caller passes its name as `schemasTopic`.
  */
 export function ownTopic(name: string, schemasTopic?: string): OwnTopic | undefined {
   if (name === schemasTopic) return { owner: 'the Schema Registry' }
@@ -127,17 +132,20 @@ export function ownTopic(name: string, schemasTopic?: string): OwnTopic | undefi
   return byName.get(name) ?? { owner: 'a service' }
 }
 
-/** False for a name that only begins like ours: a later release may have other plans with it. */
+/**
+ * Reports whether this release defines configs for the topic. An unknown name that begins with
+ * `OWN_PREFIX` has none, since a later release may use it differently.
+ */
 export function hasStateConfigs(name: string): boolean {
   return ownTopic(name)?.configs !== undefined
 }
 
-/** Returns the settings of a topic with state. One with schemas may have any name. */
+/** Returns the configs of a state topic. An unknown one, such as that of schemas, is compacted. */
 export function stateConfigs(name: string): ReadonlyMap<string, string> {
   const configs = { 'cleanup.policy': 'compact', ...ownTopic(name)?.configs }
   return new Map(Object.entries(configs).map(([key, value]) => [key, String(value)]))
 }
 
-/** For the log. */
+/** The log message for the deletion of the topic with the schemas. */
 export const SCHEMAS_LOST =
   'the topic with the schemas was deleted: their ids will be given out again, so stored records and the caches of clients may name the wrong schema'

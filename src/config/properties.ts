@@ -28,7 +28,7 @@ const ESCAPES: ReadonlyMap<string, string> = new Map([
  * keys repeatedly; the last one counts.
  */
 export function parseProperties(text: string): Property[] {
-  // UTF-16 without a byte order mark. Every key would be unknown, and thus ignored.
+  // A NUL suggests UTF-16 without a byte order mark, where every key would be ignored as unknown.
   if (text.includes('\0')) throw new PropertiesError('is not UTF-8 text; save it in that encoding')
   const properties: Property[] = []
   for (const { content, line } of logicalLines(text)) properties.push(parseLine(content, line))

@@ -16,7 +16,7 @@ export function formatRestoredSettings(settings: Iterable<readonly [string, stri
   return Buffer.from(`${lines.join('\n')}\n`)
 }
 
-/** Returns those that apply: what the operator sets wins, also in another unit. */
+/** Returns the restored settings that the operator has not overridden, even with a synonym. */
 export function applyingSettings(restored: readonly Setting[], given: BrokerConfig): Setting[] {
   const url = restored.findLast(({ key }) => key === URL_KEY)?.value
   const isOtherBucket = (given.get(URL_KEY) ?? url) !== url

@@ -5,7 +5,7 @@ export function validatesSchemas(config: TopicConfig): boolean {
   return config['confluent.key.schema.validation'] || validatesValues(config)
 }
 
-/** Whoever sets only `ottla.schema.validation` expects a check. */
+/** Values are also validated if only `ottla.schema.validation` is set, which asks for a check. */
 function validatesValues(config: TopicConfig): boolean {
   return (
     config['confluent.value.schema.validation'] ??
@@ -13,7 +13,9 @@ function validatesValues(config: TopicConfig): boolean {
   )
 }
 
-/** What has to be known of keys or values: nothing, their schemas, or also their record types. */
+/**
+ * Returns what validation must read of keys or values: nothing, schema ids, or also record types.
+ */
 export function lookingAt(config: TopicConfig, part: 'key' | 'value'): 'no' | 'ids' | 'messages' {
   const [isValidated, strategy] =
     part === 'key'

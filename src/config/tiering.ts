@@ -3,7 +3,7 @@ import type { CheckedConfig } from './consistency.ts'
 import type { TopicConfig } from './keys.ts'
 import type { Refusal } from './topic-config.ts'
 
-/** For local retention: the same as the total one. */
+/** The value of a local retention that means "the same as the total retention". */
 const AS_TOTAL = -2
 const UNITS = ['ms', 'bytes'] as const
 
@@ -11,7 +11,7 @@ export function isTiering(config: CheckedConfig): boolean {
   return whyNotTiering(config) === undefined
 }
 
-/** The URL alone is enough. Kafka's switch counts only where it is set. */
+/** Returns why tiered storage is off, if it is. A URL enables it, unless Kafka's key is false. */
 function whyNotTiering(config: CheckedConfig): string | undefined {
   const key = 'remote.log.storage.system.enable'
   if (config.get('ottla.remote.storage.url') === null) return 'ottla.remote.storage.url is not set'

@@ -5,7 +5,7 @@ export interface UserPassword {
   readonly password: string
 }
 
-/** Those with passwords. */
+/** The SASL mechanisms that use passwords. */
 export const MECHANISMS = 'PLAIN,SCRAM-SHA-256,SCRAM-SHA-512'
 
 /**

@@ -4,11 +4,11 @@ import type { Variables } from './variable-reader.ts'
 
 /** What a variable would do to a broker, in an environment that it shares with an application. */
 export type VariableKind =
-  /** Says where a broker is found, keeps its data, or finds other nodes. */
+  /** The variable says where a broker listens, keeps its data, or finds other nodes. */
   | 'place'
-  /** Names a node or its cluster. */
+  /** The variable names a node or its cluster. */
   | 'identity'
-  /** Configures listeners and who may use them. No client has such a key. */
+  /** The variable configures listeners and who may use them. No client has such a key. */
   | 'access'
   /** A key of TLS or SASL that clients have too. */
   | 'login'
@@ -19,14 +19,15 @@ export type VariableKind =
 export interface BrokerVariable {
   readonly name: string
   readonly value: string
-  /** The name, spelled as a key. */
+  /** The variable's name, spelled as a config key. */
   readonly key: string
   readonly kind: VariableKind
 }
 
 /**
- * The first match counts. Besides keys, these are the variables of the container images. librdkafka
- * has `message.max.bytes` too, but its variable is how brokers are set up for large records.
+ * The kinds of keys and of the container images' other variables; the first match counts.
+ * `message.max.bytes` counts as a broker's although librdkafka has it too, since its variable is
+ * how brokers are set up for large records.
  */
 const KINDS: readonly (readonly [VariableKind, RegExp])[] = [
   ['place', /^((advertised\.)?(port|host\.name)|advertised\.listeners|process\.roles)$/],
@@ -44,7 +45,7 @@ const KINDS: readonly (readonly [VariableKind, RegExp])[] = [
 const OF_LOGINS = /^(ssl|sasl|security)\./
 const OF_CLIENTS =
   /^(compression\.|metrics?\.|socket\.(?!request)|(request\.timeout|connections\.max\.idle)\.ms$|fetch\.max\.bytes$)/
-/** Bitnami's image has them for two keys, and clients have the first one too. */
+/** Aliases of two broker keys in Bitnami's image. Clients have `max.message.bytes` too. */
 const ALIASES = /^(max\.message|segment)\.bytes$/
 
 /** Returns the variables that could configure a broker, except for those named OTTLA_…. */

@@ -8,8 +8,8 @@ export function keyOfVariable(name: string): string {
     .replaceAll('\u0000', '_')
     .toLowerCase()
   if (!key.startsWith('listener.name.')) return key
-  // These names are usually written with one underscore, which Bitnami's image understands. In
-  // `listener.name.sasl.ssl.keystore.location`, the listener is called SASL.
+  // SCRAM-SHA-256 and SASL_SSL are usually written with single underscores, which Bitnami's image
+  // understands. But in `listener.name.sasl.ssl.keystore.location`, the listener is called SASL.
   const dashed = key.replace(/\.scram\.sha\.(256|512)\./, '.scram-sha-$1.')
   const joined = dashed.replace(
     /^listener\.name\.sasl\.(ssl|plaintext)\./,
@@ -18,15 +18,15 @@ export function keyOfVariable(name: string): string {
   return isBrokerKey(key.replace('listener.name.sasl.', '')) ? key : joined
 }
 
-/** Variables of the imitated images, and of Kafka's scripts, that no broker obeys here. */
+/** Variables of Kafka's container images and scripts that have no effect on this broker. */
 export interface UnusedVariables {
-  /** Those that could matter for security or data. */
+  /** The variables that could matter for security or data. */
   readonly withoutEffect: readonly string[]
-  /** Those for the JVM, the start scripts and other products. */
+  /** The variables for the JVM, the start scripts and other products. */
   readonly moot: readonly string[]
 }
 
-/** Whether a variable that is no key of the broker is worth a warning, a note or nothing. */
+/** Classifies an unused variable: worth a warning (`withoutEffect`), a note (`moot`) or nothing. */
 export function weightOf(name: string): keyof UnusedVariables | undefined {
   if (COMMANDS.test(name)) return 'withoutEffect'
   if (OF_SCRIPTS.test(name)) return 'moot'
@@ -36,12 +36,12 @@ export function weightOf(name: string): keyof UnusedVariables | undefined {
   return OF_OTHERS.test(rest) ? undefined : 'withoutEffect'
 }
 
-/** The image removes those of these variables that it has run. */
+/** Variables that hold shell commands. The image removes each one that it has run. */
 const COMMANDS = /^((HOSTNAME|PORT|RACK|BROKER_ID)_COMMAND|CUSTOM_INIT_SCRIPT)$/
 const OF_SCRIPTS = /^(ALLOW_PLAINTEXT_LISTENER|BITNAMI_DEBUG|JMX_PORT|LOG4J_.+)$/
 /**
- * Addresses for clients, in the shell of a developer, and those that Kubernetes sets for every
- * service whose name begins with kafka.
+ * Matches variables that are not meant for a broker: addresses for clients, and the variables that
+ * Kubernetes sets for every service whose name begins with kafka.
  */
 const OF_OTHERS =
   /^(HOME|BROKERS?|BOOTSTRAP_SERVERS?|URL)$|(^|._)(SERVICE_(HOST|PORT)|PORT($|_\d+_.))/

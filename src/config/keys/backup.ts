@@ -1,6 +1,5 @@
 import { DAY_MS, type KeyRows, MINUTE_MS } from './row.ts'
 
-/** Keys of the backup that a running cluster keeps in the bucket. */
 export const backupKeys = {
   'ottla.remote.backup.interval.ms': {
     type: 'long',

@@ -2,7 +2,7 @@ import { SCHEMAS_TOPIC } from '../own-topics.ts'
 import { splitList } from '../value.ts'
 import { DAY_MS, GIB, HOUR_MS, type KeyRows, MIB } from './row.ts'
 
-/** Kafka accepts any text. Many ids were made with base64, whose letters include +, / and =. */
+/** Checks a cluster id. Kafka accepts any text, and ids made with Base64 contain +, / and =. */
 const isClusterId = (value: string) =>
   /^[\w.+/=-]{1,249}$/.test(value) ? undefined : 'must consist of letters, digits and any of -_.+/='
 
@@ -14,7 +14,7 @@ function problemOfList(text: string, pattern: RegExp, expected: string): string 
   return wrong === undefined ? undefined : `has ${wrong}, which is not ${expected}`
 }
 
-/** Identity, cluster membership, topics, controller and metrics. */
+/** The keys for identity, cluster membership, topics, the controller and metrics. */
 export const brokerOnlyKeys = {
   'node.id': {
     type: 'int',

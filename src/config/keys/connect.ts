@@ -4,7 +4,6 @@ import { GIB, type KeyRows, MIB } from './row.ts'
 const JSON_CONVERTER = 'org.apache.kafka.connect.json.JsonConverter'
 const HOST_NAME = /^(\*\.)?[\w-]+(\.[\w-]+)*$/
 
-/** Keys of the Connect service, with the operator's limits for what connectors open. */
 export const connectKeys = {
   'ottla.connect.port': {
     type: 'int',

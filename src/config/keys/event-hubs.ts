@@ -1,6 +1,5 @@
 import type { KeyRows } from './row.ts'
 
-/** Keys of Event Hubs, and the one that it shares with the other gateways. */
 export const eventHubsKeys = {
   'ottla.eventhubs.port': {
     type: 'int',

@@ -1,10 +1,10 @@
 import { parseOffsetReset } from '../offset-reset.ts'
 import { DAY_MS, HOUR_MS, INT_MAX, type KeyRows, KIB, MIB, MINUTE_MS } from './row.ts'
 
-/** The classes of the assignors, by which Kafka also knows them. */
+/** Matches the assignors' class names, which Kafka accepts as well as their short names. */
 const ASSIGNOR_CLASS = /^org\.apache\.kafka\.coordinator\.group\.assignor\.(Uniform|Range)Assignor$/
 
-/** Groups of all kinds, their offsets, and transactions. */
+/** The keys for groups of all kinds, their offsets, and transactions. */
 export const groupKeys = {
   'offsets.topic.num.partitions': {
     type: 'int',

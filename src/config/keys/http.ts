@@ -1,6 +1,5 @@
 import { type KeyRows, MIB } from './row.ts'
 
-/** Keys of the HTTP gateway. */
 export const httpKeys = {
   'ottla.http.port': {
     type: 'int',

@@ -21,7 +21,6 @@ function checkNames(text: string): string | undefined {
   return wrong && `has ${wrong}, which is no host name or address; leave out scheme and port`
 }
 
-/** Keys of IoT Hub's conventions on the MQTT port. */
 export const iotHubKeys = {
   'ottla.iot.hub.telemetry.topic': {
     type: 'string',

@@ -1,6 +1,5 @@
 import type { KeyRows } from './row.ts'
 
-/** Keys of the Kinesis gateway. */
 export const kinesisKeys = {
   'ottla.kinesis.port': {
     type: 'int',

@@ -15,7 +15,7 @@ import {
 const namesDirectory = (value: string) =>
   splitList(value).length === 0 ? 'must name a directory' : undefined
 
-/** Logs on disk: directories, segments, retention, flushing, cleaning, timestamps, compression. */
+/** The keys for log directories, segments, retention, flushing, cleaning, timestamps and codecs. */
 export const logKeys = {
   'log.dirs': {
     type: 'list',
@@ -50,7 +50,7 @@ export const logKeys = {
   'ottla.log.wal.max.bytes': {
     type: 'long',
     default: 512 * MIB,
-    // Syncs in memory cost nothing.
+    // In memory, syncs cost nothing, so there is no write-ahead log.
     ephemeralDefault: 0,
     min: 0,
     odd: [0, 32 * KIB, 256 * KIB],
@@ -79,7 +79,7 @@ export const logKeys = {
   'ottla.log.scrub.bytes.per.second': {
     type: 'long',
     default: 4 * MIB,
-    // Memory has no device that could change a byte.
+    // In memory there is no scrub, since no device could change a byte.
     ephemeralDefault: 0,
     min: 0,
     dynamic: 'cluster',
@@ -132,7 +132,7 @@ export const logKeys = {
   'log.segment.bytes': {
     type: 'int',
     default: GIB,
-    // Only whole segments are deleted, and memory is smaller than disks.
+    // In memory, segments are smaller, since space is scarce and only whole segments are deleted.
     ephemeralDefault: 64 * MIB,
     min: 14,
     dynamic: 'cluster',
@@ -694,8 +694,8 @@ export const topicOnlyKeys = {
 } as const satisfies KeyRows
 
 /**
- * Without this, all records would be deleted at once by a 0 that was meant as "no limit". Kafka
- * does not start with it either.
+ * Refuses a retention of 0, as Kafka does. A 0 that was meant as "no limit" would delete all
+ * records at once.
  */
 function refuseNoRetention(value: string): string | undefined {
   return Number(value) === 0 ? 'must be above 0, or -1 for no limit' : undefined

@@ -1,6 +1,5 @@
 import { type KeyRows, MIB } from './row.ts'
 
-/** Keys of mirrors. */
 export const mirrorKeys = {
   'ottla.mirrors.max': {
     type: 'int',

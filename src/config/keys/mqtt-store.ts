@@ -25,7 +25,6 @@ function checkRoutes(text: string): string | undefined {
   return undefined
 }
 
-/** Keys for the messages and the state of the MQTT gateway. */
 export const mqttStoreKeys = {
   'ottla.mqtt.topic': {
     type: 'string',

@@ -21,7 +21,6 @@ function checkTopicRules(text: string): string | undefined {
   return undefined
 }
 
-/** Keys of the MQTT gateway. */
 export const mqttKeys = {
   'ottla.mqtt.port': {
     type: 'int',

@@ -1,7 +1,6 @@
 import { refuseConnectionOverrides } from '../connection-overrides.ts'
 import { INT_MAX, type KeyRows, KIB, MIB, MINUTE_MS } from './row.ts'
 
-/** Listeners, connections and requests. */
 export const networkKeys = {
   listeners: {
     type: 'string',

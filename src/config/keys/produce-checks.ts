@@ -7,7 +7,7 @@ const STRATEGIES = [TOPIC_NAME_STRATEGY, RECORD_NAME_STRATEGY, TOPIC_RECORD_NAME
 
 export type SubjectNameStrategy = (typeof STRATEGIES)[number]
 
-/** Each costs a request to its coordinator whenever a backlog is measured. */
+/** The limit exists because each group costs a request whenever a backlog is measured. */
 export const MAX_BACKLOG_GROUPS = 32
 
 const strategy = {
@@ -18,7 +18,7 @@ const strategy = {
   listedIfSet: true,
 } as const
 
-/** Keys of topics whose producers the broker refuses for their schemas, or holds for consumers. */
+/** The topic keys for schema validation, and for slowing producers when consumers fall behind. */
 export const produceCheckKeys = {
   'confluent.key.schema.validation': {
     type: 'boolean',

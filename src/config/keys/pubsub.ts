@@ -1,6 +1,5 @@
 import type { KeyRows } from './row.ts'
 
-/** Keys of the Pub/Sub gateway. */
 export const pubsubKeys = {
   'ottla.pubsub.port': {
     type: 'int',

@@ -1,6 +1,5 @@
 import { type KeyRows, KIB, MIB, NO_LIMIT } from './row.ts'
 
-/** Reads from the bucket. */
 export const remoteReadKeys = {
   'remote.fetch.max.wait.ms': {
     type: 'int',

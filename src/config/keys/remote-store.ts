@@ -2,7 +2,6 @@ import { parseHttpUrl } from '../../base/http-url.ts'
 import { parseStoreUrl, STORE_URL_FORMS } from '../../base/store-url.ts'
 import type { KeyRows } from './row.ts'
 
-/** Keys that say where the bucket is. */
 export const remoteStoreKeys = {
   'ottla.remote.storage.url': {
     type: 'string',

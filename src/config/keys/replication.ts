@@ -1,6 +1,6 @@
 import { INT_MAX, type KeyRows, KIB, MIB, NO_LIMIT } from './row.ts'
 
-/** Fetches, replication and quotas. */
+/** The keys for fetches, replication and quotas. */
 export const replicationKeys = {
   'fetch.max.bytes': {
     type: 'int',

@@ -1,7 +1,6 @@
 import { parseHttpUrl } from '../../base/http-url.ts'
 import type { KeyRows } from './row.ts'
 
-/** Keys of the REST Proxy in the HTTP gateway. */
 export const restProxyKeys = {
   'ottla.http.advertised.url': {
     type: 'string',

@@ -29,16 +29,15 @@ export interface KeyRow {
   readonly type: ValueType
   readonly default: Value
   /**
-   * Replaces `default` if `ottla.storage` is `memory`: start and rebalance at once, since there is
-   * nothing to protect.
+   * Replaces `default` if `ottla.storage` is `memory`, where speed counts and no data is durable.
    */
   readonly ephemeralDefault?: Value
   /**
-   * Kafka's default of a time that detects a silent node. These times must fit each other, so it
-   * replaces `default` if any of them is set to more than its own `default`.
+   * Kafka's default for a timeout that detects a silent node. These timeouts must fit each other,
+   * so all of them get Kafka's defaults if any is set to more than its `default`.
    */
   readonly kafkaDefault?: number
-  /** The default is true if this static key is set. */
+  /** The name of another key. If that key is set statically, this key's default is true. */
   readonly impliedBy?: string
   readonly min?: number
   readonly max?: number

@@ -1,6 +1,5 @@
 import type { KeyRows } from './row.ts'
 
-/** Keys of the encryption of stored secrets. */
 export const secretKeys = {
   'ottla.secrets.keys': {
     type: 'password',

@@ -1,6 +1,6 @@
 import { DAY_MS, HOUR_MS, type KeyRows, KIB } from './row.ts'
 
-/** `''` disables authorization. */
+/** The valid values of `authorizer.class.name`. The empty one disables authorization. */
 const AUTHORIZERS: ReadonlySet<string> = new Set([
   '',
   'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
@@ -9,7 +9,6 @@ const AUTHORIZERS: ReadonlySet<string> = new Set([
 ])
 const SUPER_USERS = /^(?:[^:;]+:[^;]+;)*(?:[^:;]+:[^;]+|\s*)$/
 
-/** Authentication, encryption and authorization. */
 export const securityKeys = {
   'authorizer.class.name': {
     type: 'string',

@@ -1,7 +1,6 @@
 import { parseNetwork } from '../../base/ip-network.ts'
 import { type KeyRows, MIB } from './row.ts'
 
-/** Keys of the webhooks of the HTTP gateway. */
 export const webhookKeys = {
   'ottla.webhooks.subscriptions': {
     type: 'password',
