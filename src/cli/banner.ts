@@ -45,7 +45,7 @@ export function banner(style: Style, config: BrokerConfig, facts: BannerFacts): 
     ...(admin === undefined ? [] : [port('admin', style.accent(admin), who.admin)]),
     ...(metrics === undefined ? [] : [port('metrics', style.accent(metrics), who.metrics)]),
     ...SERVICES.filter(({ name }) => name in who).flatMap(({ name, urlVariable }) => {
-      // The SDKs of cloud services are pointed at a gateway by a variable, so that is shown.
+      // Kinesis and Pub/Sub are shown as the variable that points their SDKs at the gateway.
       const variable = name === 'kinesis' || name === 'pubsub' ? `${urlVariable}=` : ''
       const row = port(name, variable + style.accent(variables[urlVariable] ?? ''), who[name])
       if (name !== 'eventhubs') return [row]

@@ -11,7 +11,7 @@ export interface ClusterOptions {
   /** Node i listens on base port + i. 0 for any free ports. */
   readonly basePort: number
   readonly host: string
-  /** Assigned to the nodes in turn; may be empty. */
+  /** The racks, which are assigned to the nodes in turn. The list may be empty. */
   readonly racks: readonly string[]
   readonly memory: boolean
   /** Runs all nodes in one process instead of one process each. */

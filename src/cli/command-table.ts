@@ -2,7 +2,7 @@ import { didYouMean } from '../base/nearest.ts'
 import { UsageError } from './usage-error.ts'
 
 export interface CommandRow {
-  /** One word, or two if the command is not run by the same program as its first word. */
+  /** The command's name: one word, or two if another program runs it than runs its first word. */
   readonly name: string
   /** `broker` is dist/ottla.js. `client` is dist/tools.js, which starts in a third of the time. */
   readonly program: 'broker' | 'client'
@@ -229,9 +229,9 @@ export const COMMANDS: readonly CommandRow[] = [
   },
 ]
 
-/** Runs if the command line is empty or starts with an option. */
+/** The command that runs if the command line is empty or starts with an option. */
 export const DEFAULT_COMMAND = 'serve'
-/** Starts the names of the programs in Kafka's bin folder. */
+/** The prefix of the names of the programs in Kafka's bin folder. */
 export const KAFKA_PREFIX = 'kafka-'
 
 export function isKafkaCommand({ name }: CommandRow): boolean {
@@ -251,9 +251,8 @@ export function verbsInTable(word: string): string[] {
 
 export interface FoundCommand {
   readonly row: CommandRow
-  /** The words after its name. */
+  /** The words after the command's name. */
   readonly args: readonly string[]
-  /** Whether the command line is `help COMMAND`. */
   readonly isHelp: boolean
 }
 

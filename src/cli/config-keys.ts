@@ -2,7 +2,6 @@ import { brokerKeyFacts, groupKeyFacts, type KeyFacts, topicKeyFacts } from '../
 import { paragraph } from './columns.ts'
 import type { Style } from './style.ts'
 
-/** Returns the output of `ottla config keys`. */
 export function configKeys(style: Style, pattern: string | undefined): string {
   const sections = [
     keySection(style, 'Broker keys', brokerKeyFacts(), pattern),

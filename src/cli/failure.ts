@@ -46,8 +46,8 @@ export function explain(error: unknown): string | undefined {
     return reason === undefined ? error.message : `cannot use ${error.path}: ${reason}`
   }
   if (error instanceof NetworkError) {
-    // The HTTP ports have their own options. `--port` only moves the client listener, and the port
-    // in use may be the controller's.
+    // The hint is only for Kafka's ports, since HTTP ports have their own options. It also names
+    // `listeners`, since `--port` does not move the controller's port.
     const isOfKafka = error.code === 'EADDRINUSE' && !error.message.includes('HTTP')
     return isOfKafka
       ? `${error.message}; choose another one with --port or --set listeners=…`

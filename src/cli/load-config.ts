@@ -17,9 +17,8 @@ import { UsageError } from './usage-error.ts'
 
 export interface LoadedConfig {
   readonly config: BrokerConfig
-  /** From --log-level or the environment. */
   readonly logLevel: LogLevel
-  /** From the environment and --topic. */
+  /** The topics to create, from KAFKA_CREATE_TOPICS and --topic. */
   readonly topics: readonly TopicToCreate[]
   readonly unused: UnusedVariables
 }
@@ -41,7 +40,7 @@ export function loadConfig(
   ownCertificate?: OwnCertificate,
   /** Settings received from the cluster that this node joins, or left by a restore. */
   membership: readonly Setting[] = [],
-  /** Those that count as settings. A config provider may read any of `variables`. */
+  /** The variables that count as settings. A config provider may still read any of `variables`. */
   settingVariables: Variables = variables,
 ): LoadedConfig {
   const files = options.configFiles.map((path) => readConfigFile(path, readFile))
@@ -81,8 +80,8 @@ export function loadConfig(
 const CLIENT_PORT = 9092
 
 /**
- * Returns the settings for --with and OTTLA_WITH. A broker on any free port wants to run beside
- * others, so its services get free ports too. A port from any other source takes precedence.
+ * Returns the settings for --with and OTTLA_WITH. With --port 0 the services get free ports too, so
+ * that several brokers can run side by side. A port from any other source takes precedence.
  */
 function enablingSettings(options: ServeOptions, variables: Variables): Setting[] {
   const sources = [

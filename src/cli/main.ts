@@ -1,8 +1,8 @@
 import { dispatch } from './commands/dispatch.ts'
 
 /**
- * Imported on demand: explaining errors takes all of the protocol, which would delay opening the
- * port.
+ * Reports an error and exits. The code is imported on demand, since explaining errors needs all of
+ * the protocol, which would delay opening the port.
  */
 async function fail(error: unknown): Promise<never> {
   const failure = await import('./commands/failure.ts')

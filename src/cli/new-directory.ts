@@ -1,4 +1,4 @@
-/** What `ottla import` and `ottla restore` share: a data directory that no broker has written. */
+/** Writes a new data directory without a broker, for `ottla import` and `ottla restore`. */
 import { basename, dirname } from 'node:path'
 import type { MetadataRecord } from '#protocol'
 import { initialFeatureLevels, supportedFeatures } from '../broker/controller/features.ts'
@@ -22,7 +22,7 @@ import type { DirectoryEntry, Disk, Random } from '../env/env.ts'
 export interface NewNode {
   readonly nodeId: number
   readonly directoryId: string
-  /** Random id of a run that never was; the first start registers the node again. */
+  /** A random placeholder, since the first start registers the node again. */
   readonly incarnationId: string
 }
 
@@ -33,7 +33,7 @@ export interface NewMetadata extends SnapshotId {
   readonly records: Iterable<MetadataRecord>
 }
 
-/** The root of an ext4 volume has the first one, and the second one is the lock. */
+/** Matches entries that do not count as content: `lost+found` of ext4, and the lock. */
 const NO_CONTENT = /^(lost\+found|\.lock\..*)$/
 
 function contentOf(disk: Disk, to: string): readonly DirectoryEntry[] {
@@ -51,7 +51,7 @@ function isWritten(disk: Disk, parent: string, entry: DirectoryEntry): boolean {
     )
   }
   const path = `${parent}/${name}`
-  // `node-1` has the form of a partition's name.
+  // A folder such as `node-1` needs no rule, since it has the form of a partition's name.
   const isOfNode = name === 'data' && /^node-\d+$/.test(basename(parent))
   const isNamed = isOfNode || partitionOfFolder(name) !== undefined
   if (!isNamed) return false
@@ -62,22 +62,22 @@ function isWritten(disk: Disk, parent: string, entry: DirectoryEntry): boolean {
 }
 
 /**
- * Whether the directory is missing, empty, or has only what a process has written that was killed
- * while it filled it.
+ * Reports whether the directory is missing, empty, or has only the remains of an import or a
+ * restore that was killed.
  */
 export function isFree(disk: Disk, to: string): boolean {
   if (isNotedUnfinished(disk, `${to}/${CLUSTER_METADATA_FOLDER}`)) {
     return contentOf(disk, to).every((entry) => isWritten(disk, to, entry))
   }
-  // Killed before the note was complete.
+  // The process may also have been killed before it had marked the directory as unfinished.
   const inFolder = disk.list(`${to}/${CLUSTER_METADATA_FOLDER}`)
   const isBegun = inFolder.every(({ name }) => name === 'quorum-state.tmp')
   return contentOf(disk, to).every(({ name }) => name === CLUSTER_METADATA_FOLDER && isBegun)
 }
 
 /**
- * Locks the directory and runs `fill`. It is filled in place, since it may be the root of a volume.
- * Resolves to undefined unless it is free. If `fill` fails, what it has written is removed.
+ * Locks the directory and runs `fill` in place, since it may be the root of a volume. Resolves to
+ * undefined if the directory has other content. If `fill` fails, what it has written is removed.
  */
 export async function fillDirectory<Result extends object>(
   disk: Disk,
@@ -103,7 +103,7 @@ export async function fillDirectory<Result extends object>(
 
 async function emptyDirectory(disk: Disk, to: string): Promise<void> {
   const entries = contentOf(disk, to).filter(({ name }) => name !== CLUSTER_METADATA_FOLDER)
-  // If this is interrupted too, the rest must still be known as unfinished.
+  // The metadata folder goes last, since it marks the rest as unfinished if this is interrupted.
   for (const entry of entries) {
     if (isWritten(disk, to, entry)) await disk.remove(`${to}/${entry.name}`)
   }
@@ -114,14 +114,14 @@ async function emptyDirectory(disk: Disk, to: string): Promise<void> {
   await removeLogFolder(disk, folder)
 }
 
-/** From now until `finishDirectory`, no broker starts on it. */
+/** Marks the directory as unfinished, so that no broker starts on it until `finishDirectory`. */
 export async function beginDirectory(disk: Disk, to: string): Promise<void> {
   const folder = `${to}/${CLUSTER_METADATA_FOLDER}`
   disk.makeDirectory(folder)
   await noteUnfinished(disk, folder)
 }
 
-/** Must be the last step. */
+/** Writes the metadata and marks the directory as finished. This must be the last step. */
 export async function finishDirectory(
   env: LogEnv,
   to: string,
@@ -140,12 +140,15 @@ export async function finishDirectory(
   await writeQuorumState(disk, folder, { clusterId, leaderEpoch: epoch, ...nobody })
 }
 
-/** A log that begins with a snapshot has no first batch to take its origin from. */
+/**
+ * Returns a random id for a metadata log's history, which is normally taken from its first batch. A
+ * log that begins with a snapshot has no such batch.
+ */
 export function newOrigin(random: Random): string {
   return random.bytes(4).toString('hex')
 }
 
-/** Keeps the levels of a cluster as far as they are supported, and at least those of a new one. */
+/** Yields the old feature levels, capped at the supported ones and at least a new cluster's. */
 export function* featureRecords(
   former: Iterable<readonly [name: string, level: number]>,
 ): Generator<MetadataRecord, undefined> {
@@ -159,7 +162,10 @@ export function* featureRecords(
   }
 }
 
-/** Tells the controller that the directory is the one that has this broker's replicas. */
+/**
+ * Returns a broker registration, which tells the controller that the replicas are in this
+ * directory.
+ */
 export function registrationOf(node: NewNode, brokerEpoch: number): MetadataRecord {
   const { nodeId: brokerId, incarnationId, directoryId } = node
   return {

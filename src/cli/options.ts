@@ -86,7 +86,7 @@ export const serveOptions = {
   },
 } as const satisfies OptionTable
 
-/** Of a cluster on one machine. */
+/** The most nodes of a cluster on one machine. */
 export const MAX_NODES = 99
 
 export const runOptions = {
@@ -140,14 +140,15 @@ export const READY_LINES = {
     '[BrokerLifecycleManager id=%] The broker has been unfenced. Transitioning from RECOVERY to RUNNING. (kafka.server.BrokerLifecycleManager)',
     '[KafkaRaftServer nodeId=%] Kafka Server started (kafka.server.KafkaRaftServer)',
     '[KafkaServer id=%] started (kafka.server.KafkaServer)',
-    // The module for Rust waits for this line of the ZooKeeper that it starts beside the broker.
+    // Rust's Testcontainers waits for this line from the ZooKeeper that it starts too.
     'Creating new log file: not needed (org.apache.zookeeper.server.persistence.FileTxnLog)',
   ],
   redpanda: ['Started Kafka API server', 'Successfully started Redpanda!'],
 } as const
 /**
- * The module for Rust starts a change of `advertised.listeners`, and then waits for this line
- * instead of its end. So it is printed when the change applies, or clients would get the old port.
+ * The log line that Rust's Testcontainers waits for after it has begun to change
+ * `advertised.listeners`. It is printed only when the change applies, or clients would get the old
+ * port.
  */
 export const ADVERTISED_LINE =
   'advertised.listeners has changed. Checking need to trigger auto leader balancing (kafka.controller.KafkaController)'

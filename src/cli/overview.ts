@@ -25,7 +25,7 @@ export function overview(style: Style, version: string): string {
   return `${style.bold('Ottla')} ${version}: the Kafka you can npm install\n\n${sections}\n${hint}\n`
 }
 
-/** An empty row separates the commands of one program from those of the other. */
+/** Returns the help's rows, with an empty one between the broker's and the client's commands. */
 function commandRows(commands: readonly CommandRow[]): Row[] {
   return commands.flatMap(({ name, program, words, summary }, index): Row[] => {
     const row: Row = [

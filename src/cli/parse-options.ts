@@ -20,7 +20,7 @@ export type OptionTable = Readonly<Record<string, Option>>
 
 /** How one command reads its options. */
 export interface ParseRules {
-  /** Such as `ottla serve`. The message about an unknown option refers to its help. */
+  /** The command, such as `ottla serve`, to whose help an error about an unknown option refers. */
   readonly command?: string
   /** As in most of Kafka's tools, an option that has one value cannot be repeated. */
   readonly refusesSeveral?: boolean
@@ -28,7 +28,6 @@ export interface ParseRules {
   readonly abbreviates?: boolean
 }
 
-/** The parsed command line. */
 export class ParsedOptions {
   /** Words that do not belong to an option. */
   readonly words: readonly string[]
@@ -171,7 +170,7 @@ function withTwoDashes(table: OptionTable, word: string): string {
   return isLong ? `-${word}` : word
 }
 
-/** -1 is a number, and - stands for standard input. */
+/** Reports whether a word is an option. `-1` is a number, and `-` stands for standard input. */
 function isOption(word: string): boolean {
   return /^-(-[A-Za-z]|[A-Za-z])/.test(word)
 }

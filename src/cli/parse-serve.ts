@@ -26,7 +26,7 @@ export interface RunCommand {
 }
 
 const MAX_PORT = 65_535
-/** The options of `ottla run` that several nodes do not have. */
+/** The options of `ottla run` that are refused with more than one node. */
 const FOR_ONE_NODE: readonly ServeOptionName[] = [
   'data-dir',
   'tls',
@@ -134,7 +134,7 @@ function nodeAddress(text: string): string {
   throw new UsageError(`--join must be HOST:PORT, not "${text}"`)
 }
 
-/** The error message does not repeat the text, which may contain a password. */
+/** Parses NAME:PASSWORD. The error does not repeat the text, which may contain a password. */
 function userOf(text: string): UserPassword {
   const [, username, password] = /^([^:]+):([\s\S]+)$/.exec(text) ?? []
   if (username === undefined || password === undefined) {

@@ -4,14 +4,12 @@ import type { StopSignal } from '../env/node/stop-requests.ts'
 const INTERRUPTED = 130
 const FORCED = 1
 
-/**
- * How long a start may still take after the first request: it may wait for its quorum indefinitely.
- */
+/** How long a start may continue after a stop signal. It could wait for its quorum for ever. */
 export const START_AFTER_SIGNAL_MS = 3_000
 
 /**
- * Resolves with the signal of the first request, which stops cleanly. A second one exits the
- * process at once. That loses no data, only the marker of a clean shutdown.
+ * Resolves with the first stop signal, after which the caller stops cleanly. A second signal exits
+ * the process at once, which loses no data, only the marker of a clean shutdown.
  */
 export function firstStopSignal(
   onRequest: (run: (signal: StopSignal) => void) => void,

@@ -5,12 +5,12 @@ export interface Style {
   bold(text: string): string
   dim(text: string): string
   accent(text: string): string
-  /** For the lines of a comparison. */
+  /** `added` and `removed` colour the lines of a diff. */
   added(text: string): string
   removed(text: string): string
 }
 
-/** Longer lines are hard to read, and shorter ones have no room for two columns. */
+/** The width has these limits: long lines are hard to read, and short ones fit no two columns. */
 const WIDEST = 100
 const NARROWEST = 60
 
@@ -24,8 +24,8 @@ export function styleFor(hasColour: boolean, terminalWidth?: number): Style {
 }
 
 /**
- * Reports whether to use colours. The common variables take precedence in this order (no-color.org,
- * force-color.org).
+ * Reports whether to use colours. NO_COLOR takes precedence over FORCE_COLOR, and both over the
+ * kind of terminal (no-color.org, force-color.org).
  */
 export function wantsColour(
   isTerminal: boolean,

@@ -3,15 +3,15 @@ import type { OptionTable } from '../parse-options.ts'
 
 /** What a file in entries/ exports as `command`. */
 export interface BrokerCommand {
-  /** For each verb, or for '' if the options do not depend on one. A release promises these. */
+  /** The options by verb, or under '' if they do not depend on one. Later releases keep them. */
   readonly options: Readonly<Record<string, OptionTable>>
-  /** Without a page, the command runs even if it is asked for help. */
+  /** The help page. A command without one runs even if it is asked for help. */
   readonly help?: readonly Section[]
   /** Whether the words after `--` belong to another program, even --help. */
   readonly runsProgram?: true
   /**
-   * Gets the words after the name. Throws `UsageError` for an invalid command line. Imports what
-   * takes time to load, so that help and errors come without it.
+   * Runs the command with the words after its name, and throws `UsageError` for invalid ones. It
+   * should import slow modules on demand, so that help and errors come quickly.
    */
   readonly run: (args: readonly string[]) => Promise<void> | void
 }

@@ -53,7 +53,7 @@ export async function cluster(command: ClusterCommand): Promise<void> {
     http: nodeHttp,
     logger: log.logger,
   }
-  // The terminal may be closed, and the nodes still have to stop.
+  // Write errors are ignored: the terminal may be closed, and the nodes still have to stop.
   process.stdout.on('error', () => undefined)
   const code = await clusterCommand(command, world, new NodeClock(), {
     isTerminal,
@@ -74,7 +74,7 @@ async function startNode(
   nodesHere: NodesHere,
 ): Promise<StartedNode> {
   const options = parseServe(args.slice(1))
-  // Stays open if the start fails, for the lines that explain why.
+  // The log file stays open if the start fails, for the lines that explain why.
   const logTo = openSync(logFile, 'a')
   const { broker, log, announce, stop, serviceUrls } = await start(await configure(options, env), {
     logTo,

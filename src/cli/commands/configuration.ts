@@ -24,13 +24,13 @@ export interface Configuration extends LoadedConfig {
   readonly options: ServeOptions
   /** Loads the configuration again, with the settings of a cluster and the options of its node. */
   readonly withMembership: (membership: readonly Setting[], ofNode?: ServeOptions) => BrokerConfig
-  /** Loads it again, with values that take precedence over all others. */
+  /** Loads the configuration again, with values that take precedence over all others. */
   readonly withValues: (values: Readonly<Record<string, string>>) => BrokerConfig
-  /** The variables, if the container image has started this node and it has no quorum. */
+  /** The environment variables, if this node runs in the container image and has no quorum. */
   readonly ofImage: Variables | undefined
 }
 
-/** Throws errors with one-line messages. */
+/** Loads the configuration of a node. Throws errors with one-line messages. */
 export async function configure(
   options: ServeOptions,
   variables: Variables,
@@ -59,7 +59,7 @@ export function hasSeeds({ ofImage }: Pick<Configuration, 'ofImage'>): boolean {
   return names.some((name) => ofImage?.[`REDPANDA_${name}`])
 }
 
-/** Returns what `ottla restore` has left in the data directory. */
+/** Returns the settings that `ottla restore` has left in the data directory. */
 function restoredSettings(given: BrokerConfig): readonly Setting[] {
   if (given.get('ottla.storage') === 'memory') return []
   const paths = given.get('log.dirs').map((directory) => `${directory}/${RESTORED_SETTINGS}`)

@@ -2,7 +2,7 @@ import { type CommandRow, type FoundCommand, fileNameOf, findCommand } from '../
 import { helpPage } from '../help.ts'
 import type { BrokerCommand } from './broker-command.ts'
 
-/** The bundler includes every file that fits the path. Only the one that is imported runs. */
+/** Imports a command's file. The bundle has all files in entries/, but only this one runs. */
 export async function loadBrokerCommand(row: CommandRow): Promise<BrokerCommand> {
   const file: { command: BrokerCommand } = await import(`./entries/${fileNameOf(row)}.ts`)
   return file.command

@@ -9,7 +9,7 @@ export function reportFailure(logger: Logger, error: unknown): void {
   logger.error(reason === undefined ? { err: error } : { reason }, 'the broker failed')
 }
 
-/** Flushed when the process fails, so that the last lines are not lost. */
+/** The logs that are flushed when the process fails, so that their last lines are not lost. */
 export const openLogs = new Set<ProcessLog>()
 
 export function fail(error: unknown): never {

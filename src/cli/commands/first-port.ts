@@ -6,7 +6,7 @@ import { type OptionTable, parseOptions } from '../parse-options.ts'
 const CONFIGURING_VARIABLE = /^(KAFKA|OTTLA)_/
 /**
  * The options of `ottla serve` that leave no doubt about its address, and --help, which must not be
- * taken for a value. The whole table would bring the table of services into this bundle.
+ * taken for a value. Importing `serveOptions` would bring the table of services into this bundle.
  */
 const OPTIONS: OptionTable = {
   host: { argument: 'HOST', doc: '' },
@@ -47,7 +47,7 @@ export function endpointIn(
     const isKnown = isIP(host) !== 0 && parsed.words.length === 0 && !parsed.has('help')
     return isKnown ? { host, port } : undefined
   } catch {
-    // The options include others, or mistakes that are reported later.
+    // There are other options, or mistakes that the full parser reports later.
     return undefined
   }
 }

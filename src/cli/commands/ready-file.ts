@@ -5,8 +5,8 @@ import { UsageError } from '../usage-error.ts'
 const MAX_BYTES = 64 * 1024
 
 /**
- * Tells scripts that clients can connect, and where. Does nothing without a path. A file that has
- * anything but addresses is neither replaced nor removed.
+ * The file of --ready-file, which tells scripts that clients can connect, and where. The methods do
+ * nothing without a path. A file with other content than addresses is never replaced or removed.
  */
 export class ReadyFile {
   readonly #path: string | undefined
@@ -15,7 +15,7 @@ export class ReadyFile {
     this.#path = path
   }
 
-  /** Removes the file of an earlier start. Throws `UsageError` if it is another file. */
+  /** Removes the file of an earlier start. Throws `UsageError` if it has other content. */
   clear(): void {
     this.#act(requireReplaceable)
     this.remove()
@@ -47,7 +47,7 @@ export class ReadyFile {
   }
 }
 
-/** An empty file counts too, since scripts get the path from `mktemp`. */
+/** Reports whether the file is missing, has only addresses, or is empty, as after `mktemp`. */
 function isReplaceable(path: string): boolean {
   const stats = lstatSync(path, { throwIfNoEntry: false })
   if (stats === undefined) return true

@@ -9,7 +9,7 @@ import { ReadyFile } from './ready-file.ts'
 import { type Started, start } from './start.ts'
 
 export interface Nodes {
-  /** Its services are those that the program is told of. */
+  /** The node whose services the program is told of. */
   readonly first: Started
   readonly all: readonly Started[]
   readonly bootstrapServers: string
@@ -29,7 +29,7 @@ export async function startNodes(configuration: Configuration, count: number): P
     await Promise.all(all.map((node) => node.stop(count === 1 ? 'in order' : 'alone')))
     readyFile.remove()
   }
-  // The caller may try again, so none is left running.
+  // If a node failed to start, stop the others and throw its error, so the caller can try again.
   if (all.length < count) await stop().then(() => Promise.all(starts))
   const bootstrapServers = all.map(({ addresses }) => addresses[0] ?? '').join(',')
   if (count > 1) readyFile.write([bootstrapServers])

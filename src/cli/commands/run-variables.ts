@@ -44,7 +44,7 @@ export async function withBrokerVariables<T>(
     taken = taken.filter((variable) => !some.includes(variable))
     if (some.some(isSet)) tell(`the broker leaves aside ${namesOf(some)}: ${reason}`)
   }
-  /** Whether the broker has a use for keys of TLS and SASL. --tls and --user bring their own. */
+  /** Whether the broker needs the TLS and SASL variables. --tls and --user bring their own keys. */
   const takesLogins = async () => {
     if (taken.some(({ kind }) => kind === 'access')) return true
     const others = taken.filter(({ kind }) => kind !== 'login')
@@ -53,7 +53,7 @@ export async function withBrokerVariables<T>(
   }
 
   for (const [reason, some] of unsuitable(all, shared)) leaveAside(some, reason)
-  // A suspicion is only worth a note if the broker then starts.
+  // Notes on variables that may have caused a failure are printed only if a later start succeeds.
   const suspicions: string[] = []
   for (;;) {
     try {
@@ -78,7 +78,7 @@ export async function withBrokerVariables<T>(
   }
 }
 
-/** Returns the variables that the broker does not even try, by the reason. */
+/** Returns the variables that the broker ignores from the outset, grouped by the reason. */
 function unsuitable(
   all: readonly BrokerVariable[],
   { options, nodeCount }: SharedEnvironment,
@@ -118,7 +118,9 @@ function suspectsOf(refusal: ConfigError | undefined, taken: readonly BrokerVari
   return suspects.find((some) => some.length > 0) ?? taken
 }
 
-/** Listeners and security count as a whole: an authorizer without its logins refuses everybody. */
+/**
+ * Adds all security variables if `some` has one: an authorizer without logins refuses everybody.
+ */
 function withRelated(some: readonly BrokerVariable[], taken: readonly BrokerVariable[]) {
   return taken.filter((one) => some.includes(one) || (isOfSecurity(one) && some.some(isOfSecurity)))
 }

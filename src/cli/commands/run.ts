@@ -11,7 +11,7 @@ import { reportFailure } from './failure.ts'
 import { startNodes } from './run-nodes.ts'
 import { withBrokerVariables } from './run-variables.ts'
 
-/** Added by shells to the number of the signal that ended a program. */
+/** Shells add this to the number of the signal that ended a program. */
 const EXIT_BY_SIGNAL = 128
 /**
  * The exit codes of shells for programs that cannot be started. `git bisect run` stops at them, and
@@ -56,8 +56,9 @@ export async function run({ options, nodeCount, program }: RunCommand): Promise<
 }
 
 /**
- * Names the inherited addresses that are replaced, and those with which the program could reach a
- * real cluster. Their values may contain passwords.
+ * Returns notes that name the inherited address variables that are replaced, and those through
+ * which the program could reach a real cluster. Values are not shown, since they may contain
+ * passwords.
  */
 function addressNotes(inherited: Variables, given: Variables, servers: string): string[] {
   const names = Object.keys(inherited).filter((name) => ADDRESS.test(name) && inherited[name])

@@ -15,7 +15,7 @@ export async function serve(
   const supervision = await supervisionOf()
   const started = start(configuration, { earlyPorts, ...supervision?.options })
   const running = await Promise.race([started, signal.then(givenUp)])
-  // The start may wait for its quorum indefinitely.
+  // The start is abandoned after a stop signal, since it may wait for its quorum indefinitely.
   if (running === undefined) process.exit(0)
   const { broker, log, stop, readyFile, announce } = running
   announce()

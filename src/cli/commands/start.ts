@@ -72,7 +72,6 @@ export interface StartOptions {
   /** File descriptor of the log. Default: standard output. */
   readonly logTo?: number
   readonly earlyPorts?: EarlyPorts | undefined
-  /** Wraps the network of the broker. */
   readonly wrapNetwork?: ((network: Network) => Network) | undefined
   readonly onWaiting?: OnWaiting | undefined
   readonly mayFail?: BrokerOptions['mayFail']
@@ -101,7 +100,7 @@ export async function start(
   checkAccessRule(given)
   if (options.adminPort !== undefined) warnOfOpenPorts(checkPort(given, 'admin'), log.logger)
   await checkPorts(given, earlyPorts)
-  // A node that joins a cluster may wait for it, and a crash leaves the file of the last start.
+  // The old ready file goes first: a crash leaves it behind, and joining a cluster may take long.
   const readyFile = new ReadyFile(options.readyFile)
   readyFile.clear()
   const admin = await adminPortFor(options, given)
@@ -211,7 +210,7 @@ function clientPorts(broker: Broker, config: BrokerConfig): BannerFacts['clients
   })
 }
 
-/** Imports it only if it is enabled. */
+/** Creates the admin port, whose code is imported only if --admin-port is given. */
 async function adminPortFor(
   { adminPort }: ServeOptions,
   config: BrokerConfig,
@@ -232,7 +231,7 @@ async function membershipFor(
   return settingsToJoin({ addresses, config, env, dataDirs, readFile: readConfigFile })
 }
 
-/** Returns what a broker learns and uses of this machine, besides `Env`. */
+/** Returns the broker's options that depend on this machine, other than `Env`. */
 function machineFor(config: BrokerConfig) {
   const hasThreads = config.get('ottla.storage') !== 'memory'
   return {
@@ -246,7 +245,7 @@ function machineFor(config: BrokerConfig) {
     cores: availableParallelism(),
     httpGet: nodeHttp.get,
     openObjectStore: async (settings) => {
-      // Large buffers pass through the broker then, which no pool can reuse.
+      // With a bucket, large unpooled buffers pass through the broker, so the heap needs room.
       const { keepHeapRoom } = await import('../../env/node/heap-room.ts')
       keepHeapRoom()
       return openObjectStore(settings)
@@ -257,7 +256,8 @@ function machineFor(config: BrokerConfig) {
 }
 
 /**
- * Returns undefined when running from source, since the script of the thread is part of the bundle.
+ * Returns a function that starts a thread, or undefined when running from source, since the
+ * thread's script exists only in the bundle.
  */
 function bundledThreads(file: string): StartThread | undefined {
   const script = join(dirname(realpathSync(process.argv[1] ?? '.')), file)
@@ -286,7 +286,7 @@ function realEnv(
   }
 }
 
-/** Warns once, at the start, with one line for all keys. */
+/** Logs the variables and keys that have no effect, with one line for each kind. */
 function reportNotices(config: BrokerConfig, unused: UnusedVariables, logger: Logger): void {
   if (unused.withoutEffect.length > 0) {
     logger.warn({ variables: unused.withoutEffect }, 'environment variables have no effect')

@@ -5,25 +5,25 @@ import type { Variables } from '../../config/environment.ts'
 import { type ListenerConfig, listenersOf, printEndpoint } from '../../config/listeners.ts'
 import type { JoinOptions } from '../local-cluster/join.ts'
 
-/** A broker in the container image, which its settings make a cluster of its own. */
+/** A broker in the container image whose settings would make it a single-node cluster. */
 export interface ImageNode extends Omit<JoinOptions, 'addresses'> {
   readonly variables: Variables
-  /** Returns the owner of the log directories, or undefined while they are new. */
+  /** Returns the `meta.properties` of the log directories, or undefined while they are new. */
   readonly stored: () => MetaProperties | undefined
   /** Returns the IP addresses of a host; for all interfaces, those of this machine. */
   readonly addressesOf: (host: string) => Promise<readonly string[]>
 }
 
-/** Far from the ports that Compose files give to their other listeners. */
+/** The controller port in hints. It is far from the ports that Compose files usually have. */
 export const SUGGESTED_PORT = 29_999
 const EXAMPLE_VOTERS = [1, 2, 3].map((id) => `${id}@kafka-${id}:${SUGGESTED_PORT}`)
 
-/** Leaves out the listener for Event Hubs, which is not part of `listeners`. */
+/** Returns the listeners without the one for Event Hubs, which is not part of `listeners`. */
 export function configuredListeners(config: BrokerConfig): ListenerConfig[] {
   return listenersOf(config).filter(({ lender }) => lender === undefined)
 }
 
-/** Returns the advertised hosts that other containers may know, first that for brokers. */
+/** Returns the advertised hosts other than loopback, with the inter-broker listener's first. */
 export function advertisedHosts(config: BrokerConfig): string[] {
   return configuredListeners(config)
     .sort((a, b) => Number(b.acceptsNodes) - Number(a.acceptsNodes))

@@ -10,8 +10,9 @@ import { advertisedHosts, configuredListeners, type ImageNode, quorumLines } fro
 
 const RPC_PORT = 33_145
 /**
- * Redpanda replicates through its RPC port, so the addresses of its Kafka API may be of no use to
- * other nodes. Here the controller has that port, and the brokers have the one this far above it.
+ * The controller listens on Redpanda's RPC port, and the inter-broker listener this far above it.
+ * Redpanda replicates through its RPC port, so other nodes may not reach the addresses of its Kafka
+ * API.
  */
 const BROKER_PORT_DISTANCE = 1_000
 const COMPARE_EVERY_MS = 2_000
@@ -60,7 +61,7 @@ async function membership(node: ImageNode, others: string[], isFirst: boolean): 
     void warnOfOtherCluster(node, others)
     return { ...following, ...identity }
   }
-  // A first seed that has lost its volume finds its cluster at the others.
+  // The first seed asks the others before it begins a cluster, since it may have lost its volume.
   if (isFirst && (await clusterIdAt({ ...node, addresses: others })) === undefined) {
     void warnOfOtherCluster(node, others)
     return { 'node.id': '0', ...identity }
@@ -76,7 +77,10 @@ function valuesOf(settings: readonly Setting[]): Values {
   return Object.fromEntries(settings.map(({ key, value }) => [key, value]))
 }
 
-/** Volumes that were written by single brokers stay what they are. Seeds may start much later. */
+/**
+ * Warns if the seeds belong to another cluster than this node's data, as with volumes that single
+ * brokers wrote. It keeps checking for a minute, since seeds may start much later.
+ */
 async function warnOfOtherCluster(node: ImageNode, seeds: string[]): Promise<void> {
   for (let round = 0; round < COMPARISONS && seeds.length > 0; round++) {
     await pause(node.env.clock, COMPARE_EVERY_MS)
@@ -92,7 +96,7 @@ async function warnOfOtherCluster(node: ImageNode, seeds: string[]): Promise<voi
   }
 }
 
-/** The listeners for other nodes would be a way around TLS, passwords and ACLs. */
+/** Reports whether the node has TLS, SASL or ACLs, which plain listeners for nodes would bypass. */
 function isSecured(config: BrokerConfig): boolean {
   if (config.isSet('authorizer.class.name')) return true
   return configuredListeners(config).some((one) => one.securityProtocol !== 'PLAINTEXT')
@@ -114,7 +118,7 @@ async function isThisNode(
   bound: Endpoint,
   told: Endpoint | undefined,
 ): Promise<boolean> {
-  // The name of a container does not resolve on Docker's default network.
+  // Names are compared first, since a container's does not resolve on Docker's default network.
   const names = told === undefined ? [bound.host, ...advertisedHosts(config)] : [told.host]
   if (seed.port === (told ?? bound).port && names.includes(seed.host)) return true
   if (seed.port !== bound.port) return false
@@ -122,7 +126,7 @@ async function isThisNode(
   return ofSeed.length > 0 && ofSeed.every((address) => own.includes(address))
 }
 
-/** An empty host leaves it to the broker, which takes its host name. */
+/** Guesses the address to advertise. With an empty host, the broker uses its host name. */
 function guessedAddress(config: BrokerConfig, bound: Endpoint): Endpoint {
   if (!isAllInterfaces(bound.host)) return bound
   return { host: advertisedHosts(config)[0] ?? '', port: bound.port }

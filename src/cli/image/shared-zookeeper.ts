@@ -8,17 +8,17 @@ import { UsageError } from '../usage-error.ts'
 import { advertisedHosts, type ImageNode, quorumLines, SUGGESTED_PORT } from './image-node.ts'
 import { ZooKeeperSession } from './zookeeper-session.ts'
 
-/** For a ZooKeeper that starts together with the brokers. */
+/** How long to wait for a ZooKeeper that starts together with the brokers. */
 const START_MS = 20_000
 const ANSWER_MS = 3_000
 const RETRY_MS = 200
-/** For brokers that have waited for the same ZooKeeper to register, too. */
+/** How long to wait for other brokers to register, which have waited for the same ZooKeeper. */
 const GATHER_MS = 1_000
 
 /**
- * Stops a new broker that is one of several with the same `zookeeper.connect`, by rejecting with
- * `UsageError`. A broker with data only warns. So does one with the id 1, which most single brokers
- * have: it does not wait for ZooKeeper, and the others of its cluster do.
+ * Rejects with `UsageError` if a new broker is one of several with the same `zookeeper.connect`. A
+ * broker with data only logs a warning. So does a broker with the id 1, as most single brokers
+ * have, so that its start does not wait for ZooKeeper.
  */
 export async function requireOwnZooKeeper(node: ImageNode): Promise<void> {
   const { config, variables, env } = node
@@ -54,7 +54,7 @@ function idOf(config: BrokerConfig): string {
   return config.isSet('node.id') ? String(config.get('node.id')) : ''
 }
 
-/** Returns undefined unless each ID@HOST has an id and a host of its own. */
+/** Turns `ID@HOST` texts into voters. Returns undefined unless all ids and hosts are distinct. */
 function votersOf(brokers: readonly string[]): string[] | undefined {
   const parts = brokers.flatMap((broker) => broker.split('@')).filter((part) => part !== '')
   if (new Set(parts).size < 2 * brokers.length) return undefined
@@ -62,8 +62,9 @@ function votersOf(brokers: readonly string[]): string[] | undefined {
 }
 
 /**
- * Without a ZooKeeper to ask. No sign is enough alone: single brokers have any id, and some ask for
- * three replicas. Kafka would serve no group on a single broker that has all of them.
+ * Guesses without ZooKeeper whether this broker is one of several. No sign is enough alone, since
+ * single brokers have any id, and some ask for three replicas. But on a single broker with all
+ * these signs, Kafka would serve no group.
  */
 function looksLikeOneOfSeveral(config: BrokerConfig): boolean {
   const key = 'offsets.topic.replication.factor'
@@ -74,8 +75,8 @@ function looksLikeOneOfSeveral(config: BrokerConfig): boolean {
 }
 
 /**
- * Registers this broker for as long as it runs, and resolves to the others that have done so.
- * Rejects with `NetworkError`.
+ * Registers this broker in ZooKeeper for as long as it runs, and resolves to the other registered
+ * brokers. Rejects with `NetworkError`.
  */
 async function othersAt(env: Env, connect: string, own: string): Promise<string[]> {
   const [servers = '', ...chroot] = connect.split('/')
@@ -89,13 +90,13 @@ async function othersAt(env: Env, connect: string, own: string): Promise<string[
   }
   const first = await namesAfter(GATHER_MS)
   if (first.length === 0) return []
-  // The container that this one replaces stays registered for its timeout, and half of it more.
+  // Look again later: a container that this one replaces stays registered for 1.5 timeouts.
   const later = await namesAfter(1.5 * session.timeoutMs)
   if (!later.some((name) => first.includes(name))) return []
   return later.map((name) => name.split(',')[2] ?? '')
 }
 
-/** Waits only while a host is there and its ZooKeeper does not serve yet. */
+/** Opens a session. It retries only while a host is up and its ZooKeeper does not serve yet. */
 async function sessionWith(env: Env, servers: readonly string[]): Promise<ZooKeeperSession> {
   const deadlineMs = env.clock.monotonicMs() + START_MS
   for (let round = 0; env.clock.monotonicMs() < deadlineMs; round++) {

@@ -9,7 +9,7 @@ const EPHEMERAL_SEQUENTIAL = 3
 const ALL_PERMISSIONS = 31
 /** A reply begins with the xid, a zxid of eight bytes, and an error code. */
 const REPLY_HEADER_BYTES = 16
-/** The shortest that a ZooKeeper with the usual tick grants. */
+/** The shortest session timeout that a ZooKeeper with the usual tick grants. */
 const WANTED_TIMEOUT_MS = 4_000
 
 /**
@@ -20,7 +20,7 @@ export class ZooKeeperSession {
   /** ZooKeeper removes the ephemeral nodes of a session that is silent for so long. */
   timeoutMs = WANTED_TIMEOUT_MS
   readonly #connection: FramedConnection
-  /** Replies come in the order of the requests. */
+  /** The callbacks of unanswered requests, in the order in which their replies will come. */
   readonly #waiting: ((reply: Buffer | undefined) => void)[] = []
   #isOpen = true
 

@@ -9,7 +9,7 @@ export interface ChosenReplica {
   readonly directory: KafkaDirectory
 }
 
-/** Partitions that an error message names; there may be thousands. */
+/** The most partitions that an error message names, since there may be thousands. */
 const MAX_NAMED = 5
 
 /**

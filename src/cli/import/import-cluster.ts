@@ -18,13 +18,12 @@ export interface Imported {
   readonly nodeId: number
   readonly topics: number
   readonly partitions: number
-  /** Descriptions of what the new node cannot have. */
   readonly leftOut: readonly string[]
 }
 
 /**
- * An idle controller writes to the metadata log every 500 ms, and a broker stores its high
- * watermarks every 5 s.
+ * How long to watch the files for a running Kafka. An idle controller writes to the metadata log
+ * every 500 ms, and a broker stores its high watermarks every 5 s.
  */
 const LIFE_SIGN_MS = 6_000
 
@@ -80,8 +79,8 @@ function requireSame(before: string, now: string): void {
 }
 
 /**
- * Ottla cannot read what was written before Kafka 0.11. Such records can only be the first ones of
- * a partition.
+ * Throws for records from before Kafka 0.11, which Ottla cannot read. Only the first batch is
+ * checked, since such records can only be the first ones of a partition.
  */
 function requireKnownFormat(disk: Disk, { folder, directory }: ChosenReplica): void {
   const path = `${directory.path}/${folder}`

@@ -11,7 +11,7 @@ export interface ImportOptions {
   readonly from: readonly string[]
   /** Path of the new data directory, which must be missing or empty. */
   readonly to: string
-  /** Id of the node that will use it, unless it is the one that the first directory belongs to. */
+  /** The id of the new node. By default it is the node id of the first directory. */
   readonly nodeId: number | undefined
   /** Copies a file. Resolves when the copy is durable. */
   readonly copyFile: (from: string, to: string) => Promise<void>

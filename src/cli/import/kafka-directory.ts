@@ -18,14 +18,14 @@ export interface KafkaDirectory {
   readonly clusterId: string
   readonly nodeId: number
   readonly wasClean: boolean
-  /** Kafka runs, or was killed. */
+  /** True if the directory has a lock file, which means that Kafka runs or was killed. */
   readonly isLocked: boolean
   /**
-   * The topic ids of its partitions by folder name; undefined if the broker died before it wrote
-   * the id.
+   * The topic id of each partition, by folder name. It is undefined if the broker died before it
+   * wrote the id.
    */
   readonly topicIds: ReadonlyMap<string, string | undefined>
-  /** By the name of the checkpoint file. */
+  /** The offsets in each checkpoint file, by the file's name. */
   readonly offsets: ReadonlyMap<string, OffsetsByFolder>
   /** Folder of the metadata log, if it is in this directory. */
   readonly metadataFolder: string | undefined

@@ -78,7 +78,7 @@ function replayBatch(bytes: Buffer, at: number, metadata: KafkaMetadata, path: s
   const cursor = new RecordCursor(bytes, at + HEADER_BYTES, end, recordCountOf(bytes, at))
   while (cursor.next()) {
     const value = cursor.value()
-    // Copied, because the scan reads the next part of the file into the same memory.
+    // The value is copied, because the scan reads the next part of the file into the same memory.
     if (value !== null) metadata.replay(Buffer.from(value))
   }
   if (cursor.defect !== undefined) throw damaged(path)

@@ -26,7 +26,6 @@ export interface KafkaPartition {
 export interface KafkaTopic {
   readonly name: string
   readonly topicId: string
-  /** By partition index. */
   readonly partitions: Map<number, KafkaPartition>
 }
 
@@ -38,9 +37,9 @@ export class KafkaMetadata {
   /** End of the log (exclusive), and the epoch of its last record. */
   endOffset = 0
   epoch = 0
-  /** By id. */
+  /** The topics by id. */
   readonly topics = new Map<string, KafkaTopic>()
-  /** By topic name. Kafka 3.3 wrote the configs before the topic. */
+  /** The configs by topic name. They are apart, since Kafka 3.3 wrote them before their topic. */
   readonly #topicConfigs = new Map<string, Map<string, string>>()
   readonly #others = new MetadataDelta(emptyImage(''))
   /** The records of an unfinished transaction (KIP-868). */
@@ -67,7 +66,6 @@ export class KafkaMetadata {
     else this.#transaction.push(value)
   }
 
-  /** Returns the config overrides of a topic. */
   configsOf(topicName: string): ReadonlyMap<string, string> {
     return this.#topicConfigs.get(topicName) ?? new Map()
   }
@@ -174,5 +172,5 @@ export class KafkaMetadata {
   }
 }
 
-/** The leader in a change of a partition that keeps its leader. */
+/** The value of `leader` in a PartitionChange record that keeps the leader. */
 const UNCHANGED = -2

@@ -45,9 +45,7 @@ export const KafkaRecordType = {
 /** Bytes before the message: frame version, type and version, each below 128. */
 export const FRAME_BYTES = 3
 
-/**
- * Reads a record that is about neither topics nor nodes as ours. Returns undefined for other types.
- */
+/** Converts a Kafka record to Ottla's, unless it is about topics, configs or nodes. */
 export function readSharedRecord(value: Buffer): MetadataRecord | undefined {
   const [, type, version = 0] = value
   const read = <Message>(

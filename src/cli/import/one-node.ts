@@ -26,7 +26,7 @@ function* topicRecords(
 ): Generator<MetadataRecord, undefined> {
   yield { type: 'TopicRecord', name, topicId }
   const configs = new Map(metadata.configsOf(name))
-  // Kafka deletes old states with DeleteRecords. Here the topic is compacted.
+  // Kafka trims the share state topic with DeleteRecords, but Ottla compacts it.
   if (name === SHARE_STATE_TOPIC) configs.set('cleanup.policy', 'compact')
   for (const [key, value] of configs) {
     const resourceType = ConfigResourceType.TOPIC
@@ -62,7 +62,7 @@ export function leftOut(metadata: KafkaMetadata, nodeId: number): string[] {
   return found
 }
 
-/** Such configs describe another machine, for example the path of its key store. */
+/** Reports whether a config describes another machine, for example the path of its key store. */
 function isOfOtherBroker(record: MetadataRecord, nodeId: number): record is ConfigRecord {
   return (
     record.type === 'ConfigRecord' &&

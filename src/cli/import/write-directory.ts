@@ -13,7 +13,7 @@ import type { ImportOptions } from './import-options.ts'
 import type { KafkaMetadata } from './kafka-metadata.ts'
 import { recordsOfOneNode } from './one-node.ts'
 
-/** One after the other, each file would wait for its own sync. */
+/** Files are copied in parallel, so that each does not wait for its own sync in turn. */
 const COPIED_AT_ONCE = 8
 
 /** Fills a data directory that `fillDirectory` has begun. */
@@ -61,7 +61,7 @@ function* filesToCopy(
       .list(source)
       .filter(isLogFile)
       .map(({ name }) => name)
-    // The topic id comes before the segments: by it, a repeated import knows the folder as its own.
+    // The topic id is copied first, so that a repeated import recognises the folder as its own.
     for (const name of filesOf(names, directory.wasClean).reverse()) {
       yield [`${source}/${name}`, `${to}/${folder}/${name}`]
     }
@@ -69,8 +69,8 @@ function* filesToCopy(
 }
 
 /**
- * Omits what a broker removes at its next start. After a crash that includes the indexes of the
- * last segment: Kafka reserves 10 MiB for each.
+ * Returns the files to copy, without those that a broker removes at its next start. After a crash
+ * that includes the last segment's indexes, for each of which Kafka reserves 10 MiB.
  */
 function filesOf(names: readonly string[], wasClean: boolean): string[] {
   const last = names.findLast((name) => offsetOfName(name, '.log') !== undefined)?.slice(0, -4)

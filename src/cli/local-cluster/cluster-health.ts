@@ -13,11 +13,11 @@ export interface ClusterHealth {
    * clients get errors.
    */
   readonly health: 'healthy' | 'degraded' | 'unavailable'
-  /** Why it is not healthy, the gravest first. */
+  /** The reasons why the cluster is not healthy, the gravest first. */
   readonly reasons: readonly string[]
   readonly controllerId: number | null
   readonly brokers: { readonly total: number; readonly inService: number }
-  /** Null while no node can tell. */
+  /** The number of topics, or null while no node can tell. */
   readonly topics: number | null
   readonly partitions: PartitionCounts | null
   readonly nodes: readonly NodeHealth[]
@@ -37,15 +37,15 @@ export interface NodeHealth {
   readonly state: NodeState | 'joined' | 'fenced'
   readonly pid: number | null
   readonly inService: boolean
-  /** Number of partitions that it leads. */
+  /** The number of partitions that the node leads. */
   readonly leads: number
-  /** The URLs by name. Absent without any. */
+  /** The URLs of the node's services by name, if it has any. */
   readonly services?: ServiceUrls
 }
 
 /**
- * The metadata of a cluster change only while it has a controller, and some time after a failure.
- * So what the supervisor knows of its nodes overrules them.
+ * Computes the cluster's health. The supervisor's knowledge of its nodes overrules the metadata,
+ * which changes only while there is a controller, and only some time after a failure.
  */
 export function healthOf(status: ClusterStatus): ClusterHealth {
   const { view } = status
@@ -87,10 +87,7 @@ function whyNoQuorum(status: ClusterStatus): string | undefined {
   return `no quorum: ${up} of ${counted(voters.length, 'controller')} up, ${majority} needed`
 }
 
-/**
- * Reports whether a node may take part in the quorum. Of one that has joined, only the others can
- * tell.
- */
+/** Reports whether a node may take part in the quorum. An unsupervised one is assumed to be up. */
 function isUp({ nodes }: ClusterStatus, id: number): boolean {
   const { state = 'running', isSilent = false } = nodes.find((node) => node.id === id) ?? {}
   return (state === 'running' && !isSilent) || state === 'starting'

@@ -92,7 +92,7 @@ async function show(
     throw new UsageError(`${failure}; its log is in ${options.dataDir}`)
   }
   if (requests === 0) {
-    // A terminal has them on its status page.
+    // On a terminal, the status page shows these lines.
     const lines = [...cluster.access, ...serviceLines(healthOf(supervisor.status))]
     if (!terminal.isTerminal) lines.forEach(tell)
     tell(`ready after ${Math.round(clock.monotonicMs() - startedMs)} ms: ${bootstrapServers}`)

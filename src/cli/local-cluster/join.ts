@@ -76,7 +76,7 @@ export async function clusterIdAt(options: JoinOptions): Promise<string | undefi
   }
 }
 
-/** Worth a retry, since the cluster may still be starting. */
+/** No node has answered. This is worth a retry, since the cluster may still be starting. */
 class NoResponse extends UsageError {}
 
 async function withRetries<Value>(

@@ -80,7 +80,7 @@ export class NodeInProcess implements NodeProcess {
 
   async #givenUp(): Promise<NodeExit> {
     const signal = await this.#requested
-    // A node that has started may take as long as it needs to stop.
+    // Only a node that is still starting is given up on. Others may take as long as they need.
     await new Promise<void>((resolve) => {
       this.#options.clock.after(START_AFTER_SIGNAL_MS, () => {
         if (this.#supervised === undefined) resolve()

@@ -1,7 +1,6 @@
 import type { Obstacle } from '../../broker/quorum/start-watch.ts'
 import type { ServiceUrls } from '../../launch/table.ts'
 
-/** Messages from the supervisor to a node. */
 export type ToNode = { readonly type: 'isolate' } | { readonly type: 'heal' }
 
 /**
@@ -21,7 +20,7 @@ export interface NodeView {
   readonly offset: number
   /** Ids of the controllers that vote. */
   readonly voters: readonly number[]
-  /** All that are registered. */
+  /** All registered brokers. */
   readonly brokers: readonly {
     readonly id: number
     readonly address: string
@@ -32,11 +31,11 @@ export interface NodeView {
   readonly partitions: number
   /** Number of partitions by the id of their leader; -1 for those without a leader. */
   readonly leading: Readonly<Record<string, number>>
-  /** Number of partitions with all replicas in sync, by the ids of those, such as "2,0,1". */
+  /** The number of fully replicated partitions, keyed by their replica ids, such as "2,0,1". */
   readonly inSync: Readonly<Record<string, number>>
-  /** Of the node itself. */
+  /** Why the reporting node is not ready. */
   readonly whyNotReady: readonly string[]
-  /** Of the node itself. */
+  /** The URLs of the reporting node's services. */
   readonly serviceUrls?: ServiceUrls
 }
 

@@ -22,7 +22,7 @@ export class RemoteControl {
   }
 
   async status(): Promise<ClusterStatus> {
-    // The response comes from the same program.
+    // The cast is safe, since the response comes from the same program.
     return (await this.#send('GET', '/status')) as ClusterStatus
   }
 

@@ -57,9 +57,9 @@ export interface ClusterWorld {
 export interface RunningCluster {
   readonly supervisor: ClusterSupervisor
   readonly bootstrapServers: string
-  /** Lines that say who may use its ports, and warn of open ones. */
+  /** Lines that say who may use the cluster's ports, and warn of open ones. */
   readonly access: readonly string[]
-  /** Lines that warn of the data in its folder. */
+  /** Warnings about the existing data in the cluster's folder. */
   readonly notices: readonly string[]
   /** Stops all nodes, then releases the directory. */
   stop(): Promise<void>
@@ -139,7 +139,9 @@ function requireUnused({ dataDir, nodeCount }: ClusterOptions, disk: Disk): void
   for (let id = 0; id < nodeCount; id++) refuseUnless(placesOf(dataDir, id).logFile, '{"level":')
 }
 
-/** Throws `UsageError` if too few nodes of the cluster in the folder would start. */
+/**
+ * Warns if the folder has a cluster of another size. Throws `UsageError` if too few would start.
+ */
 function sizeNotices({ dataDir, nodeCount, memory }: ClusterOptions, disk: Disk): string[] {
   const dataDirOf = (id: number) => placesOf(dataDir, id).data
   const other = memory ? undefined : otherSizeIn(disk, dataDir, dataDirOf, nodeCount)
@@ -256,7 +258,7 @@ function startNode(
       ...(options.memory ? ['--memory'] : ['--data-dir', data]),
       ...settings.flatMap(({ key, value }) => ['--set', `${key}=${value}`]),
     ],
-    // Configuration in the environment is meant for a single broker.
+    // KAFKA_… and OTTLA_… variables are dropped, since they are meant for a single broker.
     env: { ...withoutKafka(world.variables), OTTLA_SUPERVISED: '1' },
     logFile,
     heard: (message) => {

@@ -65,7 +65,7 @@ export function serviceLines({ nodes }: ClusterHealth): string[] {
   })
 }
 
-/** Says who may use the ports of these nodes. Their own warnings are in files that nobody sees. */
+/** Returns lines on who may use these nodes' ports, since nobody sees their own log files. */
 export function accessLines(configs: readonly BrokerConfig[]): string[] {
   const lines = configs
     .filter((config) => hasRole(config, 'broker'))

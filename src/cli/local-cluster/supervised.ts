@@ -25,7 +25,7 @@ export class Supervised {
 
   constructor(options: SupervisedOptions) {
     this.#options = options
-    // First, so that the supervisor knows the services of all nodes when the last is ready.
+    // The view precedes `ready`, so that the supervisor knows all services when all are ready.
     this.#tellView()
     const isRehearsal = options.broker.context.config.get('ottla.rehearsal')
     options.tell({ type: 'ready', ...(isRehearsal && { isRehearsal }) })

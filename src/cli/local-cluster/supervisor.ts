@@ -15,11 +15,11 @@ export interface NodeStatus {
   readonly state: NodeState
   /** Undefined if the node is not running. */
   readonly pid: number | undefined
-  /** The controllers that its start waits for, as text for the user. Empty if there are none. */
+  /** The controllers that the node's start waits for, as text for the user, or an empty text. */
   readonly waitsFor: string
   /** Why a node that runs is not in service, in its own words. */
   readonly whyNotReady: readonly string[]
-  /** Whether it runs, but has stopped reporting: it hangs, or another program has suspended it. */
+  /** Whether the node runs but has stopped reporting, because it hangs or is suspended. */
   readonly isSilent: boolean
   readonly serviceUrls?: ServiceUrls | undefined
 }
@@ -43,12 +43,12 @@ interface Node {
   readonly controller: string
   readonly rack: string | undefined
   state: NodeState
-  /** Kept while the node is paused. */
+  /** Whether the node is isolated. Unlike `state`, this is kept while the node is paused. */
   isCutOff: boolean
   child: NodeProcess | undefined
   view: NodeView | undefined
   heardAtMs: number
-  /** The controllers that its start waited for when it last said so. */
+  /** The controllers that the starting node last reported waiting for. */
   waitsFor: string
   /** Resolves when the latest process serves clients, or has exited. */
   started: Promise<void>
@@ -63,7 +63,7 @@ export interface SupervisorOptions {
   readonly changed: (nodeId: number, what: string) => void
 }
 
-/** As long as it takes the controller to fence a broker. Nodes report twice a second. */
+/** A node is silent after this time, when the controller would fence it. Nodes report at 2 Hz. */
 const SILENT_MS = 3_000
 
 /** Starts the nodes of a cluster, executes actions on them, and stops all of them. */
@@ -189,8 +189,7 @@ export class ClusterSupervisor {
     }
     // Another command may have restarted the node in the meantime.
     if (!this.#stopping && node.child === undefined) this.#run(node)
-    // While others are down, the node may be unable to serve clients before they are restarted,
-    // too.
+    // Wait for the start only if all other nodes run, since this one may need them to get ready.
     const others = this.#nodes.filter((one) => one !== node)
     if (others.every(({ state }) => state === 'running')) await node.started
   }
@@ -245,7 +244,7 @@ export class ClusterSupervisor {
   }
 }
 
-/** Of two nodes with the same metadata, one may have heard of a new controller first. */
+/** Prefers the view with newer metadata. If both are equal, it prefers one with a controller. */
 function isBetter(view: NodeView, other: NodeView): boolean {
   return view.offset === other.offset ? other.controllerId === -1 : view.offset > other.offset
 }

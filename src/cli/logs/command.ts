@@ -38,7 +38,7 @@ const INDEX_INTERVAL_BYTES = 4096
 
 /** Runs `ottla logs …` or `ottla kafka-dump-log`. Resolves to the exit code. */
 export async function logsCommand(command: LogsCommand, world: LogsWorld): Promise<number> {
-  // Kafka's tool prints keys and values as they are, and has no colours.
+  // Kafka's tool prints keys and values raw, so control characters are escaped on a terminal.
   const isEscaped = command.name === 'kafka-dump-log' && world.isTerminal === true
   const out = new Output((text) => world.write(isEscaped ? escapeControlsInLines(text) : text))
   try {
@@ -86,7 +86,7 @@ function byDirectory(targets: readonly Target[]): Map<string, Target[]> {
   return groups
 }
 
-/** A file of the write-ahead log stands for the partitions that have entries in that log. */
+/** Returns the targets' partition folders. A WAL file stands for all partitions with entries. */
 function foldersOf(targets: readonly Target[], wal: WalReport): string[] {
   const all = targets.flatMap(({ folders, walFile }) =>
     walFile === undefined ? folders : wal.folders,
@@ -179,7 +179,7 @@ async function verify(
 
 const KIND_TEXTS = { lost: 'LOST   ', rebuildable: 'damaged', note: 'note   ' } as const
 
-/** Throws `UsageError` if a repair would change files that only have the names of a broker's. */
+/** Throws `UsageError` if a repair would change files that only look like a broker's. */
 function requireOwn(disk: Disk, directory: string, targets: readonly Target[]): void {
   const checkpoints = new Checkpoints(disk, directory)
   const folders = targets.flatMap((target) => target.folders)
@@ -195,7 +195,7 @@ function requireOwn(disk: Disk, directory: string, targets: readonly Target[]): 
   }
 }
 
-/** Locks the directories first, since a running broker would write to the same files. */
+/** Repairs logs, after locking their directories against a running broker. */
 async function repair(
   paths: readonly string[],
   giveUpDamaged: boolean,

@@ -7,7 +7,7 @@ import type { Output } from './output.ts'
 
 interface Entry {
   readonly offset: number
-  /** Position in the log, or timestamp. */
+  /** The position in the log for an offset index, or the timestamp for a time index. */
   readonly value: number
 }
 
@@ -21,7 +21,7 @@ export class IndexDump {
   readonly #disk: Disk
   readonly #options: KafkaDumpOptions
   readonly #out: Output
-  /** Printed at the end, after all files. */
+  /** The errors that were found, which are printed after all files. */
   readonly #complaints: { readonly title: string; readonly lines: string[] }[] = []
 
   constructor(disk: Disk, options: KafkaDumpOptions, out: Output) {

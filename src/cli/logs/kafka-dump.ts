@@ -190,7 +190,7 @@ export class KafkaDump {
   }
 }
 
-/** Formats a record of the metadata log. Those of Ottla differ from Kafka's. */
+/** Formats a record of Ottla's metadata log, whose records differ from Kafka's. */
 function metadataText(value: Buffer): string {
   try {
     return JSON.stringify(decodeMetadataRecord(value), (_, each: unknown) =>
@@ -207,7 +207,7 @@ type ProducerFacts = Pick<
   'producerId' | 'epoch' | 'coordinatorEpoch' | 'transactionStart' | 'lastTimestampMs'
 >
 
-/** Ends with a space, like Kafka's output. */
+/** Formats a producer's state with a space at the end, like Kafka's tool. */
 function factsOfProducer(entry: ProducerFacts): string {
   const { producerId, epoch, coordinatorEpoch, transactionStart, lastTimestampMs } = entry
   const epochs = `producerEpoch: ${epoch} coordinatorEpoch: ${coordinatorEpoch}`

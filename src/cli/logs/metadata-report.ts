@@ -6,7 +6,7 @@ import { checkSnapshots } from '../../broker/quorum/snapshot-files.ts'
 import { CLUSTER_METADATA_FOLDER } from '../../config/internal-topics.ts'
 import type { Disk } from '../../env/env.ts'
 
-/** In the metadata log, a snapshot has to stand for the records before the log start. */
+/** For the metadata log, also checks that an intact snapshot covers all before the log start. */
 export function withSnapshots(disk: Disk, report: PartitionReport): PartitionReport {
   const { path, logStartOffset } = report
   if (basename(path) !== CLUSTER_METADATA_FOLDER) return report

@@ -4,7 +4,7 @@ import { decodeMetadataRecord, encodeMetadataRecord, UnreadableMetadataRecord } 
 const MIRROR_RECORD = Buffer.from('01ca3e', 'hex')
 const SECRET = /^(ssl\.keystore\.key|sasl\.(password|jaas\.config|oauthbearer\.token))$/
 
-/** Returns the value of a record. If that defines a mirror, its credentials are hidden. */
+/** Returns a record's value, with the credentials hidden if it defines a mirror. */
 export function withoutMirrorSecrets(value: Buffer | null): Buffer | null {
   if (value === null || !value.subarray(0, MIRROR_RECORD.length).equals(MIRROR_RECORD)) return value
   try {

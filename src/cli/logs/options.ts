@@ -16,7 +16,6 @@ export type LogsCommand =
     }
   | { readonly name: 'kafka-dump-log'; readonly options: KafkaDumpOptions }
 
-/** The options of kafka-dump-log.sh. */
 export interface KafkaDumpOptions {
   readonly files: readonly string[]
   readonly deepIteration: boolean

@@ -8,7 +8,7 @@ import { UsageError } from '../usage-error.ts'
 
 /** What one path on the command line names: partitions, or a file of a write-ahead log. */
 export interface Target {
-  /** The log directory that they are in. */
+  /** The log directory that contains the partitions or the file. */
   readonly directory: string
   readonly folders: readonly string[]
   readonly walFile?: FoundWalFile

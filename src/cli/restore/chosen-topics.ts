@@ -6,7 +6,7 @@ import { RestoreError } from './restore-error.ts'
 
 export interface ChosenTopic extends TopicFacts {
   readonly topicId: string
-  /** True if the backup of the metadata does not have it. */
+  /** True if the topic is newer than the backup of the metadata, and so is missing there. */
   readonly isNewer: boolean
 }
 
@@ -29,7 +29,7 @@ export function chooseTopics(
     })
   }
   const learn = (topicId: string, facts: TopicFacts | undefined) => {
-    // An older one that the metadata lacks has been deleted.
+    // A topic that is older than the metadata and missing there has been deleted.
     const knownUpTo = byId.get(topicId)?.metadataOffset ?? image.offset
     if (facts !== undefined && facts.metadataOffset > knownUpTo) byId.set(topicId, facts)
   }

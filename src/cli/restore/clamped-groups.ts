@@ -15,11 +15,11 @@ export interface RestoredEnds {
   readonly topicId: string
   /** True if the metadata had another topic of this name. */
   readonly replacesOther: boolean
-  /** By partition. Abort markers do not count. */
+  /** The restored end offset of each partition, not counting added abort markers. */
   readonly endOffsets: readonly number[]
 }
 
-/** A position that was beyond what is restored. */
+/** A group's offset that was moved back, since the restored log does not have it. */
 export interface MovedOffset {
   readonly group: string
   readonly topic: string
@@ -28,12 +28,12 @@ export interface MovedOffset {
   readonly to: number
 }
 
-/** Of a share group, these are what its state needs. */
+/** The types of records that are kept besides offsets. A share group's state needs them. */
 const KEPT_TYPES: readonly string[] = ['share epoch', 'share partitions']
 
 /**
- * Fits the positions of groups to the restored logs, whose later offsets are given out again.
- * Members are left out, so that new ones need not wait for their sessions to end.
+ * Limits the offsets of groups to the ends of the restored logs, whose later offsets will be
+ * reused. Members are left out, so that new ones need not wait for their sessions to end.
  */
 export class ClampedGroups {
   readonly groupIds = new Set<string>()
@@ -48,7 +48,7 @@ export class ClampedGroups {
     this.#nowMs = nowMs
   }
 
-  /** For the records of a partition of `__consumer_offsets`. */
+  /** Yields the records to restore for a partition of `__consumer_offsets`. */
   *offsets(records: Iterable<KeyedRecord>): Generator<KeyedRecord, undefined> {
     for (const stored of records) {
       const record = groupRecordCodec.decode(stored)
@@ -71,13 +71,13 @@ export class ClampedGroups {
     const isMoved = offset !== committed.offset
     if (isMoved)
       this.moved.push({ group, topic: name, partition, from: committed.offset, to: offset })
-    // Without members, the retention of offsets counts from their commit.
+    // The commit time is renewed, since offsets of a group without members expire counting from it.
     const times = { commitTimestampMs: this.#nowMs, expireTimestampMs: -1 }
     const leaderEpoch = isMoved ? -1 : committed.leaderEpoch
     return { ...record, committed: { ...committed, ...times, offset, leaderEpoch } }
   }
 
-  /** For the records of a partition of `__share_group_state`. */
+  /** Yields the records to restore for a partition of `__share_group_state`. */
   *shareStates(records: Iterable<KeyedRecord>): Generator<KeyedRecord, undefined> {
     const states = new Map<string, ShareStateRecord>()
     for (const stored of records) {

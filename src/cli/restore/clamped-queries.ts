@@ -16,11 +16,11 @@ export function isQueryState(topic: string): boolean {
 }
 
 /**
- * Fits the positions of continuous queries to the restored logs. A query that kept a later offset
- * would skip the records that get the offsets before it.
+ * Limits the offsets of continuous queries to the ends of the restored logs. A query that kept a
+ * later offset would skip the new records before it.
  */
 export class ClampedQueries {
-  /** Names of those that had read further. */
+  /** The names of the queries that had read beyond the restored logs. */
   readonly moved: string[] = []
   readonly #topics: readonly RestoredEnds[]
 
@@ -28,7 +28,7 @@ export class ClampedQueries {
     this.#topics = topics
   }
 
-  /** For the records of a state topic. */
+  /** Returns the records to restore for a query's state topic. */
   state(topic: string, records: readonly KeyedRecord[]): KeyedRecord[] {
     return records.map((record) => {
       if (record.value === null || String(record.key) !== CHECKPOINT_KEY) return record
@@ -41,7 +41,7 @@ export class ClampedQueries {
     })
   }
 
-  /** A query notices by itself if its topic is gone, or has been replaced. */
+  /** Limits a checkpoint's offsets. Missing or replaced topics are left for the query to notice. */
   #clamped(checkpoint: Checkpoint): Checkpoint {
     const streams = checkpoint.streams.map((stream) => {
       const ends = this.#topics.find(({ topicId }) => topicId === stream.topicId)?.endOffsets
@@ -57,7 +57,9 @@ export class ClampedQueries {
   }
 }
 
-/** One that cannot be read is kept as it is, and its query says why. */
+/**
+ * Decodes a checkpoint. An unreadable one yields undefined, and is left for its query to report.
+ */
 function checkpointIn(bytes: Buffer, topic: string): Checkpoint | undefined {
   try {
     return decodeCheckpoint(bytes, topic)

@@ -1,4 +1,4 @@
-/** From the options of `ottla restore` to its settings, and to the commands that come after it. */
+/** Turns the options of `ottla restore` into settings, and into commands that start the nodes. */
 import { resolve } from 'node:path'
 import { parseStoreUrl, STORE_URL_FORMS } from '../../base/store-url.ts'
 import type { Pairs } from '../../broker/backup/format.ts'
@@ -49,12 +49,12 @@ const STORE = 'ottla.remote.storage.'
 export function configOf(options: ParsedOptions, terminal: Terminal): BrokerConfig {
   const [url = ''] = options.words
   const location = parseStoreUrl(url)
-  // The text may have credentials, as in s3://KEY:SECRET@BUCKET.
+  // The error does not repeat the URL, which may have credentials, as in s3://KEY:SECRET@BUCKET.
   if (location === undefined) throw new UsageError(`the URL must be ${STORE_URL_FORMS}`)
   const dataDir = options.one('data-dir')
   if (dataDir === '') throw new UsageError('--data-dir needs a value')
   const own = {
-    // The broker may be started in another folder.
+    // The path is made absolute, since the broker may be started in another folder.
     url: 'folder' in location ? `file:${resolve(location.folder)}` : url,
     endpoint: options.one('endpoint'),
     region: options.one('region'),
@@ -73,10 +73,10 @@ export function configOf(options: ParsedOptions, terminal: Terminal): BrokerConf
   return loadConfig(served, terminal.variables, (path) => fileText(terminal.readFile(path))).config
 }
 
-/** Returns where the bucket is, without the credentials. */
+/** Returns the settings that say where the bucket is, without the credentials. */
 export function rememberedOf(config: BrokerConfig, { variables }: Terminal): Pairs {
   const isS3 = /^s3:/i.test(config.get('ottla.remote.storage.url') ?? '')
-  // Without the variable, a later start would ask Amazon.
+  // The endpoint of the environment is stored, or a later start without it would ask Amazon.
   const endpoint = variables['AWS_ENDPOINT_URL_S3'] || variables['AWS_ENDPOINT_URL'] || null
   const isPlain = isS3 && endpoint !== null && !/[@?#]/.test(endpoint)
   const values = {
@@ -90,7 +90,7 @@ export function rememberedOf(config: BrokerConfig, { variables }: Terminal): Pai
   )
 }
 
-/** Throws `UsageError`. */
+/** Returns the nodes that the options ask for. Throws `UsageError`. */
 export function layoutOf(options: ParsedOptions, config: BrokerConfig): Layout {
   const count = options.numberBetween('nodes', 1, MAX_NODES)
   const [brokerIds, controllerIds] = [idsOf(options, 'node-ids'), idsOf(options, 'controller-ids')]

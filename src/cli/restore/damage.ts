@@ -2,13 +2,16 @@ import { UnreadableObject } from '../../broker/tiered/owner.ts'
 import { RestoreError } from './restore-error.ts'
 
 export interface Damaged {
-  /** Names the object. */
+  /** What is wrong, including the key of the object. */
   readonly reason: string
-  /** What a restore without it lacks. */
+  /** What the restored cluster lacks without the object. */
   readonly consequence: string
 }
 
-/** Resolves to the error if an object is damaged. One of a later release is never left out. */
+/**
+ * Resolves to the value, or to the error for a damaged object. An object from a later release
+ * throws `RestoreError` instead, so that it is never skipped.
+ */
 export async function unlessDamaged<Value>(
   read: () => Promise<Value>,
 ): Promise<Value | UnreadableObject> {
@@ -29,7 +32,7 @@ export class Damage {
     this.found.push({ reason, consequence })
   }
 
-  /** Resolves to undefined if an object is damaged. */
+  /** Runs `read`. If its object is damaged, records that and resolves to undefined. */
   async unless<Value>(consequence: string, read: () => Promise<Value>): Promise<Value | undefined> {
     const value = await unlessDamaged(read)
     if (!(value instanceof UnreadableObject)) return value
@@ -37,7 +40,7 @@ export class Damage {
     return undefined
   }
 
-  /** In an order that does not depend on which answer came first. */
+  /** Returns the damaged objects in a stable order. */
   sorted(): Damaged[] {
     return this.found.toSorted((one, other) => one.reason.localeCompare(other.reason))
   }

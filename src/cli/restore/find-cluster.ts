@@ -40,7 +40,7 @@ export async function findCluster(store: ObjectStore, wanted: string | undefined
 }
 
 async function clusterIn(store: ObjectStore, clusterId: string): Promise<Found | undefined> {
-  // No store can be asked for such a key.
+  // An id with a backslash, or with an empty, `.` or `..` segment, makes no valid object key.
   if (/\\|(^|\/)\.{0,2}(\/|$)/.test(clusterId)) return undefined
   const key = ownerKey(clusterId)
   const [backups, owners] = await Promise.all([

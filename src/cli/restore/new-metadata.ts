@@ -11,7 +11,7 @@ const PRODUCER_ID_JUMP = 1_000_000_000
 /** Places the replicas on the brokers in turn. */
 export class Placement {
   readonly #brokerIds: readonly number[]
-  /** Where each topic begins, by its id. */
+  /** For each topic id, the position in the brokers' rotation of its first partition. */
   readonly #firsts = new Map<string, number>()
 
   constructor(topics: readonly PlannedTopic[], brokerIds: readonly number[]) {
@@ -35,7 +35,7 @@ export function* restoredRecords(
   { backup: { image }, topics }: Plan,
   generation: number,
   brokerIds: readonly number[],
-  /** A node without others elects nobody. */
+  /** True for a single node, which holds no elections and so must be named as the leader. */
   isAlone: boolean,
 ): Generator<MetadataRecord, undefined> {
   yield* featureRecords(image.features)

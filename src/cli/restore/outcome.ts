@@ -30,7 +30,7 @@ export interface Outcome {
   /** Names of the continuous queries that had read beyond what is restored. */
   readonly movedQueries: readonly string[]
   readonly damaged: readonly Damaged[]
-  /** Sentences about all that the new cluster does not have. */
+  /** One sentence for each thing that the restored cluster lacks. */
   readonly lacking: readonly string[]
 }
 
@@ -41,12 +41,14 @@ export interface PartitionOutcome {
   readonly startOffset: number
   /** The offset after the last restored record. */
   readonly endOffset: number
-  /** It has all that was acknowledged before this time. */
+  /** The restored partition has all records that were acknowledged before this time. */
   readonly completeUntil: string | null
   readonly lastRecordTime: string | null
   /** How many more offsets the old cluster had at its last backup. It may have got further. */
   readonly lackingOffsets: number | null
-  /** How many offsets are past `retention.ms`, so that the new cluster deletes them at its start. */
+  /**
+   * How many offsets are past `retention.ms`, so that the new cluster deletes them at its start.
+   */
   readonly expiredOffsets: number
   /** First offsets of the transactions that were open at the end. */
   readonly abortedFrom: readonly number[]
@@ -94,14 +96,14 @@ function partitionOutcome(
   const startOffset = tiered?.manifest.logStartOffset ?? 0
   const gaps = tiered === undefined ? [] : (found?.gaps ?? [])
   const endOffset = endOffsetOf(planned)
-  // A copy has other offsets than the log had.
+  // A log from the backup is renumbered from 0, so its original end offset is compared.
   const reached = copied?.upTo ?? endOffset
   const lackingOffsets = knownEnd === undefined ? null : Math.max(0, knownEnd.offset - reached)
   const entries = tiered?.manifest.entries ?? []
   const lastRecordMs = Math.max(-1, ...entries.map(({ maxTimestampMs }) => maxTimestampMs))
   const checkedMs = knownEnd !== undefined && lackingOffsets === 0 ? knownEnd.atMs : -1
   const completeMs = Math.max(checkedMs, tiered?.manifest.completeMs ?? copied?.atMs ?? -1)
-  // Producers choose the timestamps, also future ones.
+  // The last timestamp counts only if it is before the backup, since producers choose it.
   const guessedMs = lastRecordMs <= writtenMs ? lastRecordMs : -1
   return {
     topic: name,

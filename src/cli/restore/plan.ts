@@ -22,8 +22,8 @@ import { type FoundPartition, readManifests } from './read-manifests.ts'
 import { AT_ONCE, type RestoreOptions } from './restore-options.ts'
 
 /**
- * Clients ignore a leader whose epoch is lower than one they have seen, and the old cluster may
- * have had elections since its last upload.
+ * Leader epochs are raised by this much. Clients ignore a leader whose epoch is lower than one they
+ * have seen, and the old cluster may have had elections since its last upload.
  */
 export const EPOCH_JUMP = 10_000
 
@@ -35,18 +35,18 @@ export interface PlannedPartition {
   readonly leaderEpoch: number
   readonly knownEnd: KnownEnd | undefined
   readonly found: FoundPartition | undefined
-  /** For a tiered topic. */
+  /** The restored manifest and state, if the topic is tiered. */
   tiered?: RestoredPartition
-  /** Of a tiered topic: the records before it are past their retention time. */
+  /** In a tiered topic, the first offset that is not past its retention time. */
   keptFrom?: number
-  /** For a topic whose records are in the backup. Their offsets begin at 0. */
+  /** The records of a topic that the backup contains. Their offsets begin at 0. */
   copied?: Copy
 }
 
 interface Copy {
   readonly batches: readonly Buffer[]
   readonly count: number
-  /** The offset of the old log up to which it was made, and when. */
+  /** The offset in the old log up to which the copy was made, and the time of the copy. */
   readonly upTo: number
   readonly atMs: number
 }
@@ -62,7 +62,7 @@ export interface PlannedTopic extends ChosenTopic {
 /** All that a restore would write. */
 export interface Plan {
   readonly clusterId: string
-  /** The highest that has written anything. */
+  /** The highest generation that has written to the bucket. Each restore begins a new one. */
   readonly lastGeneration: number
   readonly backup: Backup
   readonly topics: readonly PlannedTopic[]
@@ -71,7 +71,7 @@ export interface Plan {
   readonly damage: Damage
 }
 
-/** Only reads. Rejects with `RestoreError` or `ObjectStoreError`. */
+/** Plans a restore without writing anything. Rejects with `RestoreError` or `ObjectStoreError`. */
 export async function planRestore(options: RestoreOptions, clusterId: string): Promise<Plan> {
   const damage = new Damage()
   const backup = await readBackup(options, clusterId, damage)
@@ -102,7 +102,7 @@ export async function planRestore(options: RestoreOptions, clusterId: string): P
   let { lastGeneration } = backup
   for (const { topicId, manifest, damage: own } of found.values()) {
     lastGeneration = Math.max(lastGeneration, generationOf(manifest?.metadataOffset ?? 0))
-    // Without a stored manifest, nothing says that its topic was deleted.
+    // A damaged partition without a manifest is reported, since its topic may not be deleted.
     if (restored.has(topicId) || (manifest?.sequence ?? 0) > 0) continue
     for (const { reason } of own.found) damage.add(reason, 'its topic is unknown, and left out')
   }
@@ -112,7 +112,7 @@ export async function planRestore(options: RestoreOptions, clusterId: string): P
 
 async function firstKept({ store }: RestoreOptions, manifest: Manifest, beforeMs: number) {
   const pages = new Pages(store)
-  // The damage of a page is known already.
+  // A damaged page of the manifest is skipped here, since it has been reported already.
   const read = async (page: Entry) =>
     (await new Damage().unless('', () => pages.entriesOf(manifest, page))) ?? []
   const offset = await expiredUpTo(manifest.entries, { beforeMs, surplusBytes: -1 }, read)
@@ -147,7 +147,7 @@ function planTopic(
   return { ...topic, source, isCompacted, retentionMs, partitions }
 }
 
-/** Stands for a partition that has uploaded nothing, so that the old cluster cannot begin to. */
+/** Returns a manifest for a partition without uploads. Storing it keeps the old cluster out. */
 function emptyManifest(clusterId: string, topic: ChosenTopic, partition: number): Manifest {
   const numbers = {
     sequence: 0,

@@ -25,16 +25,16 @@ export interface KnownEnd {
 }
 
 export interface Backup {
-  /** The highest that has objects, also if its restore was not finished. */
+  /** The highest generation that has objects, even if its restore was not finished. */
   readonly lastGeneration: number
-  /** Empty if the backup has no usable metadata. */
+  /** The cluster's metadata, which is empty if the backup has none that is usable. */
   readonly image: MetadataImage
-  /** When its latest object was written. */
+  /** When the latest object of the backup was written. */
   readonly writtenMs: number | undefined
   readonly settings: Pairs
-  /** Names of those that were copying. */
+  /** The names of the mirrors that were copying. */
   readonly mirrors: readonly string[]
-  /** By `partitionKey`. */
+  /** These two maps are keyed by `partitionKey`. */
   readonly ends: ReadonlyMap<string, KnownEnd>
   readonly logs: ReadonlyMap<string, BackedUpLog>
 }
@@ -62,7 +62,7 @@ export async function readBackup(
   let keys = all[0] ?? new BackupKeys(clusterId, 0)
   for (const each of all) if (await wasInUse(options, each, listed)) keys = each
   if (!listed.includes(keys.metadata)) damage.add(`${keys.metadata} is missing`, WITHOUT_METADATA)
-  // With the built-in retention in place of the old one, the new cluster could delete records.
+  // The brokers' settings are required: with default retention, the cluster could delete records.
   if (!listed.some((key) => key.startsWith(keys.brokers))) {
     damage.add(`${keys.brokers}ID is missing for every broker`, WITHOUT_BROKER)
   }
@@ -94,7 +94,10 @@ export async function readBackup(
   }
 }
 
-/** A restore writes the metadata last. The object of a broker has an epoch once that has run. */
+/**
+ * Reports whether a generation was complete. It was if it has metadata, which a restore writes
+ * last, or if a broker's object has an epoch, which only a running broker writes.
+ */
 async function wasInUse(
   { store, env }: RestoreOptions,
   keys: BackupKeys,
@@ -117,13 +120,13 @@ async function keysBelow(store: ObjectStore, prefix: string): Promise<string[]> 
   return keys
 }
 
-/** Ascending. */
+/** Returns the generations that these keys belong to, in ascending order. */
 function generationsIn(keys: readonly string[]): number[] {
   const names = new Set(keys.flatMap((key) => /\/backup\/(\d{1,5})\//.exec(key)?.[1] ?? []))
   return [...names].map(Number).sort((one, other) => one - other)
 }
 
-/** Says what is lacking without an object. Undefined for one that is no part of this backup. */
+/** Says what a restore lacks without this object, or undefined if it is not part of the backup. */
 function consequenceOf(keys: BackupKeys, key: string): string | undefined {
   if (key === keys.metadata) return WITHOUT_METADATA
   if (keys.partitionOf(key) !== undefined) {
@@ -147,14 +150,14 @@ function imageOf(clusterId: string, key: string, content?: StoredContent): Metad
   return store.current
 }
 
-/** `brokers` are in the order in which they were written. */
+/** Returns each partition's highest known end. `brokers` are in the order of their writing. */
 function endsOf(brokers: readonly StoredContent[]): Map<string, KnownEnd> {
   const ends = new Map<string, KnownEnd>()
   for (const content of brokers) {
     for (const [topicId, ofTopic] of endsIn(content)) {
       for (const [partition, offset] of ofTopic) {
         const key = partitionKey(topicId, partition)
-        // A leader that was replaced may not know it yet.
+        // The highest offset wins, since a replaced leader may have reported an older one later.
         if (offset >= (ends.get(key)?.offset ?? 0))
           ends.set(key, { offset, atMs: content.writtenMs })
       }

@@ -26,16 +26,16 @@ import { partitionKey } from './read-backup.ts'
 import { AT_ONCE, type RestoreOptions } from './restore-options.ts'
 import { manifestFrom, withUnlisted } from './unlisted-segments.ts'
 
-/** Offsets from `from` up to, but without, `to`. */
+/** A range of offsets: `from` is included, and `to` is not. */
 export interface Gap {
   readonly from: number
   readonly to: number
 }
 
 export interface FoundPartition extends PartitionPlace {
-  /** Undefined if the bucket has no manifest. */
+  /** The ETag of the manifest, or undefined if the bucket has none. */
   readonly etag: string | undefined
-  /** With the segments that continue it, and without damaged ones at its end. */
+  /** The manifest, with unlisted segments that continue it and without damaged ones at its end. */
   readonly manifest: Manifest | undefined
   /** Offsets that the manifest lists, and whose objects cannot be used. */
   readonly gaps: readonly Gap[]
@@ -45,14 +45,16 @@ export interface FoundPartition extends PartitionPlace {
   readonly setAside: Buffer | undefined
   /** Keys of manifests that were set aside earlier. Their records are not part of the log. */
   readonly strays: readonly string[]
-  /** Counts only if the topic is restored. */
+  /** The partition's damaged objects, which count only if its topic is restored. */
   readonly damage: Damage
 }
 
-/** A cluster that still runs may delete objects between the reading and the listing. */
+/**
+ * A partition is examined again if its manifest changes, since a running cluster deletes objects.
+ */
 const MAX_ATTEMPTS = 3
 
-/** Reads all manifests, and checks that the objects they name exist. By `partitionKey`. */
+/** Reads all manifests, by `partitionKey`, and checks that the objects they name exist. */
 export async function readManifests(
   { store, onProgress }: RestoreOptions,
   clusterId: string,
@@ -90,7 +92,7 @@ async function examine(store: ObjectStore, place: PartitionPlace): Promise<Found
   const read = decoded instanceof UnreadableObject ? undefined : decoded
   const listing = new SegmentListing(store, place, objects)
   const listed = read ?? manifestFrom(place, (await listing.next())?.baseOffset ?? 0)
-  // The segments of other writers are those of another history, or of a leader that was replaced.
+  // Segments of earlier epochs are from a replaced leader, or from a history that was set aside.
   const firstEpoch = Math.max(
     listed.leaderEpoch,
     ...strays.map((it) => (strayEpochOf(place, it) ?? -1) + 1),
@@ -174,7 +176,10 @@ class ObjectCheck {
     return undefined
   }
 
-  /** A log can only go on where it is known which transactions are open. */
+  /**
+   * Returns the manifest cut back to its last intact segment. The log can continue only after a
+   * segment whose producer snapshot says which transactions are open.
+   */
   async withoutDamagedEnd(): Promise<Manifest> {
     const manifest = this.#manifest
     const entries = [...manifest.entries]

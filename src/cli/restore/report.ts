@@ -7,11 +7,11 @@ export interface Circumstances {
   readonly isDryRun: boolean
   readonly isRehearsal: boolean
   readonly brokers: number
-  /** As it was typed. */
+  /** The data directory, as the user typed it. */
   readonly to: string
   /** Commands that start the nodes. */
   readonly start: readonly string[]
-  /** What else the start needs. */
+  /** Lines of advice on what else the start needs. */
   readonly advice: readonly string[]
 }
 

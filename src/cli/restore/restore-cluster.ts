@@ -19,7 +19,7 @@ import {
 } from './take-over.ts'
 import { writeNodes } from './write-nodes.ts'
 
-/** Each partition of the old cluster can finish one change after the bucket was claimed. */
+/** The plan may need retries: after fencing, each old partition can still finish one change. */
 const MAX_ATTEMPTS = 5
 
 /**

@@ -5,12 +5,12 @@ import type { ObjectStore } from '../../env/object-store.ts'
 export interface RestoreOptions {
   readonly env: LogEnv
   readonly store: ObjectStore
-  /** Needed only if the bucket has several clusters. */
+  /** The cluster to restore, which must be named only if the bucket has several. */
   readonly clusterId: string | undefined
   /** Path of the new directory, which must be missing or empty. */
   readonly to: string
   readonly layout: Layout
-  /** Say where the bucket is, for the new nodes. They have no secret. */
+  /** The settings that tell the new nodes where the bucket is. They contain no secret. */
   readonly storeSettings: Pairs
   readonly isDryRun: boolean
   /** If true, the directories are written, but the bucket is only read, by their nodes too. */
@@ -28,5 +28,5 @@ export interface Layout {
   readonly isCluster: boolean
 }
 
-/** Requests to the bucket at a time. */
+/** The most requests to the bucket that are in flight at a time. */
 export const AT_ONCE = 16

@@ -1,4 +1,4 @@
-/** All that a restore changes in the bucket. It deletes nothing. */
+/** This file has all changes that a restore makes in the bucket. None of them deletes anything. */
 import { type MetadataRecord, randomUuid } from '#protocol'
 import { getOrMake } from '../../base/get-or-make.ts'
 import { sideBySide } from '../../base/side-by-side.ts'
@@ -51,7 +51,7 @@ export function nextOwner({ env }: RestoreOptions, plan: Plan, former: FormerOwn
   return { generation, origin: newOrigin(env.random), sinceMs: env.clock.now() }
 }
 
-/** From here on, the old cluster begins no change of the bucket. */
+/** Writes the new owner to the bucket. Afterwards the old cluster begins no change there. */
 export async function claimBucket(
   { store, env }: RestoreOptions,
   clusterId: string,
@@ -81,8 +81,8 @@ export async function requireOwner(
 }
 
 /**
- * Gives the manifests to the new generation, which ends the changes that the old cluster has begun.
- * Resolves to false if one of them came first, so that the plan is outdated.
+ * Rewrites the manifests for the new generation, so that changes which the old cluster has begun
+ * fail. Resolves to false if such a change came first, which makes the plan outdated.
  */
 export async function replaceManifests(
   { store, onProgress }: RestoreOptions,
@@ -97,7 +97,7 @@ export async function replaceManifests(
   let isCurrent = true
   await sideBySide(all, AT_ONCE, async ({ topic, tiered: { manifest }, found }) => {
     const previous = found?.etag === undefined ? undefined : { manifest, etag: found.etag }
-    // Keeps the new cluster from deleting as orphans what the new manifest does not list.
+    // A copy of the old manifest keeps the new cluster from deleting its objects as orphans.
     if (found?.setAside !== undefined) {
       await setAside(store, `${strayManifestPrefix(found)}${found.lastEpoch}`, found.setAside)
     }
@@ -113,8 +113,8 @@ export async function replaceManifests(
 }
 
 /**
- * Writes the first backup of the new generation. With that of the old one, a later restore would
- * take the offsets of its groups for offsets of the records that were written since.
+ * Writes the first backup of the new generation. Otherwise a later restore would apply the old
+ * generation's group offsets to records that were written since.
  */
 export async function writeBackup(
   { store, env, layout, onProgress }: RestoreOptions,
@@ -148,7 +148,7 @@ export async function writeBackup(
     await writeLog()
     onProgress('objects of the new backup written', ++done, logs.length)
   })
-  // The broker replaces these at its start. Until then, a repeated restore reports the same.
+  // The broker replaces this object when it starts. Until then, a repeated restore reads it.
   const ofBroker = await brokerContent(0, backup.settings, lacking, budget)
   await write(keys.broker(layout.brokerIds[0] ?? 0), ofBroker)
   await write(keys.metadata, await metadataContent(records, metadataOffset, backup.mirrors, budget))

@@ -8,7 +8,7 @@ import {
   type SegmentListing,
 } from '../../broker/tiered/segment-listing.ts'
 
-/** Stands for a manifest that is missing or damaged. The backup describes its topic. */
+/** Returns a stand-in for a missing or damaged manifest. Its topic is described by the backup. */
 export function manifestFrom(place: PartitionPlace, offset: number): Manifest {
   return {
     ...{ sequence: 0, leaderEpoch: 0, metadataOffset: 0, isDeleted: false, completeMs: -1 },
@@ -19,8 +19,8 @@ export function manifestFrom(place: PartitionPlace, offset: number): Manifest {
 }
 
 /**
- * Adds the segments that continue a manifest, if their writers have at least `firstEpoch`. It may
- * be an older version, or its leader has not lived to list them.
+ * Adds the segments that continue a manifest, if their leader epoch is at least `firstEpoch`. The
+ * manifest may be an older version, or its leader may have died before it listed them.
  */
 export async function withUnlisted(
   manifest: Manifest,

@@ -20,7 +20,7 @@ export function directoryOf(to: string, { isCluster }: Layout, nodeId: number): 
   return isCluster ? `${to}/node-${nodeId}/data` : to
 }
 
-/** Fills a directory that `fillDirectory` has begun. All replicas of a partition get the same. */
+/** Fills a directory that `fillDirectory` has begun. All replicas get identical content. */
 export async function writeNodes(
   options: RestoreOptions,
   plan: Plan,
@@ -46,17 +46,17 @@ export async function writeNodes(
   const endOffset = firstOffsetOf(generation)
   const brokers = nodes.slice(0, layout.brokerIds.length)
   const records = [...brokers.map((node) => registrationOf(node, endOffset)), ...restored]
-  // A controller of the old cluster that comes back must not win an election.
+  // The epoch jumps, so that a controller of the old cluster that returns wins no election.
   const metadata = { clusterId, origin, endOffset, epoch: generation * EPOCH_JUMP, records }
   for (const node of nodes) await finishDirectory(env, node.path, node, metadata)
   if (!layout.isCluster) return
-  // First this: once `ottla cluster` can run here, no restore may take it for its own remains.
+  // The unfinished mark goes first, so that no later restore erases a cluster that has run.
   await removeLogFolder(disk, `${to}/${CLUSTER_METADATA_FOLDER}`)
   const file: ClusterFile = { clusterId }
   await disk.replaceWhole(`${to}/${CLUSTER_FILE}`, Buffer.from(`${JSON.stringify(file)}\n`))
 }
 
-/** Partitions without records get their folders from the broker. */
+/** Writes the replicas' folders. The broker creates those of partitions without records. */
 async function writeReplicas(
   { env: { disk }, to, layout, onProgress }: RestoreOptions,
   { topics }: Plan,
@@ -79,7 +79,7 @@ async function writeReplicas(
   })
 }
 
-/** The first start builds the indexes. */
+/** Writes a partition from the backup as one segment. The first start builds its indexes. */
 async function writeCopy(
   disk: Disk,
   folder: string,

@@ -42,7 +42,7 @@ export class ToolContext {
     return this.world.terminal
   }
 
-  /** Of standard output. */
+  /** The style of standard output. */
   get style(): Style {
     const { isInteractive, variables, width } = this.terminal
     return styleFor(wantsColour(isInteractive, variables), width)
@@ -60,12 +60,12 @@ export class ToolContext {
   readonly shown = (text: string): string =>
     this.terminal.isInteractive ? escapeControls(text) : text
 
-  /** Prints a line to standard error. It may quote clients. Can be called without `this`. */
+  /** Prints a line to standard error, with control characters escaped. Works without `this`. */
   readonly complain = (line: string): void => {
     this.terminal.complain(`${escapeControlsInLines(line)}\n`)
   }
 
-  /** Throws `ToolFailure`. */
+  /** Reads a text file. Throws `ToolFailure`. */
   textIn(path: string): string {
     try {
       return fileText(this.terminal.readFile(path))
@@ -158,7 +158,6 @@ export class ToolContext {
     return this.#client
   }
 
-  /** Asks the user for confirmation. */
   async confirm(question: string): Promise<boolean> {
     this.print(question)
     for await (const [line = ''] of linesOf(this.terminal.input())) {

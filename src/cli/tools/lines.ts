@@ -1,7 +1,9 @@
 import { ToolFailure } from './tool-failure.ts'
 
 export const MIB = 1024 * 1024
-/** More than brokers accept in a request, unless `socket.request.max.bytes` is raised. */
+/**
+ * The limit is more than brokers accept in a request, unless `socket.request.max.bytes` is raised.
+ */
 export const MAX_LINE_MIB = 128
 
 /**
@@ -33,7 +35,7 @@ function withoutReturn(line: string): string {
   return line.endsWith('\r') ? line.slice(0, -1) : line
 }
 
-/** Converts text from the command line to the encoding of such lines. */
+/** Converts text from the command line to the form of `linesOf`: one character for each byte. */
 export function asBytes(text: string): string {
   return Buffer.from(text, 'utf8').toString('latin1')
 }

@@ -39,10 +39,10 @@ export function durationOf(text: string): number {
   return sign === '-' ? -ms : ms
 }
 
-/** `10m`, `1h30m`, `1.5d`. A number alone is an offset. */
+/** Matches an age such as `10m`, `1h30m` or `1.5d`. A number without a unit is an offset. */
 const AGE = /^(\d+(\.\d+)?(ms|[smhdw]))+$/
 
-/** What `timeOf` reads, for the help. */
+/** The forms that `timeOf` accepts, as the help describes them. */
 export const TIME_FORMS = 'an age such as 10m, 2h or 7d, 2026-12-24T18:00Z, or @MILLISECONDS'
 
 /**
@@ -51,7 +51,7 @@ export const TIME_FORMS = 'an age such as 10m, 2h or 7d, 2026-12-24T18:00Z, or @
  */
 export function timeOf(word: string, nowMs: number): number | undefined {
   const ms = signedTimeOf(word, nowMs)
-  // To a broker, negative times stand for the start or the end of a log.
+  // Negative times become 0, since to a broker they stand for the start or the end of a log.
   return ms === undefined ? undefined : Math.max(0, Math.round(ms))
 }
 

@@ -3,7 +3,6 @@ import { UsageError } from '../usage-error.ts'
 
 const CODECS = ['none', 'gzip', 'snappy', 'lz4', 'zstd'] as const
 
-/** Throws `UsageError`. */
 export function codecOf(text = 'none'): ProducerOptions['codec'] {
   const codec = CODECS.find((each) => each === text)
   if (codec === undefined)
@@ -11,7 +10,6 @@ export function codecOf(text = 'none'): ProducerOptions['codec'] {
   return codec
 }
 
-/** Throws `UsageError`. */
 export function acksOf(text = '-1'): ProducerOptions['acks'] {
   if (text === 'all' || text === '-1') return -1
   if (text === '1') return 1

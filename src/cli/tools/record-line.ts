@@ -6,7 +6,7 @@ export interface LineFormat {
   readonly hasKey: boolean
   readonly hasHeaders: boolean
   readonly keySeparator: string
-  /** Separates the headers from the rest of the line. */
+  /** The text that separates the headers from the rest of the line. */
   readonly headersDelimiter: string
   readonly headersSeparator: string
   readonly headerKeySeparator: string

@@ -16,8 +16,8 @@ import { runCommand } from './ottla/run-command.ts'
 const MISUSED = 2
 
 /**
- * The bundler includes every file that fits the path. Only the one that is imported runs. Vitest
- * must not list them, since its cache would then hide a new one.
+ * Imports a command's file. The bundle has all files that fit the path, but only this one runs.
+ * `@vite-ignore` keeps Vitest from listing them, since its cache would then hide a new file.
  */
 export async function loadNoun(row: CommandRow): Promise<Noun> {
   const file: { command: Noun } = await import(/* @vite-ignore */ `./ottla/${fileNameOf(row)}.ts`)

@@ -10,7 +10,6 @@ export class ToolFailure extends Error {
 }
 
 /**
- * A failure of which Kafka's tool prints nothing but the message, to standard error, and exits with
- * 1.
+ * A failure for which Kafka's tool prints only the message, to standard error, and exits with 1.
  */
 export class PlainFailure extends ToolFailure {}

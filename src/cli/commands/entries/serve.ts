@@ -7,10 +7,10 @@ import type { BrokerCommand } from '../broker-command.ts'
 import { configure, openEarly } from '../configuration.ts'
 
 /**
- * Threads for files. While a sync waits for the disk it occupies one, and each partition syncs on
- * its own. Node's four would limit a broker with many partitions. With more than eight on two
- * cores, glibc runs out of separate arenas, and compaction threads leave free memory in one after
- * the other.
+ * The size of libuv's thread pool. A sync occupies a thread while it waits for the disk, and each
+ * partition syncs on its own, so Node's four would limit a broker with many partitions. With more
+ * than eight on two cores, glibc runs out of separate arenas, and compaction threads leave free
+ * memory in one arena after the other.
  */
 const FILE_THREADS = '8'
 
@@ -38,9 +38,9 @@ export const command: BrokerCommand = {
   run: (args) => serveWith(parseServe(args)),
 }
 
-/** Opens the ports before it loads the broker. */
+/** Runs `ottla serve`. It opens the ports before it loads the broker's code. */
 export async function serveWith(options: ServeOptions): Promise<void> {
-  // Node reads it when the first thread is needed.
+  // Node reads this variable when it first needs the thread pool.
   process.env['UV_THREADPOOL_SIZE'] ??= FILE_THREADS
   const signal = firstStopSignal(onStopRequest, process.exit)
   const configuration = await configure(options, process.env)

@@ -1,9 +1,9 @@
 /**
- * Bash gives a completion the line as it was typed, and inserts the answer as it is. So quoting is
- * up to us, in both directions. Nothing is expanded or run.
+ * A command line that bash passes to a completion. Bash gives it as typed and inserts the reply
+ * unchanged, so this file unquotes and quotes. Nothing is expanded or run.
  */
 export interface BashLine {
-  /** Without quotes. The last one is being typed, and may be empty. */
+  /** The words without their quotes. The last one is being typed, and may be empty. */
   readonly words: readonly string[]
   /** The quote that is open at the end. */
   readonly quote: '' | "'" | '"'

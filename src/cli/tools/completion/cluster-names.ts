@@ -7,10 +7,12 @@ import type { ToolContext } from '../context.ts'
 import { reasonOf } from '../ottla/run-command.ts'
 import type { NameKind } from './suggestions.ts'
 
-/** The shell takes no keys meanwhile, but a login far away or a busy machine needs seconds. */
+/** The shell is blocked during this wait, but a distant login or a busy machine needs seconds. */
 const TIMEOUT_MS = 5_000
 
-/** Resolves to none if the cluster refuses, or does not answer in time. */
+/**
+ * Resolves to the names of a kind, or to none if the cluster refuses or does not answer in time.
+ */
 export async function namesInCluster(
   kind: NameKind,
   options: ParsedOptions,
@@ -23,7 +25,7 @@ export async function namesInCluster(
       read(kind, options, context),
       () => [],
     )
-    // Nobody could type the others, and a terminal would obey them.
+    // Names with control characters are dropped: nobody can type them, and a terminal obeys them.
     return names.filter((name) => name !== '' && escapeControls(name) === name)
   } catch (error) {
     if (reasonOf(error) === undefined) throw error
@@ -32,7 +34,7 @@ export async function namesInCluster(
 }
 
 async function read(kind: NameKind, options: ParsedOptions, context: ToolContext) {
-  // Only in Ottla's own commands, which have --brokers, is --property about the connection.
+  // --property configures the connection only in Ottla's own commands, not in Kafka's tools.
   const words = options.has('bootstrap-server') ? [] : options.all('property')
   const properties = context.properties(options.one('command-config'), [
     ...words,

@@ -11,14 +11,14 @@ export interface Suggestion {
 }
 
 export type NameKind = 'topic' | 'group' | 'subject' | 'node' | 'connector' | 'device'
-/** Asks the cluster that the options so far lead to. */
+/** Lists names from the cluster that the options typed so far point to. */
 export type NamesOf = (kind: NameKind, options: ParsedOptions) => Promise<readonly string[]>
-/** Files are left to the shell. */
+/** The words to suggest, or 'files' to let the shell complete file names. */
 export type Suggestions = readonly Suggestion[] | 'files'
 
 /** What is known of a command line up to the word that is being typed. */
 interface Place {
-  /** Such as `topic create`. */
+  /** The command with its verb, such as `topic create`. */
   readonly command: string
   readonly given: ParsedOptions
   readonly namesOf: NamesOf
@@ -39,7 +39,7 @@ export async function suggestionsFor(
   return found === 'files' ? found : found.filter(({ word }) => word.startsWith(typed))
 }
 
-/** Without `namesOf`, only commands and verbs. */
+/** Returns all that may follow the words. Without `namesOf`, that is only commands and verbs. */
 async function candidates(
   words: readonly string[],
   typed: string,
@@ -98,7 +98,7 @@ async function inArguments(
   const placeholders = words.replace(/[[\]]/g, '').split(' ')
   const repeated = placeholders.at(-1)?.endsWith('…') ? placeholders.at(-1) : undefined
   const placeholder = placeholders[place.given.words.length] ?? repeated ?? ''
-  // A new topic has none of the known names.
+  // `topic create` needs a new name, so existing ones are not suggested.
   return command === 'topic create' ? [] : standingFor(placeholder.replace('…', ''), place)
 }
 
@@ -113,7 +113,7 @@ function withValue(options: OptionTable, word: string): NamedOption | undefined 
   return name === undefined || option?.argument === undefined ? undefined : { ...option, name }
 }
 
-/** A line with a mistake still gets the names of options. */
+/** Parses the words so far. A mistake yields no options, so that completion still works. */
 function parsed(options: OptionTable, args: readonly string[]): ParsedOptions {
   try {
     return parseOptions(options, args, { abbreviates: true })
@@ -123,7 +123,7 @@ function parsed(options: OptionTable, args: readonly string[]): ParsedOptions {
   }
 }
 
-/** The help lists the values of an option as `a, b or c`, at its start or after a colon. */
+/** Matches the values that an option's help lists as `a, b or c`, at its start or after a colon. */
 const LISTED = /(?:^|: )([\w-]+(?:, [\w-]+)*) or ([\w-]+)(?:$| \(default|;)/
 
 async function valuesOf(option: NamedOption, typed: string, place: Place): Promise<Suggestions> {

@@ -11,18 +11,18 @@ import { loadKafkaTool, loadNoun } from '../run-tool.ts'
 /** What may follow a command, or one of its verbs. */
 export interface Syntax {
   readonly options: OptionTable
-  /** As in the help, such as `TOPIC [FILE]`. */
+  /** The positional arguments as the help shows them, such as `TOPIC [FILE]`. */
   readonly words: string
   readonly summary?: string
 }
 
-/** By the verbs; '' is for a command line without one. */
+/** The syntax of each verb. The key '' is for a command line without a verb. */
 export type Verbs = Readonly<Record<string, Syntax>>
 
 const each = (verbs: readonly string[], syntax: Syntax): Verbs =>
   Object.fromEntries(verbs.map((verb) => [verb, syntax]))
 
-/** The files of these commands would bring the whole broker into this program. */
+/** The syntax of the broker's commands. Importing their files would bundle the whole broker. */
 const OF_BROKER: Readonly<Record<string, Verbs>> = {
   serve: { '': { options: serveOptions, words: '' } },
   run: { '': { options: runOptions, words: 'FILE…' } },

@@ -7,7 +7,7 @@ import { ToolFailure } from '../tool-failure.ts'
 import type { InputRecord } from './input-records.ts'
 import type { SenderOptions } from './sender.ts'
 
-/** Far above `max.message.bytes` as it is usually set, which the broker applies. */
+/** This limit only bounds memory. The broker's `max.message.bytes` is usually far lower. */
 const MAX_BYTES = 64 * 1024 * 1024
 
 /**
@@ -35,7 +35,8 @@ export async function sendExpecting(
     if (sizeBytes > MAX_BYTES) {
       throw new ToolFailure('with --expected-offset, the records must fit into one batch')
     }
-    // That of a record which was read earlier is history.
+    // An expected offset that the input record carries is from its earlier append, so it is
+    // dropped.
     const own = headers.filter((each) => each.key !== header.key)
     records.push({ ...record, headers: records.length === 0 ? [...own, header] : own })
   }

@@ -2,7 +2,7 @@ import { ToolFailure } from '../tool-failure.ts'
 import { type CsvDialect, type CsvRow, csvRows } from './csv-rows.ts'
 import { shown } from './text.ts'
 
-/** What the user has said about a table. */
+/** What the user has specified about the CSV input. */
 export interface CsvHints extends Pick<CsvDialect, 'hasQuoting'> {
   readonly delimiter: string | undefined
   /** The delimiter that the name of the file suggests. It only decides a tie. */
@@ -15,7 +15,7 @@ export interface CsvLayout extends CsvDialect {
   readonly headerLine: number
   /** The first text above the header that the user has not asked to skip. */
   readonly title: string | undefined
-  /** The line below the header, if there is a weak sign that the header is a title above it. */
+  /** The line below the header, if there is a weak sign that this line is the real header. */
   readonly otherHeaderLine?: number | undefined
 }
 
@@ -23,9 +23,9 @@ export interface CsvLayout extends CsvDialect {
 export const SAMPLE_LINES = 100
 
 const DELIMITERS = [',', ';', '\t', '|']
-/** Tells Excel the delimiter. */
+/** Matches a line such as `sep=;`, which tells Excel the delimiter. */
 const SEP_LINE = /^"?sep=([^\r\n])"?[,;\t ]*$/i
-/** A number, a date or a time. */
+/** Matches a number, a date or a time. */
 const NUMERIC = /^[-+]?\d[\d.,:/ TZ+-]*$/
 const YEAR = /\b(19|20)\d\d\b/
 
@@ -59,13 +59,13 @@ export async function csvLayout(
   const known = delimiter ?? declared
   const readings: Reading[] = []
   for (const each of known === undefined ? DELIMITERS : [known]) {
-    // Spaces in front of quotes would hide them.
+    // Spaces before quotes must be trimmed, or the parser would not recognise the quotes.
     const isSpaced = sample.includes(`${each} "`)
     const rows = await rowsIn(sample, { delimiter: each, isSpaced, hasQuoting }, start + 1)
     const reading = readingOf(rows, each, skipLines !== undefined)
     if (reading !== undefined) readings.push(reading)
   }
-  // A header that fits all below it is no title, whatever another delimiter finds in its fields.
+  // If a header fits all rows below it, no other delimiter may place the header further down.
   const lastLine = Math.min(
     ...readings.filter(({ fitsAll }) => fitsAll).map(({ header }) => header.line),
   )
@@ -75,7 +75,7 @@ export async function csvLayout(
   const likely = tied.find((each) => each.delimiter === likelyDelimiter)
   const reading = likely ?? tied[0]
   if (reading === undefined) {
-    // The lines are blank, or a quote is not closed, which the reader of the rows will say.
+    // The lines are blank, or have an unclosed quote, which `csvRows` reports later.
     return {
       delimiter: known ?? ',',
       isSpaced: false,
@@ -92,7 +92,7 @@ export async function csvLayout(
   const [, ...rest] = lines[reading.header.line - 1]?.split(reading.delimiter) ?? []
   const later = rest.filter((cell) => cell !== '')
   const isSpaced = later.length > 0 && later.every((cell) => cell.startsWith(' '))
-  // `"Name, first"` is one quoted field, and no sign of spaces.
+  // A delimiter inside quotes, as in `"Name, first"`, is no sign that delimiters have spaces.
   const isCutRight = rest.length + 1 === reading.header.cells.length
   return {
     ...reading,
@@ -109,7 +109,7 @@ async function rowsIn(sample: string, dialect: CsvDialect, firstLine: number): P
       for (const row of some) rows.push(row)
     }
   } catch (error) {
-    // The sample may end inside quotes, or the delimiter is another.
+    // The error is ignored: the sample may end inside quotes, or have another delimiter.
     if (!(error instanceof ToolFailure)) throw error
   }
   return rows
@@ -145,9 +145,10 @@ function readingOf(
 }
 
 /**
- * A header below other text is wider than all of it. That text has one field a line or ends with a
- * blank line, or the header has numbers below it: anything else may be a header that lacks a name.
- * Only a title such as `Orders, March` may be as wide as a header that has numbers below it.
+ * Returns the index of the header row. A row below other text is the header only if it has more
+ * fields than all of that text, and if that text has one field a line or ends with a blank line, or
+ * the row has numbers below it. Otherwise the text may be a header that lacks a name. Only a title
+ * such as `Orders, March` may have as many fields as a header with numbers below it.
  */
 function headerIndex(rows: readonly CsvRow[], followsBlank: (row: CsvRow) => boolean): number {
   const table = rows.findIndex((row) => widthOf(row) > 1 && !isProse(row))
@@ -183,7 +184,7 @@ function doubtAbout(
     )
   }
   const isSetOff = followsBlank(header) || (rows[at - 1]?.cells.length ?? 0) > 1
-  // One column of texts like `Doe, Jane`.
+  // The input may be a single column of texts like `Doe, Jane`.
   const isList =
     at > 0 &&
     !isSetOff &&
@@ -213,8 +214,9 @@ function doubtAbout(
 }
 
 /**
- * Reports whether the next row has names, and either numbers below it, or unlike this row no spaces
- * after its delimiters. A first record may have either too, so neither decides alone.
+ * Reports whether this row may be a title above the real header: the next row has only names, and
+ * either has numbers below it, or lacks the spaces that this row has after its delimiters. A first
+ * record may look the same, so this is only a hint.
  */
 function mayBeTitle(rows: readonly CsvRow[], at: number): boolean {
   const [row, next] = rows.slice(at)
@@ -228,7 +230,7 @@ function isProse(row: CsvRow): boolean {
   return later.length > 0 && later.every((cell) => cell.startsWith(' '))
 }
 
-/** Reports whether a row has names, and a column has numbers below it and none above. */
+/** Reports whether a row has only names, and some column has numbers below it and none above. */
 function headsNumbers(rows: readonly CsvRow[], at: number): boolean {
   const row = rows[at]
   if (row === undefined || !isNames(row) || at + 1 === rows.length) return false

@@ -17,7 +17,7 @@ export interface CsvOptions extends CsvHints {
   readonly note: (text: string) => void
 }
 
-/** Limit for the lines from which the layout is told. */
+/** The most characters that are read ahead to find the delimiter and the header. */
 const MAX_SAMPLE_LENGTH = 1024 * 1024
 const JSON_NUMBER = /^-?(0|[1-9]\d*)(\.\d+)?([eE][-+]?\d+)?$/
 const WITH_DECIMAL_COMMA = /^-?(\d+|[1-9]\d{0,2}([. \u00a0\u202f]\d{3})+)(,\d+)?([eE][-+]?\d+)?$/
@@ -160,7 +160,7 @@ class Table {
     }
     this.#last = row
     if (!this.#hasNotedComma) this.#noteDecimalComma(row, columns)
-    // An empty first column is the margin of a spreadsheet.
+    // An empty first column without a name is a spreadsheet's margin, and is dropped.
     if (members[0] === '"":""') members.shift()
     return `{${members.join(',')}}`
   }
@@ -195,13 +195,13 @@ class Table {
     )
   }
 
-  /** Once a row has fitted the header, it is the right one. */
+  /** Returns a hint that the header may be wrong, unless a row has already fitted it. */
   #hint(): string {
     return this.#last === undefined ? '; if the header is further down, use --skip-lines' : ''
   }
 }
 
-/** Files that were joined have their header more than once. */
+/** Reports whether a row repeats the header, as it does in files that were concatenated. */
 function isHeader({ cells }: CsvRow, columns: readonly Column[]): boolean {
   return columns.length > 1 && columns.every(({ name }, at) => cells[at]?.trim() === name)
 }

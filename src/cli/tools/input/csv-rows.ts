@@ -5,7 +5,7 @@ import { lineBreaksIn } from './text.ts'
 
 export interface CsvRow {
   readonly cells: readonly string[]
-  /** Where it begins. */
+  /** The line on which the row begins. */
   readonly line: number
 }
 
@@ -17,7 +17,7 @@ export interface CsvDialect {
   readonly hasQuoting: boolean
 }
 
-/** A quote that is never closed makes one row of all the rest. */
+/** Rows have a limit, since a quote that is never closed makes one row of all the rest. */
 const MAX_ROW_MIB = 16
 
 /**
@@ -39,7 +39,7 @@ export async function* csvRows(
       if (parser.failure !== undefined) break
     }
   } catch (error) {
-    // The parser holds a row back until it has seen what follows.
+    // The parser holds back the last row until it sees what follows, so it is flushed first.
     if (isAtLineEnd) yield await parser.rowsOf(undefined)
     throw error
   }
@@ -61,7 +61,7 @@ class RowParser {
       record_delimiter: ['\r\n', '\n', '\r'],
       quote: hasQuoting ? '"' : false,
       ltrim: isSpaced,
-      // For `5" disk`, which few programs quote.
+      // This accepts a quote within a field, as in `5" disk`, which few programs escape.
       relax_quotes: true,
       relax_column_count: true,
       raw: true,
@@ -74,7 +74,7 @@ class RowParser {
     this.#parser.on('error', (error) => this.#fail(error))
   }
 
-  /** Undefined is the end of the input. */
+  /** Parses a chunk, or undefined for the end of the input, and returns the completed rows. */
   async rowsOf(chunk: string | undefined): Promise<readonly CsvRow[]> {
     const error = await new Promise<unknown>((resolve) => {
       if (chunk === undefined) this.#parser.end((error?: unknown) => resolve(error))
@@ -119,8 +119,8 @@ class RowParser {
 }
 
 /**
- * The parser keeps the quotes of a field that goes on after them. That is right for `"Big" Joe`,
- * but not if it has swallowed lines or dropped a quote on the way.
+ * Reports whether a field's quotes are broken. The parser keeps the quotes of a field that goes on
+ * after them. That is right for `"Big" Joe`, but not if it has swallowed lines or dropped a quote.
  */
 function isMisquoted(cell: string, raw: string): boolean {
   if (!cell.startsWith('"') || raw.includes(`"${cell.replaceAll('"', '""')}"`)) return false

@@ -43,7 +43,7 @@ export function encodingNamed(label: string): string {
 export interface Encoded {
   /** Undefined if neither the input nor the user has named one. */
   readonly encoding: string | undefined
-  /** Without the byte order mark. */
+  /** The input's bytes, without the byte order mark. */
   readonly chunks: AsyncIterable<Buffer>
 }
 
@@ -67,7 +67,7 @@ export async function detectEncoding(
   const asBytes = mayBeBinary ? `; --encoding ${BINARY} sends its lines as they are` : ''
   const start = bytes.toString('hex', 0, 16)
   const kind = SIGNATURES.find(([signature]) => signature.test(start))?.[1]
-  // A packed value without a line break is one record.
+  // Input without a line break may be one compressed or binary value, which is allowed.
   const isOneRecord = mayBeBinary && isWhole && !bytes.includes(LF) && !start.startsWith('504b')
   if (kind !== undefined && !isOneRecord) throw new ToolFailure(`the input ${kind}${asBytes}`)
   for (const [encoding, mark] of MARKS) {
@@ -90,7 +90,7 @@ function isText(bytes: Buffer, encoding: string): boolean {
   if (encoding === 'utf-8')
     return !bytes.includes(LF) || isUtf8(bytes.subarray(0, bytes.indexOf(LF)))
   const text = utf16Head(bytes, encoding)
-  // A log may have the escape character of colours.
+  // ANSI colour sequences count as text, since a log may have them.
   const isPrintable = !/[^\P{Cc}\t\r\n]|\ufffd/u.test(text.replaceAll('\x1b[', ''))
   return bytes.length === 0 || (isPrintable && /[\t-~]/.test(text))
 }
@@ -99,7 +99,7 @@ function utf16Head(bytes: Buffer, encoding: string): string {
   return new TextDecoder(encoding).decode(bytes.subarray(0, HEAD_BYTES), { stream: true })
 }
 
-/** In UTF-16, every other byte of Latin letters, digits and punctuation is zero. */
+/** Detects UTF-16 without a byte order mark: every other byte of ASCII characters is zero. */
 function unmarkedUtf16(bytes: Buffer, needsLine: boolean): string | undefined {
   if (!bytes.includes(0)) return undefined
   return ['utf-16le', 'utf-16be'].find((encoding) => {
@@ -120,7 +120,7 @@ async function* skipping(count: number, chunks: AsyncIterable<Buffer>): AsyncGen
 /** Decodes the input. Throws `ToolFailure` at invalid bytes, after the lines before them. */
 export async function* textOf({ encoding = 'utf-8', chunks }: Encoded): AsyncGenerator<string> {
   const strict = new TextDecoder(encoding, { fatal: true, ignoreBOM: true })
-  // A strict decoder does not say where it failed. This one tells when to feed it line by line.
+  // A strict decoder does not say where it failed, so suspect chunks are decoded line by line.
   const lenient = new TextDecoder(encoding, { ignoreBOM: true })
   let line = 1
   let endsInReturn = false

@@ -16,13 +16,13 @@ export function formatOfName(path: string): InputFormat | undefined {
   return EXTENSIONS.get(/\.(\w+)$/.exec(path)?.[1]?.toLowerCase() ?? '')
 }
 
-/** The first line does, but after an array it matters whether there is a second. */
+/** Reports whether `head` suffices to tell the format: one line, or two if it begins with `[`. */
 export function tellsFormat(head: string): boolean {
   const text = head.trimStart()
   return /[\r\n]/.test(text.startsWith('[') ? text.trimEnd() : text)
 }
 
-/** For input that must have fields, and has no name to tell its format. */
+/** Guesses JSON or CSV from the content, for input that needs fields and has no file name. */
 export function formatOfText(head: string): InputFormat {
   const text = head.trimStart()
   return /^[[{]/.test(text) || isJson(firstLineOf(text)) ? 'json' : 'csv'
@@ -53,7 +53,7 @@ export function refuseArrayAsLines(head: string): void {
   )
 }
 
-/** Throws `ToolFailure` for JSON with the name of a table: its first line would be the header. */
+/** Throws `ToolFailure` if input that is taken for CSV looks like JSON. */
 export function refuseJsonAsTable(head: string): void {
   if (!/^\s*(\[\s*)?\{\s*"/.test(head)) return
   throw new ToolFailure('the input looks like JSON; name it with --format json or --format csv')

@@ -22,7 +22,7 @@ import { peek } from './peek.ts'
 import { inLine, shown } from './text.ts'
 
 export interface InputOptions {
-  /** Undefined for JSON or CSV, whichever the text is. */
+  /** If the format is undefined, the content decides between JSON and CSV. */
   readonly format: InputFormat | undefined
   /** Whether the user has named the format. If not, input that looks like another is refused. */
   readonly isFormatNamed: boolean
@@ -36,9 +36,9 @@ export interface InputOptions {
 }
 
 export interface InputRecord extends RecordInPartition {
-  /** Where it begins in the input. */
+  /** The line of the input on which the record begins. */
   readonly line: number
-  /** The key as it is written in the value, if it is a field of it. */
+  /** The key as JSON text, if it was taken from a field of the value. */
   readonly keyJson?: string
 }
 
@@ -118,7 +118,7 @@ async function* lineRecords(encoded: Encoded, options: InputOptions): AsyncGener
     for (const text of lines) {
       line++
       hasReturns = line === 1 && !isBinary && /[ -~]\r[ -~]/.test(text) && !text.includes('\0')
-      // Where each record has a key, a blank line is none.
+      // With a key separator, a blank line is not a record.
       const isBlank = separator !== undefined && /^[ \t]*$/.test(text) && !text.includes(separator)
       if (!isBlank) yield { ...parse(text, line), line }
     }

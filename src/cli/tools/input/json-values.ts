@@ -7,13 +7,13 @@ import { ToolFailure } from '../tool-failure.ts'
 /** Valid JSON as text, in which numbers have all their digits. */
 export interface JsonValue {
   readonly text: string
-  /** Where it begins. */
+  /** The line on which the value begins. */
   readonly line: number
 }
 
-/** Of a value, which also limits its depth. */
+/** The longest JSON value, which also limits how deeply a value can nest. */
 const MAX_LENGTH = MAX_LINE_MIB * MIB
-/** The tokenizer takes parts that end with one of these. */
+/** The input is passed to the tokenizer in parts that end with one of these characters. */
 const PART_ENDS = '\n\r,]}'
 
 /**
@@ -27,7 +27,7 @@ export async function* jsonValues(
 ): AsyncGenerator<Iterable<JsonValue>> {
   const splitting = { splitsArray, linesOption: '--format jsonl', maxDepth: MAX_LENGTH }
   const splitter = new JsonSplitter(Buffer.alloc(0), splitting)
-  /** What earlier parts had of the value in progress, and what no part has had yet. */
+  /** `begun` is the scanned start of an unfinished value, and `rest` is text not yet scanned. */
   let [begun, rest] = ['', '']
 
   function* valuesIn(part: string, isLast: boolean): Generator<JsonValue> {
@@ -35,7 +35,7 @@ export async function* jsonValues(
     const spans: Span[] = []
     splitter.feed(bytes, isLast)
     const fault = faultOf(() => splitter.scan(bytes.length, spans))
-    // In an array that is cut off, a number that is cut off would still be one.
+    // The last element of a truncated array is dropped, since a truncated number still parses.
     if (fault && isLast && splitter.isArray && spans.at(-1)?.end === bytes.length) spans.pop()
     for (const { start, end, line } of spans) {
       const text = begun + bytes.toString('utf8', start, end)
@@ -64,7 +64,7 @@ export async function* jsonValues(
 export function checkJson(text: string): void {
   const tokens = JsonTokenizer.ofText(text, MAX_LENGTH)
   const fault = faultOf(() => {
-    // It would become a part of the value.
+    // A byte order mark is refused, since it would become a part of the value.
     if (tokens.at > 0) tokens.refuse('it begins with a byte order mark')
     if (tokens.next() === 'end') tokens.unexpected('a value')
     tokens.skipTo(0)

@@ -9,8 +9,8 @@ const REASONS: ReadonlyMap<unknown, string> = new Map([
 ])
 
 /**
- * Opens a file, or else standard input. Throws `ToolFailure`, and so do its chunks, also when the
- * user asks to stop.
+ * Opens a file, or else standard input. Throws `ToolFailure`. Reading the chunks throws it too,
+ * after a read error or when the user asks to stop.
  */
 export function openInput(terminal: Terminal, path: string | undefined): Input {
   const failure = (error: unknown) => {
@@ -33,7 +33,7 @@ export function openInput(terminal: Terminal, path: string | undefined): Input {
       wake(undefined)
     })
     while (!isStopped) {
-      // A pipe may stay silent for ever.
+      // A request to stop also ends this wait, since a pipe may stay silent for ever.
       const next = await new Promise<IteratorResult<Buffer> | undefined>((resolve, reject) => {
         wake = resolve
         iterator.next().then(resolve, (error: unknown) => reject(failure(error)))

@@ -4,12 +4,12 @@ import { counted } from './text.ts'
 
 type Screen = Pick<Terminal, 'isWatched' | 'complain'>
 
-/** A short job shows none. */
+/** Progress is shown only after this time, so that a short job shows none. */
 const FIRST_MS = 500
 const NEXT_MS = 200
 const CLEAR_LINE = '\r\x1b[K'
 
-/** One line on standard error that is written over, if that is a terminal. */
+/** Shows progress on one line of standard error, which it overwrites, if that is a terminal. */
 export class Progress {
   readonly #terminal: Screen
   readonly #clock: Pick<Clock, 'monotonicMs'>
@@ -39,7 +39,7 @@ export class Progress {
     this.#terminal.complain(`${CLEAR_LINE}${share}${counted(sent, 'record')} sent`)
   }
 
-  /** Makes room for other output. */
+  /** Erases the progress line, to make room for other output. */
   clear(): void {
     if (this.#isShown) this.#terminal.complain(CLEAR_LINE)
     this.#isShown = false

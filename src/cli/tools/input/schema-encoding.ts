@@ -7,14 +7,14 @@ import { ToolFailure } from '../tool-failure.ts'
 import type { InputRecord } from './input-records.ts'
 
 export interface SchemaChoice {
-  /** Undefined to leave the bytes as they are. */
+  /** The subject of the schema, or undefined to leave the bytes as they are. */
   readonly subject: string | undefined
   readonly messageName: string | undefined
 }
 
 /**
- * Returns a function that encodes the key and the value of a record. Null stays null. Both throw
- * `ToolFailure`.
+ * Returns a function that encodes a record's key and value with their schemas, and leaves null as
+ * it is. This function and the returned one throw `ToolFailure`.
  */
 export async function schemaEncoding(
   client: KafkaClient,

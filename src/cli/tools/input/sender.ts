@@ -7,7 +7,7 @@ import { counted } from './text.ts'
 
 export interface SenderOptions extends Pick<ProducerOptions, 'acks' | 'codec' | 'onHeld'> {
   readonly topic: string
-  /** For records that name none. */
+  /** The partition for records that name none. */
   readonly partition: number | undefined
   /** Whether the partitions that records name are ignored. */
   readonly repartitions: boolean
@@ -22,7 +22,7 @@ const LARGE_BYTES = 512 * 1024
 export class Sender {
   /** Number of acknowledged records. */
   count = 0
-  /** Number of copies whose partition the topic does not have. */
+  /** The number of records from another topic whose partition this topic does not have. */
   movedCount = 0
   /** The failed record that comes first in the input. */
   failure: { readonly line: number; readonly error: unknown } | undefined
@@ -68,7 +68,7 @@ export class Sender {
     return this.#producer.flush()
   }
 
-  /** Says what has reached the topic. */
+  /** A line for the user that says how many records have reached the topic. */
   get summary(): string {
     const sent = `sent ${counted(this.count, 'record')} to ${this.#options.topic}`
     if (this.failure === undefined) return sent
@@ -77,7 +77,10 @@ export class Sender {
     return `${sent}${last}${isMixed || this.#failedCount > 1 ? `; ${this.#failedCount} failed` : ''}`
   }
 
-  /** Undefined leaves the choice to the key. Without one, a partition's records stay in order. */
+  /**
+   * Returns the partition for a record that names one. If it is missing, a copied record goes by
+   * its key (undefined), or without a key to one fixed partition, so that it keeps its order.
+   */
   async #placed({ key, line, isCopy }: InputRecord, wanted: number): Promise<number | undefined> {
     const { topic, partition } = this.#options
     const client = this.#client

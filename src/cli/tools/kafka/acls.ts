@@ -143,7 +143,6 @@ function requireResources(options: ParsedOptions): void {
   }
 }
 
-/** Throws `UsageError` for operations that the resource does not have. */
 function requireOperations(type: Resource['resourceType'], entries: readonly Entry[]): void {
   const valid: readonly number[] = [...OPERATIONS_ON[type], Operation.ALL]
   if (entries.every(({ operation }) => valid.includes(operation))) return
@@ -247,9 +246,7 @@ function resourcesOf(options: ParsedOptions): Resource[] {
   return named
 }
 
-/**
- * Returns the ACLs that the options describe, by resource. Without an operation, they apply to all.
- */
+/** Returns the ACLs that the options describe, by resource. The default operation is ALL. */
 function aclsOf(
   resources: readonly Resource[],
   options: ParsedOptions,

@@ -1,7 +1,7 @@
 /**
- * The APIs of Kafka's clients by key, spelled as in kafka-broker-api-versions. Like that tool, this
- * one lists those that a broker does not offer as unsupported. APIs used only between brokers and
- * controllers are omitted.
+ * The names of the client APIs by key, as kafka-broker-api-versions spells them. The tool lists
+ * each of them that a broker does not offer as unsupported. APIs between brokers and controllers
+ * are omitted.
  */
 export const clientApis: ReadonlyMap<number, string> = /* @__PURE__ */ new Map([
   [0, 'Produce'],

@@ -6,7 +6,6 @@ import { UsageError } from '../../usage-error.ts'
 import type { ToolContext } from '../context.ts'
 import { javaDouble } from './columns.ts'
 
-/** The changes requested from kafka-configs. */
 export interface Changes {
   readonly added: ReadonlyMap<string, string>
   readonly deleted: readonly string[]

@@ -13,7 +13,7 @@ import type { ToolContext } from '../context.ts'
 import { chosenAction, connect, connectionOptions, type KafkaTool } from './kafka-tool.ts'
 
 const ACTIONS = ['alter', 'delete', 'describe', 'list'] as const
-/** The options that set a configuration. */
+/** The config key that each of these options sets. */
 const KEYS = { interval: 'interval.ms', metrics: 'metrics', match: 'match' } as const
 
 export const command: KafkaTool = {

@@ -3,7 +3,7 @@ export interface Column<Row> {
   readonly cell: (row: Row) => string | number
   /** Minimum width of each cell. Longer ones move the rest of their line. */
   readonly width?: number
-  /** In place of `width`: minimum width of the column, which is as wide as its longest cell. */
+  /** Makes the column as wide as its longest cell, and at least this wide. Replaces `width`. */
   readonly fits?: number
   readonly isShown?: boolean
 }

@@ -271,7 +271,7 @@ async function namesOf(client: KafkaClient, kind: ResourceKind): Promise<string[
   return kind === 'brokers' ? [...ids, ''] : ids
 }
 
-/** Controllers list only themselves (KIP-919). */
+/** Lists the resources that controllers know, which is only themselves (KIP-919). */
 async function namesAtControllers(client: KafkaClient, kind: ResourceKind): Promise<string[]> {
   if (kind !== 'brokers' && kind !== 'broker-loggers') {
     throw new PlainFailure(

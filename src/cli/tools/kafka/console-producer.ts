@@ -97,7 +97,7 @@ export const command: KafkaTool = {
         prompt()
       }
     } finally {
-      // The lines before an invalid one are sent.
+      // The lines before an invalid one are still sent.
       await producer.flush()
     }
   },

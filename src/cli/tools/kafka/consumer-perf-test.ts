@@ -100,7 +100,7 @@ function rates(count: number, bytes: number, elapsedMs: number): Rates {
 }
 
 /**
- * The time for joining the group is not measured separately: it is reported as 0, and included in
+ * Formats the figures of a report. The time for joining the group is reported as 0, and included in
  * the fetch time.
  */
 function line(count: number, bytes: number, { mib, records }: Rates, elapsedMs: number): string {

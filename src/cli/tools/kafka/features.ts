@@ -12,7 +12,7 @@ const METADATA_VERSIONS = [
   ...['4.0-IV3', '4.1-IV0', '4.1-IV1', '4.2-IV0', '4.2-IV1', '4.3-IV0', '4.4-IV0', '4.4-IV1'],
   '4.4-IV2',
 ]
-/** What a release sets besides metadata.version, and the level of that from which it does. */
+/** The features that a release enables, each with the metadata.version from which it does. */
 const RELEASE_FEATURES = [
   { name: 'eligible.leader.replicas.version', level: 1, from: 26 },
   { name: 'group.version', level: 1, from: 22 },

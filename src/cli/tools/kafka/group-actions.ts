@@ -45,12 +45,10 @@ export async function printGroups(
   for (const line of grid(columns, groups)) print(shown(line))
 }
 
-/** The first column of tables about one group. */
 export function groupColumn(groupId: string): Column<unknown> {
   return { title: 'GROUP', width: Math.max(15, groupId.length), cell: () => groupId }
 }
 
-/** Prints the results of `deleteGroups`. */
 export function printDeletion(
   kind: 'consumer' | 'share',
   results: ReadonlyMap<string, BrokerError | undefined>,
@@ -73,7 +71,7 @@ export function printDeletion(
   if (deleted !== '') print(`\nThese ${kind} groups were deleted successfully: ${deleted}`)
 }
 
-/** Reports whether --delete-offsets prints the message of an error as the reason for everything. */
+/** Reports whether an error concerns the whole group, so --delete-offsets prints its message. */
 export function isOfGroup(errorCode: number): boolean {
   return OF_GROUPS.has(errorCode)
 }

@@ -21,7 +21,7 @@ export interface KafkaTool {
   /** The Java class that appears in the tool's log lines. */
   readonly className: string
   readonly failure: {
-    /** Printed before the reason of a failure. */
+    /** The text that is printed before the reason of a failure. */
     readonly prefix: string | ((args: readonly string[]) => string)
     /** Whether failures are printed to standard output or standard error. */
     readonly to: 'output' | 'error'
@@ -65,8 +65,7 @@ export type Action = (
 ) => Promise<void>
 
 /**
- * Returns the only action of the command line. Throws `UsageError`, with all of them as Kafka lists
- * them.
+ * Returns the only action on the command line. Otherwise throws a `UsageError` that quotes `list`.
  */
 export function chosenAction<Name extends string>(
   options: ParsedOptions,
@@ -91,7 +90,6 @@ export function refuseTogether(
   throw new UsageError(`Option "[${pair[0]}]" can't be used with option "[${pair[1]}]"`)
 }
 
-/** Connects to the cluster of `connectionOptions` or `controllerOptions`. */
 export function connect(options: ParsedOptions, context: ToolContext) {
   refuseTogether(options, [['bootstrap-controller', 'bootstrap-server']])
   const properties = context.properties(options.one('command-config'))

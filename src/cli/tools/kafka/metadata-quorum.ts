@@ -111,7 +111,7 @@ function listenerText({ name, host, port }: ControllerListener): string {
   return `${name}://${hostPort(host, port)}`
 }
 
-/** `nowMs` is undefined if times are printed as they are. */
+/** Formats the table of --replication. With `nowMs`, times are shown as "N ms ago". */
 function replicationOf({ leader, voters, observers }: Quorum, nowMs: number | undefined): string {
   const time = (atMs: number) => {
     if (nowMs === undefined || atMs < 0) return String(atMs)

@@ -39,7 +39,7 @@ export const resetOptions = {
   'from-file': { argument: 'FILE', doc: 'reset to the offsets in a file of --export' },
 } as const satisfies OptionTable
 
-/** Offsets can also be reset for a group that does not exist yet; its state is 'Empty'. */
+/** Returns a group's state. A missing group counts as 'Empty', since its offsets can be reset. */
 export async function stateForReset(described: Promise<GroupDescription[]>): Promise<string> {
   try {
     const [group] = await described

@@ -190,7 +190,7 @@ async function execute(
   await startMoves(client, placements, context)
 }
 
-/** Otherwise, throttles would be set before the reassignment is refused. */
+/** Throws for an unknown broker id, before throttles are set for a reassignment that would fail. */
 async function requireBrokers(client: KafkaClient, wanted: readonly Assigned[]): Promise<void> {
   const known = new Set((await describeCluster(client)).brokers.map(({ id }) => id))
   const unknown = wanted.flatMap(({ replicas }) => replicas).find((id) => !known.has(id))
@@ -236,12 +236,12 @@ async function cancel(
     context.print(`Successfully cancelled partition ${noun} for: ${named(active)}`)
   }
   const origins = await originsOf(client, placements)
-  // Java's tool does not end this line, either.
+  // As in Java's tool, this line has no line break.
   if (origins.length === 0) {
     context.terminal.write('None of the specified partition moves are active.')
   }
   await startMoves(client, origins, context)
-  // Controllers do not list brokers, so the sources are known only from the reassignments.
+  // The active reassignments are passed too: at a controller, only they name the source brokers.
   if (!options.has('preserve-throttles'))
     await clearThrottles(client, [...wanted, ...active], context)
 }
@@ -288,7 +288,7 @@ async function verify(
   const placements = inOrder(wanted).flatMap(placementsOf)
   const areInPlace = await verifyPlacements(client, placements, context)
   context.print('')
-  // A throttle may also be for the reassignments of other files.
+  // Throttles stay while any reassignment is active, since they may be for that of another file.
   if (active.size === 0 && areInPlace && !options.has('preserve-throttles')) {
     await clearThrottles(client, wanted, context)
   }

@@ -106,8 +106,8 @@ export async function clearThrottles(
 }
 
 /**
- * Leaves out, with a warning, the brokers that are down. Controllers accept the configuration of
- * every broker.
+ * Returns the brokers that are up, and warns of the others. When connected to controllers, which
+ * accept the configuration of every broker, it returns all.
  */
 async function availableOf(
   client: KafkaClient,

@@ -37,7 +37,7 @@ export function directoriesOf(config: BrokerConfig): string[] {
   return config.get('log.dirs').map((directory) => resolve(directory))
 }
 
-/** Returns undefined for an unused directory. */
+/** Reads a directory's meta.properties. Returns undefined if the directory is unused. */
 export function metaOf(disk: Disk, directory: string): MetaProperties | undefined {
   try {
     requireClaimable(disk, directory)

@@ -122,7 +122,7 @@ function listShareGroups(client: KafkaClient) {
   return listGroups(client, { types: ['share'] })
 }
 
-/** The broker would also delete groups of other kinds. */
+/** Returns an error unless this is an empty share group. The broker would delete any kind. */
 function errorOfDeleting(groupId: string, state: string | undefined): BrokerError | undefined {
   if (state === undefined) {
     return new BrokerError(ErrorCode.GROUP_ID_NOT_FOUND, `Group '${groupId}' is not a share group.`)
@@ -167,7 +167,7 @@ function offsetTable(
   partitions: readonly ShareProgress[],
   isVerbose: boolean,
 ): string[] {
-  // Of a partition that the group has not read yet, there is nothing to show.
+  // A partition that the group has not read yet shows `-` in these columns.
   const ifRead = (value: (partition: ShareProgress) => number | undefined) => {
     return (partition: ShareProgress) =>
       partition.offset === undefined ? MISSING : (value(partition) ?? MISSING)
@@ -245,7 +245,7 @@ async function resetOffsets(
   printResets(new Map(positions.length === 0 ? [] : [[groupId, positions]]), options, context)
 }
 
-/** Errors that appear only beside their topics. */
+/** Errors that are printed only in their topic's row, and not as a general failure. */
 const OF_TOPICS: ReadonlySet<number> = new Set([
   ErrorCode.TOPIC_AUTHORIZATION_FAILED,
   ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,

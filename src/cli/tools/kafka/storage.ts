@@ -82,7 +82,7 @@ async function format(options: ParsedOptions, context: ToolContext): Promise<voi
     }
     requireSameVoters(config, 'initial-controllers', ids)
   }
-  // Without any voters, a node does not take its bootstrap server for itself.
+  // An empty set of voters is stored, so the node does not take its bootstrap server for itself.
   const named = options.has('no-initial-controllers') && looksForQuorum(config) ? [] : listed
   const directories = directoriesOf(config)
   const unformatted = directories.filter((directory) => {
@@ -106,7 +106,7 @@ async function format(options: ParsedOptions, context: ToolContext): Promise<voi
     const own = isMetadata ? listed?.find(({ id }) => id === nodeId) : undefined
     const directoryId = own?.directoryId ?? randomUuid(world.random)
     const voters = options.has('standalone') ? [ownVoter(config, directoryId)] : named
-    // Written before meta.properties, which marks a directory as formatted.
+    // Users and voters are written before meta.properties, which marks a directory as formatted.
     if (isMetadata && users.length > 0) {
       await writeFirstRecords(disk, directory, users, world.clock.now())
     }
@@ -123,8 +123,9 @@ function looksForQuorum(config: BrokerConfig): boolean {
 }
 
 /**
- * The voters in the directory replace the configured ones, so each node could begin a cluster of
- * its own (KAFKA-19489).
+ * Throws if the option names other voters than `controller.quorum.voters`. The voters in the
+ * directory replace the configured ones, so each node could begin a cluster of its own
+ * (KAFKA-19489).
  */
 function requireSameVoters(config: BrokerConfig, option: string, ids: readonly number[]): void {
   const configured = config.get('controller.quorum.voters').map((text) => Number.parseInt(text, 10))
@@ -144,8 +145,8 @@ function controllerOf(text: string): Voter {
     new UsageError(`--initial-controllers: "${text}" has an invalid ${part}`)
   if (Number(id) >= 2 ** 31) throw invalid('node id')
   if (Number(port) > 65_535) throw invalid('port')
-  // The last character has four spare bits. The log drops them, and the node would not find itself
-  // among the voters.
+  // The id's last character has four spare bits, which must be zero. The metadata log drops them,
+  // so the node would not find itself among the voters.
   if (Buffer.from(directoryId, 'base64url').toString('base64url') !== directoryId) {
     throw invalid('directory id; kafka-storage random-uuid prints a valid one')
   }

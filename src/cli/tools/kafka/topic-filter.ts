@@ -16,8 +16,8 @@ export function topicFilter(text: string): (name: string) => boolean {
 }
 
 /**
- * Reports whether `--topic` is aimed at this topic of a service: it has the name in full, or is one
- * expression that begins as only such names do.
+ * Reports whether `--topic` deliberately selects this topic of a service: it has the full name, or
+ * is a single expression that begins with `OWN_PREFIX`.
  */
 export function isAimedAt(text: string, name: string): boolean {
   const alternatives = expressionOf(text).split('|')

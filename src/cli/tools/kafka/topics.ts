@@ -149,8 +149,8 @@ const actionOf: Readonly<Record<(typeof ACTIONS)[number], Action>> = {
 }
 
 /**
- * As in Kafka, topics are described without reassignments if the user may not see them, or the
- * cluster has none.
+ * Lists the reassignments. As in Kafka, there are none if the user may not see them or the cluster
+ * lacks the API.
  */
 async function visibleReassignments(client: KafkaClient): Promise<readonly Reassignment[]> {
   try {
@@ -193,7 +193,7 @@ async function chosen(
   return topicId === undefined ? withoutServices(client, found, options, context) : found
 }
 
-/** Scripts for Kafka do not know the topics of services, so their patterns must not change them. */
+/** Drops the services' topics, which a pattern written for Kafka must not change by accident. */
 async function withoutServices(
   client: KafkaClient,
   topics: TopicListing[],

@@ -21,7 +21,7 @@ import { connect, connectionOptions, type KafkaTool } from './kafka-tool.ts'
 const MINUTE_MS = 60_000
 const DEFAULT_TIMEOUT_MINUTES = 15
 
-/** Checks the rest of the command line before it connects, and then returns what to do. */
+/** A subcommand. It checks its options before any connection is made, and returns what to run. */
 type Command = (
   options: ParsedOptions,
 ) => (client: KafkaClient, context: ToolContext) => Promise<void>

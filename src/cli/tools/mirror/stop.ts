@@ -12,18 +12,20 @@ export interface StopPlan {
   readonly topics: readonly string[]
   readonly isForced: boolean
   readonly timeoutMs: number
-  /** For so long, nothing may have been written to the source. Default: by its pace. */
+  /** How long the source must get no writes. By default it depends on the producers' pauses. */
   readonly quietMs: number | undefined
 }
 
-/** The quiet time is so many times the longest pause of a producer, within these bounds. */
+/**
+ * The default quiet time is this multiple of a producer's longest pause, within the next bounds.
+ */
 const QUIET_PAUSES = 2
 const MIN_QUIET_MS = 2_000
 const MAX_QUIET_MS = 120_000
-/** Kafka takes 9 s by default to notice that a broker has died. */
+/** How long to wait for elections at the source. Kafka takes 9 s to notice a dead broker. */
 const ELECTION_MS = 30_000
 
-/** Resolves when the topics accept writes. */
+/** Stops a mirror, or some of its topics. Resolves when the topics accept writes. */
 export async function stopMirror(
   client: KafkaClient,
   context: ToolContext,
@@ -93,7 +95,7 @@ function quietTimeFor(pace: ProducerPace | undefined): number {
   return Math.min(Math.max(MIN_QUIET_MS, QUIET_PAUSES * (pace?.pauseMs ?? 0)), MAX_QUIET_MS)
 }
 
-/** A source that has lost a broker does not answer for all partitions until others lead them. */
+/** Retries while the source cluster elects new leaders, after it has lost a broker. */
 async function despiteElections(
   { world: { clock } }: KafkaClient,
   waiting: Waiting,

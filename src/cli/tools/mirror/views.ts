@@ -81,7 +81,7 @@ function partitionTable({ topics }: MirrorDescription): Output {
   )
 }
 
-/** One line for all topics of which the same is said. */
+/** Returns the lines of problems and notes. Topics with the same message share a line. */
 function remarksOn({ problems, topics, notes }: MirrorDescription): string[] {
   const skipped = topics
     .filter(({ skippedConfigs }) => skippedConfigs.length > 0)

@@ -4,7 +4,7 @@ import type { ToolContext } from '../context.ts'
 import { ToolFailure } from '../tool-failure.ts'
 
 const POLL_MS = 250
-/** Between the lines in a log. */
+/** The time between two progress lines when standard error is not a terminal. */
 const LINE_MS = 5_000
 const CLEAR_LINE = '\r\x1b[K'
 
@@ -12,7 +12,9 @@ export function seconds(ms: number): number {
   return Math.round(ms / 1_000)
 }
 
-/** Shows on standard error what is awaited: one line on a terminal, else a line at times. */
+/**
+ * Shows on standard error what the command waits for: in place on a terminal, else periodically.
+ */
 export class Waiting {
   readonly #context: ToolContext
   readonly #untilMs: number
@@ -24,7 +26,7 @@ export class Waiting {
     this.#untilMs = context.world.clock.monotonicMs() + timeoutMs
   }
 
-  /** Pauses. Throws if the time is over, with `outcome` before the text. */
+  /** Shows `text` and pauses. After the timeout it throws, with `outcome` and `text` as message. */
   async goOn(text: string, outcome: string): Promise<void> {
     const { terminal, world, complain } = this.#context
     const nowMs = world.clock.monotonicMs()

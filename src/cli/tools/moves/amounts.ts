@@ -2,7 +2,7 @@ import { UsageError } from '../../usage-error.ts'
 
 const PREFIXES = ['', 'k', 'M', 'G', 'T', 'P']
 
-/** `0 B`, `12.3 MB`, `120 GB`. */
+/** Formats a size such as `0 B`, `12.3 MB` or `120 GB`. */
 export function bytesText(bytes: number): string {
   const power = Math.max(
     0,
@@ -16,7 +16,7 @@ export function secondsText(seconds: number): string {
   return seconds < 6_000 ? `${Math.round(seconds / 60)} min` : `${(seconds / 3_600).toFixed(1)} h`
 }
 
-/** Below this, a number was meant in another unit. */
+/** A lower rate is refused, since it was probably meant in another unit. */
 const LEAST_RATE = 1_000
 
 /** Parses `50MB`, `50M`, `1.5GiB` or a number of bytes. Returns NaN for anything else. */

@@ -18,8 +18,8 @@ interface Work {
 }
 
 /**
- * Resolves to sentences about the result. Standard error tells of a throttle that is left behind,
- * and after a failure of a cordon.
+ * Carries out a plan, and resolves to sentences about the result. It warns on standard error of a
+ * throttle that is left behind, and after a failure, of nodes that stay cordoned.
  */
 export async function carryOut(
   client: KafkaClient,
@@ -31,7 +31,7 @@ export async function carryOut(
   const mover = new Mover(client, { throttle, bytesPerSecond, progressed: (now) => line.show(now) })
   const cordon = new Cordon(client)
   const isLeftOver = throttle.isSet && moves.length === 0
-  // Else `| head`, or the Ctrl-C that also ends `| tee`, would leave the throttle behind.
+  // A closed pipe, as with `| head` or Ctrl-C on `| tee`, must not leave the throttle behind.
   context.terminal.outliveReaders()
   context.terminal.onStop(() => {
     mover.stop()
@@ -69,10 +69,10 @@ export async function carryOut(
   ]
 }
 
-/** Resolves to the state in which it leaves the cluster. */
+/** Cancels the moves and removes throttle and cordon. Resolves to a text on how that went. */
 async function undo(context: ToolContext, mover: Mover, throttle: Throttle, cordon: Cordon) {
   try {
-    // First, since without their throttle the moves would take all of the network.
+    // The moves are cancelled first, since without their throttle they would fill the network.
     await mover.cancel()
     await removeThrottle(context, throttle)
     await cordon.undo()
@@ -93,7 +93,7 @@ function unsetting(nodeId: number, keys: readonly string[]): string {
   return `ottla config unset --broker ${nodeId} ${keys.join(' ')}`
 }
 
-/** Throws a bug again. */
+/** Returns the explanation of an expected error, and rethrows any other. */
 function explained(error: unknown): string {
   const reason = reasonOf(error)
   if (reason === undefined) throw error

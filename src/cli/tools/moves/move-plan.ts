@@ -9,13 +9,13 @@ import { ToolFailure } from '../tool-failure.ts'
 import { bytesText } from './amounts.ts'
 
 export interface Goal {
-  /** Empty for a rebalance. */
+  /** The nodes to drain. There are none in a rebalance. */
   readonly drained: readonly number[]
   readonly ignoresRacks: boolean
   readonly bytesPerSecond: number
 }
 
-/** Before and after. */
+/** A value before and after the plan. */
 type Pair = [number, number]
 
 export interface NodeChange {
@@ -24,7 +24,7 @@ export interface NodeChange {
   readonly replicas: Pair
   readonly leaders: Pair
   readonly bytes: Pair
-  /** What it has to send and to fetch. */
+  /** The bytes that the node has to send and to fetch. */
   sentBytes: number
   fetchedBytes: number
 }
@@ -36,11 +36,11 @@ export interface MovePlan {
   readonly elections: readonly TopicPartition[]
   /** The drained nodes that would still get new partitions. */
   readonly toCordon: readonly number[]
-  /** Those that get none already, as after a drain that was killed. */
+  /** The drained nodes that are cordoned already, as after a drain that was killed. */
   readonly cordoned: readonly number[]
 }
 
-/** Throws `ToolFailure` if the goal cannot be reached now. */
+/** Plans the moves and elections. Throws `ToolFailure` if the goal cannot be reached now. */
 export function movePlan(survey: Survey, throttle: Throttle, goal: Goal): MovePlan {
   const { drained } = goal
   requireNoOtherMoves(survey, throttle)
@@ -97,7 +97,7 @@ function requireNoOtherMoves({ partitions }: Survey, throttle: Throttle): void {
   )
 }
 
-/** A node that is down can be drained, as long as others have what it had. */
+/** Throws for an unknown node, a dead one that is not drained, or a partition without a leader. */
 function requireNodes({ nodes, partitions }: Survey, drained: readonly number[]): void {
   const live = nodes.map(({ id }) => id)
   const used = new Set(
@@ -125,7 +125,7 @@ function requireNodes({ nodes, partitions }: Survey, drained: readonly number[])
   }
 }
 
-/** Else a node would be called empty, and be retired with the only copy of a topic. */
+/** Throws if topics are hidden, since a node could be retired with the only copy of one. */
 function requireAllTopics({ hiddenTopicCount }: Survey): void {
   if (hiddenTopicCount === 0) return
   throw new ToolFailure(

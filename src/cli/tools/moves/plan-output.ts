@@ -24,7 +24,7 @@ export function planJson({ nodes, moves, elections, toCordon }: MovePlan) {
   }
 }
 
-/** `notes` follow the summary. */
+/** Formats a plan as a table of nodes, a list of moves and a summary, followed by `notes`. */
 export function planOutput(
   plan: MovePlan,
   bytesPerSecond: number,

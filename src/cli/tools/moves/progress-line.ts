@@ -4,18 +4,18 @@ import type { ToolContext } from '../context.ts'
 import { bytesText, secondsText } from './amounts.ts'
 
 const CLEAR_LINE = '\r\x1b[K'
-/** Between the lines in a log. */
+/** The time between two progress lines when standard error is not a terminal. */
 const LINE_MS = 5_000
 /** After this time without progress, producers are probably faster than the throttle. */
 const STALLED_MS = 60_000
 
-/** Shows on standard error how far the moves are: one line on a terminal, else a line at times. */
+/** Shows the progress of the moves on standard error: in place on a terminal, else periodically. */
 export class ProgressLine {
   readonly #context: ToolContext
   readonly #count: number
   readonly #bytes: number
   readonly #startMs: number
-  /** The first after the moves have begun. */
+  /** The first progress report after the moves have begun. */
   #first: MoveProgress | undefined
   #last: MoveProgress | undefined
   #advancedMs: number
@@ -41,7 +41,7 @@ export class ProgressLine {
     const text = this.#textOf(progress, nowMs)
     if (terminal.isWatched) {
       this.#isShown = true
-      // A line that wraps cannot be written over.
+      // The text is cut to the terminal's width, since a line that wraps cannot be overwritten.
       terminal.complain(CLEAR_LINE + escapeControls(text).slice(0, (terminal.width || 80) - 1))
     } else if (nowMs - this.#printedMs >= LINE_MS || progress.doneCount === this.#count) {
       this.#printedMs = nowMs
@@ -49,7 +49,7 @@ export class ProgressLine {
     }
   }
 
-  /** Makes room for other output. */
+  /** Erases the progress line, to make room for other output. */
   clear(): void {
     if (this.#isShown) this.#context.terminal.complain(CLEAR_LINE)
     this.#isShown = false
@@ -62,7 +62,7 @@ export class ProgressLine {
       return `${partitions}; no progress: do producers write more than --throttle?`
     }
     const text = `${partitions}, ${bytesText(copiedBytes)} of ${bytesText(this.#bytes)}`
-    // An earlier run may have copied some.
+    // The rate leaves out what an earlier run has copied.
     const gained = copiedBytes - (this.#first?.copiedBytes ?? 0)
     const seconds = (nowMs - this.#startMs) / 1_000
     if (gained <= 0 || seconds < 1 || copiedBytes >= this.#bytes) return text

@@ -51,7 +51,7 @@ export async function retirementOf(
   }
 }
 
-/** None for a cluster with ZooKeeper, or a user who may not ask. */
+/** Returns the quorum's voters, or none for a cluster with ZooKeeper or a user who may not ask. */
 async function votersOf(client: KafkaClient): Promise<readonly QuorumReplica[]> {
   try {
     return (await describeQuorum(client)).voters
@@ -67,7 +67,7 @@ function stepsFor(id: number, isRunning: boolean, voters: readonly QuorumReplica
     what: 'Remove its registration:',
     command: `ottla kafka-cluster unregister --id ${id}`,
   }
-  // Kafka's static quorum knows no directories, and cannot change.
+  // A voter without a directory id belongs to a static quorum of Kafka, which cannot change.
   if (voter?.directoryId === ZERO_UUID) {
     return [
       { what: 'It has to stay a controller: restart it with process.roles=controller.' },

@@ -14,11 +14,10 @@ interface CommandFacts {
   readonly words: string
   readonly summary: string
   readonly options: OptionTable
-  /** Minimum and maximum number of arguments. */
   readonly wordCount: readonly [least: number, most: number]
   /** Further values of `--output`, which the command prints itself. */
   readonly formats?: readonly string[]
-  /** For one that programs call, and the help does not list. */
+  /** True for a command that only programs call, and that the help does not list. */
   readonly isHidden?: true
 }
 
@@ -38,7 +37,7 @@ interface ClusterCommand extends CommandFacts {
 
 /** What the file of a client command exports as `command`. */
 export interface Noun {
-  /** By their verbs. A command without verbs has the single key ''. */
+  /** The commands by verb. A command without verbs has the single key ''. */
   readonly commands: Readonly<Record<string, Command>>
   readonly examples: readonly (readonly [string, string])[]
 }
@@ -64,7 +63,7 @@ export const clusterOptions = {
   ...localOptions,
 } as const satisfies OptionTable
 
-/** Returns the verbs for people, with their commands. */
+/** Returns the verbs that the help lists, with their commands. */
 export function listedCommands({ commands }: Noun): [verb: string, command: Command][] {
   return Object.entries(commands).filter(([, { isHidden }]) => !isHidden)
 }

@@ -38,7 +38,7 @@ export const command: Noun = {
   },
 }
 
-/** Bash sends its line and the text to replace, and other shells the words after `ottla`. */
+/** Answers a completion script. Bash sends its line and the text to replace; others send words. */
 async function suggest(isBash: boolean, args: string[], context: ToolContext): Promise<Output> {
   const [text = '', replaced = ''] = args
   const line = isBash ? parseBashLine(text) : undefined

@@ -18,7 +18,7 @@ export const portOptions: OptionTable = {
   'no-login': { doc: 'let everybody who reaches --host use the port' },
 }
 
-/** Throws `UsageError` and `ToolFailure`. */
+/** Returns the address, TLS and users of the REST port. Throws `UsageError` and `ToolFailure`. */
 export function portOf(
   options: ParsedOptions,
   keys: ReadonlyMap<string, string>,
@@ -46,7 +46,7 @@ export function portOf(
   return { host, port: options.number('port') ?? DEFAULT_PORT, hasTls, users }
 }
 
-/** The file of Kafka Connect's `PropertyFileLoginModule`. */
+/** Reads users from a file in the format of Kafka Connect's `PropertyFileLoginModule`. */
 function usersIn(path: string, context: ToolContext): Map<string, string> {
   try {
     const lines = parseProperties(context.textIn(path))

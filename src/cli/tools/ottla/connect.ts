@@ -16,7 +16,7 @@ import { Changes } from './connector-watch.ts'
 import { loggingTo, serveUntilStopped } from './standalone.ts'
 
 const LOOK_MS = 1_000
-/** As for a worker in a broker. That of commands is shorter than the election of a leader. */
+/** The timeout of a worker in a broker. That of CLI commands is shorter than a leader election. */
 const MIN_TIMEOUT_MS = 10_000
 const OWN_KEYS =
   /^(ottla\.connect\.(?!port$|listener$)|ottla\.http\.allowed\.|ottla\.secrets\.|ssl\.)/
@@ -57,7 +57,7 @@ export const command: Noun = {
           settings,
           ...port,
           ...logging,
-          // `follow` tells of these failures.
+          // A failed worker is not logged here, since `follow` reports it.
           warn: (fields, message) => {
             if (!message.startsWith('a worker has failed')) logging.warn?.(fields, message)
           },
@@ -87,7 +87,10 @@ export const command: Noun = {
   },
 }
 
-/** Who starts the worker is its operator, and so allows the secrets that the files name. */
+/**
+ * Returns the worker's settings. The variables and files that the connector files refer to are
+ * allowed, since whoever starts the worker is its operator.
+ */
 function settingsOf(keys: ReadonlyMap<string, string>, files: readonly ConnectorFile[]): Setting[] {
   const known = [...brokerKeyRows.keys()].filter((key) => OWN_KEYS.test(key))
   const other = [...keys.keys()].find((key) => !known.includes(key))

@@ -88,8 +88,7 @@ export const command: Noun = {
             complain(`ottla: ${describeUnreadable(batch)}; going on after it`)
           },
         })
-        // Who has just sent a record would otherwise look at an empty screen and wonder where it
-        // is.
+        // A user who has just sent a record would otherwise see an empty screen and wonder why.
         let hasToExplain =
           terminal.isInteractive && start === 'latest' && groupId === undefined && !hasEnd
         let isStopped = false

@@ -12,7 +12,7 @@ export async function hintAtDeadLetters(
 ): Promise<void> {
   const name = configs.get('errors.deadletterqueue.topic.name')
   if (!name) return
-  // The change is made, so a topic that cannot be checked only gets the warning.
+  // The config has been changed already, so a failed check only causes the warning.
   const [entries = []] = await describeConfigs(client, [{ type: ResourceType.topic, name }]).catch(
     () => [],
   )

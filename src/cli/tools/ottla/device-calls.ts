@@ -1,4 +1,4 @@
-/** IoT Hub's routes on the MQTT port, as the commands use them. */
+/** Calls IoT Hub's HTTP routes on the MQTT port, for the commands of `ottla device`. */
 import type { KafkaClient } from '../../../client/kafka-client.ts'
 import { callGateway, GatewayRefusal } from '../../../embed/gateway-call.ts'
 import { DEVICE_ID_RULE, isDeviceId } from '../../../gateways/mqtt/iot-hub/devices/device-id.ts'
@@ -23,7 +23,7 @@ export interface DeviceApi {
   readonly url: URL
   /** Resolves to the JSON of the answer. Rejects with `ToolFailure`. */
   call<Answer>(method: string, path: string, body?: object, timeoutMs?: number): Promise<Answer>
-  /** In the order of their ids. */
+  /** Resolves to all devices, in the order of their ids. */
   all(): Promise<DeviceData[]>
 }
 
@@ -55,10 +55,10 @@ export async function deviceApi(
   const access = accessOf(client.settings)
   const call = async <Answer>(method: string, path: string, body?: object, timeoutMs?: number) => {
     try {
-      // The API defines it.
+      // The cast is safe, since the API defines the type of each answer.
       return (await callGateway(url, access, method, path, body, timeoutMs)) as Answer
     } catch (error) {
-      // IoT Hub has the status 401 also for a right that is missing.
+      // IoT Hub also answers 401 for a missing right, so such a message is kept.
       const namesRight = error instanceof GatewayRefusal && error.message.includes(' needs ')
       throw namesRight ? new ToolFailure(error.message) : failureOf(error, GATEWAY, url)
     }

@@ -5,10 +5,12 @@ import { UsageError } from '../../usage-error.ts'
 import type { ToolContext } from '../context.ts'
 import { ToolFailure } from '../tool-failure.ts'
 
-/** More than any request of a back end may have. */
+/** This limit is more than the gateway accepts in any request from a back end. */
 const MAX_BYTES = 1024 * 1024
 
-/** Returns the word, or else the bytes of `--file`. Throws `UsageError` and `ToolFailure`. */
+/**
+ * Returns the bytes of the argument, or else of `--file`. Throws `UsageError` and `ToolFailure`.
+ */
 export async function bytesGiven(
   word: string | undefined,
   options: ParsedOptions,
@@ -32,7 +34,7 @@ export async function bytesGiven(
   return Buffer.concat(chunks)
 }
 
-/** Like `bytesGiven`, for JSON in any encoding of editors. As text, its numbers stay exact. */
+/** Like `bytesGiven`, for JSON in UTF-8 or UTF-16. It returns text, so that numbers stay exact. */
 export async function jsonGiven(
   word: string | undefined,
   options: ParsedOptions,

@@ -21,7 +21,7 @@ import { done, type Output, table } from './output.ts'
 
 type Run = (api: DeviceApi, options: ParsedOptions, context: ToolContext) => Promise<Output>
 
-/** The SDKs connect to it if the connection string has no port. That for Python knows no other. */
+/** The SDKs use this port if the connection string has none. Python's SDK can use no other. */
 const USUAL_TLS_PORT = 8883
 const MAX_SECONDS = 300
 const hostOption: OptionTable = {
@@ -217,7 +217,7 @@ function connectionOutput(
   return done(connectionString, { deviceId, connectionString, ca })
 }
 
-/** People see it without the times of changes. */
+/** Formats a device twin. The text omits `$metadata`, which has the times of changes. */
 function twinOutput(json: { readonly tags: Json; readonly properties: object }): Output {
   const shown = { tags: json.tags, ...json.properties }
   const withoutMetadata = (key: string, value: unknown) => (key === '$metadata' ? undefined : value)

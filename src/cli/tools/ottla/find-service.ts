@@ -15,13 +15,15 @@ import { ToolFailure } from '../tool-failure.ts'
 /** A service that a command talks to. */
 export interface Wanted {
   readonly name: Service['name']
-  /** Such as `HTTP gateway`. */
+  /** The service's name in messages, such as `HTTP gateway`. */
   readonly title: string
-  /** The option that names its URL. */
+  /** The option with which the user gives the service's URL. */
   readonly option: string
-  /** What to do if no broker runs it. */
+  /** The error message if no broker runs the service. */
   readonly ifMissing: string
-  /** If no broker runs it: whether the usual port of this machine has it, for the same cluster. */
+  /**
+   * Checks, if no broker runs the service, whether it runs at this local URL for the same cluster.
+   */
   readonly servesAt?: (url: string, client: KafkaClient) => Promise<boolean>
 }
 
@@ -35,7 +37,7 @@ export async function findService(
   const { name, title, option, ifMissing } = wanted
   const row = serviceNamed(name)
   const inherited = terminal.variables[row.urlVariable] || undefined
-  // The variable may be that of another cluster than `--brokers` names.
+  // With `--brokers` the URL's variable is not preferred, since it may be for another cluster.
   const named = options.one(option) ?? (options.has('brokers') ? undefined : inherited)
   const ofBrokers = named === undefined ? await serviceOfBrokers(client, row) : undefined
   if (ofBrokers === 'none') {
@@ -58,7 +60,7 @@ export async function findService(
   return url.origin + url.pathname.replace(/\/$/, '')
 }
 
-/** Takes the first broker that answers: one that has just died is still listed. */
+/** Finds the service at the first broker that answers, since a dead one may still be listed. */
 async function serviceOfBrokers(client: KafkaClient, row: Service) {
   const scheme = client.settings.tls === undefined ? 'http' : 'https'
   const nodes = await client.withRetries(() => client.nodes())
@@ -79,7 +81,8 @@ async function portOf(client: KafkaClient, { id }: Node, { portKey, usualPort }:
     const value = entries?.find(({ name }) => name === portKey)?.value
     return value ? Number(value) : undefined
   } catch (error) {
-    // The service then says which right is missing.
+    // Without the right to see configs, try the usual port, where the service names what is
+    // missing.
     const isDenied =
       error instanceof BrokerError && error.code === ErrorCode.CLUSTER_AUTHORIZATION_FAILED
     if (isDenied) return usualPort
@@ -87,7 +90,7 @@ async function portOf(client: KafkaClient, { id }: Node, { portKey, usualPort }:
   }
 }
 
-/** A service has the TLS and the users of a listener. */
+/** Returns the client's TLS and login for a service, which shares both with a listener. */
 export function accessOf({ tls, verifiesHostName, sasl }: ClientSettings): GatewayAccess {
   return { ca: tls?.trusted, identity: tls?.identity, verifiesHostName, user: sasl }
 }

@@ -120,7 +120,7 @@ export const command: Noun = {
   },
 }
 
-/** An empty name must not turn into "all topics". */
+/** Splits topic names at commas. An empty name is refused, since it must not mean all topics. */
 function topicsIn(words: readonly string[]): string[] {
   const names = words.flatMap((word) => word.split(',')).map((name) => name.trim())
   const invalid = names.find((name) => !/^[\w.-]+$/.test(name))

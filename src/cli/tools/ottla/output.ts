@@ -1,7 +1,7 @@
 import type { Style } from '../../style.ts'
 
 export interface OutputStyle extends Style {
-  /** Prepares one line that clients may have chosen, such as a group id, for this output. */
+  /** Escapes one line that clients may have chosen, such as a group id, if this is a terminal. */
   shown(text: string): string
 }
 

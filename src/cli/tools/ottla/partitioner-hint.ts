@@ -3,7 +3,7 @@ import type { ToolContext } from '../context.ts'
 const HINT =
   "note: a key index needs Java's default partitioner; programs on librdkafka, such as kcat, must set partitioner=murmur2_random"
 
-/** librdkafka does not show the broker's reason for a refusal, so its users are told beforehand. */
+/** Notes that a key index needs Java's partitioner, since librdkafka hides why a broker refuses. */
 export function hintAtPartitioner(
   { complain }: ToolContext,
   configs: ReadonlyMap<string, string>,

@@ -124,7 +124,7 @@ async function produce(
   } catch (error) {
     fault = error
   }
-  // The records before a fault are sent.
+  // The records before an error in the input are still sent.
   await sender.flush()
   progress.clear()
   if (sender.failure !== undefined || fault !== undefined) {
@@ -143,7 +143,7 @@ async function produce(
 function expectedOffsetIn(options: ParsedOptions, acks: number): number | undefined {
   const word = options.one('expected-offset')
   if (word === undefined) return undefined
-  // Other producers are not idempotent, and would take the retry of a success for a conflict.
+  // Without acks=all the producer is not idempotent, so the retry of a success would conflict.
   if (acks !== -1) throw new UsageError('--expected-offset needs --acks all')
   const offset = expectedOffsetOf(word)
   if (offset !== undefined) return offset
@@ -168,7 +168,7 @@ async function sendAll(
   }
 }
 
-/** Adds what was sent to the message. A record that the broker refused comes before any `fault`. */
+/** Adds what was sent to an error's message. A broker's refusal takes precedence over `fault`. */
 function failureOf({ failure, summary, count }: Sender, fault: unknown): unknown {
   const error = failure?.error ?? fault
   const reason = reasonOf(error)

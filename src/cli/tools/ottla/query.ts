@@ -13,7 +13,9 @@ import { done, type Output } from './output.ts'
 import { descriptionOutput, listOutput } from './query-output.ts'
 import { worker } from './query-worker.ts'
 
-/** `path` follows that of the query, or of all if the command has no name. */
+/**
+ * Calls the SQL service. `path` is relative to the named query, or to `/queries` without a name.
+ */
 type Call = <Answer = QueryData>(method: string, path?: string, body?: object) => Promise<Answer>
 type Run = (call: Call, name: string) => Promise<Output>
 
@@ -90,13 +92,13 @@ function verb(words: string, summary: string, run: Run): Command {
 
 async function callerOf(client: KafkaClient, options: ParsedOptions, context: ToolContext) {
   const [name] = options.words
-  // These would lead to another path.
+  // The names '', '.' and '..' would lead to another path.
   if (/^\.{0,2}$/.test(name ?? 'all')) throw new UsageError(`"${name}" is not the name of a query`)
   const url = await findService(SERVICE, client, options, context)
   const own = name === undefined ? '/queries' : `/queries/${encodeURIComponent(name)}`
   const call: Call = async <Answer>(method: string, path = '', body?: object) => {
     try {
-      // The service is of this package.
+      // The cast is safe, since the service is part of this package.
       return (await callGateway(url, accessOf(client.settings), method, own + path, body)) as Answer
     } catch (error) {
       throw failureOf(error, SERVICE, url)
@@ -107,7 +109,7 @@ async function callerOf(client: KafkaClient, options: ParsedOptions, context: To
 
 async function create(client: KafkaClient, options: ParsedOptions, context: ToolContext) {
   const [name, word] = options.words
-  // No SQL is a single word.
+  // An argument without white space is a path, since no SQL is a single word.
   const isPath = word !== undefined && !/\s/.test(word)
   const path = options.one('file') ?? (isPath ? word : undefined)
   if (options.has('file') === (word !== undefined)) {
@@ -135,7 +137,7 @@ async function scriptIn(path: string, context: ToolContext): Promise<string> {
   return fileText(Buffer.concat(chunks))
 }
 
-/** None if the brokers cannot be asked: with `--service`, nobody has to name them. */
+/** Returns the missing topics, or none if no broker answers, as may happen with `--service`. */
 function missingOf(client: KafkaClient, names: readonly string[]): Promise<string[]> {
   const isMissing = (errorCode: number) => errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
   return client.metadata(names).then(

@@ -1,14 +1,14 @@
 import type { ReceivedRecord } from '../../../client/received-records.ts'
 import { dateAt } from '../../../env/node/date-at.ts'
 
-/** `exact` is the record for hex and Base64: as it is stored, where `record` may be decoded. */
+/** Formats a record. `record` may be decoded, so hex and Base64 are printed from `exact`. */
 export type Printer = (record: ReceivedRecord, exact: ReceivedRecord) => Buffer
 
 const PART = /(%[tkvsh]\{(?:hex|base64)\}|%d\{ms\}|%[tpokvhdsTKVH%]|\\[ntr\\]|\\x[\da-fA-F]{2})/
 
 /**
- * Returns the printer for a format like those of kcat and rpk, or for the name of rpk's JSON. What
- * comes from records passes through `guarded`, but not the format itself, which may have colours.
+ * Returns the printer for a format string like those of kcat and rpk, or for rpk's JSON. Data from
+ * records passes through `guarded`, but the format's own text does not, since it may have colours.
  */
 export function recordPrinter(format: string, guarded: (printer: Printer) => Printer): Printer {
   if (format === 'rpk' || format === 'rpk-compact') {
@@ -35,7 +35,7 @@ function headersOf({ headers }: ReceivedRecord, encoding: BufferEncoding): strin
   return headers.map(({ key, value }) => `${key}=${value?.toString(encoding) ?? ''}`).join(',')
 }
 
-/** rpk leaves out what is empty. */
+/** Returns a record in the form of rpk's JSON, which leaves out empty fields. */
 function asInRpk({ topic, key, value, headers, timestampMs, partition, offset }: ReceivedRecord) {
   const list = headers.map((header) => ({ key: header.key, value: header.value?.toString() ?? '' }))
   return {

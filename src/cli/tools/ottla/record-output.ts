@@ -26,7 +26,7 @@ export function recordOutput(
   isTerminal: boolean,
 ): (records: readonly ReceivedRecord[]) => Promise<Buffer> {
   const print = printerOf(options, isTerminal)
-  // Programs get the exact bytes, unless they ask.
+  // A pipe or file gets the exact bytes, unless --decode is given.
   const isDecoded = isTerminal || options.has('decode')
   // Idle workers keep no process alive, so they need not be closed.
   const decoder = isDecoded ? new SharedSchemas(client, startWorker).decoder() : undefined
@@ -35,7 +35,7 @@ export function recordOutput(
       decoder === undefined
         ? records
         : await Promise.all(records.map((record) => decoded(record, decoder)))
-    // A terminal gets JSON unasked, but whoever asks for hex wants to see the bytes.
+    // A terminal decodes by default, but hex and Base64 show the stored bytes unless --decode.
     const exact = options.has('decode') ? readable : records
     return Buffer.concat(readable.map((record, at) => print(record, exact[at] ?? record)))
   }

@@ -13,7 +13,7 @@ import { type Command, connect, type Noun, optionsOf } from './command.ts'
 import { FailureWithCode } from './exit-codes.ts'
 import { commandPage, nounPage } from './pages.ts'
 
-/** Short, because a user is waiting. `-X default.api.timeout.ms=…` overrides it. */
+/** The retry timeout is short, because a user waits. `-X default.api.timeout.ms=…` overrides it. */
 const TIMEOUT_MS = 5_000
 
 const FAILED = 1
@@ -53,7 +53,7 @@ export async function runCommand(
       throw new UsageError(`unknown command "${name} ${verb}"${hint}`)
     }
     const options = parseOptions(optionsOf(command), rest, { command: full, abbreviates: true })
-    // Abbreviated, such as --he.
+    // This catches an abbreviated --help, such as --he.
     if (options.has('help')) {
       terminal.write(commandPage(full, command, noun, style))
       return 0

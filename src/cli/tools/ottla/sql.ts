@@ -114,7 +114,7 @@ async function translate(script: Script | undefined, options: ParsedOptions, con
   return undefined
 }
 
-/** Resolves to undefined for a prompt. */
+/** Reads the script from the argument, a file or standard input. Undefined stands for a prompt. */
 async function scriptOf(options: ParsedOptions, context: ToolContext): Promise<Script | undefined> {
   const { terminal } = context
   const [[word], path] = [options.words, options.one('file')]
@@ -124,7 +124,7 @@ async function scriptOf(options: ParsedOptions, context: ToolContext): Promise<S
   if (word === undefined) {
     return path === undefined && terminal.isTyped ? undefined : readScript(terminal, path)
   }
-  // A script for Flink declares a table first, so it has a semicolon. A path may have spaces.
+  // A path may have spaces, but a script for Flink has a semicolon after its first table.
   const pathPattern = options.has('for') ? /^(\S*|[^;]+\.sql)$/i : /^\S+\.sql$/i
   const isFile = word === '-' || pathPattern.test(word)
   return isFile ? readScript(terminal, word) : { text: word, file: undefined }

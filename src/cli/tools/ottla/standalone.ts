@@ -5,7 +5,7 @@ import type { RunningServices } from '../../../launch/service-host.ts'
 import type { Standalone } from '../../../launch/standalone.ts'
 import type { ToolContext } from '../context.ts'
 
-/** Puts the log of a service that a command runs on its terminal. */
+/** Returns log functions that print to the terminal, for a service that a command runs. */
 export function loggingTo({
   terminal,
   print,

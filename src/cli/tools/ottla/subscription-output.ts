@@ -10,10 +10,10 @@ const UNITS = [
   ['s', 1_000],
 ] as const
 
-// In JSON, both have what the gateway answers.
+// With -o json, both functions print the gateway's answer as it is.
 
 export function listOutput(all: readonly Subscription[]): Output {
-  // A path may hold a token, and is often long.
+  // Only the URL's origin is shown, since its path may hold a token and is often long.
   const rows = all.map(({ name, topic, state, problem, lag, deadLetters, url, owner }) => [
     ...[name, topic, state === 'active' && problem !== null ? 'held up' : state],
     ...[lag, deadLetters, new URL(url).origin, ownerText({ owner })],

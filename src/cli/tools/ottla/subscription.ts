@@ -112,7 +112,9 @@ function verb(words: string, summary: string, run: Run, own: OptionTable = {}): 
   }
 }
 
-/** The gateway names the fields of its JSON, such as `timeoutMs` for `--timeout`. */
+/**
+ * Replaces the JSON field in a gateway's error by its option, such as `timeoutMs` by `--timeout`.
+ */
 function withOptionNames(message: string): string {
   return message.replace(/^([a-zA-Z]+?)(Ms)?(?:\[\d+\])? (must .*)/s, (all, field, inMs, rule) => {
     const option = String(field).replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`)
@@ -155,7 +157,7 @@ function creationOf(name: string, options: ParsedOptions, context: ToolContext):
   return { ...Object.fromEntries(given), ...required }
 }
 
-/** Its errors quote nothing, since the words have secrets. */
+/** Parses the values of --header. The errors do not quote them, since they may be secrets. */
 function headersOf(words: readonly string[]): Record<string, string> {
   const headers = new Map<string, string>()
   for (const word of words) {
@@ -197,7 +199,7 @@ async function redrive(...[subscriptions, name, options, context]: Parameters<Ru
   return { ...done(sentence, last), isFailure: true }
 }
 
-/** Ctrl-C ends only the waiting. */
+/** Waits until a redrive is over, and shows its progress. Ctrl-C does not stop the redrive. */
 async function afterRedrive(
   subscriptions: AdoptableSubscriptions,
   begun: Subscription,

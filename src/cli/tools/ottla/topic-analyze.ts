@@ -80,7 +80,7 @@ function textOf(analysis: TopicAnalysis, isAll: boolean, style: OutputStyle): st
 /** Tables, and the remarks below them. */
 type Parts = readonly (Output | string)[]
 
-/** As wide as its column's name, so that the shares line up on the right. */
+/** Formats a share as a percentage, aligned to the right in its column. */
 function aligned(share: number, column: string): string {
   return percent(share).padStart(Math.max(column.length, '<0.1 %'.length))
 }

@@ -44,7 +44,7 @@ export function registerSchema(
   })
 }
 
-/** Fails if and only if a registration would, unless a version is named. */
+/** Checks a schema's compatibility. Without --version, it fails exactly when registering would. */
 export function checkSchema(
   registry: RegistryClient,
   options: ParsedOptions,
@@ -66,7 +66,7 @@ export function checkSchema(
         text: ({ shown }) => `${lines.map(shown).join('\n')}\n`,
       }
     }
-    // A misspelled subject must not pass unnoticed.
+    // A new subject is reported as such, so that a misspelled one does not pass unnoticed.
     if ((await unless([SUBJECT_NOT_FOUND], registry.numbersOf(subject))) === undefined) {
       return passed(
         `${file} would be the first version of ${subject}${await registry.hintFor(subject)}`,

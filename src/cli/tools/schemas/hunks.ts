@@ -4,13 +4,13 @@ const CONTEXT = 3
 const SIGNS = { same: ' ', removed: '-', added: '+' } as const
 
 interface Hunk {
-  /** The numbers of its first line in the two texts. */
+  /** The number of the hunk's first line in the old text and in the new one. */
   readonly from: number
   readonly to: number
   readonly lines: DiffLine[]
 }
 
-/** Formats what the console shows as changed with some lines around it, as `diff -u` does. */
+/** Formats the differences between two texts with some lines around them, as `diff -u` does. */
 export function hunksOf(before: string, after: string): string[] {
   const diff = lineDiff(before, after)
   const isShown = (at: number) =>

@@ -10,10 +10,12 @@ import { ToolFailure } from '../tool-failure.ts'
 import type { RegistryConnection } from './registry-call.ts'
 import { registrySettings } from './registry-settings.ts'
 
-/** Of the group in which Confluent's registries and Karapace elect the one that writes. */
+/** The protocol of the group in which Confluent's registries and Karapace elect their writer. */
 const ELECTION_PROTOCOL = 'sr'
 
-/** Is a registry itself, without a port, beside any number of Ottla's that use the same topic. */
+/**
+ * Runs a registry in this process, without a port. Ottla's other registries may share its topic.
+ */
 export async function overBrokers(
   client: KafkaClient,
   isWriting: boolean,
@@ -45,7 +47,7 @@ export async function overBrokers(
   }
 }
 
-/** It would give the same id to another schema. */
+/** Throws if another kind of registry is active, since it could give one id to two schemas. */
 async function requireNoOtherWriter(client: KafkaClient): Promise<void> {
   const other = (await listGroups(client)).find(
     ({ protocolType, state }) => protocolType === ELECTION_PROTOCOL && state !== 'Empty',

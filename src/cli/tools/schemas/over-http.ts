@@ -16,14 +16,14 @@ const REASONS: ReadonlyMap<string, string> = new Map([
 ])
 
 /**
- * `addresses` are separated by commas, and tried in turn. `userInfo` is `USER:PASSWORD`, for those
- * that have none. Rejects with `UsageError`.
+ * Connects to a registry over HTTP. `addresses` are separated by commas, and tried in turn.
+ * `userInfo` is the `USER:PASSWORD` for addresses that have none. Rejects with `UsageError`.
  */
 export async function overHttp(
   addresses: string,
   userInfo: string | undefined,
 ): Promise<RegistryConnection> {
-  // NUL stands for the commas between addresses. One before an @ may be part of a password.
+  // Commas between addresses become NUL. A comma before an @ may be part of a password.
   const marked = addresses.replace(/[^/@]+@?/g, (part) =>
     part.replace(part.endsWith('@') ? /,(?=\s*https?:)/g : /,/g, '\0'),
   )
@@ -68,14 +68,14 @@ export async function overHttp(
 function baseOf(address: string): URL {
   const text = address.includes('://') ? address.trim() : `http://${address.trim()}`
   if (/^https?:/i.test(text) && URL.canParse(text)) return new URL(text)
-  // It may have a password, so it is not repeated.
+  // The error does not repeat the address, since it may have a password.
   throw new UsageError('the address of the registry must be a URL such as http://localhost:8081')
 }
 
 function urlOf(base: URL, { route, path = {}, query }: RegistryCall): URL {
   const filled = route.replace(/:(\w+)/g, (_, name: string) => {
     const value = path[name] ?? ''
-    // In a URL these lead to another route, however they are written.
+    // In a URL, '', '.' and '..' lead to another route, however they are encoded.
     if (/^\.{0,2}$/.test(value)) throw new UsageError(`"${value}" is not the name of a ${name}`)
     return encodeURIComponent(value)
   })

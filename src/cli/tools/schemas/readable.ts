@@ -7,7 +7,7 @@ import {
 } from '../../../base/json/exact-json.ts'
 import type { SchemaText } from './registry-client.ts'
 
-/** A list or an object that is no longer stays on one line, as most fields of a record do. */
+/** A list or an object of up to this many characters stays on one line. */
 const SHORT = 72
 
 /** Returns the lines of a schema. Registries store Avro and JSON Schema without layout. */
@@ -22,7 +22,7 @@ export function linesOfSchema({ schemaType, schema }: SchemaText): string[] {
   }
 }
 
-/** `key` names the value in its object. Lists of fields have a line for each, however short. */
+/** Pretty-prints JSON. If `key` is `fields` or `properties`, each item gets its own line. */
 function laidOut(json: ExactJson, indent: string, key?: string): string {
   if (!isList(json) && !isExactObject(json)) return exactText(json)
   const inner = `${indent}  `

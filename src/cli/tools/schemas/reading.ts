@@ -10,14 +10,13 @@ import { hunksOf } from './hunks.ts'
 import { linesOfSchema } from './readable.ts'
 import { type RegistryClient, type SchemaText, unless } from './registry-client.ts'
 
-/** Throws `UsageError`. */
 export function versionNamed(word: string): VersionName {
   if (word === 'latest') return word
   if (/^[1-9]\d{0,9}$/.test(word)) return Number(word)
   throw new UsageError(`a version is a number from 1 on, or latest, not "${word}"`)
 }
 
-/** As --reference takes it. */
+/** Formats a reference in the form that --reference takes. */
 function referenceText({ name, subject, version }: Reference): string {
   return `${name}=${subject}:${version}`
 }
@@ -59,7 +58,7 @@ export async function listVersions(registry: RegistryClient, options: ParsedOpti
   )
 }
 
-/** The text is nothing but the schema, so that it can be saved as a file. */
+/** Shows a schema. The text has nothing else, so that it can be saved as a file. */
 export async function showSchema(
   registry: RegistryClient,
   options: ParsedOptions,
@@ -112,7 +111,7 @@ function painted(line: string, style: Style): string {
   return line.startsWith('-') ? style.removed(line) : line
 }
 
-/** Tabs are layout here, and not to be escaped. */
+/** Escapes a line for the terminal, but keeps its tabs. */
 function shownLine(line: string, shown: (text: string) => string): string {
   return line.split('\t').map(shown).join('\t')
 }

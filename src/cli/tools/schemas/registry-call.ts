@@ -1,16 +1,16 @@
 import type { JsonObject } from '../../../base/json/json.ts'
 
-/** A request of Confluent's API. */
+/** A request to the REST API of Confluent's Schema Registry. */
 export interface RegistryCall {
   readonly method: 'GET' | 'POST' | 'PUT' | 'DELETE'
-  /** As in the registry's routes, such as `/subjects/:subject`. */
+  /** The route's pattern, such as `/subjects/:subject`. */
   readonly route: string
   readonly path?: Readonly<Record<string, string>>
   readonly query?: Readonly<Record<string, string>>
   readonly body?: JsonObject
 }
 
-/** A way to the schemas: a registry's port, or the topic behind it. */
+/** Access to a registry, either over HTTP or directly through its topic. */
 export interface RegistryConnection {
   /** Resolves to the JSON of the answer. Rejects with `RegistryError` for a refusal. */
   call(call: RegistryCall): Promise<unknown>

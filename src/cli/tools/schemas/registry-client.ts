@@ -35,7 +35,7 @@ export class RegistryClient {
       .sort()
   }
 
-  /** One request has them all, unless the registry limits its lists or lacks this one. */
+  /** Returns each subject's latest version. Subjects that `/schemas` omits are read one by one. */
   async latestOf(subjects: readonly string[], deleted: boolean): Promise<Version[]> {
     const query = { latestOnly: true, subjectPrefix: ':*:', deleted }
     const listed = await unless([NO_ROUTE], this.#get('/schemas', {}, query))
@@ -65,7 +65,7 @@ export class RegistryClient {
     return textOf(await this.#get('/schemas/ids/:id', { id: String(id) }))
   }
 
-  /** Undefined if the subject does not have this schema. */
+  /** Finds the subject's version with this schema. Resolves to undefined if there is none. */
   async lookUp(subject: string, schema: SchemaText, normalize: boolean) {
     const call = this.#post('/subjects/:subject', { subject }, schema, { normalize })
     const found = await unless([SUBJECT_NOT_FOUND, SCHEMA_NOT_FOUND], call)
@@ -81,7 +81,7 @@ export class RegistryClient {
     return (await this.lookUp(subject, schema, normalize)) ?? this.version(subject, 'latest')
   }
 
-  /** Resolves to the reasons why the schema may not follow those of the subject, or this one. */
+  /** Resolves to the reasons why the schema is incompatible with the subject, or with `against`. */
   async problems(subject: string, schema: SchemaText, normalize: boolean, against?: VersionName) {
     const route = `/compatibility/subjects/:subject/versions${against ? '/:version' : ''}`
     const path = against ? { subject, version: String(against) } : { subject }
@@ -92,7 +92,9 @@ export class RegistryClient {
     return messages.length > 0 ? messages : ['the registry gives no reason']
   }
 
-  /** The level in force for a subject, or without one for all. */
+  /**
+   * Returns the compatibility level in force for a subject, or the global one without a subject.
+   */
   async level(subject: string | undefined): Promise<{ level: string; isInherited: boolean }> {
     const read = async (defaultToGlobal: boolean) => {
       const call = this.#get(configRoute(subject), subject === undefined ? {} : { subject }, {
@@ -105,7 +107,7 @@ export class RegistryClient {
     return { level: String(own ?? (await read(true)) ?? 'unknown'), isInherited: own === undefined }
   }
 
-  /** Without a level, that from above applies again. */
+  /** Sets the compatibility level. An undefined level restores the inherited one. */
   async setLevel(subject: string | undefined, level: string | undefined): Promise<void> {
     const place = { route: configRoute(subject), path: subject === undefined ? {} : { subject } }
     const call: RegistryCall =
@@ -115,7 +117,7 @@ export class RegistryClient {
     await unless(level === undefined ? [SUBJECT_NOT_FOUND] : [], this.#connection.call(call))
   }
 
-  /** Resolves to the deleted versions. The API deletes for good only what is deleted already. */
+  /** Resolves to the deleted versions. The API requires a soft delete before a permanent one. */
   async delete(subject: string, which: VersionName | undefined, permanent: boolean) {
     const number = which === 'latest' ? (await this.version(subject, which)).version : which
     const remove = async (query: Flags) => {
@@ -172,7 +174,7 @@ export async function unless<Value>(codes: readonly number[], call: Promise<Valu
   }
 }
 
-/** Reads a few at a time. */
+/** Reads a version for each key, with at most `CALLS_AT_ONCE` calls at a time. */
 async function some<Key>(keys: readonly Key[], read: (key: Key) => Promise<Version>) {
   const versions: Version[] = []
   for (const chunk of inChunks(keys, CALLS_AT_ONCE)) {
@@ -190,7 +192,7 @@ function listOf(answer: unknown): readonly Json[] {
 }
 
 function objectOf(answer: unknown): JsonObject {
-  // Every answer is JSON.
+  // The cast is safe, since every answer is JSON.
   return typeof answer === 'object' && answer !== null ? (answer as JsonObject) : unexpected()
 }
 

@@ -13,7 +13,10 @@ export interface RegistrySettings {
   readonly level: string | undefined
 }
 
-/** The defaults for Apache Kafka, and for a user who may not see the configuration of brokers. */
+/**
+ * Reads the registry's settings from a broker. It returns the defaults for Apache Kafka, and for a
+ * user who may not see the configuration of brokers.
+ */
 export async function registrySettings(client: KafkaClient): Promise<RegistrySettings> {
   const { results } = await client.withRetries(async () => {
     const { id } = await client.nodeAt((await client.anyBroker()).endpoint)

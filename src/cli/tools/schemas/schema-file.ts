@@ -25,7 +25,7 @@ export const fileOptions = {
   },
 } as const satisfies OptionTable
 
-/** Registries take 1 MiB by default, and brokers may be set to more. */
+/** The largest schema file. Registries take 1 MiB by default, but may be set to more. */
 const MAX_MIB = 16
 const REASONS: ReadonlyMap<unknown, string> = new Map([
   ['ENOENT', 'there is no such file'],
@@ -50,7 +50,7 @@ export async function readSchema(path: string, options: ParsedOptions, { termina
     const code = error instanceof Error && 'code' in error ? error.code : undefined
     throw new ToolFailure(`cannot read ${name}: ${REASONS.get(code) ?? errorText(error)}`)
   }
-  // The same file is the same schema, whatever line ends git has given it.
+  // Line ends are normalized, so that a file is the same schema however git checked it out.
   const schema = text.replace(/\r\n?/g, '\n')
   if (schema.trim() === '') throw new ToolFailure(`${name} is empty`)
   return { schema, schemaType: given ?? typeOf(name, schema) }
@@ -73,14 +73,14 @@ function typeOf(name: string, schema: string): SchemaType {
   if (isExactObject(json) && typeof member(json, 'schema') === 'string') {
     throw new ToolFailure(`${name} has a schema in its field "schema"; jq -r .schema takes it out`)
   }
-  // Many keep Avro in .json files.
+  // The content is checked before the extension, since Avro is often kept in .json files.
   if (json !== undefined && isAvro(json)) return 'AVRO'
   if (extension === '.json' || (isExactObject(json) && isJsonSchema(json))) return 'JSON'
   if (/^[ \t]*(syntax|edition)\s*=|^[ \t]*message\s+\w+\s*\{/m.test(schema)) return 'PROTOBUF'
   throw new UsageError(`cannot tell the type of ${name}: add --type avro, json or protobuf`)
 }
 
-/** The registry says what is wrong with one that is invalid. */
+/** Parses JSON, or returns undefined, leaving it to the registry to say what is wrong. */
 function jsonIn(schema: string): ExactJson | undefined {
   try {
     return parseExactJson(schema, { allowsComments: true })

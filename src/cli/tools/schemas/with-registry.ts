@@ -20,7 +20,7 @@ export interface RegistryUse {
   readonly isWriting: boolean
 }
 
-/** Rejects with `ToolFailure` where the registry refuses. */
+/** Runs `run` with a registry client. A refusal by the registry becomes a `ToolFailure`. */
 export async function withRegistry<Result>(
   use: RegistryUse,
   run: (registry: RegistryClient) => Promise<Result>,
