@@ -52,7 +52,6 @@ export async function createAcls(client: KafkaClient, acls: readonly Acl[]): Pro
   })
 }
 
-/** Resolves to the deleted ACLs. */
 export async function deleteAcls(
   client: KafkaClient,
   filters: readonly AclFilter[],

@@ -59,7 +59,6 @@ export function hasCode(error: unknown, ...codes: readonly number[]): boolean {
   return error instanceof BrokerError && codes.includes(error.code)
 }
 
-/** A response, or a part of one, that may contain an error. */
 interface Response {
   readonly errorCode: number
   readonly errorMessage?: string | null

@@ -19,7 +19,6 @@ export interface ConsumerOptions extends Pick<ReaderOptions, 'onUnreadable'> {
   /** Where to start. With a group, this applies to partitions without a committed offset. */
   readonly start: Start
   readonly isolation?: IsolationLevel
-  /** The group that assigns the partitions and stores the offsets. */
   readonly groupId?: string | undefined
 }
 

@@ -43,9 +43,7 @@ export async function createToken(
   }
 }
 
-/**
- * Returns the tokens of these owners, or all, as far as the user of this connection may see them.
- */
+/** Returns the tokens of these owners, or all, as far as the connection's user may see them. */
 export async function describeTokens(
   client: KafkaClient,
   owners: readonly string[],

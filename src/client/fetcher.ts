@@ -22,7 +22,6 @@ export interface FetchOptions {
   readonly minBytes?: number
   /** The limit for the response. Its first batch is returned whatever its size (KIP-74). */
   readonly maxBytes: number
-  /** Default: `maxBytes`. */
   readonly partitionMaxBytes?: number
 }
 
@@ -135,9 +134,7 @@ function takesIds({ apiVersions }: BrokerConnection): boolean {
   return (offered?.maxVersion ?? 0) >= FIRST_VERSION_WITH_IDS
 }
 
-/**
- * Asks the leader for the logs' bounds, since OFFSET_OUT_OF_RANGE does not say which was passed.
- */
+/** Asks the leader for the logs' bounds, since OFFSET_OUT_OF_RANGE does not report them. */
 async function rangesOf(
   connection: BrokerConnection,
   positions: readonly Position[],

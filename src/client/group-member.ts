@@ -94,7 +94,7 @@ export class GroupMember {
     return assignment
   }
 
-  /** Sends the next heartbeat now, to learn at once of a rebalance. */
+  /** Sends the next heartbeat now, so that the member learns of a rebalance at once. */
   hurry(): void {
     if (!this.#mustJoin) this.#beat(0)
   }

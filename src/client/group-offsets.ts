@@ -6,7 +6,6 @@ import { type ShareProgress, shareOffsets } from './share-offsets.ts'
 import { startingPoints } from './starting-points.ts'
 import { inOrder, type Position, partitionKey, type TopicPartition } from './topic-partition.ts'
 
-/** The progress of a group in one partition. */
 export interface GroupPartition extends TopicPartition {
   readonly committed:
     | (Omit<CommittedOffset, 'metadata'> & Pick<ShareProgress, 'problem'>)

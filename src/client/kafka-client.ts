@@ -231,9 +231,7 @@ function placeOf({ host, port }: Endpoint): string {
   return `${host}:${port}`
 }
 
-/**
- * Reports whether a retry may help. It does not for an unknown host name or an invalid certificate.
- */
+/** Reports whether a retry may help. It cannot for an unknown host or an invalid certificate. */
 export function isRetriable(error: Error): boolean {
   if (error instanceof BrokerError) return error.isRetriable
   return error instanceof NetworkError && !(error instanceof TlsError) && error.code !== 'ENOTFOUND'

@@ -9,7 +9,6 @@ import type { KafkaClient } from './kafka-client.ts'
 import { connectToLeader, Leaders } from './leaders.ts'
 import type { ReceivedRecord } from './received-records.ts'
 
-/** Selects committed records of a key. */
 export interface KeySelection {
   /** The lowest offset to select. */
   readonly fromOffset?: number | undefined

@@ -123,9 +123,7 @@ export class LeaseConsumer {
     return this.#settle(record, settlement)
   }
 
-  /**
-   * Stops extending the lease, which then ends `durationMs` from now unless somebody settles it.
-   */
+  /** Stops extending the lease, which then ends `durationMs` from now unless it is settled. */
   handOver(record: LeasedRecord, durationMs: number): void {
     if (this.#held.delete(record)) void this.#settle(record, { type: 'extend', durationMs })
   }

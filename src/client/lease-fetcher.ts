@@ -23,7 +23,6 @@ export interface LeaseFetcherOptions {
   readonly startAt: 'earliest' | 'latest' | undefined
   readonly isOrderedByKey: boolean
   readonly leaseMs: number
-  /** Returns how many records are wanted now. */
   readonly wanted: () => number
   readonly onLeased: (partition: LeasedPartition) => void
   /** Called when the group has start offsets in all partitions, or the topic does not exist. */
@@ -32,7 +31,7 @@ export interface LeaseFetcherOptions {
 }
 
 const WAIT_MS = 1_000
-/** With `local`, each request that gets nothing makes the next wait longer, up to this. */
+/** With `local`, each empty response makes the next request wait longer, up to this limit. */
 const MAX_WAIT_MS = 60_000
 const WAIT_GROWTH = 8
 const SESSION_PER_HEARTBEAT = 0.8
@@ -76,9 +75,7 @@ export class LeaseFetcher {
     this.#options = options
   }
 
-  /**
-   * Sends the requests that are due. Call it at the start, and whenever more records are wanted.
-   */
+  /** Sends the requests that are due. Call it at first, and whenever more records are wanted. */
   fetch(): void {
     const routes = this.#routes
     if (this.#isClosed) return

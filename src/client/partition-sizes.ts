@@ -36,9 +36,7 @@ export async function bordersOf(
   )
 }
 
-/**
- * Returns the size of each partition on its leader. Partitions whose leader refuses are omitted.
- */
+/** Returns the size of each partition on its leader, unless the leader refuses to tell. */
 export async function leaderBytesOf(
   client: KafkaClient,
   partitions: readonly LedPartition[],

@@ -18,9 +18,7 @@ export { UnknownOutcome } from './publishing/publication.ts'
 export type { Published, PublishOptions, RecordToPublish }
 
 const MAX_HELD_BYTES = 128 * 1024 * 1024
-/**
- * Calls up to this size have memory reserved for them, so that large calls do not lock them out.
- */
+/** Calls up to this size have reserved memory, so that large calls do not lock them out. */
 const SMALL_CALL_BYTES = 32 * 1024
 /** When more topics than this are cached, the idle ones are forgotten. */
 const KEPT_TOPICS = 1_000

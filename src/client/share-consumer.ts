@@ -42,7 +42,6 @@ interface Acquisition extends PartitionId {
 /** The assigned partitions by leader, as far as the metadata names one. */
 interface Routes {
   readonly byLeader: ReadonlyMap<number, readonly PartitionId[]>
-  /** Topic names by id. */
   readonly names: ReadonlyMap<string, string>
 }
 
@@ -231,9 +230,7 @@ export class ShareConsumer {
     this.#failingSinceMs = undefined
   }
 
-  /**
-   * Queues the records of all partitions. If any partition has failed, it then throws its error.
-   */
+  /** Queues the records of all partitions, and then throws the error of one that has failed. */
   #take(session: ShareSession, response: ShareFetchResponse, names: Routes['names']): void {
     const { onUnreadable = refuseUnreadable } = this.#options
     const lockedUntilMs = this.#client.world.clock.monotonicMs() + response.acquisitionLockTimeoutMs

@@ -3,7 +3,6 @@ import { accepted, type BrokerError, errorIn } from './broker-error.ts'
 import type { KafkaClient } from './kafka-client.ts'
 import { byTopic, type Position, type TopicPartition } from './topic-partition.ts'
 
-/** The progress of a share group in one partition. */
 export interface ShareProgress extends TopicPartition {
   /**
    * The first offset that the group has not completed. Undefined if it has not read the partition

@@ -72,7 +72,6 @@ export class ShareSession {
     return this.#ended === undefined && this.#connection?.isOpen !== false
   }
 
-  /** Acquires records of these partitions. */
   fetch(partitions: readonly PartitionId[]): Promise<ShareFetchResponse> {
     return this.#inTurn(async (connection) => {
       if (this.#isClosing) throw closedError()

@@ -107,7 +107,8 @@ export class TransactionalProducer {
   async begin(): Promise<void> {
     const epoch = this.#require('begin', 'ready')
     await this.#change('open', 'ready', async () => {
-      // After a failure the sequence numbers are unknown, and lost requests may still arrive.
+      // A new epoch follows a failure, since sequences are unknown and lost requests may still
+      // arrive.
       if (epoch.failure === undefined && !epoch.session.hasLostRequest) return
       await this.#nextEpoch(epoch.session.identity)
     })

@@ -19,7 +19,6 @@ export interface TransactionFilter {
   readonly idPattern?: string | undefined
 }
 
-/** Lists the transactions of all coordinators, sorted by transactional id. */
 export async function listTransactions(
   client: KafkaClient,
   { producerIds = [], durationMs = -1, idPattern }: TransactionFilter = {},

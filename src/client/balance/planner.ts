@@ -156,9 +156,7 @@ class Planner {
     replaceReplica(draft, from, to.id)
   }
 
-  /**
-   * Whether the node's rack has another replica than that on `except`. Drained nodes never count.
-   */
+  /** Whether the node's rack has a replica besides that on `except` and those on drained nodes. */
   #othersInRack({ target }: Draft, node: number, except: number): boolean {
     const rack = this.#racks.get(node)
     for (const id of target) {

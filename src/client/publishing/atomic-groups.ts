@@ -2,8 +2,9 @@ import { groupBy } from '../../base/group-by.ts'
 import { conditionalKeys, errorOfCompanion, keyOf } from '../refused-records.ts'
 import type { Entry, Publication } from './publication.ts'
 
-// A caller cannot know the offsets between its events of one key, so only the first has an expected
-// offset. The others depend on it: they go in the same batch, and fail with it.
+// Groups the records of a call that are stored all or none. A caller cannot know the offsets
+// between its events of one key, so only the first has an expected offset, and the others go in its
+// batch.
 
 /** Sets `group` on the records of one call that must be stored all or none. */
 export function formGroups({ entries, asBatch }: Publication): void {

@@ -138,7 +138,7 @@ export class PartitionQueue implements TopicPartition {
     const message = `${this.topic}-${this.partition} did not answer in time: ${reason}`
     const error = new BrokerError(ErrorCode.REQUEST_TIMED_OUT, message)
     const begun = this.#takeBegun()
-    // Under a new epoch, a record that may be stored could be stored twice.
+    // A record that may be stored fails too, since a retry in a new epoch could store it twice.
     const isLost = (entry: Entry) => entry.mayBeStored || isLate(entry)
     const all = [...begun, ...this.#entries]
     this.#entries = all.filter((entry) => !isLost(entry))

@@ -44,7 +44,7 @@ export interface Entry extends RecordToBuild {
   readonly index: number
   /** True after an attempt whose outcome is unknown. */
   mayBeStored: boolean
-  /** The records of its call that are stored all or none; undefined if it stands alone. */
+  /** The records of the same call that are stored all or none with this one, if there are any. */
   group: readonly Entry[] | undefined
 }
 

@@ -54,7 +54,7 @@ export function verdictsOn(
     else if (inLog === undefined || inLog === expectedOffset) winners.set(unit, writer)
     else refused.set(position, new ConflictError(conflictMessage(expectedOffset, inLog), inLog))
   }
-  // If the winner is refused, the loser may yet be stored, and so has to keep its place.
+  // If the earlier record of a conflict is refused, the later one may succeed, and keeps its place.
   const failed = new Set(entries.filter((_, position) => refused.has(position)).map(unitOf))
   const losers = [...winners].flatMap(([unit, winner]) => (failed.has(winner) ? [] : [unit]))
   return { refused, undecided: new Set(losers) }

@@ -29,9 +29,7 @@ export interface Means {
 const PAUSE_MS = 100
 /** How long the metadata of a busy topic is used before it is looked up again. */
 const MAX_AGE_MS = 1_000
-/**
- * An idle topic with more partitions is not looked up at each call, since its metadata is large.
- */
+/** An idle topic with more partitions is not looked up at each call: its metadata is large. */
 const FEW_PARTITIONS = 100
 /** A batch stores differences between its timestamps, which are not exact above this limit. */
 const MAX_TIMESTAMP_MS = 2 ** 51

@@ -40,7 +40,7 @@ export class CarriedIds {
   }
 }
 
-/** 0 is a valid producer id, but means "no session" for a fetch. */
+/** Reports whether a value means "no id". For a fetch session that is 0, a valid producer id. */
 function isNone(field: string, id: unknown): boolean {
   return NO_ID.has(id) || (field === 'sessionId' && id === 0)
 }

@@ -31,7 +31,7 @@ const MAX_VALUE = 60
 export function asTold(name: ApiName, version: number, response: unknown): unknown {
   const codec = serverCodecs.get(ApiKey[name])
   const writer = new Writer()
-  // The recorder stored what it passed to the codec of this API.
+  // The cast is safe, since the recorder stored what was passed to the codec of this API.
   codec?.writeResponse(writer, response as ResponseDrafts[ApiName], version)
   const bytes = Buffer.concat(writer.finish())
   return clientCodecs[name].readResponse(bytes, 0, bytes.length, version)
