@@ -110,7 +110,7 @@ async function bodyOf(request: HttpRequest): Promise<object> {
   if (typeof value !== 'object' || value === null || Array.isArray(value)) {
     throw new HttpError(400, 'the body is not a JSON object')
   }
-  // Many languages write null for a field that is not set.
+  // Null fields are dropped, since many languages write null for a field that is not set.
   return Object.fromEntries(Object.entries(value).filter(([, field]) => field !== null))
 }
 

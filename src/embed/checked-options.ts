@@ -36,7 +36,7 @@ export const COUNT: Kind = {
   is: 'a whole number from 0 on',
   accepts: (value) => Number.isInteger(value) && Number(value) >= 0,
 }
-/** For counts that programs take from a variable or from kafkajs, which have them as texts. */
+/** Also accepts digits in a text, as counts from a variable or from kafkajs are. */
 export const COUNT_OR_DIGITS: Kind = {
   is: COUNT.is,
   accepts: (value) => COUNT.accepts(value) || (typeof value === 'string' && /^\d+$/.test(value)),

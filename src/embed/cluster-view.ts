@@ -36,7 +36,6 @@ export interface Source {
  * run. A single broker is a cluster of one node.
  */
 export class ClusterView {
-  /** The machine's clock. */
   readonly clock: Clock
   readonly nodes: readonly ViewedNode[]
   readonly #what: string
@@ -74,7 +73,6 @@ export class ClusterView {
     return contextsOf(this.nodes.filter(({ state }) => state === 'running'))
   }
 
-  /** Whether enough nodes run to elect a controller. */
   get hasQuorum(): boolean {
     return this.running.length > this.nodes.length / 2
   }

@@ -55,7 +55,8 @@ export interface PubSubOptions {
   /** Topic names in `project`, or of the form `projects/PROJECT/topics/TOPIC`. */
   readonly topics?: readonly string[]
   /**
-   * Each may have further fields of the REST resource, such as `ackDeadlineSeconds` or `filter`.
+   * Subscriptions may have other fields of the REST resource, such as `ackDeadlineSeconds` or
+   * `filter`.
    */
   readonly subscriptions?: readonly {
     readonly name: string
@@ -95,9 +96,7 @@ export interface EmbeddedKafka extends ServiceAddresses, AsyncDisposable {
    * PUBSUB_EMULATOR_HOST. Assign them to `process.env`, or pass them to a child process.
    */
   readonly env: Readonly<Record<string, string>>
-  /**
-   * With `tls`: the PEM certificate that clients must trust. For kafkajs: `ssl: { ca: broker.ca }`.
-   */
+  /** With `tls`, the PEM certificate that clients must trust. In kafkajs: `ssl: { ca }`. */
   readonly ca?: string
   /**
    * The broker's clock. Retention, compaction, session and transaction timeouts and record
@@ -450,9 +449,7 @@ export interface NewRecord {
 /** Why a conditional `produce` was refused. */
 export interface ConflictError extends Error {
   readonly name: 'ConflictError'
-  /**
-   * The offset to expect instead. Undefined if an open transaction or the call itself is the cause.
-   */
+  /** The offset to expect instead, unless an open transaction or the call itself is the cause. */
   readonly currentOffset: number | undefined
 }
 

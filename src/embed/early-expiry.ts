@@ -1,5 +1,5 @@
-// Clients stamp their records with the machine's time. Once the broker's clock is further ahead
-// than a topic's retention, new records are too old when they arrive.
+// Detects records that expire on arrival. Clients stamp records with the machine's time, so that
+// happens once the broker's clock is further ahead than a topic's retention.
 import type { Requests } from '#protocol'
 import type { BrokerContext } from '../broker/api/request-context.ts'
 import type { TopicConfig } from '../config/topic-config.ts'

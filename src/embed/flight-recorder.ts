@@ -109,9 +109,7 @@ class KeptBatches {
   }
 }
 
-/**
- * Copies a message deeply: requests are views of received frames, which must not stay in memory.
- */
+/** Copies a message deeply, since requests are views of frames that must not stay in memory. */
 function kept(value: unknown, batches?: KeptBatches): unknown {
   if (Buffer.isBuffer(value)) return keptBytes(value, KEPT_BYTES)
   if (Array.isArray(value)) return value.map((each) => kept(each, batches))
@@ -127,9 +125,7 @@ function kept(value: unknown, batches?: KeptBatches): unknown {
   return copy
 }
 
-/**
- * Reports whether this is a config of type password, such as the JAAS configuration with its users.
- */
+/** Reports whether this is a config of type password, such as a JAAS configuration. */
 function isSecretConfig(value: object): boolean {
   if (!('value' in value && 'name' in value && typeof value.name === 'string')) return false
   const key = keyOfListenerKey(value.name) ?? value.name

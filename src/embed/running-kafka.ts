@@ -46,7 +46,6 @@ interface ServiceHost extends Pick<EmbeddedNode, 'state'> {
   readonly services: RunningServices | undefined
 }
 
-/** The implementation of all that a broker and a cluster have in common. */
 export abstract class RunningKafka implements EmbeddedKafka {
   abstract readonly bootstrapServers: string
   abstract readonly brokers: string[]
@@ -127,7 +126,7 @@ export abstract class RunningKafka implements EmbeddedKafka {
     const { topics = [], groups = [] } = options.declared ? this.#declared : {}
     if (options.faults) {
       this.faults.reset()
-      // Requests that were held go first, so that what they store is deleted too.
+      // Requests held by a fault run first, so that what they store is deleted too.
       await endOfTurn(view.clock)
     }
     if (options.clock) await this.clock.reset()
@@ -191,7 +190,7 @@ export abstract class RunningKafka implements EmbeddedKafka {
   async sql<Row = Record<string, unknown>>(query: string): Promise<Row[]> {
     this.#view.requireOpen()
     const { queryTopics } = await import('./records/topic-queries.ts')
-    // Only the caller knows what the query returns.
+    // The cast trusts the caller, who alone knows what the query returns.
     return (await queryTopics(nodesInProcess(this.#view), query)) as Row[]
   }
 

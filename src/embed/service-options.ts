@@ -35,7 +35,6 @@ export function addressesOf(urls: ServiceUrls, config: BrokerConfig): ServiceAdd
   }
 }
 
-/** Implements `EmbeddedKafka.env`. */
 export function envOf(
   bootstrapServers: string,
   urls: ServiceUrls,

@@ -214,7 +214,7 @@ export function checkingCalls<Target extends object>(
   return target
 }
 
-/** Checks and returns a call's arguments, without those that `map` adds. Throws `TypeError`. */
+/** Checks and returns a call's arguments, without the extras that `Array.map` passes. */
 export function checkedArguments<Given extends readonly unknown[]>(
   call: string,
   takes: Signature['takes'],

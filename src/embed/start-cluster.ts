@@ -126,9 +126,7 @@ function defaultsOf(options: StartClusterOptions, count: number): Setting[] {
   return Object.entries(defaults).map(([key, value]) => ({ key, value, source: SOURCE }))
 }
 
-/**
- * Returns the cluster id in an existing directory, since a broker refuses data of another cluster.
- */
+/** Returns the cluster id in an existing directory, since a broker refuses another's data. */
 function keptClusterId({ storage = 'memory' }: StartClusterOptions): string | undefined {
   if (storage === 'memory') return undefined
   return readMetaProperties(new NodeDisk(), directoryOf(storage.dir, 0))?.clusterId

@@ -51,9 +51,7 @@ export interface NewSubscription extends Partial<SubscriptionSettings> {
   readonly url: string
   /** `whsec_` and 24 to 64 bytes in Base64. Default: a random one. */
   readonly secret?: string
-  /**
-   * Headers to send with each request. Their values are never shown. A change replaces them all.
-   */
+  /** Headers to send with each request. Values are never shown. A change replaces them all. */
   readonly headers?: Readonly<Record<string, string>>
   /** Where to begin: `start`, `end` (the default), or a time in ISO 8601 or in ms since 1970. */
   readonly from?: string | number

@@ -1,6 +1,6 @@
 /**
- * Defaults for tests: few partitions, and no waiting for further members, for members that have
- * disconnected, for the disk, or long for a bucket that hangs.
+ * Defaults for tests. Internal topics have one partition. The broker does not wait for further
+ * group members, for disconnected members or for the disk, and waits only briefly for a bucket.
  */
 export const TEST_DEFAULTS: Readonly<Record<string, string>> = {
   'group.initial.rebalance.delay.ms': '0',

@@ -35,9 +35,7 @@ export function watchedApis(apis: ApiTable, watchers: Watchers): ApiTable {
 class WatchedApi<Name extends ApiName> {
   readonly #name: Name
   readonly #watchers: Watchers
-  /**
-   * Requests that were checked against the fault rules before being forwarded to the controller.
-   */
+  /** Requests that were checked against the fault rules before they were forwarded. */
   readonly #decided = new WeakSet<RequestContext>()
 
   constructor(name: Name, watchers: Watchers) {

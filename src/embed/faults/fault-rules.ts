@@ -12,7 +12,6 @@ import { SeededDraws } from './seeded-draws.ts'
 
 const LOG_LENGTH = 10_000
 
-/** The part of a request that rules match. */
 export interface RequestInHand {
   readonly api: ApiName
   readonly apiVersion: number

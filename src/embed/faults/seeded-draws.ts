@@ -1,6 +1,4 @@
-/**
- * A reproducible sequence of numbers in [0, 1) from a seed (xorshift32). Good enough for faults.
- */
+/** A reproducible sequence of numbers in [0, 1) from a seed (xorshift32), for fault rules. */
 export class SeededDraws {
   #state: number
 

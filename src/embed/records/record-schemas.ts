@@ -58,7 +58,7 @@ export class RecordSchemas {
     )
   }
 
-  /** Returns a function that throws for a value that does not fit the schema. */
+  /** Returns a function that encodes a value, and throws if it does not fit the schema. */
   encoder(schema: StoredSchema, messageName: string | undefined): (value: unknown) => Buffer {
     if (messageName !== undefined && schema.schemaType !== 'PROTOBUF') {
       throw new Error(`${schema.subject} is not Protobuf, so it has no message ${messageName}`)
@@ -78,9 +78,7 @@ export class RecordSchemas {
   }
 }
 
-/**
- * Writes JSON, with bytes, maps, bigints and non-finite numbers in the forms that encoders read.
- */
+/** Writes JSON, with bytes, maps, bigints and non-finite numbers as the encoders read them. */
 function jsonText(value: unknown, ofBytes: BufferEncoding): string {
   return JSON.stringify(value, function (this: object, name, converted: unknown) {
     // The original value is needed, since `converted` is a Buffer's `toJSON` result.

@@ -15,7 +15,6 @@ export type Leniency = 'nowhere' | 'at the top' | 'everywhere'
 
 type Fields = Readonly<Record<string, unknown>>
 
-/** Compares values field by field. */
 export class Comparison {
   readonly differences: Difference[] = []
   /** Number of fields that are as expected. */

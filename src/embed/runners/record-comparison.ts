@@ -122,7 +122,7 @@ function partLike(record: StoredRecord, part: Part, expected: unknown): unknown 
   const text = bytes.toString()
   if (typeof expected === 'string' || expected === null) {
     const decoded = text === expected ? undefined : decodedOf(record, part)
-    // Null stands for no value at all, and not for one that decodes to null.
+    // An expected null matches only a missing value, and not one that decodes to null.
     return decoded ?? text
   }
   const json = jsonOf(record, part)

@@ -48,9 +48,7 @@ export interface OttlaContainerOptions
   readonly users?: readonly { readonly username: string; readonly password: string }[]
   /** Any keys of a Kafka broker's server.properties. */
   readonly properties?: Readonly<Record<string, string | number | boolean>>
-  /**
-   * Port on this machine, kept over restarts. Default: any free port. `withReuse()` requires it.
-   */
+  /** Port on this machine, kept over restarts. Default: any free one. `withReuse()` requires it. */
   readonly port?: number
   /**
    * Adds a Schema Registry, at `schemaRegistryUrl` for this machine and on port 8081 for other

@@ -1,4 +1,4 @@
-// A test that forgets the `await` before a matcher ends before the matcher does, and passes.
+// Tracks running matchers, since a test that forgets to `await` one would end first, and pass.
 import { getOrMake } from '../../base/get-or-make.ts'
 
 interface Verdict {

@@ -50,7 +50,7 @@ export const clusterTest: TestAPI<ClusterFixtures> = base.extend<ClusterFixtures
 
 async function finish(kafka: EmbeddedKafka, task: TestContext['task']): Promise<void> {
   try {
-    // A test that has timed out may still wait in a matcher.
+    // A failed test's matchers are not awaited, since one that timed out may still be waiting.
     if (task.result?.state !== 'fail') await finishMatchers(kafka)
   } finally {
     await kafka.close()
