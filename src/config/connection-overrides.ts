@@ -1,9 +1,7 @@
 import { canonicalAddress } from '../base/ip-address.ts'
 import { splitList } from './value.ts'
 
-/**
- * Returns the connection limit by address. The text must have passed `refuseConnectionOverrides`.
- */
+/** Returns the connection limit by address. `refuseConnectionOverrides` must accept the text. */
 export function connectionOverrides(text: string): ReadonlyMap<string, number> {
   const overrides = new Map<string, number>()
   for (const { address, count } of pairsOf(text)) {

@@ -55,9 +55,7 @@ export interface ConfigSynonym {
   readonly source: ConfigSource
 }
 
-/**
- * The entries are cached by `config.state`, since describing hundreds of keys takes milliseconds.
- */
+/** The entries are cached by `config.state`: describing hundreds of keys takes milliseconds. */
 const describedBrokers = new WeakMap<object, readonly ConfigEntry[]>()
 
 /** Returns the keys of this broker, sorted by name. */

@@ -109,10 +109,8 @@ type GroupValue<K extends GroupKey> = K extends keyof BrokerKeyOfGroup
     ? ValueOf<GroupOnlyRows[K]>
     : never
 
-/** The effective configuration of a topic, with Kafka's key names. */
 export type TopicConfig = { readonly [K in TopicKey]: TopicValue<K> }
 
-/** The effective configuration of a group, with Kafka's key names. */
 export type GroupConfig = { readonly [K in GroupKey]: GroupValue<K> }
 
 /** A key that can be set on a topic, a group or a client metrics subscription. */

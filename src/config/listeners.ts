@@ -13,11 +13,9 @@ export interface ListenerConfig {
   readonly port: number
   /** True for controller listeners, which are not advertised to clients. */
   readonly isController: boolean
-  /**
-   * Whether other nodes may connect: true for controller listeners and the inter-broker listener.
-   */
+  /** Whether other nodes may connect, as on controller listeners and the inter-broker listener. */
   readonly acceptsNodes: boolean
-  /** Whether only nodes use it, because clients have listeners of their own. */
+  /** Whether only nodes use the listener, because clients have listeners of their own. */
   readonly internal: boolean
   readonly securityProtocol: SecurityProtocol
   /**

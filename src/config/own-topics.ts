@@ -1,5 +1,5 @@
-// The topics in which Ottla's services keep their state. Unlike the internal topics of the broker,
-// they are written by clients, and whoever names one can delete it.
+// The topics in which Ottla's services keep their state. Unlike the broker's internal topics, they
+// are written through ordinary clients, and can be deleted by name.
 import { HOUR_MS, MIB, MINUTE_MS } from './keys/row.ts'
 
 /** The prefix of all topics with a service's state, except the topic with the schemas. */
@@ -14,9 +14,7 @@ type Configs = Readonly<Record<string, string | number | boolean>>
 export interface OwnTopic {
   /** Whose state the topic holds. Messages put this after the words "the state of". */
   readonly owner: string
-  /**
-   * Set if the topic holds secrets, so no HTTP port may access it. `tool` is what to use instead.
-   */
+  /** Set if the topic has secrets, so no HTTP port may access it. `tool` is what to use instead. */
   readonly secret?: { readonly tool: string }
   /** The topic's own configs. It is compacted unless they say otherwise. */
   readonly configs?: Configs

@@ -13,9 +13,7 @@ function validatesValues(config: TopicConfig): boolean {
   )
 }
 
-/**
- * Returns what validation must read of keys or values: nothing, schema ids, or also record types.
- */
+/** Returns what validation reads of keys or values: nothing, schema ids, or also record types. */
 export function lookingAt(config: TopicConfig, part: 'key' | 'value'): 'no' | 'ids' | 'messages' {
   const [isValidated, strategy] =
     part === 'key'

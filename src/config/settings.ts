@@ -30,9 +30,7 @@ export function commandLineSetting(text: string, source = '--set'): Setting {
   return { key, value, source }
 }
 
-/**
- * Removes quotes around a whole value, which remain when a shell or YAML value was quoted twice.
- */
+/** Removes quotes around a whole value, as remain if a shell or YAML value was quoted twice. */
 export function unquote(value: string): string {
   const match = /^\s*(?:"([^"]*)"|'([^']*)')\s*$/.exec(value)
   return match === null ? value : (match[1] ?? match[2] ?? '')

@@ -1,6 +1,6 @@
 import { DAY_MS, HOUR_MS, type KeyRows } from './row.ts'
 
-/** Devices must not reach the topics of brokers and services, whose names begin with `_`. */
+/** Refuses names that begin with `_`, so devices cannot reach topics of brokers and services. */
 function checkTopic(name: string): string | undefined {
   return /^[a-zA-Z0-9][\w.-]{0,248}$/.test(name)
     ? undefined

@@ -15,7 +15,7 @@ export function parseTopicRule(text: string): TopicRule {
 function checkTopicRules(text: string): string | undefined {
   for (const { filter } of text.split(',').map(parseTopicRule)) {
     if (/[^/][+#]|\+[^/]|#./s.test(filter)) return `has a misplaced wildcard in ${filter}`
-    // Otherwise the user `a` with the client id `b-c` would have the topics of the user `a-b`.
+    // In `%u-%c`, the user `a` with the client id `b-c` would get the topics of the user `a-b`.
     if (/%[uc][^/]*%[uc]/.test(filter)) return `has two names in one level of ${filter}`
   }
   return undefined

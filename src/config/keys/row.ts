@@ -24,13 +24,10 @@ export interface Synonym {
   readonly factor: number
 }
 
-/** Everything about one configuration key. */
 export interface KeyRow {
   readonly type: ValueType
   readonly default: Value
-  /**
-   * Replaces `default` if `ottla.storage` is `memory`, where speed counts and no data is durable.
-   */
+  /** Replaces `default` if `ottla.storage` is `memory`, where no data has to be durable. */
   readonly ephemeralDefault?: Value
   /**
    * Kafka's default for a timeout that detects a silent node. These timeouts must fit each other,
@@ -48,9 +45,7 @@ export interface KeyRow {
   readonly dynamicMin?: number
   /** The only valid values; for lists, the only valid elements. */
   readonly values?: readonly string[]
-  /**
-   * Converts other accepted spellings of a value, or of an element of a list, to those in `values`.
-   */
+  /** Converts other accepted spellings of a value or a list's element to those in `values`. */
   readonly spelledAs?: (text: string) => string
   /** For lists with `values`: whether the list may be empty. */
   readonly mayBeEmpty?: boolean
