@@ -9,9 +9,7 @@ export interface BannerFacts {
   /** The address of each listener for clients, and who may use it. */
   readonly clients: readonly { readonly address: string; readonly who: string }[]
   readonly dataDirs: readonly string[]
-  /** URL of the admin port, if enabled. */
   readonly admin?: string
-  /** URL of the metrics, if enabled. */
   readonly metrics?: string
   readonly services?: ServiceUrls
   readonly startMs: number

@@ -34,7 +34,6 @@ export function title(style: Style, name: string, summary: string): string {
   return style.bold(name) + text.slice(name.length)
 }
 
-/** Wraps a text to the width, with `indent` before each line. */
 export function paragraph({ width }: Style, text: string, indent = ''): string {
   return wrapped(text, width - indent.length)
     .map((line) => indent + line)

@@ -4,7 +4,6 @@ import { SERVICES } from '../launch/table.ts'
 import type { OptionTable } from './parse-options.ts'
 import { UsageError } from './usage-error.ts'
 
-/** The options of `ottla serve` and `ottla run`. */
 export const serveOptions = {
   host: {
     argument: 'HOST',

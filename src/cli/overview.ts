@@ -2,7 +2,6 @@ import { COMMANDS, type CommandRow, DEFAULT_COMMAND, isKafkaCommand } from './co
 import { type Row, sectionsText } from './help.ts'
 import type { Style } from './style.ts'
 
-/** Returns the output of `ottla --help`. */
 export function overview(style: Style, version: string): string {
   const kafkaNames = COMMANDS.filter(isKafkaCommand).map(({ name }) => name)
   const sections = sectionsText(style, [

@@ -7,7 +7,6 @@ export interface Option {
   readonly short?: string
   /** Name of the argument in the help. Absent for a switch. */
   readonly argument?: string
-  /** Whether the argument may be omitted. */
   readonly isOptional?: boolean
   /** Whether the option takes all words up to the next option. */
   readonly takesMany?: boolean
@@ -18,7 +17,6 @@ export interface Option {
 
 export type OptionTable = Readonly<Record<string, Option>>
 
-/** How one command reads its options. */
 export interface ParseRules {
   /** The command, such as `ottla serve`, to whose help an error about an unknown option refers. */
   readonly command?: string

@@ -40,7 +40,6 @@ export const serverStartOptions = {
   override: { argument: 'KEY=VALUE', doc: 'set a key, whatever FILE says; repeatable' },
 } as const satisfies OptionTable
 
-/** Parses the words after `ottla serve`. */
 export function parseServe(args: readonly string[]): ServeOptions {
   return serveOptionsOf(parseOptions(serveOptions, args, { command: 'ottla serve' }))
 }

@@ -1,6 +1,5 @@
 /** The width and colours of an output. */
 export interface Style {
-  /** Characters per line. */
   readonly width: number
   bold(text: string): string
   dim(text: string): string

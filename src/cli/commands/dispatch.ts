@@ -19,7 +19,6 @@ export async function resolveCommand(
   return { row, args, command, isHelp: isHelp || own.includes('--help') || own.includes('-h') }
 }
 
-/** Runs the command in the words after `ottla`, or prints its help. */
 export async function dispatch(words: readonly string[]): Promise<void> {
   const { row, args, command, isHelp } = await resolveCommand(words)
   const { help } = command

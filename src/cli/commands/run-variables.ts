@@ -1,5 +1,5 @@
-// The broker of `ottla run` shares its environment with the program, whose own KAFKA_… variables
-// may be spelled like keys of the broker.
+// Chooses the KAFKA_… variables for the broker of `ottla run`. It shares its environment with the
+// program, whose own variables may be spelled like keys of the broker.
 import { getOrMake } from '../../base/get-or-make.ts'
 import { isLoopback } from '../../base/loopback.ts'
 import { ConfigError } from '../../config/config-error.ts'
@@ -16,7 +16,6 @@ export interface SharedEnvironment {
   readonly options: ServeOptions
   readonly nodeCount: number
   readonly variables: Variables
-  /** Prints a line for the user. */
   readonly note: (text: string) => void
 }
 
@@ -118,9 +117,7 @@ function suspectsOf(refusal: ConfigError | undefined, taken: readonly BrokerVari
   return suspects.find((some) => some.length > 0) ?? taken
 }
 
-/**
- * Adds all security variables if `some` has one: an authorizer without logins refuses everybody.
- */
+/** Adds all security variables if `some` has one: an authorizer without logins refuses all. */
 function withRelated(some: readonly BrokerVariable[], taken: readonly BrokerVariable[]) {
   return taken.filter((one) => some.includes(one) || (isOfSecurity(one) && some.some(isOfSecurity)))
 }

@@ -52,7 +52,6 @@ export class ZooKeeperSession {
     return (await this.#request(Operation.create, fields)).toString('utf8', '/'.length + 4)
   }
 
-  /** Resolves to the names of the nodes at the root. */
   async children(): Promise<string[]> {
     const withoutWatch = Buffer.of(0)
     const body = await this.#request(Operation.getChildren, [text('/'), withoutWatch])

@@ -38,7 +38,8 @@ export async function importCluster(options: ImportOptions): Promise<Imported> {
   const directories = from.map((path) => readKafkaDirectory(disk, path))
   const [clusterId = '', ...others] = new Set(directories.map((each) => each.clusterId))
   if (others.length > 0) throw new ImportError('the directories belong to different clusters')
-  // Kafka does not start if its directory contains foreign folders.
+  // The target must be outside Kafka's directories, since Kafka does not start with foreign
+  // folders.
   const around = from.find((path) => (to + sep).startsWith(path + sep))
   if (around !== undefined) throw new ImportError(`${to} is in ${around}, which belongs to Kafka`)
   const nodeId = options.nodeId ?? directories[0]?.nodeId ?? 0

@@ -12,7 +12,6 @@ import { CLUSTER_METADATA_FOLDER } from '../../config/internal-topics.ts'
 import type { Disk } from '../../env/env.ts'
 import { ImportError } from './import-error.ts'
 
-/** A log directory of a stopped Apache Kafka. */
 export interface KafkaDirectory {
   readonly path: string
   readonly clusterId: string

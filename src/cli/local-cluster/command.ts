@@ -13,9 +13,7 @@ const HINT = 'ottla cluster kill|pause|resume|restart|isolate|heal NODE    Ctrl-
 const CLEAR_SCREEN = '\u001b[H\u001b[J'
 
 export interface Terminal {
-  /**
-   * If true, each status page replaces the previous one. Otherwise events are printed line by line.
-   */
+  /** If true, each status page replaces the last. Otherwise events are printed line by line. */
   readonly isTerminal: boolean
   readonly paint: Paint
   write(text: string): void

@@ -18,7 +18,6 @@ export interface NodeView {
   readonly controllerId: number
   /** Offset in the metadata log. The view with the highest offset is the latest. */
   readonly offset: number
-  /** Ids of the controllers that vote. */
   readonly voters: readonly number[]
   /** All registered brokers. */
   readonly brokers: readonly {

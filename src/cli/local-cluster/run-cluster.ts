@@ -139,9 +139,7 @@ function requireUnused({ dataDir, nodeCount }: ClusterOptions, disk: Disk): void
   for (let id = 0; id < nodeCount; id++) refuseUnless(placesOf(dataDir, id).logFile, '{"level":')
 }
 
-/**
- * Warns if the folder has a cluster of another size. Throws `UsageError` if too few would start.
- */
+/** Warns if the folder has a cluster of another size. Throws if too few nodes would start. */
 function sizeNotices({ dataDir, nodeCount, memory }: ClusterOptions, disk: Disk): string[] {
   const dataDirOf = (id: number) => placesOf(dataDir, id).data
   const other = memory ? undefined : otherSizeIn(disk, dataDir, dataDirOf, nodeCount)

@@ -30,9 +30,7 @@ export interface ClusterStatus {
   readonly view: NodeView | undefined
 }
 
-/**
- * The action is not possible in the current state of the node. The message is meant for the user.
- */
+/** An action is not possible in the node's current state. The message is meant for the user. */
 export class ActionRefused extends Error {
   override readonly name = 'ActionRefused'
 }

@@ -30,7 +30,6 @@ export interface PlacedBatch {
   readonly size: number
 }
 
-/** The options of `logs dump`. */
 export interface Detail {
   readonly batches: boolean
   readonly records: boolean

@@ -30,7 +30,6 @@ export interface LogsWorld {
   readonly disk: Disk
   readonly style: Style
   readonly write: Write
-  /** Whether the output is a terminal. Default: no. */
   readonly isTerminal?: boolean
 }
 
@@ -98,7 +97,6 @@ function isCopy({ walFile }: Target): boolean {
   return walFile !== undefined && !hasWalName(walFile.path)
 }
 
-/** Totals of the partition reports. */
 class Sum {
   partitions = 0
   bytes = 0

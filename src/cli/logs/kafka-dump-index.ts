@@ -14,9 +14,7 @@ interface Entry {
 const OFFSET_ENTRY_BYTES = 8
 const TIME_ENTRY_BYTES = 12
 
-/**
- * Prints offset and time indexes like Kafka's tool, including the errors that it detects in them.
- */
+/** Prints offset and time indexes like Kafka's tool, with the errors that it detects in them. */
 export class IndexDump {
   readonly #disk: Disk
   readonly #options: KafkaDumpOptions

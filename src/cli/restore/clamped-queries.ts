@@ -57,9 +57,7 @@ export class ClampedQueries {
   }
 }
 
-/**
- * Decodes a checkpoint. An unreadable one yields undefined, and is left for its query to report.
- */
+/** Decodes a checkpoint. An unreadable one yields undefined, and its query will report it. */
 function checkpointIn(bytes: Buffer, topic: string): Checkpoint | undefined {
   try {
     return decodeCheckpoint(bytes, topic)

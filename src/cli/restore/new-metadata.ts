@@ -55,7 +55,7 @@ export function* restoredRecords(
     }
   }
   for (const record of imageRecords(image)) if (isKept(record, brokerIds)) yield record
-  // Also without a backup of the metadata, the ids are above those of all earlier generations.
+  // Even without a backup of the metadata, producer ids exceed those of all earlier generations.
   const nextProducerId = Math.max(
     image.nextProducerId + PRODUCER_ID_JUMP,
     firstOffsetOf(generation),

@@ -24,7 +24,6 @@ export interface Outcome {
   readonly partitions: readonly PartitionOutcome[]
   /** Topics that were created after the last backup of the metadata. */
   readonly newerTopics: readonly string[]
-  /** Topics with a single replica. */
   readonly unreplicatedTopics: readonly string[]
   readonly movedOffsets: readonly MovedOffset[]
   /** Names of the continuous queries that had read beyond what is restored. */
@@ -46,9 +45,7 @@ export interface PartitionOutcome {
   readonly lastRecordTime: string | null
   /** How many more offsets the old cluster had at its last backup. It may have got further. */
   readonly lackingOffsets: number | null
-  /**
-   * How many offsets are past `retention.ms`, so that the new cluster deletes them at its start.
-   */
+  /** How many offsets are past `retention.ms`, which the new cluster deletes at its start. */
   readonly expiredOffsets: number
   /** First offsets of the transactions that were open at the end. */
   readonly abortedFrom: readonly number[]

@@ -41,7 +41,7 @@ export interface FoundPartition extends PartitionPlace {
   readonly gaps: readonly Gap[]
   /** The highest leader epoch in the manifest and in the names of the objects. */
   readonly lastEpoch: number
-  /** The stored manifest, if it lists objects that `manifest` does not, or may do so. */
+  /** The stored manifest, to be kept as a copy if it may list objects that `manifest` does not. */
   readonly setAside: Buffer | undefined
   /** Keys of manifests that were set aside earlier. Their records are not part of the log. */
   readonly strays: readonly string[]
@@ -49,9 +49,7 @@ export interface FoundPartition extends PartitionPlace {
   readonly damage: Damage
 }
 
-/**
- * A partition is examined again if its manifest changes, since a running cluster deletes objects.
- */
+/** A running cluster may delete objects, so a partition is examined again if it has changed. */
 const MAX_ATTEMPTS = 3
 
 /** Reads all manifests, by `partitionKey`, and checks that the objects they name exist. */

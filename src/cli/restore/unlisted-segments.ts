@@ -37,7 +37,7 @@ export async function withUnlisted(
   let { epochs } = manifest
   for (const { lastBatch: last } of found) {
     if (last === undefined || epochAt({ epochs }, last.offset) === last.epoch) continue
-    // The epoch may begin earlier. A consumer then finds no truncation, and there was none.
+    // The epoch is taken to begin at this batch. If it began earlier, consumers see no truncation.
     const before = epochs.filter((it) => it.startOffset < last.offset && it.epoch < last.epoch)
     epochs = [...before, { epoch: last.epoch, startOffset: last.offset }]
   }

@@ -126,7 +126,6 @@ export class ToolContext {
     )
   }
 
-  /** Connects to the servers that `serversFor` names. */
   async connect(
     servers: string | undefined,
     properties: ReadonlyMap<string, string> = new Map(),

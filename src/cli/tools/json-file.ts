@@ -33,7 +33,7 @@ export function partitionsInFile({ terminal }: ToolContext, path: string): Parti
   })
 }
 
-/** Returns the list `topics` of such a file. Throws `ToolFailure`. */
+/** Returns the list `topics` of a JSON file for Kafka's tools. Throws `ToolFailure`. */
 export function topicsInFile({ terminal }: ToolContext, path: string): string[] {
   return listInFile(terminal.readFile, path, 'topics').map(({ topic }) => {
     if (typeof topic === 'string') return topic

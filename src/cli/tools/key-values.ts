@@ -1,6 +1,4 @@
-/**
- * Parses `key=value` words like Kafka's tools: the value may contain equals signs, or be missing.
- */
+/** Parses `key=value` words like Kafka's tools: a value may contain `=`, or be missing. */
 export function keyValues(words: readonly string[]): Map<string, string> {
   return new Map(
     words.map((word) => {

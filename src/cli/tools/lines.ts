@@ -1,9 +1,7 @@
 import { ToolFailure } from './tool-failure.ts'
 
 export const MIB = 1024 * 1024
-/**
- * The limit is more than brokers accept in a request, unless `socket.request.max.bytes` is raised.
- */
+/** The limit is above the default of `socket.request.max.bytes`, the largest request. */
 export const MAX_LINE_MIB = 128
 
 /**

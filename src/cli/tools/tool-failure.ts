@@ -9,7 +9,5 @@ export class ToolFailure extends Error {
   }
 }
 
-/**
- * A failure for which Kafka's tool prints only the message, to standard error, and exits with 1.
- */
+/** A failure for which Kafka's tool prints just the message to standard error, and exits with 1. */
 export class PlainFailure extends ToolFailure {}

@@ -10,9 +10,7 @@ import type { NameKind } from './suggestions.ts'
 /** The shell is blocked during this wait, but a distant login or a busy machine needs seconds. */
 const TIMEOUT_MS = 5_000
 
-/**
- * Resolves to the names of a kind, or to none if the cluster refuses or does not answer in time.
- */
+/** Resolves to the names of a kind, or to none if the cluster refuses or is too slow. */
 export async function namesInCluster(
   kind: NameKind,
   options: ParsedOptions,

@@ -7,7 +7,6 @@ export interface CsvHints extends Pick<CsvDialect, 'hasQuoting'> {
   readonly delimiter: string | undefined
   /** The delimiter that the name of the file suggests. It only decides a tie. */
   readonly likelyDelimiter: string | undefined
-  /** Number of lines above the header. */
   readonly skipLines: number | undefined
 }
 

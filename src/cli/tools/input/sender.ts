@@ -20,7 +20,6 @@ const LARGE_BYTES = 512 * 1024
 
 /** Sends the records of an input to a topic, and keeps account of them. */
 export class Sender {
-  /** Number of acknowledged records. */
   count = 0
   /** The number of records from another topic whose partition this topic does not have. */
   movedCount = 0

@@ -21,7 +21,6 @@ export function grid<Row>(columns: readonly Column<Row>[], rows: readonly Row[])
   return lines.map((line) => padded.map((column) => column[line]).join(' '))
 }
 
-/** Returns the width of the longest cell, but at least `least`. */
 export function widthOf(least: number, cells: readonly string[]): number {
   return cells.reduce((width, { length }) => Math.max(width, length), least)
 }

@@ -23,7 +23,6 @@ export interface KafkaTool {
   readonly failure: {
     /** The text that is printed before the reason of a failure. */
     readonly prefix: string | ((args: readonly string[]) => string)
-    /** Whether failures are printed to standard output or standard error. */
     readonly to: 'output' | 'error'
     /** Whether the name of Java's exception precedes its message. */
     readonly namesException?: boolean | ((args: readonly string[]) => boolean)
@@ -64,9 +63,7 @@ export type Action = (
   context: ToolContext,
 ) => Promise<void>
 
-/**
- * Returns the only action on the command line. Otherwise throws a `UsageError` that quotes `list`.
- */
+/** Returns the only action on the command line, or throws a `UsageError` that quotes `list`. */
 export function chosenAction<Name extends string>(
   options: ParsedOptions,
   actions: readonly Name[],

@@ -8,9 +8,7 @@ import {
 import { describeTopics } from '../../../client/topics.ts'
 import { UsageError } from '../../usage-error.ts'
 
-/**
- * Parses `orders` for all partitions of a topic, and `orders:0,2` for some. Throws `UsageError`.
- */
+/** Parses `orders` for all partitions of a topic, and `orders:0,2` for some. */
 export async function partitionsOf(
   client: KafkaClient,
   words: readonly string[],

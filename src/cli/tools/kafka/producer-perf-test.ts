@@ -99,7 +99,6 @@ function payloads(
   return () => Buffer.from(value.buffer, value.byteOffset, value.length)
 }
 
-/** Collects and prints the statistics of kafka-producer-perf-test. */
 class ProduceStats {
   readonly startMs: number
   readonly #context: ToolContext

@@ -105,7 +105,6 @@ const actionOf: Readonly<Record<(typeof ACTIONS)[number], Action>> = {
 }
 
 interface Wanted extends Assigned {
-  /** The log directory of each replica. */
   readonly logDirs: readonly string[]
 }
 

@@ -13,7 +13,6 @@ const MOVE_RATE = 'replica.alter.log.dirs.io.max.bytes.per.second'
 const LEADERS = 'leader.replication.throttled.replicas'
 const FOLLOWERS = 'follower.replication.throttled.replicas'
 
-/** The partitions that a throttle is for. */
 export interface Throttled {
   readonly active: readonly Reassignment[]
   readonly current: readonly Assigned[]

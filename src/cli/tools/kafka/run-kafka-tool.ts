@@ -57,7 +57,7 @@ export async function runKafkaTool(
     const line = `${before}${isNamed ? named : error.message}`
     if (to === 'output') context.print(line)
     else context.complain(line)
-    // Scripts search for the names of Java's exceptions.
+    // This line imitates Java's log, since scripts search for the names of Java's exceptions.
     const time = dateAt(world.clock.now())
       .toISOString()
       .replace('T', ' ')

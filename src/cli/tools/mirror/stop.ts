@@ -16,9 +16,7 @@ export interface StopPlan {
   readonly quietMs: number | undefined
 }
 
-/**
- * The default quiet time is this multiple of a producer's longest pause, within the next bounds.
- */
+/** The default quiet time is this multiple of a producer's longest pause, within these bounds. */
 const QUIET_PAUSES = 2
 const MIN_QUIET_MS = 2_000
 const MAX_QUIET_MS = 120_000

@@ -12,9 +12,7 @@ export function seconds(ms: number): number {
   return Math.round(ms / 1_000)
 }
 
-/**
- * Shows on standard error what the command waits for: in place on a terminal, else periodically.
- */
+/** Shows on standard error what is awaited: in place on a terminal, or else periodically. */
 export class Waiting {
   readonly #context: ToolContext
   readonly #untilMs: number

@@ -55,7 +55,7 @@ export async function carryOut(
       `all is moved, but the throttle is still set (${explained(error)}), so run this again`,
     )
   })
-  // The leader of a partition that moves may have changed since the plan.
+  // Moved partitions get an election too, since their leaders may have changed since the plan.
   const unelected = await mover.elect([...elections, ...moves])
   if (unelected > 0) {
     context.complain(

@@ -74,13 +74,11 @@ export function optionsOf(command: Command): OptionTable {
   return { ...command.options, ...shared, ...command.options }
 }
 
-/** Connects to the cluster of the common options. */
 export function connect(options: ParsedOptions, context: ToolContext): Promise<KafkaClient> {
   const properties = context.properties(options.one('command-config'), options.all('property'))
   return context.connect(options.one('brokers'), properties)
 }
 
-/** Parses `KEY=VALUE` words. Throws `UsageError`. */
 export function pairsOf(words: readonly string[]): ReadonlyMap<string, string> {
   for (const word of words) {
     if (word.indexOf('=') < 1) throw new UsageError(`"${word}" is not of the form KEY=VALUE`)

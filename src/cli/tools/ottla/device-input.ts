@@ -8,9 +8,7 @@ import { ToolFailure } from '../tool-failure.ts'
 /** This limit is more than the gateway accepts in any request from a back end. */
 const MAX_BYTES = 1024 * 1024
 
-/**
- * Returns the bytes of the argument, or else of `--file`. Throws `UsageError` and `ToolFailure`.
- */
+/** Returns the bytes of the argument or of `--file`. Throws `UsageError` and `ToolFailure`. */
 export async function bytesGiven(
   word: string | undefined,
   options: ParsedOptions,

@@ -21,9 +21,7 @@ export interface Wanted {
   readonly option: string
   /** The error message if no broker runs the service. */
   readonly ifMissing: string
-  /**
-   * Checks, if no broker runs the service, whether it runs at this local URL for the same cluster.
-   */
+  /** If no broker runs the service, checks whether this local URL has it for the same cluster. */
   readonly servesAt?: (url: string, client: KafkaClient) => Promise<boolean>
 }
 

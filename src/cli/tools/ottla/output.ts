@@ -9,7 +9,6 @@ export interface OutputStyle extends Style {
 export interface Output {
   readonly text: (style: OutputStyle) => string
   readonly json: unknown
-  /** Whether the exit code reports a failure. */
   readonly isFailure?: boolean
 }
 
@@ -107,7 +106,6 @@ export function all(outputs: readonly Output[], empty: string): Output {
   }
 }
 
-/** Reports a completed action. */
 export function done(sentence: string, json: unknown = {}): Output {
   return { json, text: (style) => `${style.shown(sentence)}\n` }
 }

@@ -13,9 +13,7 @@ import { done, type Output } from './output.ts'
 import { descriptionOutput, listOutput } from './query-output.ts'
 import { worker } from './query-worker.ts'
 
-/**
- * Calls the SQL service. `path` is relative to the named query, or to `/queries` without a name.
- */
+/** Calls the SQL service. `path` is relative to the named query, or else to `/queries`. */
 type Call = <Answer = QueryData>(method: string, path?: string, body?: object) => Promise<Answer>
 type Run = (call: Call, name: string) => Promise<Output>
 

@@ -112,9 +112,7 @@ function verb(words: string, summary: string, run: Run, own: OptionTable = {}): 
   }
 }
 
-/**
- * Replaces the JSON field in a gateway's error by its option, such as `timeoutMs` by `--timeout`.
- */
+/** Replaces the JSON field in a gateway's error by its option: `timeoutMs` by `--timeout`. */
 function withOptionNames(message: string): string {
   return message.replace(/^([a-zA-Z]+?)(Ms)?(?:\[\d+\])? (must .*)/s, (all, field, inMs, rule) => {
     const option = String(field).replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`)

@@ -87,9 +87,7 @@ export const command: Noun = {
   },
 }
 
-/**
- * Resolves to the mechanisms for which the user has a password. Rejects if the user does not exist.
- */
+/** Resolves to the user's SCRAM mechanisms. Rejects if the user does not exist. */
 async function requireUser(client: KafkaClient, name: string): Promise<ScramMechanism[]> {
   const [found] = await scramUsers(client, [name])
   if (found === undefined) throw new ToolFailure(`there is no user ${name}`)

@@ -13,9 +13,7 @@ import { registrySettings } from './registry-settings.ts'
 /** The protocol of the group in which Confluent's registries and Karapace elect their writer. */
 const ELECTION_PROTOCOL = 'sr'
 
-/**
- * Runs a registry in this process, without a port. Ottla's other registries may share its topic.
- */
+/** Runs a registry in this process, without a port. Other Ottla registries may share its topic. */
 export async function overBrokers(
   client: KafkaClient,
   isWriting: boolean,

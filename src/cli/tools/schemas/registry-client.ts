@@ -92,9 +92,7 @@ export class RegistryClient {
     return messages.length > 0 ? messages : ['the registry gives no reason']
   }
 
-  /**
-   * Returns the compatibility level in force for a subject, or the global one without a subject.
-   */
+  /** Returns the compatibility level in force for a subject, or else the global one. */
   async level(subject: string | undefined): Promise<{ level: string; isInherited: boolean }> {
     const read = async (defaultToGlobal: boolean) => {
       const call = this.#get(configRoute(subject), subject === undefined ? {} : { subject }, {
