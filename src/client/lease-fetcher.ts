@@ -204,7 +204,7 @@ export class LeaseFetcher {
     const { groupId, topic, isOrderedByKey: orderByKey, leaseMs } = this.#options
     const isLater = (partition: number) =>
       routes.topicId !== this.#first?.topicId || partition >= this.#first.count
-    // `startAt` applies to a whole request, and matters only in the first one for a partition.
+    // A request has one `startAt`, so partitions added later go in a separate one, from 'earliest'.
     const startsLater = maxRecords > 0 || all.every(isLater)
     const partitions = all.filter((partition) => startsLater || !isLater(partition))
     const startAt = startsLater ? 'earliest' : (this.#options.startAt ?? '')
