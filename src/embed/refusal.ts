@@ -10,7 +10,7 @@ export function refusal(code: ErrorCode, detail?: string): KafkaError {
   return error
 }
 
-/** Returns what the contract calls `ConflictError`. */
+/** Returns the `ConflictError` with which a conditional `produce` rejects. */
 export function conflict(detail: string, currentOffset: number | undefined): KafkaError {
   const error = refusal(ErrorCode.INVALID_RECORD, detail)
   return Object.defineProperties(error, {
