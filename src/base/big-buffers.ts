@@ -5,7 +5,7 @@ const MAX_BLOCK_BYTES = 4 * 1024 * 1024
 /** Limit on all free blocks together; further ones are left to the garbage collector. */
 const KEPT_BYTES = 24 * 1024 * 1024
 
-/** Bytes in this pool, in other memory, or in no memory at all. */
+/** Bytes that may be in this pool, in other memory, or (without `buffer`) in a file. */
 interface MaybePooled {
   readonly length: number
   readonly buffer?: ArrayBufferLike
@@ -21,7 +21,7 @@ interface MaybePooled {
  * surplus `release` is a serious bug: the memory is handed out again while it is still in use.
  */
 class BigBuffers {
-  /** By size class: powers of two, starting with the smallest block. */
+  /** The free blocks of each size class. Sizes double from `MIN_BLOCK_BYTES` on. */
   readonly #free: Buffer[][] = []
   #freeBytes = 0
   readonly #users = new WeakMap<ArrayBufferLike, number>()
@@ -71,5 +71,4 @@ function sizeClassOf(sizeBytes: number): number {
   return sizeClass
 }
 
-/** Shared by the whole process. */
 export const bigBuffers = new BigBuffers()

@@ -1,6 +1,6 @@
 /**
- * Returns a function whose result is of a run that began after the call. All who call it during one
- * run share the next.
+ * Wraps `run` so that each caller gets the result of a run that began after its call. All calls
+ * that arrive during one run share the next run.
  */
 export function coalesced<Value>(run: () => Promise<Value>): () => Promise<Value> {
   let running: Promise<Value> | undefined

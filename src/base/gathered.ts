@@ -1,6 +1,6 @@
 import { getOrMake } from './get-or-make.ts'
 
-/** Returns the different values of each key. A client may send the same key any number of times. */
+/** Merges the lists of each key into a set. A client may send a key any number of times. */
 export function gathered<Key, Value>(
   lists: Iterable<readonly [key: Key, values: readonly Value[]]>,
 ): Map<Key, Set<Value>> {

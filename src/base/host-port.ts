@@ -3,7 +3,7 @@ export interface Endpoint {
   readonly port: number
 }
 
-/** `127.0.0.1:9092`, `[::1]:9092`. */
+/** Formats an endpoint as `127.0.0.1:9092` or `[::1]:9092`. */
 export function hostPort(host: string, port: number): string {
   return host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`
 }
@@ -16,7 +16,7 @@ export function isAllInterfaces(host: string): boolean {
   return host === '' || host === '0.0.0.0' || host === '::'
 }
 
-/** Where the port of a listener is found from this machine. */
+/** Returns the `host:port` at which this machine can reach a listener. */
 export function reachableHostPort(host: string, port: number): string {
   return hostPort(isAllInterfaces(host) ? 'localhost' : host, port)
 }

@@ -1,9 +1,9 @@
-/** DNS allows 253. Converting an international name takes the square of its length. */
+/** DNS allows 253 characters. The time to convert an international name is quadratic. */
 const MAX_HOST_LENGTH = 1_000
 
-/** Undefined unless the text is a URL of HTTP or HTTPS. It takes linear time. */
+/** Parses an HTTP or HTTPS URL in linear time. Returns undefined for any other text. */
 export function parseHttpUrl(text: string): URL | undefined {
-  // As the parser does, it ignores tabs and line breaks, and takes any number of slashes.
+  // Like the URL parser, this ignores tabs and line breaks, and accepts any number of slashes.
   const [, authority] =
     /^[\0- ]*https?:[/\\]*([^/\\?#]*)/i.exec(text.replace(/[\t\n\r]/g, '')) ?? []
   if (authority === undefined) return undefined

@@ -1,4 +1,3 @@
-/** Cuts a list into parts of at most `size` items. */
 export function inChunks<Item>(items: readonly Item[], size: number): Item[][] {
   const count = Math.ceil(items.length / size)
   return Array.from({ length: count }, (_, at) => items.slice(at * size, (at + 1) * size))

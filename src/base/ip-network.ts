@@ -1,6 +1,6 @@
 import { canonicalAddress } from './ip-address.ts'
 
-/** A range of IPv6 addresses. Those of IPv4 are in ::ffff:0:0/96. */
+/** A range of IP addresses, as IPv6 numbers. IPv4 addresses are mapped into ::ffff:0:0/96. */
 export interface IpNetwork {
   readonly first: bigint
   readonly last: bigint

@@ -4,7 +4,7 @@
  */
 export const MAX_HASHED_LENGTH = 16_383
 
-/** How many longer names one request may have. */
+/** How many names longer than `MAX_HASHED_LENGTH` one request may have. */
 export const MAX_LONG_NAMES = 16
 
 export const TOO_MANY_LONG_NAMES = `more than ${MAX_LONG_NAMES} names of over ${MAX_HASHED_LENGTH} characters`

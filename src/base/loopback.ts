@@ -6,7 +6,7 @@ export function isLocalhost(host: string): boolean {
   return /(^|\.)localhost\.?$/i.test(host)
 }
 
-/** Whether only this machine reaches a port on this address or name. It resolves nothing. */
+/** Reports whether an address or a name is a loopback one, without a DNS lookup. */
 export function isLoopback(host: string): boolean {
   const bits = addressBits(host)
   return bits === undefined ? isLocalhost(host) : LOOPBACK.some((each) => contains(each, bits))

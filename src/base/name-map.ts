@@ -2,8 +2,8 @@ import { createHash } from 'node:crypto'
 import { MAX_HASHED_LENGTH } from './long-names.ts'
 
 /**
- * Returns a key that V8 hashes: the name, or the digest of a long one. That begins with half of a
- * surrogate pair, as no name does that came in UTF-8.
+ * Returns a map key that V8 hashes by its content: the name itself, or the digest of a long name. A
+ * digest begins with a lone surrogate, so it cannot equal a name that was decoded from UTF-8.
  */
 export function hashable(name: string): string {
   if (name.length <= MAX_HASHED_LENGTH) return name
@@ -13,7 +13,7 @@ export function hashable(name: string): string {
 /** A map that stays quick with many long names, which clients may add one request at a time. */
 export class NameMap<Value> {
   readonly #values = new Map<string, Value>()
-  /** By their digests. */
+  /** Maps the digest of each long name back to the name. */
   #longNames: Map<string, string> | undefined
 
   get size(): number {

@@ -1,4 +1,4 @@
-/** Pairs of letters that are compared for one hint, which takes about 10 ms. */
+/** The most pairs of letters that are compared for one hint. This many take about 10 ms. */
 const MAX_STEPS = 1_000_000
 
 /** Returns `; did you mean WORD?` with the most similar word, or `otherwise` if none is close. */

@@ -22,15 +22,12 @@ export function requireBundledPackage(name: string): unknown {
  */
 export function readBundledFile(name: string, file: string): Buffer {
   const path = isBundled ? load.resolve(`./${file}`) : join(dirname(load.resolve(name)), file)
-  // Part of the program, so it does not come through `Env`.
+  // The file is part of the program, so it is not read through `Env`.
   const { readFileSync }: { readFileSync(path: string): Buffer } = load('node:fs')
   return readFileSync(path)
 }
 
-/**
- * The path of a worker's script. Node cannot run the sources, so they use that of the last
- * build.
- */
+/** Returns a worker script's path. Node cannot run the sources, so they use the last build. */
 export function bundledScript(file: string): string {
   return load.resolve(isBundled ? `./${file}` : `../../dist/${file}`)
 }
@@ -66,7 +63,7 @@ export function findPeerPackages(name: string): PeerPackage[] {
       const { version }: { version: string } = from(`${name}/package.json`)
       return [{ version, load: () => from(name) }]
     } catch {
-      // It is not installed there.
+      // The package is not installed in this place.
       return []
     }
   })

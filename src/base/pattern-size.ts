@@ -1,22 +1,22 @@
-/** What it costs to compile patterns in RE2's syntax, told without loading RE2. */
+/** Estimates the cost of compiling patterns in RE2's syntax, without loading RE2. */
 
 /**
  * Maximum length of a pattern whose repetitions are written out. The longest ones compile in 30 ms;
  * without a limit, 3,500 characters such as `x{1000}x{1000}` block the event loop for seconds.
  */
 const MAX_WRITTEN_OUT_LENGTH = 10_000
-/** Of all patterns of a request, each of which counts as `PATTERN_LENGTH` more. */
+/** The limit for all patterns of a request. Each counts as its length plus `PATTERN_LENGTH`. */
 const MAX_TOTAL_LENGTH = 20_000
 const PATTERN_LENGTH = 10
 
-/** A range beyond ASCII takes up to 4 ms where case is ignored, as long as this many characters. */
+/** A range beyond ASCII counts as this many characters: folding its case takes up to 4 ms. */
 const WIDE_RANGE_LENGTH = 500
 const WIDE_RANGES = /\\p|-(?:\\x|[^\0-\x7f])/gi
 
 const CLASS_CHARACTER = /(?:\\x\{\w+\}|\\x\w\w|\\[0-7]{1,3}|\\?.)/.source
 /**
- * A named class, a range or a character. Ranges tell where a class ends: `[+-[:alpha:]` is a whole
- * one.
+ * Matches one item of a character class: a named class, a range or a character. Ranges must be
+ * recognized to find the end of a class, since `[+-[:alpha:]` is a complete class.
  */
 const CLASS_ITEM = String.raw`(?:\[:\^?\w+:\]|\\[pP](?:\{\^?\w+\}|.)|\\[dswDSW]|${CLASS_CHARACTER}(?:-(?!\])${CLASS_CHARACTER})?)`
 
@@ -27,7 +27,7 @@ const TOKENS = new RegExp(
     String.raw`\\Q.*?(?:\\E|$)`,
     String.raw`\\x\{\w+\}|\\.`,
     String.raw`\[\^?${CLASS_ITEM}(?:(?!\])${CLASS_ITEM})*\]?`,
-    // With a leading zero, it is plain text.
+    // A count with a leading zero is plain text to RE2, not a repetition.
     String.raw`(?<repetition>[*+?]|\{(?<least>0|[1-9]\d*)(?:,(?<most>0|[1-9]\d*)?)?\})`,
     '.',
   ].join('|'),
@@ -41,13 +41,13 @@ export function isTooLarge(text: string): boolean {
   )
 }
 
-/** For a request that can bring many patterns. Those that are stored already need none. */
+/** Limits the total size of the patterns in one request. Stored patterns need no budget. */
 export class PatternBudget {
   #left = MAX_TOTAL_LENGTH
 
-  /** Comes before compiling. Returns the reason if the patterns so far are too large together. */
+  /** Counts a pattern before it is compiled. Returns a reason if the budget is used up. */
   refusalOf(text: string): string | undefined {
-    // One that is too large by itself is refused, and not compiled.
+    // A pattern that is too large by itself is never compiled, so its length does not count.
     if (this.#left >= 0)
       this.#left -= PATTERN_LENGTH + (isTooLarge(text) ? 0 : writtenOutLength(text))
     if (this.#left >= 0) return undefined

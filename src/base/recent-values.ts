@@ -18,7 +18,7 @@ export class RecentValues<Value> {
     return entry.value
   }
 
-  /** The newest value is kept whatever its size. */
+  /** Stores a value, even if it alone exceeds the size limit. */
   set(key: string, value: Value, size: number): void {
     this.#delete(key)
     for (const oldest of this.#entries.keys()) {

@@ -20,6 +20,6 @@ export function parseStoreUrl(url: string): StoreLocation | undefined {
   const folder = encoded.replace(/(%[0-9a-f]{2})+/gi, (escapes) =>
     Buffer.from(escapes.replaceAll('%', ''), 'hex').toString(),
   )
-  // On Windows, a slash stands before the drive.
+  // In a file URL on Windows, a slash precedes the drive letter.
   return { folder: folder.replace(/^\/(?=[a-z]:[\\/])/i, '') }
 }

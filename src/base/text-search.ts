@@ -6,7 +6,7 @@ export type Search = (text: string, from?: number) => number
 /** Returns an `indexOf` for `wanted` that takes linear time: Knuth, Morris and Pratt's. */
 export function searchFor(wanted: string): Search {
   if (wanted.length <= MAX_NATIVE_LENGTH) return (text, from) => text.indexOf(wanted, from)
-  /** For each length of a partial match, how much of it is left after a mismatch. */
+  /** For each length of a partial match, the length that still matches after a mismatch. */
   const fallback = new Int32Array(wanted.length + 1)
   const extended = (matched: number, code: number) => {
     let length = matched

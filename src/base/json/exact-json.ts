@@ -2,7 +2,7 @@ import { MAX_LONG_NAMES, TOO_MANY_LONG_NAMES } from '../long-names.ts'
 import { MAX_NESTED } from './json.ts'
 import { JsonFault, JsonTokenizer, type Token } from './json-tokenizer.ts'
 
-/** A number as it was written. JavaScript's would change the largest long, and `1.10`. */
+/** A JSON number as it was written. A JavaScript number would change large longs and `1.10`. */
 export class JsonNumber {
   readonly text: string
 
@@ -14,13 +14,13 @@ export class JsonNumber {
 export type ExactJson = null | boolean | string | JsonNumber | readonly ExactJson[] | ExactObject
 export type ExactObject = { readonly [key: string]: ExactJson }
 
-/** As in Jackson, with which Java reads schemas. Arithmetic on longer numbers is slow. */
+/** This limit is that of Jackson, with which Java reads schemas. Longer numbers are slow to use. */
 export const MAX_NUMBER_LENGTH = 1_000
-/** For a record, which is far larger than a request may be. */
+/** This limit is high because the text may be a record, which can be far larger than a request. */
 const MAX_VALUES = 5_000_000
 const MAX_EXCERPT = 200
 
-/** Throws a `SyntaxError` that names the line and the column. Skips a byte order mark. */
+/** Parses JSON, after any byte order mark. Throws a `SyntaxError` with the line and column. */
 export function parseExactJson(text: string, { allowsComments = false } = {}): ExactJson {
   const tokens = JsonTokenizer.ofText(text, MAX_NESTED)
   tokens.allowsComments = allowsComments
@@ -42,12 +42,12 @@ export function isList(json: ExactJson | undefined): json is readonly ExactJson[
   return Array.isArray(json)
 }
 
-/** The value of a key from outside, which may also be the name of a method of all objects. */
+/** Returns an own property only, since a client's key may be a name such as `toString`. */
 export function member(object: ExactObject, key: string): ExactJson | undefined {
   return Object.hasOwn(object, key) ? object[key] : undefined
 }
 
-/** Without layout. */
+/** Serializes a value as JSON without whitespace. */
 export function exactText(json: ExactJson): string {
   if (json instanceof JsonNumber) return json.text
   if (isList(json)) return `[${json.map(exactText).join()}]`
@@ -64,7 +64,7 @@ export function excerpt(json: ExactJson): string {
   return text.length > MAX_EXCERPT ? `${text.slice(0, MAX_EXCERPT)}…` : text
 }
 
-/** The same value with the keys of all objects in order. */
+/** Returns a copy of the value in which the keys of all objects are sorted. */
 export function sorted(json: ExactJson): ExactJson {
   if (isList(json)) return json.map(sorted)
   if (!isExactObject(json)) return json

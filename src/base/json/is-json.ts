@@ -1,6 +1,6 @@
 import { JsonFault, JsonTokenizer } from './json-tokenizer.ts'
 
-/** Up to this length, building a value is the faster check, and is quick whatever it holds. */
+/** Up to this length, `JSON.parse` is the faster check, and no content can make it slow. */
 const MAX_BUILT_LENGTH = 64 * 1024
 
 /** Reports whether the text is one JSON value, of any size and depth. */

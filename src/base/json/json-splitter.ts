@@ -2,19 +2,19 @@ import { JsonTokenizer } from './json-tokenizer.ts'
 
 /** Where a valid JSON value stands in the bytes. */
 export interface Span {
-  /** 0 if it began in an earlier part. */
+  /** The position of the value's first byte, or 0 if it began in an earlier part of the input. */
   readonly start: number
   readonly end: number
-  /** The number of the line in which it begins. */
+  /** The number of the line in which the value begins. */
   readonly line: number
-  /** The number of values in it, which says how long it takes to take it apart. */
+  /** The number of JSON values that the span contains, as a measure of the time to parse it. */
   readonly valueCount: number
 }
 
 export interface Splitting {
-  /** Whether an input that is an array stands for its elements. */
+  /** Whether the elements of a top-level array are the records, instead of the array itself. */
   readonly splitsArray: boolean
-  /** How the user says that each line is a record. */
+  /** The option that error messages suggest for input with one record in each line. */
   readonly linesOption?: string
   readonly maxDepth?: number
 }
@@ -25,12 +25,12 @@ const MAX_DEPTH = 10_000
 export class JsonSplitter {
   /** True if the input is one array, whose elements are the records. */
   isArray = false
-  /** Of the record that has begun, or that has a fault. */
+  /** Where the unfinished or invalid record begins. Undefined between records. */
   recordStart: number | undefined
   recordLine: number | undefined
   readonly #tokens: JsonTokenizer
   readonly #splitting: Splitting
-  /** The values before that record. */
+  /** The number of JSON values before the current record. */
   #counted = 0
 
   constructor(bytes: Buffer, splitting: Splitting) {
@@ -43,7 +43,6 @@ export class JsonSplitter {
     return this.#tokens.isDone
   }
 
-  /** In all records so far. */
   get longNameCount(): number {
     return this.#tokens.longNameCount
   }
@@ -52,13 +51,13 @@ export class JsonSplitter {
     return this.#tokens.line
   }
 
-  /** As for the tokenizer. */
+  /** Continues with the next part of the input, as `JsonTokenizer.feed` does. */
   feed(bytes: Buffer, isLast: boolean): void {
     this.#tokens.feed(bytes, isLast)
     if (this.recordStart !== undefined) this.recordStart = 0
   }
 
-  /** Goes on for about `count` bytes, and adds the records that end there. Throws `JsonFault`. */
+  /** Scans about `count` bytes, and adds the records that end in them. Throws `JsonFault`. */
   scan(count: number, spans: Span[]): void {
     this.#tokens.allow(count)
     try {

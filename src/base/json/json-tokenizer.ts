@@ -14,7 +14,7 @@ export type Token =
   | 'pause'
   | 'end'
 
-/** The message is the cause alone. It quotes no data, since it may end in a log. */
+/** A syntax error. Its message has no position, and quotes no data, since it may be logged. */
 export class JsonFault extends Error {
   override readonly name = 'JsonFault'
   readonly line: number
@@ -26,7 +26,7 @@ export class JsonFault extends Error {
     this.column = column
   }
 
-  /** The cause with its place, for a message that names the line in which the record begins. */
+  /** Returns the cause and its position, for a message about the record that begins in `line`. */
   inRecordAt(line: number): string {
     const where = line === this.line ? '' : `in line ${this.line}, `
     return `${where}${this.message} (column ${this.column})`
@@ -56,7 +56,7 @@ const OPEN_OBJECT = 0x7b
 const CLOSE_OBJECT = 0x7d
 /** Stands for the byte after the last. */
 const END = -1
-/** Makes a letter small. */
+/** Setting this bit turns an ASCII letter into lower case. */
 const CASE_BIT = 0x20
 const ESCAPES: ReadonlySet<number> = new Set(Buffer.from('"\\/bfnrt'))
 const BYTE_ORDER_MARK = '\xef\xbb\xbf'
@@ -74,15 +74,15 @@ export class JsonTokenizer {
   start = 0
   at = 0
   line = 1
-  /** Of those that have begun. */
+  /** The number of JSON values that have begun so far. */
   valueCount = 0
-  /** Of those that have ended, and are too long to be hashed. */
+  /** The number of complete names so far that are longer than `MAX_HASHED_LENGTH`. */
   longNameCount = 0
   layoutBytes = 0
   allowsComments = false
   /**
-   * The depth at which values are the records of a file. Files that were joined have byte order
-   * marks between them, and editors leave a comma behind the last.
+   * The depth at which values are the records of a file. There, byte order marks (from joined
+   * files) and a trailing comma (from editors) are accepted.
    */
   recordDepth = -1
   readonly #maxDepth: number
@@ -94,7 +94,7 @@ export class JsonTokenizer {
   #limit: number
   #expected: Expected = 'value'
   #unfinished: 'name' | 'string' | undefined
-  /** Where the line begins in these bytes, and how many characters of it earlier ones had. */
+  /** Where the current line begins in `#bytes`, and how many columns it had in earlier parts. */
   #lineStart = 0
   #earlierColumns = 0
   #followsReturn = false
@@ -105,7 +105,7 @@ export class JsonTokenizer {
     this.#maxDepth = maxDepth
   }
 
-  /** Its positions are those of the text. Skips a byte order mark. */
+  /** Creates a tokenizer whose positions are indexes into `text`. Skips a byte order mark. */
   static ofText(text: string, maxDepth: number): JsonTokenizer {
     const bytes = Buffer.from(text, 'latin1')
     for (let at = text.search(BEYOND_LATIN1); at >= 0 && at < text.length; at++) {
@@ -122,7 +122,7 @@ export class JsonTokenizer {
     return this.#open.length
   }
 
-  /** Whether it has paused in a name or a string. */
+  /** Whether the tokenizer has paused in the middle of a name or a string. */
   get isInString(): boolean {
     return this.#unfinished !== undefined
   }
@@ -131,13 +131,13 @@ export class JsonTokenizer {
     return this.at >= this.#bytes.length
   }
 
-  /** Makes it pause after about this many more bytes. */
+  /** Makes the tokenizer pause after about this many more bytes. */
   allow(count: number): void {
     this.#limit = Math.min(this.#bytes.length, this.at + count)
   }
 
   /**
-   * When it is done, goes on with the next part of the input, in which positions begin again. All
+   * Supplies the next part of the input once `isDone` is true. Positions start at 0 again. All
    * parts but the last must end with a line break, a comma or a closing bracket.
    */
   feed(bytes: Buffer, isLast: boolean): void {
@@ -177,23 +177,23 @@ export class JsonTokenizer {
     }
   }
 
-  /** Goes on until no more than `depth` objects and arrays are open. It must not have to pause. */
+  /** Skips tokens until at most `depth` objects and arrays are open. No pause may lie between. */
   skipTo(depth: number): void {
     while (this.depth > depth) this.next()
   }
 
-  /** Returns what the last name or string stands for. `text` is the one that it reads. */
+  /** Returns the decoded value of the last name or string. `text` is the tokenizer's input. */
   stringIn(text: string): string {
     const written = text.slice(this.start + 1, this.at - 1)
     return written.includes('\\') ? JSON.parse(text.slice(this.start, this.at)) : written
   }
 
-  /** Goes over layout, and reports whether anything else follows before the next pause. */
+  /** Skips whitespace, and reports whether anything else follows before the next pause. */
   hasMore(): boolean {
     return this.#afterLayout() !== END
   }
 
-  /** Demands that only blanks follow in this line. */
+  /** Throws unless only blanks follow in this line. */
   endOfLine(): void {
     const end = this.at
     while (this.#next === SPACE || this.#next === TAB) this.at++
@@ -209,7 +209,7 @@ export class JsonTokenizer {
     }
     if (found === '```') this.refuse('it is a code fence of Markdown')
     if (found === '') this.refuse(`${expected} is expected at the end`)
-    // People do not see these, or take them for quotes and blanks.
+    // People do not see control and non-ASCII characters, or take them for quotes and blanks.
     const isHidden = /^[^\r\n -~]/.test(found)
     return this.refuse(`${expected} is expected${isHidden ? ', not a special character' : ''}`)
   }
@@ -230,7 +230,7 @@ export class JsonTokenizer {
     return this.at < this.#bytes.length ? this.#bytes[this.at]! : END
   }
 
-  /** Returns the next byte that is not layout, or `END` at the limit. */
+  /** Returns the next byte that is not whitespace or a comment, or `END` at the limit. */
   #afterLayout(): number {
     while (this.at < this.#limit) {
       const byte = this.#bytes[this.at]!
@@ -249,7 +249,7 @@ export class JsonTokenizer {
     return true
   }
 
-  /** LF, CRLF and CR end lines. */
+  /** Moves past one byte, and counts lines. LF, CRLF and CR each end a line. */
   #pass(byte: number): void {
     const at = this.at++
     if (byte !== LF && byte !== CR) return
@@ -329,7 +329,7 @@ export class JsonTokenizer {
     return token
   }
 
-  /** Goes on in a string, and reports whether it has reached the end. */
+  /** Scans more of the current string, and reports whether its closing quote was reached. */
   #checkString(): boolean {
     const bytes = this.#bytes
     const limit = this.#limit
@@ -381,7 +381,7 @@ export class JsonTokenizer {
     this.at = at
   }
 
-  /** Reports whether the text was next. It has a character for each byte. */
+  /** Skips `text`, which has one character per byte, if it comes next. Reports whether it did. */
   #skip(text: string): boolean {
     for (let index = 0; index < text.length; index++) {
       if (this.#bytes[this.at + index] !== text.charCodeAt(index)) return false

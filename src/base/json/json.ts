@@ -4,28 +4,28 @@ export type Json = null | boolean | number | string | readonly Json[] | JsonObje
 
 export type JsonObject = { readonly [key: string]: Json }
 
-/**
- * Deeper values are refused, long before they could exhaust the stack of those who walk through
- * them.
- */
+/** Deeper JSON values are refused, long before recursive code could exhaust the stack on them. */
 export const MAX_NESTED = 300
 
-/** A value takes up to 4 µs and 100 bytes to build, however short it is written. */
+/** The most values in one JSON text. Each takes up to 4 µs and 100 bytes, however short. */
 export const MAX_VALUES = 100_000
 
-/** The message goes on from a subject, such as "the body". It quotes no data. */
+/** Its message completes a sentence that begins with, say, "the body", and quotes no data. */
 export class JsonLimitError extends SyntaxError {}
 
 /**
- * Builds JSON from outside. Throws `SyntaxError`, which is a `JsonLimitError` if the text has too
- * many values or long names, or is nested too deeply.
+ * Parses untrusted JSON. Throws `SyntaxError`, which is a `JsonLimitError` if the text has too many
+ * values or long names, or is nested too deeply.
  */
 export function parseJson(text: string, maxValues?: number): Json {
   checkJsonLimits(text, maxValues)
   return JSON.parse(text)
 }
 
-/** Undefined where `parseJson` throws. What a node has stored may have any number of values. */
+/**
+ * Like `parseJson`, but returns undefined instead of throwing. Stored data may need a higher
+ * `maxValues`, since it can have any number of values.
+ */
 export function parsedJson(text: string, maxValues?: number): Json | undefined {
   try {
     return parseJson(text, maxValues)
@@ -34,7 +34,7 @@ export function parsedJson(text: string, maxValues?: number): Json | undefined {
   }
 }
 
-/** Returns what a string of JSON, with its quotes, stands for. Throws `SyntaxError`. */
+/** Decodes a JSON string, given with its quotes. Throws `SyntaxError`. */
 export function parseJsonString(quoted: string): string {
   if (!quoted.startsWith('"')) throw new SyntaxError('a string is expected')
   return JSON.parse(quoted)
@@ -47,8 +47,8 @@ export function isObject(value: Json | undefined): value is JsonObject {
 const STRINGS_AND_SPACES = /"[^"\\]*(?:\\.[^"\\]*)*"?|\s+/g
 
 /**
- * Valid JSON without layout, and with the shortest form of each string. Numbers and the order of
- * keys remain.
+ * Removes the whitespace from valid JSON, and writes each string in its shortest form. Numbers and
+ * the order of keys remain.
  */
 export function withoutLayout(text: string): string {
   return text.replace(STRINGS_AND_SPACES, (token) => {
@@ -62,7 +62,7 @@ const QUOTE = 0x22
 const COMMA = 0x2c
 const COLON = 0x3a
 const BACKSLASH = 0x5c
-/** With this bit set, square brackets are braces. */
+/** Setting this bit turns `[` and `]` into `{` and `}`, so that one test covers both. */
 const BRACE_BIT = 0x20
 const OPEN = 0x7b
 const CLOSE = 0x7d
@@ -95,7 +95,7 @@ export function checkJsonLimits(text: string, maxValues = MAX_VALUES): void {
   }
 }
 
-/** Returns an index at or beyond the end for a string that has none. */
+/** Returns the index of a string's closing quote, or at least `text.length` if it has none. */
 function closingQuote(text: string, start: number): number {
   let at = text.indexOf('"', start)
   if (at < 0) return text.length
