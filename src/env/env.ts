@@ -33,7 +33,7 @@ export interface Timer {
 }
 
 export interface Random {
-  /** Uniform integer in [0, limit). */
+  /** Returns a uniformly distributed integer in [0, limit). */
   below(limit: number): number
   bytes(length: number): Buffer
 }
@@ -112,7 +112,7 @@ export interface DirectoryEntry {
 }
 
 export interface DirectoryLock {
-  /** Idempotent. */
+  /** Releases the lock. Further calls do nothing. */
   release(): void
 }
 
@@ -140,12 +140,12 @@ export interface DiskFile {
   sync(): Promise<void>
   /**
    * Replaces whole pages of 4 KiB within the file, faster than `write` and `sync` would. Resolves
-   * to true when they survive a power failure, or to false if those two have to be used instead.
-   * One call at a time, and no other write meanwhile.
+   * to true once the pages are durable, or to false if the caller must use `write` and `sync`
+   * instead. No other call may write to the file meanwhile.
    */
   overwrite?(pages: Buffer, position: number): Promise<boolean>
   truncate(sizeBytes: number): void
-  /** Idempotent. */
+  /** Closes the file. Further calls do nothing. */
   close(): void
 }
 
@@ -185,7 +185,7 @@ export interface TlsSettings {
   /** CA certificates, one of which must have signed the certificate of the other end. */
   readonly trusted?: string
   readonly protocols: readonly TlsProtocol[]
-  /** Names of OpenSSL or IANA (as in Java). Empty for Node's defaults. */
+  /** The cipher suites, by their OpenSSL or IANA (Java) names. Empty for Node's defaults. */
   readonly cipherSuites: readonly string[]
 }
 
@@ -199,7 +199,6 @@ export interface TlsIdentity {
 
 export interface TlsServerSettings extends TlsSettings {
   readonly identity: TlsIdentity
-  /** Whether client certificates are required, optional, or not requested. */
   readonly clientAuth: 'required' | 'requested' | 'none'
 }
 
@@ -213,10 +212,7 @@ export interface TlsClientSettings extends TlsSettings {
 
 export interface Listener {
   readonly port: number
-  /**
-   * Applies to new connections; existing ones are not affected. Throws `NetworkError` for invalid
-   * settings.
-   */
+  /** Changes the TLS settings for new connections. Throws `NetworkError` if they are invalid. */
   renewTls(settings: TlsServerSettings): void
   /** Stops accepting connections. Open sockets are not closed. */
   close(): Promise<void>
@@ -241,13 +237,13 @@ export interface OutgoingHttpOptions {
   /** CA certificates in PEM, besides the well-known ones. */
   readonly trusted?: string | undefined
   readonly identity?: TlsIdentity | undefined
-  /** Default: true. */
+  /** Whether the server's certificate must match the host name. The default is true. */
   readonly verifiesHostName?: boolean | undefined
   /** Returns why an IP address must not be dialled. Names are resolved for each connection. */
   readonly refuseAddress?: ((address: string) => string | undefined) | undefined
 }
 
-/** Keeps its connections open between requests. Follows no redirect, and uses no proxy. */
+/** An HTTP client that keeps its connections open. It follows no redirect, and uses no proxy. */
 export interface OutgoingHttp {
   /**
    * Resolves for any status. Rejects with `NetworkError` if none arrives, with the code ETIMEDOUT
@@ -261,12 +257,12 @@ export interface OutgoingHttp {
 export interface OutgoingRequest {
   readonly method: string
   readonly url: URL
-  /** Without `host` and `content-length`. */
+  /** The headers to send, except `host` and `content-length`, which the client adds. */
   readonly headers: Readonly<Record<string, string>>
   readonly body: Buffer
-  /** For all of it, from the name lookup to the end of the response, by the machine's clock. */
+  /** The limit from the name lookup to the end of the response, by the machine's real clock. */
   readonly timeoutMs: number
-  /** Of the response's body. Beyond it, the connection is closed. */
+  /** The limit on the size of the response's body. Beyond it, the connection is closed. */
   readonly maxBytes: number
   /** An interim status that counts as the response. The connection is then closed. */
   readonly finalInterimStatus?: number | undefined
@@ -274,9 +270,9 @@ export interface OutgoingRequest {
 
 export interface IncomingResponse {
   readonly status: number
-  /** `name` is in lower case. */
+  /** Returns the value of a header. `name` must be in lower case. */
   header(name: string): string | undefined
-  /** Undefined if it was too large, late or incomplete. */
+  /** The response's body, or undefined if it was too large, late or incomplete. */
   readonly body: Buffer | undefined
 }
 
@@ -295,8 +291,8 @@ export interface HttpPortSharing {
    */
   readonly optionalTls?: (() => Promise<TlsServerSettings>) | undefined
   /**
-   * For a port that another server has open, with its own TLS. Nothing listens here: this is called
-   * with the function that serves a connection.
+   * If set, no port is opened: another server accepts the connections, with its own TLS, and hands
+   * them over. This callback receives the function that serves such a connection.
    */
   readonly relayed?: ((serve: (socket: Socket, remoteAddress: string) => void) => void) | undefined
 }
@@ -308,24 +304,23 @@ export interface RelayedClient {
 }
 
 export interface HttpListenOptions extends HttpPortSharing {
-  /** Empty for all interfaces. */
+  /** The address to listen on, or an empty string for all interfaces. */
   readonly host: string
-  /** 0 for any free port. */
+  /** The port to listen on, or 0 for any free port. */
   readonly port: number
-  /** Serves HTTPS. */
+  /** If set, the port serves HTTPS. */
   readonly tls?: TlsServerSettings | undefined
   readonly limits: HttpLimits
   readonly respond: (request: HttpRequest) => Promise<HttpResponse>
-  /** In place of `respond`, beyond the limits on connections. Default: a 503 in plain text. */
+  /** Answers instead of `respond` when there are too many connections. The default is a 503. */
   readonly refuse?: (request: HttpRequest, reason: string) => HttpResponse
   /** Called if `respond` rejects, which gives a 500, or if a streamed body fails. Both are bugs. */
   readonly failed: (error: unknown) => void
 }
 
 export interface HttpListener extends Listener {
-  /** The IP address that is listened on. */
   readonly address: string
-  /** Also closes the connections, with their requests in progress. */
+  /** Stops listening, and closes all connections, even those with a request in progress. */
   close(): Promise<void>
 }
 
@@ -345,14 +340,14 @@ export type StartThread = (
 
 /** A process of its own, for work that may need any amount of time or memory. */
 export interface Worker extends Thread {
-  /** Whether it keeps this process alive, as it does at first. */
+  /** Sets whether the worker keeps this process alive. At first it does. */
   keepProcessAlive(isKept: boolean): void
 }
 
 export interface WorkerOptions {
   readonly heapMegabytes: number
   readonly heard: (message: unknown) => void
-  /** Called if it ends without `end`. */
+  /** Called if the worker ends without a call of `end`. */
   readonly failed: (error: Error, isOutOfMemory: boolean) => void
 }
 
@@ -387,7 +382,6 @@ export class DiskError extends Error {
   }
 }
 
-/** Thrown when another running process has locked the directory. */
 export class DirectoryInUse extends Error {
   override readonly name = 'DirectoryInUse'
 
@@ -398,7 +392,7 @@ export class DirectoryInUse extends Error {
 
 export class NetworkError extends Error {
   override readonly name: string = 'NetworkError'
-  /** ECONNREFUSED, EADDRINUSE, ECONNRESET, … */
+  /** The system's error code, such as ECONNREFUSED, EADDRINUSE or ECONNRESET. */
   readonly code: string
 
   constructor(code: string, message: string, options?: ErrorOptions) {
@@ -407,7 +401,6 @@ export class NetworkError extends Error {
   }
 }
 
-/** Reports whether the error says that a host name cannot be resolved. */
 export function isUnknownName(error: unknown): boolean {
   return error instanceof NetworkError && /^(ENOTFOUND|EAI_AGAIN)$/.test(error.code)
 }

@@ -25,9 +25,9 @@ export function reservedPorts(network: Network, host: string, count: number): Pr
 }
 
 async function reservedPort(network: Network, host: string): Promise<number> {
-  // The side that closes first keeps the state.
+  // The side that closes first enters TIME_WAIT, so the server closes at once.
   const listener = await network.listen(host, 0, (socket) => socket.destroy())
-  // A port that this machine cannot connect to may still serve others.
+  // A failure is ignored: other machines may reach a port that this one cannot connect to.
   await Promise.allSettled([network.connect(host, listener.port).then(untilClosed)])
   await listener.close()
   return listener.port

@@ -1,29 +1,29 @@
 import type { Socket } from './socket.ts'
 
 /**
- * A connection beyond one of them is closed, if possible after a 408, 431 or 503. With HTTP/2, a
- * request beyond a time limit is reset, and the others go on.
+ * The limits of an HTTP port. A connection that exceeds one is closed, if possible after a 408, 431
+ * or 503. With HTTP/2, only the request that exceeds a time limit is reset.
  */
 export interface HttpLimits {
   readonly maxConnections: number
   readonly maxConnectionsPerAddress: number
-  /** Of the request line and all headers. */
+  /** The limit on the size of the request line and all headers together. */
   readonly maxHeaderBytes: number
-  /** For a whole request, with its body. */
+  /** The time in which a whole request, with its body, must arrive. */
   readonly receiveTimeoutMs: number
-  /** For its headers, and for a TLS handshake. Default: `receiveTimeoutMs`. */
+  /** The time for a request's headers, and for a TLS handshake. Default: `receiveTimeoutMs`. */
   readonly headersTimeoutMs?: number
-  /** With `receivesStream`, a request has this limit instead: on silence in its body. */
+  /** How long the body may be silent. With `receivesStream`, this replaces `receiveTimeoutMs`. */
   readonly receiveIdleMs: number
   /** How long a client may leave a response unread. */
   readonly sendTimeoutMs: number
   /**
-   * Requests at a time on a connection with HTTP/2. Clients hold back more without an error, so it
-   * must exceed the port's own limit on requests that last. Only those take places beyond the
-   * default of 1,000.
+   * The most concurrent requests on an HTTP/2 connection. Clients hold back further ones without an
+   * error, so it must exceed the port's own limit on long-lived requests. Only long-lived requests
+   * can use the streams beyond the default of 1,000.
    */
   readonly maxStreams?: number
-  /** What a client may send of each before its handler reads. Default: 1 MiB. */
+  /** How much of an HTTP/2 request may be sent before its handler reads. Default: 1 MiB. */
   readonly streamWindowBytes?: number
   /** How long a connection stays open without a request. Default: 5 minutes. */
   readonly idleMs?: number
@@ -31,13 +31,13 @@ export interface HttpLimits {
 
 export interface HttpRequest {
   readonly method: string
-  /** Without the query, and still percent-encoded. */
+  /** The path of the URL, without the query, and still percent-encoded. */
   readonly path: string
   readonly query: URLSearchParams
   /** The query as it was sent, still percent-encoded. */
   readonly search?: string
   readonly isHttp2: boolean
-  /** `name` is in lower case. With HTTP/2, `host` gives `:authority`. */
+  /** Returns a header by its lower-case name. With HTTP/2, `host` gives `:authority`. */
   header(name: string): string | undefined
   /**
    * Names and values in turn, as they were sent, with a character for each byte. With HTTP/2, they
@@ -50,41 +50,44 @@ export interface HttpRequest {
   /** With HTTP/2: the size of headers or trailers that the client accepts. */
   readonly acceptedHeaderBytes?: number | undefined
   /**
-   * Can be read once, as it arrives. Throws `NetworkError` if the client does not complete it. What
-   * is left when the response is sent is discarded.
+   * The body, which can be read once, as it arrives. Reading throws `NetworkError` if the client
+   * does not complete it. What is unread when the response is sent is discarded.
    */
   readonly body: AsyncIterable<Buffer>
   /** True once all of the body has arrived. */
   readonly isComplete: boolean
-  /** Calls `run` once the response is complete or the client has left; at once if that is so. */
+  /** Calls `run` once the response is complete or the client has left, even if that is past. */
   onClose(run: () => void): void
 }
 
 export interface HttpResponse {
   readonly status: number
-  /** With names in lower case. */
+  /** The headers, whose names must be in lower case. */
   readonly headers: Readonly<Record<string, string>>
-  /** A stream is read no faster than the client takes it, and is ended when the client leaves. */
+  /** A streamed body is read no faster than the client takes it, and ends if the client leaves. */
   readonly body: string | Buffer | AsyncIterable<string | Buffer>
-  /** Sent after `body`, with HTTP/2 only. Without them, an empty body ends with the headers. */
+  /** Headers sent after `body`, in HTTP/2 only. Without them, an empty body ends with `headers`. */
   readonly trailers?: HttpResponse['headers'] | undefined
   /**
-   * For a streamed body that reads the request's as it goes: until the response ends, the request
-   * may take any time, within `receiveIdleMs`. Such a response must begin without reading it.
+   * True if the streamed response reads the request's body while it is sent. The request may then
+   * take any time, within `receiveIdleMs`. The response must begin before it reads the body.
    */
   readonly receivesStream?: boolean | undefined
   /**
-   * In place of `body`, for a writer that must know what waits to be sent. Called when the headers
-   * are sent; not for HEAD, nor if the client has left.
+   * Replaces `body` for a writer that needs to see backpressure. It is called once the headers are
+   * sent, but not for HEAD, nor if the client has left.
    */
   readonly stream?: ((stream: HttpStream) => HttpStreamListener) | undefined
-  /** Accepts the request if it asks for a WebSocket. Otherwise the rest of the response is sent. */
+  /** Takes the connection if the request asks for a WebSocket. Other requests get this response. */
   readonly webSocket?: WebSocketAcceptor | undefined
-  /** The same, for a protocol that uses the binary messages of a WebSocket as a stream of bytes. */
+  /** Like `webSocket`, for a protocol that treats the binary messages as one stream of bytes. */
   readonly webSocketBytes?: WebSocketBytesAcceptor | undefined
 }
 
-/** The request's `onClose` tells of its end. `sendTimeoutMs` applies. */
+/**
+ * The body of a streamed response. The request's `onClose` reports its end, and `sendTimeoutMs`
+ * applies.
+ */
 export interface HttpStream {
   /** Returns false if the system has not taken everything yet; with HTTP/2, if 64 KiB wait. */
   write(chunks: readonly Buffer[]): boolean
@@ -102,23 +105,23 @@ export interface HttpStreamListener {
 export interface WebSocketAcceptor {
   /** A larger message closes the connection with the code 1009. */
   readonly maxMessageBytes: number
-  /** Not called if the handshake fails. */
+  /** Called after a successful handshake. */
   open(socket: HttpWebSocket): WebSocketListener
 }
 
 export interface WebSocketBytesAcceptor {
-  /** The first that the client offers too is chosen. A client that offers only others gets 400. */
+  /** The subprotocols, in order of preference. A client that offers only others gets a 400. */
   readonly subprotocols: readonly string[]
   /**
-   * Not called if the handshake fails. Bytes are delivered as they arrive, so a frame of any size
+   * Called after a successful handshake. Bytes are delivered as they arrive, so a frame of any size
    * takes no memory. Each `write` is one message. No time limit of the port applies.
    */
   open(socket: Socket): void
 }
 
-/** Each chunk is a text message. */
+/** An open WebSocket. Each written chunk is sent as one text message. */
 export interface HttpWebSocket extends HttpStream {
-  /** Closes the connection instead if the peer has been silent for several pings. */
+  /** Sends a ping, or closes the connection if the peer has been silent for several pings. */
   ping(): void
   /** Stops reading. Messages that were read already still arrive. */
   pause(): void
@@ -127,6 +130,6 @@ export interface HttpWebSocket extends HttpStream {
 
 export interface WebSocketListener extends HttpStreamListener {
   received(message: Buffer): void
-  /** Told after each read about how many bytes of an incomplete message have arrived. */
+  /** Called after each read with the approximate number of bytes of the incomplete message. */
   receiving(bytes: number): void
 }

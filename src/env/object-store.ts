@@ -6,9 +6,9 @@
  * may do so later.
  */
 export interface ObjectStore {
-  /** For messages. It has no secret. */
+  /** The store's URL, for messages. It contains no secret. */
   readonly url: string
-  /** Resolves to undefined if there is no such object. For objects that fit into memory. */
+  /** Reads a whole object into memory. Resolves to undefined if there is no such object. */
   read(key: string): Promise<StoredObject | undefined>
   /**
    * Resolves to undefined if there is no such object, and to fewer than `length` bytes only at the
@@ -30,15 +30,15 @@ export interface ObjectStore {
   upload(key: string, source: ObjectSource): Promise<void>
   /** Lists a page of the objects whose keys start with `prefix`, ordered by key. */
   list(prefix: string, options?: ListOptions): Promise<ObjectPage>
-  /** Objects that do not exist are no error. */
+  /** Deletes objects. Keys that do not exist are ignored. */
   delete(keys: readonly string[]): Promise<void>
-  /** Calls in progress and later ones fail. */
+  /** Closes the store. Calls in progress and later calls fail. */
   close(): void
 }
 
 export interface StoredObject {
   readonly body: Buffer
-  /** Changes with the content. */
+  /** A version tag that changes whenever the content does. */
   readonly etag: string
 }
 
@@ -47,7 +47,7 @@ export type WriteCondition = { readonly ifAbsent: true } | { readonly ifMatch: s
 
 export interface ObjectSource {
   readonly sizeBytes: number
-  /** Only a bucket has tags. */
+  /** The object's S3 tags. A store in a folder ignores them. */
   readonly tags?: ReadonlyMap<string, string> | undefined
   /**
    * Resolves to exactly these bytes, which must not change afterwards. It is called once for each
@@ -57,7 +57,7 @@ export interface ObjectSource {
 }
 
 export interface ListOptions {
-  /** `next` of the previous page. */
+  /** The `next` token of the previous page. */
   readonly page?: string | undefined
   /** Leaves out the keys with a `/` after the prefix, and lists their `folders` instead. */
   readonly isShallow?: boolean
@@ -65,16 +65,16 @@ export interface ListOptions {
 
 export interface ObjectPage {
   readonly objects: readonly ListedObject[]
-  /** Keys up to and including their first `/` after the prefix. */
+  /** The keys that `isShallow` leaves out, each cut after its first `/` behind the prefix. */
   readonly folders: readonly string[]
-  /** Undefined on the last page. */
+  /** The token for the next page, or undefined on the last page. */
   readonly next: string | undefined
 }
 
 export interface ListedObject {
   readonly key: string
   readonly sizeBytes: number
-  /** By the clock of the store. */
+  /** The time of the last write, by the store's clock. */
   readonly modifiedMs: number
 }
 
@@ -86,7 +86,7 @@ export interface ListedObject {
  */
 export type ObjectStoreFailure = 'condition' | 'unavailable' | 'settings'
 
-/** Its message is written for operators, and has no secret. */
+/** A failed call to a store. The message is written for operators, and contains no secret. */
 export class ObjectStoreError extends Error {
   override readonly name = 'ObjectStoreError'
   readonly failure: ObjectStoreFailure
@@ -115,30 +115,30 @@ export const ENCRYPTIONS = ['AES256', 'aws:kms'] as const
 export interface ObjectStoreSettings {
   /** `s3://BUCKET/PREFIX` or `file:PATH`. */
   readonly url: string
-  /** Of a store other than Amazon's. */
+  /** The URL of an S3-compatible service other than Amazon's. */
   readonly endpoint?: string | undefined
   readonly region?: string | undefined
   /** Whether the bucket is named in the path, not in the host. Default: if there is an endpoint. */
   readonly isPathStyle?: boolean | undefined
-  /** Default: those that the AWS SDK finds. */
+  /** The access key. By default, the AWS SDK looks for credentials itself. */
   readonly credentials?: { readonly accessKeyId: string; readonly secretAccessKey: string }
-  /** These three are for each new object of a bucket. Default: those of the bucket. */
+  /** The ACL, encryption and KMS key apply to each new object. They default to the bucket's. */
   readonly acl?: (typeof CANNED_ACLS)[number] | undefined
   readonly encryption?: (typeof ENCRYPTIONS)[number] | undefined
   readonly kmsKeyId?: string | undefined
-  /** In place of `encryption`: 32 bytes in base64, which each write and read sends (SSE-C). */
+  /** An SSE-C key, used instead of `encryption`: 32 bytes in base64, sent with each request. */
   readonly customerKey?: string | undefined
   /** Returns why an IP address must not be dialled. It is asked for each connection. */
   readonly refuseAddress?: ((host: string, address: string) => string | undefined) | undefined
 }
 
-/** Sends no request. Rejects with `ObjectStoreError` if the settings are invalid. */
+/** Opens a store without contacting it. Rejects with `ObjectStoreError` for invalid settings. */
 export type OpenObjectStore = (settings: ObjectStoreSettings) => Promise<ObjectStore>
 
 /**
  * Replaces the version with the tag `etag`, or without one creates the object. Resolves to the new
- * tag. After a failure it reads the object, since only the response may have been lost, or the store
- * may have refused a condition that holds.
+ * tag. After a failure it reads the object, since only the response may have been lost, or the
+ * store may have refused a condition that holds.
  */
 export async function compareAndSwap(
   store: ObjectStore,
@@ -160,7 +160,6 @@ export async function compareAndSwap(
   }
 }
 
-/** Goes through all pages of a listing. */
 export async function* pagesOf(
   store: ObjectStore,
   prefix: string,

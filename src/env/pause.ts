@@ -1,6 +1,5 @@
 import type { Clock } from './env.ts'
 
-/** Resolves after `delayMs`. */
 export function pause(clock: Pick<Clock, 'after'>, delayMs: number): Promise<void> {
   return new Promise((resolve) => {
     clock.after(delayMs, resolve)
@@ -31,7 +30,6 @@ export function endOfTurn(clock: Pick<Clock, 'endOfTick'>): Promise<void> {
 /** Resolves after other requests have had a turn of the event loop. */
 export async function othersTurn(clock: Pick<Clock, 'endOfTick'>): Promise<void> {
   await endOfTurn(clock)
-  // The first may be the middle of a turn (env/node/clock.ts), and no request is read before the
-  // next one.
+  // The first wait may end in the middle of a turn (env/node/clock.ts), before requests are read.
   await endOfTurn(clock)
 }

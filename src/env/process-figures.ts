@@ -8,9 +8,8 @@ export interface ProcessFigures {
   readonly cpuSeconds: number
   readonly residentBytes: number
   readonly startSeconds: number
-  /** From and to devices, so without what the page cache serves. */
+  /** The bytes read from and written to devices. Reads served by the page cache do not count. */
   readonly diskReadBytes: number
   readonly diskWrittenBytes: number
-  /** Undefined where the system does not tell. */
   readonly openFiles: number | undefined
 }

@@ -1,6 +1,5 @@
 import type { Chunk } from '#protocol'
 
-/** The two ends of a connection. */
 export interface SocketAddresses {
   readonly remoteAddress: string
   readonly remotePort: number
@@ -30,9 +29,9 @@ export interface Socket {
   write(chunks: readonly Chunk[], taken?: () => void): void
   /** Whether parts of files are sent without reading them into this process. */
   readonly sendsFiles: boolean
-  /** Bytes queued and not yet accepted by the kernel. */
+  /** The number of bytes that are queued, and not yet accepted by the kernel. */
   readonly queuedBytes: number
-  /** How many of them are in files, and take no memory. */
+  /** The part of `queuedBytes` that is in files, and takes no memory. */
   readonly queuedFileBytes: number
   /**
    * Changes whenever the kernel accepts queued bytes, which distinguishes a slow reader from one
@@ -62,8 +61,8 @@ export interface SocketReceiver {
    */
   drained(): void
   /**
-   * With this method, a socket may stay open for writing when the peer has ended its side, until
-   * the receiver calls `end`. One that cannot just closes.
+   * Called when the peer has ended its side. If the receiver has this method, a socket that
+   * supports half-open connections stays writable until `end`. Other sockets just close.
    */
   peerEnded?(): void
   /**

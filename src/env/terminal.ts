@@ -1,7 +1,7 @@
 /** A file or a pipe that is open for reading. */
 export interface Input {
   readonly chunks: AsyncIterable<Buffer>
-  /** Undefined for a pipe. */
+  /** The size of the file, or undefined for a pipe. */
   readonly sizeBytes: number | undefined
 }
 
@@ -20,7 +20,7 @@ export interface Terminal {
   readonly isWatched: boolean
   /** Writes to standard output. */
   write(content: string | Buffer): void
-  /** Resolves when the reader of standard output can take more. Missing if it always can. */
+  /** Resolves when the reader of standard output can take more. Absent if writes never wait. */
   drained?(): Promise<void>
   /** Writes to standard error. */
   complain(text: string): void
@@ -28,7 +28,7 @@ export interface Terminal {
   input(): AsyncIterable<Buffer>
   /** Opens a file, or else standard input. Throws the errors of the file system. */
   open(path: string | undefined): Input
-  /** Throws the errors of the file system. */
+  /** Reads a whole file. Throws the errors of the file system. */
   readFile(path: string): Buffer
   /**
    * Calls `run` at the first request to stop, such as Ctrl-C. The second one ends the process at

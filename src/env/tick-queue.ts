@@ -1,6 +1,6 @@
 import type { Clock } from './env.ts'
 
-/** The event loop may run three such steps before it polls its sockets (env/node/clock.ts). */
+/** The time limit of a step. Up to three run before sockets are polled (env/node/clock.ts). */
 export const STEP_MS = 10
 
 /**

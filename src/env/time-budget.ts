@@ -7,8 +7,8 @@ const SLICE_MS = 5
 const SLICE_ELEMENTS = 64
 
 /**
- * The time that a long list takes, in slices with turns for other requests in between. Nested lists
- * share it.
+ * Divides the work on a long list into time slices, so that other requests get turns in between.
+ * Nested lists share one budget.
  */
 export class TimeBudget {
   readonly #clock: Clock
@@ -22,8 +22,8 @@ export class TimeBudget {
   }
 
   /**
-   * Must be called for each element. Returns true when it is time to `pause`. `mayBeLong` looks at
-   * the clock in any case.
+   * Returns true when it is time to `pause`. Call it for each element. It reads the clock only now
+   * and then, unless `mayBeLong` is set.
    */
   isOver(mayBeLong = false): boolean {
     if (++this.#elements % SLICE_ELEMENTS !== 0 && !mayBeLong) return false

@@ -17,14 +17,14 @@ interface SetTimer {
 
 /** What a clock in another process needs to tell the same time. */
 export interface ClockState {
-  /** Its wall-clock time while it is stopped. */
+  /** The clock's wall-clock time if it is stopped, or undefined while it runs. */
   readonly frozenAtMs: number | undefined
   readonly leadMs: number
   /** The sum of all steps of `advance`. */
   readonly advancedMs: number
 }
 
-/** Passes the state to `follow` of another clock, and resolves to the result. */
+/** Calls `follow` of another clock. Resolves to the delay of that clock's next timer. */
 type Follower = (state: ClockState) => Promise<number>
 
 /**
@@ -34,12 +34,12 @@ type Follower = (state: ClockState) => Promise<number>
  */
 export class ControllableClock implements Clock {
   readonly #inner: Clock
-  /** Sorted by due time, then by creation. */
+  /** The pending timers, sorted by due time, then by creation. */
   readonly #timers: SetTimer[] = []
   #order = 0
   /** Difference to the inner clock, in ms. */
   #aheadMs = 0
-  /** What `reset` has taken back of it. Monotonic time cannot go back. */
+  /** The part of `#aheadMs` that `reset` took off the wall clock. Monotonic time cannot go back. */
   #setBackMs = 0
   /** Times of the inner clock at which this clock was stopped; undefined while it runs. */
   #frozen: { readonly wallMs: number; readonly monotonicMs: number } | undefined
@@ -110,7 +110,7 @@ export class ControllableClock implements Clock {
     return move
   }
 
-  /** Lets the clock run, with the wall-clock time of the inner one. Timers keep their delays. */
+  /** Resumes the clock at the inner clock's wall-clock time. Timers keep their delays. */
   reset(): Promise<void> {
     this.#moving = this.#moving.then(async () => {
       this.resume()
@@ -125,7 +125,7 @@ export class ControllableClock implements Clock {
     return { frozenAtMs, leadMs: this.leadMs, advancedMs: this.#advancedMs }
   }
 
-  /** Makes each step of this clock wait for another one. Returns a function that ends this. */
+  /** Adds a follower, which each step of this clock waits for. Returns a function to remove it. */
   lead(follower: Follower): () => void {
     this.#followers.add(follower)
     return () => this.#followers.delete(follower)

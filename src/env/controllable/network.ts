@@ -73,7 +73,6 @@ export class ControllableNetwork implements Network {
   }
 }
 
-/** A socket that reports when it is closed. */
 class WatchedSocket implements Socket {
   readonly #inner: Socket
   readonly #closed: () => void

@@ -3,7 +3,7 @@ const FIRST_CHUNK_BYTES = 1024
 
 /** The memory that many byte arrays share. */
 export interface SharedMemory {
-  /** Throws if there is not that much left. A negative number gives memory back. */
+  /** Reserves memory, or throws if too little is left. A negative size gives memory back. */
   take(sizeBytes: number): void
 }
 
@@ -14,7 +14,7 @@ export interface SharedMemory {
  */
 export class ChunkedBytes {
   readonly #chunks: Buffer[] = []
-  /** Undefined if there is no limit, or the array no longer counts. */
+  /** The memory that this array is charged to. Undefined without a limit, and after `release`. */
   #memory: SharedMemory | undefined
   #takenBytes = 0
   #length = 0
@@ -66,9 +66,7 @@ export class ChunkedBytes {
     this.#length = length
   }
 
-  /**
-   * Gives the memory back. What still uses the array, such as a read in progress, will soon end.
-   */
+  /** Stops charging the array's memory. Remaining users, such as a read, will soon end. */
   release(): void {
     this.#memory?.take(-this.#takenBytes)
     this.#memory = undefined
@@ -84,7 +82,7 @@ export class ChunkedBytes {
       const size = index === count - 1 ? lastBytes : CHUNK_BYTES
       const chunk = this.#chunks[index]
       if (chunk?.length === size) continue
-      // Not allocUnsafe, since bytes never written must read as zeros.
+      // This avoids `allocUnsafe`, since bytes that were never written must read as zeros.
       const larger = Buffer.alloc(size)
       chunk?.copy(larger)
       this.#chunks[index] = larger

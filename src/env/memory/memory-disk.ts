@@ -1,4 +1,4 @@
-// Paths on Windows contain both separators, and these functions accept both.
+// The Windows path functions are used everywhere, because they accept both separators.
 import { win32 as path } from 'node:path'
 import {
   type DirectoryEntry,
@@ -20,7 +20,7 @@ class Directory {
  * data counts as synced, and that a removed file no longer takes space even if it is open.
  */
 export class MemoryDisk implements Disk {
-  /** Writes that need more fail with ENOSPC. */
+  /** The size of the disk. Writes that would exceed it fail with ENOSPC. */
   capacityBytes = Number.MAX_SAFE_INTEGER
   #usedBytes = 0
   readonly #memory: SharedMemory = {

@@ -1,7 +1,7 @@
 import { type Chunk, inMemory } from '#protocol'
 import type { Clock, Socket, SocketAddresses, SocketReceiver } from '../env.ts'
 
-/** How a connection without a network looks: like one over loopback. */
+/** The addresses that a connection without a network reports, as if it ran over loopback. */
 export const LOCAL_ADDRESSES: SocketAddresses = {
   localAddress: '127.0.0.1',
   localPort: 0,
@@ -9,7 +9,7 @@ export const LOCAL_ADDRESSES: SocketAddresses = {
   remotePort: 0,
 }
 
-/** Delivered in one turn of the event loop, so that other connections get theirs. */
+/** The most bytes delivered in one turn of the event loop, so that other connections get a turn. */
 const MAX_TURN_BYTES = 1024 * 1024
 
 /** Returns the two ends of a connection in memory. */
@@ -20,13 +20,11 @@ export function socketPair(clock: Clock): readonly [Socket, Socket] {
 
 interface Queued {
   bytes: Buffer
-  /** Set for the last chunk of a write. */
+  /** The callback of the write. Only the last chunk of a write has it. */
   readonly taken: (() => void) | undefined
 }
 
-/**
- * Has no buffer in between: bytes stay queued until they are copied to the other end's receiver.
- */
+/** One end of a connection in memory. Bytes stay queued until the peer's receiver has them. */
 class MemorySocket implements Socket {
   readonly addresses = LOCAL_ADDRESSES
   readonly peerCertificate = undefined
@@ -95,7 +93,8 @@ class MemorySocket implements Socket {
   }
 
   /**
-   * Never at once: receivers share their read buffer, and the writer may be in the middle of one.
+   * Schedules delivery. It is never immediate, because receivers share their read buffer, and the
+   * writer may still be handling a read.
    */
   #deliverLater(): void {
     if (this.#isDeliveryDue || (this.#queue.length === 0 && this.#state !== 'ending')) return
@@ -122,7 +121,7 @@ class MemorySocket implements Socket {
     else if (this.#state === 'open') this.#receiver?.drained()
   }
 
-  /** Returns the number of bytes that were moved from the queue. */
+  /** Moves queued bytes into `target`, and returns their number. */
   #moveInto(target: Buffer): number {
     let filled = 0
     let moved = 0

@@ -1,7 +1,7 @@
 import { fstatSync } from 'node:fs'
 import { loadKoffi } from './koffi.ts'
 
-/** Events of poll(2), reported even if none is asked for. */
+/** poll(2) reports these events even if the caller asks for none. */
 const POLLERR = 0x8
 const POLLHUP = 0x10
 

@@ -19,8 +19,7 @@ export interface Child {
   signal(name: NodeJS.Signals): boolean
 }
 
-// To be imported dynamically: loading node:child_process takes a twentieth of a broker's startup
-// time.
+// Import this module dynamically: node:child_process adds a twentieth to a broker's startup.
 
 /**
  * Starts any program, sharing the terminal with this process. May throw, besides emitting errors.
@@ -92,7 +91,7 @@ function signalGroup({ pid, exitCode, signalCode }: ChildProcess, name: NodeJS.S
   try {
     return process.kill(-pid, name)
   } catch {
-    // It has just ended.
+    // The process group has just ended.
     return false
   }
 }

@@ -3,8 +3,8 @@ import timers from 'node:timers'
 import type { Clock, Timer } from '../env.ts'
 
 /**
- * Captured when the module loads: test frameworks replace timers (`vi.useFakeTimers()`), which
- * would stop a broker in the process.
+ * The timer functions are captured when the module loads, because test frameworks replace them
+ * (`vi.useFakeTimers()`), which would stop a broker in the process.
  */
 const { clearTimeout, setImmediate, setTimeout } = timers
 const monotonicMs = performance.now.bind(performance)

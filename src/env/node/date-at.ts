@@ -5,7 +5,7 @@ export function dateAt(ms: number): Date {
 
 /** Parses an ISO 8601 date or the date of a certificate to ms since 1970; NaN if it is invalid. */
 export function parseDate(text: string): number {
-  // `Date.parse` takes 30 February for a day in March.
+  // `Date.parse` would accept 30 February as a day in March.
   const [day, dayOfMonth] = /^\d{4}-\d\d-(\d\d)/.exec(text) ?? []
   const exists = day === undefined || new Date(day).getUTCDate() === Number(dayOfMonth)
   return exists ? Date.parse(text) : Number.NaN

@@ -30,13 +30,13 @@ export class DirectWriter {
     }
   }
 
-  /** Resolves to false if the pages have to be written in the usual way. One call at a time. */
+  /** Writes pages durably, one call at a time. Resolves to false if a normal write is needed. */
   write(pages: Buffer, position: number): Promise<boolean> {
     if (this.#isRefused || pages.length > MAX_BYTES) return Promise.resolve(false)
     this.#memory.set(pages)
     return new Promise((resolve, reject) => {
       fs.write(this.#descriptor, this.#memory, 0, pages.length, position, (error, count) => {
-        // The file system has larger blocks, or no direct writes after all.
+        // EINVAL means that the file system has larger blocks, or does not support direct writes.
         this.#isRefused = error?.code === 'EINVAL'
         if (error === null || this.#isRefused) resolve(error === null && count === pages.length)
         else reject(error)

@@ -30,7 +30,7 @@ const ENTRY = /^\.lock\.[0-9a-z]{9}(\.[0-9a-z]+){4}\.[0-9a-f]{8}$/
  */
 const MAX_LOOKS = 50
 const LOOK_AGAIN_MS = 20
-/** In bytes, on macOS. Node 20 cuts off the rest. */
+/** The longest path of a unix socket on macOS, in bytes. Node 20 cuts off the rest. */
 const MAX_SOCKET_PATH = 103
 const hasPipes = () => process.platform === 'win32'
 
@@ -66,7 +66,7 @@ function diskErrorUnlessInUse(error: unknown, directory: string): Error {
 class LockEntry implements DirectoryLock {
   readonly name: string
   readonly #directory: string
-  /** Used in the paths of sockets, which the kernel limits to about 100 bytes. */
+  /** The open directory. It shortens socket paths, which the kernel limits to about 100 bytes. */
   readonly #descriptor: number
   #server: net.Server | undefined
   #released = false
@@ -99,7 +99,7 @@ class LockEntry implements DirectoryLock {
       server.listen(socketPath, () => resolve(true))
     })
     if (listening) this.#server = server.unref()
-    // After the pipe, since others remove files without one.
+    // On Windows the file is created after the pipe, since others remove files without a pipe.
     if (!listening || hasPipes()) {
       fs.closeSync(fs.openSync(path.join(this.#directory, this.name), 'wx'))
     }
@@ -173,7 +173,7 @@ function ownIdentity(): Identity {
   }
 }
 
-/** Returns '0' on systems without /proc. */
+/** Returns what `read` finds in /proc, or '0' on systems without /proc. */
 function firstOf(read: () => string): string {
   try {
     return read()

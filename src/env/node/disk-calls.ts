@@ -4,10 +4,10 @@ export type CallKind = 'read' | 'write' | 'sync'
 
 /** A disk is slow while a call has been running for this long. */
 const SLOW_MS = 100
-/** After a call that took this long, it counts as slow for `REMEMBERED_MS`. */
+/** After a call that took this long, the disk counts as slow for `REMEMBERED_MS`. */
 const VERY_SLOW_MS = 1_000
 const REMEMBERED_MS = 10_000
-/** One thread for each of the two other kinds of calls, and one for work that needs no disk. */
+/** Threads that one kind of call leaves free: one for each other kind, and one for other work. */
 const SPARE_THREADS = 3
 const NODE_THREADS = 4
 
@@ -25,7 +25,7 @@ export class DiskCalls {
   readonly #nowMs: () => number
   readonly #poolSize: () => number
   readonly #queues = new Map<string, Queue>()
-  /** Oldest first. */
+  /** The calls in progress, oldest first. */
   readonly #running = new Set<{ readonly startMs: number }>()
   #limit: number | undefined
   #slowUntilMs = 0
@@ -41,7 +41,7 @@ export class DiskCalls {
     return nowMs < this.#slowUntilMs || (oldest !== undefined && nowMs - oldest.startMs > SLOW_MS)
   }
 
-  /** `call` must use one thread at a time, and must not wait for another call. */
+  /** Runs `call` when a thread is free. It must use one thread, and not wait for another call. */
   run<Result>(device: number, kind: CallKind, call: () => Promise<Result>): Promise<Result> {
     const key = kind + device
     const queue = this.#queues.get(key) ?? { running: 0, waiting: [] }
@@ -77,7 +77,7 @@ export class DiskCalls {
   }
 }
 
-/** All brokers of a process share the pool. */
+/** There is one instance, because all brokers of a process share Node's thread pool. */
 export const diskCalls = new DiskCalls(
   new NodeClock().monotonicMs,
   () => Number(process.env['UV_THREADPOOL_SIZE']) || NODE_THREADS,

@@ -21,7 +21,7 @@ export class NodeDiskFile implements DiskFile {
   readonly #device: number
   #open = true
   #direct: DirectWriter | false | undefined
-  /** The descriptor stays open until they have been sent. */
+  /** The parts that sockets are sending. The descriptor stays open until they have been sent. */
   readonly #sentParts = new Set<SentPart>()
 
   constructor(path: string, descriptor: number, device: number) {
@@ -30,7 +30,7 @@ export class NodeDiskFile implements DiskFile {
     this.#device = device
   }
 
-  /** Valid until the file is closed and all retained parts are released. */
+  /** The file descriptor. It is valid until the file is closed and all parts are released. */
   get descriptor(): number {
     return this.#descriptor
   }
@@ -44,7 +44,7 @@ export class NodeDiskFile implements DiskFile {
   release(part: SentPart): void {
     this.#sentParts.delete(part)
     if (this.#open || this.#sentParts.size > 0) return
-    // If the file was deleted in the meantime, this frees its space, which takes 50 ms per GiB.
+    // If the file was deleted, closing frees its space, which takes 50 ms per GiB.
     fs.close(this.#descriptor, () => undefined)
   }
 
@@ -56,7 +56,7 @@ export class NodeDiskFile implements DiskFile {
     }
   }
 
-  /** Runs a call when it may have a thread. By then the descriptor may be another file's. */
+  /** Runs a call when a thread is free, unless the descriptor was closed in the meantime. */
   async #call<Result>(kind: CallKind, call: () => Promise<Result>): Promise<Result> {
     return diskCalls.run(this.#device, kind, () =>
       this.#open || this.#sentParts.size > 0

@@ -30,8 +30,8 @@ export class NodeDisk implements Disk {
     if (error === undefined) return true
     if (isDirectory(directory)) return false
     const parent = path.dirname(directory)
-    // Not with `recursive`, which never returns for file systems that refuse new directories, such
-    // as /proc.
+    // This avoids the option `recursive`, which never returns on file systems that refuse new
+    // directories, such as /proc.
     if (isSystemError(error, 'ENOENT') && parent !== directory) {
       this.makeDirectory(parent)
       const secondError = mkdirFailure(directory)
@@ -63,7 +63,7 @@ export class NodeDisk implements Disk {
 
   readWhole(file: string): Buffer | undefined {
     try {
-      // Many of these files do not exist, and a stat costs a tenth of an exception.
+      // Check first: many of these files do not exist, and a stat costs a tenth of an exception.
       if (fs.statSync(file, { throwIfNoEntry: false }) === undefined) return undefined
       return fs.readFileSync(file)
     } catch (error) {
@@ -107,7 +107,7 @@ export class NodeDisk implements Disk {
 
   async remove(target: string): Promise<void> {
     try {
-      // Freeing the blocks of a large file takes as long as a sync.
+      // Queued like a sync, since freeing the blocks of a large file takes as long.
       await this.#callFor(target, 'sync', () =>
         fs.promises.rm(target, { recursive: true, force: true }),
       )
@@ -139,14 +139,14 @@ export class NodeDisk implements Disk {
   }
 
   async whenWritable(directory: string): Promise<void> {
-    // Setting a time needs the journal of the file system, as creating and renaming do.
+    // Probe by setting a time, which needs the file system's journal, as creating a file does.
     const touch = () => new Promise((done) => fs.utimes(directory, new Date(), new Date(), done))
     await diskCalls.run(this.#deviceOf(directory), 'write', touch)
   }
 
   space(directory: string): Promise<DiskSpace> {
     return diskCalls.run(this.#deviceOf(directory), 'write', async () => {
-      // A frozen file system answers statfs. It holds this call, which changes nothing.
+      // A frozen file system still answers statfs, but blocks this rmdir, which changes nothing.
       await new Promise((done) => fs.rmdir(path.join(directory, NO_SUCH_FOLDER), done))
       try {
         const stats = await fs.promises.statfs(directory)
@@ -179,7 +179,7 @@ export class NodeDisk implements Disk {
     return diskCalls.run(this.#deviceOf(file), kind, call)
   }
 
-  /** Makes no system call, since even a stat waits on a mount that hangs. */
+  /** Finds a path's device without a system call, since even a stat waits on a hung mount. */
   #deviceOf(target: string): number {
     for (let at = path.resolve(target); ; at = path.dirname(at)) {
       const device = this.#devices.get(at)
@@ -188,7 +188,7 @@ export class NodeDisk implements Disk {
   }
 }
 
-/** Systems other than Linux have only the minute in which the machine started. */
+/** Identifies the machine's current boot. Outside Linux, the minute of its start has to do. */
 function bootId(): string {
   const file = '/proc/sys/kernel/random/boot_id'
   if (fs.existsSync(file)) return fs.readFileSync(file, 'utf8').trim()
@@ -196,8 +196,8 @@ function bootId(): string {
 }
 
 /**
- * Size and time are read only on access, since a log with many segments can have hundreds of
- * thousands of files.
+ * Builds an entry that reads its size and time only on access, since a log with many segments can
+ * have hundreds of thousands of files.
  */
 function entryOf(directory: string, found: fs.Dirent): DirectoryEntry {
   const { name } = found
@@ -267,7 +267,7 @@ function mkdirFailure(directory: string): unknown {
   }
 }
 
-/** A link of the user's may lead in a circle, or to a place that this process may not enter. */
+/** Checks existence first, since a user's link may be circular or lead to a forbidden place. */
 function linksToDirectory(link: string): boolean {
   return fs.existsSync(link) && isDirectory(link)
 }

@@ -2,7 +2,7 @@ import { isIP } from 'node:net'
 import timers from 'node:timers'
 import { TcpPort } from './tcp-port.ts'
 
-/** A broker that repairs its logs takes longer to start, and must not look ready. */
+/** How long a port is open early. A broker that repairs its logs for longer must not look ready. */
 const MAX_MS = 1_000
 
 /**
@@ -25,7 +25,7 @@ export class EarlyPorts {
       await Promise.allSettled([known.opened.reopen()])
       return
     }
-    // Resolving a name can take seconds.
+    // Host names are skipped, because resolving one can take seconds.
     if (port === 0 || (host !== '' && isIP(host) === 0)) return
     const [opened] = await Promise.allSettled([TcpPort.open(host, port)])
     if (opened.status === 'rejected') return
@@ -43,8 +43,8 @@ export class EarlyPorts {
   }
 
   /**
-   * Hands over a port, open again, to its listener. Returns undefined if there is none. Rejects
-   * with `NetworkError`.
+   * Hands an early port over to its listener, and reopens it if necessary. Resolves to undefined if
+   * there is no such port. Rejects with `NetworkError`.
    */
   async take(host: string, port: number): Promise<TcpPort | undefined> {
     const taken = this.#ports.get(key(host, port))

@@ -4,21 +4,24 @@ import { getHeapStatistics } from 'node:v8'
 import { bundledScript } from '../../base/packages.ts'
 import { type Ending, endingOf } from './process-ending.ts'
 
-/** A process with the variables and the flags of this one, which it never outlives. */
+/** A child process that has this process's environment and flags, and never outlives it. */
 export interface GuardedProcess {
   readonly pid: number | undefined
   readonly ended: Promise<Ending>
   tell(message: object): void
-  /** Undefined where only the process itself can tell. */
+  /** Returns the child's resident memory, or undefined if it cannot be read, as outside Linux. */
   residentBytes(): number | undefined
   kill(): void
 }
 
-/** The share of the memory limit from which V8 collects all garbage. */
+/** The share of a child's memory limit that its V8 heap may take. */
 const HEAP_SHARE = 0.75
-/** With these flags a process runs or debugs other code, and they may have their values apart. */
+/**
+ * These flags run or debug other code. Their values may be separate words, so if one is present,
+ * the child gets no flags at all.
+ */
 const NOT_FOR_A_CHILD = /^(-[ep]|--(eval|print|inspect|input-type|test|watch))/
-/** A terminal and systemd send them to the parent too, which then stops its child in order. */
+/** The child ignores these signals: the parent gets them too, and then stops the child cleanly. */
 const STOP_SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP']
 
 /** Starts one of the scripts in the package, which must call `joinSupervisor`. */
@@ -29,7 +32,7 @@ export function startGuardedProcess(
 ): GuardedProcess {
   const flags = process.execArgv.some((word) => NOT_FOR_A_CHILD.test(word)) ? [] : process.execArgv
   const heapBytes = maxMemoryBytes * HEAP_SHARE
-  // Only where it lowers the limit: with another flag, Node compiles its own modules again.
+  // The heap flag is passed only to lower the limit, since it makes Node recompile its modules.
   const isLower = heapBytes < getHeapStatistics().heap_size_limit
   const heap = isLower ? [`--max-old-space-size=${Math.floor(heapBytes / 2 ** 20)}`] : []
   const child = spawn(process.execPath, [...flags, ...heap, bundledScript(script)], {
@@ -51,15 +54,15 @@ export function startGuardedProcess(
 }
 
 /**
- * A child that is busy or suspended does not notice the death of its parent, and keeps its ports. A
- * shell that waits for the end of a pipe does, and takes a tenth of the memory of a thread. Windows
- * needs none: it ends the children of a process of Node with it.
+ * Starts a shell that kills the child when this process dies. A busy or suspended child would not
+ * notice that, and keep its ports. The shell takes a tenth of the memory of a thread. Windows needs
+ * none, because it ends the children of a Node process with their parent.
  */
 function guard(child: ChildProcess): void {
   if (process.platform === 'win32' || child.pid === undefined) return
   const script = `trap '' INT TERM HUP; read line; kill -9 ${child.pid}`
   const shell = spawn('/bin/sh', ['-c', script], { env: {}, stdio: ['pipe', 'ignore', 'ignore'] })
-  // In an image without a shell, the child ends when it next reads its messages.
+  // A missing shell is ignored. The child then ends when it next reads its messages.
   shell.on('error', () => undefined)
   child.on('exit', () => shell.kill('SIGKILL'))
 }
@@ -70,14 +73,14 @@ function residentBytesOf(pid: number | undefined): number | undefined {
     const kibibytes = /^VmRSS:\s*(\d+)/m.exec(readFileSync(`/proc/${pid}/status`, 'latin1'))?.[1]
     return kibibytes === undefined ? undefined : Number(kibibytes) * 1024
   } catch {
-    // It has just ended, or there is no /proc.
+    // The process has just ended, or there is no /proc.
     return undefined
   }
 }
 
-/** For the script of a guarded process. Returns the function that sends a message. */
+/** Connects a guarded process to its parent. Returns the function that sends a message. */
 export function joinSupervisor(heard: (message: unknown) => void): (message: object) => void {
-  // Where memory runs out for all, Linux shall end this process and not the broker.
+  // If the machine runs out of memory, Linux should kill this process and not the broker.
   if (process.platform === 'linux') writeFile('/proc/self/oom_score_adj', '900', () => undefined)
   for (const signal of STOP_SIGNALS) process.on(signal, () => undefined)
   process.on('disconnect', leaveSupervisor)
@@ -90,7 +93,6 @@ export function leaveSupervisor(): void {
   process.exit(0)
 }
 
-/** What this process has used. */
 export function resourceUse(): { readonly residentBytes: number; readonly cpuSeconds: number } {
   const { user, system } = process.cpuUsage()
   return { residentBytes: process.memoryUsage.rss(), cpuSeconds: (user + system) / 1e6 }

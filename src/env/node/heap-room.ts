@@ -1,10 +1,13 @@
 import { getHeapStatistics, setFlagsFromString } from 'node:v8'
 
-/** Above this size, the room that V8 leaves by itself is enough. */
+/** A heap above this size is left alone, since V8's own growth leaves it enough room. */
 const SMALL_HEAP_BYTES = 128 * 1024 * 1024
 const GROWING_PERCENT = 300
 const AS_V8_CHOOSES = 0
-/** The first look comes after the compile cache is written, which is only valid for equal flags. */
+/**
+ * The interval of heap checks. The first must follow the writing of the compile cache, which is
+ * only valid for equal V8 flags.
+ */
 const LOOK_MS = 3_000
 
 let isLooking = false

@@ -5,7 +5,7 @@ import { NetworkError } from '../env.ts'
 
 type Resolve = (host: string) => Promise<readonly LookupAddress[]>
 
-/** Time after which the previous addresses are used. */
+/** If a lookup takes longer than this, the host's previous addresses are used. */
 const TIMEOUT_MS = 500
 const MAX_KNOWN_HOSTS = 1_000
 
@@ -39,8 +39,8 @@ export class HostNames {
   }
 
   /**
-   * Returns a `lookup` that gives those addresses of the host that are not refused, so a name cannot
-   * change its address after the check. Rejects with `NetworkError` if there are none.
+   * Returns a `lookup` that gives those addresses of the host that are not refused, so a name
+   * cannot change its address after the check. Rejects with `NetworkError` if there are none.
    */
   async allowedLookup(
     host: string,
@@ -56,7 +56,7 @@ export class HostNames {
     throw new NetworkError('EACCES', `${host} ${refuse(addresses[0]?.address ?? '')}`)
   }
 
-  /** Rejects with the error of the resolver. */
+  /** Resolves a host name. Rejects with the error of the resolver. */
   addressesOf(host: string): Promise<readonly LookupAddress[]> {
     const response = this.#underWay.get(host) ?? this.#send(host)
     const known = this.#known.get(host)
@@ -78,10 +78,6 @@ export class HostNames {
     return response
   }
 
-  /**
-   * Remembers the addresses. If there are too many hosts, forgets the one that was resolved longest
-   * ago.
-   */
   #remember(host: string, addresses: readonly LookupAddress[]): void {
     this.#known.delete(host)
     this.#known.set(host, addresses)

@@ -3,23 +3,23 @@ import { performance } from 'node:perf_hooks'
 import type { HttpLimits, HttpListenOptions, HttpRequest, HttpResponse } from '../env.ts'
 import { plain } from './http-response.ts'
 
-/** Longer than the minute for which load balancers keep an idle connection. */
+/** The default idle timeout. It exceeds the minute for which load balancers keep a connection. */
 export const IDLE_MS = 300_000
-/** A client that has just used a connection is about to do so again, and would lose that request. */
+/** A connection idle for less is never evicted: its client may be about to send a request. */
 const MIN_IDLE_MS = 1_000
-/** Connections beyond the limits, which stay open until their first request has been refused. */
+/** The most connections beyond the limits that stay open until their first request is refused. */
 const MAX_REFUSED = 256
 
 /** The connections of one address, or all of a port. */
 interface Pool {
   count: number
-  /** The one that has been idle for longest comes first. */
+  /** The idle connections, starting with the one that has been idle for longest. */
   readonly idle: Set<Admitted>
 }
 
 /** A connection within the limits. */
 export class Admitted {
-  /** Called when a new connection needs its place. */
+  /** Closes the connection when it is evicted to make room for a new one. */
   close: () => void
   idleSinceMs = 0
   #pools: readonly Pool[]
@@ -84,7 +84,7 @@ export class Admission {
     })
   }
 
-  /** Returns undefined for a connection beyond the limits. Takes its TLS socket too. */
+  /** Looks up a connection by its TCP or TLS socket. Undefined if it is beyond the limits. */
   of(socket: Socket): Admitted | undefined {
     // Node has no public way from a TLS socket to the one that it wraps.
     return this.#admitted.get(Reflect.get(socket, '_parent') ?? socket)

@@ -14,9 +14,9 @@ import {
 } from '../env.ts'
 import { HostNames } from './host-names.ts'
 
-/** Test frameworks may replace them later. */
+/** The timer functions are captured here, because test frameworks may replace them later. */
 const { clearTimeout, setTimeout } = timers
-/** Below the 5 s after which Node's and Apache's servers close an idle connection. */
+/** Idle connections are closed after this time, before Node's and Apache's servers do so (5 s). */
 const IDLE_MS = 4_000
 const MAX_IDLE_CONNECTIONS = 1_000
 const MAX_CONTEXTS = 8
@@ -28,7 +28,7 @@ const contexts = new Map<string, tls.SecureContext>()
 export class NodeHttpClient implements OutgoingHttp {
   readonly #options: OutgoingHttpOptions
   readonly #names: HostNames
-  /** By the scheme. */
+  /** One agent for each URL scheme. */
   readonly #agents = new Map<string, http.Agent>()
   #checkedHost: string | undefined
   #isClosed = false
@@ -55,7 +55,7 @@ export class NodeHttpClient implements OutgoingHttp {
     for (const agent of this.#agents.values()) agent.destroy()
   }
 
-  /** Node does not call `lookup` for an address. */
+  /** Throws if the host is a refused IP address. Node calls `lookup` only for names. */
   #check(host: string): void {
     const refusal = isIP(host) === 0 ? undefined : this.#options.refuseAddress?.(host)
     if (refusal !== undefined) throw refused(host, refusal)
@@ -65,7 +65,7 @@ export class NodeHttpClient implements OutgoingHttp {
   #open(host: string, { method, url, headers, body }: OutgoingRequest): http.ClientRequest {
     if (this.#isClosed) throw cancelled()
     const { protocol, port } = url
-    // Node writes a list as it is, and would copy an object twice.
+    // Node writes a list of headers as it is, but would copy an object of headers twice.
     const list = ['host', url.host, 'content-length', String(body.length)]
     for (const name in headers) list.push(name, headers[name] ?? '')
     return (protocol === 'https:' ? https : http).request({
@@ -94,7 +94,7 @@ export class NodeHttpClient implements OutgoingHttp {
     })
   }
 
-  /** Node dials what this returns, so a name cannot change its address after the check. */
+  /** Resolves and checks a host. Node dials the result, so the address cannot change later. */
   readonly #lookup: LookupFunction = (host, { all }, callback) => {
     const refusalOf = ({ address }: { address: string }) => this.#options.refuseAddress?.(address)
     this.#names.addressesOf(host).then(
@@ -162,7 +162,7 @@ class Exchange {
   #failed(sent: http.ClientRequest, error: NodeJS.ErrnoException): void {
     if (this.#sent !== sent || this.#isOver) return
     const wasIdle = sent.reusedSocket && (error.code === 'ECONNRESET' || error.code === 'EPIPE')
-    // Only once: the request itself may be what makes the server drop connections.
+    // The request is repeated only once, since it may itself make the server drop connections.
     if (wasIdle && this.#response === undefined && this.#sendings === 1) this.send()
     else this.#giveUp(asNetworkError(error))
   }

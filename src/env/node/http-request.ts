@@ -73,19 +73,19 @@ const BASE = 'http://localhost'
 
 export type Target = Pick<URL, 'pathname' | 'search'>
 
-/** What URL would leave as it is, and take many times as long for. */
+/** Matches request targets that `URL.parse` would not change. It takes many times as long. */
 const PLAIN_TARGET = /^(\/|(?:\/[\w-][\w.-]*)+)(\?[!$-~]*)?$/
 
 export function targetOf(url: string): Target | null {
   const plain = PLAIN_TARGET.exec(url)
   if (plain !== null) return { pathname: plain[1] ?? '', search: plain[2] ?? '' }
-  // `//` is a path here, and to URL the beginning of a host.
+  // The base is prepended because `URL` would take a leading `//` for the start of a host.
   return URL.parse(url.startsWith('/') ? `${BASE}${url}` : url, BASE)
 }
 
 /**
- * Node's own iterator costs as much as the rest of a small request. A reader that gives up leaves
- * the stream open, since it still has a response to send.
+ * Iterates over a request's body. Node's own iterator costs as much as the rest of a small request.
+ * A reader that gives up leaves the stream open, since it still has a response to send.
  */
 class BodyChunks implements AsyncIterableIterator<Buffer> {
   readonly #incoming: IncomingMessage
@@ -103,7 +103,7 @@ class BodyChunks implements AsyncIterableIterator<Buffer> {
   async next(): Promise<IteratorResult<Buffer, undefined>> {
     const incoming = this.#incoming
     for (;;) {
-      // From then on the body is discarded, so a reader would get it with gaps.
+      // Once the response is sent, the body is discarded, so a reader would get it with gaps.
       if (this.#outgoing.writableEnded) throw new NetworkError('ECANCELED', 'the response is sent')
       const value: Buffer | null = incoming.read()
       if (value !== null) return { done: false, value }

@@ -13,7 +13,7 @@ export function plain(status: number, body: string): HttpResponse {
 /** Responses that wait behind another one, by connection. */
 const queued = new WeakMap<object, Set<ServerResponse>>()
 
-/** Node tells only the response that it is sending of the end of a pipelining connection. */
+/** Closes a queued response when its connection ends. Node closes only the one being sent. */
 export function closeWithConnection(outgoing: ServerResponse): void {
   if (outgoing.socket !== null) return
   const { socket } = outgoing.req
@@ -29,8 +29,8 @@ export function closeWithConnection(outgoing: ServerResponse): void {
 }
 
 /**
- * Closes the connection if the client takes nothing for `timeoutMs`. Rejects if a streamed body
- * does.
+ * Sends a response, and closes the connection if the client reads nothing for `timeoutMs`. Rejects
+ * if a streamed body fails.
  */
 export async function sendResponse(
   outgoing: ServerResponse,
@@ -46,12 +46,12 @@ export async function sendResponse(
   }
   if (typeof body === 'string' || Buffer.isBuffer(body)) outgoing.end(body)
   else {
-    // The first chunk may be long in coming.
+    // The headers are sent at once, because the first chunk may take long.
     outgoing.flushHeaders()
     if (outgoing.req.method !== 'HEAD') await sendChunks(outgoing, body, timeoutMs)
     outgoing.end()
   }
-  // A client that sends its whole body before it reads would wait in vain.
+  // The unread body is discarded, or a client that sends all of it before reading would hang.
   outgoing.req.resume()
   if (!outgoing.writableFinished) closeIfUnread(outgoing, timeoutMs)
 }
@@ -80,7 +80,7 @@ async function sendChunks(
     if (!outgoing.destroyed && !outgoing.write(chunk)) {
       closeIfUnread(outgoing, timeoutMs)
       await drainedOrClosed(outgoing)
-      // A stream may be silent for any time.
+      // The timeout is lifted, since a stream may be silent for any time.
       outgoing.setTimeout(0)
     }
     if (outgoing.destroyed) return

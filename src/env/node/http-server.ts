@@ -30,7 +30,6 @@ const REASONS: ReadonlyMap<string | undefined, string> = new Map([
   ['EACCES', 'permission denied'],
 ])
 
-/** Implements `Http.listen`. */
 export async function listen(options: HttpListenOptions): Promise<HttpListener> {
   const { host, port, limits, respond, failed } = options
   const upgrades = new Upgrades(limits.sendTimeoutMs)
@@ -87,7 +86,7 @@ export async function listen(options: HttpListenOptions): Promise<HttpListener> 
     server.once('error', refused)
     server.listen({ port, host, backlog: entrance.backlog }, () => {
       server.off('error', refused)
-      // Reports a failed accept; without a listener the event would end the process.
+      // This reports a failed accept. Without a listener, the event would end the process.
       server.on('error', failed)
       // The address of a server on a TCP port always has this type.
       const { address, port } = server.address() as AddressInfo
@@ -146,7 +145,7 @@ async function serverFor(
     }
     return { server: createServer(options, (...both) => serve(...both)), renewTls }
   }
-  // Loaded on demand, like everything for TLS.
+  // These modules are loaded on demand, like everything for TLS.
   const [https, { certificateOf, renewServer, serverOptions }] = await Promise.all([
     import('node:https'),
     import('./network-tls.ts'),

@@ -12,7 +12,7 @@ interface Target {
 }
 
 /**
- * Makes one system call for each `write`, and makes it at once: a caller that writes to thousands
+ * A stream that makes one system call for each `write`, at once: a caller that writes to thousands
  * of streams must see the time that this takes.
  */
 export abstract class NodeStream implements HttpStream {
@@ -44,7 +44,7 @@ export abstract class NodeStream implements HttpStream {
 
   abstract end(): void
 
-  /** Must have `taken` called when the system has the chunk. */
+  /** Writes one chunk, and must arrange that `taken` is called when the kernel has accepted it. */
   protected abstract send(chunk: Buffer): void
 
   protected closeIfUnread(): void {
@@ -54,7 +54,7 @@ export abstract class NodeStream implements HttpStream {
   protected readonly taken = (error?: Error | null): void => {
     if (error || !this.#isWaiting || this.#target.writableLength > 0) return
     this.#isWaiting = false
-    // A stream may be silent for any time.
+    // The timeout is lifted, since a stream may be silent for any time.
     this.#target.setTimeout(0)
     this.listener?.drained()
   }

@@ -2,7 +2,7 @@ import type { IncomingMessage, Server } from 'node:http'
 import timers from 'node:timers'
 import type { HttpLimits } from '../env.ts'
 
-/** Test frameworks may replace them later. */
+/** The timer functions are captured here, because test frameworks may replace them later. */
 const { clearInterval, setInterval, setTimeout } = timers
 const CHECKS_PER_IDLE_TIME = 4
 
@@ -10,8 +10,8 @@ const CHECKS_PER_IDLE_TIME = 4
 const streamed = new WeakMap<object, IncomingMessage>()
 
 /**
- * Node's `requestTimeout` holds for all requests of a server. It closes a late one unless
- * `clientError` is handled, but a listener would take over its responses to all other errors too.
+ * Exempts streamed requests from Node's `requestTimeout`, by swallowing their `clientError` event.
+ * A listener for that event would take over Node's responses to all other errors too.
  */
 export function exemptStreams(server: Server): void {
   const emit = server.emit.bind(server)
@@ -36,7 +36,7 @@ export async function receiveStream(
   let { bytesRead } = socket
   let silentChecks = 0
   const checks = setInterval(() => {
-    // A client whose bytes wait here is being held back.
+    // A client whose bytes wait here unread is not silent: it is held back by flow control.
     const isSilent = socket.bytesRead === bytesRead && incoming.readableLength === 0
     silentChecks = isSilent && !incoming.complete ? silentChecks + 1 : 0
     bytesRead = socket.bytesRead

@@ -5,8 +5,9 @@ import type { NodeWebSocket } from './web-socket.ts'
 const ASKS = Symbol('asks for an upgrade')
 
 /**
- * A server that listens for upgrades loses each request with an `Upgrade` header from its parser,
- * with the body: also those of curl and Java, which merely offer `h2c`. Node asks `upgrade` first.
+ * A request that counts as an upgrade only for WebSocket and CONNECT. Node takes each request whose
+ * `upgrade` is true away from its parser, with the body. That would hit the requests of curl and
+ * Java, which merely offer `h2c`.
  */
 export class UpgradableMessage extends IncomingMessage {
   declare [ASKS]: boolean | null
@@ -70,7 +71,7 @@ export class Upgrades {
     try {
       outgoing.assignSocket(socket)
     } catch {
-      // The response to a pipelined request is still being sent.
+      // The socket is still sending the response to an earlier, pipelined request.
       socket.destroy()
       return undefined
     }

@@ -9,24 +9,24 @@ import { Http2Request, type Peer } from './http2-request.ts'
 import { Http2Response } from './http2-response.ts'
 import { printedAddress } from './network.ts'
 
-/** Test frameworks may replace them later. */
+/** The timer functions are captured here, because test frameworks may replace them later. */
 const { clearInterval, setInterval } = timers
 const MEBIBYTE = 1024 * 1024
 /**
- * The places of a connection for requests that end soon. A client holds further ones back, which
+ * The most short requests at a time on one connection. A client holds further ones back, which
  * paces a burst that would otherwise be refused for lack of memory, and be sent again and again.
  */
 const SHORT_STREAMS = 1_000
-/** A smaller change of the places is not announced. */
+/** A new limit on concurrent streams is announced only if it differs by at least this much. */
 const STREAMS_STEP = 100
 const CHECKS_PER_TIMEOUT = 8
 const MAX_CHECK_INTERVAL_MS = 1_000
-/** With the default of 64 KiB, a client waits for a round trip several times in a large request. */
+/** The flow-control window. The default of 64 KiB costs a large request several round trips. */
 const STREAM_WINDOW_BYTES = MEBIBYTE
 const CONNECTION_WINDOW_BYTES = 16 * MEBIBYTE
-/** Of the bodies of a connection's requests: what has arrived, and no handler has asked for. */
+/** The limit on the request bytes of one connection that have arrived, but were not read yet. */
 const MAX_UNREAD_BYTES = 128 * MEBIBYTE
-/** Mostly responses on their way. Beyond it Node refuses requests, by default from 10 MB on. */
+/** Node refuses requests when a session, mostly its responses, takes more. Its default is 10 MB. */
 const MAX_SESSION_MEGABYTES = 256
 
 /** The connections of a port that speak HTTP/2. One timer watches all their time limits. */
@@ -59,7 +59,7 @@ export class Http2Connections {
     })
   }
 
-  /** What has been read from `socket` must have been put back. */
+  /** Serves HTTP/2 on a socket. Bytes already read from it must have been put back. */
   accept(socket: net.Socket, certificate: Buffer | undefined): void {
     const peer = { remoteAddress: printedAddress(socket.remoteAddress), certificate }
     // Node would wait for the event `secureConnect`, which only clients have.
@@ -79,7 +79,7 @@ export class Http2Connections {
     this.#stopChecks()
   }
 
-  /** Counts intervals, not time: while the event loop stands still, no client is to blame. */
+  /** Checks the time limits. It counts intervals, so a stalled event loop times no client out. */
   readonly #check = (): void => {
     for (const connection of this.#open) connection.check(this.#intervalMs)
     if (this.#open.size === 0) this.#stopChecks()
@@ -99,7 +99,7 @@ class Connection {
   readonly #admission: Admission
   readonly #admitted: Admitted | undefined
   readonly #exchanges = new Map<Http2Request, Http2Response>()
-  /** Streamed responses and long polls. They get further places, so no request waits for them. */
+  /** The streamed responses and long polls. Each raises the stream limit by one. */
   readonly #lasting = new Set<Http2Request>()
   #announcedStreams: number
   #hasBegun = false
@@ -125,7 +125,7 @@ class Connection {
     this.#announcedStreams = streamsFor(options.limits, 0)
     session.setLocalWindowSize(CONNECTION_WINDOW_BYTES)
     session.on('stream', this.#begin)
-    // A client acknowledges the settings at once.
+    // The client has begun once it acknowledges our settings, which it does at once.
     session.on('localSettings', () => {
       this.#hasBegun = true
       this.#announceStreams()
@@ -150,7 +150,7 @@ class Connection {
       if (request.isLongPoll()) this.#lasting.add(request)
       const isLate = request.isLate(elapsedMs, limits)
       if (response.isUnread(elapsedMs, limits) || isLate) response.abort()
-      // A peer that reads nothing at all does not get the reset either.
+      // Close the connection of a peer that reads nothing: a stream's reset would not reach it.
       if (response.isStuck(limits)) this.destroy()
     }
     if (unreadBytes > MAX_UNREAD_BYTES) this.destroy()
@@ -161,7 +161,7 @@ class Connection {
     const session = this.#session
     const count = streamsFor(this.#options.limits, this.#lasting.size)
     if (Math.abs(count - this.#announcedStreams) < STREAMS_STEP) return
-    // Requests that are on their way would be reset.
+    // The limit is not lowered on a busy connection, since requests in flight would be reset.
     const isBusy = this.#exchanges.size - this.#lasting.size > STREAMS_STEP
     if (count < this.#announcedStreams && isBusy) return
     if (session.pendingSettingsAck || session.destroyed) return
@@ -190,9 +190,9 @@ class Connection {
     this.#idleMs = 0
     this.#exchanges.set(request, response)
     this.#admitted?.requestBegan()
-    // After a reset with NO_ERROR, Node would wait for writes that never complete.
+    // Destroy a reset stream: after NO_ERROR, Node would wait for writes that never complete.
     stream.on('aborted', () => process.nextTick(() => stream.destroy()))
-    // A reset is reported as an error, and then as the end.
+    // Errors are ignored: a reset is reported as an error, and then as 'close'.
     stream.on('error', ignore).on('close', () => {
       this.#exchanges.delete(request)
       this.#lasting.delete(request)

@@ -2,7 +2,7 @@ import type { IncomingHttpHeaders, ServerHttp2Stream } from 'node:http2'
 import { type HttpLimits, type HttpRequest, NetworkError } from '../env.ts'
 import type { Target } from './http-request.ts'
 
-/** From here on, the client gets no more window until the handler reads. */
+/** Once this many bytes are unread, the client gets no more window until the handler reads. */
 const READ_AHEAD_BYTES = 64 * 1024
 const MAX_POLL_BYTES = 1024
 
@@ -25,10 +25,10 @@ export class Http2Request implements HttpRequest, AsyncIterableIterator<Buffer> 
   #receivedBytes = 0
   #completeChecks = 0
   #wake: (() => void) | undefined
-  /** Undefined once the exchange is over. */
+  /** The callbacks of `onClose`, or undefined once the exchange is over. */
   #closeListeners: (() => void)[] | undefined = []
   #isStreamed = false
-  /** Since the beginning; for a streamed request, since its latest bytes. */
+  /** How long the body has been awaited; for a streamed request, since its latest bytes. */
   #waitedMs = 0
 
   constructor(
@@ -49,7 +49,7 @@ export class Http2Request implements HttpRequest, AsyncIterableIterator<Buffer> 
     this.search = target?.search ?? ''
     stream.on('data', (chunk: Buffer) => this.#arrived(chunk))
     stream.on('end', () => {
-      // A reset ends the stream too.
+      // A reset causes 'end' too, but leaves the body incomplete.
       if (!stream.aborted && !stream.destroyed) this.isComplete = true
       this.#wake?.()
     })
@@ -105,25 +105,25 @@ export class Http2Request implements HttpRequest, AsyncIterableIterator<Buffer> 
     return this.#bytes + this.#stream.readableLength
   }
 
-  /** Replaces the time limit with one on silence, until `close`. */
+  /** Replaces the request's time limit with a limit on its silence, until `close`. */
   receiveStream(): void {
     this.#isStreamed = this.#closeListeners !== undefined
     this.#waitedMs = 0
   }
 
   isLate(elapsedMs: number, { receiveIdleMs, receiveTimeoutMs }: HttpLimits): boolean {
-    // A client whose bytes wait here is being held back.
+    // A client whose bytes wait here unread is not late: it is held back by flow control.
     if (this.isComplete || this.#bytes > 0) return false
     this.#waitedMs += elapsedMs
     return this.#waitedMs > (this.#isStreamed ? receiveIdleMs : receiveTimeoutMs)
   }
 
-  /** Call it at each check. True for a small request that was complete at the last one already. */
+  /** Called at each periodic check. True for a small request that was complete at the last one. */
   isLongPoll(): boolean {
     return this.isComplete && this.#receivedBytes <= MAX_POLL_BYTES && this.#completeChecks++ > 0
   }
 
-  /** The response is complete, or the client has left. The rest of the body is discarded. */
+  /** Called when the response is complete or the client has left. Discards the rest of the body. */
   close(): void {
     const listeners = this.#closeListeners
     if (listeners === undefined) return

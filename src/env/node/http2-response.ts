@@ -2,10 +2,13 @@ import { constants, type OutgoingHttpHeaders, type ServerHttp2Stream } from 'nod
 import type { HttpLimits, HttpResponse, HttpStream, HttpStreamListener } from '../env.ts'
 import type { Http2Request } from './http2-request.ts'
 
-/** Node tells only when a write is complete, so a slow reader shows by taking a slice. */
+/**
+ * Bodies are written in slices, so that a slow reader shows progress: Node reports only whole
+ * writes.
+ */
 const SLICE_BYTES = 512 * 1024
 const FULL_BYTES = 64 * 1024
-/** HTTP/2 forbids them. */
+/** HTTP/2 forbids these connection-specific headers. */
 const OF_CONNECTION = new Set(['connection', 'keep-alive', 'transfer-encoding', 'upgrade'])
 
 type Headers = HttpResponse['headers']
@@ -14,7 +17,7 @@ export class Http2Response implements HttpStream {
   readonly #stream: ServerHttp2Stream
   readonly #request: Http2Request
   readonly #queue: Buffer[] = []
-  /** With the slice that is being written. */
+  /** The number of unsent bytes, including the slice that is being written. */
   #queuedBytes = 0
   #sliceBytes = 0
   #isFull = false
@@ -29,7 +32,7 @@ export class Http2Response implements HttpStream {
     this.#request = request
   }
 
-  /** Rejects if a streamed body does. */
+  /** Sends the response. For an iterable body, returns a promise that rejects if the body fails. */
   send(response: HttpResponse): Promise<void> | undefined {
     const { status, body, trailers, stream } = response
     const headers = headersOf(response)
@@ -74,11 +77,11 @@ export class Http2Response implements HttpStream {
     this.#flush()
   }
 
-  /** Clients of gRPC try again after this code, and give up after CANCEL. */
+  /** Resets the stream, but not with CANCEL, after which gRPC clients would not try again. */
   abort(): void {
     const stream = this.#stream
     const isSent = this.#isEnded && this.#queuedBytes === 0
-    // `close` would first end the body in the regular way, as if it were complete.
+    // An unfinished response is destroyed: `close` would end its body as if it were complete.
     if (isSent) stream.close(constants.NGHTTP2_NO_ERROR)
     else stream.destroy(new Error('the response was given up'))
   }

@@ -6,16 +6,16 @@ export type { Ending }
 // Node's modules are loaded on first use: most brokers never start a job.
 
 export interface JobProcessOptions {
-  /** For the list of processes, which everybody can read. */
+  /** The name shown in the list of processes, which everybody can read. */
   readonly title: string
-  /** Of the whole process, with what native code takes. */
+  /** The memory limit of the whole process, including what native code takes. */
   readonly maxMemoryBytes: number
   readonly heard: (message: unknown) => void
-  /** Of its environment, besides those that load programs. */
+  /** The job's environment variables, besides those that it inherits to load programs. */
   readonly variables?: Readonly<Record<string, string | undefined>> | undefined
   /**
-   * For a script without native code, which does its work in small batches. It needs less memory,
-   * and looks at its limit and its parent only between the turns of its event loop.
+   * True for a script without native code that works in small batches. Its process needs less
+   * memory, and checks its limit and its parent only between the turns of its event loop.
    */
   readonly isLean?: boolean | undefined
 }
@@ -36,9 +36,9 @@ interface Arguments {
 }
 
 const LEAN_WATCH_MS = 250
-/** V8 would take three times 16 MiB for young objects. */
+/** These flags shrink V8's young generation, which would take three times 16 MiB. */
 const LEAN_FLAGS = ['--max-semi-space-size=4']
-/** What loads programs. All other variables may hold secrets. */
+/** A job inherits only these variables, which load programs. Others may hold secrets. */
 const INHERITED = /^(SystemRoot|NODE_PATH|(DY)?LD_LIBRARY_PATH)$/i
 const REMOVAL = { recursive: true, force: true, maxRetries: 3 }
 
@@ -56,7 +56,7 @@ export function startJobProcess(
   const { rm } = process.getBuiltinModule('node:fs/promises')
   const folder = join(tmpdir(), `ottla-${crypto.randomUUID()}`)
   const own: Arguments = { parent: process.pid, folder, maxMemoryBytes, isLean }
-  // V8 then collects its garbage before the limit is reached.
+  // With half of the memory as its heap limit, V8 collects garbage before the job is killed.
   const heap = `--max-old-space-size=${Math.floor(maxMemoryBytes / 2 ** 21)}`
   const inherited = Object.entries(process.env).filter(([name]) => INHERITED.test(name))
   const words = [heap, ...(isLean ? LEAN_FLAGS : []), bundledScript(script), title]
@@ -89,8 +89,8 @@ export function startJobProcess(
 }
 
 /**
- * A thread of its own, so that it also acts while the main one is busy. `process.exit` would wait
- * for native code.
+ * The script of a thread that kills the job at its memory limit or when its parent is gone, even
+ * while the main thread is busy. It uses SIGKILL, since `process.exit` would wait for native code.
  */
 const WATCHDOG = `
 const { parent, folder, maxMemoryBytes } = require('node:worker_threads').workerData
@@ -101,7 +101,7 @@ setInterval(() => {
   if (process.memoryUsage.rss() > maxMemoryBytes) endAfter(() => fs.writeSync(2, 'out of memory'))
 }, 25)`
 
-/** As `WATCHDOG`, without the 12 MB of a thread. */
+/** Does what `WATCHDOG` does, but with a timer, which saves the 12 MB of a thread. */
 function watchBetweenTurns({ parent, folder, maxMemoryBytes }: Arguments): void {
   const { rmSync, writeSync } = process.getBuiltinModule('node:fs')
   setInterval(() => {
@@ -117,8 +117,8 @@ function watchBetweenTurns({ parent, folder, maxMemoryBytes }: Arguments): void 
 }
 
 /**
- * For the script of a job. From now on the process ends with its parent, and at its limit. Returns
- * the function that sends a message.
+ * Connects a job's script to its parent. From then on the process ends with its parent, and at its
+ * memory limit. Returns the function that sends a message.
  */
 export function joinParent(heard: (message: unknown) => void): (message: object) => void {
   const { writeFile } = process.getBuiltinModule('node:fs')
@@ -129,11 +129,11 @@ export function joinParent(heard: (message: unknown) => void): (message: object)
       eval: true,
       workerData: own,
     })
-  // Temporary files have records in them. A lean script has none, and writes for other programs.
+  // Temporary files hold records, so they are private. A lean job's files are for other programs.
   if (!own.isLean) process.umask(0o077)
-  // Where memory runs out for all, Linux shall end this process and not the broker.
+  // If the machine runs out of memory, Linux should kill this process and not the broker.
   if (process.platform === 'linux') writeFile('/proc/self/oom_score_adj', '1000', () => undefined)
-  // A terminal sends it to the parent too, which stops its jobs in order.
+  // SIGINT is ignored: a terminal sends it to the parent too, which stops its jobs cleanly.
   process.on('SIGINT', () => undefined)
   process.on('message', heard)
   return (message) => void process.send?.(message, undefined, {}, () => undefined)

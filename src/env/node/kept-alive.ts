@@ -1,8 +1,8 @@
 const HALF_A_DAY_MS = 12 * 60 * 60 * 1_000
 
 /**
- * Keeps the process alive during `work`. The clock's timers do not, and a start on a full disk may
- * wait for nothing else.
+ * Keeps the process alive during `work`. The clock's timers do not, and they may be all that a
+ * broker waits for when it starts on a full disk.
  */
 export async function keptAlive<T>(work: Promise<T>): Promise<T> {
   const timer = setInterval(() => undefined, HALF_A_DAY_MS)

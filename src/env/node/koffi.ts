@@ -2,7 +2,7 @@ import { requireOptionalPackage } from '../../base/packages.ts'
 
 /** The part of koffi, an optional package that calls C functions, used here. */
 export interface Koffi {
-  /** `null` is the process itself. Throws if there is no such library. */
+  /** Loads a shared library, or the process itself for `null`. Throws if there is none. */
   load(library: string | null): {
     func(name: string, result: string, parameters: readonly unknown[]): NativeFunction
   }
@@ -10,7 +10,6 @@ export interface Koffi {
   pointer(type: object): object
   alloc(type: object, count: number): object
   encode(target: object, type: object, value: object): void
-  /** Error number of the last call. */
   errno(): number
 }
 

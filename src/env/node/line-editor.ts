@@ -4,7 +4,7 @@ import { createInterface, type Interface } from 'node:readline'
 const MAX_HISTORY = 1_000
 
 export interface LineEditorOptions {
-  /** Has an entry in each line, the newest last. */
+  /** The file that keeps the history, with one entry in each line and the newest last. */
   readonly historyFile: string | undefined
   /** Called for Ctrl-C, after the line in progress was dropped. */
   readonly onInterrupt: () => void
@@ -14,7 +14,7 @@ export interface LineEditorOptions {
 export class LineEditor {
   readonly #readline: Interface
   readonly #historyFile: string | undefined
-  /** The newest first. */
+  /** The entries of the history, newest first. */
   #history: readonly string[]
   /** The list that readline shows, and adds each line to. */
   #shown: string[] = []
@@ -28,7 +28,7 @@ export class LineEditor {
     this.#history = this.#storedHistory()
     this.#readline = createInterface({
       input: process.stdin,
-      // Standard output may be a file that collects the results.
+      // Prompt on standard error if standard output is a file that collects the results.
       output: process.stdout.isTTY ? process.stdout : process.stderr,
       history: [...this.#history],
       historySize: MAX_HISTORY,
@@ -45,7 +45,7 @@ export class LineEditor {
       this.#lines.length = 0
       onInterrupt()
       if (this.#waiting === undefined) return
-      // Leaves the line on the screen, and ends it.
+      // These keys leave the typed line on the screen, and end it.
       const answer = this.#waiting
       this.#waiting = () => answer('')
       this.#readline.write(null, { ctrl: true, name: 'e' })
@@ -67,9 +67,9 @@ export class LineEditor {
     })
   }
 
-  /** Adds a line to the history. Those that were read are not in it by themselves. */
+  /** Adds a line to the history. `read` does not do that by itself. */
   remember(entry: string): void {
-    // Another prompt may have added to the file.
+    // Read the history file again, since another process may have added to it.
     const stored = this.#storedHistory()
     const earlier = stored.length > 0 ? stored : this.#history
     this.#history = [entry, ...earlier.filter((each) => each !== entry)].slice(0, MAX_HISTORY)
@@ -80,7 +80,7 @@ export class LineEditor {
         mode: 0o600,
       })
     } catch {
-      // Without a home to write to, the history ends with the process.
+      // If the file cannot be written, the history lasts only as long as the process.
     }
   }
 
@@ -104,7 +104,7 @@ export class LineEditor {
       const text = this.#historyFile === undefined ? '' : readFileSync(this.#historyFile, 'utf8')
       return text.split(/\r?\n/).filter(Boolean).slice(-MAX_HISTORY).reverse()
     } catch {
-      // There is none yet.
+      // There is no history file yet.
       return []
     }
   }

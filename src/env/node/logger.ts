@@ -10,7 +10,7 @@ export interface LogOptions {
   readonly level: string
   readonly format: 'pretty' | 'json'
   readonly hasColour: boolean
-  /** 1: standard output. */
+  /** The descriptor that the log is written to, such as 1 for standard output. */
   readonly fileDescriptor: number
 }
 
@@ -22,7 +22,7 @@ export class ProcessLog {
 
   constructor(options: LogOptions) {
     const writer = new LineWriter(options.fileDescriptor)
-    // JSON, too, ends up on terminals, as with `docker logs`.
+    // Control characters are escaped in JSON too, since `docker logs` shows it on terminals.
     const formatted = (line: string) =>
       options.format === 'json' ? escapeControlsInLines(line) : prettyLine(line, options.hasColour)
     const logger: PinoLogger = pino(
@@ -44,12 +44,10 @@ export class ProcessLog {
     this.#writer.write(text)
   }
 
-  /** See `LineWriter.drain`. */
   drain(timeoutMs?: number): Promise<void> {
     return this.#writer.drain(timeoutMs)
   }
 
-  /** See `LineWriter.flush`. */
   flush(): void {
     this.#writer.flush()
   }

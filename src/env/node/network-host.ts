@@ -25,8 +25,8 @@ export function openFileLimit(): number | undefined {
 }
 
 /**
- * Lines have interface, destination, gateway, …, mask. Numbers are hexadecimal, in the byte order
- * of the machine.
+ * Locates an address in the text of /proc/net/route. Its lines have interface, destination,
+ * gateway, …, mask. Numbers are hexadecimal, in the byte order of the machine.
  */
 export function peerLocationIn(routeTable: string, address: string): PeerLocation {
   let result: PeerLocation = 'beyond'
@@ -61,7 +61,7 @@ function readIfPresent(path: string): string | undefined {
   try {
     return readFileSync(path, 'latin1')
   } catch (error) {
-    // Not Linux, or /proc is not accessible.
+    // The system is not Linux, or /proc is not accessible.
     if (error instanceof Error && 'code' in error) return undefined
     throw error
   }

@@ -18,7 +18,6 @@ interface TcpHandle {
   close(): void
   /** Bytes of the write in flight that the kernel has not accepted yet. */
   readonly writeQueueSize?: number
-  /** File descriptor of the socket. */
   readonly fd?: number
 }
 
@@ -29,7 +28,7 @@ interface HandleHolder {
 /** The `onread` option of node:net. */
 interface OnRead {
   readonly buffer: () => Uint8Array
-  /** Returns false to stop reading. */
+  /** Called after each read. Returns false to stop reading. */
   readonly callback: (length: number, buffer: Uint8Array) => boolean
 }
 
@@ -107,7 +106,7 @@ export class NodeSocket implements Socket {
    */
   #receiving = false
   #writtenBytes = 0
-  /** Undefined until a part of a file is to be sent. */
+  /** The queue that sends parts of files. It is created when the first part is to be sent. */
   #files: SendQueue | undefined
   #endsWhenSent = false
   #error: Error | undefined
@@ -159,8 +158,7 @@ export class NodeSocket implements Socket {
       this.#setReading(true)
       return
     }
-    // Deferred, since the caller may still be using the buffer into which the next bytes would be
-    // read.
+    // Reading resumes in the next tick, since the caller may still be using the read buffer.
     const { socket } = this.#source
     process.nextTick(() => {
       this.#dealOut(socket)
@@ -304,7 +302,7 @@ export class NodeSocket implements Socket {
         buffer: () => (this.#paused ? overflow : this.#receiver!.readTarget()),
         callback: (length, buffer) => {
           if (buffer === overflow) {
-            // The stream buffers it, and does not end before it has been read.
+            // The stream buffers these bytes, and does not end before they have been read.
             socket.push(Buffer.from(overflow.subarray(0, length)))
             this.#dealOut(socket)
           } else {
@@ -341,7 +339,7 @@ export class NodeSocket implements Socket {
     this.#handle = handle
     const options: net.SocketConstructorOpts & Record<string, unknown> = {
       handle,
-      // `start` begins reading.
+      // The socket must not read before our `start` is called.
       manualStart: true,
       // node:net would end the stream before the parts of files that are queued have been sent.
       allowHalfOpen: true,

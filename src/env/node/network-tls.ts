@@ -30,7 +30,7 @@ const MAX_CLIENT_CONTEXTS = 16
 /** A hundred trusted certificates take tenths of a second to parse, so connections share that. */
 const clientContexts = new Map<string, tls.SecureContext>()
 
-/** Optional certificates must be valid too, if they are presented; see `#secured`. */
+/** Returns the options for client certificates. `#secured` verifies an optional certificate. */
 const certificateRules = ({ clientAuth }: TlsServerSettings) => ({
   requestCert: clientAuth !== 'none',
   rejectUnauthorized: clientAuth === 'required',
@@ -48,7 +48,7 @@ export class TlsAcceptor {
   readonly #handshaking = new Map<string, TlsSocket>()
   readonly #handshake: (socket: net.Socket) => void
 
-  /** Throws `TlsError`. */
+  /** Throws `TlsError` if the settings are invalid. */
   constructor(settings: TlsServerSettings, reading: ReadingWay) {
     this.#reading = reading
     this.#server = tls.createServer({
@@ -63,7 +63,7 @@ export class TlsAcceptor {
     })
   }
 
-  /** Applies to new connections. */
+  /** Changes the TLS settings for new connections. */
   renew(settings: TlsServerSettings): void {
     renewServer(this.#server, settings)
   }
@@ -85,7 +85,7 @@ export class TlsAcceptor {
 
   #begun(socket: net.Socket): void {
     socket.setTimeout(0)
-    // The client has left without a word.
+    // The client has closed the connection without sending anything.
     if (socket.readableLength === 0) socket.destroy()
     else this.#handshake(socket)
   }
@@ -108,7 +108,7 @@ export class TlsAcceptor {
   }
 }
 
-/** Returns what passes a connection to `server`, once its client has begun the handshake. */
+/** Returns a function that passes a connection to `server`, with a few handshakes in each turn. */
 export function pacedHandshakes(server: tls.Server): (socket: net.Socket) => void {
   const due: net.Socket[] = []
   const handshake = () => {
@@ -138,7 +138,7 @@ export function certificateOf(socket: net.Socket): Buffer | undefined {
   return isVerified ? socket.getPeerX509Certificate()?.raw : undefined
 }
 
-/** Applies to new connections. Throws `TlsError`. */
+/** Changes a server's TLS settings for new connections. Throws `TlsError`. */
 export function renewServer(server: tls.Server, settings: TlsServerSettings): void {
   withReadableErrors(() => server.setSecureContext(contextOptions(settings)))
   // node:tls copies these options to the server, and reads them there for each connection.

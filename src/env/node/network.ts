@@ -17,7 +17,7 @@ import { detachHandle, NodeSocket, type ReadingWay, type SocketSource } from './
 import { KEEP_ALIVE_DELAY_MS, TcpPort } from './tcp-port.ts'
 
 export interface NodeNetworkOptions {
-  /** For errors without a caller to report to, such as failed accepts. */
+  /** The logger for errors that have no caller to report to, such as failed accepts. */
   readonly logger: Logger
   /** `data` forces the use of 'data' events, for tests. */
   readonly reading?: ReadingWay
@@ -25,7 +25,6 @@ export interface NodeNetworkOptions {
   readonly earlyPorts?: EarlyPorts | undefined
 }
 
-/** TCP connections with node:net. */
 export class NodeNetwork implements Network {
   readonly #logger: Logger
   readonly #reading: ReadingWay
@@ -100,7 +99,7 @@ export class NodeNetwork implements Network {
       socket.once('error', refused)
       socket.once('connect', () => {
         socket.off('error', refused)
-        // Must happen before node:net starts its first read, which follows this event.
+        // The socket must be paused before node:net starts its first read, right after this event.
         socket.pause()
         resolve(socket)
       })

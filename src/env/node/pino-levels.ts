@@ -9,10 +9,10 @@ import { type LogLevels, ROOT_LOGGER } from '../log-levels.ts'
 export class PinoLevels implements LogLevels {
   readonly #root: Logger
   readonly #children = new Map<string, Logger[]>()
-  /** Levels that children do not inherit. */
+  /** The levels that were set for single loggers, by name, and override that of the root. */
   readonly #own = new Map<string, string>()
 
-  /** Must be created before the first child. */
+  /** This object must be created before the root's first child logger. */
   constructor(root: Logger) {
     this.#root = root
     root.onChild = (child) => this.#add(child)

@@ -31,7 +31,7 @@ function localTime(time: string): string {
   return `${clock}.${String(date.getMilliseconds()).padStart(3, '0')}`
 }
 
-/** JSON leaves C1 controls and bidirectional overrides as they are. */
+/** Formats a field's value. Unlike JSON, it escapes C1 controls and bidirectional overrides. */
 function printed(value: unknown): string {
   if (typeof value === 'string' && /^[\w.:/@-]+$/.test(value)) return value
   return escapeControls(JSON.stringify(value) ?? '')

@@ -5,7 +5,7 @@ import { join } from 'node:path'
 /** A new folder that only this user can open. */
 export interface PrivateFolder {
   readonly path: string
-  /** With its content. Idempotent, and also done when the process exits. */
+  /** Removes the folder with its content, if that was not done yet. The process's exit does too. */
   remove(): void
 }
 
@@ -15,7 +15,7 @@ function removeAll(): void {
   for (const remove of open) remove()
 }
 
-/** Throws the errors of the file system. */
+/** Creates a private folder in the temporary directory. Throws the errors of the file system. */
 export function privateFolder(prefix: string): PrivateFolder {
   const parent = tmpdir()
   mkdirSync(parent, { recursive: true })

@@ -7,7 +7,7 @@ import { LOCAL_ADDRESSES } from '../memory/socket-pair.ts'
 import { detachHandle, NodeSocket } from './network-socket.ts'
 
 const SECRET_BYTES = 32
-/** Other programs of the machine can connect too. They get this long, and this many connections. */
+/** Any local program can connect, so these limit the connections that have not sent the secret. */
 const SECRET_TIMEOUT_MS = 15_000
 const MAX_WAITING = 1_024
 
@@ -18,7 +18,7 @@ export interface PrivateAddress {
 
 export interface PrivatePort {
   readonly address: PrivateAddress
-  /** Open sockets are not closed. */
+  /** Stops listening. Sockets that were accepted stay open. */
   close(): void
 }
 
@@ -33,7 +33,7 @@ export function openPrivatePort(
   const address = { path: newPath(), secret: randomBytes(SECRET_BYTES) }
   const waiting = new Set<net.Socket>()
   const server = net.createServer((socket) => {
-    // The oldest goes, so that connections which send nothing cannot keep out one that does.
+    // The oldest waiting connection is closed, so that silent ones cannot keep out a real client.
     if (waiting.size >= MAX_WAITING) waiting.values().next().value?.destroy()
     waiting.add(socket)
     const timer = setTimeout(() => socket.destroy(), SECRET_TIMEOUT_MS).unref()
@@ -62,13 +62,13 @@ export function openPrivatePort(
     for (const socket of waiting) socket.destroy()
   }
   return new Promise((resolve, reject) => {
-    // Later errors are those of single connections, which their client repeats.
+    // Later errors concern single connections, and their clients try again.
     server.on('error', (error) => reject(networkError('listen on', error)))
     server.listen(address.path, () => resolve({ address, close }))
   })
 }
 
-/** Rejects with `NetworkError`. */
+/** Connects to a private port, and sends its secret and the label. Rejects with `NetworkError`. */
 export function connectPrivately({ path, secret }: PrivateAddress, label = ''): Promise<Socket> {
   return new Promise((resolve, reject) => {
     const socket = net.connect(path).pause()
@@ -82,7 +82,7 @@ export function connectPrivately({ path, secret }: PrivateAddress, label = ''): 
   })
 }
 
-/** On Linux and Windows it is no file, so it needs no folder that can be written to. */
+/** Returns a socket path. On Linux and Windows it is no file, so it needs no writable folder. */
 function newPath(): string {
   const name = `ottla-${randomBytes(8).toString('hex')}`
   if (process.platform === 'linux') return `\0${name}`

@@ -2,9 +2,9 @@ import type { ChildProcess } from 'node:child_process'
 
 export interface Ending {
   readonly isOutOfMemory: boolean
-  /** Such as "SIGKILL" or "the code 1". */
+  /** How the process ended, such as "SIGKILL" or "the code 1". */
   readonly how: string
-  /** The last of what it wrote there. */
+  /** The end of what the process wrote to standard error. */
   readonly stderr: string
 }
 
@@ -20,7 +20,7 @@ export function endingOf(child: ChildProcess): Promise<Ending> {
     const all = `${stderr}${chunk}`
     isOutOfMemory = OUT_OF_MEMORY.test(all)
     stderr = all.slice(-MAX_STDERR_CHARACTERS)
-    // Killed at once, it has no time to write a core dump.
+    // The child is killed at once, so that it has no time to write a core dump.
     if (isOutOfMemory) child.kill('SIGKILL')
   })
   return new Promise((resolve) => {

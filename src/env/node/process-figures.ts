@@ -5,7 +5,6 @@ import type { ProcessFigures } from '../process-figures.ts'
 const BLOCK_BYTES = 512
 const DESCRIPTORS = '/proc/self/fd'
 
-/** Returns a function that reads the figures of this process. */
 export function watchProcess(): () => ProcessFigures {
   let seen = performance.eventLoopUtilization()
   return () => {
@@ -26,7 +25,7 @@ export function watchProcess(): () => ProcessFigures {
 
 function countOpenFiles(): number | undefined {
   try {
-    // From Linux 6.2 on, the size is their number.
+    // From Linux 6.2 on, the size of this directory is the number of open descriptors.
     return statSync(DESCRIPTORS).size || readdirSync(DESCRIPTORS).length
   } catch {
     return undefined

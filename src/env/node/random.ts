@@ -12,7 +12,7 @@ export class NodeRandom implements Random {
   readonly #spare = Buffer.alloc(SPARE_BYTES)
   #used = SPARE_BYTES
 
-  /** For jitter and random choices. Secrets must come from `bytes`. */
+  /** Returns a number fit for jitter and random choices. Secrets must come from `bytes`. */
   below(limit: number): number {
     return Math.floor(Math.random() * limit)
   }
@@ -24,7 +24,7 @@ export class NodeRandom implements Random {
       this.#used = 0
     }
     const bytes = Buffer.from(this.#spare.subarray(this.#used, this.#used + length))
-    // Some are secrets, of which no copy should remain.
+    // The bytes may become a secret, so no copy of them should remain.
     this.#spare.fill(0, this.#used, this.#used + length)
     this.#used += length
     return bytes

@@ -8,7 +8,7 @@ const MEMORY_BYTES = 512 * 1024
 /** The memory of the last direct read, which the next one takes. */
 const spare: Uint8Array[] = []
 
-/** See `Disk.readPart`. Only Linux reads past the page cache (O_DIRECT). */
+/** Implements `Disk.readPart`. Only on Linux can it bypass the page cache (O_DIRECT). */
 export async function readPart(
   file: string,
   target: Buffer,
@@ -22,7 +22,7 @@ export async function readPart(
   try {
     return await read(file, target, position, memory)
   } catch (error) {
-    // The file system has larger blocks, or no direct reads.
+    // EINVAL means that the file system has larger blocks, or does not support direct reads.
     if (isSystemError(error, 'EINVAL')) return await read(file, target, position, undefined)
     throw error
   } finally {
@@ -30,7 +30,7 @@ export async function readPart(
   }
 }
 
-/** Reads directly, by way of `memory`, if that is given. */
+/** Fills `target` from a file. If `memory` is given, it reads with O_DIRECT through that buffer. */
 async function read(
   file: string,
   target: Buffer,

@@ -9,7 +9,7 @@ const MAX_LINKS = 40
  */
 export function realPath(path: string, links = 0): string {
   const absolute = resolve(path)
-  // Only the system knows where `..` leads after another link.
+  // Use the native call: only the system knows where `..` leads after a link.
   if (existsSync(absolute)) return realpathSync.native(absolute)
   const stats = lstatSync(absolute, { throwIfNoEntry: false })
   if (links > MAX_LINKS) throw new Error('it has too many symbolic links')

@@ -3,7 +3,7 @@ import { Duplex } from 'node:stream'
 import timers from 'node:timers'
 import type { HttpListenOptions, Socket } from '../env.ts'
 
-/** All connections read into it, and copy what has arrived. */
+/** The read buffer that all connections share. Each copies what has arrived. */
 const arriving = Buffer.allocUnsafeSlow(64 * 1024)
 
 /** Implements `HttpPortSharing.relayed` for a server that does not listen. */

@@ -4,11 +4,11 @@ import { DiskError } from '../env.ts'
 import { NodeDiskFile, type SentPart } from './disk-file.ts'
 import type { SystemCalls } from './system-calls.ts'
 
-/** Captured when the module loads, since test frameworks replace timers (see clock.ts). */
+/** This is captured when the module loads, since test frameworks replace timers (see clock.ts). */
 const { setImmediate } = timers
 /** Bytes sent in one turn of the event loop before others get theirs. */
 const TURN_BYTES = 4 * 1024 * 1024
-/** Most that is sent from a file with one call. */
+/** The most bytes that are sent from a file with one system call. */
 const CALL_BYTES = 1024 * 1024
 /** Size of the piece that is read into memory when the kernel takes no more from the file. */
 const PIECE_BYTES = 4 * 1024
@@ -24,7 +24,6 @@ interface Part extends SentPart {
 
 type Taken = () => void
 
-/** The socket that a queue writes to. */
 export interface SendTarget {
   /** False as soon as the socket is closed: its descriptor may then belong to another one. */
   readonly isOpen: boolean
@@ -52,7 +51,7 @@ export class SendQueue {
   #fileBytes = 0
   /** True if the rest has to wait for the next turn of the event loop, or for the disk. */
   #paused = false
-  /** True if something had to wait. */
+  /** True if some bytes could not be sent at once, so that `emptied` must be called later. */
   #waited = false
 
   constructor(target: SendTarget, calls: SystemCalls) {
@@ -69,7 +68,7 @@ export class SendQueue {
     return this.#queuedBytes
   }
 
-  /** How many of them are in files. */
+  /** The part of `queuedBytes` that is in files. */
   get fileBytes(): number {
     return this.#fileBytes
   }
@@ -131,7 +130,6 @@ export class SendQueue {
     this.#send()
   }
 
-  /** Returns the number of bytes sent. */
   #sendNext(): number {
     const [next, following] = this.#queue
     if (next === undefined) return 0
@@ -209,14 +207,14 @@ export class SendQueue {
     part.file.release(part)
   }
 
-  /** The client would take anything else for the missing bytes, so the connection has to end. */
+  /** Ends the connection, since the client would take any later bytes for the missing ones. */
   #fail(error: unknown): void {
     if (!(error instanceof Error)) throw error
     this.#target.failed(error)
   }
 }
 
-/** Keeps the file open until the part has been sent. */
+/** Prepares a chunk for the queue. A file stays open until its part has been sent. */
 function queueable(chunk: Chunk): Buffer | Part {
   if (Buffer.isBuffer(chunk)) return chunk
   const { position, length, reload } = chunk

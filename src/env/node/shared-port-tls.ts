@@ -8,7 +8,7 @@ export class SharedTls {
   readonly handshake: (socket: net.Socket) => void
   readonly #server: tls.Server
 
-  /** Throws `TlsError`. */
+  /** Throws `TlsError` if the settings are invalid. */
   constructor(
     settings: TlsServerSettings,
     { http2, limits }: HttpListenOptions,
@@ -18,7 +18,7 @@ export class SharedTls {
     this.#server = tls.createServer({
       ...serverOptions(settings),
       handshakeTimeout: limits.headersTimeoutMs ?? limits.receiveTimeoutMs,
-      // The first bytes decide, so any name will do: `mqtt`, or `x-amzn-mqtt-ca`.
+      // The first bytes decide the protocol, so any ALPN name will do, such as `x-amzn-mqtt-ca`.
       ALPNCallback: ({ protocols }) =>
         preferred.find((name) => protocols.includes(name)) ??
         protocols.find((name) => name !== 'h2'),
@@ -29,7 +29,7 @@ export class SharedTls {
     this.handshake = pacedHandshakes(this.#server)
   }
 
-  /** Applies to new connections. Throws `TlsError`. */
+  /** Changes the TLS settings for new connections. Throws `TlsError`. */
   renew(settings: TlsServerSettings): void {
     renewServer(this.#server, settings)
   }

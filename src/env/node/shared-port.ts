@@ -14,19 +14,19 @@ import { NodeSocket } from './network-socket.ts'
 import type { SharedTls } from './shared-port-tls.ts'
 import { KEEP_ALIVE_DELAY_MS, LISTEN_BACKLOG } from './tcp-port.ts'
 
-/** Test frameworks may replace them later. */
+/** The timer functions are captured here, because test frameworks may replace them later. */
 const { clearTimeout, setImmediate, setTimeout } = timers
 /** No method of HTTP/1.1 begins like the preface of HTTP/2. */
 const PREFACE = Buffer.from('PRI ')
 const TLS_HANDSHAKE = 0x16
-/** A method, or the empty line that may precede it. */
+/** Matches the start of an HTTP method, or the empty line that may precede a request. */
 const BEGINS_REQUEST = /^(?:[A-Za-z-]+$|[\r\n])/
 
 /** What accepts the connections of a port. */
 export interface Entrance {
   readonly server: net.Server
   readonly renewTls: HttpListener['renewTls']
-  /** Of connections that wait to be accepted. */
+  /** The limit on connections that wait to be accepted. */
   readonly backlog?: number
   closeConnections(): void
 }
@@ -34,7 +34,10 @@ export interface Entrance {
 /** The verified certificates of clients. */
 export const certificates = new WeakMap<net.Socket, Buffer>()
 
-/** `http1` does not listen: it is given its connections. Rejects with `TlsError`. */
+/**
+ * Creates a port for several protocols, which hands its HTTP/1.1 connections to `http1`. That
+ * server must not listen itself. Rejects with `TlsError`.
+ */
 export async function sharedEntrance(
   options: HttpListenOptions,
   http1: HttpServer,
@@ -109,7 +112,7 @@ class SharedPort implements Entrance {
 
   #awaitFirstBytes(socket: net.Socket, isSecure: boolean): void {
     let isWaiting = true
-    // If it is the event loop that was late, the bytes are read first.
+    // The immediate lets waiting bytes be read first, in case only the event loop was late.
     const timer = setTimeout(
       () => setImmediate(() => isWaiting && socket.destroy()),
       this.#timeoutMs,
@@ -147,7 +150,7 @@ class SharedPort implements Entrance {
       // A client may end its side and still wait for the response.
       socket.allowHalfOpen = true
       this.#http1.emit('connection', socket)
-      // The parser now reads past the stream, and would get later bytes first.
+      // Node's parser bypasses the stream, so bytes that were put back would reach it too late.
       socket.emit('data', head)
     }
   }

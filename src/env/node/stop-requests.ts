@@ -3,7 +3,9 @@ import type { EventEmitter } from 'node:events'
 const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const
 export type StopSignal = (typeof SIGNALS)[number]
 
-/** npm and `timeout` repeat a signal that their process group has received. */
+/**
+ * Signals this close together count as one, since npm and `timeout` repeat those of their group.
+ */
 const SAME_REQUEST_MS = 300
 
 /**

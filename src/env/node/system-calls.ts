@@ -29,7 +29,7 @@ const TCP_QUICKACK = 12
 /** With an even value of TCP_QUICKACK, Linux sends one acknowledgement and then delays again. */
 const ONCE = Int32Array.of(2)
 /**
- * Distance between the bytes that are looked up. The kernel reads and drops neighbouring pages
+ * The distance between the bytes that `isCached` probes. The kernel caches neighbouring pages
  * together.
  */
 const SAMPLE_BYTES = 256 * 1024
@@ -44,21 +44,21 @@ export function maySendFiles(): boolean {
   return process.platform === 'linux' && loaded !== 'unavailable'
 }
 
-/** Loads koffi at the first call. */
+/** Returns the calls, or undefined if the system lacks them. The first call loads koffi. */
 export function systemCalls(): SystemCalls | undefined {
   loaded ??= load() ?? 'unavailable'
   return loaded === 'unavailable' ? undefined : loaded
 }
 
 function load(): SystemCalls | undefined {
-  // With 32 bits, the calls have other names.
+  // On 32-bit systems, the calls have other names.
   const has64Bits = process.arch !== 'arm' && process.arch !== 'ia32'
   const koffi = maySendFiles() && has64Bits ? loadKoffi() : undefined
   if (koffi === undefined) return undefined
   try {
     return callsThrough(koffi)
   } catch {
-    // For example because the C library is too old for preadv2.
+    // A call is missing, for example because the C library is too old for preadv2.
     return undefined
   }
 }
@@ -68,7 +68,7 @@ function callsThrough(koffi: Koffi): SystemCalls | undefined {
   const iovec = koffi.struct({ iov_base: 'void *', iov_len: 'size_t' })
   const parameters = ['int', koffi.pointer(iovec), 'int', 'int64_t', 'int']
   const sendfile = library.func('sendfile', 'int64_t', ['int', 'int', 'int64_t *', 'size_t'])
-  // Where a sandbox forbids the call, it fails in another way than for the wrong descriptor.
+  // This probe must fail with EBADF. Any other error means that a sandbox forbids sendfile.
   sendfile(-1, -1, null, 0)
   if (koffi.errno() !== constants.errno.EBADF) return undefined
   const send = library.func('send', 'int64_t', ['int', 'void *', 'size_t', 'int'])

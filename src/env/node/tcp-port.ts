@@ -5,7 +5,7 @@ import { NetworkError } from '../env.ts'
 // 4,000 simultaneous connection attempts were accepted eleven times faster than with Node's default
 // of 511. The kernel limits the value to net.core.somaxconn.
 export const LISTEN_BACKLOG = 4096
-// Detects peers that vanished without closing the connection. The system's default is two hours.
+// Keep-alive probes detect peers that vanished. By the system's default they begin after two hours.
 export const KEEP_ALIVE_DELAY_MS = 60_000
 
 /** An open TCP port. Connections wait in it until `accept` is called. */
@@ -45,7 +45,7 @@ export class TcpPort {
     this.#server.close()
   }
 
-  /** Does nothing if the port is open. Rejects with `NetworkError`. */
+  /** Listens again, unless the port is open. Rejects with `NetworkError`. */
   reopen(): Promise<void> {
     if (this.isOpen) return Promise.resolve()
     const [server, host, port] = [this.#server, this.#host, this.#port]
@@ -62,7 +62,7 @@ export class TcpPort {
     })
   }
 
-  /** 0 if the port is closed. */
+  /** The port's number, or 0 if it is closed. */
   get number(): number {
     const address = this.#server.address()
     return typeof address === 'object' && address !== null ? address.port : 0
@@ -81,10 +81,7 @@ export class TcpPort {
       timers.setImmediate(() => this.#waiting.splice(0).forEach(accepted))
   }
 
-  /**
-   * The port is free when this returns. Accepted connections stay open, and those that still wait
-   * are reset.
-   */
+  /** Frees the port at once. Accepted connections stay open, and waiting ones are reset. */
   close(): void {
     // The callback is not used, since it also waits for open sockets.
     this.#server.close()

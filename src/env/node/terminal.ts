@@ -26,7 +26,6 @@ function endAtOutputError({ code, message }: NodeJS.ErrnoException): void {
   process.exit(1)
 }
 
-/** The terminal and environment of this process. */
 export class NodeTerminal implements Terminal {
   readonly args = process.argv.slice(2)
   readonly variables = process.env
@@ -40,8 +39,8 @@ export class NodeTerminal implements Terminal {
   constructor() {
     endWithReader()
     let isUnread: (() => boolean) | undefined
-    // Also keeps the process alive: the clock's timers do not, and a command that retries may wait
-    // for nothing else.
+    // This timer also keeps the process alive. The clock's timers do not, and they may be all that
+    // a retrying command waits for.
     setInterval(() => {
       isUnread ??= brokenPipeCheck(STDOUT)
       if (!this.#outlivesReaders && isUnread()) process.exit(0)

@@ -1,6 +1,6 @@
 import type { StartThread } from '../env.ts'
 
-/** Loaded on first use: most brokers never start a thread, and the module takes 0.4 MB. */
+/** Loads the module on first use: most brokers never start a thread, and it takes 0.4 MB. */
 const workerThreads = () => process.getBuiltinModule('node:worker_threads')
 
 /** Returns a function that starts threads with this script. They do not keep the process alive. */
@@ -8,8 +8,8 @@ export function threadsOf(script: string): StartThread {
   return (heard, failed) => {
     const worker = new (workerThreads().Worker)(script)
     let isEnded = false
-    // After an error, the end is reported as well. By then the owner may have started another
-    // thread.
+    // Only the first failure is reported: 'exit' follows 'error', and by then the owner may have
+    // started another thread.
     const fail = (error: Error) => {
       if (!isEnded) failed(error)
       isEnded = true

@@ -7,7 +7,7 @@ import { freemem, totalmem } from 'node:os'
 export function usableMemoryBytes(): number {
   // macOS counts only pages as free that hold nothing at all, which are always few.
   const freeBytes = process.platform === 'darwin' ? totalmem() : freemem()
-  // 0 if there is no limit, or none that can be determined.
+  // `constrainedMemory` returns 0 if there is no limit, or none that can be determined.
   return Math.min(freeBytes, process.constrainedMemory() || Number.POSITIVE_INFINITY)
 }
 

@@ -1,4 +1,4 @@
-/** For programs that embed the broker, whose logger is silent by default. */
+/** Emits a process warning. Programs that embed the broker have a silent logger by default. */
 export function warn(message: string): void {
   process.emitWarning(message, 'OttlaWarning')
 }

@@ -16,10 +16,10 @@ import { CLOSE_CODE, FrameReader, frameHeader, OPCODE } from './web-socket-frame
 const KEY = /^[+/0-9A-Za-z]{22}==$/
 const KEY_SUFFIX = '258EAFA5-E914-47DA-95CA-C5AB0DC85B11'
 const VERSION = '13'
-/** Pongs would pile up for a peer that does not read. */
+/** Pings go unanswered once this many bytes are queued, or pongs would pile up unread. */
 const MAX_QUEUED_FOR_PONG = 64 * 1024
 
-/** Shared by all connections: what is read into it is taken apart or copied at once. */
+/** The read buffer that all connections share. Its content is parsed or copied at once. */
 const arriving = Buffer.allocUnsafeSlow(64 * 1024)
 
 /** Completes the handshake of a WebSocket, or returns the response that refuses it. */
@@ -60,7 +60,7 @@ class WebSocketBytes implements Socket {
   readonly queuedFileBytes = 0
   readonly #socket: Socket
   #frames: FrameReader | undefined
-  /** What had been read when the receiver paused. */
+  /** The bytes that were read, but not yet delivered, when the receiver paused. */
   #held: Buffer | undefined
   #isPaused = false
   #isOver = false

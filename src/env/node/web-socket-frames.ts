@@ -1,4 +1,4 @@
-/** The frames of RFC 6455. */
+/** The opcodes of WebSocket frames (RFC 6455). */
 
 export const OPCODE = { continuation: 0, text: 1, binary: 2, close: 8, ping: 9, pong: 10 } as const
 export const CLOSE_CODE = { normal: 1000, protocolError: 1002, unsupportedData: 1003 } as const
@@ -9,7 +9,7 @@ const MASKED = 0x80
 const MAX_CONTROL_BYTES = 125
 const MASK_BYTES = 4
 
-/** Of a server's frame, which is a whole message. */
+/** Builds the header of a frame that the server sends. Each such frame is a whole message. */
 export function frameHeader(opcode: number, length: number): Buffer {
   const header = Buffer.allocUnsafe(length < 126 ? 2 : length < 65_536 ? 4 : 10)
   header[0] = FINAL | opcode
@@ -20,7 +20,7 @@ export function frameHeader(opcode: number, length: number): Buffer {
 }
 
 export interface FrameListener {
-  /** Where the next bytes of binary messages go. */
+  /** Returns the buffer into which the next bytes of binary messages are copied. */
   readTarget(): Buffer
   received(length: number): void
   control(opcode: number, payload: Buffer): void
@@ -30,7 +30,7 @@ export interface FrameListener {
 /** Takes a client's frames apart as they arrive. It keeps only headers and control frames. */
 export class FrameReader {
   readonly #listener: FrameListener
-  /** Holds the mask while the payload is read. */
+  /** The current frame's header. It is kept while the payload is read, since it has the mask. */
   readonly #header = Buffer.alloc(14)
   #headerBytes = 0
   #length = 0
@@ -42,7 +42,7 @@ export class FrameReader {
     this.#listener = listener
   }
 
-  /** Reads a part of `bytes` from `at` on, with at most one event. Returns where it has stopped. */
+  /** Reads `bytes` from `at`, calling the listener at most once. Returns the position reached. */
   step(bytes: Buffer, at: number, end: number): number {
     if (this.#position < this.#length) return this.#readPayload(bytes, at, end)
     let next = at

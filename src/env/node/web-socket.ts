@@ -20,11 +20,11 @@ export async function acceptWebSocket(
     noServer: true,
     clientTracking: false,
     maxPayload: acceptor.maxMessageBytes,
-    // Its pongs would pile up for a peer that does not read.
+    // The automatic pongs of `ws` would pile up for a peer that does not read.
     autoPong: false,
   })
   let accepted: NodeWebSocket | undefined
-  // Calls back at once, since nothing is left to verify.
+  // `handleUpgrade` calls back at once, since nothing is left to verify.
   server.handleUpgrade(incoming, incoming.socket, Buffer.alloc(0), (webSocket) => {
     accepted = new NodeWebSocket(webSocket, incoming.socket, sendTimeoutMs)
     accepted.open(acceptor)
@@ -32,7 +32,7 @@ export async function acceptWebSocket(
   return accepted
 }
 
-/** Of a client's frame, with its mask. */
+/** Returns the size of the header of a client's frame, including its mask. */
 function frameHeaderBytes(payloadBytes: number): number {
   return payloadBytes < 126 ? 6 : payloadBytes < 65_536 ? 8 : 14
 }
@@ -58,11 +58,14 @@ export class NodeWebSocket extends NodeStream implements HttpWebSocket {
     webSocket.on('ping', (data) => {
       if (!this.#socket.writableNeedDrain) webSocket.pong(data, false, this.taken)
     })
-    // The peer's fault, of which `ws` has told it with a close frame.
+    // An error is the peer's fault, and `ws` has already sent it a close frame.
     webSocket.on('error', () => this.closeIfUnread())
   }
 
-  /** `ws` does not tell what it holds. It takes each chunk apart at once, between our listeners. */
+  /**
+   * Estimates the bytes of the incomplete message, which `ws` does not report. `ws` parses each
+   * chunk at once, between our two 'data' listeners.
+   */
   #countIncomplete(listener: WebSocketListener): void {
     let bytes = 0
     let chunkBytes = 0
@@ -76,7 +79,7 @@ export class NodeWebSocket extends NodeStream implements HttpWebSocket {
     this.#webSocket.on('ping', ended).on('pong', ended)
     this.#webSocket.on('message', (message: Buffer) => {
       ended(message)
-      // It may have had many frames.
+      // The message may have had many frame headers, but at most this chunk can be left over.
       bytes = Math.min(bytes, chunkBytes)
     })
     this.#socket.on('data', () => listener.receiving(bytes))

@@ -7,11 +7,11 @@ import type { StartWorker } from '../env.ts'
 
 const OUT_OF_MEMORY = /Last few GCs|out of memory|invalid (table )?size/i
 const MAX_STDERR_CHARACTERS = 2_000
-/** Ends a job whose parent has died, and so cannot end it. */
+/** The time limit of one answer. It ends a worker whose parent has died, and so cannot kill it. */
 const ORPHAN_MS = 30_000
 
 export const startWorker: StartWorker = (script, { heapMegabytes, heard, failed }) => {
-  // Loaded on first use: most brokers never start a worker.
+  // The module is loaded on first use, since most brokers never start a worker.
   const { spawn } = process.getBuiltinModule('node:child_process')
   // The loaders, debuggers and limits of a process that embeds the broker are not for this script.
   // Nor are its certificates, which Node 20 would read at the start.
@@ -36,7 +36,7 @@ export const startWorker: StartWorker = (script, { heapMegabytes, heard, failed 
   }
   child.stderr?.on('data', (chunk) => {
     stderr = `${stderr}${chunk}`.slice(0, MAX_STDERR_CHARACTERS)
-    // Killed at once, it has no time to write a core dump.
+    // The child is killed at once, so that it has no time to write a core dump.
     if (OUT_OF_MEMORY.test(stderr)) fail(new Error(`${script} is out of memory`), true)
   })
   child.on('message', (message) => {
@@ -49,7 +49,7 @@ export const startWorker: StartWorker = (script, { heapMegabytes, heard, failed 
   return {
     tell: (message) => child.send(message),
     keepProcessAlive: (isKept) => {
-      // The pipes to a child are sockets.
+      // The pipes to a child are sockets, which keep the process alive too.
       for (const each of [child, child.channel, child.stderr as Socket | null]) {
         if (isKept) each?.ref()
         else each?.unref()
@@ -67,7 +67,7 @@ export function answerParent(first: object, answerTo: (message: unknown) => obje
   const { createContext, Script } = process.getBuiltinModule('node:vm')
   const context = createContext({ run: undefined })
   const call = new Script('run()')
-  // A terminal sends these to the parent too, which may have requests to complete.
+  // Ignore these signals: a terminal also sends them to the parent, which may still need us.
   for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => undefined)
   process.on('message', (message) => {
     context['run'] = () => answerTo(message)

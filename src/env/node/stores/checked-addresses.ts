@@ -4,7 +4,10 @@ import { ObjectStoreError, type ObjectStoreSettings } from '../../object-store.t
 
 type Refuse = NonNullable<ObjectStoreSettings['refuseAddress']>
 
-/** Node dials what this returns, so a name cannot change its address after the check. */
+/**
+ * Returns a `lookup` that drops refused addresses. A name cannot change its address after this
+ * check, because Node dials the result.
+ */
 export function checkedLookup(refuse: Refuse): LookupFunction {
   return (host, options, callback) => {
     lookup(host, { ...options, all: true }, (error, addresses) => {
@@ -19,7 +22,7 @@ export function checkedLookup(refuse: Refuse): LookupFunction {
   }
 }
 
-/** Node looks no address up, so one that stands for a host is checked before the request. */
+/** Throws if the host is a refused IP address. Node calls `lookup` only for names. */
 export function checkIfAddress(refuse: Refuse, hostname: string): void {
   const host = hostname.replace(/^\[|\]$/g, '')
   const reason = isIP(host) === 0 ? undefined : refuse(host, host)

@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto'
 
 const HASHED_PER_TURN = 512 * 1024
 
-/** Lets other work run in between: each MiB takes milliseconds. */
+/** Hashes a body in slices, with other work in between, since each MiB takes milliseconds. */
 export async function digestOf(algorithm: 'md5' | 'sha256', body: Buffer): Promise<Buffer> {
   const hash = createHash(algorithm)
   for (let at = 0; at < body.length; at += HASHED_PER_TURN) {

@@ -2,8 +2,8 @@ import { errorText } from '../../../base/error-text.ts'
 import { ObjectStoreError } from '../../object-store.ts'
 
 /**
- * Node has four threads for all files of a process. A network volume that hangs must leave some of
- * them to the logs.
+ * The most calls at once. Node has four threads for all files of a process, and a network volume
+ * that hangs must leave some of them to the logs.
  */
 const MAX_CALLS = 2
 const NEEDS_OPERATOR = /^(EACCES|EPERM|EROFS|ENOTDIR|EEXIST|EISDIR|ELOOP|ENAMETOOLONG)$/
@@ -20,13 +20,13 @@ export class FileCalls {
     this.#url = url
   }
 
-  /** Rejects as soon as the store is closed, even if the volume hangs. */
+  /** Runs `work` in its turn. Rejects as soon as the store is closed, even if the volume hangs. */
   run<T>(work: () => Promise<T>): Promise<T> {
     if (this.#isClosed) return Promise.reject(this.#closed())
     return this.#answer(() => (this.#isClosed ? Promise.reject(this.#closed()) : work()))
   }
 
-  /** Also runs after `close`, but is not waited for then. Never rejects. */
+  /** Like `run`, but never rejects. After `close` it still starts `work`, but does not wait. */
   async cleanUp(work: () => Promise<void>): Promise<void> {
     const isClosed = this.#isClosed
     const done = Promise.allSettled([this.#answer(work)])

@@ -3,13 +3,13 @@ import { dirname, join } from 'node:path'
 import { ObjectStoreError } from '../../object-store.ts'
 import { codeOf, unlessMissing } from './file-calls.ts'
 
-/** A folder that is being removed, because it was empty, may be needed at the same moment. */
+/** Creating a folder is retried, since another caller may remove it as empty at the same moment. */
 const MAX_ATTEMPTS = 10
 
 /**
- * Creates and removes the folders of a store. A top folder, which is that of a cluster, is never
- * removed. So if one is gone that has had an object, the volume is away: it must neither look empty
- * nor be created again, since the objects would be on another disk.
+ * Creates and removes the folders of a store. A top-level folder belongs to a cluster, and is never
+ * removed. If one that had an object is gone, the volume is unmounted. The folder must then neither
+ * look empty nor be created again, since new objects would land on another disk.
  */
 export class FileFolders {
   readonly #url: string
@@ -21,12 +21,15 @@ export class FileFolders {
     this.#root = root
   }
 
-  /** Notes that the object exists. */
+  /** Notes that an object exists, and with it its top-level folder. */
   saw(key: string): void {
     this.#seen.add(this.#topOf(key))
   }
 
-  /** Must be called before an object counts as missing. Rejects with `ObjectStoreError`. */
+  /**
+   * Rejects with `ObjectStoreError` if the volume is gone. Call it before an object counts as
+   * missing.
+   */
   async requireVolume(key: string): Promise<void> {
     const top = this.#topOf(key)
     if (!this.#seen.has(top) || (await unlessMissing(stat(top))) !== undefined) return
@@ -34,7 +37,7 @@ export class FileFolders {
     throw new ObjectStoreError('unavailable', `${this.#url}: ${reason}`)
   }
 
-  /** Creates `draft` in the folder of `key`, and durably the folders above it. */
+  /** Creates the folder `draft` for a write of `key`. Missing parents are created durably. */
   async makeDraft(key: string, draft: string): Promise<void> {
     for (let attempt = 1; ; attempt++) {
       try {

@@ -6,9 +6,9 @@ import { unlessMissing } from './file-calls.ts'
 /** Starts the names of the folders in which objects are written. They are never listed. */
 export const UNFINISHED = '.ottla-unfinished-'
 export const LOCK = `${UNFINISHED}lock-`
-/** The UUID that names a draft's folder, and the file in it. */
+/** Matches the UUID that names a draft (an unfinished write): both its folder and its file. */
 export const DRAFT_ID = /^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/
-/** Each page reads the folder again, so they are larger than those of S3. */
+/** Pages are larger than those of S3, because each page reads the folder again. */
 const PAGE_ENTRIES = 10_000
 const ABANDONED_MS = 24 * 3_600_000
 
@@ -52,14 +52,14 @@ async function keysIn(root: string, folder: string): Promise<string[]> {
   for (const entry of entries ?? []) {
     const { name } = entry
     if (!name.startsWith(UNFINISHED)) keys.push(`${folder}${name}${entry.isDirectory() ? '/' : ''}`)
-    // It may be gone by now or have other files, and whoever only reads the store may lack the right.
+    // Errors are ignored: the folder may be gone or have other files, or the store be read-only.
     else if (entry.isDirectory())
       await Promise.allSettled([removeAbandoned(join(root, folder, name), name)])
   }
   return keys.sort()
 }
 
-/** A draft has at most the file of its own id, and a lock that of any draft. */
+/** Removes an old draft or lock folder. It deletes only the one file that a writer puts there. */
 async function removeAbandoned(path: string, name: string): Promise<void> {
   const { mtimeMs } = await stat(path)
   if (mtimeMs > Date.now() - ABANDONED_MS) return

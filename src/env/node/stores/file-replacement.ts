@@ -6,7 +6,7 @@ import { codeOf, type FileCalls, unlessMissing } from './file-calls.ts'
 import { DRAFT_ID, LOCK } from './file-listing.ts'
 
 const POLL_MS = 5
-/** After that many looks at the same holder of a lock, it counts as killed or suspended. */
+/** If this many polls find the same holder of a lock, that holder counts as killed or suspended. */
 const MAX_POLLS = 200
 
 export interface Replacement {
@@ -14,7 +14,7 @@ export interface Replacement {
   /** A folder beside `path`, whose only file has the new content and the unique `name`. */
   readonly draft: string
   readonly name: string
-  /** Looks at the present content. */
+  /** Reports whether the condition of the write holds for the file's present content. */
   readonly holds: () => Promise<boolean>
 }
 
@@ -51,7 +51,7 @@ async function acquire(calls: FileCalls, draft: string, lock: string): Promise<v
   }
 }
 
-/** Resolves to undefined with the lock, else to the name of its holder, which may be empty. */
+/** Tries to take the lock. Resolves to undefined on success, else to the holder's name or ''. */
 async function takeOrLook(draft: string, lock: string): Promise<string | undefined> {
   try {
     await rename(draft, lock)

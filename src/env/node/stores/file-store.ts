@@ -116,7 +116,7 @@ export class FileStore implements ObjectStore {
       return found
     }
     await this.#folders.requireVolume(key)
-    // If it counted as missing, a write would replace it.
+    // A dangling link must not count as a missing object, or a write would replace it.
     if (!(await unlessMissing(lstat(this.#pathOf(key))))?.isSymbolicLink()) return undefined
     throw new ObjectStoreError('settings', `${key} in ${this.url} is a link to a missing file`)
   }

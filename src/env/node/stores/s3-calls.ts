@@ -5,11 +5,11 @@ import { checkedLookup, checkIfAddress } from './checked-addresses.ts'
 import { answerOf, type S3Call, storeErrorOf } from './s3-errors.ts'
 
 export interface S3Timeouts {
-  /** For a response, and between the chunks of its body. */
+  /** The longest wait for a response, and between the chunks of its body. */
   readonly silenceMs: number
   /** More time for each MiB that is sent, whose progress the SDK does not show. */
   readonly perMibMs: number
-  /** Before a call is repeated for which the key was busy. */
+  /** The pause before a call is repeated that the store refused because the key was busy. */
   readonly busyMs: number
 }
 
@@ -73,8 +73,9 @@ export class S3Calls {
   }
 
   /**
-   * R2 and Google take one write to a key in a second, and the retries of the SDK often end sooner.
-   * Amazon answers 409 while another conditional write is under way, which the SDK does not retry.
+   * Repeats a call while its key is busy. R2 and Google take one write to a key in a second, and
+   * the SDK's retries often end sooner. Amazon answers 409 during another conditional write, which
+   * the SDK does not retry.
    */
   async #whileBusy<T>(send: () => Promise<T>, signal: AbortSignal): Promise<T> {
     for (let attempt = 1; ; attempt++) {
@@ -93,7 +94,7 @@ export class S3Calls {
 function clientOf(settings: ObjectStoreSettings): S3Client {
   const { endpoint, region, isPathStyle, credentials, refuseAddress } = settings
   const { env } = process
-  // The version of the SDK is pinned to one that supports Node 20.
+  // Silence the SDK's warning about Node 20: its version is pinned to one that supports that.
   env['AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED'] ??= 'true'
   const ownEndpoint =
     endpoint ?? (env['AWS_ENDPOINT_URL_S3'] || env['AWS_ENDPOINT_URL'] || undefined)

@@ -6,15 +6,15 @@ import {
 } from '../../object-store.ts'
 
 export interface S3Call {
-  /** Completes "cannot …". */
+  /** What the call does, in words that complete the error message "cannot …". */
   readonly action: string
-  /** Of what is sent. */
+  /** The size of the body that the call sends. */
   readonly sizeBytes?: number
   readonly isConditional?: boolean
 }
 
 const WRONG_REGION = 'the bucket is in another region'
-/** The texts of a store are not repeated for these, since some have the key or the signed request. */
+/** Explanations by error code. A store's own text may quote the key or the signed request. */
 const MISTAKES: Readonly<Record<string, string>> = {
   NoSuchBucket: 'the bucket does not exist',
   InvalidBucketName: 'the name of the bucket is invalid',
@@ -33,7 +33,7 @@ const MISTAKES: Readonly<Record<string, string>> = {
 /** Retriable failures with a status below 500. */
 const RETRIABLE = /^(RequestTimeout|ExpiredToken|BadDigest|IncompleteBody|NoSuchUpload|SlowDown)$/
 
-/** Returns what the store has answered, if it has. */
+/** Returns the code of an SDK error, and its HTTP status if the store has responded. */
 export function answerOf(error: unknown): { code: string; status: number | undefined } {
   if (typeof error !== 'object' || error === null) return { code: '', status: undefined }
   const { name, $metadata }: { name?: string; $metadata?: { httpStatusCode?: number } } = error

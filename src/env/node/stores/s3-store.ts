@@ -33,7 +33,7 @@ const PART_BYTES = 8 * MIB
 const MAX_PARTS = 10_000
 const PARTS_AT_ONCE = 2
 const MAX_KEYS = 1_000
-/** For `read`, and far above all that is read whole. */
+/** The largest object that `read` accepts. All objects that are read whole are far smaller. */
 const MAX_WHOLE_BYTES = 1024 * MIB
 
 /** A bucket of Amazon S3, or of a store with its API. */
@@ -46,8 +46,8 @@ export class S3Store implements ObjectStore {
   readonly #ofNewObjects: Pick<PutObjectRequest, 'ACL' | 'ServerSideEncryption' | 'SSEKMSKeyId'>
   #deletesMany = true
   /**
-   * Ceph and DigitalOcean Spaces send ETags in quotes, but `If-Match` holds only without them.
-   * Undefined until such a write has succeeded.
+   * Whether ETags must be sent without quotes, as `If-Match` of Ceph and DigitalOcean Spaces needs.
+   * Undefined until a write with `If-Match` has succeeded.
    */
   #wantsBareTags: boolean | undefined
 
@@ -76,7 +76,7 @@ export class S3Store implements ObjectStore {
     length: number,
     target?: Buffer,
   ): Promise<Buffer | undefined> {
-    // An empty range cannot be written down.
+    // At least one byte is requested, because a Range header cannot express an empty range.
     const asked = Math.max(1, length)
     const found = await this.#get(key, { position, last: position + asked - 1 }, asked, target)
     return found?.body.subarray(0, length)
@@ -96,7 +96,8 @@ export class S3Store implements ObjectStore {
     try {
       return await put(false)
     } catch (error) {
-      // Another store may ignore a malformed condition, so the refusal must first be proven wrong.
+      // The retry without quotes needs proof that the ETag matches: other stores may ignore such a
+      // condition.
       if (!isConflict(error) || (await this.read(key))?.etag !== ifMatch) throw error
       return put(true)
     }
@@ -121,8 +122,8 @@ export class S3Store implements ObjectStore {
         client.send(complete, options),
       )
     } catch (error) {
-      // Parts are paid for until the abort, and one on its way would outlive that. The caller need
-      // not wait for a store that hangs.
+      // Parts cost money until the upload is aborted, and a part in flight would survive the abort.
+      // The abort is not awaited, since the store may hang.
       const abort = () =>
         this.#calls.run(call, (client, options) =>
           client.send(new AbortMultipartUploadCommand(upload), options),
@@ -148,7 +149,7 @@ export class S3Store implements ObjectStore {
     }
     const keyOf = (name = '') => name.slice(this.#prefix.length)
     return {
-      // Consoles and some stores keep an empty object for each folder.
+      // Skip the empty objects that consoles and some stores keep for folders.
       objects: Contents.filter(({ Key }) => !Key?.endsWith('/')).map((object) => ({
         key: keyOf(object.Key),
         sizeBytes: object.Size ?? 0,
@@ -236,7 +237,7 @@ export class S3Store implements ObjectStore {
     })
   }
 
-  /** Adds to `parts`, and resolves when the last one is on its way. */
+  /** Uploads the parts, and adds their promises to `parts`. Resolves once the last has begun. */
   async #sendParts(
     upload: { Bucket: string; Key: string; UploadId: string | undefined },
     key: string,
@@ -257,13 +258,13 @@ export class S3Store implements ObjectStore {
       await parts.at(-PARTS_AT_ONCE)
       const body = await source.read(at, Math.min(partBytes, source.sizeBytes - at))
       const part = send(body, parts.length + 1)
-      // It may fail before it is awaited.
+      // The part may fail before it is awaited, which must not be an unhandled rejection.
       void Promise.allSettled([part])
       parts.push(part)
     }
   }
 
-  /** Resolves to the keys that must be deleted one by one. */
+  /** Deletes keys in one request. Resolves to the keys that must still be deleted one by one. */
   async #deleteMany(keys: readonly string[]): Promise<readonly string[]> {
     if (!this.#deletesMany || keys.length === 1) return keys
     const Objects = keys.map((key) => ({ Key: this.#prefix + key }))
@@ -274,7 +275,7 @@ export class S3Store implements ObjectStore {
         const { Errors = [] } = await client.send(command, options)
         return Errors.map(({ Key = '' }) => Key.slice(this.#prefix.length))
       } catch (error) {
-        // The SDK sends a CRC32 with this request, where older stores demand an MD5.
+        // Fall back to single deletes: the SDK sends a CRC32, where older stores demand an MD5.
         if (![400, 405, 501].includes(answerOf(error).status ?? 0)) throw error
         this.#deletesMany = false
         return keys
@@ -283,7 +284,7 @@ export class S3Store implements ObjectStore {
   }
 }
 
-/** A proxy that may compress a response marks its ETag as weak, and no `If-Match` holds for that. */
+/** Removes the weak mark that a compressing proxy adds to an ETag, since `If-Match` would fail. */
 function strongTag(etag = ''): string {
   return etag.replace(/^W\//, '')
 }
