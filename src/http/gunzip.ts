@@ -14,7 +14,7 @@ const gunzipInThread = promisify(gunzip)
  */
 export class Gunzip {
   readonly #maxBytes: number
-  /** Resolve when the last body of each client, and of all, is done. */
+  /** These promises resolve when the last body of each client, and the last of all, is unpacked. */
   readonly #lastOf = new Map<string, Promise<void>>()
   #last = Promise.resolve()
 
@@ -22,7 +22,7 @@ export class Gunzip {
     this.#maxBytes = maxBytes
   }
 
-  /** Rejects with `HttpError`. */
+  /** Rejects with `HttpError` if the body is not valid gzip, or is too large when unpacked. */
   async unpack(packed: Buffer, client: string): Promise<Buffer> {
     try {
       return this.#ifQuick(packed) ?? (await this.#inTurn(packed, client))
@@ -59,7 +59,7 @@ export class Gunzip {
   }
 }
 
-/** Resolves to nothing, so that no body is kept. */
+/** Waits for `work` and drops its result, so that the queue keeps no body in memory. */
 async function settled(work: Promise<unknown>): Promise<void> {
   await Promise.allSettled([work])
 }

@@ -2,7 +2,7 @@ import type { HttpResponse } from '../env/env.ts'
 import { textResponse } from './responses.ts'
 import type { Route } from './router.ts'
 
-/** Tells anybody why a port cannot do its work at the moment; nothing if it can. */
+/** Returns the reasons why a port cannot work now, if any. They are shown without a login. */
 export type Readiness = () => readonly string[] | Promise<readonly string[]>
 
 export function notReadyResponse(reasons: readonly string[]): HttpResponse {
@@ -17,7 +17,7 @@ export function readinessResponse(reasons: readonly string[]): HttpResponse {
 export function healthRoutes(readiness: Readiness): readonly Route<() => Promise<HttpResponse>>[] {
   const ready = async () => readinessResponse(await readiness())
   return [
-    // A restart does not help a node that waits for others, or repairs its logs.
+    // Liveness always passes: a restart does not help a node that waits for others or repairs logs.
     ['GET', '/livez', async () => readinessResponse([])],
     ['GET', '/readyz', ready],
     ['GET', '/healthz', ready],

@@ -2,7 +2,7 @@
 export class HttpError extends Error {
   override readonly name = 'HttpError'
   readonly status: number
-  /** Added to the response. */
+  /** Headers to add to the error response. */
   readonly headers: Readonly<Record<string, string>>
 
   constructor(status: number, message: string, headers: Readonly<Record<string, string>> = {}) {

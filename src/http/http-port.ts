@@ -21,9 +21,8 @@ export type Handler = (
   parameters: PathParameters,
 ) => HttpResponse | Promise<HttpResponse>
 
-/** What a port serves. */
 export interface HttpApi {
-  /** For the log, such as "the schema registry". */
+  /** The API's name in the log, such as "the schema registry". */
   readonly name: string
   readonly routes: readonly Route<Handler>[]
   /** Puts an error of a handler, of the router or of a guard in the format of this API. */
@@ -31,16 +30,16 @@ export interface HttpApi {
 }
 
 export interface HttpEnv extends Pick<Env, 'http' | 'logger'> {
-  /** For health checks. The `env` of every service has it. Without it, an open port is ready. */
+  /** Answers the health checks. Every service has it. Without it, an open port counts as ready. */
   readonly readiness?: Readiness
 }
 
 export interface HttpPortOptions extends HttpPortSharing {
   readonly host: string
-  /** 0 for any free port. */
+  /** The port to listen on, or 0 for any free port. */
   readonly port: number
   readonly allowed: Allowed
-  /** Serves HTTPS. */
+  /** If set, the port serves HTTPS. */
   readonly tls?: TlsServerSettings | undefined
   readonly limits?: Partial<HttpLimits>
 }
@@ -54,8 +53,7 @@ const LIMITS: HttpLimits = {
   maxConnections: 256,
   // A single client cannot lock out all others.
   maxConnectionsPerAddress: 192,
-  // The address of a page of records names an offset for each partition, and there may be
-  // thousands.
+  // The URL of a page of records names an offset for each partition, and there may be thousands.
   maxHeaderBytes: 256 * 1024,
   receiveTimeoutMs: 8_000,
   receiveIdleMs: 300_000,
@@ -79,12 +77,12 @@ export async function openHttpPort(
   const health = healthRoutes(readiness)
   const isHealthCheck = ({ method, path }: HttpRequest) =>
     (method === 'GET' || method === 'HEAD') && health.some((route) => route[1] === path)
-  // The ports for metrics and tests have their own, which also tell of the start of the node.
+  // The ports for metrics and tests have their own health routes, which cover the node's start.
   const added = health.filter(([, path]) => !own.some((route) => route[1] === path))
   const routes = [...added, ...own]
   const router = new Router(routes)
   const guard = new OriginGuard(allowed, host)
-  // On other ports, the limit on connections is one on responses too.
+  // Only HTTP/2 needs this: with HTTP/1.1, the limit on connections limits responses too.
   const unread = place.http2 === true ? new UnreadResponses() : undefined
   const failed = (error: unknown) => logger.error({ err: error }, `${name} failed`)
   const refusalFor = (error: unknown) => {

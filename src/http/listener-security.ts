@@ -17,7 +17,7 @@ export interface ListenerSecurity {
   ): Promise<Opened>
   /** Resolves to undefined if the listener would not accept these credentials. */
   logIn(credentials: Credentials): Promise<EndUser | undefined>
-  /** Only of a listener with SASL. */
+  /** Logins by access key. Only a listener with SASL has them. */
   readonly accessKeys?: ListenerAccessKeys | undefined
 }
 
@@ -29,22 +29,22 @@ export interface ListenerAccessKeys {
 }
 
 export interface Credentials extends HttpClient {
-  /** In DER, and verified. */
+  /** The client's verified certificate, in DER. */
   readonly certificate: Buffer | undefined
 }
 
-/** On whose behalf a service acts. Its own client may do everything, so it must ask here. */
+/** The user for whom a service acts. The service's own client may do anything, so it asks here. */
 export interface EndUser {
   readonly principal: Principal
   /** After how long a connection would have to log in again. Absent or 0: never. */
   readonly lifetimeMs?: number
-  /** With the ACLs of the moment. A deleted user may do nothing. */
+  /** Reports whether the current ACLs allow an operation. A deleted user may do nothing. */
   may(operation: Operation, resourceType: ResourceType, name: string): boolean
-  /** Never true of a user who has only a certificate or a token. */
+  /** Reports whether the user's password was deleted. Never true for a certificate or a token. */
   isDeleted(): boolean
   /**
-   * For connections and streams: calls `ended` once and later, when the user is deleted or
-   * `lifetimeMs` has passed. The caller cancels the result when it ends for another reason.
+   * Calls `ended` once, never synchronously, when the user is deleted or `lifetimeMs` has passed. A
+   * connection or stream that ends for another reason must cancel the returned timer.
    */
   watch(ended: (why: LoginEnd) => void): Timer
   /** Returns the quotas for one request; undefined if none apply. */
@@ -57,7 +57,7 @@ export interface Quota {
   produced(bytes: number): void
   /** Returns false, and charges nothing, if the response must not be sent now. */
   fetched(bytes: number): boolean
-  /** A larger response passes only while the user reads nothing else. */
+  /** A response larger than this passes the quota only while the user reads nothing else. */
   readonly maxFetchedBytes: number
   /** Charges partitions that are created on demand. Returns false if the quota is used up. */
   mayCreate(partitions: number): boolean
@@ -65,7 +65,7 @@ export interface Quota {
   readonly throttleMs: number
 }
 
-/** May do everything. */
+/** An anonymous user who may do everything. */
 export const ANYBODY: EndUser = {
   principal: ANONYMOUS,
   may: () => true,
@@ -74,7 +74,7 @@ export const ANYBODY: EndUser = {
   quota: () => undefined,
 }
 
-/** For a port without TLS, on which everybody may do everything. */
+/** Returns the security of a port without TLS, on which everybody may do everything. */
 export function withoutSecurity(host: string): ListenerSecurity {
   return { host, open: (listen) => listen(undefined), logIn: async () => ANYBODY }
 }
@@ -89,7 +89,7 @@ export function whenLoginEnds(
   request.onClose(() => watch.cancel())
 }
 
-/** Tells apart the clients of a port, for a fair share of something. */
+/** Returns a key for a client's user and address, by which limits are shared out fairly. */
 export function clientName({ principal }: EndUser, { remoteAddress }: HttpRequest): string {
   return JSON.stringify([principal, remoteAddress])
 }

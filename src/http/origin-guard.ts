@@ -16,22 +16,22 @@ export function allowedBy(config: BrokerConfig): Allowed {
 }
 
 const LOOPBACK_ADDRESS = /^((::ffff:)?127(\.\d+){3}|::1)$/
-/** No site can own these names. The last are those by which containers reach their host. */
+/** Matches names that no site can own, including those by which containers reach their host. */
 const LOCAL_NAME =
   /^((.+\.)?localhost|127(\.\d+){3}|0\.0\.0\.0|::1?|host\.(docker|containers|testcontainers)\.internal)$/
 const PREFLIGHT_SECONDS = 600
 
 /**
  * Keeps web pages of other sites from using a port through their visitor's browser, which reaches
- * loopback and private networks. Browsers send `Origin` with all requests but the GET of an image, a
- * script or a link, which `Sec-Fetch-Site` tells apart. Other programs send neither.
+ * loopback and private networks. Browsers send `Origin` with all requests but the GET of an image,
+ * a script or a link, which `Sec-Fetch-Site` tells apart. Other programs send neither.
  */
 export class OriginGuard {
   readonly #origins: ReadonlySet<string>
   readonly #hosts: ReadonlySet<string>
-  /** Until the address is known, as the stricter choice. */
+  /** Whether the port listens on loopback. It is true, the stricter case, until that is known. */
   #isLoopback = true
-  /** The last one that passed. Most requests have the same. */
+  /** The last Host header that passed the check. Most requests have the same one. */
   #goodHost: string | undefined
 
   /** `host` is the name or address that the port was told to listen on. */
@@ -69,8 +69,8 @@ export class OriginGuard {
   }
 
   /**
-   * A page cannot read the response to such a GET, but the poll of a consumer takes records all the
-   * same. Any page may link to the front page of a port, which changes nothing.
+   * Refuses a request without `Origin` from another site's page. The page could not read the
+   * response, but a consumer's poll would take records all the same. Links to `/` are allowed.
    */
   #checkSite(request: HttpRequest): void {
     const site = request.header('sec-fetch-site')
@@ -83,8 +83,9 @@ export class OriginGuard {
   }
 
   /**
-   * A site can give its own name the address 127.0.0.1, and would then have this port's origin (DNS
-   * rebinding). The browser still sends that name. The names of other addresses are not known here.
+   * Refuses foreign host names on a loopback port. A site can point its own name at 127.0.0.1 to
+   * get this port's origin (DNS rebinding), but the browser still sends that name. Other ports are
+   * not checked, because their names are not known here.
    */
   #checkHost(host: string): void {
     if (!this.#isLoopback || this.#hosts.has('*')) return
@@ -107,13 +108,13 @@ export function preflightResponse(request: HttpRequest): HttpResponse | undefine
   return { status: 204, headers, body: '' }
 }
 
-/** To URL, schemes such as that of browser extensions have the origin `null`, as all files do. */
+/** Normalizes an origin. `URL` would turn a browser extension's into `null`, like any file's. */
 function asBrowsersSend(origin: string): string {
   const normal = URL.parse(origin)?.origin ?? 'null'
   return normal === 'null' ? origin.replace(/\/$/, '') : normal
 }
 
-/** Does not compare the scheme, which a proxy that ends TLS changes. */
+/** Compares an origin with the Host header. The scheme is ignored, since a TLS proxy changes it. */
 function isSameOrigin(origin: string, host: string | undefined): boolean {
   const url = URL.parse(origin)
   if (url === null || host === undefined || !/^https?:$/.test(url.protocol)) return false

@@ -21,7 +21,7 @@ export class RequestBodies {
     this.#gunzip = new Gunzip(maxBytes)
   }
 
-  /** The body counts as in memory until `use` has settled. Rejects with `HttpError`. */
+  /** Reads a body for `use`, and counts its memory meanwhile. Rejects with `HttpError`. */
   async with<Value>(
     request: HttpRequest,
     user: EndUser,

@@ -17,7 +17,7 @@ export async function readBody(
   const tooLarge = () => new HttpError(413, `a body has at most ${maxBytes} bytes`)
   const announced = Number(request.header('content-length'))
   if (announced > maxBytes) throw tooLarge()
-  // One growing buffer, since a chunk of one byte takes hundreds in a list.
+  // The body goes into one growing buffer, since in a list even a 1-byte chunk takes hundreds.
   let body = Buffer.alloc(0)
   let bytes = 0
   try {
@@ -25,7 +25,8 @@ export async function readBody(
       const end = bytes + chunk.length
       if (end > maxBytes) throw tooLarge()
       arrived?.(end)
-      // Saves most requests a copy, and the wait for the end of the stream.
+      // Most bodies come in one chunk. Returning it saves a copy, and the wait for the stream's
+      // end.
       if (chunk.length === announced) return chunk
       if (end > body.length) {
         const size = Math.max(end, Math.min(2 * end, announced || maxBytes))
@@ -47,7 +48,7 @@ export async function readText(request: HttpRequest, maxBytes?: number): Promise
   return fileText(await readBody(request, maxBytes))
 }
 
-/** Undefined if the body is not JSON. Throws `HttpError` if it is beyond the limits of JSON. */
+/** Parses a body; undefined if it is not JSON. Throws `HttpError` beyond the JSON limits. */
 export function jsonOfBody(body: string): Json | undefined {
   try {
     return parseJson(body)

@@ -18,6 +18,6 @@ export function jsonResponse(status: number, value: unknown): HttpResponse {
 
 /** Adds headers. Those that the response has already are kept. */
 export function withHeaders(response: HttpResponse, more: HttpResponse['headers']): HttpResponse {
-  // A second spread takes several times as long.
+  // `Object.assign` is used because a second spread takes several times as long.
   return { ...response, headers: Object.assign({}, more, response.headers) }
 }

@@ -25,7 +25,7 @@ interface Entry<Handler> {
 
 /** Finds the first route for a request. HEAD takes those of GET; a slash at the end is ignored. */
 export class Router<Handler> {
-  /** By the number of segments. */
+  /** The routes with a fixed number of segments, by that number. */
   readonly #entries: ReadonlyMap<number, readonly Entry<Handler>[]>
   readonly #withRest: readonly Entry<Handler>[]
 

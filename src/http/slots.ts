@@ -19,7 +19,7 @@ export class Slots {
     return this.#clients.length < this.#max && own.length < this.#maxOfOne
   }
 
-  /** Throws `HttpError`. */
+  /** Throws an `HttpError` with the status 429 if no slot is free for this client. */
   mustHaveRoom(client: string): void {
     if (this.hasRoom(client)) return
     const limit = `${this.#max} ${this.#kind} run at a time, ${this.#maxOfOne} for each visitor`
