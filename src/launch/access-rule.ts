@@ -1,5 +1,6 @@
-// The one rule for the ports around a broker: each has the address, TLS, users, ACLs and quotas of
-// one listener, and acts as its caller. Beyond loopback it needs a login or ACLs.
+// The access rule for the ports of services and gateways: each takes its address, TLS, users, ACLs
+// and quotas from one listener, and acts with its caller's rights. A port that is not on loopback
+// needs a login or ACLs.
 import { isLoopback } from '../base/loopback.ts'
 import type { BrokerConfig } from '../config/broker-config.ts'
 import { ConfigError } from '../config/config-error.ts'
@@ -14,8 +15,8 @@ const STRICT = 'ottla.security.strict.enable'
 const ALLOW_ANONYMOUS = 'ottla.gateways.allow.anonymous'
 
 /**
- * The ports that releases have opened against the rule, and that programs may rely on. Each starts
- * with a warning that says what anybody can do there, unless `STRICT` is set.
+ * The ports that may break the rule for compatibility, with what anybody can then do there. Each
+ * starts with a warning, unless `STRICT` is set.
  */
 const EXCEPTIONS: Partial<Record<PortName, string>> = {
   registry: 'read and change schemas',
@@ -29,7 +30,7 @@ const EXCEPTIONS: Partial<Record<PortName, string>> = {
 /** A port that others can use without saying who they are. */
 export interface OpenPort {
   readonly port: PortName
-  /** Completes "whoever reaches it can". */
+  /** The words that complete the warning "whoever reaches it can …". */
   readonly risk: string
   readonly advice: string
 }
@@ -54,7 +55,7 @@ export function checkAccessRule(config: BrokerConfig): readonly OpenPort[] {
   return [...ports.flatMap((port) => checkPort(config, port)), ...checkConfinement(config, ports)]
 }
 
-/** The same for one port. */
+/** Checks one port. Returns it if it starts although it is open, or throws `ConfigError`. */
 export function checkPort(config: BrokerConfig, port: PortName): OpenPort[] {
   const listener = listenerOf(config, port)
   if (listener !== undefined && isSecured(config, listener)) return []
@@ -67,7 +68,7 @@ export function checkPort(config: BrokerConfig, port: PortName): OpenPort[] {
   return [openToOthers(config, port, 'add users')]
 }
 
-/** The same for a service without a broker, which has an address and a login of its own. */
+/** Like `checkPort`, for a service without a broker, which has its own address and login. */
 export function checkAccessRuleAlone(
   config: BrokerConfig,
   port: PortName,
@@ -96,7 +97,7 @@ export function whoMayUsePorts(
   return Object.fromEntries(names.flatMap((name) => (urls[name] ? [[name, who(name)]] : [])))
 }
 
-/** `listener` is undefined for a port without security. */
+/** Says in words who may use a port. `listener` is undefined for a port without security. */
 export function whoMayUse(config: BrokerConfig, listener: ListenerConfig | undefined): string {
   const acls = listener !== undefined && hasAcls(config) ? ', by ACLs' : ''
   if (listener !== undefined && hasLogin(config, listener)) {
@@ -128,7 +129,7 @@ function openToOthers(config: BrokerConfig, port: PortName, advice: string): Ope
   throw new ConfigError(key, String(config.get(key)), reason, config.sourceOf(key))
 }
 
-/** Without ACLs every user may do everything on the other ports, even act as a replica. */
+/** Reports MQTT confinement without ACLs, which a device escapes by using another port. */
 function checkConfinement(config: BrokerConfig, ports: readonly PortName[]): OpenPort[] {
   const key = 'ottla.mqtt.device.topics'
   if (config.get(key).length === 0 || !ports.includes('mqtt') || hasAcls(config)) return []

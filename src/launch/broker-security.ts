@@ -55,7 +55,7 @@ export class BrokerSecurity {
     }
   }
 
-  /** A login, and so each HTTP request, sees all changes of users and ACLs that came before it. */
+  /** Delays each login, and so each HTTP request, until earlier user and ACL changes arrive. */
   #afterChanges(
     { securityProtocol }: ListenerConfig,
     logIn: ListenerSecurity['logIn'],
@@ -103,7 +103,7 @@ export class BrokerSecurity {
     }
   }
 
-  /** The owner of a delegation token need not have a password. */
+  /** Reports whether a user has a password. The owner of a delegation token need not have one. */
   #hasPassword({ name, byToken }: Pick<Principal, 'name' | 'byToken'>): boolean {
     return byToken !== true || this.#broker.users()?.has(name) === true
   }
@@ -111,7 +111,7 @@ export class BrokerSecurity {
   /** Implements `ServiceContext.userOf`. */
   userOf(principal: Principal, remoteAddress: string, lifetimeMs = 0): EndUser {
     const requester = { principal, remoteAddress }
-    // Stored work may not say how its owner logged in.
+    // The stored principal of a job may lack `hasPassword`, so a default is derived here.
     const { name, hasPassword = this.#hasOnlyPasswords && name !== ANONYMOUS.name } = principal
     const isDeleted = () => hasPassword && this.#broker.users()?.has(name) === false
     return {
@@ -119,7 +119,7 @@ export class BrokerSecurity {
       lifetimeMs,
       isDeleted,
       watch: (ended) => this.#watch.add({ isDeleted, lifetimeMs }, ended),
-      // With the ACLs of the moment, since a request may stream for hours.
+      // Each call reads the current ACLs, since a request may stream for hours.
       may: (operation, resourceType, name) => {
         if (isDeleted()) return false
         const access = this.#authorizer?.accessOf(requester, this.#broker.acls())

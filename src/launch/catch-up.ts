@@ -30,9 +30,9 @@ export class CatchUp {
   }
 
   /**
-   * Partitions without a leader do not count until they have one: there is nothing to copy, and the
-   * leader may be a node that is only started once this one is ready. Nor do replicas that a
-   * reassignment is adding, on which no partition depends.
+   * Finds this node's replicas that are not in sync. A leaderless partition does not count, since
+   * its leader may only be started once this node is ready. Nor does a replica that a reassignment
+   * is adding, on which no partition depends.
    */
   #replicas(): { behind: string[]; hasLeaderless: boolean } {
     const { brokerId, metadata } = this.#broker
@@ -48,7 +48,7 @@ export class CatchUp {
     return { behind, hasLeaderless }
   }
 
-  /** A controller that has returned with an empty disk asks for its vote again. */
+  /** True while a controller is only an observer, as after it has returned with an empty disk. */
   #lacksVote(): boolean {
     const { config, quorum } = this.#broker
     const isNamed = config.get('controller.quorum.voters').length > 0

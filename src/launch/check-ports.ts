@@ -17,7 +17,7 @@ export async function checkPorts(config: BrokerConfig, earlyPorts?: EarlyPorts):
     each.secondPort === undefined ? [each] : [each, { ...each, port: each.secondPort }],
   )
   for (const { name, host, port, lender } of listeners) {
-    // The usual port of Event Hubs is that of the controller in many configurations.
+    // Explain a clash of ports: the usual one of Event Hubs is often the controller's too.
     const first = listeners.find((each) => each.port === port && port !== 0)
     if (lender !== undefined && first !== undefined && first.name !== name) {
       throw eventHubsPortError(config, port, `the listener ${first.name} has it`)

@@ -8,7 +8,10 @@ import { addressVariables, type ClientFacts, connectionString } from './variable
 /** Stands for a user whose password is not known, or must not be shown. */
 const ANY_USER = { username: 'USER', password: 'PASSWORD' }
 
-/** With the first user of the listener that Event Hubs has, or else Kinesis. */
+/**
+ * Returns what clients need to connect. The login is the first user of the Event Hubs listener, or
+ * else of the Kinesis listener.
+ */
 export function clientFacts(config: BrokerConfig): ClientFacts {
   const project = config.get('ottla.pubsub.default.project')
   const hasEventHubs = config.get('ottla.eventhubs.port') !== null

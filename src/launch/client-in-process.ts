@@ -8,7 +8,7 @@ export interface NodesInProcess {
   readonly world: ClientWorld
   readonly config: BrokerConfig
   readonly clientId: string
-  /** `Broker.connect` of this node, or of any. Throws `NetworkError`. */
+  /** Connects in memory to the node with this id, or to any node. Throws `NetworkError`. */
   readonly connect: (nodeId: number | undefined) => Socket
 }
 

@@ -10,7 +10,7 @@ import { type HttpClient, HttpLogin } from '../security/sasl/http-login.ts'
 import { type PasswordUsers, passwordUsersOf } from './password-users.ts'
 
 export interface Login extends Authenticated {
-  /** After how long the listener's connections must log in again. 0: never. */
+  /** The time after which the listener's connections must log in again, or 0 for never. */
   readonly maxSessionMs: number
 }
 
@@ -23,23 +23,23 @@ export interface ListenerUsers {
 
 /** All that services need of the broker of their node, in its process or in another. */
 export interface LocalBroker extends ListenerUsers {
-  /** The address of its first listener. */
+  /** Returns the host of the broker's first listener. */
   host(): string
   /** Returns a connection that needs no login. Fails with `NetworkError`. */
   connect(): Socket | Promise<Socket>
-  /** Undefined until the node is registered. */
+  /** Returns the broker's incarnation id, or undefined until the node is registered. */
   incarnationId(): string | undefined
   whyNotReady(): readonly string[]
-  /** See `ServiceContext.topicVersion`. */
+  /** Returns an object that is replaced whenever the topic changes, if the topic exists. */
   topicVersion(name: string): object | undefined
-  /** A change gives a new map. */
+  /** Returns the current ACLs. After each change, the result is a new map. */
   acls(): ReadonlyMap<string, AclImage>
-  /** A change gives a new map. */
+  /** Returns the users that have a password. After each change, the result is a new map. */
   users(): PasswordUsers
   /** Returns objects of which one is replaced whenever a password or a token may have changed. */
   usersVersion(listener: string): readonly object[]
   quotaOf(user: string, clientId: string): Quota | undefined
-  /** See `Broker.openWithTlsOf`. */
+  /** Calls `open` with a listener's TLS settings, and renews them on the port when they change. */
   openWithTlsOf<Opened extends Listener>(
     listener: string,
     open: (settings: TlsServerSettings) => Promise<Opened>,
@@ -51,7 +51,7 @@ export interface LocalBroker extends ListenerUsers {
   readonly caughtUp?: () => Promise<void>
 }
 
-/** `broker` is a function, because a test may replace the broker while its services go on. */
+/** Wraps a broker of this process. `broker` is a function, since a test may replace the broker. */
 export function brokerInProcess(broker: () => Broker, clock: Clock, random: Random): LocalBroker {
   const image = () => broker().context.metadata.current
   const login = new HttpLogin(clock, random)

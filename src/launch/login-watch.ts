@@ -33,7 +33,7 @@ export class LoginWatch {
       this.#checks.delete(check)
     }
     this.#checks.add(check)
-    // The deletion may have come between the login and this call.
+    // Force a check if the user was deleted between the login and this call.
     if (user.isDeleted()) this.#checked = undefined
     this.#timer ??= this.#clock.after(INTERVAL_MS, () => this.#tick())
     return { cancel }

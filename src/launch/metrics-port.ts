@@ -75,7 +75,7 @@ export class MetricsPort {
     return `${this.#http.url}/metrics`
   }
 
-  /** Without a broker, only probes are answered. */
+  /** Sets the broker whose metrics are served. Without a broker, only probes are answered. */
   serve(broker: MeasuredBroker | undefined, ofServices = this.#ofServices): void {
     this.#broker = broker
     this.#ofServices = ofServices
@@ -87,7 +87,7 @@ export class MetricsPort {
   }
 }
 
-/** Longer than monitoring systems wait. A client that reads slowly would keep its turn for hours. */
+/** This limit keeps a slow reader from holding its turn for hours. Monitors give up sooner. */
 const MAX_SCRAPE_MS = 120_000
 
 async function* inTime(

@@ -26,22 +26,22 @@ import type { Service } from './table.ts'
 export interface LocalNode {
   readonly env: Pick<Env, 'network' | 'random' | 'logger'>
   readonly config: BrokerConfig
-  /** The clock of connections. */
+  /** The clock for the timeouts of connections, which tests do not stop. */
   readonly clock: Clock
-  /** `Broker.connect`. */
+  /** Opens a connection to this node's broker that needs no login. */
   readonly connect: () => Socket | Promise<Socket>
-  /** Undefined until the node is registered. */
+  /** Returns the broker's incarnation id, or undefined until the node is registered. */
   readonly incarnationId: () => string | undefined
 }
 
 /** How long a service's client retries, while its own caller waits. */
 export const CLIENT_TIMEOUT_MS = 10_000
-/** Never dialled: it only tells the client that there is a broker to begin with. */
+/** A bootstrap address that is never dialled. It only gives the client a broker to begin with. */
 const BOOTSTRAP = 'this-node:1'
 
 /**
  * Returns the options for the clients of a service. They reach this node without a login, and the
- * others as this node does, so that a service needs no credentials of its own. Rejects with `ConfigError`.
+ * others as this node does, so that a service needs no credentials. Rejects with `ConfigError`.
  */
 export async function nodeClientOptions(
   { env, config, clock, connect, incarnationId }: LocalNode,
@@ -70,7 +70,7 @@ export async function nodeClientOptions(
   }
 }
 
-/** All clients of a node share one, so that it logs each thing once. */
+/** All clients of a node share one keyring, so that each of its warnings is logged once. */
 const keyrings = new WeakMap<BrokerConfig, Keyring>()
 
 function keyringFor({ random, logger }: LocalNode['env'], config: BrokerConfig): Keyring {
@@ -87,7 +87,7 @@ function dialAsNode(
   config: BrokerConfig,
   incarnationId: LocalNode['incarnationId'],
 ): Dial {
-  // On first use, because a node that is alone need not have a login.
+  // The login is created on first use, because a single node need not have one.
   const loginOf = once(() => {
     const { ofBrokers: listener } = nodeListeners(config)
     const mechanismKey = 'sasl.mechanism.inter.broker.protocol'

@@ -29,7 +29,7 @@ export class ProbePorts {
   #services: Services | undefined
   #isStopping = false
 
-  /** Imports the metrics port only if it is enabled. */
+  /** Creates the ports without opening them. The metrics code is loaded only if it is enabled. */
   static async of(config: BrokerConfig, admin: ProbePort | undefined): Promise<ProbePorts> {
     const port = config.get('ottla.metrics.port')
     if (port === null) return new ProbePorts(admin, undefined)
@@ -56,7 +56,8 @@ export class ProbePorts {
     const allowed = allowedBy(config)
     const open = (port: ProbePort | undefined) =>
       port?.open(env, { host, allowed }, this.#whyNotReady).catch((error: unknown) => {
-        // As the listener does.
+        // Like the listener, the port falls back to all interfaces if its host name does not
+        // resolve.
         if (!isUnknownName(error) || !acceptsUnknownHosts(config)) throw error
         return port.open(env, { host: '0.0.0.0', allowed }, this.#whyNotReady)
       })
@@ -64,7 +65,7 @@ export class ProbePorts {
     this.metricsUrl = await open(this.#metrics)
   }
 
-  /** `step` completes "the node is starting: …". */
+  /** Sets the step that probes report, in words that complete "the node is starting: …". */
   starting(step: string): void {
     this.#step = step
     this.#obstacles = []

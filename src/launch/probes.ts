@@ -8,7 +8,7 @@ export type WhyNotReady = () => readonly string[]
 
 /** The probes of an orchestrator or a load balancer. */
 export function probeRoutes(whyNotReady: WhyNotReady): readonly Route<Handler>[] {
-  // Redpanda's words, for health checks written for its image.
+  // This route and its words are Redpanda's, for health checks that were written for its image.
   const status = () => {
     const reasons = whyNotReady()
     return reasons.length === 0

@@ -1,4 +1,4 @@
-// The variables of Confluent's image of the Schema Registry.
+// Translates the environment variables of Confluent's Schema Registry image into Ottla's settings.
 import { version } from '../base/version.ts'
 import { clientSettings } from '../client/client-settings.ts'
 import { clientProperties } from '../config/client-properties.ts'
@@ -16,7 +16,7 @@ import type { Standalone } from './standalone.ts'
 
 const PREFIX = 'SCHEMA_REGISTRY_'
 const STORE = 'kafkastore.'
-/** Confluent's keys and Ottla's. Of two for the same, the later one takes precedence. */
+/** Maps Confluent's keys to Ottla's. If two map to the same key, the later one takes precedence. */
 const KEYS: readonly (readonly [string, BrokerKey])[] = [
   ['avro.compatibility.level', 'ottla.schema.registry.compatibility.level'],
   ['schema.compatibility.level', 'ottla.schema.registry.compatibility.level'],
@@ -30,12 +30,10 @@ const TLS_KEYS: readonly BrokerKey[] = [
   ...(['ssl.truststore.location', 'ssl.truststore.password'] as const),
   ...(['ssl.enabled.protocols', 'ssl.cipher.suites'] as const),
 ]
-/** What `clientSettings` reads. */
+/** Matches the client properties that `clientSettings` reads. */
 const CLIENT_KEYS =
   /^(bootstrap\.servers|security\.protocol|sasl\.(mechanism|jaas\.config|username|password|oauthbearer\.token)|request\.timeout\.ms|default\.api\.timeout\.ms|ssl\.(endpoint\.identification\.algorithm|key\.password|keystore\.(location|password|key|certificate\.chain)|truststore\.(location|password|certificates)|(ca|key|certificate)\.(location|pem)))$/
-/**
- * For Java, for its caches, and for the election of a leader, which these registries do without.
- */
+/** Matches the keys that mean nothing here: those for Java, for caches and for leader election. */
 const MOOT =
   /^((.+\.)?opts|(jmx|log4j|tools\.log4j|cub|kafkagroup|inter\.instance|schema\.registry\.inter\.instance|schema\.cache)\..+|debug|host\.(name|port)|(schema\.registry\.|kafkastore\.)?group\.id|kafkastore\.(connection\.url|init\.timeout\.ms)|(kafkastore\.)?ssl\.(key|trust)store\.type|access\.control\.allow\.(methods|headers))$/
 /** Kubernetes sets these for a service that is called schema-registry. */
@@ -47,8 +45,8 @@ export interface RegistryOfVariables {
 }
 
 /**
- * `anyHost` is the address for a listener that is not on the loopback interface. Rejects with
- * `ConfigError` and `ClientSettingsError`.
+ * Turns the variables into the options of a registry. `anyHost` is the address for a listener that
+ * is not on loopback. Rejects with `ConfigError` and `ClientSettingsError`.
  */
 export async function registryOfVariables(
   variables: Variables,
@@ -79,7 +77,7 @@ export async function registryOfVariables(
   const client = await clientSettings(new Map(properties), readConfigFile, {
     clientId: '',
     softwareVersion: version,
-    // Confluent's default is too short for a transaction, and files repeat it.
+    // Confluent's default is too short for a transaction, and many setups set it explicitly.
     timeoutMs: Math.max(timeoutMs, CLIENT_TIMEOUT_MS),
     jaasFile: jaasFileOf({ KAFKA_OPTS: variables[`${PREFIX}OPTS`] }) ?? jaasFileOf(variables),
   })
@@ -93,7 +91,7 @@ export async function registryOfVariables(
   }
 }
 
-/** The variables as keys. Remembers which ones were taken. */
+/** The variables, translated to config keys. It remembers which keys were used. */
 class GivenKeys {
   readonly #names = new Map<string, string>()
   readonly #values: ReadonlyMap<string, string>

@@ -1,6 +1,6 @@
 import type { StartSchemaValidator } from '../broker/replica/schema-checks.ts'
 
-/** For `BrokerOptions`. Loads nothing before it is called. */
+/** Starts a broker's schema validator. Its code is loaded only when this is called. */
 export const startSchemaValidator: StartSchemaValidator = async (host) => {
   const { startBesideBroker } = await import('./validator-host.ts')
   return startBesideBroker(host)

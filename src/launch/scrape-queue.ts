@@ -1,7 +1,7 @@
 import type { HttpRequest } from '../env/env.ts'
 import { HttpError } from '../http/http-error.ts'
 
-/** A scrape keeps a copy of all committed offsets until its client has read them. */
+/** Few scrapes run at once: each keeps a copy of all committed offsets until it is sent. */
 const MAX_SCRAPES = 4
 /** A single client cannot lock out all others. */
 const MAX_SCRAPES_PER_ADDRESS = 2
@@ -28,7 +28,8 @@ export class ScrapeQueue {
     try {
       return await respond()
     } finally {
-      // Not earlier: the work goes on when its client has left.
+      // The turn is not freed before `respond` settles, since its work goes on if the client
+      // leaves.
       client.onClose(() => {
         this.#running.delete(scrape)
         this.#startWaiting()

@@ -76,7 +76,7 @@ class ServiceAudit {
       logIn: async (credentials) => {
         const { authorization, login, certificate, remoteAddress } = credentials
         const user = await security.logIn(credentials)
-        // A browser sends its first request without credentials.
+        // A request without credentials, such as a browser's first one, is not a failed login.
         const hasTried = (authorization ?? login ?? certificate) !== undefined
         return user === undefined && !hasTried ? undefined : this.#watched(user, remoteAddress)
       },
@@ -108,7 +108,7 @@ class ServiceAudit {
         if (isChange) asked.changes.add(what)
         if (!isAllowed) asked.refusal = what
       } else if (!isAllowed) {
-        // Of a connection or a stream, which no response ends.
+        // This refusal belongs to a connection or a stream, so it cannot wait for a response.
         this.#log.refused({ api: service, principal, what: [what], ...entry }, service)
       }
       return isAllowed
@@ -116,7 +116,7 @@ class ServiceAudit {
     return { ...user, may }
   }
 
-  /** A list asks about all that it leaves out, so only a request that fails was refused. */
+  /** Logs a finished request. A denial counts only if it failed, as listings filter by ACLs. */
   #responded(request: HttpRequest, asked: Asked, { status, headers }: HttpResponse): void {
     const { principal, changes, refusal } = asked
     if (principal === undefined) return

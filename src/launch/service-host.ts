@@ -1,5 +1,5 @@
 // The entry of the bundle with the client and the services, which only a process with a service
-// loads. Of the classes of the other bundles it shares only the errors of `env` and `config`.
+// loads. The only classes that it shares with other bundles are the errors of `env` and `config`.
 
 import { errorText } from '../base/error-text.ts'
 import { KafkaClient, type KafkaClientOptions } from '../client/kafka-client.ts'
@@ -26,44 +26,44 @@ import { audited } from './service-audit.ts'
 import type { Standalone } from './standalone.ts'
 import { SERVICES, type Service, type ServiceRow, type ServiceUrls, serviceNamed } from './table.ts'
 
-/** For the library, whose bundle has no client. */
+/** This is exported here because the library's own bundle has no client. */
 export const registerSchema: typeof RegisterSchema = async (...given) =>
   (await import('./register-schema.ts')).registerSchema(...given)
 
-/** For the image's stand-alone registry, which has no other bundle. */
+/** This is exported here because the image's stand-alone registry loads no other bundle. */
 export const registryOfVariables: typeof RegistryOfVariables = async (...given) =>
   (await import('./registry-variables.ts')).registryOfVariables(...given)
 
 export interface RunningServices {
   readonly urls: ServiceUrls
-  /** Why they do not run at the moment; nothing if they do. */
+  /** Returns the reasons why the services do not run at the moment, if any. */
   whyNotReady(): readonly string[]
   metrics(): Promise<readonly Metric[]>
-  /** Of the first service that has one. */
+  /** The in-process call of the first service that offers one. */
   readonly call?: LocalCall | undefined
-  /** Only where the services run in this process. */
+  /** Takes a connection that the broker relays. Present only if the services run in-process. */
   readonly accept?: RunningService['accept']
   /** Must be called when the broker has been replaced by one with other data. */
   restored(how: Restoring): Promise<void>
   /** Resolves when the resources in the configuration exist, or were refused. */
   declared(): Promise<void>
-  /** Idempotent. Must be complete before the broker stops. */
+  /** Stops the services, which must be done before the broker stops. It may be called twice. */
   close(): Promise<void>
 }
 
-/** What differs in the contexts of services, with the options for clients in place of `client`. */
+/** A service's context, with the options for making clients in place of `client`. */
 type HostContext = Omit<ServiceContext, 'client'> & {
   readonly clients: KafkaClientOptions
 }
 
 export interface HostingNode extends Pick<ServiceContext, 'env' | 'config'> {
-  /** The clock of connections. */
+  /** The clock for the timeouts of connections, which tests do not stop. */
   readonly clock: Clock
   readonly broker: LocalBroker
   readonly startWorker?: StartWorker | undefined
 }
 
-/** Rejects with `ConfigError`. */
+/** Starts the named services for a broker of this node. Rejects with `ConfigError`. */
 export async function startBesideBroker(
   names: readonly Service['name'][],
   { env, config, clock, broker, startWorker = startProcess }: HostingNode,

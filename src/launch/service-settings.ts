@@ -2,11 +2,11 @@ import { didYouMean } from '../base/nearest.ts'
 import { ConfigError, type Setting } from '../config/config-error.ts'
 import { SERVICES, type Service, type ServiceRow } from './table.ts'
 
-/** Between the usual ports of a service on two nodes of one machine; usual ports are neighbours. */
+/** The distance between a service's ports on two local nodes. With 1, services would collide. */
 const NODE_PORT_DISTANCE = 100
 const MAX_PORT = 65_535
 
-/** Throws `ConfigError` for an unknown name. `source` says where the names were written. */
+/** Looks up services. Throws `ConfigError` for an unknown name, citing `source` as its origin. */
 export function servicesNamed(names: readonly string[], source: string): readonly Service[] {
   return names.map((name) => {
     const service = SERVICES.find((each) => each.name === name)
@@ -17,7 +17,6 @@ export function servicesNamed(names: readonly string[], source: string): readonl
   })
 }
 
-/** Returns the settings that enable the services. */
 export function serviceSettings(
   services: readonly Service[],
   portOf: (service: Service) => number,
@@ -37,8 +36,8 @@ export function usualPortOfNode({ usualPort, clusterPort }: ServiceRow, nodeId: 
 const OTHER_PORTS = ['ottla.metrics.port', 'ottla.mqtt.tls.port', 'ottla.eventhubs.amqp.port']
 
 /**
- * The nodes of a local cluster share an address. So of a service's port that is set for all of them,
- * node i gets the port + i.
+ * Adapts a setting to one node of a local cluster. The nodes share an address, so node i gets a
+ * service's port + i.
  */
 export function settingOfNode(setting: Setting, nodeId: number): Setting {
   const { key, value } = setting

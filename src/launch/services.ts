@@ -32,7 +32,7 @@ export async function serviceProcessFor(
   return new ServiceSupervisor(names, config)
 }
 
-/** All nodes may share one configuration, but a controller has no clients. */
+/** Returns the enabled services, but none on a pure controller, which has no clients. */
 function hostedServices(config: BrokerConfig): readonly Service['name'][] {
   if (!hasRole(config, 'broker')) return []
   return enabledServices(config).map(({ name }) => name)

@@ -12,7 +12,7 @@ import type { Service } from './table.ts'
 
 type Context = Pick<ServiceContext, 'env' | 'config'> & { readonly clients: KafkaClientOptions }
 
-/** Its login need not have rights on any other. */
+/** The topic with each service's secrets. A service's login need not have rights on any other. */
 const TOPICS: Partial<Record<Service['name'], string>> = {
   connect: OWN_TOPICS.connectors.name,
   sql: OWN_TOPICS.queries.name,
@@ -27,12 +27,12 @@ export function withKeyring<Given extends Context>(context: Given): Given {
     return value === undefined ? [] : { key, value, source: `environment variable ${name}` }
   })
   const keys = secretKeysOf(new BrokerConfig(ofVariables, config.settings), readConfigFile)
-  // The level `error` of a command is for bugs.
+  // The keyring's errors are logged as warnings, since a command treats `error` as a bug.
   const keyring = new Keyring(keys, env.random, { warn: env.logger.warn, error: env.logger.warn })
   return { ...context, clients: { ...clients, world: { ...clients.world, keyring } } }
 }
 
-/** Reviews the secrets of a service for as long as it runs. */
+/** Runs a `SecretReview` of the service's topic for as long as the service runs. */
 export function withSecretReview(
   name: Service['name'],
   { env, clients }: Context,

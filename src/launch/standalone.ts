@@ -20,17 +20,16 @@ import type { Service } from './table.ts'
 
 /** A service in a process of its own, for a cluster of Ottla or of Apache Kafka. */
 export interface Standalone {
-  /** Address to listen on. */
   readonly host: string
-  /** 0 for any free port. */
+  /** The port to listen on, or 0 for any free port. */
   readonly port: number
-  /** Serves the metrics of the service, on the same address. */
+  /** The port that serves the metrics of the service, on the same address. */
   readonly metricsPort?: number | undefined
   /** Whether the port has TLS, with the `ssl.…` keys of `settings`. */
   readonly hasTls?: boolean
   /** Passwords by name. With them, the port asks for a login. */
   readonly users?: ReadonlyMap<string, string> | undefined
-  /** Whoever may use the port has the rights of this login. */
+  /** The settings for the cluster. Whoever may use the port has the rights of their login. */
   readonly client: ClientSettings
   /** Further keys, such as `ottla.http.allowed.origins`. */
   readonly settings: readonly Setting[]
@@ -38,11 +37,11 @@ export interface Standalone {
   readonly failed: (error: unknown) => void
   /** Called for what the service logs at the level `info`, such as who changed what. */
   readonly inform?: Logger['info']
-  /** The same for warnings. */
+  /** Called for what the service logs as a warning. */
   readonly warn?: Logger['warn']
 }
 
-/** Throws `ConfigError`. */
+/** Builds the context of a service that runs without a broker. Throws `ConfigError`. */
 export function standaloneContext(
   { name, portKey }: Service,
   options: Standalone,

@@ -3,26 +3,26 @@ import type { BrokerKey } from '../config/keys.ts'
 import type { StartService } from '../services/service.ts'
 
 export interface ServiceRow {
-  /** For `--with` and in the banner. */
+  /** The service's name, as `--with` and the banner use it. */
   readonly name: string
   /** The service runs if this key is set. */
   readonly portKey: BrokerKey
-  /** The value that `--with` gives that key. */
+  /** The port that `--with` gives the service. */
   readonly usualPort: number
-  /** That of the first node of a local cluster, if not `usualPort`. */
+  /** The port on the first node of a local cluster, if it is not `usualPort`. */
   readonly clusterPort?: number
-  /** Names the listener whose security the service has. */
+  /** The key that names the listener whose security the service has. */
   readonly listenerKey: BrokerKey
-  /** Names a file with a login for other nodes, in place of that of this node. */
+  /** The key that names a file with a login for other nodes, in place of this node's own. */
   readonly propertiesKey?: BrokerKey
   /**
    * The option of `startBroker` and `startCluster`, and the field of the log line `ready`. With
    * `Url` appended, it is the property that has the address.
    */
   readonly option: string
-  /** In which `ottla run` exports the address. */
+  /** The environment variable in which `ottla run` exports the service's address. */
   readonly urlVariable: string
-  /** Only `service-host.ts` may call it: the other bundles do not contain the services. */
+  /** Loads the service. Only `service-host.ts` may call it: other bundles lack the services. */
   readonly load: () => Promise<{ readonly start: StartService }>
 }
 
@@ -105,7 +105,7 @@ export const SERVICES = [
     name: 'eventhubs',
     portKey: 'ottla.eventhubs.port',
     usualPort: 9093,
-    // The usual port is that of the second node.
+    // The usual port, 9093, is the Kafka port of the cluster's second node.
     clusterPort: 9193,
     listenerKey: 'ottla.eventhubs.listener',
     option: 'eventHubs',
@@ -116,7 +116,6 @@ export const SERVICES = [
 
 export type Service = (typeof SERVICES)[number]
 
-/** The addresses of the services that run. */
 export type ServiceUrls = { readonly [Name in Service['name']]?: string | undefined }
 
 export function serviceNamed(name: Service['name']): Service {

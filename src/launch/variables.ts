@@ -6,15 +6,15 @@ type Variables = Readonly<Record<string, string | undefined>>
 
 /** What clients of the gateways need besides an address. */
 export interface ClientFacts {
-  /** Absent if the gateways have no users. */
+  /** The login to use, or undefined if the gateways have no users. */
   readonly user?: UserPassword | undefined
-  /** Of Event Hubs. */
+  /** Whether the Event Hubs gateway has TLS. */
   readonly hasTls?: boolean | undefined
-  /** Of Pub/Sub. */
+  /** The default project of the Pub/Sub gateway. */
   readonly project: string
 }
 
-/** With one of them, the AWS SDKs find credentials without asking a metadata address. */
+/** If one of these variables is set, the AWS SDKs find credentials without a metadata address. */
 const AWS_LOGINS = [
   'AWS_ACCESS_KEY_ID',
   'AWS_PROFILE',
@@ -46,14 +46,14 @@ export function brokerVariables(
     KAFKA_BOOTSTRAP_SERVERS: bootstrapServers,
     ...addressVariables(urls),
   }
-  // Ottla's own commands prefer it to KAFKA_BROKERS.
+  // Ottla's own commands would prefer an inherited OTTLA_BROKERS to KAFKA_BROKERS.
   if (inherited['OTTLA_BROKERS'] !== undefined) variables['OTTLA_BROKERS'] = bootstrapServers
   const unlessSet = (names: readonly string[], fallback: string) => {
     const value = names.map((name) => inherited[name]).find(Boolean) ?? fallback
     for (const name of names) if (!inherited[name]) variables[name] = value
   }
   if (urls.kinesis !== undefined) {
-    // A profile has its own region.
+    // Set a default region, unless an AWS profile brings its own.
     if (!inherited['AWS_PROFILE']) unlessSet(['AWS_REGION', 'AWS_DEFAULT_REGION'], 'us-east-1')
     if (!AWS_LOGINS.some((name) => inherited[name])) {
       variables['AWS_ACCESS_KEY_ID'] = user?.username ?? 'test'
@@ -67,7 +67,7 @@ export function brokerVariables(
   return variables
 }
 
-/** `UseDevelopmentEmulator` makes the SDKs of Azure connect without TLS. */
+/** Builds an Event Hubs connection string. `UseDevelopmentEmulator` turns TLS off in the SDKs. */
 export function connectionString(
   url: string,
   { user = EMULATOR_LOGIN, hasTls }: Partial<ClientFacts> = {},
@@ -76,7 +76,7 @@ export function connectionString(
   return `Endpoint=${url}/;${key};${hasTls ? '' : 'UseDevelopmentEmulator=true;'}`
 }
 
-/** With its port. */
+/** Returns the `host:port` of a URL. */
 export function hostOf(url: string): string {
   return url.replace(/^\w+:\/\//, '')
 }

@@ -67,7 +67,7 @@ export class BrokerLink {
     }
     const testClock = clock instanceof ControllableClock ? clock : undefined
     if (testClock !== undefined) {
-      // A process that has ended has no timers.
+      // If the call fails, the process has ended, and so has no next timer.
       const never = () => Number.POSITIVE_INFINITY
       this.#unfollow.push(testClock.lead((state) => calls.call('followClock', state).catch(never)))
     }

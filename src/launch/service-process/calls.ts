@@ -21,13 +21,13 @@ export class Calls<Theirs extends Functions<Theirs>, Ours extends Functions<Ours
   #lastId = 0
   #ended: Error | undefined
 
-  /** `ours` is called for each call of the other process. */
+  /** `ours` returns the functions that the other process may call. It is asked for each call. */
   constructor(send: (message: object) => void, ours: () => Ours) {
     this.#send = send
     this.#ours = ours
   }
 
-  /** Rejects with the error of the function. `ConfigError` and `TooManyLogins` keep their class. */
+  /** Calls a remote function. Of its errors, `ConfigError` and `TooManyLogins` keep their class. */
   call<Name extends keyof Theirs & string>(
     name: Name,
     ...args: Parameters<Theirs[Name]>

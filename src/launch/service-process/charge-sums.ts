@@ -2,7 +2,7 @@ import { getOrMake } from '../../base/get-or-make.ts'
 import type { Charge } from '../../broker/quota/client-quotas.ts'
 import type { Clock } from '../../env/env.ts'
 
-/** For this long, a user's quota on one side does not count what the user did on the other. */
+/** How long quota usage is added up before the broker and its services tell each other of it. */
 const SUMMING_MS = 50
 
 /**

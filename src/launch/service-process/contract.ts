@@ -21,11 +21,11 @@ export interface MetadataChanges {
   readonly incarnationId: string | undefined
 }
 
-/** What services read without waiting, so that their process needs a copy of it. */
+/** The broker's state that services read synchronously, so that their process needs a copy. */
 export interface BrokerState {
-  /** Since the last state. Undefined if the metadata is the same. */
+  /** The changes to the metadata since the last state, or undefined if there are none. */
   readonly metadata: MetadataChanges | undefined
-  /** Since the last state. Undefined if no listener has SASL. */
+  /** The changes to the users since the last state, or undefined if no listener has SASL. */
   readonly users: MapChanges<true> | undefined
   readonly whyNotReady: readonly string[]
   readonly logLevel: string
@@ -39,7 +39,7 @@ export interface Start {
   readonly host: string
   readonly address: PrivateAddress
   readonly state: BrokerState
-  /** Undefined unless a test can stop and move the clock. */
+  /** The state of the test clock, or undefined if the node runs on the machine's clock. */
   readonly clock: ClockState | undefined
 }
 
@@ -54,11 +54,11 @@ export interface ServiceFunctions {
   start(start: Start): Promise<ServiceUrls>
   update(state: BrokerState): void
   ping(): ResourceUse
-  /** What Kafka's clients have used of their quotas. */
+  /** Adds what the broker's Kafka clients have used of their quotas. */
   charge(charges: readonly Charge[]): void
-  /** See `ControllableClock.follow`. */
+  /** Follows the broker's test clock. Resolves to the delay of the next timer. */
   followClock(state: ClockState): Promise<number>
-  /** Where relayed connections go. Each has its `RelayedClient` as a label, in padded JSON. */
+  /** Opens the port for relayed connections, whose label is a `RelayedClient` in padded JSON. */
   relayAddress(): Promise<PrivateAddress>
   metrics(): Promise<readonly Metric[]>
   restored(how: Restoring): Promise<void>
@@ -68,14 +68,14 @@ export interface ServiceFunctions {
 }
 
 export interface BrokerFunctions extends ListenerUsers {
-  /** What the users of the services have used of their quotas. */
+  /** Adds what the users of the services have used of their quotas. */
   charge(charges: readonly Charge[]): void
   log(level: LogLevel, fieldsAsJson: string, message: string): void
 }
 
 export type LogLevel = 'trace' | 'debug' | 'info' | 'warn' | 'error'
 
-/** Values are compared by identity, as the metadata never changes one in place. */
+/** Returns the differences of two maps. Values are compared by identity, as they never change. */
 export function changesOf<Value>(
   before: ReadonlyMap<string, Value> | undefined,
   after: ReadonlyMap<string, Value>,

@@ -6,7 +6,7 @@ import type { BrokerFunctions } from './contract.ts'
 
 const LEVELS = ['trace', 'debug', 'info', 'warn', 'error', 'fatal', 'silent']
 
-/** Returns the logger for the process of the services. `level` returns that of the broker. */
+/** Returns the logger for the process of the services. `level` returns the broker's log level. */
 export function sendingLogger(
   send: BrokerFunctions['log'],
   level: () => string,

@@ -56,7 +56,7 @@ async function start({ names, settings, state, clock, ...place }: Start): Promis
   }
   services = await startBesideBroker(names, { env, config, clock: machineClock, broker })
   keepFreedMemory()
-  // Through Pub/Sub pass many large buffers that no pool can reuse.
+  // The Pub/Sub gateway allocates many large buffers that no pool can reuse.
   if (names.includes('pubsub')) (await import('../../env/node/heap-room.ts')).keepHeapRoom()
   return services.urls
 }

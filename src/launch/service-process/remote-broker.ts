@@ -23,7 +23,7 @@ import {
 
 export interface RemoteBrokerOptions extends Pick<Start, 'host' | 'address'> {
   readonly calls: Calls<BrokerFunctions, ServiceFunctions>
-  /** Gets the dynamic values of the broker. */
+  /** The configuration of this process, to which the broker's dynamic configs are applied. */
   readonly config: BrokerConfig
   readonly clock: Clock
   readonly logger: Logger
@@ -52,7 +52,7 @@ export class RemoteBroker implements LocalBroker {
     this.#tls = new TlsListeners({ clock, config, logger, readFile: readConfigFileAsync })
   }
 
-  /** The broker calls it several times a second, also without a change. */
+  /** Applies the broker's state, which arrives several times a second, even without a change. */
   update({ metadata, users, whyNotReady }: BrokerState): void {
     this.#users = users && withChanges(this.#users ?? new Map(), users)
     this.#whyNotReady = whyNotReady
@@ -73,7 +73,7 @@ export class RemoteBroker implements LocalBroker {
     if (brokerConfigs.length === 0) return
     this.#brokerConfigs = withChanges(this.#brokerConfigs, brokerConfigs)
     const { config } = this.#options
-    // The broker has logged the values that it ignores.
+    // Nothing is logged here, since the broker has already logged the values that it ignores.
     const node = { brokerId: config.get('node.id'), logger: quietLogger }
     applyBrokerConfigs({ brokerConfigs: this.#brokerConfigs }, config, node)
   }
@@ -83,8 +83,8 @@ export class RemoteBroker implements LocalBroker {
   }
 
   /**
-   * The broker sends a change before it confirms it. So the message has arrived before any request
-   * that follows the confirmation, though this process may read the request first.
+   * Waits for a turn of the event loop. The broker sends a change before it confirms it, so the
+   * message arrives before any later request, though this process may read the request first.
    */
   readonly caughtUp = () => othersTurn(this.#options.clock)
 
@@ -107,7 +107,7 @@ export class RemoteBroker implements LocalBroker {
   readonly signerOf: LocalBroker['signerOf'] = (...args) =>
     this.#options.calls.call('signerOf', ...args)
 
-  /** A wrong yes only changes the text of the refusal: `signerOf` decides. */
+  /** Caches the keys that exist. A stale one only changes an error text: `signerOf` decides. */
   async hasAccessKey(listener: string, keyId: string): Promise<boolean> {
     const [known, name] = [this.#accessKeys, `${listener} ${keyId}`]
     if (known.has(name)) return true

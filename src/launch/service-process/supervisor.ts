@@ -19,7 +19,7 @@ import { WatchedProcess } from './watched-process.ts'
 
 const FIRST_PAUSE_MS = 100
 const MAX_PAUSE_MS = 10_000
-/** After a process has run for this long, the pauses begin with the first again. */
+/** After a process has run for this long, the pause before a restart is `FIRST_PAUSE_MS` again. */
 const STABLE_MS = 60_000
 const METRICS_TIMEOUT_MS = 2_000
 const CLOSE_TIMEOUT_MS = 30_000
@@ -39,7 +39,7 @@ export class ServiceSupervisor {
   readonly #clock = new NodeClock()
   #serving: Serving | undefined
   #child: WatchedProcess
-  /** Completes "the process of the services …". Undefined while they run. */
+  /** Why the services are down, in words that follow "the process of the services", if they are. */
   #whyDown: string | undefined = 'is starting'
   #restarts = 0
   #closed: Promise<void> | undefined
@@ -95,7 +95,7 @@ export class ServiceSupervisor {
     return reason === undefined ? [] : [`the process of the services ${reason}`]
   }
 
-  /** Without those of the services themselves, unless they answer in time. */
+  /** Returns the metrics about the process, and those of the services if they answer in time. */
   async #metrics(): Promise<readonly Metric[]> {
     const isUp = () => this.#whyNotReady().length === 0
     const asked = isUp() ? this.#child.calls.call('metrics').catch(() => []) : Promise.resolve([])
@@ -113,7 +113,6 @@ export class ServiceSupervisor {
     return [...ours, ...theirs]
   }
 
-  /** Idempotent. */
   close(): Promise<void> {
     this.#closed ??= keptAlive(this.#close())
     return this.#closed
@@ -162,7 +161,7 @@ export class ServiceSupervisor {
     return urls
   }
 
-  /** The ports that the system chose at the first start, where the clients are still looking. */
+  /** Returns settings that keep the ports chosen at the first start, which clients still use. */
   #chosenPorts(config: BrokerConfig): Setting[] {
     return this.#names.map(serviceNamed).flatMap(({ name, portKey: key }) => {
       const value = /:(\d+)$/.exec(this.#urls[name] ?? '')?.[1]

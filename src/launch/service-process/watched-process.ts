@@ -19,7 +19,7 @@ export interface WatchedProcessOptions {
 }
 
 export interface Ending {
-  /** Completes "the process of the services …". */
+  /** Why it ended, in words that complete "the process of the services …". */
   readonly reason: string
   readonly stderr: string
 }
@@ -28,11 +28,11 @@ export interface Ending {
 export class WatchedProcess {
   readonly calls: CallsToServices
   readonly ended: Promise<Ending>
-  /** As of its last answer. */
+  /** The resources that the process reported in its last answer to a ping. */
   use: ResourceUse = { residentBytes: 0, cpuSeconds: 0 }
   readonly #options: WatchedProcessOptions
   readonly #child: GuardedProcess
-  /** Counted in pings: the time in which this process was suspended is not the fault of that one. */
+  /** How long the child has not answered. Counting pings leaves our own pauses out. */
   #silentMs = 0
   #maxSilentMs = HUNG_MS
   #whyKilled: string | undefined
@@ -60,12 +60,12 @@ export class WatchedProcess {
     return this.#silentMs >= SLOW_MS
   }
 
-  /** From now on it is killed as soon as it is slow, since the broker waits for it to stop. */
+  /** Makes the process be killed as soon as it is slow, since the broker waits for it to stop. */
   hurry(): void {
     this.#maxSilentMs = SLOW_MS
   }
 
-  /** Lets it exit, which saves its compiled code for the next start. */
+  /** Asks the process to exit. Unlike a kill, this lets it save its compile cache. */
   end(): void {
     this.hurry()
     this.calls.tell('exit')
@@ -86,7 +86,7 @@ export class WatchedProcess {
           this.use = use
           this.#silentMs = 0
         },
-        // `ended` reports it.
+        // A ping fails only when the process has ended, which `ended` reports.
         () => undefined,
       )
     })
