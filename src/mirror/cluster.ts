@@ -15,14 +15,14 @@ import { type Keyring, keyringOf } from '../security/keyring.ts'
 
 export type MirroredTopic = TopicImage & { readonly mirrored: MirroredTopicImage }
 
-/** Each change is one batch of the metadata log, and is decided in one turn of the event loop. */
+/** Limits the size of one metadata change, which is one batch and takes one event loop turn. */
 const TOPICS_PER_CHANGE = 50
 const PARTITIONS_PER_CHANGE = 2_000
 
 /** The cluster of this broker, as mirrors read and change it. */
 export class Cluster {
   readonly host: MirrorHost
-  /** May do everything. */
+  /** A client of this cluster that has all permissions. */
   readonly client: KafkaClient
   readonly logger: Logger
   readonly keyring: Keyring
@@ -49,7 +49,7 @@ export class Cluster {
     return inService.length === 0 ? -1 : Math.min(...inService.map(({ brokerId }) => brokerId))
   }
 
-  /** Throws if there is none. */
+  /** Returns the mirror with this name. Throws if there is none. */
   mirror(name: string): MirrorImage {
     const mirror = this.image.mirrors.get(name)
     if (mirror !== undefined) return mirror
@@ -65,10 +65,10 @@ export class Cluster {
     return this.#grouped.topics.get(name) ?? []
   }
 
-  /** Resolves when this broker has applied the change, to those of its parts that were refused. */
+  /** Submits a change. Resolves to its refused parts, once this broker has applied the rest. */
   alter(name: string, change: MirrorChange): Promise<readonly MirrorProblem[]> {
     const { client, host } = this
-    // The client reaches this id in memory, whatever the address.
+    // The address is a dummy: the client reaches its own broker in memory, by the id.
     const here = { id: host.brokerId, host: 'this-node', port: 1, rack: null }
     return client.withRetries(async () =>
       mirrorAction(await client.connectTo(here), 'alter', name, change),

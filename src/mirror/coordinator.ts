@@ -8,7 +8,7 @@ import { problemOf, RECREATED, someOf, whileDoing } from './problems.ts'
 import { planTopics } from './topic-plan.ts'
 
 interface Round extends SyncedOffsets {
-  /** What the source has, and mirrors do not copy. */
+  /** Notes on what the source has and mirrors do not copy, such as users. */
   readonly omissions: readonly string[]
 }
 
@@ -23,12 +23,12 @@ export const NEVER_SYNCED: SyncStatus = {
 /** Rounds that take long are followed by pauses of so many times their length, up to a limit. */
 const PAUSE_FACTOR = 3
 const MAX_PAUSE_MS = 30_000
-/** After a round that has changed topics, of which some may be only half set up. */
+/** The pause after a round that has changed topics, since some of them may be only half set up. */
 const BRIEF_PAUSE_MS = 250
 
 /**
- * Syncs the topics, configs, ACLs and group offsets of one mirror, in rounds. It runs on one broker.
- * If two brokers both run it for a moment, they make the same changes.
+ * Syncs the topics, configs, ACLs and group offsets of one mirror, in rounds. It runs on one
+ * broker. If two brokers both run it for a moment, they make the same changes.
  */
 export class Coordinator {
   status = NEVER_SYNCED
@@ -76,7 +76,7 @@ export class Coordinator {
     this.#timer = clock.after(pauseMs, () => void this.#repeat())
   }
 
-  /** Must be called in turn. Never rejects. */
+  /** Runs one round of syncing. Must be called within `inTurn`. Never rejects. */
   async round(isLast: boolean): Promise<Round> {
     const problems: MirrorProblem[] = []
     const failed = (error: unknown): undefined => {
@@ -100,7 +100,7 @@ export class Coordinator {
     return { ...synced, problems, omissions }
   }
 
-  /** Resolves to the number of ACLs. They come first, so that no topic is ever without them. */
+  /** Syncs ACLs and then topics, so no topic lacks its ACLs. Resolves to the number of ACLs. */
   async #syncTopics(problems: MirrorProblem[], failed: (error: unknown) => undefined) {
     const [cluster, name] = [this.#cluster, this.#name]
     const mirror = cluster.mirror(name)

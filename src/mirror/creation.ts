@@ -13,7 +13,7 @@ import { compiledPattern } from './selection.ts'
 import { sourceClient } from './source.ts'
 import { planTopics } from './topic-plan.ts'
 
-/** What a source answers that does not know the permissions. */
+/** The value of `topicAuthorizedOperations` from a source that does not report permissions. */
 const UNKNOWN_OPERATIONS = -2_147_483_648
 
 /** Stores a mirror, once this broker has found that it will work. Rejects with the first reason. */
@@ -57,7 +57,7 @@ export async function createMirror(
   }
 }
 
-/** The controller checks again. Here it is checked before anything is dialled. */
+/** Checks the name and the number of mirrors before anything is dialled. So does the controller. */
 function requireRoom(cluster: Cluster, name: string, wanted: NewMirror): MirrorImage | undefined {
   if (!/^[A-Za-z0-9][\w.-]{0,99}$/.test(name)) {
     throw refusal('the name of a mirror has up to 100 letters, digits, ".", "_" and "-"')
@@ -80,7 +80,7 @@ async function requireWorkable(
   mirror: MirrorImage,
 ): Promise<void> {
   const plan = await whileDoing('the source', planTopics(cluster, source, mirror))
-  // What ails a topic that is already a copy must not keep the mirror from being changed.
+  // Problems of a topic that is already a copy must not keep the mirror from being changed.
   const copied = new Set(cluster.topicsOf(mirror.name).map(({ name }) => name))
   const problems = [...plan.problems, ...(await unreadable(source, plan.names))].filter(
     ({ topic }) => !copied.has(topic ?? ''),

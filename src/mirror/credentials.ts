@@ -12,7 +12,7 @@ type Properties = NewMirror['properties']
 type Keys = Pick<Cluster, 'keyring'>
 
 const ENCRYPTED = 'ottla.encrypted'
-/** It is shown in descriptions, and stays when the mirror is stopped. */
+/** This property stays in plain text too: descriptions show it, and a stopped mirror keeps it. */
 const SOURCE = 'bootstrap.servers'
 const OF_LOGIN = /^(sasl|ssl\.keystore)\./
 
@@ -22,7 +22,7 @@ export function encrypted({ keyring }: Keys, name: string, properties: Propertie
   return [...properties.filter(([key]) => key === SOURCE), [ENCRYPTED, value.toString('base64')]]
 }
 
-/** Throws if this node cannot decrypt them. */
+/** Returns a mirror's properties in plain text. Throws if this node cannot decrypt them. */
 export function decrypted(
   { keyring }: Keys,
   { name, properties }: Pick<MirrorImage, 'name' | 'properties'>,
@@ -34,17 +34,17 @@ export function decrypted(
   }
   const value = keyring.decrypt(Buffer.from(stored, 'base64'), placeOf(name))
   if (value instanceof Undecryptable) throw refusal(`its encrypted login ${value.message}`)
-  // The encryption proves that `encrypted` has written it.
+  // The cast is safe, since the encryption authenticates that `encrypted` wrote the value.
   return parseJson(value.toString()) as [string, string][]
 }
 
-/** Stores the properties of all mirrors again that lack the first key. */
+/** Encrypts again, with the first key, the properties of all mirrors that do not use that key. */
 export async function reencryptMirrors(cluster: Cluster): Promise<void> {
   const { keyring, logger } = cluster
   const isOutdated = ({ isStopped, properties }: MirrorImage) =>
     !isStopped && keyring.isOutdated(Buffer.from(properties.get(ENCRYPTED) ?? '', 'base64'))
   const outdated = () => [...cluster.image.mirrors.values()].filter(isOutdated)
-  // All are read before any is written: if a key is missing, the first may be a wrong one.
+  // All are decrypted before any is written: if a key is missing, the first key may be wrong too.
   const due = outdated().map((mirror) => [mirror, decrypted(cluster, mirror)] as const)
   for (const [{ name, properties: before }, plain] of due) {
     const properties = encrypted(cluster, name, plain)

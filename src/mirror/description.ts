@@ -12,7 +12,7 @@ import { NEVER_SYNCED } from './coordinator.ts'
 import { gapTexts, missedIn } from './gaps.ts'
 import { failureText } from './topic-plan.ts'
 
-/** Puts together what the metadata and the brokers know of a mirror. It has no secrets. */
+/** Describes a mirror from the metadata and the brokers' statuses. The result has no secrets. */
 export function describeMirror(
   cluster: Cluster,
   mirror: MirrorImage,

@@ -2,7 +2,7 @@ import type { MirrorStop, NewMirror } from '#protocol'
 import { isObject, MAX_VALUES, parsedJson } from '../base/json/json.ts'
 import { refusal } from './problems.ts'
 
-// Checks what clients send.
+// Parses and checks the JSON details of the requests that clients send about mirrors.
 
 const MAX_DETAILS_BYTES = 4 * 1024 * 1024
 const MAX_TOPICS = 10_000
@@ -10,7 +10,7 @@ const MAX_TOPIC_LENGTH = 249
 const MAX_PATTERNS = 100
 const MAX_PATTERN_LENGTH = 1_000
 const MAX_PROPERTIES = 20
-/** A file with all well-known CAs has a quarter of that. */
+/** The limit on one property's value. A file with all well-known CAs has a quarter of that. */
 const MAX_PROPERTY_LENGTH = 1024 * 1024
 
 export function newMirrorIn(details: Buffer): NewMirror {
@@ -52,7 +52,7 @@ function fieldsIn(details: Buffer): ReadonlyMap<string, unknown> {
   if (details.length > MAX_DETAILS_BYTES) {
     throw refusal(`the request has more than ${MAX_DETAILS_BYTES} bytes`)
   }
-  // The message of the parser may quote a secret.
+  // The parser's error message is not passed on, because it may quote a secret.
   const json = parsedJson(details.toString())
   if (isObject(json)) return new Map(Object.entries(json))
   throw refusal(`the details of the request are not a JSON object of at most ${MAX_VALUES} values`)

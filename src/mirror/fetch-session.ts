@@ -8,9 +8,9 @@ export interface SessionPartition {
   readonly tracked: TrackedCopy
   readonly fetchOffset: number
   readonly sourceEpoch: number
-  /** The number of the last request that still wanted it. */
+  /** The number of the last fetch request that still wanted this partition. */
   wantedIn: number
-  /** Its last answer could not be used. The source repeats that only if it is added anew. */
+  /** True if its last response was unusable. The source resends that only if it is added anew. */
   needsReset: boolean
 }
 
@@ -63,7 +63,9 @@ export class FetchSession {
     return `${topic}/${one.partition}`
   }
 
-  /** Returns the part of a request after which the session has these copies. */
+  /**
+   * Returns the session fields of a fetch request that makes the session hold just these copies.
+   */
   request(
     wanted: readonly TrackedCopy[],
   ): Pick<FetchRequestDraft, 'sessionId' | 'sessionEpoch' | 'topics' | 'forgottenTopicsData'> {
@@ -83,7 +85,7 @@ export class FetchSession {
       if (!isSame) news.push(tracked)
     }
     const forgotten = this.#forgetUnwanted()
-    // The same partition may have another copy by now, which is added with the next request.
+    // A new copy of a partition that this request forgets is added with the next request.
     const gone = new Set(forgotten.map((tracked) => this.#keyOf(tracked)))
     const added = news.filter((tracked) => !gone.has(this.#keyOf(tracked)))
     return {

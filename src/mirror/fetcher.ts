@@ -21,11 +21,11 @@ import { lacksPermission, problemOf } from './problems.ts'
 import { emptyBatchesFor } from './tails.ts'
 import type { TrackedCopy } from './tracked-copy.ts'
 
-/** What a fetcher leaves to others. The copy is paused until they set its `resumeMs`. */
+/** Handles what a fetcher cannot. The copy stays paused until the owner sets its `resumeMs`. */
 export interface FetcherOwner {
-  /** For one response. */
+  /** Returns the size limit for one fetch response. */
   maxBytes(): number
-  /** The leader must be looked up again. */
+  /** Called when the partition's leader at the source must be looked up again. */
   lost(tracked: TrackedCopy): void
   outOfRange(tracked: TrackedCopy): void
   needsEpoch(tracked: TrackedCopy, sourceEpoch: number): void
@@ -34,13 +34,13 @@ export interface FetcherOwner {
 }
 
 const MAX_WAIT_MS = 500
-/** While other partitions are about to be ready again. */
+/** The shorter wait of a fetch while other partitions are about to be ready again. */
 const BRIEF_WAIT_MS = 50
 const RETRY_MS = 500
 const REVIEW_MS = 400
 const TAILS_MS = 1_000
 
-/** The errors after which another broker may be the leader, or the topic be another. */
+/** The errors which can mean that the leader has moved, or that the topic was recreated. */
 const MOVED: ReadonlySet<number> = new Set([
   ErrorCode.NOT_LEADER_OR_FOLLOWER,
   ErrorCode.LEADER_NOT_AVAILABLE,
@@ -61,7 +61,7 @@ const START_MOVES: Obstacle = { passing: 'the start of its log is being moved' }
  */
 export class Fetcher {
   readonly node: Node
-  /** Those that got records last come last: without a session, responses fill in this order. */
+  /** The copies, those that just got records last: without a session, responses fill in order. */
   readonly copies = new Set<TrackedCopy>()
   readonly #client: KafkaClient
   readonly #owner: FetcherOwner
@@ -75,7 +75,7 @@ export class Fetcher {
     this.#owner = owner
   }
 
-  /** Runs until it has no copies left. */
+  /** Fetches until this fetcher has no copies left. */
   async run(): Promise<void> {
     try {
       while (this.copies.size > 0) await this.#round()
@@ -106,14 +106,14 @@ export class Fetcher {
     const isAll = due.length === this.copies.size && !this.#session?.hasResets
     const waitMs = isAll ? MAX_WAIT_MS : BRIEF_WAIT_MS
     if (due.length > 0 && (await this.#fetch(connection, due, waitMs))) return
-    // A source may answer at once although it has nothing to send.
+    // Wait before the next fetch, since a source may answer at once with nothing to send.
     const leftMs = nowMs + BRIEF_WAIT_MS - clock.monotonicMs()
     if (leftMs <= 0) return
     if (replicating.length === 0) await pause(clock, leftMs)
     else await within(clock, leftMs, Promise.race(replicating), () => undefined)
   }
 
-  /** Resolves to true if a copy has got further. */
+  /** Fetches once, and appends the result. Resolves to true if a copy has advanced. */
   async #fetch(
     connection: BrokerConnection,
     due: readonly TrackedCopy[],
@@ -136,7 +136,7 @@ export class Fetcher {
         if (budget.isOver(hasBatches(fetched))) await budget.pause()
       }
     }
-    // A response that is throttled leaves out partitions that have changed.
+    // A throttled response omits partitions that have changed, so none may count as quiet.
     if (response.throttleTimeMs > 0) return hasAdvanced
     this.#reviewQuiet(session)
     await this.#fillTails(connection, session)
@@ -157,7 +157,7 @@ export class Fetcher {
     }
   }
 
-  /** What a response does not name is as it was. */
+  /** Refreshes the state of quiet partitions: one that a response omits has not changed. */
   #reviewQuiet(session: FetchSession): void {
     const nowMs = this.#client.world.clock.monotonicMs()
     if (nowMs - this.#reviewedMs < REVIEW_MS) return
@@ -169,7 +169,7 @@ export class Fetcher {
     }
   }
 
-  /** Resolves to false if the answer could not be used. */
+  /** Appends one partition's part of a response. Resolves to false if it could not be used. */
   async #accept(
     { tracked, fetchOffset }: SessionPartition,
     fetched: FetchResponsePartitionData,
@@ -185,7 +185,7 @@ export class Fetcher {
       return false
     }
     tracked.addSample(logStartOffset, fetched.highWatermark)
-    // If it diverges, the logs have no record in common, and soon none is left here to compare.
+    // A divergence here means that the source starts beyond the copy, whose records will soon go.
     const obstacle = diverges ? START_MOVES : await copy.append(fetchOffset, fetched)
     copy.followStart(logStartOffset)
     if (obstacle !== undefined) {

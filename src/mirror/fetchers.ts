@@ -28,7 +28,7 @@ interface BelowStart {
 /** The fetchers of all mirrors of a broker, which share `ottla.mirror.fetch.max.bytes`. */
 export type AllFetchers = Set<Fetcher>
 
-/** A request without a session names all partitions of its fetcher. */
+/** This limit keeps requests small: without a session, each names all partitions of its fetcher. */
 const PARTITIONS_PER_FETCHER = 2_000
 const MAX_RESPONSE_BYTES = 8 * 1024 * 1024
 const FIRST_PAUSE_MS = 25
@@ -179,11 +179,11 @@ export class Fetchers implements FetcherOwner {
     for (const tracked of copies) tracked.resumeMs = 0
   }
 
-  /** The source's log either starts beyond the copy, or has lost records that the copy has. */
+  /** Handles OFFSET_OUT_OF_RANGE: the source starts beyond the copy, or has lost copied records. */
   async #findRanges(copies: readonly TrackedCopy[]): Promise<void> {
     const starts = await offsetsAt(this.#source, copies, OffsetTime.earliest)
     const ends = await offsetsAt(this.#source, copies, OffsetTime.latest)
-    // Those requests go by name, and may have been answered for another topic.
+    // ListOffsets goes by name, so the topic ids are checked in case a topic was recreated.
     const names = [...new Set(copies.map(({ topic }) => topic))]
     const { topics } = await sourceMetadata(this.#source, this.#mirror.sourceClusterId, names)
     const ids = new Map(topics.map(({ name, topicId }) => [name, topicId]))
@@ -201,7 +201,7 @@ export class Fetchers implements FetcherOwner {
     await this.#skip(belowStart)
   }
 
-  /** The gaps are stored first, so that no crash can hide one. */
+  /** Moves copies up to the source's start. The gaps are stored first, so no crash can hide one. */
   async #skip(belowStart: readonly BelowStart[]): Promise<void> {
     const gaps = belowStart.filter(({ tracked }) => tracked.hasBegun)
     const partitions = gaps.map(({ tracked: { topicId, partition, copy }, start }) => {

@@ -18,7 +18,7 @@ import { lacksPermission, problemOf, someOf } from './problems.ts'
 
 export interface SyncedGroup {
   readonly groupId: string
-  /** As the source has them, for the copied topics. */
+  /** The group's committed offsets at the source, for the copied topics. */
   readonly offsets: readonly CommittedOffset[]
   readonly isActiveAtSource: boolean
   readonly isActiveHere: boolean
@@ -26,7 +26,7 @@ export interface SyncedGroup {
 
 export interface SyncedOffsets {
   readonly groups: readonly SyncedGroup[]
-  /** Those of the source, whose state is not copied. */
+  /** The source's share groups, whose state is not copied. */
   readonly shareGroupIds: readonly string[]
   readonly problems: readonly MirrorProblem[]
 }
@@ -37,7 +37,9 @@ interface SourceGroup {
 }
 
 const GROUPS_AT_ONCE = 32
-/** After this time, offsets here are read even if the source's are the same: they may expire. */
+/**
+ * Offsets here are rechecked at this interval, even if unchanged at the source: they may expire.
+ */
 const REVIEW_MS = 60_000
 
 /** Copies the committed offsets of groups, as far as the copies reach. */
@@ -55,7 +57,7 @@ export class OffsetSync {
     this.#name = name
   }
 
-  /** The last round waits for the offsets of open transactions, and trusts no earlier one. */
+  /** Syncs once. The last round waits for offsets in open transactions, and checks every group. */
   async run(isLast: boolean): Promise<SyncedOffsets> {
     const nowMs = this.#cluster.host.clock.monotonicMs()
     const reviews = isLast || nowMs - this.#reviewedMs > REVIEW_MS
@@ -95,7 +97,7 @@ export class OffsetSync {
       const all = await committedOffsets(this.#source, listing.groupId, undefined, {
         requireStable: isLast,
       })
-      // An election here must not make the last round leave out an offset.
+      // The last round includes leaderless partitions, so that an election here loses no offset.
       const offsets = all.filter((one) => this.#isCopied(one) && (isLast || this.#hasLeader(one)))
       return { listing, offsets }
     })
@@ -112,7 +114,7 @@ export class OffsetSync {
     return (this.#cluster.image.topicsByName.get(topic)?.partitions[partition]?.leaderId ?? -1) >= 0
   }
 
-  /** An offset beyond the copy would make a consumer reset its position after a failover. */
+  /** Returns a function that clamps an offset to the copy's range, so that no consumer resets. */
   async #clamping(groups: readonly SourceGroup[]) {
     const budget = new TimeBudget(this.#cluster.host.clock)
     const partitions = new Map<string, TopicPartition>()
@@ -130,7 +132,7 @@ export class OffsetSync {
     }
   }
 
-  /** Resolves to false if the group has got members here. */
+  /** Commits the offsets that are due. Resolves to false if the group has gained members here. */
   async #write(
     groupId: string,
     targets: readonly CommittedOffset[],
@@ -144,7 +146,7 @@ export class OffsetSync {
     const due = targets.filter((one) => {
       const key = partitionKey(one)
       const { offset, leaderEpoch = -1 } = here.get(key) ?? {}
-      // A mirror commits without an epoch.
+      // A mirror commits without an epoch, so an offset with one is a consumer's.
       const isOfConsumer = hasHadMembers || leaderEpoch >= 0
       return this.#isCopied(one) && replaces(one.offset, offset, last?.get(key), isOfConsumer)
     })
@@ -183,7 +185,7 @@ function isActive(group: GroupListing | undefined): boolean {
   return group !== undefined && !['Empty', 'Dead', ''].includes(group.state)
 }
 
-/** Works on groups, each of which can fail separately. */
+/** Runs work for each consumer group, and collects the failures instead of stopping. */
 class Failures {
   readonly #failed: { readonly groupId: string; readonly reason: string }[] = []
   readonly #budget: TimeBudget
@@ -210,7 +212,7 @@ class Failures {
     }
     for (const some of inChunks(groups, GROUPS_AT_ONCE)) {
       await Promise.all(some.map(attempt))
-      // Groups whose offsets are unchanged wait for no request.
+      // Groups with unchanged offsets await no request, so this loop has to yield by itself.
       if (this.#budget.isOver(true)) await this.#budget.pause()
     }
     return results

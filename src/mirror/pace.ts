@@ -9,7 +9,7 @@ import { offsetsAt } from './offsets.ts'
 
 const LOOK_BACK_MS = 600_000
 const MAX_READ_BYTES = 128 * 1024 * 1024
-/** By so much, the clock of a producer may differ from that of this broker. */
+/** The most by which a producer's clock is assumed to differ from this broker's. */
 const CLOCK_SKEW_MS = 60_000
 const PARTITIONS_PER_FETCH = 64
 const PARTITION_MAX_BYTES = 64 * 1024
@@ -66,7 +66,7 @@ async function rangesSince(
   })
 }
 
-/** Reads backwards in growing steps, so that a limit leaves out the oldest of busy partitions. */
+/** Reads backwards in growing steps, so that the byte limit drops only the oldest writes. */
 async function latestWrites(client: KafkaClient, ranges: readonly Range[]): Promise<Write[]> {
   const topics = ranges.map(({ topic }) => topic)
   const fetcher = new Fetcher(client, topics, 'read_uncommitted', PARTITION_MAX_BYTES)
@@ -93,7 +93,7 @@ async function latestWrites(client: KafkaClient, ranges: readonly Range[]): Prom
       return offset
     }
     while (unread.size > 0) {
-      // What is missing of a step would look like a pause.
+      // An incomplete step is dropped, since its missing writes would look like a pause.
       if (readBytes > MAX_READ_BYTES && left !== ranges) return writes.slice(0, wholeCount)
       const some = [...unread.values()].slice(0, PARTITIONS_PER_FETCH)
       for (const moved of await fetcher.next(some, take)) {

@@ -23,7 +23,7 @@ export function problemOf(error: unknown): string {
   return error instanceof Error ? error.message : errorText(error)
 }
 
-/** Returns an error for the one who has asked, which their client does not retry. */
+/** Returns an error for the requester, with a code that clients do not retry. */
 export function refusal(message: string): BrokerError {
   return new BrokerError(ErrorCode.INVALID_REQUEST, message)
 }

@@ -28,7 +28,7 @@ export async function readingGroups(
   return reading.sort()
 }
 
-/** While its assignment is not known, a group may get any partition that it has read before. */
+/** Returns a group's assigned partitions, or, while it is not stable, all it has offsets for. */
 async function partitionsOf(
   source: KafkaClient,
   { groupId, offsets }: SyncedGroup,

@@ -63,7 +63,7 @@ export class RunningMirror {
     this.#source?.close()
   }
 
-  /** Follows the metadata. Must also be called at times, since logs are opened in the background. */
+  /** Follows the metadata. Also call it periodically, since logs open in the background. */
   update(): void {
     const { host, coordinatorId, image } = this.#cluster
     const byState = groupBy(this.#led(), ({ topic }) => topic.mirrored.state)
@@ -92,7 +92,7 @@ export class RunningMirror {
     )
   }
 
-  /** The broker that was asked to stop the mirror may have died half way. */
+  /** Stops the remaining topics of a stopped mirror: another broker may have died half way. */
   async #finishStop(): Promise<void> {
     if (this.#isFinishing) return
     this.#isFinishing = true
@@ -127,7 +127,7 @@ export class RunningMirror {
 
 const definitions = new WeakMap<MirrorImage, string>()
 
-/** Returns a text that changes with all but the stopped topics. */
+/** Returns a text that changes with each field of the mirror except `stoppedTopics`. */
 export function definitionOf(mirror: MirrorImage): string {
   const { properties, stoppedTopics: _, ...rest } = mirror
   return getOrMake(definitions, mirror, () => JSON.stringify([rest, [...properties]]))

@@ -37,7 +37,7 @@ const NO_STATUS: MirrorStatus = { copies: [], sync: null }
 /** The mirrors of the cluster as one broker runs them, and the requests about them. */
 export class RunningMirrors implements Mirroring {
   readonly #cluster: Cluster
-  /** Changes may wait long for a controller, and must not hold up questions. */
+  /** A separate client for status requests, which must not queue behind changes that wait long. */
   readonly #asking: KafkaClient
   readonly #running = new Map<string, RunningMirror>()
   readonly #allFetchers: AllFetchers = new Set()
@@ -52,7 +52,7 @@ export class RunningMirrors implements Mirroring {
     if (this.#cluster.keyring.isConfigured) void this.#reencrypt()
   }
 
-  /** Only at the start, or brokers with different first keys would never end. */
+  /** Runs only at the start, or brokers with different first keys would undo each other forever. */
   async #reencrypt(): Promise<void> {
     while (!this.#isStopped) {
       try {
@@ -60,7 +60,7 @@ export class RunningMirrors implements Mirroring {
       } catch (error) {
         if (this.#isStopped) return
         this.#cluster.logger.warn({ reason: problemOf(error) }, 'mirrors keep their former keys')
-        // The client has waited for a controller already.
+        // A retry needs no pause, since the client has already waited for a controller.
         if (!(error instanceof Error && isRetriable(error))) return
       }
     }

@@ -4,7 +4,7 @@ import { isInternalTopic } from '../config/internal-topics.ts'
 import { ownTopic, SCHEMAS_TOPIC } from '../config/own-topics.ts'
 import { refusal } from './problems.ts'
 
-/** What belongs to the source itself. */
+/** Matches the topics that are internal to the source cluster. */
 const OF_THE_CLUSTER = /^(__|_confluent|_redpanda)/
 
 type Definition = Pick<MirrorImage, 'topics' | 'patterns' | 'excludedPatterns' | 'stoppedTopics'>
@@ -29,13 +29,12 @@ export class Selection {
     if (this.#named.has(topic)) return true
     if (this.#excluded.some((pattern) => pattern.matches(topic))) return false
     if (topic === SCHEMAS_TOPIC) return true
-    // With a copy of the source's webhooks, each would be sent twice.
+    // Ottla's own topics are skipped: with a copy of the webhooks, each would be sent twice.
     if (ownTopic(topic) !== undefined || OF_THE_CLUSTER.test(topic)) return false
     return this.#patterns.some((pattern) => pattern.matches(topic))
   }
 }
 
-/** Throws if it is invalid. */
 export function compiledPattern(text: string): LinearPattern {
   const pattern = linearPattern(text)
   if (pattern !== undefined) return pattern

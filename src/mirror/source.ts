@@ -12,8 +12,8 @@ import { Targets } from '../security/targets.ts'
 import { refusal } from './problems.ts'
 
 /**
- * All that a mirror may be given. None names a file or a variable: the broker would read it for
- * somebody else, and could be made to send it to a host of their choice.
+ * The client properties that a mirror accepts. None names a file or a variable, which the broker
+ * could be made to read and send to a host of the caller's choice.
  */
 const PROPERTIES: ReadonlySet<string> = new Set([
   'bootstrap.servers',
@@ -33,18 +33,20 @@ const PROPERTIES: ReadonlySet<string> = new Set([
 
 /** How long one request is retried. The mirror itself never gives up. */
 const RETRY_MS = 4_000
-/** Kafka's limit. Salting blocks the event loop. */
+/** Kafka's limit on SCRAM iterations. It is needed because salting blocks the event loop. */
 const MAX_ITERATIONS = 16_384
 
 const targets = new Targets(['loopback', 'private'])
 
-/** Returns why a mirror must not dial an IP address. That applies to those of all its brokers. */
+/** Returns why a mirror must not dial an IP address. It is asked for each broker of the source. */
 export function refuseSourceAddress(address: string): string | undefined {
   if (targets.refuseAddress(address) === undefined) return undefined
   return 'is a link-local or metadata address, or not that of a host: mirrors never go there'
 }
 
-/** Returns a client of the source, which has not connected yet. Rejects if a property is invalid. */
+/**
+ * Returns a client of the source, which has not connected yet. Rejects if a property is invalid.
+ */
 export async function sourceClient(
   { clock, env }: { readonly clock: Clock; readonly env: Pick<Env, 'network' | 'random'> },
   { name, properties }: Pick<MirrorImage, 'name' | 'properties'>,
@@ -79,7 +81,7 @@ const saltWithinLimit: SaltPassword = (mechanism, password, salt, iterations) =>
   throw new BrokerError(ErrorCode.SASL_AUTHENTICATION_FAILED, reason)
 }
 
-/** Rejects if another cluster has taken the address of the source. */
+/** Fetches the source's metadata. Rejects if another cluster has taken the source's address. */
 export async function sourceMetadata(
   source: KafkaClient,
   sourceClusterId: string,

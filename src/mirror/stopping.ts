@@ -38,13 +38,13 @@ function chosenTopics(cluster: Cluster, name: string, wanted: readonly string[])
   )
 }
 
-/** Reports whether an earlier request has done all of it. */
+/** Reports whether an earlier request has already stopped all that this one asks for. */
 export function isStopped(cluster: Cluster, name: string, { topics }: MirrorStop): boolean {
   const isOver = topics.length > 0 && chosenTopics(cluster, name, topics).length === 0
   return isOver || cluster.mirror(name).isStopped
 }
 
-/** Asks nothing of the source. */
+/** Stops mirroring without contacting the source, and so without checking the copies. */
 export async function stopAtOnce(
   cluster: Cluster,
   name: string,
@@ -59,8 +59,8 @@ export async function stopAtOnce(
 
 /**
  * Makes one attempt at a planned stop. It succeeds if the copies are complete, no transaction is
- * open at the source, no group has more to read there, and nothing has been written there since the
- * attempt that the client names, which must be long ago for the pace of the producers.
+ * open at the source, no group has more to read there, and the source's end is still the one that
+ * the client expects. No producer's recent pauses may be longer than `maxPauseMs`.
  */
 export async function stopAsPlanned(
   cluster: Cluster,
@@ -105,12 +105,12 @@ function paceOf(cluster: Cluster, { topics, ends }: Awaited<ReturnType<typeof co
   return slowestPace(cluster.client, positions)
 }
 
-/** The client tries again for a while: the source may be replacing one of its brokers. */
+/** Returns an error that the client retries, since the source may be replacing a broker. */
 function sourceTrouble(message: string): BrokerError {
   return new BrokerError(ErrorCode.BROKER_NOT_AVAILABLE, `not stopped: ${message}; ${FORCE_ADVICE}`)
 }
 
-/** One topic that cannot be copied is no reason to give up the records of the others. */
+/** Throws if a problem blocks the stop. A topic's problem is no reason to force all topics. */
 function requireNoProblem(
   name: string,
   problems: readonly MirrorProblem[],
@@ -181,7 +181,7 @@ function sumOf(numbers: Iterable<number>): number {
   return sum
 }
 
-/** Nothing here can keep a producer from writing to the source. */
+/** Counts the records written to the source during the stop, which nothing here can prevent. */
 async function lateWrites(
   source: KafkaClient,
   topics: readonly MirroredTopic[],

@@ -24,18 +24,18 @@ type Listed = MetadataResponse['topics'][number]
 
 /** How the topics here differ from those of the source. */
 export interface TopicPlan {
-  /** All that are copied, or are to be. */
+  /** The names of all topics that are copied, or are to be. */
   readonly names: string[]
-  /** Those that are new, or have other partitions, epochs or configs. */
+  /** The topics that are new, or whose partitions, epochs or configs have changed. */
   readonly outdated: SourceTopic[]
-  /** Ids here of those that are other topics at the source by now. */
+  /** The local ids of the topics that were deleted and created again at the source. */
   readonly recreatedIds: string[]
   readonly problems: MirrorProblem[]
 }
 
 /**
- * These decide which records a topic keeps or takes. So they are copied also if the source has
- * them from its brokers, and this cluster has other defaults.
+ * These configs decide which records a topic keeps or accepts. So they are copied even if they are
+ * only the source's broker defaults, where this cluster's defaults differ.
  */
 const ESSENTIAL: readonly TopicKey[] = [
   'cleanup.policy',
@@ -49,7 +49,7 @@ const ESSENTIAL: readonly TopicKey[] = [
 
 const TOPICS_PER_REQUEST = 200
 
-/** Changes nothing. Rejects if the source cannot be asked. */
+/** Compares both clusters' topics, and changes nothing. Rejects if the source cannot be asked. */
 export async function planTopics(
   cluster: Cluster,
   source: KafkaClient,
@@ -127,7 +127,7 @@ class TopicCheck {
     if (!isUpToDate(here, topic)) this.#plan.outdated.push(topic)
   }
 
-  /** Several mirrors of one source need its schemas only once. */
+  /** True for the schemas topic if another mirror of the same source copies it, or has done so. */
   #isLeftToAnother(): boolean {
     const { name, sourceClusterId } = this.#mirror
     if (this.#name !== SCHEMAS_TOPIC || this.#here === undefined) return false
@@ -162,7 +162,7 @@ class TopicCheck {
     return code === ErrorCode.NONE ? undefined : `its configs cannot be read: ${errorName(code)}`
   }
 
-  /** Consumers that have come too early create an empty topic, which can become the copy. */
+  /** Checks a local topic. An empty one, as early consumers create, can become the copy. */
   async #problemOfExisting(): Promise<string | undefined> {
     const here = this.#here
     if (here === undefined || here.mirrored !== undefined) return undefined

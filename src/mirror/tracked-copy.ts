@@ -5,7 +5,7 @@ import type { MirroredTopic } from './cluster.ts'
 
 /** Trouble that is over sooner, such as an election, is not reported. */
 const REPORT_AFTER_MS = 2_000
-/** A sample counts as current for this long. An idle source answers four times as often. */
+/** How long the source's end offset counts as current. An idle source answers 4 times as often. */
 const FRESH_MS = 2_000
 
 /** The end of the source's log at one time. */
@@ -24,17 +24,17 @@ export class TrackedCopy {
   /** The highest leader epoch that the source has named. */
   sourceEpoch = -1
   sourceStart = 0
-  /** Whether a fetcher has it. If not, its leader must be looked up. */
+  /** Whether a fetcher has this copy. If not, the source's leader must be looked up. */
   isRouted = false
   isDropped = false
-  /** It is not fetched before this time, which is infinite while something else is being done. */
+  /** The copy is not fetched before this time, which is infinite while it waits for other work. */
   resumeMs = 0
   readonly #clock: Clock
   #problem: { readonly text: string; readonly sinceMs: number } | undefined
   #latest: EndOffsetSample | undefined
-  /** The oldest sample whose offset the copy had not reached when last looked at. */
+  /** The oldest sample of the source's end offset that this copy had not yet reached. */
   #awaited: EndOffsetSample | undefined
-  /** The copy has all that the source had at this time. */
+  /** The latest time for which the copy is known to have all that the source had then. */
   #completeAtMs: number | undefined
 
   constructor(clock: Clock, topic: MirroredTopic, partition: number, copy: Copy) {
@@ -51,7 +51,7 @@ export class TrackedCopy {
     return this.copy.endOffset > 0 || this.#latest !== undefined
   }
 
-  /** As last seen; 0 before. */
+  /** The source's high watermark as last seen, or 0 before the first response. */
   get sourceEnd(): number {
     return this.#latest?.endOffset ?? 0
   }
@@ -76,7 +76,7 @@ export class TrackedCopy {
     this.#awaited = undefined
   }
 
-  /** Notes why it cannot be fetched or stored, and pauses it. */
+  /** Notes why the copy cannot be fetched or stored, and pauses it. */
   backOff(text: string, pauseMs = 0): void {
     const nowMs = this.#clock.monotonicMs()
     this.#problem = { text, sinceMs: this.#problem?.sinceMs ?? nowMs }
@@ -102,13 +102,13 @@ export class TrackedCopy {
     return { topic, partition, endOffset, sourceEndOffset, lagRecords, lagMs, problem }
   }
 
-  /** It also grows while the source does not answer, since nobody knows what it has got since. */
+  /** Returns the lag in ms. It also grows while the source is silent and may have new records. */
   #lagMs(lagRecords: number | null): number | null {
     if (this.#latest === undefined) return null
     const nowMs = this.#clock.now()
     if (lagRecords === 0 && nowMs - this.#latest.atMs < FRESH_MS) return 0
     this.#catchUp()
-    // In a backlog, the timestamps of the records tell more.
+    // While the copy is behind, the timestamp of its last record may give a better estimate.
     const recordMs = lagRecords === 0 ? -1 : this.copy.lastTimestampMs
     const knownMs = Math.max(this.#completeAtMs ?? -1, recordMs <= nowMs ? recordMs : -1)
     return Math.round(nowMs - (knownMs > 0 ? knownMs : (this.#awaited ?? this.#latest).atMs))
