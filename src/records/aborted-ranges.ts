@@ -10,7 +10,7 @@ interface AbortedTransaction {
  * transactions (KIP-98). `leavesOut` must be called for each batch in order.
  */
 export class AbortedRanges {
-  /** Ordered by first offset. */
+  /** The aborted transactions that have not begun yet, ordered by first offset. */
   readonly #pending: { readonly producerId: number; readonly firstOffset: number }[]
   readonly #aborting = new Set<number>()
 

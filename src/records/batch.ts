@@ -9,7 +9,7 @@ import { crc32c } from './crc32c.ts'
  *     12  int32   partition leader epoch  51  int16  producer epoch
  *     16  int8    magic                   53  int32  base sequence
  *     17  uint32  CRC-32C from byte 21    57  int32  record count
- *     21  int16   attributes              61         records, compressed as one block if a codec is set
+ *     21  int16   attributes              61         records, compressed together by any codec
  *     23  int32   last offset delta
  *     27  int64   base timestamp
  *
@@ -64,7 +64,7 @@ function int32At(bytes: Buffer, position: number): number {
   )
 }
 
-/** Exact up to 2^53. Larger values are only suitable for comparisons. */
+/** Reads an int64, exactly up to 2^53. Larger values are only suitable for comparisons. */
 export function int64At(bytes: Buffer, position: number): number {
   return int32At(bytes, position) * TWO_TO_32 + (int32At(bytes, position + 4) >>> 0)
 }
@@ -171,7 +171,7 @@ export function baseSequenceOf(bytes: Buffer, position: number): number {
   return int32At(bytes, position + BASE_SEQUENCE)
 }
 
-/** Sequences continue with 0 after 2147483647. */
+/** Returns the sequence of the last record. Sequences wrap to 0 after 2147483647. */
 export function lastSequenceOf(bytes: Buffer, position: number): number {
   const base = int32At(bytes, position + BASE_SEQUENCE)
   return (base + int32At(bytes, position + LAST_OFFSET_DELTA)) % 2147483648
@@ -181,7 +181,6 @@ export function recordCountOf(bytes: Buffer, position: number): number {
   return int32At(bytes, position + RECORD_COUNT)
 }
 
-/** The checksum in the header. */
 export function crcOf(bytes: Buffer, position: number): number {
   return int32At(bytes, position + CRC) >>> 0
 }
@@ -208,7 +207,7 @@ export function stampMaxTimestamp(bytes: Buffer, timestampMs: number): void {
   putInt64(bytes, MAX_TIMESTAMP, timestampMs)
 }
 
-/** `stampCrc` must follow. */
+/** Sets the producer id. `stampCrc` must follow. */
 export function stampProducerId(bytes: Buffer, producerId: number): void {
   putInt64(bytes, PRODUCER_ID, producerId)
 }
@@ -219,7 +218,7 @@ export function stampDeleteHorizon(bytes: Buffer, horizonMs: number): void {
   putInt64(bytes, BASE_TIMESTAMP, horizonMs)
 }
 
-/** The base timestamp stays, since the records' deltas refer to it. `stampCrc` must follow. */
+/** Clears the flag. The base timestamp stays for the records' deltas. `stampCrc` must follow. */
 export function stampNoDeleteHorizon(bytes: Buffer): void {
   bytes.writeInt16BE(attributesOf(bytes, 0) & ~DELETE_HORIZON_BIT, ATTRIBUTES)
 }

@@ -3,7 +3,7 @@ import { HEADER_BYTES, NO_PRODUCER_ID, NO_TIMESTAMP, stampCrc, writeHeader } fro
 export interface RecordToBuild {
   readonly key: Buffer | null
   readonly value: Buffer | null
-  /** Default: `timestampMs` of the batch. */
+  /** The record's timestamp. It defaults to the `timestampMs` of the batch. */
   readonly timestampMs?: number
   readonly headers?: readonly { readonly key: string; readonly value: Buffer | null }[]
 }
@@ -90,7 +90,6 @@ export function buildEmptyBatch(offset: number, endOffset: number, leaderEpoch =
   return bytes
 }
 
-/** Returns the size of the record as written by `putRecord`. */
 export function recordBytes(
   record: RecordToBuild,
   timestampDelta: number,

@@ -76,7 +76,7 @@ export function decompress(
 ): Buffer {
   const codec = codecById(codecId)
   if (codec === undefined) throw new CodecError(`no codec has the number ${codecId}`)
-  // What exceeds the limit takes as long as what reaches it.
+  // If the call throws, `maxBytes` stays counted: exceeding the limit takes as long as reaching it.
   work += maxBytes
   const decompressed = codec.decompress(packed, maxBytes, isStrict)
   work += decompressed.length - maxBytes

@@ -42,7 +42,7 @@ export function expectedOffsetAt({
   return found
 }
 
-/** The cursor has checked these varints. */
+/** Reads a varint and moves past it. It checks nothing, since the cursor has done so. */
 function lengthIn(bytes: Buffer): number {
   let value = 0
   for (let shift = 0; ; shift += 7) {

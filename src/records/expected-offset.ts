@@ -6,9 +6,9 @@ export const NO_RECORD = -1
 
 /** Why a conditional append was refused. */
 export interface Conflict {
-  /** Undefined while an open transaction has written the key. */
+  /** The offset that the record expected. Undefined if an open transaction has written the key. */
   readonly expectedOffset: number | undefined
-  /** The offset to expect instead. Also undefined if that of a record of the refused batch. */
+  /** The offset to expect instead. Undefined in a transaction, or if it is in the refused batch. */
   readonly currentOffset: number | undefined
 }
 
@@ -44,7 +44,7 @@ export function expectedOffsetHeader(offset: number): { key: string; value: Buff
   return { key: EXPECTED_OFFSET_HEADER, value: Buffer.from(String(offset)) }
 }
 
-/** Parses the offset that a person gives. Returns undefined if it is none. */
+/** Parses an expected offset that a person gives. Returns undefined if it is invalid. */
 export function expectedOffsetOf(text: string): number | undefined {
   return /^(-1|\d{1,15})$/.test(text) ? Number(text) : undefined
 }

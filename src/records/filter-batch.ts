@@ -118,7 +118,6 @@ export function filteredBatch(
   return batch
 }
 
-/** Returns a copy of the batch that has no delete horizon. */
 export function withoutHorizon(bytes: Buffer, position: number): Buffer {
   const batch = Buffer.from(bytes.subarray(position, position + sizeOf(bytes, position)))
   stampNoDeleteHorizon(batch)

@@ -32,11 +32,10 @@ const LENGTHS_BYTES = 8
  */
 export class MessageCursor {
   readonly bytes: Buffer
-  /** Index of the current message, starting at 0. */
   index = -1
   magic = 0
   attributes = 0
-  /** -1 in format v0, which has no timestamps. */
+  /** The message's timestamp, or -1 in format v0, which has none. */
   timestampMs = -1
   /** The reason why `next` returned false before the end. `index` is then the invalid message. */
   defect: string | undefined = undefined

@@ -29,7 +29,7 @@ export type Oversize = 'whole' | 'cut' | 'left out'
 export interface MessageSetOptions {
   readonly magic: 0 | 1
   readonly maxBytes: number
-  /** Records below it are skipped. */
+  /** Records below this offset are skipped. */
   readonly fromOffset: number
   readonly oversize: Oversize
   readonly limits: DecompressionLimits

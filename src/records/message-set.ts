@@ -113,7 +113,8 @@ function measure(set: Buffer, magic: number | undefined, maxBytes: number): Meas
     if (index === 0) baseTimestampMs = timestampMs
     maxTimestampMs = Math.max(maxTimestampMs, timestampMs)
     sizeBytes += recordBytes(recordOf(messages), timestampMs - baseTimestampMs, index)
-    // Checked here, so that no checksums are computed for the rest of a set that is too large.
+    // The size is checked in the loop, so that no checksums are computed for the rest of a large
+    // set.
     if (sizeBytes > maxBytes) return tooLarge
   }
   if (messages.defect !== undefined) return corrupt(messages)

@@ -4,7 +4,7 @@ import { RecordCursor } from './record-cursor.ts'
 
 /** The type of the control record, far above Kafka's. Clients skip types that they do not know. */
 const PRODUCER_RESET = 1_000
-/** Of key and value. librdkafka logs an error for any other version of the key. */
+/** The version of the record's key and value. librdkafka logs an error for other key versions. */
 const VERSION = 0
 
 /**
@@ -20,7 +20,7 @@ export function buildProducerReset(timestampMs: number): Buffer {
   return buildBatch({ records: [{ key, value }], timestampMs, control: true })
 }
 
-/** Of a batch that is not a control batch, `bytes` need contain only the header. */
+/** Detects a producer reset. Unless it is a control batch, `bytes` need contain only the header. */
 export function isProducerReset(bytes: Buffer, position: number): boolean {
   if (!isControl(bytes, position)) return false
   const end = position + sizeOf(bytes, position)

@@ -7,16 +7,15 @@ export const MIN_RECORD_BYTES = 7
  */
 export class RecordCursor {
   bytes: Buffer
-  /** Index of the current record, starting at 0. */
   index = -1
   /** Start of the current record, including its length field. */
   start = 0
   timestampDelta = 0
   offsetDelta = 0
-  /** -1 for a null key. */
+  /** The start of the key, or -1 for a null key. */
   keyStart = -1
   keyEnd = -1
-  /** -1 for a null value. */
+  /** The start of the value, or -1 for a null value. */
   valueStart = -1
   valueEnd = -1
   headerCount = 0
@@ -51,7 +50,6 @@ export class RecordCursor {
     this.defect = undefined
   }
 
-  /** Goes back to before the first record. */
   rewind(): void {
     this.reset(this.bytes, this.#first, this.#end, this.#count)
   }
@@ -86,7 +84,6 @@ export class RecordCursor {
     return true
   }
 
-  /** End of the current record. */
   get end(): number {
     return this.#at
   }
@@ -164,7 +161,7 @@ export class RecordCursor {
     return 0
   }
 
-  /** Exact up to 2^53. */
+  /** Reads a zigzag varlong. The result is exact up to 2^53. */
   #varlong(): number {
     const bytes = this.bytes
     let byte = bytes[this.#at++]!

@@ -7,23 +7,23 @@ export type RecordPart = 'key' | 'value'
 /** An id, a GUID, or undefined for bytes that have neither. */
 export type SchemaId = number | string | undefined
 
-/** The records of a batch whose keys, or values, name the same schema. Plain data. */
+/** The records of a batch whose keys, or values, name the same schema. It is plain data. */
 export interface SchemaUse {
   readonly part: RecordPart
   readonly id: SchemaId
-  /** Pairs of the first index in the batch and the one behind the last; at most `MAX_RANGES`. */
+  /** Up to `MAX_RANGES` pairs of record indexes in the batch: a start and an exclusive end. */
   readonly ranges: number[]
   /**
-   * What follows the ids, as `packedIndexes` has it. It has a meaning only for Protobuf. Undefined
-   * unless it was asked for, and if there are many kinds.
+   * The distinct Protobuf message indexes that follow the ids, as `packedIndexes` encodes them.
+   * Undefined unless they were asked for, or if there are more than `MAX_MESSAGE_KINDS`.
    */
   messageIndexes: number[] | undefined
 }
 
-/** Whether to look at a part; with `messages`, also at its message indexes. */
+/** What to read of the keys or values: nothing, schema ids, or also Protobuf message indexes. */
 export type Looking = 'no' | 'ids' | 'messages'
 
-/** A batch with more yields one use beyond these, and its other records are not looked at. */
+/** The search stops once a batch has more schema uses than this, and skips its other records. */
 export const MAX_SCHEMA_USES = 1_000
 const MAX_RANGES = 1_000
 const MAX_MESSAGE_KINDS = 32
@@ -31,7 +31,7 @@ const ID_BYTES = 5
 const GUID_BYTES = 17
 const HEADERS = { key: '__key_schema_id', value: '__value_schema_id' } as const
 
-/** Returns the schemas that valid, uncompressed records name. Null names none. */
+/** Returns the schemas that valid, uncompressed records name. A null key or value names none. */
 export function schemaUsesOf(
   bytes: Buffer,
   start: number,
@@ -110,18 +110,18 @@ export class SchemaSearch {
   }
 }
 
-/** Where the key or value of a record names its schema. For the records of one batch. */
+/** Finds where the key or value of a record names its schema. An instance serves one batch. */
 export class SchemaPlace {
   id: SchemaId
   isInHeader = false
-  /** What follows the id: the data, or the rest of the header. */
+  /** The range of the bytes that follow the id: the data, or the rest of the header. */
   restStart = 0
   restEnd = 0
-  /** The last GUID and its position: making its text takes longer than all else. */
+  /** The last GUID and its position are cached, since formatting one takes longer than all else. */
   #guid = ''
   #guidStart = -1
 
-  /** Returns false if that part of the current record is null. The last header wins. */
+  /** Finds the current record's schema id; the last header wins. False if the part is null. */
   find(records: RecordCursor, part: RecordPart): boolean {
     const { bytes } = records
     const start = part === 'key' ? records.keyStart : records.valueStart
@@ -169,7 +169,7 @@ export class SchemaPlace {
   }
 }
 
-/** Returns the bytes of usual message indexes as one number; -1 for others, or for none. */
+/** Packs short Protobuf message indexes into one number. Returns -1 for long or invalid ones. */
 export function packedIndexes(bytes: Uint8Array, start: number, end: number): number {
   const length = 1 + (bytes[start] ?? 0) / 2
   if (!Number.isInteger(length) || length > 4 || start + length > end) return -1
@@ -182,15 +182,15 @@ export function packedIndexes(bytes: Uint8Array, start: number, end: number): nu
 }
 
 /**
- * The usual batch, in a third of the time of a cursor: returns the id with which this part of every
- * record begins, and -1 for any other batch.
+ * A fast path that takes a third of the time of a cursor. Returns the id with which the key, or the
+ * value, of every record begins, or -1 if there is no such single id.
  */
 function onlyIdOf(bytes: Buffer, start: number, count: number, part: RecordPart): number {
   const isValue = part === 'value'
   const header = HEADERS[part]
   let only = -1
   for (let left = count, at = start; left > 0; left--) {
-    // The length and the attributes, then two deltas.
+    // This skips the record's length, its attributes, and its two deltas.
     at = behindVarint(bytes, behindVarint(bytes, behindVarint(bytes, at) + 1))
     if (isValue) at = behindBytes(bytes, at)
     const length = lengthAt(bytes, at)
@@ -220,7 +220,7 @@ function isHeaderAt(bytes: Buffer, at: number, name: string): boolean {
   return true
 }
 
-/** -1 for null. */
+/** Reads a length as a zigzag varint. The length of null is -1. */
 function lengthAt(bytes: Buffer, start: number): number {
   let at = start
   let byte = bytes[at]!

@@ -13,23 +13,23 @@ export interface RecordsToValidate {
 
 /** Who has sent a batch, so that senders can take turns. */
 export interface SenderNames {
-  /** Its connection. */
+  /** A name for the sender's connection. */
   readonly own: string
-  /** Its user and address, which stay the same when it connects again. */
+  /** A name for the sender's user and address, which stays the same when it connects again. */
   readonly lasting: string
 }
 
 export interface InvalidRecord {
   readonly batchIndex: number
-  /** For the producer. It may quote the record. */
+  /** The message for the producer. It may quote the record. */
   readonly message: string
-  /** For the log. */
+  /** The message for the log, which quotes nothing of the record. */
   readonly withoutData: string
 }
 
 export type SchemaVerdict =
   | { readonly kind: 'valid' }
-  /** At least one, in the order of the batch. */
+  /** `records` lists at least one record, in the order of the batch. */
   | { readonly kind: 'invalid'; readonly records: readonly InvalidRecord[] }
-  /** The same batch may pass later. */
+  /** The check could not be made, and the same batch may pass later. */
   | { readonly kind: 'unavailable'; readonly reason: string }

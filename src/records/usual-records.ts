@@ -1,7 +1,7 @@
 import { isExpectedOffsetName } from './expected-offset-header.ts'
 import type { Walk } from './validate.ts'
 
-/** Numbers that need more bytes are left to the cursor. */
+/** This fast path leaves longer varints to the `RecordCursor`. */
 const MAX_VARINT_BYTES = 4
 
 const lastWalk: { -readonly [K in keyof Walk]: Walk[K] } = {
@@ -62,7 +62,7 @@ export function walkUsualRecords(
 const NULL = 1
 
 /**
- * Returns the end of the bytes with this encoded length at `at`; infinity if the length is invalid.
+ * Returns the end of the field at `at`, whose zigzag-encoded length is given; Infinity if invalid.
  */
 function behind(at: number, length: number): number {
   if ((length & 1) === 0) return at + widthOf(length) + (length >>> 1)

@@ -56,8 +56,8 @@ const secondBatch = defect(ErrorCode.INVALID_RECORD, 'there is more than one bat
 const wrongCrc = defect(ErrorCode.CORRUPT_MESSAGE, 'the checksum of the batch is wrong')
 
 /**
- * Returns damage from transport or disk. `batch` must contain exactly one batch, whose content is
- * not interpreted.
+ * Returns the defect of a batch that was corrupted in transport or on disk, if any. `batch` must
+ * contain exactly one batch, whose records are not parsed.
  */
 export function damageOf(batch: Buffer): BatchDefect | undefined {
   if (batch.length === 0) return noBatch
@@ -68,7 +68,7 @@ export function damageOf(batch: Buffer): BatchDefect | undefined {
   return hasValidCrc(batch, 0) ? undefined : wrongCrc
 }
 
-/** For message sets of magic 0 and 1, above all, which may be shorter than a batch header. */
+/** Detects a magic other than 2, even in old message sets that are shorter than a batch header. */
 export function magicDefectOf(records: Buffer): BatchDefect | undefined {
   return records.length > MAGIC_AT && magicOf(records, 0) !== MAGIC ? wrongMagic : undefined
 }
@@ -91,7 +91,7 @@ const wrongProducer = defect(
   'the producer id, producer epoch and base sequence are inconsistent',
 )
 
-/** Returns what a client must not send, although the batch is undamaged. Checks only the header. */
+/** Returns the defect of an intact batch whose header has a value that clients must not send. */
 export function clientDefectOf(batch: Buffer): BatchDefect | undefined {
   if (baseOffsetOf(batch, 0) !== 0) return baseOffsetNotZero
   if ((attributesOf(batch, 0) & ~KNOWN_CLIENT_BITS) !== 0) return unknownBits
@@ -101,7 +101,7 @@ export function clientDefectOf(batch: Buffer): BatchDefect | undefined {
   if (isLogAppendTime(batch, 0)) return appendTimeBit
   const count = recordCountOf(batch, 0)
   if (count <= 0 || lastOffsetDeltaOf(batch, 0) !== count - 1) return wrongCount
-  // Checked before any loop over the records, whose number the client could choose freely.
+  // The count is checked before any loop over the records, since the client can choose it freely.
   if (codec === 0 && count > (batch.length - HEADER_BYTES) / MIN_RECORD_BYTES) {
     return countTooLarge
   }
@@ -115,17 +115,15 @@ function hasSoundProducer(batch: Buffer): boolean {
   return producerEpochOf(batch, 0) >= 0 && baseSequenceOf(batch, 0) >= 0
 }
 
-/** The result of `walkRecords`. */
 export interface Walk {
   readonly defect: BatchDefect | undefined
-  /** Largest and smallest timestamp delta. */
   readonly maxTimestampDelta: number
   readonly minTimestampDelta: number
   /** Whether a record has the header of a conditional append. */
   readonly isConditional: boolean
 }
 
-/** Reused for every result, so that the hot path allocates nothing. */
+/** This object is reused for every result, so that the hot path allocates nothing. */
 const lastWalk: { -readonly [K in keyof Walk]: Walk[K] } = {
   defect: undefined,
   maxTimestampDelta: 0,

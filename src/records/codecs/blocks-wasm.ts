@@ -10,7 +10,7 @@ interface Exports {
   readonly snappy: Decode
 }
 
-/** Absent with `node --jitless`. The type definitions in use have it only for browsers. */
+/** This global is absent with `node --jitless`, and our types declare it only for browsers. */
 declare const WebAssembly:
   | {
       validate(code: Buffer): boolean
@@ -21,7 +21,7 @@ declare const WebAssembly:
 
 /** Limit on a block, before and after decompression. LZ4 has no larger ones. */
 export const MAX_WASM_BLOCK_BYTES = 4 * 1024 * 1024
-/** Behind the input and what the decoders may read beyond it. */
+/** The output's position in the module's memory: after the input and what decoders read past it. */
 const OUTPUT_START = MAX_WASM_BLOCK_BYTES + 1024
 
 /**

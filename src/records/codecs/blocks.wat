@@ -39,7 +39,7 @@
         (local.set $token (i32.load8_u (local.get $at)))
         (local.set $at (i32.add (local.get $at) (i32.const 1)))
 
-        ;; Literals.
+        ;; Copies the literals.
         (local.set $length (i32.shr_u (local.get $token) (i32.const 4)))
         (if (i32.eq (local.get $length) (i32.const 15))
           (then
@@ -67,7 +67,7 @@
             (br_if $broken (i32.gt_u (local.get $out) (local.get $limit)))
             (return (local.get $out))))
 
-        ;; Match.
+        ;; Copies the match.
         (local.set $distance (i32.load16_u (local.get $at)))
         (local.set $at (i32.add (local.get $at) (i32.const 2)))
         (local.set $length (i32.add (i32.and (local.get $token) (i32.const 15)) (i32.const 4)))
@@ -79,7 +79,7 @@
               (local.set $at (i32.add (local.get $at) (i32.const 1)))
               (local.set $length (i32.add (local.get $length) (local.get $byte)))
               (br_if $longer (i32.eq (local.get $byte) (i32.const 255))))))
-        ;; The distance 0 wraps around.
+        ;; Subtracting 1 makes the invalid distance 0 wrap around, so one check refuses it too.
         (br_if $broken
           (i32.ge_u (i32.sub (local.get $distance) (i32.const 1))
             (i32.sub (local.get $out) (local.get $start))))
@@ -118,7 +118,7 @@
         (local.set $at (i32.add (local.get $at) (i32.const 1)))
         (local.set $length (i32.add (i32.shr_u (local.get $tag) (i32.const 2)) (i32.const 1)))
 
-        ;; Literals.
+        ;; Copies the literals.
         (if (i32.eqz (i32.and (local.get $tag) (i32.const 3)))
           (then
             (if (i32.gt_u (local.get $length) (i32.const 60))
@@ -128,7 +128,7 @@
                   (i32.and (i32.load (local.get $at))
                     (i32.shr_u (i32.const -1)
                       (i32.sub (i32.const 32) (i32.shl (local.get $width) (i32.const 3))))))
-                ;; Before it can overflow.
+                ;; The length is checked before adding to it can overflow.
                 (br_if $broken (i32.ge_u (local.get $length) (local.get $end)))
                 (local.set $length (i32.add (local.get $length) (i32.const 1)))
                 (local.set $at (i32.add (local.get $at) (local.get $width)))))
@@ -168,7 +168,7 @@
             (local.set $distance (i32.load (local.get $at)))
             (local.set $width (i32.const 4))))
         (local.set $at (i32.add (local.get $at) (local.get $width)))
-        ;; The distance 0 wraps around.
+        ;; Subtracting 1 makes the invalid distance 0 wrap around, so one check refuses it too.
         (br_if $broken
           (i32.ge_u (i32.sub (local.get $distance) (i32.const 1))
             (i32.sub (local.get $out) (local.get $start))))

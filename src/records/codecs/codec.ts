@@ -20,7 +20,7 @@ export function asCodecError(error: unknown, codec: Codec['name']): unknown {
   return isTruncated ? new CodecError(`${codec}: truncated`, { cause: error }) : error
 }
 
-/** A compression type for the records of a batch. Synchronous, because appends are. */
+/** A compression type for the records of a batch. It is synchronous, because appends are. */
 export interface Codec {
   readonly name: 'gzip' | 'snappy' | 'lz4' | 'zstd'
   /** Number of the codec in the attributes of a batch. */
@@ -38,7 +38,6 @@ export interface Codec {
   decompress(bytes: Buffer, maxBytes: number, isStrict?: boolean): Buffer
 }
 
-/** Limits on the decompressed size. */
 export interface DecompressionLimits {
   readonly maxBytes: number
   readonly maxRatio: number
@@ -56,8 +55,8 @@ export const DEFAULT_DECOMPRESSION_LIMITS: DecompressionLimits = {
 }
 
 /**
- * Returns the limit for a block. The ratio spares 32 MiB: tests send megabytes of one letter, which
- * zstd packs 30,000 to 1.
+ * Returns the limit on a block's decompressed size. It allows 32 MiB beyond the ratio, because
+ * tests send megabytes of one letter, which zstd packs 30,000 to 1.
  */
 export function decompressedLimit(compressedBytes: number, limits: DecompressionLimits): number {
   return Math.min(limits.maxBytes, limits.maxRatio * compressedBytes + 32 * MIB)

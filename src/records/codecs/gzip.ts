@@ -5,7 +5,7 @@ import { type Codec, CodecError, DecompressionLimitError } from './codec.ts'
 const BEST_RATIO = 1032
 const MIN_CHUNK_BYTES = 1024
 
-/** zlib verifies the checksum and the size at the end of each member. */
+/** The gzip codec. zlib verifies the checksum and the size at the end of each member. */
 export const gzip: Codec = {
   name: 'gzip',
   id: 1,

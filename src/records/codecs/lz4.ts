@@ -27,7 +27,7 @@ export interface NativeLz4 {
   compressSync(bytes: Buffer): Buffer
 }
 
-/** Version 1, independent blocks of 64 KiB. The last byte is the checksum of the two before it. */
+/** The frame header: version 1, independent blocks of 64 KiB, and a checksum of those two bytes. */
 const HEADER = Buffer.from([0x04, 0x22, 0x4d, 0x18, 0x60, 0x40, 0x82])
 const BLOCK_BYTES = 64 * 1024
 /** Highest compression ratio that LZ4 can reach. */
@@ -89,12 +89,12 @@ function decompressFrame(
 ): Buffer {
   const boundOf = (sizeBytes: number, isStored: boolean) =>
     isStored ? sizeBytes : Math.min(frame.maxBlockBytes, sizeBytes * BEST_RATIO)
-  // The size if every block is full, which is usually exact to within one block.
+  // This is the size if every block is full, which is usually exact to within one block.
   let bound = 0
   forEachBlock(bytes, frame, (start, end, isStored) => {
     bound += boundOf(end - start, isStored)
   })
-  // With room for the block that crosses the limit, to tell it from a broken one.
+  // The output has room for a block that crosses the limit, to tell it from a broken one.
   const output = new Output(bytes, Math.min(bound, maxBytes + frame.maxBlockBytes))
   const isIndependent = hasIndependentBlocks(frame)
   const wasm = isIndependent && bytes.length >= NATIVE_FROM_BYTES ? loadWasm() : undefined

@@ -11,7 +11,7 @@ const LONG_BYTES = 128
  * which is faster than byte by byte. The callers check all bounds.
  */
 export class Output {
-  /** Has spare bytes behind the capacity. */
+  /** The output buffer. It has `SLACK_BYTES` of spare bytes behind the capacity. */
   readonly bytes: Buffer
   readonly source: Buffer
   readonly #to: DataView

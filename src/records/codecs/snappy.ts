@@ -11,8 +11,8 @@ export interface NativeSnappy {
 }
 
 /**
- * Memory of the package's own is freed only after a turn of the event loop, which makes it three
- * times slower.
+ * Makes the native package copy its output. Its own memory is freed only after a turn of the event
+ * loop, which makes it three times slower.
  */
 const COPIED = { copyOutputData: true }
 
@@ -25,12 +25,12 @@ const XERIAL_MAGIC = Buffer.from([0x82, 0x53, 0x4e, 0x41, 0x50, 0x50, 0x59, 0x00
 const XERIAL_HEADER_BYTES = 16
 const XERIAL_VERSION = 1
 const BLOCK_BYTES = 32 * 1024
-/** Three bytes can stand for 64. */
+/** The highest compression ratio that snappy can reach: three bytes can stand for 64. */
 const BEST_RATIO = 22
 
 /**
- * Only compresses: its decompression takes blocks that are longer or shorter than they say. It has
- * no types.
+ * The package snappyjs, which has no types. It is used only to compress, because its decompression
+ * accepts blocks that are longer or shorter than they declare.
  */
 const snappyjs = once(
   () => requireBundledPackage('snappyjs') as { compress(bytes: Buffer): Buffer },

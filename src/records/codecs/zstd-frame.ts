@@ -12,7 +12,7 @@ export interface ZstdFrame {
   readonly start: number
   readonly end: number
   readonly skippable: boolean
-  /** Undefined if the frame does not contain it. */
+  /** The decompressed size that the frame declares, if it does. */
   readonly contentBytes: number | undefined
   /** Upper bound on the size of the content. */
   readonly decompressedBound: number
@@ -122,7 +122,7 @@ export function withWindow(bytes: Buffer, frame: ZstdFrame, decompressedBound: n
 export function storedZstdFrame(bytes: Buffer): Buffer {
   const header = Buffer.alloc(9)
   header.writeUInt32LE(MAGIC)
-  // Single segment, content size in four bytes.
+  // The descriptor says that there is a single segment, and a content size of four bytes.
   header.writeUInt8(0xa0, 4)
   header.writeUInt32LE(bytes.length, 5)
   const parts: Buffer[] = [header]

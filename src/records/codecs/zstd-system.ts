@@ -4,7 +4,7 @@ import { CodecError } from './codec.ts'
 
 export type ZstdCompress = (bytes: Buffer, level: number) => Buffer
 
-/** 1.4.0, as ZSTD_versionNumber gives it. */
+/** The oldest usable libzstd, 1.4.0, in the form of ZSTD_versionNumber. */
 const OLDEST_VERSION = 10_400
 
 /**
@@ -19,7 +19,8 @@ export function loadSystemZstd(): ZstdCompress | undefined {
     const version = Number(library.func('ZSTD_versionNumber', 'unsigned int', [])())
     if (version < OLDEST_VERSION) return undefined
     const bound = library.func('ZSTD_compressBound', 'size_t', ['size_t'])
-    // It allocates its own context each time: one that is kept would leak when its thread ends.
+    // ZSTD_compress allocates a context each time. One that we kept would leak when its thread
+    // ends.
     const parameters = ['void *', 'size_t', 'void *', 'size_t', 'int']
     const compress = library.func('ZSTD_compress', 'intptr_t', parameters)
     return (bytes, level) => {

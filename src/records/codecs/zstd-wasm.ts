@@ -25,7 +25,7 @@ interface Exports {
   t(pointer: number): void
 }
 
-/** Absent with `node --jitless`. The type definitions in use have it only for browsers. */
+/** This global is absent with `node --jitless`, and our types declare it only for browsers. */
 declare const WebAssembly:
   | {
       readonly Module: new (code: Buffer) => object
@@ -128,11 +128,11 @@ function instantiate(): Exports {
       memory.grow(Math.ceil(((sizeBytes >>> 0) - memory.buffer.byteLength) / PAGE_BYTES))
       return true
     } catch {
-      // malloc then returns 0.
+      // The memory cannot grow, so malloc returns 0.
       return false
     }
   }
-  // The other imports end the process and set its timers.
+  // The imports a to d would end the process or set timers, so they only throw here.
   const imports = { a: { a: abort, b: abort, c: abort, d: abort, e: resizeHeap } }
   const { exports } = new WebAssembly!.Instance(compiled()!, imports)
   exports.g()

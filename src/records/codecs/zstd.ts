@@ -6,7 +6,7 @@ import { storedZstdFrame, windowBytesOf, withWindow, zstdFrames } from './zstd-f
 import { loadSystemZstd, type ZstdCompress } from './zstd-system.ts'
 import { WasmZstd } from './zstd-wasm.ts'
 
-/** Available from Node 22.15 and 23.8 on. */
+/** The zstd functions of node:zlib, which exist from Node 22.15 and 23.8 on. */
 interface NodeZstd {
   zstdCompressSync(bytes: Buffer, options: { params: Record<number, number> }): Buffer
   readonly constants: { readonly ZSTD_c_compressionLevel: number }
@@ -22,7 +22,7 @@ interface FzstdPackage {
 /** Consumers that read a stream, such as the Java client, refuse larger windows. */
 const MAX_WINDOW_BYTES = 2 ** 27
 
-// Newer than the type definitions in use; the interface above follows Node's documentation.
+// Our type definitions lack zstd, so `NodeZstd` follows Node's documentation.
 const nodeZstd = 'zstdCompressSync' in zlib ? (zlib as unknown as NodeZstd) : undefined
 // The package has types, but `require` does not provide them.
 const fzstd = once(() => requireBundledPackage('fzstd') as FzstdPackage)
@@ -76,7 +76,7 @@ export function zstdWith(
 
 export const zstd = zstdWith(once(WasmZstd.load), once(loadSystemZstd))
 
-/** Returns undefined if the frames have more than `capacity` bytes. */
+/** Decompresses with fzstd. Returns undefined if the frames have more than `capacity` bytes. */
 function decompressInScript(bytes: Buffer, capacity: number): Buffer | undefined {
   const { Decompress } = fzstd()
   const parts: Uint8Array[] = []
