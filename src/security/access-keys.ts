@@ -7,7 +7,7 @@ import type { SaslMechanisms } from './sasl/session.ts'
 const MAX_SIGNING_KEYS = 10_000
 
 export interface Signed {
-  /** Of AWS: day, region, service and terminator, joined by slashes. Azure signs without one. */
+  /** AWS's credential scope, `day/region/service/terminator`. Azure signs without one. */
   readonly scope?: string
   readonly stringToSign: string
   readonly signature: Buffer
@@ -20,7 +20,7 @@ export interface Signed {
 export class AccessKeys {
   readonly #clock: Clock
   readonly #mechanisms: () => SaslMechanisms | undefined
-  /** By scope and password, so that a changed password finds none. Each takes four HMACs. */
+  /** Cached AWS signing keys, which take four HMACs each. The map's key includes the password. */
   readonly #signingKeys = new Map<string, Buffer>()
 
   constructor(clock: Clock, mechanisms: () => SaslMechanisms | undefined) {

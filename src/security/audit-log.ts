@@ -2,9 +2,9 @@ import { loggable } from '../base/loggable.ts'
 import type { Clock, Logger } from '../env/env.ts'
 
 export interface AuditEntry {
-  /** The API of Kafka, or the request to another port. */
+  /** The name of the Kafka API, or of the request to another port. */
   readonly api: string
-  /** Absent for a failed login. */
+  /** The authenticated principal, which a failed login lacks. */
   readonly principal?: string
   readonly remoteAddress: string
   /** The names of what is changed or refused. Values are left out, because they may be secret. */
@@ -14,7 +14,7 @@ export interface AuditEntry {
   readonly more: object
 }
 
-/** The field `name` of its lines. */
+/** The value of the field `name` in each line of the audit log. */
 export const AUDIT = 'audit'
 const MAX_SUBJECTS = 20
 /** The same refusal is logged at most once in this time, with the number of repetitions. */
@@ -37,7 +37,7 @@ export class AuditLog {
     this.#logger.info(fieldsOf(entry), outcome)
   }
 
-  /** Refusals of one `kind` for one client are repetitions. A client must not choose it freely. */
+  /** Logs a refusal, unless it repeats one of the same `kind`, which no client may choose. */
   refused(entry: AuditEntry, kind: string): void {
     const { principal, remoteAddress, errors } = entry
     const suppressed = this.#suppressed([kind, principal, remoteAddress, ...errors].join(' '))

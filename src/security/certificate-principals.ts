@@ -5,7 +5,6 @@ import { subjectOf } from './distinguished-name.ts'
 import { ANONYMOUS, type Principal, user } from './principal.ts'
 import { MappingRuleError, PrincipalMapping } from './principal-mapping.ts'
 
-/** Maps the client certificates of one TLS listener to principals. */
 export class CertificatePrincipals {
   readonly #mapping: PrincipalMapping
 

@@ -21,7 +21,7 @@ export async function readStore(bytes: Buffer, passwords: StorePasswords): Promi
     return readJks(bytes, passwords.store, passwords.key)
   }
   if (bytes[0] === 0x30) {
-    // Loaded on demand, because few installations need this library.
+    // This module is loaded on demand, because few installations need its library.
     const { readPkcs12 } = await import('./pkcs12.ts')
     return readPkcs12(bytes, passwords.store)
   }
@@ -42,7 +42,7 @@ export function readPem(text: string, keyPassword: string | null): StoreContent 
   }
 }
 
-/** A block without its end is left out. */
+/** Returns the PEM blocks of a text. A block without its END line is left out. */
 function blocksIn(text: string): { label: string; text: string }[] {
   const ends = text.matchAll(/-----END ([A-Z0-9 ]+)(?=-----)/g)
   const lastEnds = new Map([...ends].map(({ 1: label, index }) => [label, index]))
@@ -59,7 +59,7 @@ function blocksIn(text: string): { label: string; text: string }[] {
   return blocks
 }
 
-/** Old encrypted keys have header lines (`Proc-Type: …`), which must stay as they are. */
+/** Wraps a PEM block anew, unless it has the headers of old encrypted keys (`Proc-Type: …`). */
 function rewrapped(label: string, body: string): string {
   if (body.includes(':')) return `-----BEGIN ${label}-----${body}-----END ${label}-----\n`
   const lines = body.replace(/\s+/g, '').match(/.{1,64}/g) ?? []
@@ -104,7 +104,6 @@ export function hasOnlyName({ certificateChain }: TlsIdentity, name: string, ip:
   return certificate.checkHost(name) !== undefined && certificate.checkIP(ip) === undefined
 }
 
-/** Reports whether the certificate has expired. */
 export function isExpired({ certificateChain }: TlsIdentity, nowMs: number): boolean {
   return parseDate(new X509Certificate(certificateChain).validTo) < nowMs
 }
@@ -116,7 +115,7 @@ export function isExpired({ certificateChain }: TlsIdentity, nowMs: number): boo
 export function trustedOf({ identities, certificates }: StoreContent): string {
   const all = [...certificates, ...identities.flatMap((identity) => identity.certificates)]
   if (all.length === 0) throw new StoreError('has no certificate')
-  // OpenSSL would ignore it and all that follow, and then refuse their clients.
+  // OpenSSL would ignore an unreadable certificate and all after it, and refuse their clients.
   if (!all.every(isReadable)) throw new StoreError('has a certificate that cannot be read')
   return all.join('')
 }

@@ -4,7 +4,7 @@ import type { Logger, Random } from '../env/env.ts'
 import { quietLogger } from '../env/quiet-logger.ts'
 import { KEYS, KEYS_FILE, NO_KEY, type SecretKey } from './secret-keys.ts'
 
-/** No text in UTF-8 begins like this. */
+/** The first bytes of an encrypted value. No UTF-8 text begins with them. */
 const MAGIC = Buffer.from([0xff, 0x45])
 const VERSION = 1
 const ID_AT = MAGIC.length + 1
@@ -16,7 +16,7 @@ const CIPHER = 'aes-256-gcm'
 /** Where a value is stored. It can be decrypted only for the same place. */
 export type Place = readonly [topic: string, key: Buffer]
 
-/** The message completes "the value …". */
+/** A value cannot be decrypted. The message completes the sentence "the value …". */
 export class Undecryptable extends Error {
   override readonly name = 'Undecryptable'
 }
@@ -25,7 +25,7 @@ export class Undecryptable extends Error {
 export class Keyring {
   /** The id of the key that encrypts, or `NO_KEY`. It reveals nothing of the key. */
   readonly keyId: string
-  /** False if the operator has set nothing. */
+  /** False if the operator has configured no keys. */
   readonly isConfigured: boolean
   readonly #keys = new Map<string, Buffer>()
   readonly #random: Random
@@ -41,7 +41,7 @@ export class Keyring {
     this.#logger = logger
   }
 
-  /** Returns the value itself if no key encrypts. */
+  /** Encrypts a value for its place. Returns the value itself if no key encrypts. */
   encrypt(value: Buffer, place: Place): Buffer {
     const key = this.#keys.get(this.keyId)
     if (key === undefined) return value
@@ -52,7 +52,7 @@ export class Keyring {
     return Buffer.concat([header, cipher.update(value), cipher.final(), cipher.getAuthTag()])
   }
 
-  /** Returns a value in plain text as it is. */
+  /** Decrypts a stored value. A value in plain text is returned as it is. */
   decrypt(stored: Buffer, place: Place): Buffer | Undecryptable {
     const id = keyIdOf(stored)
     if (id === NO_KEY) return stored
@@ -102,7 +102,7 @@ export class Keyring {
   }
 }
 
-/** Returns one without keys for a world that has none. */
+/** Returns the keyring of a client's world, or one without keys if the world has none. */
 export function keyringOf(world: { readonly keyring?: Keyring; readonly random: Random }): Keyring {
   return world.keyring ?? new Keyring([], world.random, quietLogger)
 }
@@ -117,7 +117,7 @@ function idOf(key: Buffer): string {
   return digest.toString('hex', 0, SALT_AT - ID_AT)
 }
 
-/** Each value has a key of its own, since GCM allows only 2^32 random nonces for one key. */
+/** Derives a key and a nonce for one value, as GCM allows only 2^32 random nonces for one key. */
 function keyAndNonce(key: Buffer, header: Buffer): [key: Buffer, nonce: Buffer] {
   const derived = Buffer.from(hkdfSync('sha256', key, header.subarray(SALT_AT), 'ottla value', 44))
   return [derived.subarray(0, 32), derived.subarray(32)]

@@ -12,7 +12,7 @@ import { StoreError } from './store-error.ts'
  * Returns the content of a file named in the configuration. Throws the error of the file system.
  */
 export type ReadFile = (path: string) => Buffer
-/** The same for key and trust stores, which may be read on another thread. */
+/** Like `ReadFile`, for key and trust stores, which may be read on another thread. */
 export type ReadStore = (path: string) => Buffer | Promise<Buffer>
 
 const PROTOCOLS: readonly TlsProtocol[] = ['TLSv1.2', 'TLSv1.3']
@@ -152,7 +152,7 @@ export class ListenerTls {
   }
 }
 
-/** Remembers what the last store gave, be it a value or a refusal. */
+/** Caches the outcome, a value or an error, of opening the last key or trust store. */
 class LastOpened<Value> {
   readonly #take: (content: StoreContent) => Value
   #last: { readonly input: unknown; readonly outcome: Promise<Value> } | undefined

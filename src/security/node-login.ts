@@ -25,7 +25,7 @@ const MECHANISMS = ['SCRAM-SHA-512', 'SCRAM-SHA-256', 'PLAIN'] as const
  * node's own listener of the same name.
  */
 export class NodeLogin {
-  /** Undefined if the listener has no SASL. */
+  /** Logs a connection in, and resolves to its lifetime. Undefined if the listener has no SASL. */
   readonly authenticate: ((send: SaslRequests) => Promise<number>) | undefined
   readonly #options: NodeLoginOptions
   readonly #tls: ListenerTls

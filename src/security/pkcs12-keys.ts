@@ -11,14 +11,14 @@ export const pbkdf2Key = promisify(pbkdf2)
 export const Purpose = { key: 1, iv: 2, mac: 3 } as const
 
 export interface Derivation {
-  /** Null is no password at all, which differs from an empty one. */
+  /** The password, or null for no password at all, which differs from an empty one. */
   readonly password: string | null
   readonly salt: Buffer
   readonly iterations: number
   readonly digest: 'sha1' | 'sha256' | 'sha384' | 'sha512' | 'md5'
 }
 
-/** A few milliseconds of work. */
+/** This many iterations take a few milliseconds, after which other work gets a turn. */
 const ITERATIONS_PER_TURN = 2_000
 
 /** The derivation of RFC 7292, B.2, which Node does not offer. By default it gives one digest. */
@@ -37,8 +37,7 @@ export async function pkcs12Key(
     let part: Buffer = Buffer.concat([Buffer.alloc(blockBytes, purpose), input])
     for (let done = 1; done <= iterations; done++) {
       part = hash(digest, part, 'buffer')
-      // Stores are read where no clock is at hand. Any call that another thread answers lets other
-      // work have a turn.
+      // This digest only yields to other work. No clock is at hand where stores are read.
       if (done % ITERATIONS_PER_TURN === 0) await subtle.digest('SHA-256', part)
     }
     key = Buffer.concat([key, part])

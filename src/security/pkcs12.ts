@@ -13,15 +13,15 @@ type Binary = string
 interface Bag {
   readonly isKey: boolean
   readonly pem: string
-  /** Pairs a key with its certificate. */
+  /** The local key id, which pairs a key with its certificate. */
   readonly keyId: Binary | undefined
 }
 
 /** The key derivations of a file take the same password in different encodings. */
 interface Password {
-  /** For that of RFC 7292, which encodes it as UTF-16; null is no password at all. */
+  /** The password for the derivation of RFC 7292, which uses UTF-16. Null is no password at all. */
   readonly text: string | null
-  /** For PBKDF2. */
+  /** The password for PBKDF2. */
   readonly utf8: Buffer
 }
 
@@ -113,7 +113,7 @@ async function open(bytes: Buffer, given: string): Promise<Bag[]> {
   }
 }
 
-/** OpenSSL before 1.1 took each byte for a character, and some tools take "" for no password. */
+/** Returns the forms to try: OpenSSL before 1.1 took bytes for characters, and "" may mean none. */
 function formsOf(password: string): Password[] {
   const utf8 = Buffer.from(password)
   const texts = new Set([password, password === '' ? null : utf8.toString('binary')])
@@ -186,7 +186,7 @@ async function decrypted(
   return cipher.output.getBytes()
 }
 
-/** RFC 8018, A.2 and A.4. */
+/** Starts a cipher for PBES2 (RFC 8018, A.2 and A.4). */
 async function pbes2Cipher(parameters: Asn1, { utf8 }: Password) {
   const derivation = oidOf(child(parameters, 0, 0))
   if (derivation !== OID.pbkdf2) throw unsupported(derivation)
@@ -200,7 +200,7 @@ async function pbes2Cipher(parameters: Asn1, { utf8 }: Password) {
   return started(cipher, key, bufferOf(octetsOf(child(parameters, 1, 1))))
 }
 
-/** RFC 7292, C. */
+/** Starts a cipher for the password-based schemes of RFC 7292, appendix C. */
 async function pkcs12Cipher(algorithm: Asn1, { text }: Password) {
   const cipher = known(CIPHERS, oidOf(child(algorithm, 0)))
   const salt = bufferOf(octetsOf(child(algorithm, 1, 0)))
@@ -235,7 +235,7 @@ function wrongPassword(): StoreError {
   return new StoreError('cannot be opened: the password is wrong or the file is damaged')
 }
 
-/** Not strict, since files may be in BER. */
+/** Parsing is not strict, because keystores may use BER instead of DER. */
 function parsed(bytes: Binary): Asn1 {
   return forge.asn1.fromDer(bytes, false)
 }
@@ -252,7 +252,7 @@ function child(element: Asn1 | undefined, ...path: number[]): Asn1 {
   return found
 }
 
-/** BER may have an OCTET STRING in pieces. */
+/** Returns the content of an OCTET STRING, which BER may split into pieces. */
 function octetsOf(element: Asn1 | undefined): Binary {
   return typeof element?.value === 'string'
     ? element.value

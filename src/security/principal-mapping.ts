@@ -1,6 +1,6 @@
 /** A rule of `ssl.principal.mapping.rules`. `DEFAULT` is a rule that keeps every name. */
 interface Rule {
-  /** Must match the whole name. */
+  /** The rule applies only if this pattern matches the whole name. */
   readonly pattern: RegExp
   /** The part to replace, wherever it occurs. */
   readonly part: RegExp
@@ -62,7 +62,7 @@ function rule(pattern: string, replacement: string, letters: string | undefined)
       `has the pattern ${pattern}; classes like [a-z] take the place of \\p{…}`,
     )
   }
-  // Java's inline flag for ignoring case.
+  // JavaScript does not know Java's inline flag for ignoring case, so it is translated.
   const ignoresCase = pattern.startsWith('(?i)')
   const expression = ignoresCase ? pattern.slice('(?i)'.length) : pattern
   const flags = ignoresCase ? 'i' : ''

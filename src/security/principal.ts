@@ -8,8 +8,8 @@ export interface Principal {
    */
   readonly byToken?: boolean
   /**
-   * Whether the cluster had a password of this user at a login to a service. Only then can it tell
-   * later that the user is deleted: of OAuth and certificates it keeps no list.
+   * Whether the user had a password in the cluster when logging in to a service. Only such a user
+   * can be found deleted later, since the cluster lists no OAuth or certificate users.
    */
   readonly hasPassword?: boolean | undefined
 }
@@ -24,9 +24,9 @@ export const ANONYMOUS: Principal = { type: 'User', name: 'ANONYMOUS' }
 export const NODE: Principal = { type: 'Node', name: 'ottla' }
 
 /**
- * How the name of a service's software begins on other nodes, where it has the login of its own
- * node. Like `NODE` it has no quotas, since it charges those of its users. The rest of the name is
- * the incarnation id of its node, which clients are not told.
+ * The prefix of the client software name with which a service connects to other nodes, using its
+ * own node's login. Like `NODE`, it then has no quotas, since it charges those of its users. The
+ * rest of the name is its node's incarnation id, which clients are not told.
  */
 export const SOFTWARE_OF_SERVICES = 'ottla-service-'
 

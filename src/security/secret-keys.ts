@@ -16,7 +16,7 @@ export type SecretKey = Buffer | typeof NO_KEY
 const MAX_KEYS = 16
 const ADVICE = 'a key is 32 random bytes, as openssl rand -base64 32 prints them'
 
-/** Returns none if none are configured. Throws `ConfigError`, which never has a key. */
+/** Returns the configured keys, if any. Throws `ConfigError`, which never quotes a key. */
 export function secretKeysOf(
   config: BrokerConfig,
   readFile: (path: string) => Buffer,
@@ -26,7 +26,7 @@ export function secretKeysOf(
     const refuse = (reason: string) => new ConfigError(KEYS, '', reason, config.sourceOf(KEYS))
     return listed === null ? [] : keysIn(listed.split(/[,\n]/), 'entry', refuse)
   }
-  // The keys themselves may have been given in place of the path.
+  // If keys were given in place of the path, the error must not print them.
   const hasKey = path.split(',').some((part) => keyIn(part.trim()) !== undefined)
   const refuse = (reason: string) =>
     new ConfigError(KEYS_FILE, hasKey ? '' : path, reason, config.sourceOf(KEYS_FILE))

@@ -17,23 +17,26 @@ function networks(...texts: readonly string[]): IpNetwork[] {
 
 const LOOPBACK = networks('127.0.0.0/8', '::1')
 
-/** Also what is set aside for carriers, tests and documents, and used inside some networks. */
+/** The private networks, and the ranges that are reserved for carriers, tests and documents. */
 const PRIVATE = networks(
   ...['10.0.0.0/8', '172.16.0.0/12', '192.168.0.0/16', '100.64.0.0/10', '198.18.0.0/15'],
   ...['192.0.2.0/24', '198.51.100.0/24', '203.0.113.0/24', '240.0.0.0/4'],
   ...['fc00::/7', 'fec0::/10', '2001:db8::/32', '3fff::/20'],
 )
 
-/** With the metadata services that are not link-local: AWS, Google, Alibaba, Azure and Oracle. */
+/**
+ * The link-local networks, and the other metadata addresses of AWS, Google, Alibaba, Azure and
+ * Oracle.
+ */
 const METADATA = networks(
   ...['169.254.0.0/16', 'fe80::/10', 'fd00:ec2::/32', 'fd20:ce::254', '100.100.100.200'],
   ...['168.63.129.16', '192.0.0.0/24', 'fd00:c1::a9fe:a9fe'],
 )
 
-/** No host, many hosts, or a tunnel whose other end is not known. */
+/** Addresses that name no single host: unspecified, multicast, broadcast, and Teredo tunnels. */
 const NO_HOST = networks('0.0.0.0/8', '224.0.0.0/4', '255.255.255.255', '2001::/32')
 
-/** IPv4, and the IPv6 addresses that are given out. */
+/** All of IPv4, and the global unicast range of IPv6. */
 const PUBLIC = networks('0.0.0.0/0', '2000::/3')
 
 const NAT64 = networks('64:ff9b::/96', '64:ff9b:1::/96')
@@ -43,7 +46,7 @@ const SIX_TO_FOUR = networks('2002::/16')
 export class Targets {
   readonly #allowed: readonly IpNetwork[]
 
-  /** Takes networks, and the words `loopback` and `private`. */
+  /** `allowed` lists networks, and the words `loopback` and `private`. */
   constructor(allowed: readonly string[]) {
     this.#allowed = allowed.flatMap((each) =>
       each === 'loopback' ? LOOPBACK : each === 'private' ? PRIVATE : networks(each),
@@ -51,12 +54,12 @@ export class Targets {
   }
 
   static of(config: BrokerConfig): Targets {
-    // Whoever can create a subscription there is on this machine, and reaches all that it does.
+    // If all listeners are on loopback, every user is on this machine and can reach these anyway.
     const isLocal = servedListeners(config).ofClients.every(({ host }) => isLoopback(host))
     return new Targets([...config.get(KEY), ...(isLocal ? ['loopback', 'private'] : [])])
   }
 
-  /** Returns why an IP address must not be dialled, to follow the name of its host. */
+  /** Returns why an IP address must not be dialled, in words that follow the name of its host. */
   readonly refuseAddress = (address: string): string | undefined => {
     const bits = reachedBy(address)
     if (bits === undefined) return 'has no usable address'
@@ -69,7 +72,7 @@ export class Targets {
     return `is a ${kind} address, which ${KEY} does not allow`
   }
 
-  /** Refuses early what the URL alone tells. Other names are checked at each connection. */
+  /** Refuses a URL with a forbidden IP address or localhost. Other names are checked later. */
   refuseUrl(url: string): string | undefined {
     const host = new URL(url).hostname.replace(/^\[|\]$/g, '')
     if (isLocalhost(host)) {

@@ -1,4 +1,3 @@
-/** Kafka's ResourceType. */
 export const ResourceType = {
   ANY: 1,
   TOPIC: 2,
@@ -10,7 +9,6 @@ export const ResourceType = {
 } as const
 export type ResourceType = (typeof ResourceType)[keyof typeof ResourceType]
 
-/** Kafka's AclOperation. */
 export const Operation = {
   ANY: 1,
   ALL: 2,
@@ -59,7 +57,7 @@ export const OPERATIONS_ON: Readonly<
  */
 export const PatternType = { ANY: 1, MATCH: 2, LITERAL: 3, PREFIXED: 4 } as const
 
-/** Kafka's AclPermissionType. */
+/** The codes of Kafka's AclPermissionType. */
 export const Permission = { ANY: 1, DENY: 2, ALLOW: 3 } as const
 
 /** Name of the only resource of type CLUSTER. */
@@ -68,7 +66,6 @@ export const CLUSTER_NAME = 'kafka-cluster'
 export const WILDCARD = '*'
 export const ANY_USER = 'User:*'
 
-/** An access control list entry. */
 export interface Acl {
   readonly resourceType: number
   readonly resourceName: string
@@ -140,7 +137,6 @@ export function speaksOf(acl: Acl, operation: Operation): boolean {
   return operation === Operation.DESCRIBE_CONFIGS && acl.operation === Operation.ALTER_CONFIGS
 }
 
-/** Returns a key that is equal for identical ACLs. */
 export function aclKey(acl: Acl): string {
   const { resourceType, resourceName, patternType, principal, host } = acl
   const { operation, permissionType } = acl

@@ -20,7 +20,7 @@ export interface AuthorizerRules {
   readonly superUsers: string
   /** `allow.everyone.if.no.acl.found`. */
   readonly allowWithoutAcls: boolean
-  /** Absent for the MQTT port, which holds devices to their own MQTT topics. */
+  /** Keeps MQTT devices off the Kafka topics. The MQTT port has its own check instead. */
   readonly confinement?: Confinement | undefined
 }
 
@@ -71,14 +71,14 @@ export class Authorizer {
 const MAX_CACHED_DECISIONS = 4_096
 const OPERATION_CODES = 16
 /**
- * How the names of the services' groups begin. Their members and offsets decide what is delivered,
- * and by which node. The ACLs of a subscription of Pub/Sub have its own name.
+ * The prefixes of the services' own groups, whose members and offsets decide what is delivered, and
+ * by which node. The ACLs of a Pub/Sub subscription use the subscription's name instead.
  */
 const OWN_GROUP_PREFIXES = ['ottla-pubsub-', 'ottla-webhook', 'ottla-queries', 'ottla-connectors']
 
 /**
- * Returns how the name in an ACL must begin to allow this; undefined if any ACL will do. The topics
- * of services have secrets, and say with whose rights a job runs.
+ * Returns the prefix that an ACL's name needs to allow this operation, or undefined if any ACL will
+ * do. Ottla's own topics are guarded because they hold secrets, and the rights of jobs.
  */
 function guardOf(operation: Operation, type: ResourceType, name: string): string | undefined {
   if (type === ResourceType.TOPIC) return name.startsWith(OWN_PREFIX) ? OWN_PREFIX : undefined

@@ -7,7 +7,7 @@ import { routeOf } from '../../config/keys/mqtt-store.ts'
  */
 export interface Confinement {
   readonly topics: ReadonlySet<string>
-  /** Takes a principal, such as `User:ann`. */
+  /** Reports whether a principal, such as `User:ann`, is confined. */
   appliesTo(principal: string): boolean
 }
 

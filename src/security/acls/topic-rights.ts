@@ -3,8 +3,8 @@ import { CLUSTER_NAME, Operation, ResourceType } from './acl.ts'
 import type { Access } from './authorizer.ts'
 
 /**
- * Whether somebody may create or delete this topic. As in Kafka, that right on the cluster covers
- * all topics, but those of our services only for a node.
+ * Reports whether somebody may create or delete a topic. As in Kafka, that right on the cluster
+ * covers all topics. For Ottla's own topics, it counts only together with CLUSTER_ACTION.
  */
 export function mayManageTopic(
   rights: Pick<Access, 'may'>,

@@ -10,9 +10,9 @@ const USER = '$ConnectionString'
 const FAILED = 'Authentication failed'
 
 /**
- * The login of Azure Event Hubs: PLAIN, with a connection string as the password. The name of its
- * key and the key are a user of another listener and the password. If that listener has no users,
- * they are those of Microsoft's emulator, and the client is anonymous.
+ * The login of Azure Event Hubs: PLAIN, with a connection string as the password. Its
+ * SharedAccessKeyName and SharedAccessKey are a user and a password of another listener. If that
+ * has no users, they must be those of Microsoft's emulator, and the client is anonymous.
  */
 export class ConnectionStringSasl implements SaslMechanisms {
   readonly names: readonly string[]
@@ -45,7 +45,7 @@ export class ConnectionStringSasl implements SaslMechanisms {
   async #step(token: Buffer): Promise<SaslStep> {
     const [, user, password = ''] = token.toString('utf8').split('\0')
     if (user !== USER) {
-      // A shell or a properties file has often replaced the name as if it were a variable.
+      // An empty name usually means that a shell or a properties file expanded `$ConnectionString`.
       const plain = user ? this.#users?.begin('PLAIN') : undefined
       if (plain !== undefined) return plain.step(token)
       throw new SaslFailure(`${FAILED}: the username must be the text ${USER}`)
@@ -72,17 +72,17 @@ export class ConnectionStringSasl implements SaslMechanisms {
     if (keyName.includes(':')) return undefined
     const authorization = `Basic ${Buffer.from(`${keyName}:${key}`).toString('base64')}`
     try {
-      // An exchange does not know the address of its client, so only users take turns.
+      // An exchange does not know its client's address, so all such logins share one in the queue.
       return await this.#login.userOf({ authorization, remoteAddress: USER }, this.#users)
     } catch (error) {
       if (!(error instanceof TooManyLogins)) throw error
-      // After SASL_AUTHENTICATION_FAILED, clients give up.
+      // A retriable code is used, because clients give up after SASL_AUTHENTICATION_FAILED.
       throw new KafkaError(ErrorCode.THROTTLING_QUOTA_EXCEEDED, error.message)
     }
   }
 }
 
-/** By their names in lower case. Keys are usually base64, and so contain `=`. */
+/** Returns a connection string's fields by their lower-case names. Values may contain `=`. */
 function fieldsOf(connectionString: string): ReadonlyMap<string, string> {
   return new Map(
     connectionString.split(';').map((field) => {

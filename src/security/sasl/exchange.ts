@@ -30,7 +30,7 @@ export class SaslFailure extends Error {
   override readonly name = 'SaslFailure'
 }
 
-/** A password was not checked, because too many wait. It may be right, so the client tries again. */
+/** A password was not checked, because too many logins are waiting. The client should try again. */
 export class TooManyLogins extends Error {
   override readonly name = 'TooManyLogins'
   override readonly message = 'too many logins at a time; try again'

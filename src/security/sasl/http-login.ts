@@ -9,9 +9,9 @@ import type { SaslMechanisms } from './session.ts'
 const PASSWORD_MECHANISMS = ['PLAIN', 'SCRAM-SHA-256', 'SCRAM-SHA-512'] as const
 
 export interface HttpClient {
-  /** From the header of this name. */
+  /** The value of the Authorization header. */
   readonly authorization: string | undefined
-  /** Instead of it, from a protocol whose user names may have a colon. */
+  /** Replaces `authorization` for a protocol whose user names may contain a colon. */
   readonly login?: { readonly username: string; readonly password: string } | undefined
   readonly remoteAddress: string
 }
@@ -33,8 +33,8 @@ export class HttpLogin {
   }
 
   /**
-   * Resolves to the name of the user. Undefined without valid credentials, if there are some after
-   * the delay for failures. Rejects with `TooManyLogins`.
+   * Resolves to the name of the user, or to undefined without valid credentials. Wrong ones are
+   * refused only after the listener's delay for failures. Rejects with `TooManyLogins`.
    */
   async userOf(client: HttpClient, mechanisms: SaslMechanisms): Promise<string | undefined> {
     return (await this.authenticate(client, mechanisms))?.name
@@ -53,7 +53,7 @@ export class HttpLogin {
     for (const credentials of attempts) {
       const user = await this.#attempt(credentials, salting.salt, mechanisms)
       if (user === undefined) continue
-      // Also those for mechanisms without this user, which the next request tries first again.
+      // This also caches the salted passwords of failed mechanisms, which are tried first again.
       salting.keep()
       return user
     }

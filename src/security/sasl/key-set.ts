@@ -130,7 +130,7 @@ export class KeySet {
     this.#loadedAtMs = this.#options.clock.monotonicMs()
   }
 
-  /** One bad key must not spoil the others (RFC 7517, section 5). */
+  /** Returns the usable keys, and logs the rest. A bad key must not spoil a set (RFC 7517, 5). */
   #usable(keys: readonly object[]): object[] {
     const checked = keys.map((key) => ({ key, reason: whyUnusable(key) }))
     const unusable = checked.filter(({ reason }) => reason !== undefined)

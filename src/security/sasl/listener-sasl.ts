@@ -32,7 +32,6 @@ export interface ScramCredentials {
    * a broker has registered.
    */
   saltSecret(): string | undefined
-  /** Finds a delegation token by its id. */
   tokenOf(
     tokenId: string,
   ): { readonly owner: string; readonly expirationTimestamp: number } | undefined
@@ -99,8 +98,8 @@ export class ListenerSasl implements SaslMechanisms {
   }
 
   /**
-   * Kafka's own classes check what this broker does. Whoever names another one relies on its
-   * checks.
+   * Warns of custom callback handler classes, whose checks do not run here. This broker does what
+   * Kafka's own handlers do.
    */
   #reportHandlers(): void {
     const { config, listener, logger } = this.#options
@@ -186,8 +185,8 @@ export class ListenerSasl implements SaslMechanisms {
   }
 
   /**
-   * The salts of stored users are the same on all nodes and after a restart, so those of unknown
-   * users must be, too.
+   * Derives a user's salt. It is the same on all nodes and after a restart, as those of stored
+   * users are, so that it does not reveal that a user is unknown.
    */
   #saltFor(user: string): Buffer {
     const secret = this.#options.credentials.saltSecret() ?? this.#saltSecret

@@ -19,7 +19,6 @@ export interface ListenerTokensOptions {
   readonly clock: Clock
   readonly logger: Logger
   readonly readFile: ReadFile
-  /** Omitted if HTTP is unavailable. */
   readonly httpGet?: HttpGet | undefined
   readonly listener: string
 }
@@ -52,13 +51,13 @@ export class ListenerTokens {
     }
   }
 
-  /** Rejects with `TokenRefused`. */
+  /** Verifies a token. Rejects with `TokenRefused`. */
   async check(token: string): Promise<Authenticated> {
     this.#check ??= this.#load()
     return (await this.#check).check(token)
   }
 
-  /** Loaded with the first token, because few installations need this library. */
+  /** Loads the verifier for the first token, because few installations need its library. */
   async #load(): Promise<TokenCheck> {
     const { TokenCheck } = await import('./token-check.ts')
     return new TokenCheck({

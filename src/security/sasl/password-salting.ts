@@ -30,8 +30,8 @@ export class PasswordSalting {
   readonly #waiting = new Map<string, Waiting>()
   #isWorking = false
   /**
-   * Salted passwords. To the broker they are as good as the password, so they can only be read with
-   * it.
+   * The cache of salted passwords. They would suffice to log in, so each is masked with a hash of
+   * its password.
    */
   readonly #kept = new Map<string, Buffer>()
   readonly #secret: Buffer
@@ -41,8 +41,8 @@ export class PasswordSalting {
   }
 
   /**
-   * For one login. `salt` rejects with `TooManyLogins`. `keep` makes the next login with the same
-   * password fast, and is for successful ones.
+   * Returns the salting for one login. `salt` rejects with `TooManyLogins`. After a successful
+   * login, `keep` caches the results, so that the next one with the same password is fast.
    */
   for(address: string, user: string): { readonly salt: SaltPassword; keep(): void } {
     const salted: (readonly [Password, Buffer])[] = []
@@ -79,7 +79,7 @@ export class PasswordSalting {
 
   async #work(): Promise<void> {
     this.#isWorking = true
-    // The loop also reaches what is set while it runs, which comes behind all others.
+    // The loop also visits the entries that are added while it runs, after all others.
     for (const [address, waiting] of this.#waiting) {
       const [[user, [run, ...others]] = ['', []]] = waiting.users
       waiting.users.delete(user)

@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto'
 import type { Clock } from '../../env/env.ts'
 import type { HttpClient } from './http-login.ts'
 
-/** A token that expires is accepted for this much longer, at most. */
+/** How long a login is remembered. An expired token is accepted for at most this much longer. */
 const REMEMBERED_MS = 1_000
 const MAX_LOGINS = 10_000
 
@@ -12,7 +12,7 @@ const MAX_LOGINS = 10_000
  */
 export class RecentLogins<User> {
   readonly #clock: Clock
-  /** By the hash of the credentials, which are not kept. */
+  /** The users by the hash of their credentials. The credentials themselves are not kept. */
   #users = new Map<string, User>()
   #sources: readonly object[] = []
   #untilMs = 0
@@ -22,8 +22,8 @@ export class RecentLogins<User> {
   }
 
   /**
-   * Resolves to the result of `logIn`, or to an earlier one. That is void as soon as any of the
-   * `sources`, which decide who may log in, is another object.
+   * Resolves to the result of `logIn`, or to a cached one. The cache is cleared as soon as any of
+   * the `sources`, which decide who may log in, is another object.
    */
   async userOf(
     { authorization, login }: HttpClient,

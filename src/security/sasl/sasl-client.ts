@@ -13,12 +13,11 @@ export type SaslCredentials =
       readonly mechanism: 'PLAIN' | ScramMechanism
       readonly username: string
       readonly password: string
-      /** Whether they are the id and the HMAC of a delegation token, with SCRAM. */
+      /** True if the name and password are the id and the HMAC of a delegation token, for SCRAM. */
       readonly isToken?: boolean
     }
   | { readonly mechanism: 'OAUTHBEARER'; readonly token: string }
 
-/** The requests that a SASL client sends. */
 export interface SaslRequests {
   handshake(mechanism: string): Promise<SaslHandshakeResponse>
   authenticate(token: Buffer): Promise<SaslAuthenticateResponse>

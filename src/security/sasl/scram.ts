@@ -99,7 +99,7 @@ interface FirstMessages {
   readonly clientNonce: string
   /** The client nonce followed by the server nonce. */
   readonly nonce: string
-  /** client-first-message-bare "," server-first-message */
+  /** The start of the signed AuthMessage: client-first-message-bare "," server-first-message. */
   readonly text: string
   readonly header: string
 }

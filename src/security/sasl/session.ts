@@ -8,10 +8,9 @@ export interface KnownPassword extends Authenticated {
   readonly password: string
 }
 
-/** The SASL mechanisms of a listener. */
 export interface SaslMechanisms {
   readonly names: readonly string[]
-  /** Those who can log in with a password from the configuration of this listener. */
+  /** The users who can log in with a password from the configuration of this listener. */
   readonly configuredUsers?: readonly string[]
   /** Starts an authentication. Returns undefined if the mechanism is not enabled. */
   begin(mechanism: string): SaslExchange | undefined
@@ -44,7 +43,7 @@ export function lifetimeOf(
  * | --- | --- | --- | --- |
  * | new | to mechanism chosen | refused | refused |
  * | mechanism chosen | refused | to itself, authenticated or failed | refused |
- * | authenticated | to mechanism chosen, as the same principal | refused | served until the session ends |
+ * | authenticated | to mechanism chosen, as the same principal | refused | served until expiry |
  * | failed | refused | refused | refused |
  */
 export class SaslSession {

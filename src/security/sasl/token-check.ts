@@ -17,9 +17,9 @@ import { TokenRefused } from './oauth-bearer.ts'
 /** What the tokens of one listener must contain. */
 export interface TokenRules {
   readonly clock: Clock
-  /** Undefined to accept tokens without a signature. */
+  /** The keys that verify signatures, or undefined to accept tokens without a signature. */
   readonly keys: KeySet | undefined
-  /** A token must name one of these; empty to accept any audience. */
+  /** A token must name one of these audiences. If the list is empty, any audience is accepted. */
   readonly audience: readonly string[]
   readonly issuer: string | null
   readonly clockSkewSeconds: number
@@ -27,16 +27,14 @@ export interface TokenRules {
   readonly scopeClaim: string
 }
 
-/**
- * Asymmetric algorithms only. With a symmetric one, tokens could be signed with the published key.
- */
+/** Only asymmetric algorithms are allowed, or tokens could be signed with the published key. */
 const ALGORITHMS = [
   ...['RS256', 'RS384', 'RS512', 'PS256', 'PS384', 'PS512'],
   ...['ES256', 'ES384', 'ES512', 'EdDSA', 'Ed25519'],
 ]
 /** Maximum number of keys tried for a token that does not name its key. */
 const MAX_KEYS_TRIED = 8
-/** Of the header, and of the claims, which may list thousands of groups. */
+/** The limit on JSON values in a token's header, and in its claims, which may list many groups. */
 const MAX_VALUES = 10_000
 
 type KeyOf = ReturnType<typeof createLocalJWKSet>
@@ -50,7 +48,7 @@ export class TokenCheck {
     this.#rules = rules
   }
 
-  /** Rejects with `TokenRefused`. */
+  /** Verifies a token. Rejects with `TokenRefused`. */
   async check(token: string): Promise<Authenticated> {
     try {
       for (const part of token.split('.', 2)) {
@@ -89,7 +87,7 @@ export class TokenCheck {
     try {
       return (await jwtVerify(token, keyOf, options)).payload
     } catch (error) {
-      // WebCrypto refuses some keys that are sound as such, as for their `key_ops`.
+      // WebCrypto refuses some well-formed keys, for example because of their `key_ops`.
       if (!(error instanceof errors.JOSEError)) {
         throw new TokenRefused(`its key cannot be used: ${errorText(error)}`)
       }

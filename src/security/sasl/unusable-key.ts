@@ -1,7 +1,7 @@
 import { createPublicKey, type JsonWebKey } from 'node:crypto'
 import { errorText } from '../../base/error-text.ts'
 
-/** RFC 7518, sections 3.3 and 3.5. */
+/** RFC 7518 requires this key size in its sections 3.3 and 3.5. */
 const MIN_RSA_BITS = 2048
 
 /** Returns why a JSON Web Key cannot verify tokens, or undefined if nothing speaks against it. */
