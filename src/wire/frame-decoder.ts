@@ -2,7 +2,7 @@ import { ProtocolError } from '#protocol'
 import { bigBuffers } from '../base/big-buffers.ts'
 import type { FrameMemory } from './frame-memory.ts'
 
-/** A larger buffer was slower, because more had to be copied out of it. */
+/** The size of the shared read buffer. A larger one was slower, as it needed more copying. */
 const SCRATCH_BYTES = 64 * 1024
 /**
  * The beginning of a frame up to this size is set aside and prepended to the next bytes. With a
@@ -15,7 +15,7 @@ const CARRY_BYTES = 32 * 1024
  */
 const HEAD_BYTES = 4 * 1024
 const LENGTH_BYTES = 4
-/** Least memory of a frame that arrives in pieces. An idle connection costs about as much. */
+/** The least memory for a frame that arrives in pieces. An idle connection costs about as much. */
 const MIN_FRAME_BYTES = 8 * 1024
 
 /**
@@ -131,8 +131,8 @@ export class FrameDecoder {
   received(length: number): void {
     if (this.#readingFrame) {
       this.#filled += length
-      // Without memory, the frame grows when its client may send more: the next bytes then arrive
-      // in the scratch.
+      // While memory is exhausted, the frame grows only when more bytes have arrived, in the
+      // scratch.
       if (!this.#memory.isExhausted) this.#growFrame()
       return
     }

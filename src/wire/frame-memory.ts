@@ -26,12 +26,12 @@ export class FrameMemory {
     return this.#isExhausted
   }
 
-  /** True from twice the limit on, until the owner resumes. */
+  /** True once twice the limit is in use, until `relieved` is called. */
   get isOverdrawn(): boolean {
     return this.#isOverdrawn
   }
 
-  /** Calls `exhausted` at the limit, and again at twice the limit. */
+  /** Counts bytes. Calls `exhausted` at the limit, and again at twice the limit. */
   charge(bytes: number): void {
     this.#usedBytes += bytes
     const markBytes = this.#isExhausted ? 2 * this.limitBytes : this.limitBytes

@@ -6,11 +6,11 @@ import { FrameMemory } from './frame-memory.ts'
 export interface FramedConnectionOwner {
   /** Called with a complete frame, without its length field. The owner may keep it. */
   arrived(frame: Buffer): void
-  /** Called at most once, and not after `destroy`. */
+  /** Called at most once when the connection ends, but not after `destroy`. */
   ended(reason: string): void
 }
 
-/** Created with the first connection, since a single node never needs it. */
+/** The shared read buffer. The first connection creates it: a single node never needs it. */
 let scratch: ReadScratch | undefined
 
 /**

@@ -14,7 +14,6 @@ export class HeaderReader {
   apiVersion = 0
   correlationId = 0
   clientId: string | null = null
-  /** Where the body starts. */
   bodyStart = 0
   /**
    * Set by the caller to this client's previous id, which is then compared instead of decoded
