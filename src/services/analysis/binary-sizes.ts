@@ -1,20 +1,20 @@
-/** What a string of decoded JSON stands for. */
+/** How a string of decoded JSON is stored in the binary data: as text, as bytes, or otherwise. */
 type Kind = 'text' | 'base64' | 'converted'
 
 const QUOTE = 0x22
-/** A shorter text may be in any data by chance. */
+/** A shorter text may occur in any binary data by chance, so finding it there proves nothing. */
 const TELLING_BYTES = 4
-/** The search for a longer text can take the product of both lengths. */
+/** Only this much of a text is searched for, since a search can take quadratic time. */
 const SEARCHED_BYTES = 240
 /** The size of a time or a date as a varint. */
 const TIME_BYTES = 6
 
-/** Estimates what values without fields take in Avro or Protobuf. */
+/** Estimates how many bytes scalar values take in Avro or Protobuf. */
 export class BinarySizes {
-  /** By field. Searching the data for each value would take the square of its size. */
+  /** The kind of each field is cached, since searching the data for each value is quadratic. */
   readonly #kinds = new Map<object, Kind>()
 
-  /** `json` is a value that was decoded from `data`. */
+  /** Estimates the encoded size of `json`, a value of `field` that was decoded from `data`. */
   of(field: object, json: Buffer, data: Buffer): number {
     if (json[0] !== QUOTE) return numberBytes(json.toString()) ?? 1
     const text = json.subarray(1, -1)
@@ -22,7 +22,7 @@ export class BinarySizes {
     if (kind === 'text') return 1 + text.length
     if (kind === 'base64') return 1 + (text.length * 3) / 4
     const written = text.toString()
-    // An integer of 64 bits or a decimal, the symbol of an enum, or a time.
+    // The string stands for a 64-bit integer or a decimal, the symbol of an enum, or a time.
     return numberBytes(written) ?? (/^\w*$/.test(written) ? 1 : TIME_BYTES)
   }
 
@@ -38,7 +38,7 @@ export class BinarySizes {
   }
 }
 
-/** As a varint or a double. Undefined if it is no number. */
+/** Estimates the size of a number as a varint or a double. Undefined if the text is no number. */
 function numberBytes(text: string): number | undefined {
   if (!/^-?[\d.]+(e[+-]?\d+)?$/i.test(text)) return undefined
   return text.includes('.') ? 8 : Math.min(10, Math.ceil(text.length / 2))

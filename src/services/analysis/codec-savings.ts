@@ -12,7 +12,7 @@ import { decompressWithin } from '../../records/decompress.ts'
 import { type CompressionData, shareOf } from './report.ts'
 import { bytesOf, type SampledBatch } from './stratum-reader.ts'
 
-/** The size of a full batch. */
+/** The size that a batch is assumed to have if its producer fills it. */
 const FULL_BYTES = 128 * 1024
 /**
  * Each codec with Kafka's default level, and how much it compresses at once, which is at least its
@@ -33,7 +33,10 @@ class Trial {
   #stored = 0
   readonly #packed = CODECS.map(() => 0)
 
-  /** `weight` is the number of batches that this one stands for. With `kept`, it stays as it is. */
+  /**
+   * Compresses one batch, which stands for `weight` batches. `kept` is the codec that it already
+   * has.
+   */
   async add(plain: Buffer, stored: number, weight: number, budget: TimeBudget, kept?: Codec) {
     this.#stored += weight * stored
     for (const [index, [codec, level, pieceBytes]] of CODECS.entries()) {
@@ -60,7 +63,7 @@ export class CodecSavings {
   readonly #inUse = new Map<string, number>()
   #records = 0
   #batches = 0
-  /** What has been compressed of the current stratum. */
+  /** How much of the current stratum, a slice of the topic that is sampled, was compressed. */
   #tried = { batches: 0, bytes: 0 }
   /** The records of the next full batch. At most one is built for each stratum. */
   #filling = { records: [] as ReceivedRecord[], bytes: 0, stored: 0 }
@@ -88,7 +91,7 @@ export class CodecSavings {
     }
     for (const record of records) {
       if (this.#hasFilled) break
-      // A batch has the records of one partition.
+      // Start a new batch when the partition changes, as a producer would.
       if (this.#filling.records[0]?.partition !== record.partition) await this.#packFilled()
       this.#filling.records.push(record)
       this.#filling.bytes += bytesOf(record)

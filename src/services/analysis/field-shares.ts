@@ -12,15 +12,15 @@ const MAX_MEMBERS = 300
 const MAX_NAME_LENGTH = 100
 /** Limits the digests of fields that are kept for all keys. Further keys are not compared. */
 const MAX_DIGESTS = 4_000_000
-/** With fewer values, nothing is said to repeat. */
+/** A field counts as constant or repeating only after this many values. */
 const MIN_COMPARISONS = 10
-/** The keys of children that have no name. Those of the others have quotes. */
+/** The names for array items and surplus members. Real names keep their quotes, so none clash. */
 const [ITEMS, OTHERS] = ['[]', '*']
 
 class Field {
   readonly path: string
   readonly depth: number
-  /** Its position among the digests of a key. Undefined if a record may have it many times. */
+  /** The field's position among the digests of a key. Undefined if it can repeat in a record. */
   readonly index: number | undefined
   readonly children = new Map<string, Field>()
   bytes = 0
@@ -49,13 +49,13 @@ export class FieldShares {
   #nameBytes = 0
   #whitespaceBytes = 0
 
-  /** A value that cannot be looked into, or none. */
+  /** Counts a tombstone, or a value whose fields cannot be read. */
   addOpaque(value: Buffer | null): void {
     this.#counts[value === null ? 'tombstones' : 'other']++
     this.#bytes += value?.length ?? 0
   }
 
-  /** `json` must be valid. It is all of the value, or what follows the id of its schema. */
+  /** Measures a JSON value. `json` must be valid, and is the value without any schema id. */
   addJson(value: Buffer, json: Buffer, key: KeyState | undefined): void {
     this.#counts.json++
     this.#bytes += value.length
@@ -66,7 +66,7 @@ export class FieldShares {
     this.#whitespaceBytes += whitespaceBytes
   }
 
-  /** Shares out the bytes of binary data, which has no names, by what its values roughly take. */
+  /** Measures an Avro or Protobuf value, dividing its bytes among its fields by estimated size. */
   addDecoded(value: Buffer, data: Buffer, json: Buffer, key: KeyState | undefined): void {
     this.#counts.decoded++
     this.#bytes += value.length
@@ -107,7 +107,7 @@ export class FieldShares {
         isConstant: isConstant && occurrences >= MIN_COMPARISONS,
         repeatShare: comparisons < MIN_COMPARISONS ? null : shareOf(repeats, comparisons),
       }
-      // The items of an array take what the array does.
+      // The items of an array get no row, since it would repeat that of the array.
       const isRedundant = name === ITEMS && parent !== this.#root
       return isRedundant ? this.fields(field) : [own, ...this.fields(field)]
     })
@@ -131,7 +131,7 @@ export class FieldShares {
     const { index } = field
     const isCompared = digests !== undefined && index !== undefined
     if (!isCompared && !field.isConstant) return
-    // V8 keeps a signed number of 32 bits without a box.
+    // `| 0` makes the digest a signed 32-bit number, which V8 stores without allocating.
     const digest = crc32c(json, start, end) | 0
     field.firstDigest ??= digest
     field.isConstant &&= digest === field.firstDigest
@@ -148,7 +148,7 @@ export class FieldShares {
     if (known !== undefined || parent.depth >= MAX_DEPTH) return known
     const isFull = parent.children.size >= MAX_MEMBERS || this.#fields >= MAX_FIELDS
     if (isFull && written !== OTHERS) return this.#child(parent, OTHERS)
-    // Beyond the limit each object still gets its `*`, which itself gets nothing.
+    // Beyond `MAX_FIELDS`, each object still gets its `*` child, but that gets no children.
     if (this.#fields >= MAX_FIELDS && parent.path.endsWith(OTHERS)) return undefined
     const isSingle = parent.index !== undefined && written !== ITEMS && written !== OTHERS
     const depth = parent.depth + 1

@@ -2,16 +2,16 @@ import { type FieldShare, noteOn, percent, type TopicAnalysis } from './report.t
 
 type Figures = Omit<TopicAnalysis, 'findings'>
 
-/** A share of the bytes that is worth a sentence. */
+/** A saving or a cost is reported from this share of the bytes on. */
 const NOTABLE = 0.2
-/** Times the mean. */
+/** A partition or a key counts as skewed from this multiple of the mean on. */
 const SKEWED = 1.5
-/** Among fewer, chance makes skew. */
+/** Skew is not reported for fewer records, where it may be chance. */
 const MIN_RECORDS = 100
 const NAMED_FIELDS = 4
 const ENVELOPE = "Connect's JsonConverter leaves the schema out with schemas.enable=false."
 
-/** Says what stands out, and what would help. */
+/** Returns sentences that say what stands out in a topic's figures, and what would help. */
 export function findingsOf(figures: Figures, isCompacted: boolean): readonly string[] {
   return [
     ...gaps(figures),

@@ -2,10 +2,10 @@
 import { JsonTokenizer, type Token } from '../../base/json/json-tokenizer.ts'
 
 export interface Visitor<Node> {
-  /** Returns undefined to leave the value's own fields out. `name` is as written, with quotes. */
+  /** Returns the node of a member, or undefined to skip its content. `name` keeps its quotes. */
   member(parent: Node, name: string): Node | undefined
   item(parent: Node): Node | undefined
-  /** Called after those within it. `from` is where its name begins, or its value if it has none. */
+  /** Called for a field after its children. `from` is where its name, or else its value, begins. */
   field(node: Node, from: number, valueStart: number, end: number): void
 }
 
@@ -14,7 +14,7 @@ export interface Layout {
   whitespaceBytes: number
 }
 
-/** The visitor limits the depth, by returning no node. */
+/** Visits all fields of valid JSON. The visitor limits the depth, by returning no node. */
 export function walkJson<Node>(bytes: Buffer, root: Node, visitor: Visitor<Node>): Layout {
   const tokens = new JsonTokenizer(bytes, bytes.length)
   let nameBytes = 0
@@ -35,7 +35,7 @@ export function walkJson<Node>(bytes: Buffer, root: Node, visitor: Visitor<Node>
     if (node !== undefined) visitor.field(node, from, valueStart, tokens.at)
   }
   rest(tokens.next(), root)
-  // The layout at the end counts too.
+  // This call counts the whitespace after the value.
   tokens.hasMore()
   return { nameBytes, whitespaceBytes: tokens.layoutBytes }
 }

@@ -5,18 +5,19 @@ import { type CompactionData, type KeysData, shareOf } from './report.ts'
 import { bytesOf } from './stratum-reader.ts'
 
 /**
- * A longer key is kept as its start, its end and a digest. Connect's keys differ only at the end.
+ * A key longer than `KEPT_BYTES` is kept as its start, its end and a digest. The end matters
+ * because Kafka Connect's keys differ only there.
  */
 const [START_BYTES, KEPT_BYTES] = [16, 48]
 const MOST_FREQUENT = 5
 
 /** A key in one partition, which is what compaction sees. */
 export interface KeyState {
-  /** The size of its latest record, or 0 for a tombstone. */
+  /** The size of the key's latest record, or 0 for a tombstone. */
   keptBytes: number
   strata: number
   lastStratum: number
-  /** For `FieldShares`. */
+  /** The digests of the fields of the key's previous record, which `FieldShares` maintains. */
   digests?: number[]
 }
 
@@ -28,7 +29,7 @@ export class KeyCounts {
   #withoutKey = 0
   #bytes = 0
 
-  /** The records of a partition must come in order. */
+  /** Counts a record, and returns its key's state. A partition's records must come in order. */
   add(record: ReceivedRecord, stratum: number): KeyState | undefined {
     if (record.key === null) {
       this.#withoutKey++
@@ -68,9 +69,9 @@ export class KeyCounts {
   }
 
   /**
-   * `sampled` is the share of the sampled partitions' records that is in the sample. The keys that
-   * the sample has missed are estimated from those seen in one stratum and in two (Chao and Lin,
-   * 2012). Counting records instead would underestimate them where a key's records are adjacent.
+   * Estimates what compaction would save. `sampled` is the share of the sampled partitions' records
+   * that is in the sample. The missed keys are estimated from those seen in one stratum and in two
+   * (Chao and Lin, 2012). Counting records would underestimate them where a key's are adjacent.
    */
   compaction(sampled: number): CompactionData | null {
     if (this.#withKey === 0) return null
@@ -101,7 +102,7 @@ function textOf(id: string): string {
   const bytes = Buffer.from(id.slice(0, KEPT_BYTES), 'latin1')
   const isCut = id.length > KEPT_BYTES
   const parts = isCut ? [bytes.subarray(0, START_BYTES), bytes.subarray(START_BYTES)] : [bytes]
-  // The cuts may be within characters.
+  // Drop the remains of characters that were split where the key was shortened.
   const text = parts.join('…').replace(/\ufffd?\u2026\ufffd{0,3}/, '…')
   if (!/[\p{Cc}\ufffd]/u.test(text)) return text
   return `0x${parts.map((part) => part.toString('hex')).join('…')}`

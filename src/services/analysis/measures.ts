@@ -9,7 +9,7 @@ import { KeyCounts, type KeyState } from './key-counts.ts'
 import { RecordSizes } from './record-sizes.ts'
 import type { SampledBatch } from './stratum-reader.ts'
 
-/** Resolves to undefined for data without a known schema. */
+/** Decodes data with its schema. Resolves to undefined for data without a known schema. */
 export type ToJson = (bytes: Buffer) => Promise<string | undefined>
 
 interface Sampled {
@@ -17,12 +17,12 @@ interface Sampled {
   readonly stratum: number
 }
 
-/** Decoding is faster for many records, but a few bytes can stand for a long text. */
+/** Records are decoded in groups for speed, but few at once: a few bytes can become a long text. */
 const DECODED_AT_ONCE = 200
 const LONG_BYTES = 4 * 1024
 const BYTE_ORDER_MARK = Buffer.from('\ufeff')
 
-/** Gives each record of the sample to all that is measured. */
+/** Feeds each record of the sample to the statistics of sizes, keys, fields and codecs. */
 export class Measures {
   readonly #budget: TimeBudget
   readonly #toJson: ToJson
@@ -88,7 +88,7 @@ export class Measures {
     if (!isSmall || !this.#addFields(value, decoded, key)) this.#fields.addOpaque(value)
   }
 
-  /** Returns whether the value has fields. */
+  /** Measures the fields of a value. Returns false if it has none that can be read. */
   #addFields(value: Buffer, decoded: string | undefined, key: KeyState | undefined): boolean {
     const hasId = schemaIdOf(value) !== undefined
     const hasMark = value.subarray(0, BYTE_ORDER_MARK.length).equals(BYTE_ORDER_MARK)
@@ -106,6 +106,6 @@ export class Measures {
 }
 
 function isJsonWithFields(bytes: Buffer): boolean {
-  // An error takes longer to throw than most values take to parse.
+  // The first character is tested first, since throwing takes longer than parsing most values.
   return /^\s*[{[]/.test(bytes.toString('latin1', 0, 64)) && isJson(bytes.toString('latin1'))
 }

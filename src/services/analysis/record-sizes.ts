@@ -2,7 +2,6 @@ import type { ReceivedRecord } from '../../client/received-records.ts'
 import { type SizeData, shareOf, type TopicAnalysis } from './report.ts'
 import { bytesOf } from './stratum-reader.ts'
 
-/** The sizes of records and of their parts. */
 export class RecordSizes {
   readonly #records: number[] = []
   readonly #keys: number[] = []

@@ -8,28 +8,28 @@ export interface TopicAnalysis {
   readonly findings: readonly string[]
   readonly sizes: Readonly<Record<'record' | 'key' | 'value' | 'headers', SizeData>>
   readonly values: ValuesData
-  /** Each is followed by those within it; the largest first. */
+  /** The fields of the values, the largest first, each followed by the fields within it. */
   readonly fields: readonly FieldShare[]
   readonly keys: KeysData
   readonly partitions: readonly PartitionShare[]
-  /** Null without records. */
+  /** What each codec would save, or null if there are no records. */
   readonly compression: CompressionData | null
-  /** Null without keys. */
+  /** What compaction would save, or null if no record has a key. */
   readonly compaction: CompactionData | null
 }
 
 export interface SampleData {
   readonly records: number
-  /** Uncompressed. */
+  /** The uncompressed size of the sampled records. */
   readonly bytes: number
-  /** Whether these are all committed records of the topic. */
+  /** Whether the sample has all committed records of the topic. */
   readonly isWhole: boolean
   readonly estimatedRecordsOfTopic: number
   readonly unreadableBatches: number
   readonly partitionsWithoutLeader: readonly number[]
 }
 
-/** In bytes, before compression. */
+/** Statistics of sizes, in bytes before compression. */
 export interface SizeData {
   readonly share: number
   readonly mean: number
@@ -41,33 +41,33 @@ export interface SizeData {
 
 export interface ValuesData {
   readonly json: number
-  /** In Avro or Protobuf. The shares of their fields are estimated from the decoded values. */
+  /** The number of values in Avro or Protobuf. The shares of their fields are estimates. */
   readonly decoded: number
-  /** Neither of these, or too large to look into. */
+  /** The number of values in other formats, or too large to look into. */
   readonly other: number
   readonly tombstones: number
-  /** Of the bytes of all values: the names of JSON's fields, and its layout. */
+  /** The shares of all values' bytes that go to JSON field names, and to whitespace. */
   readonly namesShare: number
   readonly whitespaceShare: number
 }
 
 export interface FieldShare {
-  /** Such as `items[].sku`. `*` stands for the members of an object with too many names. */
+  /** The field's path, such as `items[].sku`. `*` stands for any key of a map-like object. */
   readonly path: string
-  /** Of the bytes of all values, with its name and the fields within it. */
+  /** The field's share of the bytes of all values, including its name and the fields within it. */
   readonly share: number
   readonly bytes: number
   readonly occurrences: number
   readonly nullShare: number
   readonly isConstant: boolean
-  /** How often it equals that in the key's previous record. Null if there were too few. */
+  /** How often the field is as in its key's previous record. Null after too few comparisons. */
   readonly repeatShare: number | null
 }
 
 export interface KeysData {
   readonly distinct: number
   readonly recordsWithoutKey: number
-  /** Those that repeat. A long key is cut, and a binary one is in hex. */
+  /** The most frequent of the keys that repeat. A long key is cut, and a binary one is in hex. */
   readonly mostFrequent: readonly {
     readonly key: string
     readonly records: number
@@ -75,12 +75,12 @@ export interface KeysData {
   }[]
 }
 
-/** Of the whole topic, not of the sample. */
+/** The size of one partition, measured on the whole topic and not on the sample. */
 export interface PartitionShare {
   readonly partition: number
   readonly offsets: number
   readonly share: number
-  /** On the leader's disk. Null if the user may not know. */
+  /** The size on the leader's disk, or null if the user may not know it. */
   readonly bytes: number | null
 }
 
@@ -88,7 +88,7 @@ export interface CompressionData {
   /** The share of the records that is stored with each codec, or with `none`. */
   readonly inUse: Readonly<Record<string, number>>
   readonly recordsPerBatch: number
-  /** Shares of the stored bytes; negative if it would take more. */
+  /** The shares of the stored bytes that each codec would save; negative if it would take more. */
   readonly savings: readonly {
     readonly codec: string
     readonly sameBatches: number
@@ -96,11 +96,11 @@ export interface CompressionData {
   }[]
 }
 
-/** Shares of the bytes of records with a key. */
+/** What compaction would save, as shares of the bytes of the records with a key. */
 export interface CompactionData {
-  /** Within the sample. The topic has at least about as much to gain. */
+  /** The saving within the sample. The topic has at least about as much to gain. */
   readonly measuredSaving: number
-  /** For the topic, from how many keys the sample seems to have missed. */
+  /** The saving for the topic, estimated from how many keys the sample seems to have missed. */
   readonly estimatedSaving: number
 }
 
@@ -108,7 +108,7 @@ export function shareOf(part: number, whole: number): number {
   return whole === 0 ? 0 : Math.round((10_000 * part) / whole) / 10_000
 }
 
-/** `12 %`, `0.4 %`. Nothing is rounded to none or to all. */
+/** Formats a share as `12 %` or `0.4 %`. A positive share below 1 never becomes 0 % or 100 %. */
 export function percent(share: number): string {
   const size = Math.abs(share)
   if (size > 0 && size < 0.001) return share < 0 ? '0 %' : '<0.1 %'
@@ -116,7 +116,7 @@ export function percent(share: number): string {
   return `${Number((100 * share).toFixed(size < 0.1 ? 1 : 0))} %`
 }
 
-/** Empty if nothing is remarkable about the field. */
+/** Returns what is remarkable about a field, such as "always null", or an empty text. */
 export function noteOn({ nullShare, isConstant, repeatShare }: FieldShare): string {
   if (nullShare === 1) return 'always null'
   if (isConstant) return 'always the same'
@@ -124,7 +124,7 @@ export function noteOn({ nullShare, isConstant, repeatShare }: FieldShare): stri
   return repeatShare !== null && repeatShare >= 0.9 ? 'repeats per key' : ''
 }
 
-/** Completes "measured on …". */
+/** Describes the sample in words that complete "measured on …". */
 export function sampleText({ records, isWhole, estimatedRecordsOfTopic }: SampleData): string {
   const [read, all] = [records, estimatedRecordsOfTopic].map((each) => each.toLocaleString('en'))
   if (!isWhole) return `${read} of about ${all} records, spread over the topic`

@@ -7,7 +7,7 @@ import { type Amount, StratumReader } from './stratum-reader.ts'
 
 export interface SampleOptions {
   readonly limits: Amount
-  /** Larger values are not looked into: one is parsed without a pause. */
+  /** The fields of larger values are not measured, since parsing a value blocks the event loop. */
   readonly maxValueBytes: number
   readonly toJson: ToJson
   /** Called with what has been read since the last call. May throw, which ends the analysis. */
@@ -35,7 +35,7 @@ export async function measureSample(
   const spread = await measureStrata(client, topic, strata, expected, options)
   const { isWhole, records, bytes, estimatedRecordsOfTopic: all } = spread.sample
   if (isWhole || all > limits.records || bytes * all > limits.bytes * records) return spread
-  // After compaction, a few strata have most records, and more than their share of the sample.
+  // The topic fits the limits, but compaction has left it uneven. So it is read again as a whole.
   const whole = await measureStrata(client, topic, [ranges], records + all, options)
   return whole.sample.isWhole ? whole : spread
 }

@@ -41,8 +41,8 @@ export function strataOf(
 }
 
 /**
- * Divides a stratum of several partitions into some that all begin in its first. A key stays in its
- * partition, so only several runs of records from there tell whether keys come again.
+ * Splits a stratum that spans partitions into `RUNS` strata that all begin in its first partition.
+ * A key stays in its partition, so only several runs from one partition show whether keys recur.
  */
 export function runsOf(stratum: readonly OffsetRange[]): readonly (readonly OffsetRange[])[] {
   const [first, rest] = [strataOf(stratum.slice(0, 1), RUNS), strataOf(stratum.slice(1), RUNS)]

@@ -16,22 +16,24 @@ export interface Amount {
 }
 
 export interface SampledBatch {
-  /** As it is stored. */
+  /** The batch as it is stored, possibly compressed. */
   readonly batch: Buffer
-  /** Some or all of its records. */
+  /** The records of the batch that belong to the sample. */
   readonly records: readonly ReceivedRecord[]
 }
 
-/** Uncompressed, with the fields that the log stores around its key, value and headers. */
+/** Returns a record's uncompressed size, including the log's own fields around its data. */
 export function bytesOf(record: ReceivedRecord): number {
   return recordBytes(record, 0, 0)
 }
 
-/** Reads the first committed records of a stratum. */
+/**
+ * Reads the first committed records of a stratum, one of the slices of a topic that are sampled.
+ */
 export class StratumReader {
   records = 0
   bytes = 0
-  /** How many offsets it has read or skipped. */
+  /** How many offsets this reader has read or skipped. */
   offsets = 0
   unreadableBatches = 0
   readonly #fetcher: Fetcher
@@ -46,7 +48,7 @@ export class StratumReader {
     this.#budget = budget
   }
 
-  /** Yields after each fetch too, so that the caller can stop among batches that are all hidden. */
+  /** Yields the sampled batches, and undefined after each fetch, so the caller can always stop. */
   async *batchesIn(stratum: readonly OffsetRange[]): AsyncGenerator<SampledBatch | undefined> {
     for (const { partition, start, end } of stratum) {
       let offset = start
@@ -70,7 +72,7 @@ export class StratumReader {
     return this.records >= this.#quota.records || this.bytes >= this.#quota.bytes
   }
 
-  /** If there are no batches, `nextOffset` may be a new start of the log. */
+  /** Fetches once. If there are no batches, `nextOffset` may be a new start of the log. */
   async #fetch(partition: number, offset: number) {
     let batches: readonly FetchedPartition[] = []
     const [moved] = await this.#fetcher.next([{ topic: this.#topic, partition, offset }], (all) => {
@@ -81,10 +83,10 @@ export class StratumReader {
     return { batches, nextOffset: moved?.offset ?? offset }
   }
 
-  /** Resolves to the offset of the first record that it has not taken. */
+  /** Adds a batch's records to `taken`. Resolves to the offset of the first one not taken. */
   async #take(fetched: FetchedPartition, { start, end }: OffsetRange, taken: ReceivedRecord[]) {
     const records = recordsOfBatch(this.#topic, fetched, start, ({ offset }) => {
-      // One that reaches into several strata counts in its first.
+      // An unreadable batch that reaches into several strata is counted only in the first.
       if (offset >= start) this.unreadableBatches++
     })
     for (;;) {
